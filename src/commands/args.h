@@ -22,6 +22,12 @@ inline std::string lower_case(std::string_view word) {
     return lower;
 }
 
+inline std::string upper_case(std::string_view word) {
+    std::string upper(word);
+    for (char& c : upper) c = c >= 'a' && c <= 'z' ? static_cast<char>(c & ~0x20) : c;
+    return upper;
+}
+
 /// ASCII case-insensitive equality, for names and option words.
 inline bool word_is(std::string_view arg, std::string_view word) {
     if (arg.size() != word.size()) return false;

@@ -43,6 +43,7 @@ enum CommandFlag : uint64_t {
     kLocksRandom = 1ull << 42,  // runs with one shard locked that has keys
     kInternal = 1ull << 45,     // between nodes only: in no table, and not counted
     kOtherDb = 1ull << 44,      // looks at its keys in other databases than the client's, too
+    kShowsSiblings = 1ull << 48,   // so `sibling-policy ask` has nothing to ask
     kRunsCommands = 1ull << 47,    // whose keys nobody may have named
     kWhileListening = 1ull << 46,  // a RESP2 client that listens to channels may send it
     kControl =
@@ -110,6 +111,27 @@ struct KeyPosition {
     uint32_t flags = 0;
 };
 
+/// Where a cluster runs a command that no single slot can answer.
+enum class Spread : uint8_t {
+    none,       // whole: where its keys are decided about, or on the node that was asked
+    by_keys,    // a part for each slot of its keys, which are all of its arguments
+    to_nodes,   // on each node that answers for some slots
+    by_cursor,  // on the node that answers for the slot in args[1]
+    flush,      // as a flush of each shard
+    this_node,  // where it was asked, also before that node has joined
+    refused,
+};
+
+/// How the replies of its parts become one.
+enum class GatherKind : uint8_t {
+    elements,  // arrays, their elements put back at their places (MGET)
+    sum,       // integers (DEL, EXISTS, DBSIZE ...)
+    ok,        // all +OK (MSET, FLUSHALL)
+    together,  // arrays of names, each name once (KEYS)
+    any,       // one that isn't null, by chance (RANDOMKEY)
+    least,     // integers, or arrays of as many: the least of each (WAIT)
+};
+
 struct CommandSpec {
     std::string_view name;  // lower case; a subcommand's own word only
     int arity = 0;          // as in Redis: negative means at least
@@ -119,7 +141,21 @@ struct CommandSpec {
     CommandFn run = nullptr;
     std::span<const CommandSpec> subcommands = {};
     GetKeysFn get_keys = nullptr;
+    Spread spread = Spread::none;
+    GatherKind gather = GatherKind::any;
 };
+
+/// For a row of a table.
+constexpr CommandSpec on_cluster(CommandSpec row, Spread spread, GatherKind gather = GatherKind::any) {
+    row.spread = spread;
+    row.gather = gather;
+    return row;
+}
+
+/// It's about keys that it doesn't name, of any slots.
+constexpr bool spans_keyspace(const CommandSpec& spec) {
+    return (spec.flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0 || spec.spread == Spread::to_nodes;
+}
 
 /// A script or function, which may do to its keys whatever commands do.
 constexpr bool runs_script(const CommandSpec& spec) {

@@ -349,8 +349,6 @@ class Coordinator final : public BusUser {
     Route route_whole_cluster(ClientCore& client, const Prepared& command, Args args, std::string& error);
     Route route_to_node(ClientCore& client, Args args, std::string& error);
     Route route_exec(ClientCore& client, const Prepared& command, std::string& error);
-    /// Is it taken apart where its keys are with several nodes?
-    static bool is_spread(const CommandSpec& spec);
     Route fan_out(ClientCore& client, const Prepared& command, Args args);
     /// As another node can run it: a script by its text, and in its user's name.
     void pack(PackedCommands& to, const ClientCore& client, const CommandSpec& spec, Args args);

@@ -189,8 +189,7 @@ Coordinator::Route Coordinator::route(ClientCore& client, const Prepared& comman
     if (&spec == worker_.node.wait_spec || &spec == worker_.node.waitaof_spec)
         return route_wait(client, args, error);
     if (&spec == worker_.node.on_spec) return route_to_node(client, args, error);
-    if ((spec.flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0 || spec.name == "dbsize")
-        return route_whole_cluster(client, command, args, error);
+    if (spans_keyspace(spec)) return route_whole_cluster(client, command, args, error);
     worker_.key_positions.clear();
     if (!find_keys(spec, args, worker_.key_positions) || worker_.key_positions.empty()) {
         if (runs_script(spec) && topology_->ring->decides_as_one()) return route_keyless_script(client, command, args);
@@ -418,8 +417,7 @@ Coordinator::Route Coordinator::route_exec(ClientCore& client, const Prepared& c
     if (!state.in_multi || state.multi_failed) return Route::here;
     const std::vector<std::string> keys = queue_keys(client);
     const bool walks = std::ranges::any_of(state.queue, [](const QueuedCommand& queued) {
-        return (queued.spec->flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0 ||
-               queued.spec->name == "dbsize";
+        return spans_keyspace(*queued.spec);
     });
     if (walks && client.feeder == nullptr && !is_alone()) {
         error = "ERR commands that walk the whole keyspace are not allowed in a cluster's transaction";

@@ -77,7 +77,7 @@ Coordinator::Route Coordinator::route_slots(ClientCore& client, const Prepared& 
         const auto slot = slot_of_all(slots, error);
         return slot ? route_keys(client, command, args, *slot, write, error) : Route::refused;
     }
-    if (is_spread(spec)) return fan_out(client, command, args);
+    if (spec.spread == Spread::by_keys) return fan_out(client, command, args);
     const auto first = std::ranges::find_if(uses, &SlotUse::written);
     const SlotId lead = first != uses.end() ? first->slot : uses.front().slot;
     if (std::ranges::any_of(uses, [&](const SlotUse& use) { return use.written && use.slot != lead; })) {

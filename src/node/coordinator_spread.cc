@@ -19,19 +19,6 @@
 #include "node/worker_core.h"
 
 namespace torc {
-namespace {
-
-struct Spread {
-    std::string_view name;
-    GatherKind kind;
-    size_t words_per_key;
-};
-constexpr Spread kSpreads[] = {
-    {"mget", GatherKind::elements, 1}, {"mset", GatherKind::ok, 2},    {"del", GatherKind::sum, 1},
-    {"unlink", GatherKind::sum, 1},    {"exists", GatherKind::sum, 1}, {"touch", GatherKind::sum, 1},
-};
-
-}  // namespace
 
 std::shared_ptr<Gather> Coordinator::gather(ClientCore& client, GatherKind kind) {
     const ReplyTicket ticket(client.replies, client.replies->push_pending({}, 0, 0, client.reply_is_muted));
@@ -59,26 +46,22 @@ void Coordinator::send_part(ClientCore& client, const std::shared_ptr<Gather>& g
     send_errand(std::move(errand));
 }
 
-bool Coordinator::is_spread(const CommandSpec& spec) {
-    return std::ranges::find(kSpreads, spec.name, &Spread::name) != std::end(kSpreads);
-}
-
 Coordinator::Route Coordinator::fan_out(ClientCore& client, const Prepared& command, Args args) {
     const CommandSpec& spec = *command.spec;
-    const Spread* const spread = std::ranges::find(kSpreads, spec.name, &Spread::name);
-    if ((args.size() - 1) % spread->words_per_key != 0) return Route::here;  // the command itself says so
+    const auto words_per_key = static_cast<size_t>(spec.keys.front().step);
+    if ((args.size() - 1) % words_per_key != 0) return Route::here;  // the command itself says so
     if ((spec.flags & kWrite) != 0 && !client.cluster.reads.empty()) return wait_for_replies(client);
     std::map<SlotId, std::vector<size_t>> by_slot;  // places of keys
-    for (size_t i = 1; i < args.size(); i += spread->words_per_key)
-        by_slot[key_slot(args[i])].push_back((i - 1) / spread->words_per_key);
-    const auto whole = gather(client, spread->kind);
+    for (size_t i = 1; i < args.size(); i += words_per_key)
+        by_slot[key_slot(args[i])].push_back((i - 1) / words_per_key);
+    const auto whole = gather(client, spec.gather);
     std::vector<Errand> errands;
     for (const auto& [slot, places] : by_slot) {
         Errand errand;
         std::vector<std::string_view> words = {args[0]};
         for (const size_t place : places)
-            for (size_t w = 0; w < spread->words_per_key; ++w)
-                words.push_back(args[1 + place * spread->words_per_key + w]);
+            for (size_t w = 0; w < words_per_key; ++w)
+                words.push_back(args[1 + place * words_per_key + w]);
         errand.commands.add(words);
         errand.write = (spec.flags & kWrite) != 0;
         errand.resendable = is_resendable(spec);
@@ -108,19 +91,19 @@ Coordinator::Route Coordinator::fan_out(ClientCore& client, const Prepared& comm
 
 Coordinator::Route Coordinator::route_whole_cluster(ClientCore& client, const Prepared& command, Args args,
                                                     std::string& error) {
-    const std::string_view name = command.spec->name;
-    if (client.feeder != nullptr || name == "replicaof" || name == "slaveof") return Route::here;
-    if (name == "swapdb") {
-        error = "ERR SWAPDB is not allowed in cluster mode";
+    const CommandSpec& spec = *command.spec;
+    if (client.feeder != nullptr || spec.spread == Spread::this_node) return Route::here;
+    if (spec.spread == Spread::refused) {
+        error = fmt::format("ERR {} is not allowed in cluster mode", upper_case(spec.name));
         return Route::refused;
     }
     if (topology_->ring->state().members.empty()) {
         error = "CLUSTERDOWN This node has not joined a cluster yet";
         return Route::refused;
     }
-    const bool walks = name == "scan" || name == "keys" || name == "randomkey" || name == "dbsize";
+    const bool walks = spec.spread == Spread::to_nodes || spec.spread == Spread::by_cursor;
     if (walks && worker_.node.config.live.scope_is_node()) return Route::here;
-    if (name == "scan") {
+    if (spec.spread == Spread::by_cursor) {
         unsigned slot = 0;
         std::from_chars(args[1].data(), args[1].data() + args[1].size(), slot);
         const ShardId shard = shard_of(static_cast<SlotId>(slot % kSlots));
@@ -132,11 +115,11 @@ Coordinator::Route Coordinator::route_whole_cluster(ClientCore& client, const Pr
         errand.shard = shard;
         return forward(client, std::move(errand));
     }
-    if (name == "flushall" || name == "flushdb") {
+    if (spec.spread == Spread::flush) {
         if (args.size() > 2 || (args.size() == 2 && !word_is(args[1], "sync") && !word_is(args[1], "async")))
             return Route::here;  // refused there, before anything is done
         if (!client.cluster.reads.empty()) return wait_for_replies(client);
-        const auto whole = gather(client, GatherKind::ok);
+        const auto whole = gather(client, spec.gather);
         for (unsigned shard = 0; shard < kShards; ++shard) (void)whole->expect();
         for (unsigned shard = 0; shard < kShards; ++shard) {
             Errand errand;
@@ -147,9 +130,6 @@ Coordinator::Route Coordinator::route_whole_cluster(ClientCore& client, const Pr
         }
         return Route::elsewhere;
     }
-    const GatherKind kind = name == "keys"        ? GatherKind::together
-                            : name == "randomkey" ? GatherKind::any
-                                                  : GatherKind::sum;
     if (!walks || is_alone()) return Route::here;
     std::set<NodeId> nodes;
     for (unsigned shard = 0; shard < kShards; ++shard) {
@@ -161,7 +141,7 @@ Coordinator::Route Coordinator::route_whole_cluster(ClientCore& client, const Pr
         }
         nodes.insert(owner);
     }
-    const auto whole = gather(client, kind);
+    const auto whole = gather(client, spec.gather);
     for (size_t i = 0; i < nodes.size(); ++i) (void)whole->expect();
     size_t part = 0;
     for (const NodeId node : nodes) {

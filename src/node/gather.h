@@ -9,18 +9,10 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "commands/command.h"
 #include "node/reply_queue.h"
 
 namespace torc {
-
-enum class GatherKind : uint8_t {
-    elements,  // arrays, their elements put back at their places (MGET)
-    sum,       // integers (DEL, EXISTS, DBSIZE ...)
-    ok,        // all +OK (MSET, FLUSHALL)
-    together,  // arrays of names, each name once (KEYS)
-    any,       // one that isn't null, by chance (RANDOMKEY)
-    least,     // integers, or arrays of as many: the least of each (WAIT)
-};
 
 class Gather : public std::enable_shared_from_this<Gather> {
   public:

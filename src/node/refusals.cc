@@ -26,9 +26,8 @@ std::string unknown_command(Args args) {
 }
 
 std::string unknown_subcommand(const CommandSpec& container, Args args) {
-    std::string upper(container.name);
-    for (char& c : upper) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-    return fmt::format("ERR unknown subcommand '{}'. Try {} HELP.", shown(args[1], 128), upper);
+    return fmt::format("ERR unknown subcommand '{}'. Try {} HELP.", shown(args[1], 128),
+                       upper_case(container.name));
 }
 
 bool is_web_request(Args args) {

@@ -99,7 +99,7 @@ std::string ScriptRun::refusal_of(const CommandSpec& spec, Args words) {
 }
 
 std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) const {
-    if ((spec.flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0 || spec.name == "dbsize")
+    if (spans_keyspace(spec))
         return "ERR Scripts on a cluster can't use commands that walk the whole keyspace";
     std::vector<KeyPosition>& positions = client_.worker.key_positions;
     positions.clear();

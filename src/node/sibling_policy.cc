@@ -8,8 +8,7 @@
 namespace torc {
 
 bool answers_with_siblings(WorkerCore& worker, const CommandSpec& spec, Args args, ReplyWriter& reply) {
-    if ((spec.flags & kReadonly) == 0 || spec.name == "torc.get" || spec.name == "torc.siblings")
-        return false;
+    if ((spec.flags & (kReadonly | kShowsSiblings)) != kReadonly) return false;
     worker.key_positions.clear();
     if (!find_keys(spec, args, worker.key_positions)) return false;
     for (const KeyPosition& position : worker.key_positions) {

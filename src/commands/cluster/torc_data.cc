@@ -78,9 +78,9 @@ constexpr KeySpec kUnknowable[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate | 
 constexpr uint64_t kReadFast = kCatRead | kCatString | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    {"torc.get", 2, kReadonly | kFast, kReadFast, kReads, get},
+    {"torc.get", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kReads, get},
     {"torc.set", -5, kWrite | kDenyOom, kCatWrite | kCatString | kCatSlow, kUpdates, set},
-    {"torc.siblings", 2, kReadonly | kFast, kReadFast, kCounts, siblings},
+    {"torc.siblings", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kCounts, siblings},
     {"torc.with",
      -2,
      kNoScript | kLoading | kStale | kMovableKeys | kNoMandatoryKeys,

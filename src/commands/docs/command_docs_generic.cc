@@ -19,8 +19,7 @@ constexpr CommandDoc kDocs[] = {
                    "holds a value other than a string, the individual complexity for this key is "
                    "O(M) where M is the number of elements in the list, set, sorted set or hash. "
                    "Removing a single key that holds a string value is O(1).",
-     .arguments = "key:key@0*",
-     .tips = "request_policy:multi_shard response_policy:agg_sum"},
+     .arguments = "key:key@0*"},
     {.name = "dump",
      .summary = "Tells the value of a key in a form that RESTORE takes.",
      .since = "2.6.0",
@@ -35,7 +34,6 @@ constexpr CommandDoc kDocs[] = {
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of keys to check.",
      .arguments = "key:key@0*",
-     .tips = "request_policy:multi_shard response_policy:agg_sum",
      .history = "3.0.3 Accepts multiple `key` arguments."},
     {.name = "expire",
      .summary = "Makes a key expire after so many seconds.",
@@ -60,7 +58,7 @@ constexpr CommandDoc kDocs[] = {
      .complexity = "O(N) with N being the number of keys in the database, under the assumption that "
                    "the key names in the database and the given pattern have limited length.",
      .arguments = "pattern:pattern",
-     .tips = "request_policy:all_shards nondeterministic_output_order"},
+     .tips = "nondeterministic_output_order"},
     {.name = "migrate",
      .summary = "Refused: DUMP and RESTORE do it in steps.",
      .since = "2.6.0",
@@ -135,7 +133,7 @@ constexpr CommandDoc kDocs[] = {
      .summary = "Tells any one key.",
      .since = "1.0.0",
      .complexity = "O(1)",
-     .tips = "request_policy:all_shards nondeterministic_output"},
+     .tips = "nondeterministic_output"},
     {.name = "rename",
      .summary = "Gives a key another name, replacing the key that had it.",
      .since = "1.0.0",
@@ -179,8 +177,7 @@ constexpr CommandDoc kDocs[] = {
      .summary = "Marks keys as used just now, and counts those that exist.",
      .since = "3.2.1",
      .complexity = "O(N) where N is the number of keys that will be touched.",
-     .arguments = "key:key@0*",
-     .tips = "request_policy:multi_shard response_policy:agg_sum"},
+     .arguments = "key:key@0*"},
     {.name = "ttl",
      .summary = "Tells in how many seconds a key expires.",
      .since = "1.0.0",
@@ -199,8 +196,7 @@ constexpr CommandDoc kDocs[] = {
      .complexity = "O(1) for each key removed regardless of its size. Then the command does O(N) "
                    "work in a different thread in order to reclaim memory, where N is the number of "
                    "allocations the deleted objects where composed of.",
-     .arguments = "key:key@0*",
-     .tips = "request_policy:multi_shard response_policy:agg_sum"},
+     .arguments = "key:key@0*"},
     {.name = "wait",
      .summary = "Waits until replicas have this connection's writes.",
      .since = "3.0.0",

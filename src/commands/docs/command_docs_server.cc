@@ -89,8 +89,7 @@ constexpr CommandDoc kDocs[] = {
     {.name = "dbsize",
      .summary = "Counts the keys of the database.",
      .since = "1.0.0",
-     .complexity = "O(1)",
-     .tips = "request_policy:all_shards response_policy:agg_sum"},
+     .complexity = "O(1)"},
     {.name = "debug",
      .summary = "Tools for tests.",
      .since = "1.0.0",
@@ -106,7 +105,6 @@ constexpr CommandDoc kDocs[] = {
      .since = "1.0.0",
      .complexity = "O(N) where N is the total number of keys in all databases",
      .arguments = "async:oneof?(async!+4.0.0 sync!+6.2.0)",
-     .tips = "request_policy:all_shards response_policy:all_succeeded",
      .history = "4.0.0 Added the `ASYNC` flushing mode modifier.\n"
                 "6.2.0 Added the `SYNC` flushing mode modifier."},
     {.name = "flushdb",
@@ -114,7 +112,6 @@ constexpr CommandDoc kDocs[] = {
      .since = "1.0.0",
      .complexity = "O(N) where N is the number of keys in the selected database",
      .arguments = "async:oneof?(async!+4.0.0 sync!+6.2.0)",
-     .tips = "request_policy:all_shards response_policy:all_succeeded",
      .history = "4.0.0 Added the `ASYNC` flushing mode modifier.\n"
                 "6.2.0 Added the `SYNC` flushing mode modifier."},
     {.name = "info",

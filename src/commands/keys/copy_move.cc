@@ -80,7 +80,8 @@ constexpr uint64_t kWriteSlow = kCatKeyspace | kCatWrite | kCatSlow;
 constexpr CommandSpec kCommands[] = {
     {"copy", -3, kWrite | kDenyOom | kOtherDb, kWriteSlow, kCopies, copy},
     {"move", 3, kWrite | kFast | kOtherDb, kWriteFast, kMoves, move},
-    {"swapdb", 3, kWrite | kFast | kLocksAll, kWriteFast | kCatDangerous, {}, swapdb},
+    on_cluster({"swapdb", 3, kWrite | kFast | kLocksAll, kWriteFast | kCatDangerous, {}, swapdb},
+               Spread::refused),
 };
 
 }  // namespace

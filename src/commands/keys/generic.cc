@@ -72,13 +72,15 @@ constexpr uint64_t kWriteFast = kCatKeyspace | kCatWrite | kCatFast;
 constexpr uint64_t kWriteSlow = kCatKeyspace | kCatWrite | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
-    {"del", -2, kWrite, kWriteSlow, kRemoves, del},
-    {"exists", -2, kReadonly | kFast, kReadFast, kAsksMany, exists},
+    on_cluster({"del", -2, kWrite, kWriteSlow, kRemoves, del}, Spread::by_keys, GatherKind::sum),
+    on_cluster({"exists", -2, kReadonly | kFast, kReadFast, kAsksMany, exists},
+               Spread::by_keys, GatherKind::sum),
     {"rename", 3, kWrite, kWriteSlow, kRenames, rename},
     {"renamenx", 3, kWrite | kFast, kWriteFast, kRenamesNew, renamenx},
-    {"touch", -2, kReadonly | kFast, kReadFast, kAsksMany, touch},
+    on_cluster({"touch", -2, kReadonly | kFast, kReadFast, kAsksMany, touch},
+               Spread::by_keys, GatherKind::sum),
     {"type", 2, kReadonly | kFast, kReadFast, kAsks, type},
-    {"unlink", -2, kWrite | kFast, kWriteFast, kRemoves, del},
+    on_cluster({"unlink", -2, kWrite | kFast, kWriteFast, kRemoves, del}, Spread::by_keys, GatherKind::sum),
 };
 
 }  // namespace

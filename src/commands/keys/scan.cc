@@ -72,9 +72,11 @@ void randomkey(Call& call) {
 constexpr uint64_t kReadSlow = kCatKeyspace | kCatRead | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
-    {"keys", 2, kReadonly | kLocksAll, kReadSlow | kCatDangerous, {}, keys},
-    {"randomkey", 1, kReadonly | kLocksRandom, kReadSlow, {}, randomkey},
-    {"scan", -2, kReadonly | kLocksScan, kReadSlow, {}, scan},
+    on_cluster({"keys", 2, kReadonly | kLocksAll, kReadSlow | kCatDangerous, {}, keys},
+               Spread::to_nodes, GatherKind::together),
+    on_cluster({"randomkey", 1, kReadonly | kLocksRandom, kReadSlow, {}, randomkey},
+               Spread::to_nodes, GatherKind::any),
+    on_cluster({"scan", -2, kReadonly | kLocksScan, kReadSlow, {}, scan}, Spread::by_cursor),
 };
 
 }  // namespace

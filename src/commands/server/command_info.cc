@@ -183,10 +183,23 @@ void reply_key_spec(ReplyWriter& reply, const KeySpec& keys) {
     reply_find_keys(reply, keys);
 }
 
-void reply_tips(ReplyWriter& reply, std::string_view name) {
+/// A client that spreads the command by itself does it as a node would. Returns how many were written.
+size_t reply_spread_tips(ReplyWriter& reply, const CommandSpec& spec) {
+    if (spec.spread == Spread::by_keys)
+        reply.bulk("request_policy:multi_shard");
+    else if (spec.spread == Spread::to_nodes || spec.spread == Spread::flush)
+        reply.bulk("request_policy:all_shards");
+    else
+        return 0;
+    if (spec.gather != GatherKind::sum && spec.gather != GatherKind::ok) return 1;
+    reply.bulk(spec.gather == GatherKind::sum ? "response_policy:agg_sum" : "response_policy:all_succeeded");
+    return 2;
+}
+
+void reply_tips(ReplyWriter& reply, const CommandSpec& spec, std::string_view name) {
     const CommandDoc* doc = find_command_doc(name);
     const size_t mark = reply.begin_deferred();
-    size_t count = 0;
+    size_t count = reply_spread_tips(reply, spec);
     std::string_view rest = doc == nullptr ? std::string_view() : doc->tips;
     while (!rest.empty()) {
         const size_t end = std::min(rest.find(' '), rest.size());
@@ -247,7 +260,7 @@ void reply_command_info(ReplyWriter& reply, const CommandSpec& spec, std::string
     reply.integer(range.last);
     reply.integer(range.step);
     reply_bits(reply, spec.categories, kCategoryNames, "@");
-    reply_tips(reply, name);
+    reply_tips(reply, spec, name);
     reply.set(spec.keys.size());
     for (const KeySpec& keys : spec.keys) reply_key_spec(reply, keys);
     if (spec.subcommands.empty()) return reply.set(0);

@@ -157,14 +157,15 @@ constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 constexpr uint64_t kFollowing = kAdmin | kNoScript | kStale | kNoAsyncLoading | kLocksAll;
 
 constexpr CommandSpec kCommands[] = {
-    {"dbsize", 1, kReadonly | kFast, kCatKeyspace | kCatRead | kCatFast, {}, dbsize},
+    on_cluster({"dbsize", 1, kReadonly | kFast, kCatKeyspace | kCatRead | kCatFast, {}, dbsize},
+               Spread::to_nodes, GatherKind::sum),
     {"failover", -1, kAdmin | kNoScript | kStale, kAdminSlow, {}, failover},
-    {"flushall", -1, kFlushes, kFlushing, {}, flushall},
-    {"flushdb", -1, kFlushes, kFlushing, {}, flushdb},
+    on_cluster({"flushall", -1, kFlushes, kFlushing, {}, flushall}, Spread::flush, GatherKind::ok),
+    on_cluster({"flushdb", -1, kFlushes, kFlushing, {}, flushdb}, Spread::flush, GatherKind::ok),
     {"monitor", 1, kAdmin | kNoScript | kLoading | kStale, kAdminSlow, {}, monitor},
-    {"replicaof", 3, kFollowing, kAdminSlow, {}, replicaof},
+    on_cluster({"replicaof", 3, kFollowing, kAdminSlow, {}, replicaof}, Spread::this_node),
     {"role", 1, kNoScript | kLoading | kStale | kFast, kCatAdmin | kCatFast | kCatDangerous, {}, role},
-    {"slaveof", 3, kFollowing, kAdminSlow, {}, replicaof},
+    on_cluster({"slaveof", 3, kFollowing, kAdminSlow, {}, replicaof}, Spread::this_node),
     {"time", 1, kLoading | kStale | kFast, kCatFast, {}, time},
 };
 
