@@ -8,6 +8,7 @@
 #include "keyspace/cell_store.h"
 #include "keyspace/keyspace.h"
 #include "types/elements.h"
+#include "types/hash_value.h"
 #include "types/large_string.h"
 
 namespace torc {
@@ -157,7 +158,9 @@ class Loader {
             return;
         }
         const ValueType type = record->type();
-        const std::string whole = record_of_elements(type, Elements(type, record->value(), &pages).all(), true);
+        std::string whole = record_of_elements(type, Elements(type, record->value(), &pages).all(), true);
+        if (const auto end = type == ValueType::hash ? hash_end(record->value()) : std::nullopt)
+            whole = with_key_expiry(whole, end->key_expire_at_ms);
         store_.put(batch, 0, key, record, type, whole, record->expire_at_ms());
     }
 

@@ -232,7 +232,7 @@ void StoreKeyspace::copy(std::string_view from, Keyspace& target, std::string_vi
         return;
     }
     const ValueType type = source->type();
-    const int64_t expire_at_ms = source->expire_at_ms();
+    const int64_t expire_at_ms = key_expiry(source);
     const std::string record =
         with_own_pages(ref(from), *owner, static_cast<StoreKeyspace&>(target), ref(to));
     target.put(to, type, record, expire_at_ms);
@@ -247,7 +247,7 @@ void StoreKeyspace::rename(std::string_view from, std::string_view to) {
         return;
     }
     keep_past(at);
-    put(to, source->type(), source->value(), source->expire_at_ms());
+    put(to, source->type(), source->value(), key_expiry(source));
     run_.store.erase(run_.batch, physical_, at, record(at), Store::Removal::moved);
     cached_ = at;
     cached_record_ = nullptr;

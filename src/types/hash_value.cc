@@ -38,14 +38,15 @@ HashValue::HashValue(std::string_view record_bytes, int64_t now_ms, PageSet* pag
       now_ms_(now_ms) {
     if (names_pages(record_bytes)) {
         TORC_CHECK(pages != nullptr);
-        paged_ = std::make_unique<HashedPages<HashValue>>(*pages, record_bytes);
+        open_pages(*pages, record_bytes);
         return;
     }
     if (expiring()) stale_ = load_le<int64_t>(bytes_.data() + kFirstExpiryAt) <= now_ms;
 }
 
 size_t HashValue::size() const {
-    if (paged_ != nullptr) return paged_->size();
+    if (paged_ != nullptr)
+        return paged_->size() - (expiries_ != nullptr ? expiries_->expired_by(now_ms_) : 0);
     if (__builtin_expect(!stale_, 1)) return stored_fields();
     size_t count = 0;
     walk([&](const HashField&) { ++count; });
@@ -87,7 +88,10 @@ size_t HashValue::offset_of(std::string_view name) {
 }
 
 std::optional<HashField> HashValue::find(std::string_view name) {
-    if (paged_ != nullptr) return paged_->find(name).find(name);
+    if (paged_ != nullptr) {
+        const auto field = paged_->find(name).find(name);
+        return field && expiries_ != nullptr ? with_expiry(*field) : field;
+    }
     const size_t at = offset_of(name);
     if (at == 0) return std::nullopt;
     const Entry entry = entry_at(at);
@@ -167,22 +171,6 @@ void HashValue::make_expiring() {
     index_.clear();
 }
 
-void HashValue::move_to_pages(PageSet& pages) {
-    auto paged = std::make_unique<HashedPages<HashValue>>(pages);
-    walk([&](const HashField& field) {
-        paged->change(field.name, [&](HashValue& page) { return page.put(field.name, field.value); });
-    });
-    paged_ = std::move(paged);
-}
-
-/// Fields that expire need one record, which tells when the next does.
-void HashValue::leave_pages() {
-    HashValue one({}, now_ms_);
-    one.outgrow();
-    walk([&](const HashField& field) { one.put(field.name, field.value); });
-    *this = std::move(one);
-}
-
 /// One that isn't there.
 void HashValue::append(const HashField& field) {
     const size_t end = bytes_.size();
@@ -193,9 +181,7 @@ void HashValue::append(const HashField& field) {
 }
 
 bool HashValue::put(std::string_view name, std::string_view value, int64_t expire_at_ms) {
-    if (paged_ != nullptr && expire_at_ms != kNoExpiry) leave_pages();
-    if (paged_ != nullptr)
-        return paged_->change(name, [&](HashValue& page) { return page.put(name, value); });
+    if (paged_ != nullptr) return put_in_pages({name, value, expire_at_ms});
     begin_change();
     if (expire_at_ms != kNoExpiry && !expiring()) make_expiring();
     const size_t at = offset_of(name);
@@ -211,8 +197,10 @@ bool HashValue::put(std::string_view name, std::string_view value, int64_t expir
 }
 
 void HashValue::set_expiry(std::string_view name, int64_t at_ms) {
-    if (paged_ != nullptr && at_ms == kNoExpiry) return;
-    if (paged_ != nullptr) leave_pages();
+    if (paged_ != nullptr) {
+        set_expiry_in_pages(name, at_ms);
+        return;
+    }
     begin_change();
     if (!expiring()) {
         if (at_ms == kNoExpiry) return;
@@ -226,7 +214,7 @@ void HashValue::set_expiry(std::string_view name, int64_t at_ms) {
 }
 
 bool HashValue::erase(std::string_view name) {
-    if (paged_ != nullptr) return paged_->change(name, [&](HashValue& page) { return page.erase(name); });
+    if (paged_ != nullptr) return erase_in_pages(name);
     const size_t found = offset_of(name);
     if (found == 0 || gone(entry_at(found))) return false;
     const bool moves = stale_;  // when the expired fields before it go
@@ -239,13 +227,7 @@ bool HashValue::erase(std::string_view name) {
 }
 
 std::vector<HashField> HashValue::fields_at(std::span<const uint64_t> places) const {
-    if (paged_ != nullptr) {
-        std::vector<HashField> chosen;
-        paged_->choose(places, [&](const HashValue& page, uint64_t index) {
-            chosen.push_back(page.fields_at(std::span(&index, 1))[0]);
-        });
-        return chosen;
-    }
+    if (paged_ != nullptr) return choose_in_pages(places);
     std::vector<uint32_t> order(places.size());
     std::iota(order.begin(), order.end(), 0);
     std::sort(order.begin(), order.end(), [&](uint32_t a, uint32_t b) { return places[a] < places[b]; });
@@ -291,7 +273,7 @@ void HashValue::note_expiries() {
 }
 
 std::string_view HashValue::bytes() {
-    if (paged_ != nullptr) return paged_->record(kOutgrown);
+    if (paged_ != nullptr) return record_of_pages();
     if (changed_ && expiring()) note_expiries();
     return bytes_.view();
 }

@@ -4,8 +4,8 @@
 //   [no field expires before 8][the last one does at 8, -1: never][expiry of the key itself 8]
 //   then for each field: [length of name][length of value][its expiry 8, if fields expire][name][value]
 //
-//   layout: bit 0 the fields are in pages (hashed_pages.h; never when some expire) | bit 1 redis-server would
-//   have left its compact encoding | bit 2 fields expire
+//   layout: bit 0 the fields are in pages (hashed_pages.h; field_expiries.h if some expire) | bit 1
+//   redis-server would have left its compact encoding | bit 2 fields expire
 //
 // Integers are little-endian, lengths as in element_length.h, times in ms since 1970, -1 for never.
 //
@@ -27,6 +27,7 @@
 #include "types/element_hash.h"
 #include "types/element_index.h"
 #include "types/element_length.h"
+#include "types/field_expiries.h"
 #include "types/hashed_pages.h"
 #include "types/value_bytes.h"
 
@@ -71,13 +72,7 @@ class HashValue {
     /// visit(const HashField&) for each, in order.
     template <class Visit>
     void walk(const Visit& visit) const {
-        if (paged_ != nullptr) {
-            paged_->walk_pages(0, kScanPlaces, [&](const HashValue& page) {
-                page.walk_record(visit);
-                return true;
-            });
-            return;
-        }
+        if (paged_ != nullptr) return walk_pages(0, kScanPlaces, visit);
         walk_record(visit);
     }
     /// The fields at these places of walk(), in the order asked for. places[i] < size().
@@ -86,18 +81,14 @@ class HashValue {
     /// along is visited by a whole round, whatever comes and goes meanwhile.
     template <class Visit>
     uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit) const {
-        const ScanStep step(cursor, count, size());
+        const ScanStep step(cursor, count, paged_ != nullptr ? paged_->size() : size());
         const auto visit_some = [&](const HashField& field) {
             if (step.has(field.name)) visit(field);
         };
-        if (paged_ == nullptr) {
-            walk(visit_some);
-            return step.next;
-        }
-        paged_->walk_pages(step.from, step.next == 0 ? kScanPlaces : step.next, [&](const HashValue& page) {
-            page.walk_record(visit_some);
-            return true;
-        });
+        if (paged_ == nullptr)
+            walk_record(visit_some);
+        else
+            walk_pages(step.from, step.next == 0 ? kScanPlaces : step.next, visit_some);
         return step.next;
     }
 
@@ -107,11 +98,10 @@ class HashValue {
     /// As OBJECT ENCODING tells it.
     std::string_view encoding() const;
 
-    /// From a size on at which a change costs less in pages. (With an expiry of its own for each field it
-    /// stays one record.)
+    /// From a size on at which a change costs less in pages.
     bool wants_pages() const {
         constexpr size_t kMostInRecord = 4000;
-        return paged_ == nullptr && outgrown() && !expiring() && bytes_.size() > kMostInRecord;
+        return paged_ == nullptr && outgrown() && bytes_.size() > kMostInRecord;
     }
     void move_to_pages(PageSet& pages);
 
@@ -126,7 +116,9 @@ class HashValue {
     friend bool has_expiring_fields(std::string_view record_bytes);
 
     static constexpr unsigned char kOutgrown = 2, kExpiring = 4;
-    static constexpr size_t kCountAt = 1, kFirstExpiryAt = 5, kLastExpiryAt = 13, kKeyExpiryAt = 21;
+    static constexpr size_t kCountAt = 1, kFirstExpiryAt = 5;
+    static constexpr size_t kLastExpiryAt = FieldExpiries::kLastExpiryAt;
+    static constexpr size_t kKeyExpiryAt = FieldExpiries::kKeyExpiryAt;
     static constexpr size_t kPlainHeader = 5, kExpiringHeader = 29;
 
     struct Entry {
@@ -148,9 +140,9 @@ class HashValue {
     bool expiring() const { return (layout() & kExpiring) != 0; }
     size_t begin() const { return expiring() ? kExpiringHeader : kPlainHeader; }
     size_t stored_fields() const { return load_le<uint32_t>(bytes_.data() + kCountAt); }
+    bool has_come(int64_t at_ms) const { return at_ms != kNoExpiry && at_ms <= now_ms_; }
     bool gone(const Entry& entry) const {
-        return __builtin_expect(stale_, 0) && entry.field.expire_at_ms != kNoExpiry &&
-               entry.field.expire_at_ms <= now_ms_;
+        return __builtin_expect(stale_, 0) && has_come(entry.field.expire_at_ms);
     }
     Entry entry_at(size_t offset) const {
         const char* const start = bytes_.data() + offset;
@@ -178,9 +170,33 @@ class HashValue {
     size_t entry_size(std::string_view name, std::string_view value) const;
     void add_to_count(int by);
     void note_expiries();
-    void leave_pages();
 
-    std::unique_ptr<HashedPages<HashValue>> paged_;
+    // ---- in pages (hash_value_pages.cc)
+    using Pages = HashedPages<HashValue>;
+    template <class Visit>
+    void walk_pages(uint64_t from, uint64_t end, const Visit& visit) const {
+        paged_->walk_pages(from, end, [&](const HashValue& page) {
+            page.walk_record([&](const HashField& field) {
+                if (expiries_ == nullptr)
+                    visit(field);
+                else if (const auto live = with_expiry(field))
+                    visit(*live);
+            });
+            return true;
+        });
+    }
+    void open_pages(PageSet& pages, std::string_view record);
+    std::string_view record_of_pages();
+    /// Of a page's field; null when it has expired.
+    std::optional<HashField> with_expiry(HashField field) const;
+    bool put_in_pages(const HashField& field);
+    int64_t set_expiry_in_pages(std::string_view name, int64_t at_ms);
+    bool erase_in_pages(std::string_view name);
+    void drop_some_expired();
+    std::vector<HashField> choose_in_pages(std::span<const uint64_t> places) const;
+
+    std::unique_ptr<FieldExpiries> expiries_;  // of one in pages, from its first expiry on
+    std::unique_ptr<Pages> paged_;
     ValueBytes bytes_;
     ElementIndex index_;
     int64_t now_ms_;

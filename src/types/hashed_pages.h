@@ -79,6 +79,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         return {record_.data(), record_.size()};
     }
     State state() const { return {buckets_, elements_, weight_}; }
+    PageSet& pages() const { return pages_; }
 
     uint64_t size() const { return elements_; }
 
@@ -135,11 +136,13 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     /// may come twice: equal places are one element, others are others. visit(Bucket&, index in it).
     template <class Visit>
     void choose(std::span<const uint64_t> places, const Visit& visit) const {
-        const std::vector<Found> found = places.size() < buckets_ ? draw(places) : count_to(places);
-        for (const Found& each : found) {
-            Bucket bucket(pages_.read(each.page));
-            visit(bucket, each.index);
-        }
+        if (places.size() >= buckets_) return visit_found(count_to(places), visit);
+        choose_among(places, [](const Bucket&, uint64_t) { return true; }, visit);
+    }
+    /// The same of those for which counts(Bucket&, index in it) holds: many more than there are places.
+    template <class Counts, class Visit>
+    void choose_among(std::span<const uint64_t> places, const Counts& counts, const Visit& visit) const {
+        visit_found(draw(places, counts), visit);
     }
 
   private:
@@ -157,6 +160,14 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         PageNumber page = 0;
         uint64_t index = 0;
     };
+
+    template <class Visit>
+    void visit_found(const std::vector<Found>& found, const Visit& visit) const {
+        for (const Found& each : found) {
+            Bucket bucket(pages_.read(each.page));
+            visit(bucket, each.index);
+        }
+    }
 
     /// Draws an element that may be there, each with the same chance: a page by its share of the order, and
     /// as many indexes as it has elements, but for one page in very many.
@@ -183,7 +194,8 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     };
 
     /// Few of many: again and again until there's such an element.
-    std::vector<Found> draw(std::span<const uint64_t> places) const {
+    template <class Counts>
+    std::vector<Found> draw(std::span<const uint64_t> places, const Counts& counts) const {
         Rng rng(pages_.luck());
         const Draw draw_one(*this);
         std::unordered_map<uint64_t, size_t> first;
@@ -200,7 +212,8 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
             }
         };
         const auto is_there = [&](const Found& drawn) {
-            return drawn.index < Bucket(read_drawn(drawn.page)).size();
+            const Bucket bucket(read_drawn(drawn.page));
+            return drawn.index < bucket.size() && counts(bucket, drawn.index);
         };
         if (places.size() == 1) {
             Found drawn;

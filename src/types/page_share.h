@@ -1,5 +1,4 @@
-// One of two containers in the pages of one collection: the first has the even numbers, the second the odd
-// ones.
+// One of two containers in the pages of one collection: each has every other number.
 #pragma once
 
 #include "types/page_set.h"
@@ -8,7 +7,8 @@ namespace torc {
 
 class PageShare final : public PageSet {
   public:
-    PageShare(PageSet& all, PageNumber first) : all_(all), first_(first) {}
+    /// Its pages below `kept` have their own numbers, the next one has `first`.
+    PageShare(PageSet& all, PageNumber first, PageNumber kept = 0) : all_(all), first_(first), kept_(kept) {}
 
     uint64_t collection() const override { return all_.collection(); }
     std::string_view read(PageNumber page) override { return all_.read(number(page)); }
@@ -24,10 +24,10 @@ class PageShare final : public PageSet {
     void fetch_too(PageNumber page) override { all_.fetch_too(number(page)); }
 
   private:
-    PageNumber number(PageNumber page) const { return page * 2 + first_; }
+    PageNumber number(PageNumber page) const { return page < kept_ ? page : (page - kept_) * 2 + first_; }
 
     PageSet& all_;
-    PageNumber first_;
+    PageNumber first_, kept_;
 };
 
 }  // namespace torc

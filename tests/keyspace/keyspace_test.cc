@@ -77,6 +77,24 @@ TEST_F(HashKeys, GoWithTheirLastField) {
     EXPECT_EQ(client("HLEN g"), ":0\r\n");
 }
 
+TEST_F(HashKeys, InPagesKeepTheirFieldsExpiryApartFromTheirOwn) {
+    start();
+    Connection& client = connect();
+    for (int i = 0; i < 1000; ++i) client(fmt::format("HSETEX {{t}}a PX {} FIELDS 1 field{} v", 1000 + i, i));
+    EXPECT_EQ(client("RENAME {t}a {t}b"), "+OK\r\n");
+    EXPECT_EQ(client("COPY {t}b copy"), ":1\r\n");
+    EXPECT_EQ(client("PTTL {t}b"), ":-1\r\n");
+    EXPECT_EQ(client("PTTL copy"), ":-1\r\n");
+    EXPECT_EQ(client("PEXPIRE copy 9000"), ":1\r\n");
+    clock.advance_ms(1499);
+    EXPECT_EQ(client("HLEN {t}b"), ":500\r\n");
+    EXPECT_EQ(client("HPERSIST copy FIELDS 2 field499 field500"), "*2\r\n:-2\r\n:1\r\n");
+    clock.advance_ms(501);
+    EXPECT_EQ(client("EXISTS {t}b"), ":0\r\n");
+    EXPECT_EQ(client("HKEYS copy"), "*1\r\n$8\r\nfield500\r\n");
+    EXPECT_EQ(client("PTTL copy"), ":7000\r\n");
+}
+
 TEST_F(HashKeys, StayWhenAFieldDoes) {
     start();
     Connection& client = connect();

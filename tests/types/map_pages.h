@@ -66,6 +66,7 @@ class MapPages final : public PageSet {
         return bytes;
     }
     size_t size() const { return pages_.size(); }
+    PageNumber highest() const { return pages_.rbegin()->first; }
     /// Of the largest page.
     size_t largest() const {
         size_t most = 0;
