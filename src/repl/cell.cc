@@ -47,7 +47,7 @@ bool CellView::read(std::string_view bytes) {
     expire_at_ms_ = key_expire_at_ms_ = effective_expiry(*cell);
     newest_ = cell->floor;
     for (const Dot& entry : cell->context) newest_ = std::max(newest_, entry.stamp);
-    plain_ = winner != nullptr && !unseen;
+    plain_ = winner != nullptr && !unseen && !are_racing_hyperloglogs(*cell);
     exists_ = winner != nullptr || unseen;
     counter_ = !cell->totals.empty();
     return cell->collections.empty() || read_collections(*cell);
@@ -107,6 +107,7 @@ bool CellView::exists() const {
 std::string_view CellView::value(std::string& scratch) const {
     if (plain_) return winner_;
     const Cell cell = decode_valid_cell(bytes_);
+    if (are_racing_hyperloglogs(cell)) return scratch = united_hyperloglogs(cell);
     scratch.clear();
     append_shown(scratch, cell, winning_value(cell));
     return scratch;

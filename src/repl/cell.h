@@ -19,7 +19,7 @@
 // What plain commands see: the winner among the values (highest stamp, then actor, then birth; any value
 // before nil), plus the increments that neither it nor a nil beside it has seen. The key exists when there's
 // a value, or an increment that no nil has seen: a racing write never brings back what a DEL removed. A value
-// that is no number shows as it is, whatever increments raced with it.
+// that is no number shows as it is, whatever increments raced with it. Racing HyperLogLogs show as their union.
 //
 // Bytes: docs/FORMATS.md, "cells". Byte 0 is the form and flags. The usual cell, one value of one writer
 // whose dot is the whole context, is a fixed prefix of 25 bytes before the value (33 with an expiry, 41 after
@@ -64,9 +64,9 @@ class CellView {
     bool exists() const;
     /// Of what is shown: a string, or a collection, whose record is its value.
     ValueType type() const { return type_; }
-    /// The winner's bytes; for a counter the sum, formatted into `scratch`. Only when exists().
+    /// The winner's bytes; a sum or a union is made in `scratch`. Only when exists().
     std::string_view value(std::string& scratch) const;
-    /// The winner's bytes in place, when they can be shown as they are: no totals; else nothing.
+    /// The winner's bytes in place, when they can be shown as they are; else nothing.
     std::optional<std::string_view> plain_value() const;
     int64_t expire_at_ms() const;             // kNoExpiry: never
     /// What was set for the key. A hash may go before, with the last of its fields.

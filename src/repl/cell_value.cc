@@ -5,6 +5,7 @@
 #include <tuple>
 
 #include "repl/collection.h"
+#include "types/hyperloglog.h"
 
 namespace torc {
 namespace {
@@ -116,6 +117,20 @@ void append_shown(std::string& to, const Cell& cell, const Sibling* value) {
         if (add_decimal(sum, *unseen.exact)) return append_decimal(to, sum);
     }
     append_approximate(to, (rounded_base ? *rounded_base : approximate(*base)) + unseen.rounded);
+}
+
+bool are_racing_hyperloglogs(const Cell& cell) {
+    return cell.siblings.size() > 1 && std::ranges::all_of(cell.siblings, [](const Sibling& sibling) {
+        return hll::is_hyperloglog(sibling.bytes);
+    });
+}
+
+std::string united_hyperloglogs(const Cell& cell) {
+    hll::Registers registers{};
+    for (const Sibling& sibling : cell.siblings)
+        if (!hll::merge(registers, sibling.bytes)) return std::string(winning_value(cell)->bytes);
+    // Dense: all replicas show the same bytes, whatever their hll-sparse-max-bytes.
+    return hll::pack(registers, true, 0);
 }
 
 size_t drop_lowest_values(Cell& cell, size_t max) {

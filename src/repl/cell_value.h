@@ -39,4 +39,9 @@ const CollectionHead* shown_collection(const Cell& cell, std::span<const Collect
 /// The latest of the expiries; kNoExpiry when one of them is that, or there is none.
 int64_t effective_expiry(const Cell& cell);
 
+/// Several values, and each is a HyperLogLog: shown is then what has the elements of all, the highest of each
+/// register. Where the registers of one are broken, the winner.
+bool are_racing_hyperloglogs(const Cell& cell);
+std::string united_hyperloglogs(const Cell& cell);
+
 }  // namespace torc

@@ -4,6 +4,7 @@
 
 #include "repl/cell.h"
 #include "tests/repl/cell_fixture.h"
+#include "types/hyperloglog.h"
 
 namespace torc {
 namespace {
@@ -62,6 +63,23 @@ TEST_F(CellMerge, EqualStampsRankByActorThenBirth) {
     write_value(y, "", {2, 50}, "high", kNoExpiry);
     EXPECT_EQ(shown(merged(x, y)), "high");
     EXPECT_EQ(shown(merged(y, x)), "high");
+}
+
+TEST_F(CellMerge, RacingHyperLogLogsShowTheElementsOfAll) {
+    const auto with = [](std::initializer_list<std::string_view> elements) {
+        std::string bytes = hll::empty();
+        for (const std::string_view element : elements) hll::raise(bytes, hll::mark_of(element), 3000);
+        return bytes;
+    };
+    a.set(with({"both", "one"}));
+    b.set(with({"both", "other"}));
+    a.receive(b);
+    b.receive(a);
+    EXPECT_EQ(hll::count(a.get()), 3u);
+    EXPECT_EQ(a.get(), b.get());
+    c.set("text");
+    a.receive(c);
+    EXPECT_EQ(a.get(), "text");
 }
 
 TEST_F(CellMerge, History04AJoinedCellHoldsBothDotsWhateverTheirStamps) {
