@@ -11,6 +11,7 @@
 #include "repl/collection_parts.h"
 #include "repl/element_total.h"
 #include "repl/list_places.h"
+#include "repl/racing_groups.h"
 #include "repl/varint.h"
 #include "types/record_check.h"
 
@@ -71,12 +72,7 @@ void append_collection(std::string& out, ValueType type, std::span<const Atom> s
         append_write(dots, writers.index_of(atom.dot), atom);
         if (type == ValueType::list) append_place(dots, atom.place, std::exchange(place, atom.place));
     }
-    for (const Atom& atom : beside) {
-        append_write(others, writers.index_of(atom.dot), atom);
-        append_text(others, atom.element.name);
-        append_text(others, atom.element.value);
-        append_le(others, atom.element.number);
-    }
+    for (const Atom& atom : beside) append_beside(others, writers.index_of(atom.dot), atom);
     const std::string_view all_dots = dots;
     append_frame(out, {type, sum, writers.all(), shown.size(), beside.size(), others, record},
                  {&all_dots, 1});
@@ -169,7 +165,9 @@ std::vector<Atom> still_beside(const Atoms& before, std::span<const Atom> now) {
     for (const Atom& atom : before.shown) old.emplace(atom.element.name, atom.dot);
     for (const Atom& atom : now) kept.emplace(atom.element.name, atom.dot);
     for (const Atom& atom : before.beside) {
-        const auto was = old.find(atom.element.name), is = kept.find(atom.element.name);
+        const std::string_view name =
+            is_sight(before.head.type, atom) ? Elements::kGroups : atom.element.name;
+        const auto was = old.find(name), is = kept.find(name);
         if (was != old.end() && is != kept.end() && was->second == is->second) left.push_back(atom);
     }
     return left;
@@ -227,12 +225,18 @@ class Choice {
 
     /// `all`: as sorted_atoms() has them, so that of each name the last one ranks first.
     void choose(const std::vector<Atom>& all) {
+        std::span<const Atom> sights;
         for (size_t first = 0; first < all.size();) {
             size_t end = first + 1;
             while (end < all.size() && all[end].element.name == all[first].element.name) ++end;
-            choose_one({all.data() + first, end - first});
+            const std::span<const Atom> atoms(all.data() + first, end - first);
+            if (is_sight(type_, all[first]))
+                sights = atoms;
+            else
+                choose_one(atoms);
             first = end;
         }
+        if (type_ == ValueType::stream) unite_groups(shown, beside, sights, texts_);
         // Oldest first, as who adds them one by one would have them.
         std::ranges::sort(shown, [](const Atom& a, const Atom& b) {
             return std::tie(a.dot.stamp, a.dot.actor, a.dot.birth, a.element.name) <
@@ -344,10 +348,9 @@ std::optional<CollectionHead> read_collection(std::string_view bytes) {
     return head;
 }
 
-/// is_sound_collection() for what most are, with nothing beside the elements: one look at each. Nothing where
+/// is_sound_collection() for what most are, without totals: one look at each. Nothing where
 /// there's more to it.
 static std::optional<bool> is_sound_alone(const CollectionHead& head) {
-    if (head.beside != 0 || !head.beside_bytes.empty()) return std::nullopt;
     const Elements elements(head.type, head.record);
     if (elements.size() != head.elements) return false;
     uint64_t sum = 0;
@@ -364,6 +367,14 @@ static std::optional<bool> is_sound_alone(const CollectionHead& head) {
         sum ^= sum_of(atom);
         latest[writer] = std::max(latest[writer], atom.dot.stamp);
     }
+    std::vector<Atom> beside;
+    if (!read_beside(head, beside)) return false;
+    for (const Atom& other : beside) {
+        sum ^= sum_of(other);
+        Stamp& of_writer =
+            latest[static_cast<size_t>(find_entry(head.writers, other.dot) - head.writers.data())];
+        of_writer = std::max(of_writer, other.dot.stamp);
+    }
     return from.left() == 0 && sum == head.sum &&
            std::ranges::equal(latest, head.writers, {}, {}, &Dot::stamp);
 }
@@ -377,6 +388,13 @@ bool is_sound_collection(std::string_view bytes) {
     std::string again;
     append_collection(again, head->type, atoms.shown, atoms.beside, head->record);
     return again == bytes;
+}
+
+void append_beside(std::string& to, size_t writer, const Atom& atom) {
+    append_write(to, writer, atom);
+    append_text(to, atom.element.name);
+    append_text(to, atom.element.value);
+    append_le(to, atom.element.number);
 }
 
 bool read_beside(const CollectionHead& head, std::vector<Atom>& into) {
@@ -410,12 +428,15 @@ void write_whole_collection(std::string& out, std::string_view old, ValueType ty
     std::vector<Atom> beside = still_beside(before, shown);
     Texts texts;
     if (incremented) divide_incremented(before, type, *incremented, dot, shown, beside, texts);
+    if (type == ValueType::stream && shown.back().dot == dot)
+        if (const auto sight = sight_of(shown.back(), before.head.writers, texts)) beside.push_back(*sight);
     append_collection(out, type, shown, beside, record);
 }
 
 bool store_totals(std::string& out, std::string_view collection, const Dot& dot,
                   const std::function<bool(const Dot&)>& has_ended) {
     Atoms atoms(collection);
+    if (atoms.head.type == ValueType::stream) return false;  // the next command of a group stores them
     bool stores = false;
     for (Atom& shown : atoms.shown) {
         if (shown.role != Atom::Role::total) continue;

@@ -6,6 +6,7 @@
 
 #include "repl/collection_parts.h"
 #include "repl/list_places.h"
+#include "repl/racing_groups.h"
 
 namespace torc {
 namespace {
@@ -50,6 +51,7 @@ class Edit {
     bool is_list() const { return old_.type == ValueType::list; }
     bool read();
     bool read_others();
+    void renew_sight();
     bool choose_atoms();
     bool place_atoms();
     bool find_writers();
@@ -69,6 +71,9 @@ class Edit {
     Atom left_, right_;             // the neighbours of the change, where it has any
     std::string_view head_, tail_;  // dots that stay; of a list the tail is without its first one
     DotList writers_;
+    std::vector<Atom> beside_;
+    uint64_t sum_of_sights_ = 0;  // that came and went
+    Texts texts_;
 };
 
 /// Goes over the dots, once.
@@ -100,10 +105,10 @@ bool Edit::read() {
 
 /// What stands beside the record stays there. False when the change is about some of it.
 bool Edit::read_others() {
-    if (old_.beside == 0) return true;
-    std::vector<Atom> others;
-    if (!read_beside(old_, others)) return false;
-    return std::ranges::all_of(others, [&](const Atom& other) {
+    if (old_.beside != 0 && !read_beside(old_, beside_)) return false;
+    if (old_.type == ValueType::stream) renew_sight();
+    return std::ranges::all_of(beside_, [&](const Atom& other) {
+        if (other.dot == dot_) return true;  // the new sight
         const auto writer =
             std::ranges::find_if(old_.writers, [&](const Dot& w) { return same_entry(w, other.dot); });
         Stamp& latest = latest_[static_cast<size_t>(writer - old_.writers.begin())];
@@ -111,6 +116,19 @@ bool Edit::read_others() {
         return std::ranges::none_of(
             gone_, [&](const Atom& atom) { return atom.element.name == other.element.name; });
     });
+}
+
+/// It comes and goes with the groups, which are a stream's last element.
+void Edit::renew_sight() {
+    const Element& groups = now_.all().back();
+    if (groups == before_.all().back()) return;
+    std::erase_if(beside_, [&](const Atom& atom) {
+        if (!is_sight(old_.type, atom)) return false;
+        sum_of_sights_ ^= sum_of(atom);
+        return true;
+    });
+    if (const auto sight = sight_of({groups, dot_}, old_.writers, texts_))
+        sum_of_sights_ ^= sum_of(beside_.emplace_back(*sight));
 }
 
 bool Edit::choose_atoms() {
@@ -179,7 +197,7 @@ bool Edit::find_writers() {
 }
 
 void Edit::write(std::string& out) const {
-    uint64_t sum = old_.sum;
+    uint64_t sum = old_.sum ^ sum_of_sights_;
     for (const Atom& atom : gone_) sum ^= sum_of(atom);
     std::string dots;
     int64_t place = change_.first != 0 ? left_.place : 0;
@@ -194,7 +212,9 @@ void Edit::write(std::string& out) const {
     }
     if (is_list() && change_.old_end != before_.size()) add(right_);
     const std::array<std::string_view, 3> all = {head_, dots, tail_};
-    append_frame(out, {old_.type, sum, writers_, now_.size(), old_.beside, old_.beside_bytes, record_}, all);
+    std::string others;
+    for (const Atom& atom : beside_) append_beside(others, writer_of(atom.dot), atom);
+    append_frame(out, {old_.type, sum, writers_, now_.size(), beside_.size(), others, record_}, all);
 }
 
 }  // namespace

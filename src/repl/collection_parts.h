@@ -43,6 +43,8 @@ inline void read_write(ByteReader& from, std::span<const Dot> writers, uint64_t&
     into.dot.stamp = into.dot.birth + since_birth;
 }
 
+/// One that stands beside the record. `writer`: as for append_write().
+void append_beside(std::string& to, size_t writer, const Atom& atom);
 /// What stands beside the record. False when it's malformed.
 bool read_beside(const CollectionHead& head, std::vector<Atom>& into);
 

@@ -151,6 +151,11 @@ void Elements::read_stream(std::string_view record, PageSet* pages) {
     all_.push_back({kGroups, keep(stream.groups().whole())});
 }
 
+std::optional<StreamId> entry_id(const Element& element) {
+    if (element.name.size() != kIdBytes) return std::nullopt;
+    return id_at(element.name.data());
+}
+
 std::string record_of_elements(ValueType type, std::span<const Element> elements, bool outgrown) {
     switch (type) {
         case ValueType::hash:

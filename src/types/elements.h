@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <forward_list>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -22,6 +23,7 @@
 
 #include "base/types.h"
 #include "types/page_set.h"
+#include "types/stream_id.h"
 
 namespace torc {
 
@@ -49,6 +51,9 @@ class Elements {
     std::vector<Element> all_;
     std::forward_list<std::string> own_;  // what stands in the record in another way
 };
+
+/// Of a stream's element; null when it is no entry.
+std::optional<StreamId> entry_id(const Element& element);
 
 /// The record of these elements, each name once. `outgrown`: redis-server would have left its compact
 /// encoding.

@@ -144,6 +144,23 @@ bool StreamGroup::acknowledge(StreamId id) {
     return before.has_value();
 }
 
+void StreamGroup::add_late(StreamId id) {
+    give({.id = id, .deliveries = 0, .consumer = consumer(kKeeperOfLate).consumer.number});
+}
+
+std::vector<StreamId> StreamGroup::take_late(size_t most) {
+    std::vector<StreamId> ids;
+    const StreamConsumer* const keeper = find_consumer(kKeeperOfLate);
+    if (keeper == nullptr) return ids;
+    walk_pending(*keeper, {}, [&](const PendingEntry& entry) {
+        if (is_late(entry) && ids.size() < most) ids.push_back(entry.id);
+        return ids.size() < most;
+    });
+    for (const StreamId id : ids) acknowledge(id);
+    if (keeper->pending == 0) remove_consumer(kKeeperOfLate);
+    return ids;
+}
+
 // ---- all of them
 
 StreamGroups::Place StreamGroups::place_of(std::string_view name) const {

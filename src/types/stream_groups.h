@@ -80,6 +80,16 @@ class StreamGroup {
     bool acknowledge(StreamId id);
     void acknowledge_all() { pending_.clear(); }  // before the group goes
 
+    /// An entry that has come after the group had passed its id, as on a cluster after a failure. Until
+    /// somebody takes it it's pending for a consumer of this name, with no delivery.
+    static constexpr std::string_view kKeeperOfLate = "torc:late";
+    void add_late(StreamId id);
+    bool is_late(const PendingEntry& entry) const {
+        return entry.deliveries == 0 && consumer_name(entry.consumer) == kKeeperOfLate;
+    }
+    /// The first `most` of them, which are pending no more. Their keeper goes with the last.
+    std::vector<StreamId> take_late(size_t most);
+
     void use_pages(StreamPages pages) {
         if (pages && pending_.wants_pages()) pending_.move_to_pages(pages);
     }

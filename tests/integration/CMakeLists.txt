@@ -46,7 +46,7 @@ set(cluster_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py $<
 torc_test(NAME process.cluster LABELS process TIMEOUT 900 COMMAND ${cluster_test}
   three_nodes kill_one_of_five join_and_drain replace halves loss data_comes_along --seed 1)
 torc_test(NAME process.cluster_faults LABELS process TIMEOUT 900 COMMAND ${cluster_test}
-  five_nodes kill_and_restart all_at_once frozen cut_off small_disk --seed 1)
+  five_nodes kill_and_restart all_at_once frozen cut_off both_sides small_disk --seed 1)
 torc_test(NAME process.cluster_types LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/cluster_types_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.several_slots LABELS process TIMEOUT 300 COMMAND /usr/bin/python3

@@ -17,7 +17,7 @@ import sys
 import time
 import traceback
 
-from cluster_harness import Cluster, ErrorReply, Gone, Workplace, as_map
+from cluster_harness import PATIENT, Cluster, ErrorReply, Gone, Workplace, as_map
 from cluster_load import Load
 from cluster_net import Network
 
@@ -298,6 +298,19 @@ def frozen(run):
         cluster.stop()
 
 
+def kill_or_freeze(run, victim):
+    """For a moment. Returns what happened."""
+    if run.random.randrange(2) == 0:
+        victim.kill()
+        time.sleep(run.random.uniform(0.1, 2))
+        victim.start().wait_ready()
+        return f"{victim.name} was killed and is back"
+    victim.freeze()
+    time.sleep(run.random.uniform(0.6, 3))
+    victim.thaw()
+    return f"{victim.name} stood still and goes on"
+
+
 @scenario
 def deletions(run):
     """(b, c) nodes die and stand still at random; nothing that was deleted comes back"""
@@ -307,17 +320,7 @@ def deletions(run):
         with Load(cluster, run.random.random(), workers=8, steps=("delete",), allowed=("INDOUBT", "NOREPLICAS"),
                   patience=15, pace=run.pace) as load:
             for _ in run.rounds(8):
-                victim = cluster.nodes[run.random.randrange(3)]
-                if run.random.randrange(2) == 0:
-                    victim.kill()
-                    time.sleep(run.random.uniform(0.1, 2))
-                    victim.start().wait_ready()
-                    load.note(f"{victim.name} was killed and is back")
-                else:
-                    victim.freeze()
-                    time.sleep(run.random.uniform(0.6, 3))
-                    victim.thaw()
-                    load.note(f"{victim.name} stood still and goes on")
+                load.note(kill_or_freeze(run, cluster.nodes[run.random.randrange(3)]))
                 # Not how soon, but whether it's right: a busy machine may take its time.
                 cluster.wait_settled(seconds=300)
         check_all(cluster, load)
@@ -374,14 +377,20 @@ def replace(run):
         cluster.stop()
 
 
+def form_apart(cluster, network, nodes):
+    """Each node in a network namespace of its own; returns these places."""
+    places = [network.place() for _ in range(nodes)]
+    for place in places:
+        cluster.add("--protected-mode", "no", host=place.host, port=6379, prefix=place.prefix)
+    cluster.wait_settled()
+    return places
+
+
 def partitioned(run, nodes, faults, allowed, seconds, **load_options):
     """`faults`: functions of (network, places) that each begin one; after each the network heals."""
     with Workplace("net") as root, Network() as network:
         cluster = run.cluster(root)
-        places = [network.place() for _ in range(nodes)]
-        for place in places:
-            cluster.add("--protected-mode", "no", host=place.host, port=6379, prefix=place.prefix)
-        cluster.wait_settled()
+        places = form_apart(cluster, network, nodes)
         with Load(cluster, run.random.random(), allowed=allowed, stale_decisions=True, pace=run.pace,
                   **load_options) as load:
             time.sleep(1)
@@ -446,6 +455,67 @@ def halves(run):
 def loss(run):
     """(d) 30 % of all packets between nodes are lost"""
     partitioned(run, 3, (lose_a_third,), MINORITY, 10, steps=MERGEABLE, patience=20)
+
+
+@scenario
+def any_fault(run):
+    """nodes die, stand still and are cut off at random, under writes and deletions of all types"""
+    with Workplace("any") as root, Network() as network:
+        cluster = run.cluster(root, "--io-threads", "2")
+        places = form_apart(cluster, network, 3)
+        with Load(cluster, run.random.random(), steps=("delete", *4 * MERGEABLE, *8 * ["change_collection"]),
+                  allowed=MINORITY, stale_decisions=True, patience=30, pace=run.pace) as load:
+            for _ in run.rounds(6):
+                if run.random.randrange(3) == 0:
+                    load.note(run.random.choice((isolate, one_way))(network, run.random.sample(places, 3)))
+                    time.sleep(run.random.uniform(0.5, 8))
+                    network.heal()
+                else:
+                    load.note(kill_or_freeze(run, run.random.choice(cluster.nodes)))
+                cluster.wait_settled(seconds=300)
+                time.sleep(run.random.uniform(0, 8))
+        check_all(cluster, load, exclusive=False)
+        cluster.stop()
+
+
+def insist(node, level, *command):
+    """Until it's acknowledged: nodes take their time to find out who is there."""
+    deadline = time.monotonic() + 60
+    while True:
+        try:
+            return node.call("TORC.WITH", "R", level, "W", level, *command)
+        except ErrorReply as error:
+            if error.code not in MINORITY or time.monotonic() > deadline:
+                raise
+        time.sleep(0.2)
+
+
+@scenario
+def both_sides(run):
+    """(d) what both sides of a cut add to a HyperLogLog is counted, and to a stream delivered"""
+    with Workplace("sides") as root, Network() as network:
+        cluster = run.cluster(root, *PATIENT)
+        places = form_apart(cluster, network, 3)
+        lone, other, third = cluster.nodes
+        other.call("TORC.WITH", "W", "ALL", "XGROUP", "CREATE", "jobs", "workers", "0", "MKSTREAM")
+        read = ("XREADGROUP", "GROUP", "workers", "worker", "STREAMS", "jobs")
+        isolate(network, places)
+        added = set()
+        for node in (lone, other):
+            insist(node, "ONE", "PFADD", "visitors", node.name)
+            added.add(insist(node, "ONE", "XADD", "jobs", "*", "from", node.name))
+        insist(other, "ONE", *read, ">")
+        network.heal()
+        cluster.wait_settled()
+        check_equal(cluster)
+        insist(third, "QUORUM", *read, ">")
+        delivered = {entry[0] for entry in insist(third, "QUORUM", *read, "0")[0][1]}
+        if not added <= delivered:
+            raise AssertionError(f"never delivered: {added - delivered}")
+        counts = [insist(node, "QUORUM", "PFCOUNT", "visitors") for node in cluster.nodes]
+        if counts != [2, 2, 2]:
+            raise AssertionError(f"of two visitors the nodes count {counts}")
+        cluster.stop()
 
 
 @scenario

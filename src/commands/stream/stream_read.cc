@@ -181,7 +181,7 @@ std::vector<PendingEntry> take_idle(Call& call, const StreamValue& stream, Strea
     std::vector<PendingEntry> idle;
     std::vector<StreamId> deleted;
     group.pending().walk({}, [&](const PendingEntry& entry) {
-        if (call.now_ms - entry.delivered_ms < *request.claim_idle_ms) return true;
+        if (group.is_late(entry) || call.now_ms - entry.delivered_ms < *request.claim_idle_ms) return true;
         if (stream.contains(entry.id))
             idle.push_back(entry);
         else
@@ -202,10 +202,18 @@ void claim(Call& call, const StreamValue& stream, StreamGroup& group, uint32_t c
     }
 }
 
+/// Those that haven't been deleted since, at most `most`.
+std::vector<StreamId> take_late(const StreamValue& stream, StreamGroup& group, size_t most) {
+    std::vector<StreamId> late;
+    for (std::vector<StreamId> some; !(some = group.take_late(most - late.size())).empty();)
+        for (const StreamId id : some)
+            if (stream.contains(id)) late.push_back(id);
+    return late;
+}
+
 /// What nobody of the group has been given yet. False: nothing, and nothing was replied.
 bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRequest& request) {
     StreamGroup group = *found.stream.groups().find(request.group);
-    StreamConsumer& consumer = consumer_of(call, key, group, request.consumer);
     const auto from = group.last_id.next();
     // What it has read, less what was trimmed.
     const uint64_t read =
@@ -213,19 +221,26 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
     StreamCursor cursor = from ? found.stream.from_near(*from, read) : StreamCursor();
     const std::vector<PendingEntry> idle =
         request.claim_idle_ms ? take_idle(call, found.stream, group, request) : std::vector<PendingEntry>();
-    const bool any = !cursor.at_end() || !idle.empty();
+    const size_t most = request.most == 0 ? SIZE_MAX : static_cast<size_t>(request.most);
+    const std::vector<StreamId> late = take_late(found.stream, group, most - idle.size());
+    StreamConsumer& consumer = consumer_of(call, key, group, request.consumer);
+    const bool any = !cursor.at_end() || !idle.empty() || !late.empty();
     if (any) {
         consumer.active_ms = call.now_ms;
         begin_stream(call, key);
         const size_t mark = call.reply.begin_deferred();
         claim(call, found.stream, group, consumer.number, idle);
-        auto count = static_cast<int64_t>(idle.size());
-        for (; !cursor.at_end() && (request.most == 0 || count < request.most); cursor.next(), ++count) {
-            request.claim_idle_ms ? reply_delivery(call, cursor, 0, 0) : reply_entry(call, cursor);
+        const auto deliver = [&](const StreamCursor& entry) {
+            request.claim_idle_ms ? reply_delivery(call, entry, 0, 0) : reply_entry(call, entry);
+            if (!request.no_ack) group.give({entry.id(), call.now_ms, 1, consumer.number});
+        };
+        for (const StreamId id : late) deliver(found.stream.from(id));
+        size_t count = idle.size() + late.size();
+        for (; !cursor.at_end() && count < most; cursor.next(), ++count) {
+            deliver(cursor);
             advance(group, found.stream, cursor.id());
-            if (!request.no_ack) group.give({cursor.id(), call.now_ms, 1, consumer.number});
         }
-        call.reply.end_deferred_array(mark, static_cast<size_t>(count));
+        call.reply.end_deferred_array(mark, count);
     }
     found.stream.groups().put(group);
     store_stream(call, key, found);
