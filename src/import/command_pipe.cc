@@ -37,7 +37,10 @@ Result<void> CommandPipe::send(const std::string_view* words, size_t count) {
     }
     ++waiting_;
     ++sent_;
-    return out_.size() < kMostBytes && waiting_ < kMostCommands ? Result<void>() : flush();
+    if (++unwritten_ < kMostCommands && out_.size() < kMostBytes) return {};
+    // The server works on these while the next are put together.
+    if (auto read = read_replies(); !read) return read;
+    return write_out();
 }
 
 Result<void> CommandPipe::write_out() {
@@ -49,6 +52,7 @@ Result<void> CommandPipe::write_out() {
         rest.remove_prefix(static_cast<size_t>(sent));
     }
     out_.clear();
+    unwritten_ = 0;
     return {};
 }
 
@@ -93,8 +97,13 @@ void CommandPipe::look_at(size_t at, size_t end) {
 
 Result<void> CommandPipe::flush() {
     if (auto written = write_out(); !written) return written;
+    return read_replies();
+}
+
+/// Of all that has been written.
+Result<void> CommandPipe::read_replies() {
     size_t at = 0;
-    for (; waiting_ > 0; --waiting_) {
+    for (; waiting_ > unwritten_; --waiting_) {
         size_t end = std::string::npos;
         while (at == in_.size() || (end = end_of_reply(at)) == std::string::npos) {
             in_.erase(0, std::exchange(at, 0));

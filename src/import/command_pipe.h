@@ -18,7 +18,8 @@ class CommandPipe {
   public:
     explicit CommandPipe(int fd) : fd_(fd) {}
 
-    /// Sent with others; the reply is looked at by the next flush(). io: the connection is gone.
+    /// Sent with others; the reply is looked at by the next flush() at the latest. io: the connection is
+    /// gone.
     Result<void> send(std::initializer_list<std::string_view> words) {
         return send(words.begin(), words.size());
     }
@@ -48,6 +49,7 @@ class CommandPipe {
     Result<void> send(const std::string_view* words, size_t count);
     Result<std::string> ask(const std::string_view* words, size_t count);
     Result<void> write_out();
+    Result<void> read_replies();
     Result<void> read_more();
     /// Where the reply that begins at `at` ends; npos: more has to come.
     size_t end_of_reply(size_t at) const;
@@ -55,7 +57,8 @@ class CommandPipe {
 
     int fd_;
     std::string out_, in_;
-    size_t waiting_ = 0;  // replies
+    size_t waiting_ = 0;    // replies
+    size_t unwritten_ = 0;  // of their commands: those in out_
     uint64_t sent_ = 0, refused_ = 0;
     std::string first_refusal_;
     std::function<void(std::string_view)> told_, seen_;

@@ -38,6 +38,15 @@ TEST_F(CommandPipeTest, CountsWhatIsRefused) {
     EXPECT_EQ(std::string_view(sent, sizeof sent), "*3\r\n$3\r\nSET\r\n");
 }
 
+TEST_F(CommandPipeTest, GoesOnWhileOneBatchIsUnanswered) {
+    CommandPipe pipe(ours_.get());
+    ::shutdown(theirs_.get(), SHUT_WR);  // waiting for a reply is an error
+    for (int i = 1; i < 2000; ++i) ASSERT_TRUE(pipe.send({"PING"}));
+    char first = 0;
+    EXPECT_EQ(::recv(theirs_.get(), &first, 1, MSG_DONTWAIT), 1);
+    EXPECT_FALSE(pipe.send({"PING"}));
+}
+
 TEST_F(CommandPipeTest, AsksForOneReply) {
     CommandPipe pipe(ours_.get());
     answer("$5\r\nhello\r\n");
