@@ -28,6 +28,13 @@ uint64_t new_collection(Lsn last_lsn) {
     return hash64({seed, sizeof seed}, 0);
 }
 
+/// A search jumps about in its page: each line that isn't in the cache would be waited for by itself.
+void prefetch(std::string_view page) {
+    constexpr size_t kLine = 64, kMostSearched = 1024;  // larger ones are of lists, and walked
+    if (page.size() > kMostSearched) return;
+    for (size_t at = kLine / 2; at < page.size(); at += kLine) __builtin_prefetch(page.data() + at);
+}
+
 uint64_t draw_luck() {
     static thread_local Rng rng([] {
         uint64_t seed = 0;
@@ -243,6 +250,7 @@ class PageOverlay::Set final : public PageSet {
         Record* const record =
             found.state == Lookup::State::resident ? found.record : fetch(page, found.address);
         seen(page) = {record, hash_, page};
+        prefetch(record->value());
         overlay_.store_.touch(record, overlay_.now_ms_);
         return record;
     }
