@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 
 #include "base/check.h"
@@ -150,26 +151,32 @@ std::vector<Atom> match_names(std::span<const Atom> before, std::span<const Elem
     for (; last > first && last_before > first && before[last_before - 1].element.name == now[last - 1].name;)
         match(before[--last_before], atoms[--last]);
     if (first == last || first == last_before) return atoms;
+    // Or for two: some have gone at one end and others have come at the other, as in a stream with MAXLEN.
+    size_t run = first, next = first;
+    while (run < last_before && before[run].element.name != now[first].name) ++run;
+    size_t run_end = run;
+    while (run_end < last_before && next < last && before[run_end].element.name == now[next].name)
+        match(before[run_end++], atoms[next++]);
     std::unordered_map<std::string_view, const Atom*> by_name;
-    for (size_t i = first; i < last_before; ++i) by_name.emplace(before[i].element.name, &before[i]);
-    for (size_t i = first; i < last; ++i)
+    for (size_t i = first; i < last_before; ++i)
+        if (i < run || i >= run_end) by_name.emplace(before[i].element.name, &before[i]);
+    for (size_t i = next; i < last; ++i)
         if (const auto old = by_name.find(now[i].name); old != by_name.end()) match(*old->second, atoms[i]);
     return atoms;
 }
 
 /// What stands beside an element stays until that is written again.
-std::vector<Atom> still_beside(const Atoms& before, std::span<const Atom> now) {
-    std::vector<Atom> left;
-    if (before.beside.empty()) return left;
-    std::unordered_map<std::string_view, Dot> old, kept;
-    for (const Atom& atom : before.shown) old.emplace(atom.element.name, atom.dot);
-    for (const Atom& atom : now) kept.emplace(atom.element.name, atom.dot);
-    for (const Atom& atom : before.beside) {
-        const std::string_view name =
-            is_sight(before.head.type, atom) ? Elements::kGroups : atom.element.name;
-        const auto was = old.find(name), is = kept.find(name);
-        if (was != old.end() && is != kept.end() && was->second == is->second) left.push_back(atom);
-    }
+std::vector<Atom> still_beside(const Atoms& before, std::span<const Atom> now, const Dot& dot) {
+    std::vector<Atom> left = before.beside;
+    if (left.empty()) return left;
+    const auto name_of = [&](const Atom& atom) {
+        return is_sight(before.head.type, atom) ? Elements::kGroups : atom.element.name;
+    };
+    std::unordered_set<std::string_view> changed;
+    for (const Atom& atom : left) changed.insert(name_of(atom));
+    for (const Atom& atom : now)
+        if (atom.dot != dot) changed.erase(atom.element.name);
+    std::erase_if(left, [&](const Atom& atom) { return changed.contains(name_of(atom)); });
     return left;
 }
 
@@ -425,7 +432,7 @@ void write_whole_collection(std::string& out, std::string_view old, ValueType ty
     if (type == ValueType::list)
         return append_collection(out, type, place_elements(before.shown, now.all(), dot), {}, record);
     std::vector<Atom> shown = match_names(before.shown, now.all(), dot);
-    std::vector<Atom> beside = still_beside(before, shown);
+    std::vector<Atom> beside = still_beside(before, shown, dot);
     Texts texts;
     if (incremented) divide_incremented(before, type, *incremented, dot, shown, beside, texts);
     if (type == ValueType::stream && shown.back().dot == dot)

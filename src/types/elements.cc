@@ -8,10 +8,10 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "types/element_length.h"
 #include "types/hash_value.h"
 #include "types/list_value.h"
 #include "types/set_value.h"
-#include "types/stream_names.h"
 #include "types/stream_value.h"
 #include "types/zset_value.h"
 
@@ -22,9 +22,10 @@ constexpr uint64_t kAny = std::numeric_limits<uint64_t>::max();
 constexpr size_t kIdBytes = 16, kCounterBytes = 40;
 
 /// Big-endian: names then have the order of the ids.
-void append_id(std::string& to, StreamId id) {
-    append_le(to, __builtin_bswap64(id.ms));
-    append_le(to, __builtin_bswap64(id.sequence));
+char* write_id(char* to, StreamId id) {
+    store_le(to, __builtin_bswap64(id.ms));
+    store_le(to + 8, __builtin_bswap64(id.sequence));
+    return to + kIdBytes;
 }
 
 StreamId id_at(const char* from) {
@@ -79,7 +80,7 @@ std::string stream_record(std::span<const Element> elements) {
         } else {
             words.clear();
             for (const char *at = element.value.data(), *const end = at + element.value.size(); at != end;) {
-                const size_t size = stream_names::read_size(at);
+                const size_t size = read_length(at);
                 words.emplace_back(at, size);
                 at += size;
             }
@@ -95,12 +96,35 @@ std::string stream_record(std::span<const Element> elements) {
 
 }  // namespace
 
+/// Member by member: a whole Element would be put together on the stack and read back, which stalls.
+inline void Elements::add(std::string_view name, std::string_view value, uint64_t number) {
+    Element& element = all_.emplace_back();
+    element.name = name;
+    element.value = value;
+    element.number = number;
+}
+
+char* Elements::room(size_t bytes) {
+    if (own_.empty() || bytes > room_left_) {
+        constexpr size_t kFirstBlock = 256, kLargestBlock = 32 << 10;
+        const size_t block = own_.empty() ? kFirstBlock : std::min(2 * own_.front().size(), kLargestBlock);
+        room_left_ = own_.emplace_front(std::max(bytes, block), '\0').size();
+    }
+    room_left_ -= bytes;
+    return own_.front().data() + room_left_;
+}
+
+std::string_view Elements::keep(std::string_view text) {
+    char* const to = room(text.size());
+    return {to, std::ranges::copy(text, to).out};
+}
+
 Elements::Elements(ValueType type, std::string_view record, PageSet* pages) {
     if (type == ValueType::hash) {
         const HashValue hash(record, 0, pages);
         all_.reserve(hash.size());
         hash.walk([&](const HashField& field) {
-            all_.push_back({field.name, field.value, static_cast<uint64_t>(field.expire_at_ms)});
+            add(field.name, field.value, static_cast<uint64_t>(field.expire_at_ms));
         });
     } else if (type == ValueType::set) {
         SetValue set(record, pages);
@@ -109,20 +133,19 @@ Elements::Elements(ValueType type, std::string_view record, PageSet* pages) {
         const char* const end = record.data() + record.size();
         set.walk([&](std::string_view member) {
             const bool in_record = !before(member.data(), record.data()) && !before(end, member.data());
-            all_.push_back({in_record ? member : keep(std::string(member))});
+            add(in_record ? member : keep(member));
         });
     } else if (type == ValueType::zset) {
         const ZsetValue zset(record, pages);
         all_.reserve(zset.size());
         zset.walk(0, zset.size(), false, [&](std::string_view member, double score) {
-            all_.push_back({member, {}, std::bit_cast<uint64_t>(score)});
+            add(member, {}, std::bit_cast<uint64_t>(score));
         });
     } else if (type == ValueType::list) {
         const ListValue list(record, pages);
         all_.reserve(list.size());
         for (ListCursor cursor = list.from(0); !cursor.at_end(); cursor.next())
-            all_.push_back(
-                {{}, cursor.views_value() ? cursor.element() : keep(std::string(cursor.element()))});
+            add({}, cursor.views_value() ? cursor.element() : keep(cursor.element()));
     } else {
         TORC_CHECK(type == ValueType::stream);
         read_stream(record, pages);
@@ -132,23 +155,22 @@ Elements::Elements(ValueType type, std::string_view record, PageSet* pages) {
 void Elements::read_stream(std::string_view record, PageSet* pages) {
     const StreamValue stream(record, pages);
     all_.reserve(stream.size() + 2);
+    std::vector<std::string_view> words;
     for (StreamCursor cursor = stream.first(); !cursor.at_end(); cursor.next()) {
-        std::string id, words;
-        append_id(id, cursor.id());
-        for (const std::string_view word : cursor.words()) {
-            stream_names::append_size(words, word.size());
-            words += word;
-        }
-        const std::string_view name = keep(std::move(id));
-        all_.push_back({name, keep(std::move(words))});
+        cursor.read_words(words);
+        size_t bytes = kIdBytes;
+        for (const std::string_view word : words) bytes += length_size(word.size()) + word.size();
+        char* const id = room(bytes);
+        char* at = write_id(id, cursor.id());
+        for (const std::string_view word : words)
+            at = std::ranges::copy(word, write_length(at, word.size())).out;
+        add({id, kIdBytes}, {id + kIdBytes, at});
     }
-    std::string counters;
-    counters.reserve(kCounterBytes);
-    append_id(counters, stream.last_id());
-    append_id(counters, stream.highest_deleted_id());
-    append_le(counters, stream.entries_added());
-    all_.push_back({kCounters, keep(std::move(counters))});
-    all_.push_back({kGroups, keep(stream.groups().whole())});
+    char* const counters = room(kCounterBytes);
+    store_le(write_id(write_id(counters, stream.last_id()), stream.highest_deleted_id()),
+             stream.entries_added());
+    add(kCounters, {counters, kCounterBytes});
+    add(kGroups, keep(stream.groups().whole()));
 }
 
 std::optional<StreamId> entry_id(const Element& element) {

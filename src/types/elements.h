@@ -46,10 +46,14 @@ class Elements {
 
   private:
     void read_stream(std::string_view record, PageSet* pages);
-    std::string_view keep(std::string text) { return own_.emplace_front(std::move(text)); }
+    void add(std::string_view name, std::string_view value = {}, uint64_t number = 0);
+    /// So many bytes that live as long as this.
+    char* room(size_t bytes);
+    std::string_view keep(std::string_view text);
 
     std::vector<Element> all_;
     std::forward_list<std::string> own_;  // what stands in the record in another way
+    size_t room_left_ = 0;                // of the first of these
 };
 
 /// Of a stream's element; null when it is no entry.

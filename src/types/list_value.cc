@@ -24,7 +24,10 @@ bool has(std::string_view bytes, unsigned char flag) {
 // ---- walking
 
 void ListCursor::read() {
-    if (left_ != 0) found_ = backwards_ ? packed_list::element_before(at_) : packed_list::element_at(at_);
+    if (left_ == 0) return;
+    const size_t bytes = backwards_ ? packed_list::entry_bytes_before(at_) : packed_list::entry_bytes_at(at_);
+    // In place: copying what was just written in parts stalls.
+    std::construct_at(&found_, backwards_ ? at_ - bytes : at_, bytes);
 }
 
 void ListCursor::next() {

@@ -46,10 +46,6 @@ class Found {
 inline Found element_at(const char* begin) {
     return {begin, entry_bytes_at(begin)};
 }
-inline Found element_before(const char* end) {
-    const size_t bytes = entry_bytes_before(end);
-    return {end - bytes, bytes};
-}
 
 /// Where the element with this index begins; index == count: the end.
 size_t offset_of(std::string_view entries, size_t count, size_t index);

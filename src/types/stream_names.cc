@@ -2,36 +2,36 @@
 
 #include <cstdint>
 
+#include "types/element_length.h"
+
 namespace torc::stream_names {
 namespace {
 
 /// Each change of the stream writes them.
 constexpr size_t kMostSets = 32, kMostBytes = 1000;
 
-}  // namespace
+void pass_set(const char*& at) {
+    for (size_t left = read_length(at); left > 0; --left) {
+        const size_t size = read_length(at);
+        at += size;
+    }
+}
 
 void append_size(std::string& to, uint64_t value) {
     char bytes[kMostSizeBytes];
-    to.append(bytes, static_cast<size_t>(write_size(bytes, value) - bytes));
+    to.append(bytes, static_cast<size_t>(write_length(bytes, value) - bytes));
 }
 
-uint64_t read_size(const char*& at) {
-    uint64_t value = 0;
-    for (unsigned shift = 0;; shift += 7) {
-        const auto byte = static_cast<unsigned char>(*at++);
-        value |= static_cast<uint64_t>(byte & 127) << shift;
-        if (byte < 128) return value;
-    }
-}
+}  // namespace
 
 std::optional<size_t> find(std::string_view sets, std::span<const std::string_view> words) {
     const char* at = sets.data();
     const char* const end = at + sets.size();
     for (size_t number = 1; at != end; ++number) {
-        const size_t count = read_size(at);
+        const size_t count = read_length(at);
         bool is_it = 2 * count == words.size();
         for (size_t i = 0; i < count; ++i) {
-            const size_t size = read_size(at);
+            const size_t size = read_length(at);
             is_it = is_it && std::string_view(at, size) == words[2 * i];
             at += size;
         }
@@ -43,11 +43,7 @@ std::optional<size_t> find(std::string_view sets, std::span<const std::string_vi
 std::optional<size_t> add(std::string& sets, std::span<const std::string_view> words) {
     size_t number = 1;
     const char* at = sets.data();
-    for (const char* const end = at + sets.size(); at != end; ++number)
-        for (size_t left = read_size(at); left > 0; --left) {
-            const size_t size = read_size(at);
-            at += size;
-        }
+    for (const char* const end = at + sets.size(); at != end; ++number) pass_set(at);
     size_t bytes = sets.size() + 2;
     for (size_t i = 0; i < words.size(); i += 2) bytes += words[i].size() + 2;
     if (number > kMostSets || bytes > kMostBytes) return std::nullopt;
@@ -59,18 +55,10 @@ std::optional<size_t> add(std::string& sets, std::span<const std::string_view> w
     return number;
 }
 
-std::vector<std::string_view> names(std::string_view sets, size_t number) {
+const char* begin_of(std::string_view sets, size_t number) {
     const char* at = sets.data();
-    while (true) {
-        const size_t count = read_size(at);
-        std::vector<std::string_view> found;
-        for (size_t i = 0; i < count; ++i) {
-            const size_t size = read_size(at);
-            if (number == 1) found.emplace_back(at, size);
-            at += size;
-        }
-        if (number-- == 1) return found;
-    }
+    while (--number != 0) pass_set(at);
+    return at;
 }
 
 }  // namespace torc::stream_names

@@ -4,14 +4,13 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "types/element_length.h"
 #include "types/stream_names.h"
 
 namespace torc {
 namespace {
 
 using stream_names::kMostSizeBytes;
-using stream_names::read_size;
-using stream_names::write_size;
 
 constexpr size_t kCounters = 46;  // behind the groups
 constexpr std::string_view kEmptyList("\0\0\0\0\0", 5);
@@ -22,8 +21,8 @@ StreamId id_at(const char* at) {
 
 /// `at` is behind it then.
 StreamId read_id(const char*& at) {
-    const uint64_t ms = read_size(at);
-    return {ms, read_size(at)};
+    const uint64_t ms = read_length(at);
+    return {ms, read_length(at)};
 }
 
 StreamId id_of(std::string_view entry) {
@@ -32,7 +31,7 @@ StreamId id_of(std::string_view entry) {
 }
 
 std::string_view read_text(const char*& at) {
-    const size_t size = read_size(at);
+    const size_t size = read_length(at);
     at += size;
     return {at - size, size};
 }
@@ -51,19 +50,18 @@ StreamId StreamCursor::id() const {
 }
 
 std::vector<std::string_view> StreamCursor::words() const {
+    std::vector<std::string_view> all;
+    read_words(all);
+    return all;
+}
+
+void StreamCursor::read_words(std::vector<std::string_view>& all) const {
     const char* at = at_.element().data();
     read_id(at);
-    std::vector<std::string_view> all;
-    if (const size_t set = read_size(at); set != 0) {
-        for (const std::string_view name : stream_names::names(names_, set)) {
-            all.push_back(name);
-            all.push_back(read_text(at));
-        }
-        return all;
-    }
-    all.resize(read_size(at));
-    for (std::string_view& word : all) word = read_text(at);
-    return all;
+    const size_t set = read_length(at);
+    const char* name = set != 0 ? stream_names::begin_of(names_, set) : nullptr;
+    all.resize(set != 0 ? 2 * read_length(name) : read_length(at));
+    for (size_t i = 0; i < all.size(); ++i) all[i] = read_text(set != 0 && i % 2 == 0 ? name : at);
 }
 
 // ---- the stream
@@ -163,12 +161,12 @@ void StreamValue::append(StreamId id, std::span<const std::string_view> words) {
     size_t most = (4 + words.size()) * kMostSizeBytes;
     for (const std::string_view word : words) most += word.size();
     std::string entry(most, '\0');
-    char* at = write_size(entry.data(), id.ms);
-    at = write_size(at, id.sequence);
-    at = write_size(at, set);
-    if (set == 0) at = write_size(at, words.size());
+    char* at = write_length(entry.data(), id.ms);
+    at = write_length(at, id.sequence);
+    at = write_length(at, set);
+    if (set == 0) at = write_length(at, words.size());
     for (size_t i = set == 0 ? 0 : 1; i < words.size(); i += set == 0 ? 1 : 2) {
-        at = write_size(at, words[i].size());
+        at = write_length(at, words[i].size());
         at = std::copy(words[i].begin(), words[i].end(), at);
     }
     entries_.push_back({entry.data(), at});

@@ -37,6 +37,8 @@ class StreamCursor {
     StreamId id() const;
     /// Names and values in turn.
     std::vector<std::string_view> words() const;
+    /// The same in the place of what `all` had, for who walks many.
+    void read_words(std::vector<std::string_view>& all) const;
     void next() { at_.next(); }
 
   private:
