@@ -57,6 +57,18 @@ std::vector<ColdFetch::Key> ColdFetch::take_keys() {
     return std::move(job->keys);
 }
 
+void ColdFetch::pin(SpaceId db, const KeyRef& key, size_t value_bytes) {
+    if (holds_pages(db)) page_bytes += value_bytes;
+    pins_.push_back({db, key.slot, std::string(key.bytes)});
+}
+
+/// Each run repeats all work so far. With a share more pages each time the runs together cost a multiple of the last
+/// one instead of its square, and the thread waits for the disk about as long as it works.
+void ColdFetch::count_miss() {
+    constexpr unsigned kUsualMisses = 8, kShare = 16;
+    reads_in_place = ++misses_ > kUsualMisses ? pins_.size() / kShare : 0;
+}
+
 void ColdFetch::clear() {
     TORC_CHECK(!running());
     job_ = nullptr;
@@ -65,7 +77,7 @@ void ColdFetch::clear() {
     names_.clear();
     not_these_.clear();
     pins_.clear();
-    page_bytes = luck = 0;
+    page_bytes = luck = reads_in_place = misses_ = 0;
     wanted_keys_.clear();
     wanted_names_.clear();
 }

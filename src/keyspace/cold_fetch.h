@@ -60,8 +60,13 @@ class ColdFetch {
         std::string name;
     };
     std::vector<Pin>& pins() { return pins_; }
+    void pin(SpaceId db, const KeyRef& key, size_t value_bytes);
     /// Of the pages among them.
     uint64_t page_bytes = 0;
+    /// The command has missed a page, and will run anew.
+    void count_miss();
+    /// So many pages it may then read where it stands, before it leaves for another one.
+    size_t reads_in_place = 0;
     uint64_t luck = 0;  // of the command, as PageOverlay has it
     /// The command is done: forget everything.
     void clear();
@@ -83,6 +88,7 @@ class ColdFetch {
     ColdNames names_;
     std::vector<LogAddress> not_these_;
     std::vector<Pin> pins_;
+    unsigned misses_ = 0;
 };
 
 }  // namespace torc

@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "base/rng.h"
 #include "base/secure_random.h"
+#include "keyspace/cold_fetch.h"
 
 namespace torc {
 namespace {
@@ -238,9 +239,9 @@ class PageOverlay::Set final : public PageSet {
         const PageName name(collection_, page);
         const KeyRef key = name.ref(slot_, overlay_.store_.hash_seed());
         hash_ = key.hash;
-        const std::vector<LogAddress>* const not_these = overlay_.cold.not_these;
-        return not_these == nullptr ? overlay_.store_.lookup(db_, key)
-                                    : overlay_.store_.lookup_except(db_, key, *not_these);
+        ColdFetch* const earlier = overlay_.cold.fetch;
+        return earlier == nullptr ? overlay_.store_.lookup(db_, key)
+                                  : overlay_.store_.lookup_except(db_, key, earlier->not_these());
     }
 
     Record* record(PageNumber page) {
@@ -289,7 +290,12 @@ class PageOverlay::Set final : public PageSet {
             found = store.lookup_except(db_, key, not_these);
             if (found.state == Lookup::State::absent) throw PageIsDamaged{};
             if (found.state != Lookup::State::resident) continue;
-            found.record->set_pinned(false);
+            if (overlay_.reads_some_in_place()) {
+                --overlay_.cold.fetch->reads_in_place;
+                overlay_.cold.fetch->pin(db_, key, found.record->value_size());  // for its next run
+            } else {
+                found.record->set_pinned(false);
+            }
             return found.record;
         }
     }
@@ -332,9 +338,13 @@ PageOverlay::Change& PageOverlay::new_change() {
     return *changes_[changes_in_use_++];
 }
 
+bool PageOverlay::reads_some_in_place() const {
+    return cold.fetch != nullptr && cold.fetch->reads_in_place != 0;
+}
+
 /// Nothing of the command has reached the store so far.
 bool PageOverlay::may_run_anew() const {
-    return !cold.read_in_place && !batch_.is_touched();
+    return !cold.read_in_place && !batch_.is_touched() && !reads_some_in_place();
 }
 
 PageSet& PageOverlay::open(SpaceId db, SlotId slot, uint64_t collection) {

@@ -18,6 +18,8 @@
 
 namespace torc {
 
+class ColdFetch;
+
 /// Thrown for a page that has to be fetched first; caught by the dispatcher alone. Nothing has happened yet.
 struct PageIsCold {};
 /// Thrown for a page that can't be read any more.
@@ -29,11 +31,11 @@ class PageOverlay {
     PageOverlay(Store& store, WriteBatch& batch, const int64_t& now_ms);
     ~PageOverlay();
 
-    /// How pages that are only on disk are dealt with, and which entries aren't what they seemed
-    /// (ColdFetch::not_these; null: none). Inside EXEC, where nothing can be run again, they're read at once.
+    /// How pages that are only on disk are dealt with. Inside EXEC, where nothing can be run again, they're
+    /// read at once.
     struct Cold {
         bool read_in_place = false;
-        const std::vector<LogAddress>* not_these = nullptr;
+        ColdFetch* fetch = nullptr;  // of a command that runs anew
     };
     Cold cold;
     /// What chance decides by (PageSet::luck()); 0: nothing has asked yet.
@@ -89,6 +91,7 @@ class PageOverlay {
     };
     Change& new_change();
     void take_back(size_t first_splice);
+    bool reads_some_in_place() const;
     bool may_run_anew() const;
 
     Store& store_;

@@ -47,7 +47,7 @@ void refuse(WorkerCore& worker, ClientCore& client, const Prepared& command, std
 // ---- what is only on disk
 
 Outcome start_fetch(WorkerCore& worker, ClientCore& client) {
-    worker.run.pages.cold.not_these = nullptr;
+    worker.run.pages.cold.fetch = nullptr;
     worker.locks.release();
     client.pause = Pause::fetch;
     client.fetch.start(worker.run.store, worker.host, [handle = client.handle] { handle->wake(); });
@@ -59,6 +59,7 @@ Outcome start_fetch(WorkerCore& worker, ClientCore& client) {
 bool want_pages(WorkerCore& worker, ClientCore& client) {
     PageOverlay& pages = worker.run.pages;
     client.fetch.luck = pages.luck;
+    client.fetch.count_miss();
     pages.drop();
     const auto wanted = std::exchange(pages.wanted, {});
     const int64_t most = worker.node.config.live.maxmemory_bytes.load(std::memory_order_relaxed);
@@ -200,6 +201,7 @@ void apply_reply_mode(ClientCore& client, size_t mark) {
 
 /// Somebody else holds a shard: the command waits for it. For a script that takes long it doesn't, as in Redis.
 Outcome park(WorkerCore& worker, ClientCore& client, const Prepared& command) {
+    worker.run.pages.cold.fetch = nullptr;
     const bool locked_out = std::exchange(client.locked_out, false) && worker.node.running_script.takes_long();
     if (__builtin_expect(locked_out && client.fetch.idle(), 0)) {
         const size_t mark = client.reply.position();
@@ -299,7 +301,7 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
     run.touch = !client.state->no_touch.load(std::memory_order_relaxed) || spec.name == "touch";
     if (!client.fetch.idle()) {
         const Fetched fetched = install_fetched(worker, client, command);
-        run.pages.cold.not_these = &client.fetch.not_these();
+        run.pages.cold.fetch = &client.fetch;
         run.pages.luck = client.fetch.luck;
         if (fetched != Fetched::ready) end_fetch(worker, client);
         if (fetched == Fetched::damaged) return ask_others(worker, client, command, args);

@@ -10,8 +10,7 @@ namespace {
 bool install(WorkerCore& worker, ClientCore& client, const ColdFetch::Key& key) {
     const KeyRef at = make_key_ref(key.result->key, key.slot, worker.run.store.hash_seed());
     if (!worker.run.store.install(key.db, at, key.address, *key.result)) return false;
-    if (holds_pages(key.db)) client.fetch.page_bytes += key.result->value.size();
-    client.fetch.pins().push_back({key.db, key.slot, std::string(at.bytes)});
+    client.fetch.pin(key.db, at, key.result->value.size());
     return true;
 }
 
@@ -101,7 +100,7 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
 void end_fetch(WorkerCore& worker, ClientCore& client) {
     for (const ColdFetch::Pin& pin : client.fetch.pins())
         worker.run.store.unpin(pin.db, make_key_ref(pin.name, pin.slot, worker.run.store.hash_seed()));
-    worker.run.pages.cold.not_these = nullptr;
+    worker.run.pages.cold.fetch = nullptr;
     // (Cells come with their values: too much to keep.)
     if (worker.run.cells == nullptr) worker.run.names_ahead.keep(client.fetch.take_names());
     client.fetch.clear();

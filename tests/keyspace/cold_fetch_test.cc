@@ -57,6 +57,30 @@ TEST_F(ColdKeys, EveryCommandThatNeedsAColdValueGetsIt) {
                   "\r\n+OK\r\n:1\r\n+OK\r\n");
 }
 
+TEST_F(ColdKeys, ACommandOnManyColdPagesDoesNotRunAnewForEach) {
+    start();
+    Connection& c = connect();
+    std::string names;
+    for (int i = 0; i < 2000; ++i) {
+        c("HSET h f" + std::to_string(i) + " " + value(i).substr(0, 300));
+        names += " f" + std::to_string(i);
+    }
+    const auto unload_all = [&] {
+        ASSERT_TRUE(config->set({{"maxmemory", "1"}}));
+        for (int i = 0; i < 100; ++i) c("PING");
+        ASSERT_TRUE(config->set({{"maxmemory", "0"}}));
+    };
+    const std::string values = c("HMGET h" + names);
+    unload_all();
+    const uint64_t cold_bytes = node->core().store->used_bytes();
+    const size_t before = hosts[0]->blocking_tasks;
+    EXPECT_EQ(c("HMGET h" + names), values);
+    EXPECT_GT(node->core().store->used_bytes(), cold_bytes + 500'000);
+    EXPECT_LT(hosts[0]->blocking_tasks - before, 150u);
+    unload_all();
+    EXPECT_LT(node->core().store->used_bytes(), cold_bytes + 20'000) << "pages stay pinned";
+}
+
 TEST_F(ColdKeys, WalkingNamesKeysThatAreOnlyOnDisk) {
     start_small();
     Connection& c = connect();

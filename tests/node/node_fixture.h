@@ -24,7 +24,10 @@ namespace torc {
 class FakeHost final : public WorkerHost {
   public:
     void post(std::function<void()> task) override { posted.push_back(std::move(task)); }
-    void run_blocking(std::function<void()> task) override { blocking.push_back(std::move(task)); }
+    void run_blocking(std::function<void()> task) override {
+        blocking.push_back(std::move(task));
+        ++blocking_tasks;
+    }
     BusDialer* bus_dialer() override { return dialer; }
 
     bool serve_meanwhile() override { return meanwhile ? meanwhile() : true; }
@@ -33,6 +36,7 @@ class FakeHost final : public WorkerHost {
     std::function<bool()> meanwhile;  // what happens while a script takes long
     std::deque<std::function<void()>> posted;
     std::deque<std::function<void()>> blocking;
+    size_t blocking_tasks = 0;  // ever
 };
 
 class FakePort final : public ClientPort {
