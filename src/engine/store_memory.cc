@@ -18,6 +18,8 @@ namespace {
 // Rounds of sampling without finding anything to evict before that's taken for "there is nothing".
 constexpr unsigned kFruitlessRounds = 64;
 constexpr unsigned kBucketsPerRound = 16;
+// One of so many rounds looks at pages: with the default of five samples that finds more than the rounds evict.
+constexpr unsigned kRoundsForPages = 3;
 
 uint64_t cheap_random() {
     static thread_local uint64_t state = 0x9e3779b97f4a7c15ULL ^ reinterpret_cast<uintptr_t>(&state);
@@ -145,26 +147,34 @@ bool Store::Impl::pick_part(const Pressure& pressure, SpaceId& db, ShardId& shar
     };
     std::array<Present, std::tuple_size<decltype(spaces)>::value> present;  // the first `count`
     unsigned count = 0;
-    // Who deletes takes the pages of a large value with its key.
-    const bool pages_too = pressure.policy == MaxmemoryPolicy::noeviction;
-    for (unsigned j = 0; j < options.databases; ++j) {
-        const auto d = static_cast<SpaceId>((first_db + j) % options.databases);
-        if (const DbSpace* const candidate = space(d)) present[count++] = {d, candidate};
-        if (!pages_too) continue;
-        if (const DbSpace* const candidate = space(pages_of(d))) present[count++] = {pages_of(d), candidate};
-    }
-    for (unsigned i = 0; i < kShards; ++i) {
-        const auto s = static_cast<ShardId>((first_shard + i) % kShards);
-        if (only_taken && !pressure.choice->may_take_of(s)) continue;
-        for (const auto& [d, candidate] : std::span(present).first(count)) {
-            const Part& part = candidate->parts[s];
-            if (part.resident.get() == 0 || (only_volatile && part.expires.get() == 0)) continue;
-            db = d;
-            shard = s;
-            return true;
+    const auto gather = [&](bool pages) {
+        for (unsigned j = 0; j < options.databases; ++j) {
+            const auto keys = static_cast<SpaceId>((first_db + j) % options.databases);
+            const SpaceId d = pages ? pages_of(keys) : keys;
+            if (const DbSpace* const candidate = space(d)) present[count++] = {d, candidate};
         }
-    }
-    return false;
+    };
+    gather(false);
+    const unsigned of_keys = count;
+    // Who deletes takes the pages of a large value with its key.
+    if (pressure.policy == MaxmemoryPolicy::noeviction) gather(true);
+    const auto pick = [&](std::span<const Present> among) {
+        for (unsigned i = 0; i < kShards; ++i) {
+            const auto s = static_cast<ShardId>((first_shard + i) % kShards);
+            if (only_taken && !pressure.choice->may_take_of(s)) continue;
+            for (const auto& [d, candidate] : among) {
+                const Part& part = candidate->parts[s];
+                if (part.resident.get() == 0 || (only_volatile && part.expires.get() == 0)) continue;
+                db = d;
+                shard = s;
+                return true;
+            }
+        }
+        return false;
+    };
+    // All pages of a value lie in one shard: among the keys of all shards they'd be met when no key is left.
+    const std::span<const Present> all(present.data(), count);
+    return (count > of_keys && rng.one_in(kRoundsForPages) && pick(all.subspan(of_keys))) || pick(all);
 }
 
 bool Store::Impl::may_unload(const Record* record) const {

@@ -175,6 +175,18 @@ TEST_F(StorePages, MoveToTheLogWhenMemoryIsShortAndAreNeverEvicted) {
     EXPECT_EQ(pages(), kPages);
 }
 
+TEST_F(StorePages, ThatNobodyUsesLeaveMemoryBeforeKeysInUse) {
+    open(true);
+    store_->set_memory_policy(1, MaxmemoryPolicy::noeviction, 5, 10, 1);
+    put_large("large", 7);
+    clock_.now_ms += 60'000;
+    for (int i = 0; i < 5000; ++i) set(std::to_string(i), "v");
+    store_->log().flush();
+    store_->evict_step(batch_, clock_.now_ms, 100, [](DbId, std::string_view) {});
+    EXPECT_EQ(store_->stats().unloaded_keys, 100U);
+    EXPECT_GT(store_->stats().resident_keys, 4950U);
+}
+
 TEST_F(StorePages, AreMarkedInTheManifestBeforeTheyCome) {
     const auto version = [&] { return load_manifest(posix_disk(), directory_)->version; };
     Store::Options options;
