@@ -9,6 +9,9 @@
 namespace torc {
 namespace {
 
+constexpr uint64_t kStepsAhead = 100;
+constexpr uint64_t kKeysPerStep = 4;  // about
+
 void scan(Call& call) {
     const auto start = cursor_argument(call, 1);
     if (!start) return;
@@ -36,6 +39,8 @@ void scan(Call& call) {
             ++admitted;
             keys.bulk(key);
         });
+        // Names that have to be read first aren't counted above; far more than are wanted would be read in vain.
+        if (call.keys.unfinished()) steps_left = std::min(steps_left, std::max(kStepsAhead, wanted / kKeysPerStep));
     } while (cursor != 0 && cursor != before && visited < wanted && --steps_left != 0);
     if (call.keys.unfinished()) return;
 
