@@ -1,16 +1,13 @@
 #include "engine/log_batch.h"
 
+#include "base/scratch.h"
+
 namespace torc {
-namespace {
-
-constexpr size_t kKeepBytes = 256 << 10;
-
-}  // namespace
 
 void LogBatch::clear() {
     changes_.clear();
     bytes_.clear();
-    if (bytes_.capacity() > kKeepBytes) bytes_.shrink_to_fit();
+    release_if_large(changes_, bytes_);
 }
 
 size_t LogBatch::add(RecordFields fields) {

@@ -15,6 +15,7 @@
 
 #include "cluster/node_id.h"
 #include "keyspace/actor_history.h"
+#include "base/scratch.h"
 #include "keyspace/keyspace.h"
 #include "repl/cell.h"
 
@@ -29,6 +30,8 @@ class CellKeyspace final : public StoreKeyspace {
 
     void begin() override;
     void finish() override;
+    /// Between commands.
+    void release_scratch() { release_if_large(out_, patch_); }
 
     std::optional<Value> look(std::string_view key, unsigned traces) override;
     void put(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) override;

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/rng.h"
+#include "base/scratch.h"
 #include "base/secure_random.h"
 #include "keyspace/cold_fetch.h"
 
@@ -177,7 +178,10 @@ class PageOverlay::Set final : public PageSet {
 
     void forget() {
         // Clearing a map costs its buckets, which a large command has left many of.
-        if (changes_.size() > kFewChanges) std::unordered_map<PageNumber, Change*>().swap(by_number_);
+        if (changes_.size() > kFewChanges) {
+            std::unordered_map<PageNumber, Change*>().swap(by_number_);
+            release_if_large(changes_);
+        }
         changes_.clear();
     }
 
@@ -385,7 +389,11 @@ void PageOverlay::drop() {
     step_splices_ = 0;
     replaced_.clear();
     if (replaced_.capacity() > kKeptBytes) std::string().swap(replaced_);
-    if (changes_.size() > kKeptChanges) changes_.resize(kKeptChanges);
+    if (changes_.size() > kKeptChanges) {
+        changes_.resize(kKeptChanges);
+        changes_.shrink_to_fit();
+    }
+    release_if_large(splices_);
     for (size_t i = 0; i < std::min(changes_in_use_, changes_.size()); ++i) {
         Change& change = *changes_[i];
         if (change.bytes.capacity() > kKeptBytes) std::string().swap(change.bytes);

@@ -46,7 +46,7 @@ void Coordinator::serve_patch(Link& link, const BusFrameHead& head, const PatchM
             rest = whole_;
             serve_merge(link, head, {message.op, MergeReason::write, whole_},
                         key_ref(next_change(rest)->key, key));
-            if (whole_.capacity() > kMostSpare) whole_ = {};
+            if (whole_.capacity() > kMostSpare) std::string().swap(whole_);
             return;
         }
         case Patched::must_wait:

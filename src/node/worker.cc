@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/consistency.h"
+#include "base/scratch.h"
 #include "commands/cluster_view.h"
 #include "keyspace/cell_keyspace.h"
 #include "node/client_core.h"
@@ -261,6 +262,8 @@ void WorkerCore::on_timer() {
 
     check_deadlines();
     shrink_quiet_clients();
+    release_if_large(words, key_positions, run.known, run.changes, run.patched_changes);
+    if (run.cells != nullptr) static_cast<CellKeyspace&>(*keyspaces[0]).release_scratch();
     std::erase_if(pins_left, [this](const ColdFetch::Pin& pin) {
         const KeyRef key = make_key_ref(pin.name, pin.slot, node.store->hash_seed());
         ShardLock& lock = node.store->shard_lock(key.shard());

@@ -23,6 +23,8 @@ constexpr size_t kUnsentPause = 64 << 20;
 constexpr size_t kSealedPiece = 64 << 10;
 /// What an idle connection's buffer of sealed bytes may keep.
 constexpr size_t kKeptSealed = 4 << 10;
+/// And its buffer of requests, which can't go while a read is under way.
+constexpr size_t kKeptInput = 1 << 20;
 
 void shrink_sealed(Buffer& sealed) {
     if (sealed.empty() && sealed.capacity() > kKeptSealed) sealed.release();
@@ -68,6 +70,7 @@ void Session::arm_read() {
     if (client_->output().size() >= kUnsentPause) return;  // write_some() comes back here
     if (tls_ && tls_->state() == TlsChannel::State::ended) return on_end_of_input();
     reading_ = true;
+    if (Buffer& input = client_->input(); input.empty() && input.capacity() > kKeptInput) input.release();
     const size_t bytes = client_->read_size();
     char* const into = (tls_ ? tls_->incoming() : client_->input()).prepare(bytes);
     socket_.async_read_some(asio::buffer(into, bytes), ReadDone{this});

@@ -362,6 +362,19 @@ class ServerTest(EndingTestCase):
         self.assertIn(f"{self.data}/dump.rdb, {self.data}/appendonlydir", said)
         self.assertIn("left as it is", said)
 
+    def test_huge_commands_leave_no_memory_behind(self):
+        self.start()
+        with self.connect() as c:
+            def used():
+                return int(c("INFO", "memory").split("used_memory:")[1].split()[0])
+
+            before = used()
+            members = [str(number) for number in range(400_000 if SLOW == 1 else 20_000)]
+            self.assertEqual(c("SET", "string", "x" * 20_000_000), "+OK")
+            self.assertEqual(c("SADD", "set", *members), len(members))
+            self.assertEqual(c("DEL", "string", "set", *members), 2)
+            until(lambda: used() < before + 8_000_000, what="memory is given back")
+
     def test_maxmemory_bounds_the_process_and_a_purge_empties_it(self):
         if SLOW != 1:
             self.skipTest("sanitizers have an allocator of their own")

@@ -1,0 +1,19 @@
+// Vectors and strings that a thread uses again and again, so that commands allocate nothing.
+#pragma once
+
+#include <cstddef>
+
+namespace torc {
+
+/// For when their contents aren't needed any more: one huge command must not take its room out of maxmemory
+/// for good.
+template <class... Containers>
+void release_if_large(Containers&... scratch) {
+    constexpr size_t kKeptBytes = 256 << 10;
+    const auto release = []<class Container>(Container& one) {
+        if (one.capacity() > kKeptBytes / sizeof(typename Container::value_type)) Container().swap(one);
+    };
+    (release(scratch), ...);
+}
+
+}  // namespace torc
