@@ -6,6 +6,7 @@
 #include "commands/errors.h"
 #include "commands/large_values.h"
 #include "commands/node_view.h"
+#include "types/listpack.h"
 
 namespace torc {
 namespace {
@@ -28,8 +29,12 @@ constexpr size_t kFewBytes = ListValue::kMostInRecord - 64;
 
 bool exceeds(const ListValue& list, const PackLimits& limits) {
     if (limits.elements != 0 && list.size() > limits.elements) return true;
-    // An element takes at most 7 bytes more there than here, and seldom 2; so most lists needn't be walked.
-    if (list.bytes().size() + list.size() / 8 <= limits.bytes / 2) return false;
+    // An element takes at most 3 bytes more there than here, where it then has 7 or more; so most lists
+    // needn't be walked.
+    const size_t bytes = list.bytes().size();
+    if (kListpackFrame + bytes + 3 * std::min(list.size(), bytes / 7) <= limits.bytes) return false;
+    // And none less than a third.
+    if (bytes > 3 * limits.bytes) return true;
     return list.listpack_bytes() > limits.bytes;
 }
 

@@ -19,6 +19,8 @@ namespace {
 enum class Operation : uint8_t { union_, inter, diff };
 enum class Aggregate : uint8_t { sum, min, max };
 
+constexpr uint64_t kTriedForLimit = 1000;
+
 struct AlgebraOptions {
     Aggregate aggregate = Aggregate::sum;
     bool with_scores = false;
@@ -132,8 +134,12 @@ std::vector<ZsetElement> unite(std::vector<ScoredSource>& sources, Aggregate agg
 std::vector<ZsetElement> intersect(std::vector<ScoredSource>& sources, Aggregate aggregate, uint64_t limit) {
     std::vector<ZsetElement> elements;
     ScoredSource& smallest = sources[0];
-    for (size_t i = 1; i < sources.size(); ++i) sources[i].expect_lookups(smallest.size());
+    // A limit is often reached long before getting ready for all look-ups has paid.
+    const uint64_t unprepared = limit != 0 ? kTriedForLimit : 0;
+    uint64_t tried = 0;
     smallest.walk([&](std::string_view member, double first_score) {
+        if (tried++ == unprepared)
+            for (size_t i = 1; i < sources.size(); ++i) sources[i].expect_lookups(smallest.size());
         double score = weighted(first_score, smallest.weight);
         for (size_t i = 1; i < sources.size(); ++i) {
             const auto other = sources[i].score(member);
