@@ -12,10 +12,11 @@ import subprocess
 import tempfile
 import time
 
+from ports import BUS_OFFSET, free_port
+
 START_SECONDS = 120  # of a busy machine
 SUSPICION = re.compile(r"\d+:M (?P<when>\d+ \w+ \d+ [\d:]+)\.(?P<ms>\d+) . "
                        r"(Node (?P<subject>[0-9a-f]{40}): \w+: (no answer for|unreachable for)|\S+ did not run for)")
-BUS_OFFSET = 10000
 # For tests that take any error as a fault: that the machine is busy isn't one.
 PATIENT = ["--cluster-request-timeout", "10000"]
 
@@ -122,21 +123,6 @@ class Client:
 def die_with_parent():
     """Runs in the child: PR_SET_PDEATHSIG."""
     ctypes.CDLL(None, use_errno=True).prctl(1, signal.SIGKILL)
-
-
-def free_port():
-    """A port whose bus port is free, too."""
-    while True:
-        with socket.socket() as client, socket.socket() as bus:
-            client.bind(("127.0.0.1", 0))
-            port = client.getsockname()[1]
-            if port + BUS_OFFSET > 65535:
-                continue
-            try:
-                bus.bind(("127.0.0.1", port + BUS_OFFSET))
-            except OSError:
-                continue
-            return port
 
 
 def as_map(reply):

@@ -24,6 +24,8 @@ import tempfile
 import threading
 import time
 
+from ports import free_port
+
 WRITERS = 3
 PIPELINE = 24
 SHORT_TTL_MS = 60
@@ -381,9 +383,7 @@ class Run:
     def __init__(self, arguments):
         self.binary = arguments.server
         self.root = tempfile.mkdtemp(prefix="torc-crash-")
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            self.port = probe.getsockname()[1]
+        self.port = free_port()
         self.random = random.Random(arguments.seed)
         self.server = None
         self.directory = os.path.join(self.root, "data")

@@ -19,6 +19,7 @@ import unittest
 import redis
 
 from import_test import FUNCTION
+from ports import free_port
 
 TORC_SERVER = None
 REDIS_SERVER = os.environ.get("REDIS_SERVER", "redis-server")
@@ -73,12 +74,6 @@ def contents(client):
             times = client.execute_command("HPEXPIRETIME", key, "FIELDS", len(names), *names)
             shown[key].append(dict(zip(names, times)))
     return shown
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class CuttingProxy:

@@ -18,6 +18,7 @@ import unittest
 import redis
 
 from import_test import content, fill
+from ports import free_port
 
 TORC_SERVER = TORC = None
 SEED = int(os.environ.get("SEED", random.SystemRandom().randrange(10**9)))
@@ -184,9 +185,7 @@ class Followers(unittest.TestCase):
 
     def start(self, *command, snapshot=None):
         """A server in a directory and on a port of its own, and a client once it answers."""
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            port = probe.getsockname()[1]
+        port = free_port()
         directory = tempfile.mkdtemp(dir=self.root)
         if snapshot is not None:
             shutil.copy(snapshot, f"{directory}/dump.rdb")

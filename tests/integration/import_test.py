@@ -8,7 +8,6 @@ import pathlib
 import random
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
@@ -16,6 +15,8 @@ import time
 import unittest
 
 import redis
+
+from ports import free_port
 
 TORC_SERVER = TORC = None
 FUNCTION = "#!lua name=greeter\nredis.register_function('greet', function(keys, args) return 'hello ' .. args[1] end)"
@@ -63,9 +64,7 @@ class Import(unittest.TestCase):
 
     def start(self, *command, **options):
         """A server on a port of its own, and a client once it answers."""
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            port = probe.getsockname()[1]
+        port = free_port()
         process = subprocess.Popen([*command, "--port", str(port)], stdout=subprocess.DEVNULL, **options)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)

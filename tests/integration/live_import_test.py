@@ -7,7 +7,6 @@ import os
 import pathlib
 import random
 import signal
-import socket
 import subprocess
 import sys
 import time
@@ -20,18 +19,6 @@ from cluster_harness import Cluster, Workplace
 from follow_test import CuttingProxy, contents
 
 TORC_SERVER = TORC = None
-
-
-def quiet_port():
-    """One that the system gives no connection: those of the cluster would take the source's before it starts."""
-    while True:
-        port = random.randrange(20_000, 32_000)
-        with socket.socket() as probe:
-            try:
-                probe.bind(("127.0.0.1", port))
-                return port
-            except OSError:
-                continue
 
 
 class LiveImport(follow_test.Follow):
@@ -141,5 +128,4 @@ if __name__ == "__main__":
     TORC_SERVER, TORC = (os.path.abspath(path) for path in sys.argv[1:3])
     for name in [name for name in dir(follow_test.Follow) if name.startswith("test_")]:
         delattr(follow_test.Follow, name)
-    follow_test.free_port = quiet_port
     unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)

@@ -3,7 +3,6 @@
 
 import os
 import shutil
-import socket
 import subprocess
 import tempfile
 import threading
@@ -12,12 +11,12 @@ import unittest
 
 import redis
 
+from ports import free_port
+
 
 class Server:
     def __init__(self):
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            self.port = probe.getsockname()[1]
+        self.port = free_port()
         self.directory = tempfile.mkdtemp(prefix="torc-python-")
         self.start()
 

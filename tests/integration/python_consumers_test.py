@@ -10,7 +10,6 @@ import gc
 import os
 import pathlib
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
@@ -21,6 +20,7 @@ import redis
 
 from cluster_harness import PATIENT, Cluster
 from ending_test_case import EndingTestCase
+from ports import free_port
 
 HERE = pathlib.Path(__file__).resolve().parent / "consumers"
 sys.path.insert(0, str(HERE))
@@ -43,9 +43,7 @@ class PythonConsumers(EndingTestCase):
 
     @classmethod
     def setUpClass(cls):
-        with socket.socket() as probe:
-            probe.bind(("127.0.0.1", 0))
-            cls.port = probe.getsockname()[1]
+        cls.port = free_port()
         cls.directory = tempfile.mkdtemp(prefix="torc-consumers-")
         os.environ["TORC_PORT"] = str(cls.port)
         cls.client = redis.Redis(port=cls.port, decode_responses=True)

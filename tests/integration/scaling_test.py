@@ -26,10 +26,12 @@ with open(os.path.join(root, "calls"), "a") as calls:
 if os.environ["TORC_ACTION"] == "start":
     sys.path.insert(0, {harness!r})
     from cluster_harness import Node
+    from ports import held
     node = Node(server, root, f"machine{{os.getpid()}}", [*options, "--cluster-seeds", os.environ["TORC_SEEDS"]])
     with open(node.log, "ab") as log:
         process = subprocess.Popen([server, "--bind", node.host, "--port", str(node.port), "--dir", node.directory,
-                                    *node.options], stdout=log, stderr=log, start_new_session=True)
+                                    *node.options], stdout=log, stderr=log, start_new_session=True,
+                                   pass_fds=[one.fileno() for one in held])
     with open(os.path.join(root, f"{{node.port}}.pid"), "w") as file:
         print(process.pid, file=file)
 else:

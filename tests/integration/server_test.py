@@ -15,15 +15,10 @@ import time
 import unittest
 
 from ending_test_case import EndingTestCase
+from ports import free_port
 
 SERVER = None
 SLOW = 1  # sanitizer builds get more time
-
-
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
 
 
 def until(condition, seconds=20, what="condition"):

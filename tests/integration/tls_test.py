@@ -17,18 +17,13 @@ import unittest
 
 import redis
 
+from ports import free_port
 from tls_certificates import Authority
 
 TORC_SERVER = TORC = None
 REDIS_SERVER = os.environ.get("REDIS_SERVER", "redis-server")
 SILENT = 60  # connections that say nothing
 PATIENCE = 10  # seconds that a handshake may take
-
-
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 class Tls(unittest.TestCase):

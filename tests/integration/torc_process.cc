@@ -23,6 +23,7 @@ constexpr auto kPollInterval = std::chrono::milliseconds(10);
 constexpr int kStartPolls = 3000;  // a sanitizer build that loads its data takes its time
 constexpr int kStopPolls = 1000;
 
+/// The socket stays, so that nobody but a server who asks for it gets the port (see ports.py).
 int free_port() {
     const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     sockaddr_in address{};
@@ -31,7 +32,8 @@ int free_port() {
     socklen_t size = sizeof address;
     const bool bound = ::bind(socket, reinterpret_cast<sockaddr*>(&address), size) == 0 &&
                        ::getsockname(socket, reinterpret_cast<sockaddr*>(&address), &size) == 0;
-    ::close(socket);
+    const int on = 1;
+    ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (!bound) throw std::runtime_error("no free port on 127.0.0.1");
     return ntohs(address.sin_port);
 }

@@ -1,20 +1,22 @@
 // Starts the server that TORC_SERVER names on a free port, with its own data directory.
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { createConnection, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
-export function freePort() {
-  return new Promise((resolve, reject) => {
-    const probe = createServer();
-    probe.on("error", reject);
-    probe.listen(0, "127.0.0.1", () => {
-      const { port } = probe.address();
-      probe.close(() => resolve(port));
-    });
-  });
+/** A connection to it stays open, so that nobody but a server who asks for it gets the port (see ../ports.py). */
+export async function freePort() {
+  const probe = createServer();
+  await once(probe.listen(0, "127.0.0.1"), "listening");
+  const { port } = probe.address();
+  createConnection(port, "127.0.0.1").unref();
+  const [accepted] = await once(probe, "connection");
+  accepted.unref();
+  probe.close();
+  return port;
 }
 
 function answersPing(port) {
@@ -34,7 +36,7 @@ export async function startServer(...options) {
   let child;
   async function start() {
     child = spawn(process.env.TORC_SERVER, ["--port", String(port), "--dir", directory, ...options], { stdio: "ignore" });
-    for (let i = 0; i < 1000 && !(await answersPing(port)); ++i) await pause(10);
+    for (let i = 0; i < 6000 && !(await answersPing(port)); ++i) await pause(10);
   }
   async function kill() {
     const gone = new Promise((resolve) => child.once("exit", resolve));
