@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/config.h"
+#include "base/config_remarks.h"
 #include "base/disk.h"
 #include "base/log.h"
 #include "base/time.h"
@@ -105,6 +106,7 @@ Result<void> Server::open() {
     log_notice("Torc {} starting: pid {}, {} I/O threads, configuration {}", kTorcVersion, ::getpid(),
                config_.live.io_threads.load(),
                config_.file_path().empty() ? "built in (no file given)" : config_.file_path());
+    for (const std::string& remark : config_remarks(config_)) log_warning("{}", remark);
     std::signal(SIGPIPE, SIG_IGN);
     for (const int signal : {SIGTERM, SIGINT, SIGHUP}) signals_.add(signal);
     await_signal();  // run() hears of it: files and sockets that are taken until then are given back

@@ -244,6 +244,13 @@ class ServerTest(EndingTestCase):
         self.start("--cluster-seeds", "127.0.0.1:1")
         self.assertIn("cluster-seeds has no effect without cluster-enabled yes", self.log_text())
 
+    def test_directives_without_effect_are_named_once(self):
+        self.stop(self.start("--activedefrag", "no", "--dbfilename", "other.rdb"))
+        self.assertNotIn("no effect", self.log_text())
+        self.stop(self.start("--activedefrag", "yes", "--min-slaves-to-write", "1"))
+        self.assertEqual(self.log_text().count("no effect in Torc: activedefrag, min-replicas-to-write\n"), 1)
+        self.assertIn("Writes are taken however few servers follow", self.log_text())
+
     def test_the_pid_file_comes_and_goes(self):
         path = os.path.join(self.directory, "torc.pid")
         process = self.start("--pidfile", path)

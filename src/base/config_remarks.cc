@@ -1,0 +1,24 @@
+#include "base/config_remarks.h"
+
+#include <fmt/format.h>
+
+#include "base/directive.h"
+
+namespace torc {
+
+std::vector<std::string> config_remarks(const Config& config) {
+    std::vector<std::string_view> idle;
+    for (const Directive& directive : all_directives())
+        if (directive.is_without_effect && config.text(directive.name) != directive.default_text)
+            idle.push_back(directive.name);
+    std::vector<std::string> remarks;
+    if (!idle.empty())
+        remarks.push_back(fmt::format("These directives have no effect in Torc: {}", fmt::join(idle, ", ")));
+    if (config.text("min-replicas-to-write") != "0" && config.text("min-replicas-max-lag") != "0")
+        remarks.emplace_back(
+            "Writes are taken however few servers follow this one. Where copies are needed, have clients "
+            "WAIT, or run a cluster with write-consistency quorum and sloppy-quorum no");
+    return remarks;
+}
+
+}  // namespace torc
