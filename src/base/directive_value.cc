@@ -225,6 +225,15 @@ Result<std::string> accept_key_policies(Words words, std::string_view current, b
     return policies->text();
 }
 
+/// Lines add up from wherever they come: a user on the command line must not undo the file's passwords. Each
+/// is split again by who reads it.
+std::string with_line(std::string_view lines, Words words) {
+    if (join(words).empty()) return std::string(lines);
+    std::vector<std::string> quoted;
+    for (const std::string& word : words) quoted.push_back(quote_config_word(word));
+    return fmt::format("{}{}{}", lines, lines.empty() ? "" : "\n", join(quoted));
+}
+
 Result<std::string> accept_source(Words words) {
     const std::string source = join(words);
     if (source.empty() || same_word(source, "no one")) return std::string();
@@ -323,7 +332,7 @@ Result<std::string> accept_value(const Directive& directive, Words words, std::s
         case Kind::oom_score_values:
             return accept_oom_scores(words);
         case Kind::users:
-            return again ? fmt::format("{}\n{}", current, join(words)) : join(words);
+            return with_line(current, words);
         case Kind::source:
             return accept_source(words);
         case Kind::key_policies:

@@ -251,6 +251,20 @@ class ServerTest(EndingTestCase):
         self.assertEqual(self.log_text().count("no effect in Torc: activedefrag, min-replicas-to-write\n"), 1)
         self.assertIn("Writes are taken however few servers follow", self.log_text())
 
+    def test_users_and_renamed_commands_of_file_and_command_line_add_up(self):
+        path = os.path.join(self.directory, "torc.conf")
+        with open(path, "w") as file:
+            file.write("""user default on ">it's mine" ~* +@all\nrename-command FLUSHALL ""\n""")
+        self.port = free_port()
+        self.spawn(path, "--port", str(self.port), "--dir", self.data, "--user", "bob", "--rename-command", "KEYS", "")
+        until(self.answers, 60)
+        client = self.connect()
+        self.assertIn("NOAUTH", client("PING"))
+        self.assertEqual(client("AUTH", "it's mine"), "+OK")
+        self.assertCountEqual(client("ACL", "USERS"), ["bob", "default"])
+        for command in ("FLUSHALL", "KEYS"):
+            self.assertIn("unknown command", client(command))
+
     def test_the_pid_file_comes_and_goes(self):
         path = os.path.join(self.directory, "torc.pid")
         process = self.start("--pidfile", path)
