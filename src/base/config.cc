@@ -18,6 +18,7 @@
 #include "base/directive_value.h"
 #include "base/disk.h"
 #include "base/glob.h"
+#include "base/plain_text.h"
 #include "base/settings_file.h"
 
 namespace torc {
@@ -207,8 +208,10 @@ Result<void> Config::rewrite(const std::string& users) {
     };
     auto file = read_file(posix_disk(), impl_->file_path);
     if (!file && file.error().kind != ErrorKind::not_found) return failed(file.error());
+    const auto old = plain_text(file ? *file : std::string());
+    if (!old) return failed(old.error());
     const std::string fresh = rewrite_config(
-        file ? *file : std::string(),
+        *old,
         [&](const Directive& directive) {
             return directive.name == "user" ? users : impl_->value(directive);
         },

@@ -241,6 +241,18 @@ TEST_F(ConfigFileTest, IsReadHoweverItWasSaved) {
     EXPECT_NE(refusal(std::string_view("h\0z\0", 4)).find("UTF-8"), std::string::npos);
 }
 
+TEST_F(ConfigFileTest, IsRewrittenHoweverItWasSaved) {
+    using namespace std::string_view_literals;
+    for (const auto text : {"\xef\xbb\xbfhz 5\n"sv, "\xff\xfeh\0z\0 \0005\0\r\0\n\0"sv, "hz 5\r"sv}) {
+        Config config;
+        const std::string path = write("saved.conf", text);
+        ASSERT_TRUE(config.load({path}));
+        ASSERT_TRUE(config.set({{"hz", "10"}}));
+        ASSERT_TRUE(config.rewrite(""));
+        EXPECT_EQ(read(path), "hz 10\n");
+    }
+}
+
 TEST(ConfigTest, ArgumentsAsRedisTakesThem) {
     Config config;
     ASSERT_TRUE(config.load({"--maxmemory 128mb", "--requirepass", "--pw", "--save", "--timeout", "7"}));
