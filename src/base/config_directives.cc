@@ -47,7 +47,7 @@ constexpr Choice kOomScoreAdjust[] = {{"no"}, {"yes"}, {"relative"}, {"absolute"
 constexpr Choice kShutdownOptions[] = {{"default"}, {"save"}, {"nosave"}, {"now"}, {"force"}};
 constexpr Choice kAclPubsub[] = {{"allchannels"}, {"resetchannels"}};
 constexpr Choice kSanitize[] = {{"no"}, {"yes"}, {"clients"}};
-constexpr Choice kDisklessLoad[] = {{"disabled"}, {"on-empty-db"}, {"swapdb"}};
+constexpr Choice kDisklessLoad[] = {{"disabled"}, {"on-empty-db"}, {"swapdb"}, {"flushdb"}};
 constexpr Choice kPropagationErrors[] = {{"ignore"}, {"panic"}, {"panic-on-replicas"}};
 constexpr Choice kEndpointTypes[] = {{"ip"}, {"hostname"}, {"unknown-endpoint"}};
 
@@ -184,7 +184,7 @@ constexpr Directive kDirectives[] = {
     choices("shutdown-on-sigint", "default", kShutdownOptions),
     choices("shutdown-on-sigterm", "default", kShutdownOptions),
     integer("shutdown-timeout", "10", 0, kMaxInt).no_effect(),
-    integer("io-threads", "0", 0, 64).fixed().live(&LiveSettings::io_threads),
+    integer("io-threads", "0", 0, 64).clip().fixed().live(&LiveSettings::io_threads),
     yes_no("io-threads-do-reads", "no").fixed().no_effect(),
     integer("hz", "10", 1, 500).clip().live(&LiveSettings::hz),
     yes_no("dynamic-hz", "yes").no_effect(),
@@ -345,7 +345,7 @@ constexpr Directive kDirectives[] = {
     choice("cluster-preferred-endpoint-type", "ip", kEndpointTypes).no_effect(),
     memory("cluster-link-sendbuf-limit", "0", 0, kMax).no_effect(),
     integer("cluster-ping-interval", "0", 0, kMax).no_effect().hide(),
-    text("cluster-slot-stats-enabled", "no").no_effect().hide(),
+    words("cluster-slot-stats-enabled", "no").no_effect().hide(),
     integer("cluster-compatibility-sample-ratio", "0", 0, 100).no_effect().hide(),
     memory("cluster-slot-migration-handoff-max-lag-bytes", "1048576", 0, kMax).no_effect().hide(),
     integer("cluster-slot-migration-write-pause-timeout", "10000", 0, kMax).no_effect().hide(),
@@ -366,6 +366,11 @@ constexpr Directive kDirectives[] = {
     integer("stream-node-max-entries", "100", 0, kMax).no_effect(),
     integer("stream-idmp-duration", "100", 1, 86400).no_effect().hide(),
     integer("stream-idmp-maxsize", "100", 1, 10000).no_effect().hide(),
+    integer("array-slice-size", "4096", 0, kMaxInt).no_effect().hide(),
+    integer("array-sparse-kmax", "10", 0, kMaxInt).no_effect().hide(),
+    integer("array-sparse-kmin", "5", 0, kMaxInt).no_effect().hide(),
+    yes_no("vset-force-single-threaded-execution", "no").no_effect().hide(),
+    yes_no("gopher-enabled", "no").no_effect().hide(),
     integer("busy-reply-threshold", "5000", 0, kMax).alias("lua-time-limit"),
     memory("script-memory-limit", "1073741824", 1 << 20, kMax).fixed(),
 };

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <glob.h>
+#include <strings.h>
 
 #include <cctype>
 #include <cerrno>
@@ -70,6 +71,10 @@ bool read_quoted(std::string_view line, size_t& at, std::string& word) {
     return false;
 }
 
+bool is_include(const ConfigLine& line) {
+    return ::strcasecmp(line.words[0].c_str(), "include") == 0;
+}
+
 Result<void> read_into(const std::string& path, int depth, std::vector<ConfigLine>& lines);
 
 Result<void> include(const ConfigLine& line, int depth, std::vector<ConfigLine>& lines) {
@@ -102,7 +107,7 @@ Result<void> read_lines(std::istream& in, const std::string& source, int depth,
         auto words = split_config_words(line.text);
         if (!words) return fail(config_error(line, "unbalanced quotes"));
         line.words = std::move(*words);
-        if (line.words[0] == "include") {
+        if (is_include(line)) {
             if (auto included = include(line, depth, lines); !included) return included;
         } else {
             lines.push_back(line);
@@ -200,7 +205,7 @@ Result<std::vector<ConfigLine>> read_config_arguments(const std::vector<std::str
     }
     std::vector<ConfigLine> all;
     for (ConfigLine& line : lines) {
-        if (line.words[0] == "include") {
+        if (is_include(line)) {
             if (auto included = include(line, 0, all); !included) return fail(included.error());
         } else {
             all.push_back(std::move(line));

@@ -253,6 +253,12 @@ TEST_F(ConfigFileTest, IsRewrittenHoweverItWasSaved) {
     }
 }
 
+TEST_F(ConfigFileTest, TakesWhatOtherVersionsOfRedisTake) {
+    for (const char* line : {"gopher-enabled no", "array-slice-size 4096", "io-threads 128", "INCLUDE /dev/null",
+                             "repl-diskless-load flushdb", "cluster-slot-stats-enabled cpu net"})
+        EXPECT_EQ(refusal(line), "");
+}
+
 TEST(ConfigTest, ArgumentsAsRedisTakesThem) {
     Config config;
     ASSERT_TRUE(config.load({"--maxmemory 128mb", "--requirepass", "--pw", "--save", "--timeout", "7"}));

@@ -265,6 +265,10 @@ class ServerTest(EndingTestCase):
         for command in ("FLUSHALL", "KEYS"):
             self.assertIn("unknown command", client(command))
 
+    def test_a_command_that_only_redis_has_may_be_hidden_but_no_misspelt_one(self):
+        self.stop(self.start("--rename-command", "PFDEBUG", ""))
+        self.assertIn("FLUSHAL", self.refusal("--port", str(self.port), "--dir", self.data, "--rename-command", "FLUSHAL", ""))
+
     def test_the_pid_file_comes_and_goes(self):
         path = os.path.join(self.directory, "torc.pid")
         process = self.start("--pidfile", path)
