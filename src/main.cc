@@ -11,6 +11,7 @@
 #include "base/version.h"
 #include "server/process.h"
 #include "server/server.h"
+#include "server/service_manager.h"
 
 // jemalloc reads this at its first allocation. What has been free for a second goes where base/allocator.cc
 // has it, at once (muzzy_decay_ms). Each arena begins with some memory of its own, so only those threads get
@@ -58,7 +59,8 @@ int main(int argc, char** argv) {
 
     torc::Config config;
     if (auto loaded = config.load(arguments); !loaded) return complain(loaded.error().message);
-    if (config.text("daemonize") == "yes") {
+    // A service manager takes the end of the process that it started for the end of the service.
+    if (config.text("daemonize") == "yes" && !torc::ServiceManager(config.text("supervised")).listens()) {
         if (auto done = torc::daemonize(); !done) return complain(done.error().message);
     }
     const auto level = torc::log_level_named(config.text("loglevel")).value_or(torc::LogLevel::notice);

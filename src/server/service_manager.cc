@@ -13,9 +13,14 @@
 
 namespace torc {
 
-void ServiceManager::tell(std::string_view state) const {
+const char* ServiceManager::socket_path() const {
     const char* const path = is_told_ ? std::getenv("NOTIFY_SOCKET") : nullptr;
-    if (path == nullptr || *path == '\0') return;
+    return path == nullptr || *path == '\0' ? nullptr : path;
+}
+
+void ServiceManager::tell(std::string_view state) const {
+    const char* const path = socket_path();
+    if (path == nullptr) return;
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
     const size_t size = std::strlen(path);

@@ -12,10 +12,13 @@ class ServiceManager {
     explicit ServiceManager(std::string_view supervised)
         : is_told_(supervised == "systemd" || supervised == "auto") {}
 
+    bool listens() const { return socket_path() != nullptr; }
     /// "READY=1", "STOPPING=1" or "STATUS=..."; several in as many lines.
     void tell(std::string_view state) const;
 
   private:
+    const char* socket_path() const;
+
     bool is_told_;
 };
 

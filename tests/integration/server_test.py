@@ -529,7 +529,7 @@ class ServerTest(EndingTestCase):
             manager.settimeout(30 * SLOW)
             os.environ["NOTIFY_SOCKET"] = path
             try:
-                process = self.start("--supervised", "systemd")
+                process = self.start("--daemonize", "yes", "--supervised", "systemd")
             finally:
                 del os.environ["NOTIFY_SOCKET"]
             self.assertIn("READY=1", manager.recv(1000).decode().splitlines())
