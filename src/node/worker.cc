@@ -254,7 +254,8 @@ void WorkerCore::on_timer() {
     if (coordinator != nullptr) {
         coordinator->on_timer();
         sync->on_timer();
-    } else if (node.active_expire.load() && !node.pause.holds(true, now_ms) && node.follow.epoch() == 0) {
+    } else if (node.active_expire.load() && !node.pause.holds(true, now_ms) && node.follow.epoch() == 0 &&
+               !node.importing.load()) {
         expiry.on_timer();
     }
     if (is_above_maxmemory()) make_room();

@@ -125,6 +125,17 @@ class Import(unittest.TestCase):
         _, target = self.start(TORC_SERVER, "--dir", str(ours))
         self.expect_equal(source, target)
 
+    def test_nothing_expires_in_the_middle_of_an_append_only_file(self):
+        def framed(*commands):
+            return "".join(f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
+                           for words in map(str.split, commands)).encode()
+        (self.root / "appendonly.aof").write_bytes(
+            framed("SET session a PXAT 1000", "RPUSH kept a", "PEXPIREAT kept 1000", "SET limit 1 PXAT 1000")
+            + framed("INCR meanwhile") * 500_000
+            + framed("PEXPIREAT session 4102444800000", "PERSIST kept", "INCR limit"))
+        _, target = self.start(TORC_SERVER, "--dir", str(self.root))
+        self.assertEqual((target.get("session"), target.llen("kept"), target.get("limit")), (b"a", 1, None))
+
     def test_into_a_running_server(self):
         _, source = self.redis_server(self.root / "redis", "--save", "")
         fill(source, random.Random(3))
