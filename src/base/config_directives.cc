@@ -297,6 +297,7 @@ constexpr Directive kDirectives[] = {
     choice("repl-diskless-load", "disabled", kDisklessLoad).no_effect(),
     yes_no("repl-rdb-channel", "no").no_effect().hide(),
     integer("repl-ping-replica-period", "10", 1, kMaxInt).alias("repl-ping-slave-period"),
+    yes_no("repl-field-expiry", "no"),
     integer("repl-timeout", "60", 1, kMaxInt),
     yes_no("repl-disable-tcp-nodelay", "no").no_effect(),
     memory("repl-backlog-size", "1048576", 1, kMax),

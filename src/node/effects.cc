@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/config.h"
 #include "commands/command.h"
 #include "commands/keys/collection_payload.h"
 #include "commands/large_values.h"
@@ -26,6 +27,7 @@ using What = KeyChange::What;
 struct Saying {
     const CommandThatRan& ran;
     std::vector<const KeyChange*> changes;  // of keys, the last one of each
+    const Config& config;
     ChangeDraft& draft;
 
     Args args() const { return ran.args; }
@@ -68,7 +70,9 @@ void say_value(const Saying& said, const KeyChange& change) {
         return said.draft.add(change.db, {"SET", change.key, value->bytes});
     }
     PageSet* const pages = named_pages(keys, change.key, value->bytes);
-    const std::string payload = without_field_expiry(dump_value(*value, pages, said.ran.now_ms, false));
+    std::string payload = dump_value(*value, pages, said.ran.now_ms, false);
+    if (has_field_expiry(payload) && said.config.text("repl-field-expiry") == "no")
+        payload = without_field_expiry(std::move(payload));
     said.draft.add(change.db, {"RESTORE", change.key, expires ? at_ms : "0", payload, "REPLACE", "ABSTTL"});
 }
 
@@ -374,11 +378,11 @@ void add_expired(const KeyNews& news, ChangeDraft& draft) {
         if (change.what == What::expired) draft.add(change.db, {"DEL", change.key});
 }
 
-void add_effects(const CommandThatRan& ran, const KeyNews& news, ChangeDraft& draft) {
+void add_effects(const CommandThatRan& ran, const KeyNews& news, const Config& config, ChangeDraft& draft) {
     add_expired(news, draft);
     // A copy: a look at a key may note more.
     const std::vector<KeyChange> all(unsettled(news).begin(), unsettled(news).end());
-    Saying said{ran, {}, draft};
+    Saying said{ran, {}, config, draft};
     std::set<std::pair<DbId, std::string_view>> seen;
     for (size_t i = all.size(); i-- > 0;) {
         const KeyChange& change = all[i];
@@ -398,7 +402,7 @@ void note_effects(WorkerCore& worker, const CommandThatRan& ran) {
     PageOverlay& pages = worker.run.pages;
     const bool read_in_place = std::exchange(pages.cold.read_in_place, true);
     try {
-        add_effects(ran, worker.run.news, worker.effects);
+        add_effects(ran, worker.run.news, worker.node.config, worker.effects);
     } catch (const PageIsDamaged&) {
         worker.node.followers.break_off();
     }

@@ -14,6 +14,7 @@
 
 namespace torc {
 
+class Config;
 class Keyspace;
 struct CommandSpec;
 struct KeyNews;
@@ -28,8 +29,8 @@ struct CommandThatRan {
 };
 
 /// Takes the changes that aren't settled yet. Pages of what it has to look at are in RAM, or are read at once
-/// (PageOverlay::Cold). Fields of a hash lose their expiry, which redis-server has from 7.4 on only.
-void add_effects(const CommandThatRan& ran, const KeyNews& news, ChangeDraft& draft);
+/// (PageOverlay::Cold). Fields of a hash keep their expiry only with repl-field-expiry.
+void add_effects(const CommandThatRan& ran, const KeyNews& news, const Config& config, ChangeDraft& draft);
 /// What has expired on the way of a command that failed.
 void add_expired(const KeyNews& news, ChangeDraft& draft);
 

@@ -96,14 +96,16 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
         ++partial_syncs_;
         call.reply.simple(follower.itself.knows_continue_id ? "CONTINUE " + id_ : "CONTINUE");
     } else {
-        if (job_ != nullptr && job_->has_field_expiry() != follower.itself.field_expiry)
+        const bool field_expiry =
+            follower.itself.field_expiry || node_.config.text("repl-field-expiry") == "yes";
+        if (job_ != nullptr && job_->has_field_expiry() != field_expiry)
             return call.reply.error(
                 "LOADING Torc is making a copy of its data for somebody else: try again in a moment");
         if (by_stream && stream != "?") ++refused_partial_syncs_;
         ++full_syncs_;
         if (job_ == nullptr) {
             begin_stream();
-            job_ = std::make_shared<SnapshotJob>(node_, client.worker.host, follower.itself.field_expiry);
+            job_ = std::make_shared<SnapshotJob>(node_, client.worker.host, field_expiry);
             job_offset_ = stream_.end();
             job_->begin();
         }
@@ -233,6 +235,7 @@ bool FollowerTable::send_stream(ClientCore& client, FollowerLink& follower) {
 
 void FollowerTable::break_off() {
     const std::lock_guard guard(mutex_);
+    if (id_.empty()) return;
     id_ = new_stream_id();
     for (const auto& follower : followers_) (void)node_.clients.kill(follower->client);
 }

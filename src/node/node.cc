@@ -156,6 +156,10 @@ Result<void> Node::open() {
             return {};
         });
     core_->apply_news_wishes();
+    core_->config.on_change("repl-field-expiry", [core = core_.get()]() -> Result<void> {
+        core->followers.break_off();
+        return {};
+    });
     core_->config.on_change("save", [core = core_.get()] { return core->apply_log_wish(); });
     core_->config.on_change("appendonly", [core = core_.get()]() -> Result<void> {
         if (auto applied = core->apply_log_wish(); !applied) return applied;

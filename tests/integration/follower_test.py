@@ -268,6 +268,26 @@ class Followers(unittest.TestCase):
         follower.execute_command("REPLICAOF", "NO", "ONE")
         self.assertTrue(follower.set("own", 1))
 
+    def test_fields_keep_their_expiry_when_followers_are_said_to_know_it(self):
+        def write(key):
+            torc.hset(key, mapping={"goes": 1, "stays": 2})
+            torc.execute_command("HPEXPIREAT", key, at_ms, "FIELDS", 1, "goes")
+
+        def expiry(key):
+            try:
+                return follower.execute_command("HPEXPIRETIME", key, "FIELDS", 2, "goes", "stays")
+            except redis.BusyLoadingError:
+                return None
+        at_ms = 4102444800000
+        torc = self.torc()
+        write("early")
+        follower = self.torc("--replicaof", "127.0.0.1", str(torc.port))  # Debian's redis-server is too old
+        self.wait_for("fields that stay", lambda: expiry("early") == [-1, -1])
+        torc.config_set("repl-field-expiry", "yes")
+        self.wait_for("expiry by a new snapshot", lambda: expiry("early") == [at_ms, -1])
+        write("late")
+        self.wait_for("expiry by the stream", lambda: expiry("late") == [at_ms, -1])
+
     def test_files(self):
         torc = self.torc()
         fill(torc, random.Random(SEED))
