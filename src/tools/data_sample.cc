@@ -16,7 +16,10 @@ namespace torc {
 namespace {
 
 constexpr size_t kBytesOfGroup = 4 << 20, kMostOfGroup = 1000, kLeastOfGroup = 4;
-constexpr unsigned kDrawn = 3000;
+/// Where one key in a thousand is large, a few thousand draws are off by a tenth now and then.
+constexpr size_t kMostDrawn = 100'000, kLeastDrawn = 3000, kEnoughDrawnBytes = 256 << 20;
+/// Few, since the server holds their values in its output at once.
+constexpr size_t kDrawnAtOnce = 20;
 /// A value in pages: a single node keeps those of larger collections apart, each about so full.
 constexpr double kPagedFrom = 4096, kBytesOfPage = 1300;
 /// jemalloc gives larger blocks a page more than they take, so that they don't all begin on the same cache
@@ -37,27 +40,63 @@ Result<uint64_t> number_of(const Result<std::string>& reply) {
     return number;
 }
 
+/// The replies to commands that go at once.
+Result<std::vector<std::string>> ask_together(CommandPipe& pipe,
+                                              const std::vector<std::vector<std::string_view>>& commands) {
+    std::vector<std::string> replies;
+    pipe.on_reply([&replies](std::string_view reply) { replies.emplace_back(reply); });
+    Result<void> done;
+    for (const auto& command : commands)
+        if (done) done = pipe.send(command);
+    if (done) done = pipe.flush();
+    pipe.on_reply({});
+    if (!done) return fail(done.error());
+    return replies;
+}
+
+/// Some keys that weren't seen before.
+Result<std::vector<SampleKey>> draw_keys(CommandPipe& pipe, std::unordered_set<std::string>& seen) {
+    const std::vector<std::string_view> draw{"RANDOMKEY"};
+    const auto names = ask_together(pipe, std::vector(kDrawnAtOnce, draw));
+    if (!names) return fail(names.error());
+    std::vector<std::vector<std::string_view>> questions;
+    for (const std::string& reply : *names) {
+        const auto name = bulk_of(reply);
+        if (!name) return fail(name.error());
+        const auto [kept, is_new] = seen.insert(*name);
+        if (!is_new) continue;
+        questions.push_back({"DUMP", *kept});
+        questions.push_back({"PTTL", *kept});
+    }
+    const auto replies = ask_together(pipe, questions);
+    if (!replies) return fail(replies.error());
+    std::vector<SampleKey> keys;
+    for (size_t i = 0; i < questions.size(); i += 2) {
+        auto payload = bulk_of((*replies)[i]);
+        if (!payload) return fail(payload.error());
+        if (payload->empty()) continue;  // gone meanwhile
+        const bool expires = !(*replies)[i + 1].starts_with(":-");
+        keys.push_back({std::string(questions[i][1]), expires, std::move(*payload)});
+    }
+    return keys;
+}
+
 Result<DataSample> sample_database(CommandPipe& pipe) {
     const auto keys = number_of(pipe.ask({"DBSIZE"}));
     if (!keys) return fail(keys.error());
     DataSample sample;
     ProgressBar bar("sample");
     std::unordered_set<std::string> seen;
-    for (unsigned i = 0; i < kDrawn; ++i) {
-        bar.show(static_cast<double>(i) / kDrawn);
-        SampleKey key;
-        const auto name = bulk_of(pipe.ask({"RANDOMKEY"}));
-        if (!name) return fail(name.error());
-        if (name->empty() || !seen.insert(*name).second) continue;
-        key.name = *name;
-        auto payload = bulk_of(pipe.ask({"DUMP", key.name}));
-        if (!payload) return fail(payload.error());
-        if (payload->empty()) continue;  // gone meanwhile
-        key.payload = std::move(*payload);
-        const auto left_ms = pipe.ask({"PTTL", key.name});
-        if (!left_ms) return fail(left_ms.error());
-        key.expires = !left_ms->starts_with(":-");
-        sample.offer(std::move(key));
+    size_t bytes = 0;
+    for (size_t count = 0; count < kMostDrawn && seen.size() < *keys; count += kDrawnAtOnce) {
+        if (count >= kLeastDrawn && bytes >= kEnoughDrawnBytes) break;
+        bar.show(static_cast<double>(count) / kMostDrawn);
+        auto drawn = draw_keys(pipe, seen);
+        if (!drawn) return fail(drawn.error());
+        for (SampleKey& key : *drawn) {
+            bytes += key.payload.size();
+            sample.offer(std::move(key));
+        }
     }
     sample.stands_for(static_cast<double>(*keys));
     return sample;
