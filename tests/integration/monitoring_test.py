@@ -172,10 +172,15 @@ class Monitoring(unittest.TestCase):
         self.addCleanup(lambda: fourth.alive and fourth.kill())
         browser.run("document.getElementById('add').click()")
         browser.wait_for("document.getElementById('dialog').open")
+        browser.run("document.getElementById('cancel').click()")  # with nothing filled in
+        browser.wait_for("!document.getElementById('dialog').open")
+        browser.run("document.getElementById('add').click()")
+        browser.wait_for("document.getElementById('dialog').open")
         browser.run(f"document.querySelector('[name=host]').value = '127.0.0.1';"
                     f"document.querySelector('[name=port]').value = '{fourth.port}';")
         self.pictures(browser, "add")
-        browser.run("document.getElementById('confirm').click()")
+        browser.run("document.querySelector('[name=port]').focus()")
+        browser.press("Enter", 13)
         browser.wait_for("document.getElementById('state').textContent === '4 nodes, all alive'")
 
         victim = cluster.nodes[2]
@@ -183,6 +188,9 @@ class Monitoring(unittest.TestCase):
         browser.wait_for("document.getElementById('state').textContent === '1 of 4 nodes doesn’t answer'")
         browser.wait_for("document.querySelector('.node.down')")
         self.assertIn(f"127.0.0.1:{victim.port}", browser.run("document.querySelector('.node.down').innerText"))
+        self.assertIn(f":{victim.port} misses", browser.run("document.getElementById('work').innerText"))
+        shown = browser.run("[...document.querySelectorAll('.node h3')].map(one => +one.innerText.split(':')[1])")
+        self.assertEqual(shown, sorted(shown))
         self.pictures(browser, "one-down")
         self.assertIn("torc_members_down 1\n", get(port, "/metrics")[1])
         self.assertEqual(get(port, "/ready"), (200, "ready\n"))

@@ -4,6 +4,7 @@ import { bytes, element, table } from "/charts.js";
 const dialog = document.getElementById("dialog");
 const confirm = document.getElementById("confirm");
 const problem = document.getElementById("dialog-problem");
+document.getElementById("cancel").onclick = () => dialog.close();
 
 export async function ask(path, fields = {}) {
   const answer = await fetch(`${path}?${new URLSearchParams(fields)}`);
@@ -32,7 +33,8 @@ function open(title, content, verb, act) {
   confirm.hidden = !act;
   confirm.disabled = false;
   confirm.textContent = verb;
-  confirm.onclick = async () => {
+  confirm.form.onsubmit = async (event) => {
+    event.preventDefault();
     confirm.disabled = true;
     problem.textContent = "";
     try {
@@ -56,7 +58,7 @@ async function plan(cluster, fields) {
   const rows = planned.members.map((member) =>
     [name(member.id), `${percent(member["slots-held"])} → ${percent(member["slots-then"])} %`, size(member["slots-received"])]);
   return [element("p", {}, `What will move: ${size(planned["slots-moved"])}, roughly. Clients are served meanwhile.`),
-    table([["Node", "foreign"], ["Slots", "number"], ["Receives", "number"]], rows)];
+    table([["Node", "address"], ["Slots", "number"], ["Receives", "number"]], rows)];
 }
 
 async function openPlanned(title, before, cluster, fields, after, verb, act) {
@@ -82,10 +84,8 @@ export function add(cluster) {
       "say where it is:"),
     element("label", {}, "Address", host), element("label", {}, "Port", port)];
   const after = element("p", { className: "hint" }, "Reckoned for a node with the rack and vnodes of the one that serves this page.");
-  return openPlanned("Add a node", before, cluster, { kind: "join" }, [after], "Add it", () => {
-    if (!host.value || !port.value) throw new Error("Where is it? An address and a port are needed.");
-    return change("/api/meet", { host: host.value.trim(), port: port.value.trim() });
-  });
+  return openPlanned("Add a node", before, cluster, { kind: "join" }, [after], "Add it", () =>
+    change("/api/meet", { host: host.value.trim(), port: port.value.trim() }));
 }
 
 export function replace(cluster, node) {

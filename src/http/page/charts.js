@@ -49,11 +49,11 @@ export function slotStrip(ranges) {
 /** One value over the last hour, now at the right. `samples`: [seconds, value]. */
 export function hourChart(title, samples, show) {
   const now = Date.now() / 1000;
-  const most = Math.max(...samples.map((sample) => sample[1]), 1);
+  const most = Math.max(...samples.map((sample) => sample[1]), 0);
   const last = samples.length ? show(samples[samples.length - 1][1]) : "no sample yet";
-  const points = samples.map(([time, value]) => `${Math.max(0, 3600 - (now - time))},${30 - (value / most) * 28}`);
+  const points = samples.map(([time, value]) => `${Math.max(0, 3600 - (now - time))},${30 - (value / (most || 1)) * 28}`);
   if (points.length === 1) points.unshift(points[0].replace(/^[^,]*/, (x) => Math.max(0, x - 30)));
-  const text = samples.length ? `${last}, at most ${show(most)}` : last;
+  const text = most ? `${last}, at most ${show(most)}` : last;
   return element("figure", {}, element("figcaption", {}, element("span", {}, title), element("span", {}, text)),
     shape("svg", { viewBox: "0 0 3600 30", preserveAspectRatio: "none", class: "chart", role: "img",
       "aria-label": `${title} over the last hour: now ${text}` }, shape("polyline", { points: points.join(" "), class: "line" })));

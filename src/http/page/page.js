@@ -49,7 +49,8 @@ function figures(info, history) {
     element("dl", {}, ...rows.flatMap(([name, text, bar]) =>
       [element("dt", {}, name), element("dd", {}, text, bar ?? "")])),
     hourChart("Latency (p99)", series("p99-ns"), duration),
-    hourChart("Commands/s", series("commands-per-second"), count)];
+    hourChart("Commands/s", series("commands-per-second"), count),
+    element("p", { className: "axis hint" }, element("span", {}, "an hour ago"), element("span", {}, "now"))];
 }
 
 function stateOf(node) {
@@ -87,8 +88,9 @@ function showNode(node, details, held, inCluster) {
   return card.root;
 }
 
-function showWork(ring, nodes) {
-  const lines = [];
+function showWork(ring, members, nodes) {
+  const lines = members.filter((node) => node.ring === "member" && node.state === "down")
+    .map((node) => `${node.client} misses what is written now. It catches up when it’s back, or its replacement does.`);
   if (ring.move) {
     const name = cluster.names.get(ring.move.node) ?? "A new node";
     const does = { join: "joins", leave: "leaves", replace: "takes another’s place" }[ring.move.kind];
@@ -131,7 +133,7 @@ function showState(members) {
 async function refresh() {
   const { ring, members, shards, problem } = await ask("/api/overview");
   const alone = [{ id: "", client: location.host, state: "alive", ring: "member", self: 1 }];
-  const nodes = members ?? alone;
+  const nodes = (members ?? alone).sort((a, b) => a.client.localeCompare(b.client, "en", { numeric: true }));
   const answers = await Promise.all(nodes.map((node) => {
     if (node.state !== "alive") return null;
     return ask("/api/node", members && !node.self ? { id: node.id } : {}).catch((error) => ({ problem: error.message }));
@@ -151,7 +153,7 @@ async function refresh() {
   const list = place("nodes");
   if (shown.length !== list.children.length || shown.some((card, i) => card !== list.children[i])) list.replaceChildren(...shown);
   for (const part of ["add", "legend", "work"]) place(part).hidden = !ring;
-  if (ring) showWork(ring, live);
+  if (ring) showWork(ring, nodes, live);
   showSlow(answered);
   showState(nodes);
   if (!members && problem && !problem.includes("cluster support disabled")) place("state").textContent = problem;
