@@ -13,7 +13,7 @@ import random
 import subprocess
 import time
 
-from cluster_harness import Node, Workplace
+from cluster_harness import PATIENT, Node, Workplace
 
 # Type, key, value and field in bytes, elements.
 SHAPES = [("string", 16, 10, 0, 1), ("string", 30, 100, 0, 1), ("string", 20, 20000, 0, 1),
@@ -94,7 +94,7 @@ class Truth:
     """A server that is filled; then what it takes, at rest and after its end."""
 
     def __init__(self, words, root, cluster):
-        options = ["--cluster-enabled", "yes"] if cluster else []
+        options = ["--cluster-enabled", "yes", *PATIENT] if cluster else []
         self.node = Node(words.server, root, "filled", options).start().wait_ready()
         if cluster:
             while not self.node.ring()["members"]:

@@ -122,8 +122,7 @@ class StockClients(EndingTestCase):
 
     def node_client(self, name):
         node = HERE / "node"
-        if not (node / "node_modules").is_dir():
-            run("npm", "ci", "--silent", "--no-audit", "--no-fund", "--prefix", str(node), timeout=120)
+        run(str(HERE / "install_node_packages"), str(node), timeout=120)
         worker = subprocess.Popen(["node", str(node / "cluster_work.mjs"), name, "8"], text=True,
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                   env={**os.environ, "TORC_PORTS": ",".join(str(n.port) for n in self.nodes)})

@@ -125,6 +125,14 @@ def die_with_parent():
     ctypes.CDLL(None, use_errno=True).prctl(1, signal.SIGKILL)
 
 
+def wait_for(what, condition, seconds=60):
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() > deadline:
+            raise AssertionError(f"{what}: not within {seconds} s")
+        time.sleep(0.1)
+
+
 def as_map(reply):
     return {reply[i].decode(): reply[i + 1] for i in range(0, len(reply), 2)}
 
@@ -315,12 +323,7 @@ class Cluster:
                 raise AssertionError(f"the cluster doesn't come to rest within {seconds} s: {why}")
             time.sleep(0.1)
 
-    def wait_for(self, what, condition, seconds=60):
-        deadline = time.monotonic() + seconds
-        while not condition():
-            if time.monotonic() > deadline:
-                raise AssertionError(f"{what}: not within {seconds} s")
-            time.sleep(0.1)
+    wait_for = staticmethod(wait_for)
 
     def misjudged(self):
         """What nodes said of others that were there all the time, and of their own pauses: then the machine was too

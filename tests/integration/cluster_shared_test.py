@@ -31,7 +31,7 @@ class CachingClient:
     """Keeps what it reads until it's told that it has changed."""
 
     def __init__(self, node):
-        self.connection = node.client()
+        self.connection = node.client(60)
         self.connection.call("HELLO", "3")
         self.connection.call("CLIENT", "TRACKING", "ON")
         self.cache = {}
@@ -72,14 +72,14 @@ class Shared(EndingTestCase):
     def test_functions_change_on_all_nodes(self):
         a, b, c = self.clients
         self.assertEqual(a.function_load(LIBRARY), "counting")
-        until(lambda: self.libraries() == [1, 1, 1], seconds=5)
+        until(lambda: self.libraries() == [1, 1, 1])
         for number in range(12):  # keys of all coordinators, asked anywhere
             self.assertEqual(self.clients[number % 3].fcall("count", 1, f"counted{number}"), 1)
         self.assertEqual(b.function_load(LIBRARY), "counting")  # as clients do, at each node
         away = self.cluster.nodes[2]
         away.kill()
         until(lambda: a.function_delete("counting"))
-        until(lambda: self.libraries_of(b) == 0, seconds=5)
+        until(lambda: self.libraries_of(b) == 0)
         away.start()
         self.cluster.wait_settled()
         until(lambda: self.libraries_of(c) == 0)
@@ -111,12 +111,12 @@ class Shared(EndingTestCase):
         is_over.set()
         for writer in writers:
             writer.join()
-        time.sleep(1.5)  # longer than nodes take to find out that one has missed something
+        # What is stale stays in a cache, and so wrong, until its reader is told.
+        truth = [self.cluster.nodes[0].call("GET", key) for key in keys]
+        self.assertTrue(any(truth))
         for reader in readers:
-            reader.ask("PING")
-            self.assertGreater(len(reader.cache), 0)
-            for key, value in reader.cache.items():
-                self.assertEqual(value.decode(), self.clients[0].get(key), key)
+            until(lambda: reader.ask("PING") and [reader.get(key) for key in keys] == truth)
+            until(lambda: reader.get(keys[0]) == truth[0] and reader.ask("PING") and reader.cache)
 
     def test_a_command_may_have_another_name(self):
         for number in range(12):

@@ -15,6 +15,7 @@ from cluster_harness import PATIENT, Cluster, Workplace
 from ending_test_case import EndingTestCase
 
 SERVER = None
+BUS_SECONDS = 1  # for a wait to begin or end at its key's coordinator, which shows nothing of other nodes' clients
 
 
 def everything(client, name):
@@ -90,14 +91,15 @@ class Types(EndingTestCase):
         taken, threads = [], []
 
         def take(client):
-            while (found := client.blpop("jobs", 2)) is not None:
-                taken.append(int(found[1]))
+            while (job := client.blpop("jobs", 60)[1]) != "end":
+                taken.append(int(job))
         for number in range(12):
             client = redis.Redis(port=self.cluster.nodes[number % 3].port, decode_responses=True)
             threads.append(threading.Thread(daemon=True, target=take, args=(client,)))
             threads[-1].start()
         for number in range(300):
             self.clients[number % 3].rpush("jobs", number)
+        self.clients[0].rpush("jobs", *["end"] * len(threads))
         for thread in threads:
             thread.join(30)
         self.assertEqual(sorted(taken), list(range(300)))
@@ -108,11 +110,12 @@ class Types(EndingTestCase):
             begin = time.monotonic()
             self.assertIsNone(client.blpop(f"nothing{number}", 0.3))
             self.assertLess(time.monotonic() - begin, 5)
-            gone = redis.Redis(port=self.cluster.nodes[number % 3].port, socket_timeout=0.2)
-            with self.assertRaises(redis.TimeoutError):
-                gone.blpop(f"nothing{number}", 0)
-            gone.close()
-            time.sleep(0.1)
+            with self.cluster.nodes[number % 3].client() as gone:
+                its = [str(gone.call("CLIENT", "ID"))]
+                gone.send([("BLPOP", f"nothing{number}", 0)])
+                self.cluster.wait_for("it waits", lambda: client.client_list(client_id=its)[0]["cmd"] == "blpop")
+            self.cluster.wait_for("it has gone", lambda: not client.client_list(client_id=its))
+            time.sleep(BUS_SECONDS)
             self.clients[(number + 1) % 3].rpush(f"nothing{number}", "job")
             self.assertEqual(client.llen(f"nothing{number}"), 1)
 
@@ -129,7 +132,9 @@ class Types(EndingTestCase):
         threads.append(threading.Thread(target=read_in_group, daemon=True))
         for thread in threads:
             thread.start()
-        time.sleep(0.3)
+        self.cluster.wait_for("all wait", lambda: all(
+            any(one["cmd"] == "xread" for one in client.client_list()) for client in self.clients))
+        time.sleep(BUS_SECONDS)
         entry = self.clients[2].xadd("events", {"what": "news"})
         for thread in threads:
             thread.join(10)
@@ -160,8 +165,11 @@ class Types(EndingTestCase):
         for client in self.clients:
             for number in added["list"]:
                 self.assertIn(str(number), client.lrange(f"kept-list{number % 7}", 0, -1))
+            for number in added["hash"]:
                 self.assertEqual(client.hget(f"kept-hash{number % 7}", str(number)), str(number))
+            for number in added["set"]:
                 self.assertTrue(client.sismember(f"kept-set{number % 7}", number))
+            for number in added["zset"]:
                 self.assertEqual(client.zscore(f"kept-zset{number % 7}", str(number)), number)
             for key in range(7):
                 there = {int(entry["number"]) for _, entry in client.xrange(f"kept-stream{key}")}

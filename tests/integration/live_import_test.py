@@ -15,7 +15,7 @@ import unittest
 import redis
 
 import follow_test
-from cluster_harness import Cluster, Workplace
+from cluster_harness import PATIENT, Cluster, Workplace
 from follow_test import CuttingProxy, contents
 
 TORC_SERVER = TORC = None
@@ -28,7 +28,7 @@ class LiveImport(follow_test.Follow):
         workplace = Workplace("live-import")
         self.root = pathlib.Path(workplace.__enter__())
         self.addCleanup(workplace.__exit__, None, None, None)
-        cluster = Cluster(TORC_SERVER, str(self.root))
+        cluster = Cluster(TORC_SERVER, str(self.root), PATIENT)
         self.addCleanup(cluster.stop)
         self.nodes = cluster.form(3).nodes
         self.target = redis.Redis(port=self.nodes[0].port)
@@ -58,7 +58,9 @@ class LiveImport(follow_test.Follow):
         if self.importer.poll() is not None:
             self.fail("it has ended: " + self.importer.stdout.read())
         shown = source.info("replication")
-        return shown["connected_slaves"] == 1 and shown["slave0"]["offset"] == shown["master_repl_offset"]
+        # Before the first write both offsets are 0, also while the snapshot is still being made.
+        return (shown["connected_slaves"] == 1 and shown["slave0"]["state"] == "online"
+                and shown["slave0"]["offset"] == shown["master_repl_offset"])
 
     def expect_same(self, source):
         theirs, ours = contents(source), contents(self.target)

@@ -8,6 +8,7 @@ the rules below alone; both are said.
 """
 import argparse
 import base64
+import contextlib
 import http.client
 import os
 import re
@@ -19,12 +20,13 @@ import tempfile
 import unittest
 
 from browser import Browser, find_chromium
-from cluster_harness import PATIENT, Cluster, ErrorReply, Node, as_map, free_port
+from cluster_harness import PATIENT, Cluster, ErrorReply, Node, as_map, free_port, wait_for
 
 LABEL = r'[a-z]+="([^"\\\n]|\\.)*"'
 SAMPLE = re.compile(rf"[a-z_]+(\{{{LABEL}(,{LABEL})*\}})? [-+0-9.e]+")
 HOSTILE = ['<img src=x onerror="document.title=1">', '"><script>alert(1)</script>', "a\u202egnp.exe",
            "\x00\xff\r\nX: y", "{{token}}", "long " + "x" * 300]
+HEALTH = b"GET /health HTTP/1.1\r\nHost: x\r\n\r\n"
 server = None
 pictures = None
 
@@ -98,9 +100,15 @@ class Monitoring(unittest.TestCase):
         self.assertIn(" 431 ", raw(port, b"GET / HTTP/1.1\r\nX: " + b"x" * 20000 + b"\r\n\r\n"))
         self.assertIn(" 413 ", raw(port, b"POST /api/drain HTTP/1.1\r\nContent-Length: 100000\r\n\r\n"))
         crowd = [socket.create_connection(("127.0.0.1", port)) for _ in range(64)]
-        self.assertIn(" 503 ", raw(port, b"GET /health HTTP/1.1\r\nHost: x\r\n\r\n"))
+        # Earlier connections may have held places that the crowd then didn't get.
+        while " 503 " not in raw(port, HEALTH):
+            self.assertLess(len(crowd), 2 * 64)
+            crowd.append(socket.create_connection(("127.0.0.1", port)))
         for one in crowd:
-            one.close()
+            with one, contextlib.suppress(OSError):
+                one.shutdown(socket.SHUT_WR)
+                one.recv(1)  # until the server has let go of it, too
+        wait_for("there's room again", lambda: " 200 " in raw(port, HEALTH))
         # A password for clients is one for the page, too.
         node.call("CONFIG", "SET", "requirepass", "pw")
         self.assertEqual([get(port, path)[0] for path in ("/metrics", "/", "/api/node", "/health")],
@@ -112,12 +120,13 @@ class Monitoring(unittest.TestCase):
 
     @unittest.skipUnless(find_chromium(), "no chromium on the PATH: the admin page is not looked at")
     def test_the_page(self):
-        cluster = Cluster(server, self.root, ["--replication-factor", "3"])
+        cluster = Cluster(server, self.root, ["--replication-factor", "3", *PATIENT])
         self.addCleanup(lambda: [node.kill() for node in cluster.nodes if node.alive])
         port = free_port()
         cluster.add("--http-port", str(port))
         cluster.add()
         cluster.add()
+        cluster.wait_settled()
         first = cluster.nodes[0]
         for number, word in enumerate(HOSTILE):
             first.call("SET", bytes_of(word), "v" * (1000 * (number + 1)))
@@ -125,8 +134,7 @@ class Monitoring(unittest.TestCase):
             node.call("CONFIG", "SET", "slowlog-log-slower-than", "0")
         first.call("SET", HOSTILE[0], "<b>bold</b>")
         for node in cluster.nodes:
-            node.call("CONFIG", "SET", "slowlog-log-slower-than", "10000")
-        cluster.wait_settled()
+            node.call("CONFIG", "SET", "slowlog-log-slower-than", "-1")  # later ones would push it off the page
 
         # One node answers for another, to whom may ask.
         other = cluster.nodes[1].id()

@@ -123,9 +123,12 @@ class PythonConsumers(EndingTestCase):
         until(lambda: flaky.get_status(refresh=True) == "finished", "a job is tried again")
         first = queue.enqueue(jobs.multiply, 3, 4)
         second = queue.enqueue(jobs.multiply, 5, 6, depends_on=first)
-        late = queue.enqueue_in(datetime.timedelta(seconds=1), jobs.multiply, 7, 8)
+        late = queue.enqueue_in(datetime.timedelta(hours=1), jobs.multiply, 7, 8)
         until(lambda: second.get_status(refresh=True) == "finished", "a job that waits for another")
         self.assertEqual(late.get_status(refresh=True), "scheduled")
+        # A worker that loses the server anywhere else ends.
+        until(lambda: any(one["cmd"] == "blpop" for one in self.client.client_list()),
+              "the worker waits for the next job")
         self.crash()
         if self.ends_workers:
             worker.terminate()  # killed, it would leave its scheduler behind, with the connection that waits for jobs

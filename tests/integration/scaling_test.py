@@ -181,24 +181,24 @@ interval 1
     begun = time.monotonic()
     scalers = [Autoscaler(words.torc, root, "one"), Autoscaler(words.torc, root, "two")]
 
-    def wait_for(count, seconds):
+    def wait_for(counts, seconds):
         deadline = time.monotonic() + seconds
-        while len(members()) != count or first.call("EXISTS", "torc:autoscale:step"):
+        while (count := len(members())) not in counts or first.call("EXISTS", "torc:autoscale:step"):
             if time.monotonic() > deadline:
-                raise AssertionError(f"not {count} nodes in {seconds} s; said:\n" +
+                raise AssertionError(f"not {counts} nodes in {seconds} s; said:\n" +
                                      "\n".join(scaler.said() for scaler in scalers))
             assert len(members()) + len(members(b"leaving")) >= 3, "never fewer than three"
             time.sleep(0.2)
         print(f"{time.monotonic() - begun:5.0f} s: {count} nodes, {sum(load.sent)} commands sent, "
               f"{len(load.failed)} failed", flush=True)
 
-    wait_for(4, 120)
+    wait_for({4, 5}, 120)  # a slow look may miss the moment with four
     for scaler in scalers:  # both, whoever decides
         scaler.restart()
-    wait_for(5, 180)
+    wait_for({5}, 180)
     time.sleep(words.seconds)
     load.pause = 0.5
-    wait_for(3, 300)
+    wait_for({3}, 300)
     known["ended"] = True
     learner.join()
     load.end()
@@ -228,7 +228,7 @@ interval 1
     # A busy machine may starve the load for so long that a node is given back in between.
     running = [calls[:end].count("start") - calls[:end].count("stop") for end in range(len(calls) + 1)]
     assert 0 <= min(running) and max(running) == 2 and running[-1] == 0, "one for each reason, whoever decides"
-    assert len(first.members()) == 3, "who left is forgotten"
+    cluster.wait_for("who left is forgotten", lambda: len(first.members()) == 3)
 
     # The same by hand.
     fourth = cluster.add()
@@ -236,7 +236,7 @@ interval 1
     drained = subprocess.run([words.torc, "drain", f"127.0.0.1:{fourth.port}"], check=True, capture_output=True,
                              text=True)
     assert "it can be stopped" in drained.stdout, drained.stdout
-    assert len(members()) == 3
+    cluster.wait_for("the first node has heard of it", lambda: len(members()) == 3)
     cluster.check_alive()
     cluster.stop()
 

@@ -234,7 +234,7 @@ class ServerTest(EndingTestCase):
     def test_a_new_directory_is_told_and_a_path_that_leads_nowhere_refused(self):
         place = os.path.join(self.directory, "new")
         self.start("--dir", place)
-        self.assertIn(f"There was no directory {place}", self.log_text())
+        until(lambda: f"There was no directory {place}" in self.log_text())
         nowhere = os.path.join(self.directory, "misspelt", "data")
         self.assertIn(f"there's no directory {os.path.dirname(nowhere)}",
                       self.refusal("--port", str(free_port()), "--dir", nowhere))
@@ -242,7 +242,7 @@ class ServerTest(EndingTestCase):
 
     def test_seeds_without_a_cluster_are_told(self):
         self.start("--cluster-seeds", "127.0.0.1:1")
-        self.assertIn("cluster-seeds has no effect without cluster-enabled yes", self.log_text())
+        until(lambda: "cluster-seeds has no effect without cluster-enabled yes" in self.log_text())
 
     def test_directives_without_effect_are_named_once(self):
         self.stop(self.start("--activedefrag", "no", "--dbfilename", "other.rdb"))
@@ -378,6 +378,7 @@ class ServerTest(EndingTestCase):
         with open(os.path.join(self.data, "dump.rdb"), "w") as dump:
             dump.write("REDIS0010")
         self.start()
+        until(lambda: "torc import" in self.log_text())
         said = self.log_text()
         self.assertIn(f"{self.data}/dump.rdb, {self.data}/appendonlydir", said)
         self.assertIn("left as it is", said)

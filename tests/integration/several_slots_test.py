@@ -164,13 +164,14 @@ class OneIsKilled(EndingTestCase):
         taken = []
 
         def wait(client):
-            taken.append(client.blpop(["x", "y"], 30))
+            taken.append(client.blpop(["x", "y"], 200))
         waiters = [threading.Thread(daemon=True, target=wait, args=(client,)) for client in self.survivors]
         for waiter in waiters:
             waiter.start()
-        time.sleep(0.3)
+        self.cluster.wait_for("both wait", lambda: all(
+            any(one["cmd"] == "blpop" for one in client.client_list()) for client in self.survivors))
         self.victim.kill()
-        time.sleep(0.5)
+        self.cluster.wait_settled()  # until the others know, a write may be in doubt
         pusher = redis.Redis(port=self.survivors[0].connection_pool.connection_kwargs["port"])
         pusher.rpush("y", "first")
         self.victim.start().wait_ready()

@@ -11,7 +11,7 @@ import unittest
 
 import redis
 
-from cluster_harness import Cluster, Node, Workplace, free_port
+from cluster_harness import PATIENT, Cluster, Node, Workplace, free_port, wait_for
 from tls_certificates import Authority
 
 TORC_SERVER = None
@@ -29,7 +29,7 @@ class TlsCluster(unittest.TestCase):
         authority = authority or self.authority
         certificate, key = authority.sign(name)
         return ["--tls-cluster", "yes", "--tls-cert-file", certificate, "--tls-key-file", key, "--tls-ca-cert-file",
-                self.authority.certificate]
+                self.authority.certificate, *PATIENT]
 
     def form(self, count):
         cluster = Cluster(TORC_SERVER, self.root, self.options("node"))
@@ -40,11 +40,11 @@ class TlsCluster(unittest.TestCase):
         cluster = self.form(3)
         large = os.urandom(5_000_000)
         for number, node in enumerate(cluster.nodes):
-            with node.client() as client:
+            with node.client(60) as client:
                 client.pipeline([("SET", f"key:{number}:{i}", str(i)) for i in range(3000)])
                 client.call("SET", f"large:{number}", large)
         for node in cluster.nodes:
-            with node.client() as client:
+            with node.client(60) as client:
                 self.assertEqual(client.pipeline([("GET", f"key:{n}:{i}") for n in range(3) for i in range(3000)]),
                                  [str(i).encode() for _ in range(3) for i in range(3000)])
                 for number in range(3):
@@ -64,9 +64,9 @@ class TlsCluster(unittest.TestCase):
         for name, options in strangers.items():
             stranger = Node(TORC_SERVER, self.root, name, [*seeds, *options]).start()
             self.addCleanup(stranger.kill)
+        wait_for("a stranger is turned away", lambda: "TLS handshake" in cluster.nodes[0].log_end(50))
         time.sleep(LOOK_SECONDS)
         self.assertEqual(len(cluster.nodes[0].members()), 1)
-        self.assertIn("TLS handshake", cluster.nodes[0].log_end(50))
 
     def test_clients_find_their_way_by_tls_alone(self):
         ports, seeds, options = [], [], self.options("node")
@@ -80,10 +80,7 @@ class TlsCluster(unittest.TestCase):
             self.addCleanup(node.kill)
             ports.append(port)
             seeds.append(f"127.0.0.1:{port + 10000}")
-        end = time.monotonic() + 60
-        while not self.sees_all(ports):
-            self.assertLess(time.monotonic(), end)
-            time.sleep(0.1)
+        wait_for("each node names all", lambda: self.sees_all(ports))
         client = redis.RedisCluster(host="127.0.0.1", port=ports[0], ssl=True, ssl_ca_certs=self.authority.certificate,
                                     ssl_check_hostname=False)
         for i in range(300):
@@ -97,6 +94,8 @@ class TlsCluster(unittest.TestCase):
                 node = redis.Redis(port=port, ssl=True, ssl_ca_certs=self.authority.certificate)
                 ring = node.execute_command("TORC.RING")
                 if len(ring[ring.index(b"members") + 1]) != len(ports) or ring[ring.index(b"move") + 1] is not None:
+                    return False
+                if {slots[2][1] for slots in node.execute_command("CLUSTER", "SLOTS")} != set(ports):
                     return False
             return True
         except redis.exceptions.RedisError:

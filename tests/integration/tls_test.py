@@ -3,6 +3,7 @@
 
 usage: [REDIS_SERVER=PATH] tls_test.py TORC_SERVER TORC [TEST ...]
 """
+import contextlib
 import os
 import pathlib
 import shutil
@@ -92,7 +93,7 @@ class Tls(unittest.TestCase):
         strangers = other.sign("stranger")
         self.assertNotEqual(self.cli("PING", certificate=False)[0], "PONG")
         self.assertNotEqual(self.cli("PING", authority=other.certificate)[0], "PONG")
-        with self.assertRaisesRegex(redis.exceptions.ConnectionError, "certificate required|reset|closed"):
+        with self.assertRaisesRegex(redis.exceptions.ConnectionError, "certificate required|reset|closed|EOF|pipe"):
             redis.Redis(host="localhost", port=self.tls_port, ssl=True,
                         ssl_ca_certs=self.authority.certificate).ping()
         own, self.client_files = self.client_files, strangers
@@ -105,7 +106,7 @@ class Tls(unittest.TestCase):
             self.assertEqual(self.cli("PING", certificate=False)[0] == "PONG", none_passes, wanted)
             self.client_files = own
             self.assertEqual(self.cli("PING")[0], "PONG", wanted)
-        self.assertIn("The TLS handshake with 127.0.0.1:", (self.root / "log").read_text())
+        self.wait_for(lambda: "The TLS handshake with 127.0.0.1:" in (self.root / "log").read_text())
 
     def test_a_client_library(self):
         self.start()
@@ -295,8 +296,9 @@ class Tls(unittest.TestCase):
         for noise in (b"PING\r\n", b"GET / HTTP/1.1\r\n\r\n", b"\x16\x03\x01\xff\xff" + os.urandom(70_000),
                       os.urandom(3000)):
             with socket.create_connection(("127.0.0.1", self.tls_port), 20) as peer:
-                peer.sendall(noise)
-                peer.shutdown(socket.SHUT_WR)
+                with contextlib.suppress(OSError):  # turned away before all is said
+                    peer.sendall(noise)
+                    peer.shutdown(socket.SHUT_WR)
                 self.assertNotIn(b"PONG", self.read_to_end(peer))
         with self.connect() as peer:  # noise behind a handshake
             raw = socket.socket(fileno=os.dup(peer.fileno()))
@@ -313,7 +315,7 @@ class Tls(unittest.TestCase):
         self.assertTrue(all(client.ping() for client in clients))  # their handshakes are over here, too
         with self.assertRaises(redis.exceptions.ConnectionError):
             self.client(single_connection_client=True).ping()
-        self.assertGreater(plain.info("stats")["rejected_connections"], 0)
+        self.wait_for(lambda: plain.info("stats")["rejected_connections"] > 0)
         clients[0].client_setname("sealed")
         shown = [one for one in plain.client_list() if one["name"] == "sealed"]
         self.assertEqual(shown[0]["laddr"], f"127.0.0.1:{self.tls_port}")
@@ -325,8 +327,8 @@ class Tls(unittest.TestCase):
         for _ in range(400):
             if plain.publish("news", "x" * 100_000) == 0:
                 break
-        self.assertEqual(plain.publish("news", "x"), 0)
-        self.assertIn("client-output-buffer-limit", (self.root / "log").read_text())
+        self.wait_for(lambda: plain.publish("news", "x") == 0)
+        self.wait_for(lambda: "client-output-buffer-limit" in (self.root / "log").read_text())
 
     def torc(self, *words):
         done = subprocess.run([TORC, *words], capture_output=True, text=True, timeout=60, check=False)

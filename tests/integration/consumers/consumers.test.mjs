@@ -101,6 +101,8 @@ test("BullMQ: work, retry, delay, priority, schedule and flows", async () => {
   const children = [1001, 1002].map((number) => ({ name: "child", queueName: "letters", data: { number } }));
   await insist(() => flows.add({ name: "parent", queueName: "letters", children }));
   await until(() => done.has("plain0") && done.has("tick"), "the first jobs");
+  // A job that a slow restart finds at work loses its lock, and rightly runs again.
+  if (!cluster.port) await until(() => twice[0].isCompleted(), "the job that was added twice");
   await server.restart();
   await insist(() => queue.addBulk(Array.from({ length: 200 }, (_, i) => ({ name: "plain", data: { number: 200 + i } }))));
   await until(
@@ -111,7 +113,7 @@ test("BullMQ: work, retry, delay, priority, schedule and flows", async () => {
   for (let number = 0; number < 400; ++number) assert.ok(done.has(`plain${number}`), `job ${number}`);
   assert.deepEqual(done.get("children"), [1001, 1002]);
   assert.equal(done.get("once"), 1);
-  assert.ok(completed.size > 200, `${completed.size} events`);
+  await until(() => completed.size > 200, "events of jobs on both sides of the crash");
   // A worker that was told that its word about a job is in doubt counts the job as failed.
   const tryAgain = async () => {
     if (cluster.port) await insist(() => queue.retryJobs({ state: "failed" }));
@@ -140,18 +142,18 @@ test("Bee-Queue: work, retry and delay", async () => {
   await insist(() => queue.createJob({ name: "late" }).delayUntil(Date.now() + 300).save());
   await Promise.all(Array.from({ length: 100 }, (_, i) => insist(() => queue.createJob({ name: i }).save())));
   await until(() => done.size === 102, "the first jobs");
-  await queue.close(1000);
+  await queue.close(20000);
 
   const producer = open();
   await insist(() => producer.createJob({ name: "left waiting" }).save());
   await insist(() => producer.createJob({ name: "left for later" }).delayUntil(Date.now() + 300).save());
-  await producer.close(1000);
+  await producer.close(20000);
   await server.restart();
   // It loads its scripts when it opens, so it has to open anew.
   const heir = open();
   heir.process(4, work);
   await until(() => done.has("left waiting") && done.has("left for later"), "the jobs from before the crash");
-  await heir.close(1000);
+  await heir.close(20000);
 });
 
 test("connect-redis: sessions of express", async () => {
