@@ -63,6 +63,8 @@ class Client {
     void sent(size_t bytes);
     /// Replies that other nodes are asked for are still to come, in a moment: none is waited for that needs elements first.
     bool owes_replies() const;
+    /// Its command waits for elements on another node.
+    bool waits_elsewhere() const;
 
     ClientState& state();
 

@@ -507,6 +507,10 @@ bool Client::owes_replies() const {
     return !core_->replies->empty() && !core_->cluster.waits_elsewhere;
 }
 
+bool Client::waits_elsewhere() const {
+    return core_->cluster.waits_elsewhere;
+}
+
 void Client::sent(size_t bytes) {
     KeyspaceCounters::add(core_->worker.traffic.output_bytes, bytes);
     KeyspaceCounters::add(core_->worker.traffic.writes);

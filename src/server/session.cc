@@ -233,10 +233,13 @@ void Session::check_limits() {
     if (ended_) return;
     if (over_output_limit()) return close(true);
     const int64_t timeout = loop_.node().config().live.timeout_seconds.load(std::memory_order_relaxed);
-    if (timeout <= 0 || client_->paused() || client_->state().follows) return;  // who waits for us isn't idle
-    if (client_->state().source_epoch != 0) return;  // the followed server has nothing to say
-    const int64_t used_ms = client_->state().last_used_ms.load(std::memory_order_relaxed);
-    if (system_clock().wall_ms() - used_ms <= timeout * 1000) return;
+    const ClientState& state = client_->state();
+    if (timeout <= 0 || state.source_epoch != 0) return;  // the followed server has nothing to say
+    const int64_t now_ms = system_clock().wall_ms();
+    const bool listens = state.follows || state.monitor || state.channels + state.patterns + state.shard_channels != 0;
+    if (listens || client_->paused() || client_->waits_elsewhere()) waited_ms_ = now_ms;
+    const int64_t used_ms = std::max(waited_ms_, state.last_used_ms.load(std::memory_order_relaxed));
+    if (now_ms - used_ms <= timeout * 1000) return;
     log_at(LogLevel::verbose, "Closing idle client {} ({})", client_->state().id, client_->state().address);
     close(true);
 }

@@ -91,6 +91,7 @@ class Session final : public ClientPort, public LoopTask {
     std::unique_ptr<Client> client_;
     OutputLimitWatch output_watch_;
     size_t place_ = 0;
+    int64_t waited_ms_ = 0;  // when it was last seen waiting for us, which isn't being idle
     bool reading_ = false;
     bool awaiting_turn_end_ = false;
     bool awaiting_writable_ = false;

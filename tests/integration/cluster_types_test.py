@@ -87,6 +87,22 @@ class Types(EndingTestCase):
             self.assertEqual(taken, [(f"queue{number}", "job")])
             self.assertEqual(pushing.exists(f"queue{number}"), 0)
 
+    def test_who_waits_or_listens_is_not_idle(self):
+        node = self.cluster.nodes[0]
+        commands = [("BLPOP", f"patient{number}", 0) for number in range(12)]
+        commands += [("SUBSCRIBE", "news"), ("PSUBSCRIBE", "n*"), ("MONITOR",)]
+        for command in commands:
+            client = node.client()
+            self.addCleanup(client.close)
+            client.call("CLIENT", "SETNAME", "patient")
+            client.send([command])
+        self.addCleanup(node.call, "CONFIG", "SET", "timeout", 0)
+        for _ in range(2):  # by the second time each thread has looked at its connections
+            with node.client(60) as idle:
+                idle.call("CONFIG", "SET", "timeout", 2)
+                self.assertEqual(idle.input.read(), b"")
+        self.assertEqual(node.call("CLIENT", "LIST").count(b"name=patient"), len(commands))
+
     def test_each_element_is_given_once(self):
         taken, threads = [], []
 

@@ -180,6 +180,9 @@ size_t Client::sendable() const {
 void Client::sent(size_t bytes) {
     core_->output.consume(bytes);
 }
+bool Client::waits_elsewhere() const {
+    return false;
+}
 bool Client::owes_replies() const {
     return !core_->owed.empty();
 }
