@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import re
 import resource
@@ -129,10 +130,16 @@ class FullDiskTest(EndingTestCase):
         client = self.connect()
         for i in range(50):
             self.assertEqual(client("SET", f"key:{i}", VALUE), "+OK")
-        until(lambda: os.path.exists(os.path.join(self.disk, "RESERVE")), what="the reserve")
+        reserve = os.path.join(self.disk, "RESERVE")
+        until(lambda: os.path.exists(reserve) and os.path.getsize(reserve) > 0, what="the reserve")
         ballast = os.path.join(self.disk, "ballast")
         with open(ballast, "wb") as file:
-            os.posix_fallocate(file.fileno(), 0, self.free_bytes())
+            while True:
+                try:
+                    os.posix_fallocate(file.fileno(), 0, self.free_bytes())
+                    break
+                except OSError as error:  # the server has taken some since the look
+                    self.assertEqual(error.errno, errno.ENOSPC)
         until(lambda: client("SET", "more", VALUE).startswith("-MISCONF "), what="a refusal")
         for i in range(40):
             self.assertEqual(client("DEL", f"key:{i}"), 1)
