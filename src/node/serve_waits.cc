@@ -104,9 +104,13 @@ Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     run.store.begin(worker.batch, worker.now_ms);
     ClientState stand_in;
     stand_in.db = wait.db;
+    const size_t ready_before = run.ready.size();
     wait.lsn = run_row(worker, wait, args, stand_in);
     const bool waits = stand_in.block.kind != Block::Kind::none || met_another_type(worker, wait);
-    if (waits) wait.state.store(State::waiting);  // under the locks: the next write sees it
+    if (waits) {
+        run.ready.resize(ready_before);    // as in begin_key_wait()
+        wait.state.store(State::waiting);  // under the locks: the next write sees it
+    }
     worker.locks.release();
     return waits ? Attempt::still_waits : Attempt::replied;
 }
@@ -180,6 +184,9 @@ void serve_key(WorkerCore& worker, DbId db, const std::string& key) {
 }  // namespace
 
 void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
+    // A group's reader writes when it was seen. That gives nobody anything, and two would wake each other for
+    // ever.
+    worker.run.ready.clear();
     auto wait = std::make_shared<KeyWait>();
     wait->spec = &spec;
     if (client.state->block.words.empty())
@@ -213,7 +220,8 @@ void serve_waits(WorkerCore& worker) {
             worker.run.ready.emplace_back(db, std::move(key));
     // Serving a move makes another key ready.
     while (!worker.run.ready.empty()) {
-        const auto ready = std::exchange(worker.run.ready, {});
+        auto ready = std::exchange(worker.run.ready, {});
+        ready.erase(std::ranges::unique(ready).begin(), ready.end());
         for (const auto& [db, key] : ready) serve_key(worker, db, key);
     }
 }

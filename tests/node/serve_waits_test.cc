@@ -73,5 +73,17 @@ TEST_F(ServeWaits, AValueOfAnotherTypeIsNoAnswer) {
     EXPECT_THAT(waits.take(), HasSubstr("y"));
 }
 
+TEST_F(ServeWaits, ReadersOfOneGroupWaitSideBySide) {
+    start();
+    EXPECT_EQ(connect()("XGROUP CREATE jobs g $ MKSTREAM"), "+OK\r\n");
+    Connection& first = waiting("XREADGROUP GROUP g a BLOCK 0 STREAMS jobs >");
+    Connection& second = waiting("XREADGROUP GROUP g b BLOCK 0 STREAMS jobs >");
+    connect()("XADD jobs 1-1 f v");
+    EXPECT_THAT(first.take(), HasSubstr("1-1"));
+    EXPECT_EQ(second.take(), "");
+    connect()("XADD jobs 2-1 f v");
+    EXPECT_THAT(second.take(), HasSubstr("2-1"));
+}
+
 }  // namespace
 }  // namespace torc
