@@ -274,7 +274,9 @@ bool CellKeyspace::put_resolved(std::string_view key, std::string_view token, st
 bool CellKeyspace::erase(std::string_view key) {
     drop_draft(key);
     const KeyRef at = ref(key);
-    if (!visible(at)) return false;
+    const auto value = visible(at);
+    if (!value) return false;
+    if (value->type == ValueType::stream) note_ready(key);  // its groups' readers are told
     const std::string_view old = bytes_of(at);
     write_delete(out_, old, stamp(old));
     store(at, out_);

@@ -119,10 +119,11 @@ void StoreKeyspace::put(std::string_view key, ValueType type, std::string_view b
         if (expired) note(expired_as(old->type(), old->value(), old->expire_at_ms()), key);
         note(old == nullptr || expired ? KeyChange::What::added : KeyChange::What::changed, key);
     }
+    const bool ends_stream = old != nullptr && old->type() == ValueType::stream;
     cached_record_ = run_.store.put(run_.batch, physical_, at, old, type, bytes, expire_at_ms);
     if (old != nullptr && run_.touch) run_.store.touch(cached_record_, run_.now_ms);
     changed(at);
-    if (type != ValueType::string) note_ready(key);
+    if (type != ValueType::string || ends_stream) note_ready(key);
 }
 
 void StoreKeyspace::note_ready(std::string_view key) {
@@ -176,6 +177,7 @@ bool StoreKeyspace::erase(std::string_view key) {
     Record* found = live_record(at);
     if (found == nullptr) return false;
     keep_past(at);
+    if (found->type() == ValueType::stream) note_ready(key);  // its groups' readers are told
     run_.store.erase(run_.batch, physical_, at, found, Store::Removal::deleted);
     cached_ = at;
     cached_record_ = nullptr;
@@ -247,6 +249,7 @@ void StoreKeyspace::rename(std::string_view from, std::string_view to) {
         return;
     }
     keep_past(at);
+    if (source->type() == ValueType::stream) note_ready(from);
     put(to, source->type(), source->value(), key_expiry(source));
     run_.store.erase(run_.batch, physical_, at, record(at), Store::Removal::moved);
     cached_ = at;
@@ -316,6 +319,8 @@ void StoreKeyspace::flush(bool lazily) {
     KeyspaceCounters::add(run_.counters.changes, size());
     run_.store.flush_db(run_.batch, physical_, lazily);
     note(KeyChange::What::flushed, {});
+    if (run_.element_waits != nullptr && run_.element_waits->load(std::memory_order_relaxed) != 0)
+        run_.ready_dbs.push_back(watch_db());
     cached_ = {};
 }
 
@@ -334,7 +339,7 @@ void StoreKeyspace::swap(unsigned a, unsigned b) {
     run_.store.swap_dbs(run_.batch, a, b);
     note(KeyChange::What::flushed, {});
     if (run_.element_waits != nullptr && run_.element_waits->load(std::memory_order_relaxed) != 0)
-        run_.ready_dbs = {static_cast<DbId>(a), static_cast<DbId>(b)};
+        for (const unsigned db : {a, b}) run_.ready_dbs.push_back(static_cast<DbId>(db));
     KeyspaceCounters::add(run_.counters.changes);
     for (const auto& sibling : siblings_) sibling->begin();
 }

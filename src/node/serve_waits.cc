@@ -22,14 +22,26 @@ namespace {
 
 using State = KeyWait::State;
 
-/// Only a value of its own type serves a command. (The target of a move has to fit, and a reader in a group
-/// is told.)
-bool met_another_type(WorkerCore& worker, const KeyWait& wait) {
-    if (!wait.reply.starts_with("-WRONGTYPE") || (wait.spec->categories & kCatStream) != 0) return false;
+ValueType awaited_type(const KeyWait& wait) {
+    const uint64_t family = wait.spec->categories;
+    return (family & kCatStream) != 0      ? ValueType::stream
+           : (family & kCatSortedSet) != 0 ? ValueType::zset
+                                           : ValueType::list;
+}
+
+/// Its group goes with the stream, so it's told when that's gone. All others wait for the next value.
+bool reads_in_group(const KeyWait& wait) {
+    return awaited_type(wait) == ValueType::stream && (wait.spec->flags & kWrite) != 0;
+}
+
+/// Only a value of its own type serves a command: under the key that was written, or the source of a move.
+bool met_another_type(WorkerCore& worker, const KeyWait& wait, std::string_view key) {
+    if (!wait.reply.starts_with("-WRONGTYPE") || reads_in_group(wait)) return false;
     const bool moves = wait.spec->keys.size() == 2;
-    if (!moves) return true;
-    const Lookup source = worker.run.store.lookup(worker.run.store.physical_db(wait.db), worker.run.known[0]);
-    return source.state == Lookup::State::resident && source.record->type() != ValueType::list;
+    const auto at =
+        moves ? worker.run.known.begin() : std::ranges::find(worker.run.known, key, &KeyRef::bytes);
+    const Lookup found = worker.run.store.lookup(worker.run.store.physical_db(wait.db), *at);
+    return found.state != Lookup::State::resident || found.record->type() != awaited_type(wait);
 }
 
 /// What one attempt at a waiting command came to.
@@ -106,7 +118,7 @@ Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     stand_in.db = wait.db;
     const size_t ready_before = run.ready.size();
     wait.lsn = run_row(worker, wait, args, stand_in);
-    const bool waits = stand_in.block.kind != Block::Kind::none || met_another_type(worker, wait);
+    const bool waits = stand_in.block.kind != Block::Kind::none || met_another_type(worker, wait, key);
     if (waits) {
         run.ready.resize(ready_before);    // as in begin_key_wait()
         wait.state.store(State::waiting);  // under the locks: the next write sees it
@@ -142,11 +154,9 @@ void call_waiting(WorkerCore& worker, const std::string& key) {
     const uint64_t newest = waits.newest();
     for (auto wait = waits.next(0, key); wait != nullptr && wait->ticket <= newest;
          wait = waits.next(0, key, wait->ticket)) {
-        const uint64_t family = wait->spec->categories;
-        const ValueType wanted = (family & kCatStream) != 0      ? ValueType::stream
-                                 : (family & kCatSortedSet) != 0 ? ValueType::zset
-                                                                 : ValueType::list;
-        if (type != wanted || wait->handle->peer_left() || !wait->take(State::called)) continue;
+        const ValueType wanted = awaited_type(*wait);
+        if (type != wanted && !reads_in_group(*wait)) continue;
+        if (wait->handle->peer_left() || !wait->take(State::called)) continue;
         worker.node.key_waits.remove(*wait);
         wait->handle->wake();
         if (wanted != ValueType::stream) return;

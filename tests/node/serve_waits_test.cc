@@ -85,5 +85,17 @@ TEST_F(ServeWaits, ReadersOfOneGroupWaitSideBySide) {
     EXPECT_THAT(second.take(), HasSubstr("2-1"));
 }
 
+TEST_F(ServeWaits, AGroupsReaderIsToldOfItsStreamsEndAndOthersWaitOn) {
+    start();
+    Connection& plain = waiting("XREAD BLOCK 0 STREAMS jobs $");
+    for (const std::string_view end : {"DEL jobs", "FLUSHALL", "RENAME jobs other", "SET jobs text"}) {
+        EXPECT_EQ(connect()("XGROUP CREATE jobs g $ MKSTREAM"), "+OK\r\n");
+        Connection& reader = waiting("XREADGROUP GROUP g a BLOCK 0 STREAMS jobs >");
+        connect()(end);
+        EXPECT_THAT(reader.take(), HasSubstr(end.starts_with("SET") ? "-WRONGTYPE" : "-NOGROUP")) << end;
+        EXPECT_EQ(plain.take(), "") << end;
+    }
+}
+
 }  // namespace
 }  // namespace torc
