@@ -42,4 +42,10 @@ inline void wait_for_elements(Call& call, int64_t deadline_ms, void (ReplyWriter
                          .finish = [](Call& ended, bool) { ended.reply.null_array(); }};
 }
 
+/// Of a wait for elements that time alone may end: when the command is to be run again (wall clock). 0 for
+/// all others.
+inline int64_t& again_ms(Block& block) {
+    return block.arguments[0];
+}
+
 }  // namespace torc

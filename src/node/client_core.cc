@@ -209,7 +209,7 @@ bool ClientCore::after(Outcome outcome, const Prepared& command) {
         state->blocked = true;
         worker.begin_block(*this);
     }
-    const bool has_no_end = key_wait != nullptr && state->block.deadline_ms == 0;
+    const bool has_no_end = key_wait != nullptr && state->block.deadline_ms == 0 && key_wait->again_ms == 0;
     if ((pause == Pause::block && !has_no_end) || pause == Pause::client_pause) worker.wait_for_time(*this);
     return false;
 }

@@ -46,6 +46,8 @@ struct KeyWait {
     std::shared_ptr<WakeHandle> handle;
     uint64_t ticket = 0;  // who came earlier has a lower one
     std::atomic<State> state{State::waiting};
+    std::atomic<int64_t> again_ms{
+        0};  // when it's tried even if nothing was written; 0: time gives it nothing
 
     // Written while `running`, read once it has `replied`.
     std::string reply;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/buffer.h"
+#include "commands/blocking.h"
 #include "commands/call.h"
 #include "commands/command_table.h"
 #include "keyspace/load_in_place.h"
@@ -120,6 +121,7 @@ Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     wait.lsn = run_row(worker, wait, args, stand_in);
     const bool waits = stand_in.block.kind != Block::Kind::none || met_another_type(worker, wait, key);
     if (waits) {
+        wait.again_ms = again_ms(stand_in.block);
         run.ready.resize(ready_before);    // as in begin_key_wait()
         wait.state.store(State::waiting);  // under the locks: the next write sees it
     }
@@ -210,6 +212,7 @@ void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& s
     wait->db = static_cast<DbId>(client.state->db.load());
     wait->protocol = client.reply.protocol();
     wait->handle = client.handle;
+    wait->again_ms = again_ms(client.state->block);
     if (client.waits_until) client.state->block.deadline_ms = *client.waits_until;
     worker.node.key_waits.add(wait);
     client.key_wait = std::move(wait);

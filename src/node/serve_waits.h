@@ -18,7 +18,8 @@ void serve_waits(WorkerCore& worker);
 /// The same in a turn of its own.
 void serve_waits_later(WorkerCore& worker);
 
-/// On a cluster: who was called for elements has left them. So the next one is.
+/// Serves whoever waits for its keys: its time has come, or on a cluster it was called for elements and has
+/// left them.
 void call_next(WorkerCore& worker, const KeyWait& wait);
 
 }  // namespace torc

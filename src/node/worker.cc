@@ -11,6 +11,7 @@
 #include "node/evictor.h"
 #include "node/keeps_keys.h"
 #include "node/node_faces.h"
+#include "node/serve_waits.h"
 #include "node/shard_sync.h"
 #include "node/worker_core.h"
 #include "script/interpreter.h"
@@ -313,6 +314,8 @@ void WorkerCore::check_deadline(ClientCore& client) {
         client.finish_block(false);
         return;
     }
+    const int64_t again_ms = client.key_wait == nullptr ? 0 : client.key_wait->again_ms.load();
+    if (again_ms != 0 && again_ms <= now_ms) call_next(*this, *client.key_wait);
     const int64_t deadline = block.deadline_ms;
     if (deadline != 0 && deadline <= now_ms)
         client.finish_block(true);

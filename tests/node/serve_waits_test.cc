@@ -97,5 +97,19 @@ TEST_F(ServeWaits, AGroupsReaderIsToldOfItsStreamsEndAndOthersWaitOn) {
     }
 }
 
+TEST_F(ServeWaits, WhoClaimsIsServedOnceAnEntryHasBeenPendingLongEnough) {
+    start();
+    EXPECT_EQ(connect()("XGROUP CREATE jobs g $ MKSTREAM"), "+OK\r\n");
+    Connection& stalls = waiting("XREADGROUP GROUP g a BLOCK 0 STREAMS jobs >");
+    Connection& claims = waiting("XREADGROUP GROUP g b BLOCK 0 CLAIM 1000 STREAMS jobs >");
+    pass_ms(5000);
+    connect()("XADD jobs 1-1 f v");
+    EXPECT_THAT(stalls.take(), HasSubstr("1-1"));
+    pass_ms(900);
+    EXPECT_EQ(claims.take(), "");
+    pass_ms(200);
+    EXPECT_THAT(claims.take(), HasSubstr("1-1"));
+}
+
 }  // namespace
 }  // namespace torc

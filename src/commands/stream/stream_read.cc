@@ -247,10 +247,26 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
     return any;
 }
 
+/// When the first of the pending entries will have waited long enough for CLAIM.
+int64_t first_claim_ms(Call& call, const ReadRequest& request) {
+    int64_t oldest_ms = std::numeric_limits<int64_t>::max() - *request.claim_idle_ms;
+    for (size_t i = 0; i < request.keys; ++i) {
+        const auto found = find_stream(call, request.key(call, i), Keyspace::kNoTrace);
+        found->stream.groups().find(request.group)->pending().walk({}, [&](const PendingEntry& entry) {
+            oldest_ms = std::min(oldest_ms, entry.delivered_ms);
+            return true;
+        });
+    }
+    return oldest_ms + *request.claim_idle_ms;
+}
+
 /// So that entries which come while it waits are behind the place where it began.
 void wait_from(Call& call, const ReadRequest& request, const std::vector<StreamId>& ids) {
+    const int64_t claim_ms = request.claim_idle_ms ? first_claim_ms(call, request) : 0;
     wait_for_elements(call, *request.deadline_ms, &ReplyWriter::null_array);
-    if (call.client.block.kind == Block::Kind::none || request.of_group) return;
+    if (call.client.block.kind == Block::Kind::none) return;
+    again_ms(call.client.block) = claim_ms;
+    if (request.of_group) return;
     std::vector<std::string>& words = call.client.block.words;
     words.assign(call.args.begin(), call.args.end());
     for (size_t i = 0; i < request.keys; ++i) words[request.keys_at + request.keys + i] = ids[i].text();
