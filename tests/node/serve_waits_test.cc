@@ -111,5 +111,14 @@ TEST_F(ServeWaits, WhoClaimsIsServedOnceAnEntryHasBeenPendingLongEnough) {
     EXPECT_THAT(claims.take(), HasSubstr("1-1"));
 }
 
+TEST_F(ServeWaits, APlusReadsTheLastEntryOrWaitsForTheFirst) {
+    start();
+    Connection& reader = waiting("XREAD BLOCK 0 STREAMS log +");
+    connect()("XADD log 1-1 f v");
+    EXPECT_THAT(reader.take(), HasSubstr("1-1"));
+    connect()("XADD log 2-0 f v");
+    EXPECT_EQ(reader("XREAD STREAMS log +"), reader("XREAD STREAMS log 1-1"));
+}
+
 }  // namespace
 }  // namespace torc

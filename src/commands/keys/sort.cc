@@ -117,7 +117,8 @@ bool weigh(Call& call, const SortOptions& options, Weighed& item) {
         if (!item.text) return true;
     }
     if (options.alphabetic) return true;
-    const auto number = parse_double(item.text ? *item.text : item.element);
+    const std::string& text = item.text ? *item.text : item.element;
+    const auto number = text.empty() ? 0.0 : parse_double(text);
     if (!number || std::isnan(*number)) return false;
     item.number = *number;
     return true;
@@ -167,7 +168,7 @@ void sort_key(Call& call, bool may_store) {
         order.alphabetic = true;
     }
     if (order.keeps_order()) {
-        if (order.descending && value && value->type == ValueType::zset) std::ranges::reverse(items);
+        if (order.descending && value && value->type != ValueType::set) std::ranges::reverse(items);
     } else {
         for (Weighed& item : items)
             if (!weigh(call, order, item))

@@ -111,7 +111,7 @@ std::optional<ClaimOptions> claim_options(Call& call, size_t i) {
         } else if (word_is(word, "idle") && has_value) {
             const auto idle = parse_integer(call.args[++i]);
             if (!idle) return refuse("ERR Invalid IDLE option argument for XCLAIM");
-            options.delivered_ms = call.now_ms - *idle;
+            options.delivered_ms = call.now_ms - std::max<int64_t>(*idle, 0);
         } else if (word_is(word, "time") && has_value) {
             options.delivered_ms = parse_integer(call.args[++i]);
             if (!options.delivered_ms) return refuse("ERR Invalid TIME option argument for XCLAIM");
@@ -167,7 +167,7 @@ void xclaim(Call& call) {
         }
         if (!entry) {
             if (!options->force) continue;
-            entry = PendingEntry{.id = id, .deliveries = 0};
+            entry = PendingEntry{.id = id, .deliveries = 1};
         } else if (*min_idle > 0 && call.now_ms - entry->delivered_ms < *min_idle) {
             continue;
         }

@@ -102,7 +102,9 @@ void setid(Call& call) {
     if (!options) return;
     auto found = group_argument(call);
     if (!found) return;
-    const auto id = group_place(call, found->found.stream);
+    const auto id = call.args[4] == "-"   ? StreamId{}
+                    : call.args[4] == "+" ? StreamId::highest()
+                                          : group_place(call, found->found.stream);
     if (!id) return;
     found->group.last_id = *id;
     found->group.entries_read = options->entries_read;

@@ -103,6 +103,10 @@ std::optional<std::vector<StreamId>> places(Call& call, const ReadRequest& reque
                     "just "
                     "return an empty result set.");
             ids.push_back(found->stream.last_id());
+        } else if (word == "+" && !request.of_group) {
+            const StreamValue& stream = found->stream;
+            ids.push_back(stream.size() == 0 ? stream.last_id()
+                                             : stream.last().id().previous().value_or(StreamId{}));
         } else if (word == ">") {
             if (!request.of_group)
                 return refuse(
