@@ -1,5 +1,8 @@
 #include "script/lua_values.h"
 
+#include <algorithm>
+#include <string>
+
 #include "resp/number.h"
 
 namespace torc {
@@ -150,6 +153,12 @@ class ValueWriter {
         else
             value ? reply_.integer(1) : reply_.null();
     }
+    /// The text on top. A line's end in it would end the reply, and the rest be taken for the next.
+    std::string one_line() {
+        std::string text(string_at(lua_, -1));
+        std::ranges::replace_if(text, [](char c) { return c == '\r' || c == '\n'; }, ' ');
+        return text;
+    }
     /// Pushes the field, if it has this type.
     bool has(const char* name, int type) {
         lua_pushstring(lua_, name);
@@ -164,11 +173,11 @@ class ValueWriter {
             if (text.starts_with('-')) text.remove_prefix(1);
             reply_.error(text.empty() ? "ERR " : text);
         } else if (has("ok", LUA_TSTRING)) {
-            reply_.simple(string_at(lua_, -1));
+            reply_.simple(one_line());
         } else if (has("double", LUA_TNUMBER)) {
             reply_.double_(lua_tonumber(lua_, -1));
         } else if (has("big_number", LUA_TSTRING)) {
-            reply_.big_number(string_at(lua_, -1));
+            reply_.big_number(one_line());
         } else if (has("map", LUA_TTABLE)) {
             return write_pairs(true);
         } else if (has("set", LUA_TTABLE)) {

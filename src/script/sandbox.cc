@@ -5,6 +5,7 @@ extern "C" {
 #include <lua5.1/lua-cjson.h>
 }
 
+#include <algorithm>
 #include <cmath>
 #include <cstdlib>
 #include <cstring>
@@ -190,6 +191,70 @@ int seed_random(lua_State* lua) {
     return 0;
 }
 
+// ---- arguments that the packaged libraries don't survive
+
+/// The library's own function, which guard() has put behind this one.
+int call_guarded(lua_State* lua) {
+    return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
+/// Lua counts the results in an int, which may overflow.
+int checked_unpack(lua_State* lua) {
+    luaL_checktype(lua, 1, LUA_TTABLE);
+    const int64_t first = luaL_optint(lua, 2, 1);
+    const int64_t last = luaL_optint(lua, 3, static_cast<lua_Integer>(lua_objlen(lua, 1)));
+    if (last - first >= LUAI_MAXCSTACK) return luaL_error(lua, "too many results to unpack");
+    return call_guarded(lua);
+}
+
+/// The lowest number of digits has no opposite. There are never more than eight.
+int checked_tohex(lua_State* lua) {
+    if (lua_isnumber(lua, 2) != 0) {
+        lua_pushnumber(lua, std::fmax(-8.0, std::fmin(lua_tonumber(lua, 2), 8.0)));
+        lua_replace(lua, 2);
+    }
+    return call_guarded(lua);
+}
+
+/// Matching recurses for each repetition and capture of the pattern, without a bound of its own.
+int checked_match(lua_State* lua) {
+    constexpr ptrdiff_t kMostDepth = 5000;
+    const auto recurses = [](char c) { return std::string_view("?*+-()").contains(c); };
+    const std::string_view pattern = lua_type(lua, 2) == LUA_TSTRING ? string_at(lua, 2) : "";
+    if (std::ssize(pattern) > kMostDepth && std::ranges::count_if(pattern, recurses) > kMostDepth)
+        return luaL_error(lua, "pattern too complex");
+    return call_guarded(lua);
+}
+
+int checked_find(lua_State* lua) {
+    const bool is_plain = lua_toboolean(lua, 4) != 0;
+    return is_plain ? call_guarded(lua) : checked_match(lua);
+}
+
+/// It asks no metatable, and would leave something in a sealed table for other clients' scripts.
+int checked_insert(lua_State* lua) {
+    if (is_sealed(lua, 1)) return raise_error(lua, "ERR Attempt to modify a readonly table");
+    return call_guarded(lua);
+}
+
+void guard(lua_State* lua, const char* library, const char* name, lua_CFunction check) {
+    lua_getglobal(lua, library);
+    lua_getfield(lua, -1, name);
+    if (!lua_isnil(lua, -1)) lua_pushcclosure(lua, check, 1);
+    lua_setfield(lua, -2, name);
+    lua_pop(lua, 1);
+}
+
+void guard_libraries(lua_State* lua) {
+    guard(lua, "_G", "unpack", checked_unpack);
+    guard(lua, "bit", "tohex", checked_tohex);
+    guard(lua, "table", "insert", checked_insert);
+    guard(lua, "string", "find", checked_find);
+    for (const char* name : {"match", "gmatch", "gfind", "gsub"}) guard(lua, "string", name, checked_match);
+}
+
+// ---- the globals
+
 void open(lua_State* lua, lua_CFunction library, const char* name) {
     lua_pushcfunction(lua, library);
     lua_pushstring(lua, name);
@@ -275,6 +340,7 @@ void set_function(lua_State* lua, const char* name, lua_CFunction function, Scri
 
 void build_sandbox(lua_State* lua, ScriptState& state, ScriptKind kind) {
     open_libraries(lua, state, kind);
+    guard_libraries(lua);
     restrict_globals(lua);
     for (const char* name :
          {"table", "string", "math", "bit", "cjson", "cmsgpack", "struct", "redis", "coroutine"}) {

@@ -147,5 +147,19 @@ TEST_F(InterpreterTest, KnowsItsScriptsUntilCleared) {
     EXPECT_FALSE(interpreter.knows(sha1_hex("return 1")));
 }
 
+TEST_F(InterpreterTest, SurvivesArgumentsThatTheLibrariesDoNotCheck) {
+    EXPECT_EQ(run("return bit.tohex(171, -2^31)"), "$8\r\n000000AB\r\n");
+    EXPECT_EQ(run("return bit.tohex(171, 3)"), "$3\r\n0ab\r\n");
+    EXPECT_TRUE(run("return unpack({}, 0, 2^31 - 1)").contains("too many results"));
+    EXPECT_EQ(run("return {unpack({4, 5, 6}, 2)}"), "*2\r\n:5\r\n:6\r\n");
+    EXPECT_TRUE(run("return ('x'):rep(2e5):find(('x?'):rep(2e5))").contains("pattern too complex"));
+    EXPECT_EQ(run("return ('-'):rep(2e4):find(('-'):rep(1e4), 1, true)"), ":1\r\n");
+    EXPECT_TRUE(run("table.insert(math, 1)").contains("readonly table"));
+}
+
+TEST_F(InterpreterTest, AStatusIsOneLine) {
+    EXPECT_EQ(run(R"(return {ok = 'a\r\n:1'})"), "+a  :1\r\n");
+}
+
 }  // namespace
 }  // namespace torc
