@@ -89,10 +89,10 @@ void count_processed(WorkerCore& worker, const ClientCore& client) {
     if (client.feeder == nullptr) KeyspaceCounters::add(worker.traffic.commands);
 }
 
-/// `reply`: of the command. The errors within EXEC's were counted with the commands that gave them.
+/// `reply`: of the command. The errors within EXEC or a script were counted with the commands that gave them.
 void count_failure(WorkerCore& worker, const CommandSpec& spec, std::string_view reply) {
     const bool is_error = reply.size() > 1 && reply[0] == '-';
-    if (is_error || &spec != worker.node.exec_spec) worker.stats.failed(spec);
+    if (is_error || (spec.flags & kRunsCommands) == 0) worker.stats.failed(spec);
     if (is_error) worker.node.error_stats.count(reply.substr(1, reply.find('\r') - 1));
 }
 

@@ -86,7 +86,10 @@ bool ScriptRun::changes_nothing() const {
 
 std::string ScriptRun::refusal_of(const CommandSpec& spec, Args words) {
     if (!arity_fits(spec, words.size())) return "ERR Wrong number of args calling Redis command from script";
-    if ((spec.flags & kNoScript) != 0) return "ERR This Redis command is not allowed from script";
+    // Since Redis 7.2 these answer at once, as in a transaction.
+    const bool would_wait = (spec.flags & kBlocking) != 0 || spec.name == "wait";
+    if ((spec.flags & kNoScript) != 0 && !would_wait)
+        return "ERR This Redis command is not allowed from script";
     if (const Denial denial = node_.users.check(*client_.state, spec, words)) {
         note_denial(node_, *client_.state, denial, "lua");
         return "ERR ACL failure in script: " + denial_text(denial, client_.state->user);
@@ -123,7 +126,10 @@ void ScriptRun::run_command(std::span<const std::string_view> words, int protoco
     const CommandSpec* const spec = find_spec(node_, words);
     if (spec == nullptr) return writer.error("ERR Unknown Redis command called from script");
     if (const std::string why = refusal_of(*spec, words); !why.empty()) return writer.error(why);
-    if ((spec->flags & kWrite) != 0) has_written_.store(true, std::memory_order_relaxed);
+    if ((spec->flags & kWrite) != 0) {
+        has_written_.store(true, std::memory_order_relaxed);
+        client_.worker.has_no_room = false;  // refusing a later write would leave half of its work
+    }
     take_keys(*spec, words);
 
     const size_t mark = client_.reply.position();

@@ -7,6 +7,7 @@
 
 #include "base/sha1.h"
 #include "base/version.h"
+#include "resp/number.h"
 #include "script/lua_values.h"
 #include "script/sandbox.h"
 
@@ -19,16 +20,20 @@ void push_error(lua_State* lua, std::string_view text) {
     lua_setfield(lua, -2, "err");
 }
 
+std::string word_of_number(double number) {
+    if (number == std::trunc(number) && std::fabs(number) <= 0x1p62)
+        return std::to_string(static_cast<int64_t>(number));
+    char digits[kMaxDoubleChars];
+    return {digits, format_double(digits, number)};
+}
+
 /// The call's arguments as words; false when one is neither text nor number.
 bool words_of_call(lua_State* lua, std::vector<std::string>& words) {
     const int count = lua_gettop(lua);
     words.reserve(static_cast<size_t>(count));
     for (int i = 1; i <= count; ++i) {
         if (lua_type(lua, i) == LUA_TNUMBER) {
-            const double number = lua_tonumber(lua, i);
-            words.push_back(number == std::trunc(number) && std::fabs(number) < 1e17
-                                ? std::to_string(static_cast<int64_t>(number))
-                                : fmt::format("{:.17g}", number));
+            words.push_back(word_of_number(lua_tonumber(lua, i)));
         } else if (lua_isstring(lua, i) != 0) {
             words.emplace_back(string_at(lua, i));
         } else {
@@ -109,7 +114,16 @@ int one_field(lua_State* lua, const char* name) {
     return 1;
 }
 
+/// A single word is a message that lacks its code.
 int error_reply(lua_State* lua) {
+    if (lua_gettop(lua) == 1 && lua_type(lua, 1) == LUA_TSTRING) {
+        std::string_view text = string_at(lua, 1);
+        if (text.starts_with('-')) text.remove_prefix(1);
+        lua_pushstring(lua, text.contains(' ') ? "" : "ERR ");
+        push_string(lua, text);
+        lua_concat(lua, 2);
+        lua_replace(lua, 1);
+    }
     return one_field(lua, "err");
 }
 int status_reply(lua_State* lua) {

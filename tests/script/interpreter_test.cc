@@ -161,5 +161,10 @@ TEST_F(InterpreterTest, AStatusIsOneLine) {
     EXPECT_EQ(run(R"(return {ok = 'a\r\n:1'})"), "+a  :1\r\n");
 }
 
+TEST_F(InterpreterTest, NumbersBecomeTheirShortestWords) {
+    run("redis.call('x', 0.1, 1700000000.123, 1e18)");
+    EXPECT_EQ(host.commands, std::vector<std::string>{"x 0.1 1700000000.123 1000000000000000000"});
+}
+
 }  // namespace
 }  // namespace torc

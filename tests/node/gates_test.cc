@@ -1,0 +1,40 @@
+#include <gmock/gmock.h>
+
+#include "tests/node/node_fixture.h"
+
+namespace torc {
+namespace {
+
+using testing::HasSubstr;
+using testing::StartsWith;
+
+class GatesTest : public NodeFixture {};
+
+TEST_F(GatesTest, AScriptThatHasWrittenIsNotStoppedForMemory) {
+    start({"--appendonly", "no", "--save", ""});
+    Connection& client = connect();
+    client("RPUSH from job other");
+    client("CONFIG SET maxmemory 1");
+    EXPECT_THAT(client(R"(EVAL "return redis.call('rpush', 'to', 'x');" 0)"), StartsWith("-OOM"));
+    EXPECT_EQ(client(R"(EVAL "return redis.call('rpush', 'to', redis.call('lpop', 'from'));" 0)"), ":1\r\n");
+}
+
+TEST_F(GatesTest, CommandsThatWaitAnswerAScriptAtOnce) {
+    start();
+    EXPECT_EQ(connect()(R"(EVAL "return {redis.call('brpop', 'l', 0), redis.call('wait', 1, 0)}" 0)"),
+              "*2\r\n$-1\r\n:0\r\n");
+}
+
+TEST_F(GatesTest, AScriptIsJudgedByWhatItsCommandsDid) {
+    start();
+    Connection& client = connect();
+    client("HELLO 3");
+    client("CLIENT TRACKING on");
+    EXPECT_EQ(client(R"(EVAL_RO "redis.pcall('select', 'x') return 1" 1 unread)"), ":1\r\n");
+    connect()("SET unread v");
+    EXPECT_EQ(client.take(), "");
+    EXPECT_THAT(client("INFO commandstats"), testing::ContainsRegex("cmdstat_eval_ro:[^\r]*failed_calls=0"));
+}
+
+}  // namespace
+}  // namespace torc
