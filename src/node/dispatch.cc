@@ -489,8 +489,7 @@ Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command
         return Outcome::done;
     }
     const bool writes = may_write(worker, client, spec);
-    if (__builtin_expect(worker.node.pause.holds(writes, worker.now_ms), 0) && (spec.flags & kAdmin) == 0 &&
-        spec.keys.size() + (spec.flags & kControl) != 0) {
+    if (__builtin_expect(worker.node.pause.holds(true, worker.now_ms), 0) && is_paused(asked)) {
         client.pause = Pause::client_pause;
         return Outcome::again;
     }

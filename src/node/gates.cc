@@ -4,11 +4,13 @@
 
 #include <algorithm>
 
+#include "base/script_flags.h"
 #include "bus/bus_message.h"
 #include "commands/connection/client_info.h"
 #include "node/coordinator.h"
 #include "node/node_core.h"
 #include "node/node_faces.h"
+#include "node/shebang.h"
 #include "node/worker_core.h"
 #include "repl/cell.h"
 
@@ -195,7 +197,41 @@ bool pass_all(const GateInput& in, std::string& why) {
     return (kGates(in, why) && ...);
 }
 
+/// What the script or function that this command runs says of itself.
+uint32_t declared_flags(NodeCore& node, const CommandSpec& spec, std::string_view script) {
+    if (spec.name == "fcall") {
+        for (const auto& library : node.faces->functions().libraries())
+            for (const Functions::Function& function : library->functions)
+                if (function.name == script) return function.flags;
+        return 0;
+    }
+    const std::string source = spec.name == "eval" ? std::string(script) : node.faces->scripts().source(script).value_or("");
+    const auto head = read_script_head(source);
+    return head ? head->flags : 0;
+}
+
+template <class Words>
+bool may_have_effects(NodeCore& node, const CommandSpec& spec, const Words& words) {
+    const bool is_script = (spec.categories & kCatScripting) != 0 && (spec.flags & kRunsCommands) != 0 && !spec.keys.empty();
+    if (!is_script || (spec.flags & kReadonly) != 0) return has_effects(spec);
+    return (declared_flags(node, spec, words[1]) & kScriptNoWrites) == 0;
+}
+
 }  // namespace
+
+bool has_effects(const CommandSpec& spec) {
+    return (spec.flags & kWrite) != 0 || ((spec.flags & kPubsub) != 0 && spec.name.ends_with("publish"));
+}
+
+bool is_paused(const GateInput& in) {
+    if (has(in, kAdmin)) return false;
+    const bool is_about_data = !in.spec.keys.empty() || has(in, kControl | kLocksAll | kLocksScan | kLocksRandom);
+    if (is_about_data && in.node.pause.holds(false, in.worker.now_ms)) return true;
+    if (&in.spec != in.node.exec_spec) return may_have_effects(in.node, in.spec, in.args);
+    return std::ranges::any_of(in.client.queue, [&](const QueuedCommand& queued) {
+        return may_have_effects(in.node, *queued.spec, queued.words);
+    });
+}
 
 void note_denial(NodeCore& node, ClientState& client, const Denial& denial, std::string_view context) {
     constexpr std::string_view kReasons[] = {"", "command", "key", "channel"};

@@ -30,6 +30,11 @@ std::string log_refusal(const NodeCore& node);
 /// Adds a line to ACL LOG. `context`: toplevel, multi or lua.
 void note_denial(NodeCore& node, ClientState& client, const Denial& denial, std::string_view context);
 
+/// Must it wait for the end of the CLIENT PAUSE that is on?
+bool is_paused(const GateInput& in);
+/// Do others learn of it: does it change data, or publish?
+bool has_effects(const CommandSpec& spec);
+
 /// A write that a full disk doesn't refuse, since it makes room: it removes whole keys.
 bool frees_space(const CommandSpec& spec);
 /// What a command, or the transaction that it ends, would add to the log; 0: nothing, or it makes room.

@@ -94,7 +94,7 @@ std::string ScriptRun::refusal_of(const CommandSpec& spec, Args words) {
         note_denial(node_, *client_.state, denial, "lua");
         return "ERR ACL failure in script: " + denial_text(denial, client_.state->user);
     }
-    if ((spec.flags & kWrite) != 0 && changes_nothing())
+    if (changes_nothing() && has_effects(spec))
         return "ERR Write commands are not allowed from read-only scripts.";
     std::string why = client_.worker.coordinator == nullptr ? std::string() : refusal_on_cluster(spec, words);
     if (why.empty()) may_run_inside({node_, client_.worker, *client_.state, spec, words}, why);

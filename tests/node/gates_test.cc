@@ -36,5 +36,27 @@ TEST_F(GatesTest, AScriptIsJudgedByWhatItsCommandsDid) {
     EXPECT_THAT(client("INFO commandstats"), testing::ContainsRegex("cmdstat_eval_ro:[^\r]*failed_calls=0"));
 }
 
+TEST_F(GatesTest, APauseOfWritesHoldsAllThatMayChangeSomething) {
+    start();
+    Connection& admin = connect();
+    Connection& client = connect();
+    for (const char* command : {"EVAL return 0", "FLUSHALL", "SWAPDB 0 1", "PUBLISH c m", "FUNCTION FLUSH",
+                                "MULTI\r\nEVAL return 0\r\nEXEC"}) {
+        admin("CLIENT PAUSE 1000 WRITE");
+        client(command);
+        EXPECT_THAT(admin("INFO clients"), HasSubstr("blocked_clients:1")) << command;
+        pass_ms(1100);
+        EXPECT_NE(client.take(), "") << command;
+    }
+}
+
+TEST_F(GatesTest, ScriptsThatOnlyReadPassAPauseOfWrites) {
+    start();
+    Connection& client = connect();
+    client("CLIENT PAUSE 1000 WRITE");
+    EXPECT_EQ(client(R"(EVAL "#!lua flags=no-writes\nreturn 1" 0)"), ":1\r\n");
+    EXPECT_THAT(client(R"(EVAL_RO "redis.call('publish', 'c', 'm');" 0)"), StartsWith("-ERR Write commands"));
+}
+
 }  // namespace
 }  // namespace torc
