@@ -188,6 +188,11 @@ Lsn seen_lsn(const WorkerCore& worker, const Prepared& command) {
     return highest;
 }
 
+/// SUBSCRIBE and its kin, which CLIENT REPLY doesn't silence.
+bool answers_by_pushes(const CommandSpec& spec) {
+    return (spec.flags & (kPubsub | kWhileListening)) == (kPubsub | kWhileListening);
+}
+
 /// CLIENT REPLY: takes back what wasn't asked for.
 void apply_reply_mode(ClientCore& client, size_t mark) {
     ReplyMode& mode = client.state->reply_mode;
@@ -374,7 +379,7 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
     }
     if (__builtin_expect(!client.fetch.idle(), 0)) end_fetch(worker, client);
     account(worker, client, spec, args, timing, mark, errors_before);
-    apply_reply_mode(client, mark);
+    apply_reply_mode(client, answers_by_pushes(spec) ? client.reply.position() : mark);
     if (__builtin_expect(worker.coordinator != nullptr, 0))
         worker.coordinator->ran(client, command, args, mark, seen, appended);
     if (!command.one_key) worker.locks.release();

@@ -71,5 +71,17 @@ TEST_F(ClientRegistryTest, APauseHoldsCommandsUntilItEnds) {
     EXPECT_EQ(paused.take(), "$1\r\nv\r\n");
 }
 
+TEST_F(ClientRegistryTest, ItsOwnMessageComesBehindATransactionsReply) {
+    start();
+    Connection& client = connect();
+    client("HELLO 3\r\nSUBSCRIBE c\r\nMULTI\r\nPUBLISH c m");
+    EXPECT_EQ(client("EXEC"), "*1\r\n:1\r\n>3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\nm\r\n");
+}
+
+TEST_F(ClientRegistryTest, ASubscriptionIsConfirmedThoughRepliesAreOff) {
+    start();
+    EXPECT_EQ(connect()("CLIENT REPLY OFF\r\nSUBSCRIBE c"), "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n");
+}
+
 }  // namespace
 }  // namespace torc

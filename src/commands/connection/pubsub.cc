@@ -84,8 +84,10 @@ void publish_to(Call& call, ChannelKind kind) {
     const size_t receivers = call.node.channels().publish(kind, call.args[1], call.args[2]);
     if (ClusterView* const cluster = call.node.cluster())
         cluster->publish(call.client, kind, call.args[1], call.args[2]);
-    // Who listens to what it publishes reads the message first, as from redis-server.
-    if (is_listening(call.client)) call.reply.raw(call.node.channels().take_own(call.client));
+    // Who listens to what it publishes reads the message first, as from redis-server. Within EXEC or a script
+    // it would be taken for the reply.
+    if (is_listening(call.client) && !call.client.in_multi)
+        call.reply.raw(call.node.channels().take_own(call.client));
     call.reply.integer(static_cast<int64_t>(receivers));
 }
 
