@@ -202,7 +202,7 @@ Result<void> NodeCore::open_users() {
     };
     config.on_change("acl-pubsub-default", note_channels);
     (void)note_channels();
-    const std::string lines = config.text("user"), path = config.text("aclfile");
+    const std::string lines = config.text("user"), path = users_file(config);
     if (!lines.empty() && !path.empty())
         return fail(ErrorKind::invalid,
                     "users stand in the configuration (`user`) and in a file of their own (`aclfile`): keep one of them");

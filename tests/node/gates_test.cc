@@ -1,5 +1,9 @@
 #include <gmock/gmock.h>
 
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
 #include "tests/node/node_fixture.h"
 
 namespace torc {
@@ -56,6 +60,24 @@ TEST_F(GatesTest, ScriptsThatOnlyReadPassAPauseOfWrites) {
     client("CLIENT PAUSE 1000 WRITE");
     EXPECT_EQ(client(R"(EVAL "#!lua flags=no-writes\nreturn 1" 0)"), ":1\r\n");
     EXPECT_THAT(client(R"(EVAL_RO "redis.call('publish', 'c', 'm');" 0)"), StartsWith("-ERR Write commands"));
+}
+
+TEST_F(GatesTest, AFileOfUsersInTheDataDirectoryGivesBackWhatWasSaved) {
+    std::string directory = testing::TempDir() + "torc-users-XXXXXX";
+    ASSERT_NE(mkdtemp(directory.data()), nullptr);
+    std::ofstream(directory + "/users.acl") << "user ann on >it's ~o'clock +get\r\n";
+    start({"--dir", directory, "--aclfile", "users.acl"});
+    EXPECT_EQ(connect()(R"(AUTH ann "it's")"), "+OK\r\n");
+    Connection& admin = connect();
+    const std::string saved = admin("ACL LIST");
+    EXPECT_EQ(admin("ACL SAVE"), "+OK\r\n");
+    admin("ACL SETUSER ben on nopass +@all");
+    Connection& ben = connect();
+    ben("AUTH ben x");
+    EXPECT_EQ(ben("ACL LOAD"), "+OK\r\n");
+    EXPECT_TRUE(ben.port.closed);
+    EXPECT_EQ(admin("ACL LIST"), saved);
+    std::filesystem::remove_all(directory);
 }
 
 }  // namespace

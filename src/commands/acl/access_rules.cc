@@ -76,7 +76,25 @@ std::string fail_with(std::string_view why) {
     return std::string(why);
 }
 
+/// SORT's first BY or GET that makes names of keys from elements; empty: there's none.
+std::string_view pattern_of_sort(Args args) {
+    for (size_t i = 2; i + 1 < args.size(); ++i)
+        if ((word_is(args[i], "by") || word_is(args[i], "get")) && args[i + 1].contains('*'))
+            return args[i + 1];
+    return {};
+}
+
 }  // namespace
+
+std::vector<std::string> split_rules(std::string_view line) {
+    std::vector<std::string> words;
+    while (!line.empty()) {
+        const size_t end = std::min(line.find_first_of(kBetweenRules), line.size());
+        if (end != 0) words.emplace_back(line.substr(0, end));
+        line.remove_prefix(std::min(end + 1, line.size()));
+    }
+    return words;
+}
 
 std::string full_command_name(const CommandSpec& spec) {
     const Commands::Entry* const found = Commands::instance().find(spec);
@@ -113,8 +131,11 @@ std::optional<std::string> AccessSelector::change_command(std::string_view name,
     if (lower.starts_with('@')) {
         const uint64_t category = category_by_name(std::string_view(lower).substr(1));
         if (category == 0) return fail_with(kUnknown);
-        for (size_t i = 0; i < commands.all.size(); ++i)
-            if ((commands.all[i].spec->categories & category) != 0) commands_[i] = allow;
+        for (size_t i = 0; i < commands.all.size(); ++i) {
+            if ((commands.all[i].spec->categories & category) == 0) continue;
+            commands_[i] = allow;
+            first_arguments_.erase(i);
+        }
         note_rule(lower, allow);
         return std::nullopt;
     }
@@ -133,6 +154,7 @@ std::optional<std::string> AccessSelector::change_command(std::string_view name,
         if (subcommand == nullptr) return fail_with(kUnknown);
         commands_[commands.number(*subcommand)] = allow;
     } else {
+        if (lower.rfind('|') != bar) return fail_with(kUnknown);
         if (!allow) return "Allowing first-arg of a subcommand is not supported with the minus sign";
         if (commands_[number] && !first_arguments_.contains(number)) return std::nullopt;
         first_arguments_[number].push_back(lower.substr(bar + 1));
@@ -169,11 +191,14 @@ std::optional<std::string> AccessSelector::add_key(std::string_view rule) {
         keys_.clear();
         return std::nullopt;
     }
-    if (std::ranges::none_of(keys_, [&](const KeyPattern& other) {
-            return other.pattern == pattern.pattern && other.read == pattern.read &&
-                   other.write == pattern.write;
-        }))
+    const auto known = std::ranges::find(keys_, pattern.pattern, &KeyPattern::pattern);
+    if (known == keys_.end()) {
         keys_.push_back(std::move(pattern));
+        return std::nullopt;
+    }
+    known->read |= pattern.read;
+    known->write |= pattern.write;
+    all_keys_ |= known->pattern == "*" && known->read && known->write;
     return std::nullopt;
 }
 
@@ -193,7 +218,8 @@ std::optional<std::string> AccessSelector::add_channel(std::string_view pattern)
 
 std::optional<std::string> AccessSelector::apply(std::string_view rule) {
     const auto is = [rule](std::string_view word) { return word_is(rule, word); };
-    if (rule.empty()) return fail_with(kSyntax);
+    if (rule.empty() || rule.find_first_of(kBetweenRules) != std::string_view::npos)
+        return fail_with(kSyntax);
     if (is("allkeys")) return add_key("~*");
     if (is("allchannels")) return add_channel("*");
     if (is("allcommands")) return change_command("@all", true);
@@ -252,6 +278,10 @@ AccessSelector::Refusal AccessSelector::check_keys(const CommandSpec& spec, Args
         const std::string_view key = args[static_cast<size_t>(position.index)];
         if (!allows_key(key, position.flags)) return {Denial::Reason::key, key};
     }
+    // Which keys such a pattern names isn't known beforehand: it's for who may read all.
+    const std::string_view pattern = spec.name.starts_with("sort") ? pattern_of_sort(args) : "";
+    const auto reads_all = [](const KeyPattern& one) { return one.read && one.pattern == "*"; };
+    if (!pattern.empty() && std::ranges::none_of(keys_, reads_all)) return {Denial::Reason::key, pattern};
     return {};
 }
 
@@ -361,12 +391,8 @@ std::optional<std::string> AccessRules::apply(std::string_view word) {
         return change_password(word);
     } else if (word.starts_with('(') && word.ends_with(')')) {
         AccessSelector selector;
-        for (std::string_view rest = word.substr(1, word.size() - 2); !rest.empty();) {
-            const size_t end = std::min(rest.find(' '), rest.size());
-            if (end != 0)
-                if (auto why = selector.apply(rest.substr(0, end))) return why;
-            rest.remove_prefix(std::min(end + 1, rest.size()));
-        }
+        for (const std::string& rule : split_rules(word.substr(1, word.size() - 2)))
+            if (auto why = selector.apply(rule)) return why;
         selectors_.push_back(std::move(selector));
     } else {
         return selectors_[0].apply(word);

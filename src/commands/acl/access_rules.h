@@ -16,6 +16,10 @@
 
 namespace torc {
 
+/// What sets rules and names apart in a file of users, where nothing is quoted: so none may have these in it.
+inline constexpr std::string_view kBetweenRules{" \t\r\n\v\f\0", 7};
+std::vector<std::string> split_rules(std::string_view line);
+
 /// Why a command is refused, from what says least to what says most.
 struct Denial {
     enum class Reason : uint8_t { none, command, key, channel };

@@ -75,6 +75,12 @@ void setuser(Call& call) {
     call.reply.ok();
 }
 
+/// Who removes its own user still gets the reply.
+void remove_connections(Call& call, std::string_view user) {
+    close_connections_of(call.node.clients(), user, call.client.id);
+    call.client.close_after_reply |= call.client.user == user;
+}
+
 void deluser(Call& call) {
     for (const std::string_view name : call.args.subspan(2))
         if (name == kDefaultUser) return call.reply.error("ERR The 'default' user cannot be removed");
@@ -82,7 +88,7 @@ void deluser(Call& call) {
     for (const std::string_view name : call.args.subspan(2)) {
         if (!call.node.users().remove(name)) continue;
         ++removed;
-        close_connections_of(call.node.clients(), name);
+        remove_connections(call, name);
     }
     call.reply.integer(removed);
 }
@@ -95,14 +101,17 @@ constexpr std::string_view kNoFile =
     "users in the Redis configuration.";
 
 void load(Call& call) {
-    const std::string path = call.node.config().text("aclfile");
+    const std::string path = users_file(call.node.config());
     if (path.empty()) return call.reply.error(kNoFile);
+    const auto before = call.node.users().all();
     const auto loaded = call.node.users().load(path);
+    for (const auto& [name, rules] : before)
+        if (call.node.users().find(name) == nullptr) remove_connections(call, name);
     loaded ? call.reply.ok() : call.reply.error(fmt::format("ERR {}", loaded.error().message));
 }
 
 void save(Call& call) {
-    const std::string path = call.node.config().text("aclfile");
+    const std::string path = users_file(call.node.config());
     if (path.empty()) return call.reply.error(kNoFile);
     const auto saved = call.node.users().save(path);
     saved ? call.reply.ok() : call.reply.error(fmt::format("ERR {}", saved.error().message));

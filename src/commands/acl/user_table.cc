@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/config_file.h"
+#include "base/config.h"
 #include "base/disk.h"
 #include "base/plain_text.h"
 #include "base/sha256.h"
@@ -66,7 +66,7 @@ std::vector<std::pair<std::string, UserTable::Rules>> UserTable::all() const {
 }
 
 std::optional<std::string> UserTable::set(std::string_view name, const std::vector<std::string>& words) {
-    if (name.find_first_of(std::string_view(" \0", 2)) != std::string_view::npos)
+    if (name.find_first_of(kBetweenRules) != std::string_view::npos)
         return "ERR Usernames can't contain spaces or null characters";
     const std::lock_guard guard(mutex_);
     const auto found = users_.find(name);
@@ -99,10 +99,8 @@ std::optional<std::string> UserTable::adopt(std::string_view name, const std::op
         generation_.fetch_add(1);
         return std::nullopt;
     }
-    const auto split = split_config_words(*words);
-    if (!split) return "unbalanced quotes";
     AccessRules rules;
-    if (auto why = rules.apply_all(*split)) return why;
+    if (auto why = rules.apply_all(split_rules(*words))) return why;
     const std::lock_guard guard(mutex_);
     put(name, std::move(rules));
     return std::nullopt;
@@ -117,11 +115,11 @@ void UserTable::set_default_password(std::string_view password) {
 
 // ---- connections
 
-void close_connections_of(Clients& clients, std::string_view user) {
+void close_connections_of(Clients& clients, std::string_view user, uint64_t but_id) {
     std::vector<uint64_t> connections;
     clients.for_each([&](ClientState& client) {
         const std::lock_guard guard(client.names_mutex);
-        if (client.user == user) connections.push_back(client.id);
+        if (client.user == user && client.id != but_id) connections.push_back(client.id);
     });
     for (const uint64_t id : connections) clients.kill(id);
 }
@@ -180,30 +178,35 @@ std::string denial_text(const Denial& denial, std::string_view user) {
 
 // ---- the file
 
+std::string users_file(const Config& config) {
+    const std::string path = config.text("aclfile");
+    return path.empty() || path.starts_with('/') ? path : config.text("dir") + "/" + path;
+}
+
 Result<void> UserTable::load(const std::string& path) {
     const auto bytes = read_file(posix_disk(), path);
     if (!bytes) return fail(bytes.error());
     const auto text = plain_text(*bytes);
     if (!text) return fail(text.error().kind, fmt::format("{}: {}", path, text.error().message));
     std::map<std::string, AccessRules, std::less<>> read;
-    read.emplace(kDefaultUser, AccessRules::unrestricted());
     size_t number = 0;
     for (std::string_view rest = *text; !rest.empty();) {
         const size_t end = std::min(rest.find('\n'), rest.size());
         const std::string_view line = rest.substr(0, end);
         rest.remove_prefix(std::min(end + 1, rest.size()));
         ++number;
-        if (line.find_first_not_of(" \t") == std::string::npos || line.starts_with('#')) continue;
+        const std::vector<std::string> words = split_rules(line);
+        if (words.empty() || words[0].starts_with('#')) continue;
         const auto bad = [&](std::string_view why) {
             return fail(ErrorKind::invalid, fmt::format("{}:{}: {}", path, number, why));
         };
-        const auto words = split_config_words(line);
-        if (!words || words->size() < 2 || words->front() != "user")
-            return bad("a line is \"user NAME RULE ...\"");
+        if (words.size() < 2 || words[0] != "user") return bad("a line is \"user NAME RULE ...\"");
         AccessRules rules = new_user();
-        if (const auto why = change(rules, {words->begin() + 2, words->end()})) return bad(*why);
-        read.insert_or_assign((*words)[1], std::move(rules));
+        if (const auto why = change(rules, {words.begin() + 2, words.end()})) return bad(*why);
+        if (!read.emplace(words[1], std::move(rules)).second)
+            return bad(fmt::format("Duplicate user '{}'", words[1]));
     }
+    read.emplace(kDefaultUser, AccessRules::unrestricted());
     const std::lock_guard guard(mutex_);
     for (const auto& [name, rules] : users_) changed_.insert(name);
     users_.clear();

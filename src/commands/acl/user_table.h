@@ -19,6 +19,7 @@
 namespace torc {
 
 class Clients;
+class Config;
 struct ClientState;
 
 inline constexpr std::string_view kDefaultUser = "default";
@@ -90,8 +91,11 @@ class UserTable {
     uint64_t next_refusal_ = 0;
 };
 
+/// `aclfile`, which is relative to `dir` as in Redis; empty: there's none.
+std::string users_file(const Config& config);
+
 /// Of a user who has been removed.
-void close_connections_of(Clients& clients, std::string_view user);
+void close_connections_of(Clients& clients, std::string_view user, uint64_t but_id = 0);
 
 /// As clients read it: "NOPERM ...".
 std::string denial_text(const Denial& denial, std::string_view user);

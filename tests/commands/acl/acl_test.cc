@@ -75,10 +75,15 @@ TEST_F(AclTest, OnlyTheRightPasswordOfAUserWhoIsOnWillDo) {
 }
 
 TEST_F(AclTest, WhoIsRemovedIsClosed) {
+    ClientState other;
+    other.id = 8;
+    here.fake_clients.all.push_back(&other);
     run("ACL SETUSER eve on nopass");
     run("AUTH eve x");
+    other.user = client.user;
     EXPECT_EQ(run("ACL DELUSER eve nobody"), integer(1));
-    EXPECT_EQ(here.fake_clients.killed, std::vector<uint64_t>{client.id});
+    EXPECT_EQ(here.fake_clients.killed, std::vector<uint64_t>{other.id});
+    EXPECT_TRUE(client.close_after_reply);
     EXPECT_EQ(run("ACL DELUSER default"), "-ERR The 'default' user cannot be removed\r\n");
     for (const char* line : {"ACL LOAD", "ACL SAVE"})
         EXPECT_TRUE(run(line).starts_with("-ERR This Redis instance is not configured to use an ACL file."));
