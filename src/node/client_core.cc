@@ -12,6 +12,15 @@
 #include "node/worker_core.h"
 
 namespace torc {
+namespace {
+
+/// Of a command that was counted when it began to wait.
+void count_late_error(WorkerCore& worker, const CommandSpec& spec, std::string_view error) {
+    worker.stats.failed(spec);
+    worker.node.error_stats.count(error);
+}
+
+}  // namespace
 
 ClientCore::ClientCore(WorkerCore& worker_core, ClientPort& client_port,
                        std::unique_ptr<ClientState> client_state, CommandFeeder* command_feeder)
@@ -222,12 +231,20 @@ bool ClientCore::has_reads_elsewhere() const {
     return last == nullptr || (last->flags & kBlocking) == 0;
 }
 
+bool ClientCore::listens_without_leave() {
+    if (!is_listening(*state)) return false;
+    const uint64_t generation = worker.node.users.generation();
+    return std::exchange(channels_generation, generation) != generation && !worker.node.users.may_listen(*state);
+}
+
 void ClientCore::resume() {
     if (pause == Pause::closing || pause == Pause::script) return;
     // What it has read is for later: its command needs data.
     if (worker.scripting != nullptr && pause == Pause::fetch) return;
     set_dirty();
-    if (std::string pushed = inbox->take(); !pushed.empty()) {
+    std::string pushed = inbox->take();
+    if (listens_without_leave()) return start_closing(true);
+    if (!pushed.empty()) {
         // Who published it may have told of a change that isn't in the log yet.
         const Lsn last = worker.node.store->log().last_lsn();
         if (has_reads_elsewhere()) {
@@ -291,6 +308,7 @@ void ClientCore::finish_key_wait() {
     pause = Pause::none;
     ++unmarked_replies;
     output.append(wait->reply);
+    if (wait->reply.starts_with('-')) count_late_error(worker, *wait->spec, std::string_view(wait->reply).substr(1));
     seen_lsn = std::max(seen_lsn, wait->lsn);
     own_lsn = std::max(own_lsn, wait->lsn);
     if (wait->lsn != 0) state->last_write_lsn = wait->lsn;
@@ -346,7 +364,9 @@ void ClientCore::finish_block(bool timed_out, bool with_error) {
     set_dirty();
     ++unmarked_replies;
     if (with_error) {
-        reply.error("UNBLOCKED client unblocked via CLIENT UNBLOCK");
+        constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+        reply.error(kUnblocked);
+        count_late_error(worker, *state->last_command.load(), kUnblocked);
     } else if (block.finish != nullptr) {
         const CommandSpec* spec = state->last_command.load();
         StoreKeyspace& keys = *worker.keyspaces[state->db];

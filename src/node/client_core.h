@@ -95,6 +95,7 @@ struct ClientCore {
     std::shared_ptr<KeyWait> key_wait;  // block.kind == elements
     std::shared_ptr<KeyWait> called_wait;  // until it has run anew: then the next one is called, if it took nothing
     std::optional<int64_t> waits_until;  // of one that tries again: when its wait ends; 0: never
+    uint64_t channels_generation = 0;    // of the users, when its channels were last held against its rules
     std::shared_ptr<FollowerLink> follower;  // from its first REPLCONF on
     uint64_t change_end = 0;             // in the followers' stream: behind this connection's last write
 
@@ -131,6 +132,8 @@ struct ClientCore {
     void end_call(size_t mark);
     /// Is its command one that would be given elements, now or later?
     bool awaits_elements() const;
+    /// Has its user lost a channel that it listens to?
+    bool listens_without_leave();
     void set_dirty();
     void start_closing(bool now);
     size_t sendable() const {

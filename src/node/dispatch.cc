@@ -557,6 +557,8 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
 
 void run_queued(WorkerCore& worker, ClientCore& client, const QueuedCommand& queued) {
     const std::vector<std::string_view> views(queued.words.begin(), queued.words.end());
+    if (std::string why; !is_still_permitted({worker.node, worker, *client.state, *queued.spec, views}, why))
+        return client.reply.error(why);
     run_inside(worker, client, *queued.spec, views, {});
 }
 

@@ -219,6 +219,10 @@ bool may_have_effects(NodeCore& node, const CommandSpec& spec, const Words& word
 
 }  // namespace
 
+bool is_still_permitted(const GateInput& in, std::string& why) {
+    return permitted(in, why);
+}
+
 bool has_effects(const CommandSpec& spec) {
     return (spec.flags & kWrite) != 0 || ((spec.flags & kPubsub) != 0 && spec.name.ends_with("publish"));
 }

@@ -30,6 +30,9 @@ std::string log_refusal(const NodeCore& node);
 /// Adds a line to ACL LOG. `context`: toplevel, multi or lua.
 void note_denial(NodeCore& node, ClientState& client, const Denial& denial, std::string_view context);
 
+/// For a command that was queued or has waited: its user's rules may be others by now.
+bool is_still_permitted(const GateInput& in, std::string& why);
+
 /// Must it wait for the end of the CLIENT PAUSE that is on?
 bool is_paused(const GateInput& in);
 /// Do others learn of it: does it change data, or publish?

@@ -43,6 +43,8 @@ struct KeyWait {
     std::vector<std::string> keys;
     DbId db = 0;  // as SELECT counts
     int protocol = 2;
+    std::string user;
+    uint64_t users_generation = 0;  // as of which the user may run it
     std::shared_ptr<WakeHandle> handle;
     uint64_t ticket = 0;  // who came earlier has a lower one
     std::atomic<State> state{State::waiting};

@@ -320,6 +320,7 @@ std::vector<DatabaseFacts> NodeFaces::databases() const {
 }
 
 void NodeFaces::reset_stats() {
+    node_.users.reset_refusal_counts();
     const Sums now = sums();
     std::lock_guard guard(mutex_);
     baseline_ = now.totals;

@@ -13,6 +13,7 @@
 #include "node/effects.h"
 #include "node/event_names.h"
 #include "node/fetched_keys.h"
+#include "node/gates.h"
 #include "node/key_waits.h"
 #include "node/node_faces.h"
 #include "node/worker_core.h"
@@ -90,9 +91,21 @@ bool is_gone(const WorkerCore& worker, const KeyWait& wait, std::string_view key
     return found.state == Lookup::State::absent;
 }
 
+/// Has its user lost the right to it meanwhile? Then that's its reply.
+bool is_refused_now(WorkerCore& worker, KeyWait& wait, Args args) {
+    if (wait.users_generation == worker.node.users.generation()) return false;
+    ClientState stand_in;
+    stand_in.user = wait.user;
+    std::string why;
+    if (is_still_permitted({worker.node, worker, stand_in, *wait.spec, args}, why)) return false;
+    wait.reply = "-" + why + "\r\n";
+    return true;
+}
+
 /// `key`: the one that was written.
 Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     const std::vector<std::string_view> args(wait.words.begin(), wait.words.end());
+    if (is_refused_now(worker, wait, args)) return Attempt::replied;
     RunningCommand& run = worker.run;
     worker.plan.clear();
     run.known.clear();
@@ -211,6 +224,8 @@ void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& s
         wait->keys.emplace_back(args[static_cast<size_t>(position.index)]);
     wait->db = static_cast<DbId>(client.state->db.load());
     wait->protocol = client.reply.protocol();
+    wait->user = client.state->user;
+    wait->users_generation = client.state->access_generation;
     wait->handle = client.handle;
     wait->again_ms = again_ms(client.state->block);
     if (client.waits_until) client.state->block.deadline_ms = *client.waits_until;

@@ -266,6 +266,7 @@ void WorkerCore::on_timer() {
     shrink_quiet_clients();
     release_if_large(words, key_positions, run.known, run.changes, run.patched_changes);
     if (run.cells != nullptr) static_cast<CellKeyspace&>(*keyspaces[0]).release_scratch();
+    wake_listeners_for_new_rules();
     std::erase_if(pins_left, [this](const ColdFetch::Pin& pin) {
         const KeyRef key = make_key_ref(pin.name, pin.slot, node.store->hash_seed());
         ShardLock& lock = node.store->shard_lock(key.shard());
@@ -372,6 +373,13 @@ void WorkerCore::shrink_quiet_clients() {
         quiet_check = quiet_check + 1 < clients.size() ? quiet_check + 1 : 0;
         clients[quiet_check]->shrink();
     }
+}
+
+void WorkerCore::wake_listeners_for_new_rules() {
+    const uint64_t generation = node.users.generation();
+    if (std::exchange(users_generation, generation) == generation) return;
+    for (ClientCore* client : clients)
+        if (is_listening(*client->state)) client->handle->wake();
 }
 
 void WorkerCore::forget(ClientCore& client) {

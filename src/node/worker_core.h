@@ -79,6 +79,7 @@ struct WorkerCore {
     std::unique_ptr<Interpreter> interpreter;  // from the first script on
     uint64_t scripts_generation = 0;           // of what it has loaded (ScriptRunner)
     ClientCore* scripting = nullptr;           // whose script takes long: others are served in between
+    uint64_t users_generation = 0;         // as of which its listeners were woken to look at their rules
     size_t quiet_check = 0;                // next of `clients` to be looked at
 
     // ---- for INFO, summed over the workers
@@ -123,6 +124,7 @@ struct WorkerCore {
     void check_deadline(ClientCore& client);
     bool has_what_it_waits_for(ClientCore& client);
     void shrink_quiet_clients();
+    void wake_listeners_for_new_rules();
     void check_deadlines();
     void wake_locked_out();
 

@@ -80,5 +80,45 @@ TEST_F(GatesTest, AFileOfUsersInTheDataDirectoryGivesBackWhatWasSaved) {
     std::filesystem::remove_all(directory);
 }
 
+class RevokedRules : public NodeFixture {
+  protected:
+    void SetUp() override {
+        start();
+        connect()("ACL SETUSER ann on nopass +@all ~* &*");
+    }
+    Connection& ann(std::string_view command) {
+        Connection& client = connect();
+        EXPECT_EQ(client("AUTH ann x"), "+OK\r\n");
+        client(command);
+        return client;
+    }
+};
+
+TEST_F(RevokedRules, CloseWhoListensToALostChannel) {
+    Connection& stays = ann("SUBSCRIBE open");
+    Connection& told = ann("SUBSCRIBE secret");
+    Connection& quiet = ann("PSUBSCRIBE o*");
+    connect()("ACL SETUSER ann resetchannels &open");
+    connect()("PUBLISH secret m");
+    EXPECT_EQ(told.take(), "");
+    EXPECT_TRUE(told.port.closed);
+    pass_ms(100);
+    EXPECT_TRUE(quiet.port.closed);
+    EXPECT_FALSE(stays.port.closed);
+}
+
+TEST_F(RevokedRules, HoldForWhatWaitsOrIsQueued) {
+    Connection& waits = ann("BLPOP list 0");
+    Connection& queues = ann("MULTI\r\nLPOP list");
+    Connection& admin = connect();
+    admin("ACL SETUSER ann resetkeys");
+    admin("RPUSH list x");
+    EXPECT_THAT(waits.take(), StartsWith("-NOPERM"));
+    EXPECT_THAT(admin("INFO errorstats"), HasSubstr("errorstat_NOPERM:count=1"));
+    EXPECT_THAT(queues("EXEC"), StartsWith("*1\r\n-NOPERM"));
+    EXPECT_EQ(admin("LLEN list"), ":1\r\n");
+    EXPECT_THAT(admin("INFO stats"), HasSubstr("acl_access_denied_key:2"));
+}
+
 }  // namespace
 }  // namespace torc

@@ -41,6 +41,7 @@ class AccessSelector {
         std::string_view object = {};
     };
     Refusal check(const CommandSpec& spec, std::string_view full_name, Args args) const;
+    bool allows_channel(std::string_view channel, bool is_pattern) const;
     bool is_unrestricted() const {
         return all_keys_ && all_channels_ && all_commands_ && command_rules_.empty();
     }
@@ -67,7 +68,6 @@ class AccessSelector {
     bool allows(size_t command, Args args) const;
     Refusal check_keys(const CommandSpec& spec, Args args) const;
     bool allows_key(std::string_view key, uint32_t flags) const;
-    bool allows_channel(std::string_view channel, bool is_pattern) const;
 
     bool all_keys_ = false, all_channels_ = false, all_commands_ = false;
     std::vector<KeyPattern> keys_;

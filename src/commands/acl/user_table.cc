@@ -162,6 +162,19 @@ Denial UserTable::check(ClientState& client, const CommandSpec& spec, Args args)
     return denial;
 }
 
+bool UserTable::may_listen(ClientState& client) const {
+    const Rules rules = refresh(client);
+    if (rules == nullptr) return false;
+    for (size_t kind = 0; kind < kChannelKinds; ++kind)
+        for (const std::string& name : client.listens_to[kind]) {
+            const auto allows = [&](const AccessSelector& selector) {
+                return selector.allows_channel(name, static_cast<ChannelKind>(kind) == ChannelKind::pattern);
+            };
+            if (std::ranges::none_of(rules->selectors(), allows)) return false;
+        }
+    return true;
+}
+
 std::string denial_text(const Denial& denial, std::string_view user) {
     switch (denial.reason) {
         case Denial::Reason::command:
@@ -237,6 +250,7 @@ Result<void> UserTable::save(const std::string& path) const {
 
 void UserTable::note(RefusedAccess refused, size_t most) {
     const std::lock_guard guard(mutex_);
+    ++refusal_counts_[refused.reason];
     const auto same = std::ranges::find_if(refused_, [&](const RefusedAccess& old) {
         return old.reason == refused.reason && old.context == refused.context &&
                old.object == refused.object && old.user == refused.user &&
@@ -259,6 +273,17 @@ std::vector<RefusedAccess> UserTable::refusals(size_t most) const {
     const std::lock_guard guard(mutex_);
     const auto count = static_cast<std::ptrdiff_t>(std::min(most, refused_.size()));
     return {refused_.begin(), refused_.begin() + count};
+}
+
+uint64_t UserTable::refusal_count(const std::string& reason) const {
+    const std::lock_guard guard(mutex_);
+    const auto found = refusal_counts_.find(reason);
+    return found == refusal_counts_.end() ? 0 : found->second;
+}
+
+void UserTable::reset_refusal_counts() {
+    const std::lock_guard guard(mutex_);
+    refusal_counts_.clear();
 }
 
 void UserTable::forget_refusals() {

@@ -61,6 +61,10 @@ class UserTable {
 
     /// May this connection's user run it? One comparison for who may do everything.
     Denial check(ClientState& client, const CommandSpec& spec, Args args) const;
+    /// May it go on listening to all that it does? Its own thread.
+    bool may_listen(ClientState& client) const;
+    /// Another number after each change of a user.
+    uint64_t generation() const { return generation_.load(); }
 
     // ---- the file of users (aclfile)
     /// All lines are read, or none.
@@ -74,6 +78,9 @@ class UserTable {
     void note(RefusedAccess refused, size_t most);
     std::vector<RefusedAccess> refusals(size_t most) const;
     void forget_refusals();
+    /// How many there were for this reason, also those that ACL LOG has forgotten.
+    uint64_t refusal_count(const std::string& reason) const;
+    void reset_refusal_counts();
 
   private:
     AccessRules new_user() const;
@@ -89,6 +96,7 @@ class UserTable {
     std::atomic<bool> new_users_hear_all_{false};
     std::deque<RefusedAccess> refused_;  // the latest first
     uint64_t next_refusal_ = 0;
+    std::map<std::string, uint64_t> refusal_counts_;
 };
 
 /// `aclfile`, which is relative to `dir` as in Redis; empty: there's none.

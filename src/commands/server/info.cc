@@ -9,6 +9,7 @@
 #include "base/config.h"
 #include "base/time.h"
 #include "base/version.h"
+#include "commands/acl/user_table.h"
 #include "commands/call.h"
 #include "commands/cluster/cluster_info.h"
 #include "commands/cluster_view.h"
@@ -242,8 +243,12 @@ void stats(const InfoSource& from, InfoText& out) {
     out.field("client_output_buffer_limit_disconnections", traffic.output_buffer_limit_disconnections);
     out.zeros({"reply_buffer_shrinks", "reply_buffer_expands", "eventloop_cycles", "eventloop_duration_sum",
                "eventloop_duration_cmd_sum", "instantaneous_eventloop_cycles_per_sec",
-               "instantaneous_eventloop_duration_usec", "acl_access_denied_auth", "acl_access_denied_cmd",
-               "acl_access_denied_key", "acl_access_denied_channel"});
+               "instantaneous_eventloop_duration_usec"});
+    const UserTable& users = from.node.users();
+    out.field("acl_access_denied_auth", users.refusal_count("auth"));
+    out.field("acl_access_denied_cmd", users.refusal_count("command"));
+    out.field("acl_access_denied_key", users.refusal_count("key"));
+    out.field("acl_access_denied_channel", users.refusal_count("channel"));
 }
 
 void write_followers(const Followers::Facts& facts, InfoText& out) {
