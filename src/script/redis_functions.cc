@@ -62,6 +62,7 @@ bool run_command(lua_State* lua) {
     const std::vector<std::string_view> views(words.begin(), words.end());
     Buffer reply;
     state.host->run_command(views, state.protocol, reply);
+    lua_settop(lua, 0);  // the arguments may have filled the stack
     push_reply(lua, reply.view());
     return reply.view().starts_with('-');
 }

@@ -166,5 +166,10 @@ TEST_F(InterpreterTest, NumbersBecomeTheirShortestWords) {
     EXPECT_EQ(host.commands, std::vector<std::string>{"x 0.1 1700000000.123 1000000000000000000"});
 }
 
+TEST_F(InterpreterTest, ACommandTakesAsManyArgumentsAsUnpackGives) {
+    EXPECT_EQ(run("local t = {} for i = 1, 7999 do t[i] = i end return redis.call('x', unpack(t))"),
+              "+OK\r\n");
+}
+
 }  // namespace
 }  // namespace torc
