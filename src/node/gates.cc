@@ -230,7 +230,8 @@ bool has_effects(const CommandSpec& spec) {
 bool is_paused(const GateInput& in) {
     if (has(in, kAdmin)) return false;
     const bool is_about_data = !in.spec.keys.empty() || has(in, kControl | kLocksAll | kLocksScan | kLocksRandom);
-    if (is_about_data && in.node.pause.holds(false, in.worker.now_ms)) return true;
+    const bool is_clients_ping = &in.spec == in.node.ping_spec && in.client.user != kPeerUser;
+    if ((is_about_data || is_clients_ping) && in.node.pause.holds(false, in.worker.now_ms)) return true;
     if (&in.spec != in.node.exec_spec) return may_have_effects(in.node, in.spec, in.args);
     return std::ranges::any_of(in.client.queue, [&](const QueuedCommand& queued) {
         return may_have_effects(in.node, *queued.spec, queued.words);

@@ -120,5 +120,13 @@ TEST_F(RevokedRules, HoldForWhatWaitsOrIsQueued) {
     EXPECT_THAT(admin("INFO stats"), HasSubstr("acl_access_denied_key:2"));
 }
 
+TEST_F(GatesTest, PingTellsWhenAPauseOfAllHasEnded) {
+    start();
+    Connection& client = connect();
+    EXPECT_EQ(client("CLIENT PAUSE 1000\r\nPING"), "+OK\r\n");
+    pass_ms(1100);
+    EXPECT_EQ(client.take(), "+PONG\r\n");
+}
+
 }  // namespace
 }  // namespace torc
