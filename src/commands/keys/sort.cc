@@ -86,18 +86,40 @@ std::optional<std::string> look_up(Call& call, std::string_view pattern, std::st
     return field ? std::optional<std::string>(field->value) : std::nullopt;
 }
 
-/// The elements in their own order; null: the key holds no collection that can be sorted.
-std::optional<std::vector<std::string>> elements_of(const Value& value, PageSet* pages) {
+/// What LIMIT takes of so many.
+struct Range {
+    size_t first, count;
+};
+Range limited(const SortOptions& options, size_t size) {
+    const size_t first = std::min(static_cast<size_t>(std::max<int64_t>(options.offset, 0)), size);
+    return {first,
+            options.count < 0 ? size - first : std::min(static_cast<size_t>(options.count), size - first)};
+}
+
+/// Elements in their own order, as LIMIT and DESC choose them; null: the key holds no collection that can be
+/// sorted.
+std::optional<std::vector<std::string>> elements_of(const Value& value, PageSet* pages,
+                                                    const SortOptions& part) {
     std::vector<std::string> all;
     if (value.type == ValueType::list) {
         const ListValue list(value.bytes, pages);
-        for (ListCursor cursor = list.from(0); !cursor.at_end(); cursor.next())
-            all.emplace_back(cursor.element());
+        const auto [first, count] = limited(part, list.size());
+        if (count == 0) return all;
+        ListCursor cursor = list.from(part.descending ? list.size() - 1 - first : first, part.descending);
+        for (; all.size() < count; cursor.next()) all.emplace_back(cursor.element());
     } else if (value.type == ValueType::set) {
-        SetValue(value.bytes, pages).walk([&](std::string_view member) { all.emplace_back(member); });
+        SetValue set(value.bytes, pages);
+        const Range range = limited(part, set.size());
+        size_t passed = 0;
+        set.walk([&](std::string_view member) {
+            if (passed++ >= range.first && all.size() < range.count) all.emplace_back(member);
+        });
     } else if (value.type == ValueType::zset) {
         const ZsetValue zset(value.bytes, pages);
-        zset.walk(0, zset.size(), false, [&](std::string_view member, double) { all.emplace_back(member); });
+        const auto [first, count] = limited(part, zset.size());
+        const size_t lowest = part.descending ? zset.size() - first - count : first;
+        zset.walk(lowest, lowest + count, part.descending,
+                  [&](std::string_view member, double) { all.emplace_back(member); });
     } else {
         return std::nullopt;
     }
@@ -154,12 +176,6 @@ void sort_key(Call& call, bool may_store) {
     const auto options = sort_options(call, may_store);
     if (!options) return;
     const auto value = call.keys.find(call.args[1]);
-    auto elements = value ? elements_of(*value, named_pages(call.keys, call.args[1], value->bytes))
-                          : std::vector<std::string>();
-    if (!elements) return call.reply.error(errors::kWrongType);
-
-    std::vector<Weighed> items(elements->size());
-    for (size_t i = 0; i < items.size(); ++i) items[i].element = std::move((*elements)[i]);
     // What a set's own order is nobody should come to rely on by storing it.
     SortOptions order = *options;
     const bool unordered = value && value->type == ValueType::set && options->store;
@@ -167,21 +183,24 @@ void sort_key(Call& call, bool may_store) {
         order.by = std::nullopt;
         order.alphabetic = true;
     }
-    if (order.keeps_order()) {
-        if (order.descending && value && value->type != ValueType::set) std::ranges::reverse(items);
-    } else {
-        for (Weighed& item : items)
-            if (!weigh(call, order, item))
-                return call.reply.error("ERR One or more scores can't be converted into double");
-        std::ranges::sort(items, [&](const Weighed& a, const Weighed& b) {
-            return order.descending ? comes_before(order, b, a) : comes_before(order, a, b);
-        });
+    auto elements = value ? elements_of(*value, named_pages(call.keys, call.args[1], value->bytes),
+                                        order.keeps_order() ? order : SortOptions())
+                          : std::vector<std::string>();
+    if (!elements) return call.reply.error(errors::kWrongType);
+    if (order.keeps_order()) return reply_or_store(call, *options, {elements->begin(), elements->end()});
+
+    std::vector<Weighed> items(elements->size());
+    for (size_t i = 0; i < items.size(); ++i) {
+        items[i].element = std::move((*elements)[i]);
+        if (!weigh(call, order, items[i]))
+            return call.reply.error("ERR One or more scores can't be converted into double");
     }
-    const auto size = static_cast<int64_t>(items.size());
-    const int64_t first = std::clamp<int64_t>(options->offset, 0, size);
-    const int64_t count = options->count < 0 ? size - first : std::min(options->count, size - first);
-    std::vector<std::string_view> chosen;
-    for (int64_t i = first; i < first + count; ++i) chosen.push_back(items[static_cast<size_t>(i)].element);
+    std::ranges::sort(items, [&](const Weighed& a, const Weighed& b) {
+        return order.descending ? comes_before(order, b, a) : comes_before(order, a, b);
+    });
+    const auto [first, count] = limited(order, items.size());
+    std::vector<std::string_view> chosen(count);
+    for (size_t i = 0; i < count; ++i) chosen[i] = items[first + i].element;
     reply_or_store(call, *options, chosen);
 }
 
