@@ -31,6 +31,7 @@ struct ClientFacts {
     uint64_t blocked = 0;
     uint64_t in_timeout_table = 0;
     uint64_t watching = 0;      // clients
+    uint64_t awaited_keys = 0;  // by blocked commands
     uint64_t watched_keys = 0;  // distinct
     uint64_t listening = 0;     // clients, to channels or patterns
     uint64_t channels = 0, patterns = 0, shard_channels = 0;  // that somebody listens to

@@ -38,6 +38,11 @@ uint64_t KeyWaits::newest() const {
     return last_ticket_;
 }
 
+size_t KeyWaits::key_count() const {
+    const std::lock_guard guard(mutex_);
+    return waits_.size();
+}
+
 std::vector<std::string> KeyWaits::keys_of(DbId db) const {
     const std::lock_guard guard(mutex_);
     std::vector<std::string> keys;

@@ -76,6 +76,8 @@ class KeyWaits {
     uint64_t newest() const;
     /// Keys of a database that somebody waits for.
     std::vector<std::string> keys_of(DbId db) const;
+    /// How many, of all databases.
+    size_t key_count() const;
 
   private:
     static std::string name_of(DbId db, std::string_view key);

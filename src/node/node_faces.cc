@@ -217,6 +217,7 @@ NodeFacts NodeFaces::facts() const {
     facts.persistence = persistence_facts(node_, backups_, now.changes);
 
     facts.clients.connected = node_.clients.size();
+    facts.clients.awaited_keys = node_.key_waits.key_count();
     node_.clients.for_each([&](ClientState& client) {
         facts.clients.blocked += client.blocked.load() || client.paused.load() ? 1 : 0;
         facts.clients.listening += is_listening(client) ? 1 : 0;

@@ -111,6 +111,16 @@ TEST_F(ServeWaits, WhoClaimsIsServedOnceAnEntryHasBeenPendingLongEnough) {
     EXPECT_THAT(claims.take(), HasSubstr("1-1"));
 }
 
+TEST_F(ServeWaits, InfoCountsTheKeysThatAreWaitedFor) {
+    start();
+    waiting("BLPOP a b 0");
+    waiting("BLPOP b c 0");
+    Connection& other = connect();
+    EXPECT_THAT(other("INFO clients"), HasSubstr("total_blocking_keys:3\r\n"));
+    other("RPUSH a element");
+    EXPECT_THAT(other("INFO clients"), HasSubstr("total_blocking_keys:2\r\n"));
+}
+
 TEST_F(ServeWaits, APlusReadsTheLastEntryOrWaitsForTheFirst) {
     start();
     Connection& reader = waiting("XREAD BLOCK 0 STREAMS log +");

@@ -88,7 +88,7 @@ void clients(const InfoSource& from, InfoText& out) {
     out.field("watching_clients", clients.watching);
     out.field("clients_in_timeout_table", clients.in_timeout_table);
     out.field("total_watched_keys", clients.watched_keys);
-    out.field("total_blocking_keys", 0);
+    out.field("total_blocking_keys", clients.awaited_keys);
     out.field("total_blocking_keys_on_nokey", 0);
 }
 
