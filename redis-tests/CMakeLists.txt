@@ -34,4 +34,6 @@ if(TARGET torc-server)
       --not-yet "not available on a cluster yet" ${cases})
   torc_test(NAME compat.random LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --seed 1 --count 1000)
+  torc_test(NAME compat.random-hardship LABELS compat TIMEOUT 600
+    COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --hardship --seed 1 --count 40 --length 200)
 endif()

@@ -13,6 +13,7 @@ namespace {
 
 constexpr auto kWaitPoll = std::chrono::milliseconds(3);
 constexpr int kMaxScanCalls = 100'000;
+constexpr size_t kStepsInMemory = 3;
 
 Reply array_of(std::vector<Reply> items) {
     return {'*', false, "", std::move(items)};
@@ -62,12 +63,26 @@ Duel::Pair& Duel::connection(const std::string& name, int proto) {
     return pair;
 }
 
+void Duel::cause_hardship(size_t step, size_t steps) {
+    if (step == steps / 2) {
+        connections_.clear();
+        servers_[1]->kill_and_restart();
+    } else if (step % kStepsInMemory == 0) {
+        Connection control(servers_[1]->port());
+        // The second command finds memory short, and makes room.
+        for (const char* const limit : {"1", "0"})
+            if (to_text(ask(control, {"CONFIG", "SET", "maxmemory", limit})) != "+OK")
+                throw Unplayable("the tested server doesn't take maxmemory: " + servers_[1]->last_output());
+    }
+}
+
 std::vector<Mismatch> Duel::play(const Case& played, int proto, bool stop_at_first) {
     if (played.steps.empty()) return {};
     flush_both(played.steps.front().connection, proto);
     std::vector<Mismatch> out;
     for (const Step& step : played.steps) {
         if (step.comparison.proto.value_or(proto) != proto) continue;
+        if (has_hardship_) cause_hardship(static_cast<size_t>(&step - played.steps.data()), played.steps.size());
         for (Replies& replies : run(step, connection(step.connection, proto))) {
             if (same(replies[0], replies[1], step.comparison)) continue;
             out.push_back({&played, &step, proto, std::move(replies[0]), std::move(replies[1])});

@@ -32,6 +32,9 @@ class Duel {
     /// Empties both servers, plays all steps on new connections, returns what differed (only the first one if
     /// asked). Throws Unplayable when a server is gone.
     std::vector<Mismatch> play(const Case& played, int proto, bool stop_at_first);
+    /// From now on the tested server loses its values from memory every few steps, and is killed in the middle of each
+    /// case; connections to both are new then.
+    void add_hardship() { has_hardship_ = true; }
 
   private:
     static constexpr size_t kServers = 2;  // 0 is the reference
@@ -42,6 +45,7 @@ class Duel {
     void flush_both(const std::string& name, int proto);
     /// A server learns of a closed connection in its own time; until then CLIENT LIST and KILL would count it.
     void await_goodbyes(ServerProcess& server, Connection& control);
+    void cause_hardship(size_t step, size_t steps);
     Pair& connection(const std::string& name, int proto);
     Reply ask(Connection& connection, const std::vector<std::string>& words);
     std::vector<Replies> run(const Step& step, Pair& pair);
@@ -52,6 +56,7 @@ class Duel {
     std::array<ServerProcess*, kServers> servers_;
     std::chrono::milliseconds timeout_;
     std::map<std::string, Pair> connections_;
+    bool has_hardship_ = false;
 };
 
 }  // namespace redis_tests

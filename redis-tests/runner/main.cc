@@ -162,7 +162,8 @@ int play_random(const Options& options, Duel& duel) {
         for (const Mismatch& mismatch : mismatches) print(mismatch);
         fmt::print("\n=== {}\n% proto {}\n", played->name, proto);
         for (const std::string& line : shortest) fmt::print("{}\n", line);
-        fmt::print("\nreplay: --random --seed {} --count 1 --length {}\n\n", seed, options.length);
+        fmt::print("\nreplay: --random --seed {} --count 1 --length {}{}\n\n", seed, options.length,
+                   options.hardship ? " --hardship" : "");
         std::fflush(stdout);
     }
     fmt::print("{} sequences, {} lines played: {} sequences failed (seeds {} to {})\n", options.count,
@@ -185,6 +186,7 @@ int run(const std::vector<std::string>& arguments) {
                                 options->server_arguments.end());
         ServerProcess tested(options->server, tested_arguments);
         Duel duel(reference, tested, options->timeout);
+        if (options->hardship) duel.add_hardship();
         return options->random ? play_random(*options, duel) : play_cases(*options, duel);
     } catch (const Unplayable& failure) {
         fmt::print("cannot go on: {}\n", failure.what());

@@ -21,6 +21,7 @@ struct Options {
     std::chrono::milliseconds timeout{5000};
 
     bool random = false;
+    bool hardship = false;
     uint64_t seed = 1;
     int count = 1000;  // sequences
     int length = 40;   // commands in each

@@ -55,9 +55,21 @@ std::filesystem::path new_directory() {
 }  // namespace
 
 ServerProcess::ServerProcess(const std::string& program, const std::vector<std::string>& arguments)
-    : port_(free_port()), directory_(new_directory()) {
-    std::vector<std::string> words{program, "--port", std::to_string(port_), "--dir", directory_.string()};
-    words.insert(words.end(), arguments.begin(), arguments.end());
+    : program_(program), arguments_(arguments), directory_(new_directory()) {
+    start();
+}
+
+void ServerProcess::kill_and_restart() {
+    if (!alive()) throw Unplayable("the server has ended: " + last_output());
+    ::kill(pid_, SIGKILL);
+    ::waitpid(pid_, nullptr, 0);
+    start();
+}
+
+void ServerProcess::start() {
+    port_ = free_port();
+    std::vector<std::string> words{program_, "--port", std::to_string(port_), "--dir", directory_.string()};
+    words.insert(words.end(), arguments_.begin(), arguments_.end());
     std::vector<char*> argv;
     for (std::string& word : words) argv.push_back(word.data());
     argv.push_back(nullptr);

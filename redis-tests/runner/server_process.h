@@ -24,6 +24,9 @@ class ServerProcess {
     ServerProcess(const ServerProcess&) = delete;
     ServerProcess& operator=(const ServerProcess&) = delete;
 
+    /// By SIGKILL; in the same directory, on another port.
+    void kill_and_restart();
+
     int port() const { return port_; }
     /// False once the process has ended by itself.
     bool alive();
@@ -31,11 +34,14 @@ class ServerProcess {
     std::string last_output() const;
 
   private:
+    void start();
     bool answers_ping() const;
     void wait_until_ready();
     void stop();
 
-    int port_;
+    std::string program_;
+    std::vector<std::string> arguments_;
+    int port_ = 0;
     pid_t pid_ = -1;
     std::filesystem::path directory_;
 };
