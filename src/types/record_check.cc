@@ -162,7 +162,8 @@ bool is_sound_zset(std::string_view record) {
     return start == members.size();
 }
 
-/// An element with its length on both sides, or a number (types/packed_list.h).
+/// An element with its length on both sides, or a number (types/packed_list.h): that gives nothing, for it's
+/// read as its digits and not as these bytes.
 std::string_view take_packed(Reader& in) {
     constexpr uint8_t kLong = 254, kNumber = 255;
     constexpr std::array<uint64_t, 4> kNumberBytes = {3, 4, 5, 8};
@@ -173,7 +174,7 @@ std::string_view take_packed(Reader& in) {
         if (!in.ok() || static_cast<uint8_t>(rest.back()) >> 6 != begin >> 6 ||
             in.number<uint8_t>() != kNumber)
             in.take(std::numeric_limits<uint64_t>::max());
-        return rest;
+        return {};
     }
     const uint64_t length = first < kLong ? first : in.number<uint32_t>();
     const std::string_view element = in.take(length);

@@ -13,5 +13,5 @@ foreach(source ${sources})
   set(found ${CMAKE_CURRENT_BINARY_DIR}/found/${corpus})
   file(MAKE_DIRECTORY ${found})
   torc_test(NAME fuzz.${corpus} LABELS fuzz ALSO asan
-    COMMAND ${target} -runs=20000 -max_len=4096 ${found} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${corpus})
+    COMMAND ${target} -seed=1 -runs=20000 -max_len=4096 ${found} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${corpus})
 endforeach()
