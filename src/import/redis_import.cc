@@ -65,10 +65,13 @@ Result<ImportReport> RedisImport::run(const std::string& path) {
         files = std::move(*found);
     }
     for (const std::string& file : files) all_bytes_ += std::filesystem::file_size(file, error);
-    for (const std::string& file : files) {
-        if (auto read = read_file(file); !read) return fail(read.error());
-        if (report_.stopped) break;
-    }
+    Result<void> read;
+    for (const std::string& file : files)
+        if (read && !report_.stopped) read = read_file(file);
+    // Also of what came before a damaged place.
+    const auto restored = deferred_ && !report_.stopped ? deferred_->restore(to_) : Result<void>();
+    if (!read) return fail(read.error());
+    if (!restored) return fail(restored.error());
     if (auto done = to_.flush(); !done) return fail(done.error());
     return report_;
 }
@@ -137,7 +140,7 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
     for (size_t step = 0;; ++step) {
         if (step % kStepsPerShow == 0) show(reader->position());
         if (is_stopped()) return reader->position();
-        const auto entry = reader->next();
+        auto entry = reader->next();
         if (!entry) return fail(in_file(entry.error()));
         Result<void> sent;
         switch (entry->kind) {
@@ -151,6 +154,7 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
                 if (++report_.module_values == 1) report_.first_module_value = entry->key;
                 break;
             case RdbReader::Entry::Kind::key:
+                if (deferred_) entry->expire_at_ms = deferred_->defer(entry->key, entry->expire_at_ms);
                 if (is_to_be_sent()) sent = send_key(*entry);
                 ++report_.keys;
                 break;
@@ -193,6 +197,7 @@ Result<void> RedisImport::read_commands(const std::string& path, std::string_vie
             if (auto chosen = ask_for(words[1]); !chosen) return chosen;
             continue;
         }
+        if (deferred_) deferred_->defer(words);
         if (!is_to_be_sent()) continue;
         if (auto sent = to_.send(words); !sent) return sent;
     }

@@ -4,11 +4,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "import/command_pipe.h"
+#include "import/deferred_expiry.h"
 #include "import/rdb_reader.h"
 
 namespace torc {
@@ -32,6 +34,8 @@ class RedisImport {
     void go_on_after(uint64_t steps) { done_before_ = steps; }
     /// Before run(): asked at each step. What was sent by then is answered before run() ends.
     void stop_when(std::function<bool()> told) { told_to_stop_ = std::move(told); }
+    /// Before run(), for append-only files and a server that lets keys expire meanwhile.
+    void defer_expiry() { deferred_.emplace(); }
 
     /// What the server refuses is counted by the pipe. corrupt: a damaged file; the error names file and
     /// place, and what came before has been sent.
@@ -53,6 +57,7 @@ class RedisImport {
     std::function<void(double)> progress_;
     std::function<bool()> told_to_stop_;
     uint64_t done_before_ = 0;
+    std::optional<DeferredExpiry> deferred_;
     ImportReport report_;
     unsigned db_ = 0;
     uint64_t all_bytes_ = 0, bytes_before_ = 0;  // of all files; of those that are done

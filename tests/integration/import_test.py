@@ -132,9 +132,18 @@ class Import(unittest.TestCase):
         (self.root / "appendonly.aof").write_bytes(
             framed("SET session a PXAT 1000", "RPUSH kept a", "PEXPIREAT kept 1000", "SET limit 1 PXAT 1000")
             + framed("INCR meanwhile") * 500_000
-            + framed("PEXPIREAT session 4102444800000", "PERSIST kept", "INCR limit"))
-        _, target = self.start(TORC_SERVER, "--dir", str(self.root))
-        self.assertEqual((target.get("session"), target.llen("kept"), target.get("limit")), (b"a", 1, None))
+            + framed("PEXPIREAT session 4102444800000", "PERSIST kept", "INCR limit",
+                     "SET old a PXAT 4102444800001", "RENAME old new", "MOVE new 5"))
+        _, at_its_start = self.start(TORC_SERVER, "--dir", str(self.root))
+        _, running = self.start(TORC_SERVER, "--dir", str(self.root / "running"))
+        port = running.connection_pool.connection_kwargs["port"]
+        subprocess.run([TORC, "import", "appendonly.aof", "--to", f"127.0.0.1:{port}"], cwd=self.root, check=True,
+                       capture_output=True)
+        for target in (at_its_start, running):
+            self.assertEqual((target.get("session"), target.llen("kept"), target.get("limit")), (b"a", 1, None))
+            self.assertEqual(target.execute_command("PEXPIRETIME", "session"), 4102444800000)
+            target.execute_command("SELECT", 5)
+            self.assertEqual(target.execute_command("PEXPIRETIME", "new"), 4102444800001)
 
     def test_into_a_running_server(self):
         _, source = self.redis_server(self.root / "redis", "--save", "")
