@@ -86,10 +86,7 @@ bool ScriptRun::changes_nothing() const {
 
 std::string ScriptRun::refusal_of(const CommandSpec& spec, Args words) {
     if (!arity_fits(spec, words.size())) return "ERR Wrong number of args calling Redis command from script";
-    // Since Redis 7.2 these answer at once, as in a transaction.
-    const bool would_wait = (spec.flags & kBlocking) != 0 || spec.name == "wait";
-    if ((spec.flags & kNoScript) != 0 && !would_wait)
-        return "ERR This Redis command is not allowed from script";
+    if ((spec.flags & kNoScript) != 0) return "ERR This Redis command is not allowed from script";
     if (const Denial denial = node_.users.check(*client_.state, spec, words)) {
         note_denial(node_, *client_.state, denial, "lua");
         return "ERR ACL failure in script: " + denial_text(denial, client_.state->user);

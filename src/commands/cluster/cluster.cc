@@ -133,9 +133,9 @@ constexpr CommandSpec kSubcommands[] = {
     {"saveconfig", 2, kSteering, kAdminSlow, {}, clustered<cluster_saveconfig>},
     {"set-config-epoch", 3, kSteering, kAdminSlow, {}, clustered<cluster_set_config_epoch>},
     {"setslot", -4, kSteering, kAdminSlow, {}, clustered<cluster_setslot>},
-    {"shards", 2, kStale, kCatSlow, {}, clustered<cluster_shards>},
+    {"shards", 2, kLoading | kStale, kCatSlow, {}, clustered<cluster_shards>},
     {"slaves", 3, kAdmin | kStale, kAdminSlow, {}, clustered<cluster_replicas>},
-    {"slots", 2, kStale, kCatSlow, {}, clustered<cluster_slots>},
+    {"slots", 2, kLoading | kStale, kCatSlow, {}, clustered<cluster_slots>},
 };
 
 constexpr CommandSpec kCommands[] = {

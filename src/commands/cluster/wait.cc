@@ -69,7 +69,7 @@ void waitaof(Call& call) {
 constexpr uint64_t kSlowConnection = kCatSlow | kCatConnection;
 
 constexpr CommandSpec kCommands[] = {
-    {"wait", 3, kNoScript, kSlowConnection, {}, wait},
+    {"wait", 3, 0, kSlowConnection, {}, wait},
     {"waitaof", 4, kNoScript, kSlowConnection, {}, waitaof},
 };
 

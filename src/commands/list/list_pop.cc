@@ -192,11 +192,11 @@ constexpr uint64_t kWriteFast = kCatWrite | kCatList | kCatFast;
 constexpr uint64_t kWaits = kWriteSlow | kCatBlocking;
 
 constexpr CommandSpec kCommands[] = {
-    {"blmove", 6, kWrite | kDenyOom | kNoScript | kBlocking, kWaits, kMoves, blmove},
+    {"blmove", 6, kWrite | kDenyOom | kBlocking, kWaits, kMoves, blmove},
     {"blmpop", -5, kWrite | kBlocking | kMovableKeys, kWaits, kPopsManyLater, blmpop},
-    {"blpop", -3, kWrite | kNoScript | kBlocking, kWaits, kPopsAllButLast, blpop},
-    {"brpop", -3, kWrite | kNoScript | kBlocking, kWaits, kPopsAllButLast, brpop},
-    {"brpoplpush", 4, kWrite | kDenyOom | kNoScript | kBlocking, kWaits, kMoves, brpoplpush},
+    {"blpop", -3, kWrite | kBlocking, kWaits, kPopsAllButLast, blpop},
+    {"brpop", -3, kWrite | kBlocking, kWaits, kPopsAllButLast, brpop},
+    {"brpoplpush", 4, kWrite | kDenyOom | kBlocking, kWaits, kMoves, brpoplpush},
     {"lmove", 5, kWrite | kDenyOom, kWriteSlow, kMoves, lmove},
     {"lmpop", -4, kWrite | kMovableKeys, kWriteSlow, kPopsMany, lmpop},
     {"lpop", -2, kWrite | kFast, kWriteFast, kPops, lpop},

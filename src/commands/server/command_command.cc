@@ -96,7 +96,8 @@ void list(Call& call) {
 std::optional<std::vector<KeyPosition>> keys_of_call(Call& call) {
     const Args args = call.args.subspan(2);
     const CommandSpec* spec = CommandTable::instance().find(args[0]);
-    if (spec != nullptr && !spec->subcommands.empty()) spec = CommandTable::find_subcommand(*spec, args[1]);
+    if (spec != nullptr && !spec->subcommands.empty() && args.size() > 1)
+        spec = CommandTable::find_subcommand(*spec, args[1]);
     if (spec == nullptr) {
         call.reply.error("ERR Invalid command specified");
         return std::nullopt;
@@ -162,8 +163,8 @@ constexpr uint64_t kConnectionSlow = kCatSlow | kCatConnection;
 constexpr CommandSpec kSubcommands[] = {
     {"count", 2, kAlways, kConnectionSlow, {}, count},
     {"docs", -2, kAlways, kConnectionSlow, {}, docs},
-    {"getkeys", -4, kAlways, kConnectionSlow, {}, getkeys},
-    {"getkeysandflags", -4, kAlways, kConnectionSlow, {}, getkeysandflags},
+    {"getkeys", -3, kAlways, kConnectionSlow, {}, getkeys},
+    {"getkeysandflags", -3, kAlways, kConnectionSlow, {}, getkeysandflags},
     {"help", 2, kAlways, kConnectionSlow, {}, help},
     {"info", -2, kAlways, kConnectionSlow, {}, info},
     {"list", -2, kAlways, kConnectionSlow, {}, list},

@@ -161,8 +161,8 @@ constexpr uint64_t kWaits = kCatWrite | kCatSortedSet | kCatBlocking;
 
 constexpr CommandSpec kCommands[] = {
     {"bzmpop", -5, kWrite | kBlocking | kMovableKeys, kWaits | kCatSlow, kPopsOneOfLater, bzmpop},
-    {"bzpopmax", -3, kWrite | kNoScript | kBlocking | kFast, kWaits | kCatFast, kPopsAllButLast, bzpopmax},
-    {"bzpopmin", -3, kWrite | kNoScript | kBlocking | kFast, kWaits | kCatFast, kPopsAllButLast, bzpopmin},
+    {"bzpopmax", -3, kWrite | kBlocking | kFast, kWaits | kCatFast, kPopsAllButLast, bzpopmax},
+    {"bzpopmin", -3, kWrite | kBlocking | kFast, kWaits | kCatFast, kPopsAllButLast, bzpopmin},
     {"zmpop", -4, kWrite | kMovableKeys, kCatWrite | kCatSortedSet | kCatSlow, kPopsOneOf, zmpop},
     {"zpopmax", -2, kWrite | kFast, kWriteFast, kPops, zpopmax},
     {"zpopmin", -2, kWrite | kFast, kWriteFast, kPops, zpopmin},
