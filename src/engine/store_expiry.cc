@@ -159,8 +159,9 @@ int64_t Store::average_ttl_ms(DbId db, int64_t now_ms) {
         if (space == nullptr) return 0;
         if (space->parts[s].expires.count() == 0 || !im.shards[s].lock.try_lock()) continue;
         ++asked;
-        for (unsigned k = 0; k < kKeysAsked; ++k) {
-            const ExpiryWheel::Ref* const ref = im.shards[s].wheel->sample(rng.next());
+        const ExpiryWheel* const wheel = im.shards[s].wheel.get();  // none while all times are beyond its reach
+        for (unsigned k = 0; wheel != nullptr && k < kKeysAsked; ++k) {
+            const ExpiryWheel::Ref* const ref = wheel->sample(rng.next());
             if (ref == nullptr || ref->db() != db || ref->at_ms() <= now_ms) continue;
             sum += ref->at_ms() - now_ms;
             ++keys;

@@ -170,5 +170,14 @@ TEST_F(SlotWalk, WaitsForTheShard) {
     EXPECT_EQ(walk(slot).size(), 1u);
 }
 
+using FarExpiry = NodeFixture;
+
+TEST_F(FarExpiry, IsCountedByInfo) {
+    start();
+    Connection& client = connect();
+    client("SET far v EX 99999999999");
+    EXPECT_THAT(client("INFO keyspace"), testing::HasSubstr("keys=1,expires=1"));
+}
+
 }  // namespace
 }  // namespace torc
