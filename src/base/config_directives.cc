@@ -35,7 +35,8 @@ constexpr Choice kAppendFsync[] = {{"everysec", static_cast<int>(AppendFsync::ev
                                    {"no", static_cast<int>(AppendFsync::no)}};
 constexpr Choice kMaxmemoryPolicies[] = {{"volatile-lru", 4},   {"volatile-lfu", 5}, {"volatile-random", 6},
                                          {"volatile-ttl", 7},   {"allkeys-lru", 1},  {"allkeys-lfu", 2},
-                                         {"allkeys-random", 3}, {"noeviction", 0}};
+                                         {"allkeys-random", 3}, {"noeviction", 0},
+                                         {"allkeys-lrm", 1, false}, {"volatile-lrm", 4, false}};
 constexpr Choice kLogLevels[] = {{"debug"}, {"verbose"}, {"notice"}, {"warning"}, {"nothing"}};
 constexpr Choice kWho[] = {{"no"}, {"yes"}, {"local"}};
 constexpr Choice kSupervision[] = {{"upstart"}, {"systemd"}, {"auto"}, {"no"}};

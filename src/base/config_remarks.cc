@@ -18,6 +18,10 @@ std::vector<std::string> config_remarks(const Config& config) {
         remarks.emplace_back(
             "Writes are taken however few servers follow this one. Where copies are needed, have clients "
             "WAIT, or run a cluster with write-consistency quorum and sloppy-quorum no");
+    if (config.text("maxmemory-policy").ends_with("-lrm"))
+        remarks.emplace_back("Keys are evicted by their last use, reads included: -lrm counts as -lru");
+    if (config.text("notify-keyspace-events").find_first_of("oc") != std::string::npos)
+        remarks.emplace_back("Keyspace events of the classes o and c are never published");
     return remarks;
 }
 

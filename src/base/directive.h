@@ -20,6 +20,7 @@ namespace torc {
 struct Choice {
     std::string_view word;
     int number = 0;  // what a LiveSettings field holds for it
+    bool is_offered = true;  // in the error for another word
 };
 
 struct Directive {

@@ -109,7 +109,8 @@ Result<std::string> accept_choices(const Directive& directive, Words words) {
         std::ranges::all_of(words, [&](const auto& word) { return find_choice(directive, word) != nullptr; });
     if (!all_known || words.empty()) {
         std::vector<std::string_view> known;
-        for (const Choice& choice : directive.allowed) known.push_back(choice.word);
+        for (const Choice& choice : directive.allowed)
+            if (choice.is_offered) known.push_back(choice.word);
         return invalid(fmt::format("argument(s) must be one of the following: {}", fmt::join(known, ", ")));
     }
     return canonical;
@@ -167,11 +168,12 @@ Result<std::string> accept_output_limits(Words words, std::string_view current) 
 Result<std::string> accept_keyspace_events(std::string_view letters) {
     constexpr std::string_view kClasses = "g$lshzxetdn";
     constexpr std::string_view kInAll = "g$lshzxetd";
+    constexpr std::string_view kOthers = "KEmoc";  // o and c are Redis 8's, and never published
     std::string given;
     for (const char c : letters) {
         if (c == 'A')
             given += kInAll;
-        else if (kClasses.find(c) != std::string_view::npos || c == 'K' || c == 'E' || c == 'm')
+        else if (kClasses.find(c) != std::string_view::npos || kOthers.contains(c))
             given += c;
         else
             return invalid("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
@@ -184,7 +186,7 @@ Result<std::string> accept_keyspace_events(std::string_view letters) {
         for (const char c : kClasses)
             if (has(c)) canonical += c;
     }
-    for (const char c : std::string_view("KEm"))
+    for (const char c : kOthers)
         if (has(c)) canonical += c;
     if (canonical[0] == 'A' && has('n'))
         canonical += 'n';  // redis-server doesn't show it there, and forgets it so

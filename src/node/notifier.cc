@@ -22,7 +22,7 @@ void Notifier::choose(std::string_view letters) {
     for (const char letter : letters) {
         if (letter == 'A')
             for (const char each : kUsualEvents) kinds |= kind_bit(each);
-        else
+        else if (kEventLetters.contains(letter))
             kinds |= kind_bit(letter);
     }
     const bool goes_somewhere = (kinds & (kind_bit('K') | kind_bit('E'))) != 0;
