@@ -23,6 +23,7 @@ namespace {
 constexpr auto kPollInterval = std::chrono::milliseconds(10);
 constexpr int kStartPolls = 1000;  // a sanitizer build takes seconds to come up
 constexpr int kStopPolls = 500;
+constexpr int kPortsTried = 5;
 
 /// A cluster's node listens 10000 further on too.
 constexpr int kHighestPort = 55535;
@@ -67,6 +68,20 @@ void ServerProcess::kill_and_restart() {
 }
 
 void ServerProcess::start() {
+    for (int tries = 1;; ++tries) {
+        launch();
+        try {
+            return wait_until_ready();
+        } catch (...) {
+            // Somebody else may have got the port meanwhile, or have that of the bus.
+            if (tries < kPortsTried && !alive() && last_output().contains("in use")) continue;
+            stop();
+            throw;
+        }
+    }
+}
+
+void ServerProcess::launch() {
     port_ = free_port();
     std::vector<std::string> words{program_, "--port", std::to_string(port_), "--dir", directory_.string()};
     words.insert(words.end(), arguments_.begin(), arguments_.end());
@@ -86,12 +101,6 @@ void ServerProcess::start() {
         ::dup2(file, STDERR_FILENO);
         ::execvp(argv[0], argv.data());
         ::_exit(127);
-    }
-    try {
-        wait_until_ready();
-    } catch (...) {
-        stop();
-        throw;
     }
 }
 

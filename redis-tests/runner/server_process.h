@@ -35,6 +35,7 @@ class ServerProcess {
 
   private:
     void start();
+    void launch();
     bool answers_ping() const;
     void wait_until_ready();
     void stop();

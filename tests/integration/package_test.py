@@ -7,12 +7,21 @@ import pathlib
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 import redis
 
+from cluster_harness import wait_for
+
 BUILD = None
+
+
+def answers(client):
+    """The socket's file is there before anybody listens, and that before the data are loaded."""
+    try:
+        return client.dbsize() == 0
+    except redis.ConnectionError:
+        return False
 
 
 class Package(unittest.TestCase):
@@ -32,9 +41,7 @@ class Package(unittest.TestCase):
                                        "--unixsocket", f"{place}/socket", "--dir", f"{place}/data", "--logfile", ""],
                                       stdout=subprocess.DEVNULL)
             try:
-                end = time.monotonic() + 30
-                while not (root / "socket").exists() and time.monotonic() < end:
-                    time.sleep(0.01)
+                wait_for("the server answers", lambda: answers(client))
                 self.assertTrue(client.set("greeting", "hello"))
                 self.assertEqual(client.config_get("supervised"), {"supervised": "systemd"})
                 self.assertIn("dir /var/lib/torc\n", (root / "etc/torc/torc.conf").read_text(encoding="utf-8"))
