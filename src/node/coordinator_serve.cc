@@ -212,8 +212,10 @@ void Coordinator::serve_forward(Link& link, const ForwardMessage& message, const
     }
     // Sent before its sender knew that this node leaves deciding to others: it's tried again there.
     if (__builtin_expect(worker_.node.log_refuses_data(bytes_of(message)), 0) && changes_data(message) &&
-        others_can_decide())
+        others_can_decide()) {
+        cluster_.unsettle_all();  // also while smaller ones fit: else this one would come here again
         return answer(BusStatus::elsewhere, {});
+    }
     BusExecutor::Settings settings;
     settings.resp3 = message.resp3;
     settings.readonly = message.readonly;
@@ -236,7 +238,12 @@ void Coordinator::serve_forward(Link& link, const ForwardMessage& message, const
     // Another connection's watches, or ones given up, are nothing to this command.
     if (std::exchange(session.ending, false))
         session.executor->run(nullptr, {"unwatch"}, {}, [](std::string_view) {});
-    const auto sink = [answer](std::string_view reply) {
+    // The disk may fill up while it waits for its turn. A script's error doesn't tell that nothing was done.
+    const CommandSpec* const alone =
+        message.transaction ? nullptr : SpecCache::of_this_thread().find(message.commands.front().front()).spec;
+    const bool is_plain_write = alone != nullptr && (alone->flags & kWrite) != 0;
+    const auto sink = [answer, is_plain_write](std::string_view reply) {
+        if (is_plain_write && reply.starts_with("-MISCONF")) return answer(BusStatus::elsewhere, {});
         const bool called = __builtin_expect(reply == kCalledReply, 0);
         answer(called ? BusStatus::called : BusStatus::done, called ? std::string_view() : reply);
     };

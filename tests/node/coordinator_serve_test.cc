@@ -81,6 +81,18 @@ TEST_F(Serving, WhatHasWaitedPastItsDeadlineIsNotRun) {
     EXPECT_EQ(core().cells[shard_of(key_slot(key_))].keys.load(), 0);
 }
 
+TEST_F(Serving, AWriteForWhichTheDiskHasFilledUpWhileItWaitedGoesElsewhere) {
+    begin();
+    Connection& admin = connect();
+    EXPECT_EQ(admin("CLIENT PAUSE 100 WRITE"), "+OK\r\n");
+    EXPECT_EQ(run(forward({"SET", key_, "v"})), "");
+    node->core().store->log().limit_growth({.by_disk = 0});
+    pass_ms(200);
+    const std::vector<Sent> sent = sent_to(kB, false);
+    ASSERT_THAT(sent, SizeIs(1));
+    EXPECT_EQ(decode_forward_reply(sent[0].body)->status, BusStatus::elsewhere);
+}
+
 TEST_F(Serving, WhoWaitsForEverIsForgottenWithItsConnection) {
     begin();
     EXPECT_EQ(run(forward({"WAIT", "9", "0"})), "");
