@@ -11,6 +11,7 @@ template <class... Containers>
 void release_if_large(Containers&... scratch) {
     constexpr size_t kKeptBytes = 256 << 10;
     const auto release = []<class Container>(Container& one) {
+        // NOLINTNEXTLINE(bugprone-sizeof-expression): elements may be pointers
         if (one.capacity() > kKeptBytes / sizeof(typename Container::value_type)) Container().swap(one);
     };
     (release(scratch), ...);

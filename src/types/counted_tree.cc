@@ -90,7 +90,7 @@ void CountedTree::push_back(const Child& leaf) {
         return;
     }
     Place last = find(size() - 1);
-    insert(std::move(last.path), UINT32_MAX, leaf);
+    insert(last.path, UINT32_MAX, leaf);
 }
 
 void CountedTree::insert_after(const Place& place, const Child& leaf) {

@@ -23,6 +23,9 @@ class ReusedMemory {
     }
 
   private:
+    friend Class;
+    ReusedMemory() = default;
+
     struct Left {
         void* memory = nullptr;
         ~Left() { ::operator delete(memory); }
