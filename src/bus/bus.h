@@ -47,8 +47,8 @@ class BusLink {
 
 /// What a command may bring, or make of a value, so that a frame has room for it with all that is around.
 inline constexpr size_t kMostCommandBytes = 32u << 20;
-/// A collection travels whole, with some bytes for each element: of integers several times what its record takes.
-inline constexpr size_t kMostCollectionBytes = 8u << 20;
+/// Of a collection's weight (repl/paged_cell.h). Repair may send it whole, and two that have grown apart as one.
+inline constexpr size_t kMostCollectionBytes = 24u << 20;
 
 /// Who gets links and frames: a worker (data lane), or the control plane.
 class BusUser {

@@ -4,13 +4,14 @@
 #include "base/consistency.h"
 #include "cluster/member_facts.h"
 #include "repl/cell.h"
+#include "repl/cell_delta.h"
 
 namespace torc {
 namespace {
 
 constexpr size_t kMessageHead = 5;
 constexpr size_t kForwardHead = 35;  // of the body, before its commands
-constexpr uint8_t kReadDigest = 0, kReadCells = 1, kReadExpected = 2;
+constexpr uint8_t kReadDigest = 0, kReadCells = 1, kReadExpected = 2, kReadMissing = 3;
 constexpr size_t kMostWords = 1u << 20;
 constexpr size_t kLongest = 1u << 30;
 
@@ -90,6 +91,12 @@ void append_frame_head(std::string& frame, const BusFrameHead& head) {
 void append_change(std::string& changes, std::string_view key, std::string_view cell) {
     append_change_head(changes, key, cell.size());
     append_replicated(changes, cell);
+}
+
+bool has_deltas(std::string_view changes) {
+    while (const auto change = next_change(changes))
+        if (is_delta(change->cell)) return true;
+    return false;
 }
 
 void append_patched_change(std::string& changes, std::string_view key, std::string_view patch) {
@@ -181,10 +188,11 @@ void append_message(std::string& frame, const ChangedMessage& message) {
 void append_message(std::string& frame, const ReadMessage& message) {
     const MessageScope scope(frame, BusKind::read);
     append_le<uint64_t>(frame, message.op);
-    append_u8(frame, message.cells ? kReadCells : message.expected ? kReadExpected : kReadDigest);
+    append_u8(frame, message.since ? kReadMissing : message.cells ? kReadCells : message.expected ? kReadExpected : kReadDigest);
     append_le<uint32_t>(frame, static_cast<uint32_t>(message.keys.size()));
     for (const std::string_view key : message.keys) append_string(frame, key);
     if (!message.cells && message.expected) append_le<uint64_t>(frame, *message.expected);
+    if (message.since) append_le<uint64_t>(frame, *message.since);
 }
 
 void append_message(std::string& frame, const ReadReply& message) {
@@ -308,12 +316,13 @@ std::optional<ReadMessage> decode_read(std::string_view body) {
     ReadMessage message;
     message.op = reader.u64();
     const uint8_t what = reader.u8();
-    if (what > kReadExpected) return std::nullopt;
-    message.cells = what == kReadCells;
+    if (what > kReadMissing) return std::nullopt;
+    message.cells = what == kReadCells || what == kReadMissing;
     const uint32_t count = reader.u32();
     if (count > kMostWords) return std::nullopt;
     for (uint32_t i = 0; i < count && reader.ok(); ++i) message.keys.push_back(read_string(reader));
     if (what == kReadExpected) message.expected = reader.u64();
+    if (what == kReadMissing) message.since = reader.u64();
     if (!reader.finished()) return std::nullopt;
     return message;
 }

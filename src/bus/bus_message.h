@@ -103,6 +103,10 @@ struct ReadMessage {
     /// Version 5.
     std::optional<uint64_t> expected = std::nullopt;
     static constexpr uint16_t kExpectedSince = 5;
+    /// Of one key's cell: what a copy with this digest lacks, as deltas or whole (0: whole). Without it, a
+    /// cell in pages comes as its head.
+    std::optional<uint64_t> since = std::nullopt;
+    static constexpr uint16_t kMissingSince = 8;
 };
 struct ReadReply {
     uint64_t op = 0;
@@ -220,6 +224,8 @@ inline constexpr uint16_t kFloorsSince = 3;
 void append_change(std::string& changes, std::string_view key, std::string_view cell);
 /// The same with a patch in place of the cell.
 void append_patched_change(std::string& changes, std::string_view key, std::string_view patch);
+/// Is a delta (repl/cell_delta.h) in the place of some cell?
+bool has_deltas(std::string_view changes);
 struct Change {
     std::string_view key;
     std::string_view cell;

@@ -4,8 +4,8 @@
 // it.
 //
 //   page's name   [collection 8][number 4]    in the slot of the key whose value it belongs to
-//   key's record  [layout 1, bit 0 set][collection 8][bound 4]...     numbers of its pages are below the
-//   bound
+//   key's record  [layout 1, bit 0 set][collection 8][bound 4]...     page numbers are below the bound
+//   a cell        ...[collection 8][bound 4]                          on a cluster (repl/paged_cell.h)
 //
 // When a key's record goes or is replaced by one that doesn't name the collection any more, the same frame of
 // the log condemns the collection: a record under the number kCondemned that bears the bound. Its pages are
@@ -44,7 +44,7 @@ class PageName {
     std::array<char, kBytes> bytes_;
 };
 
-/// Types of the records in a space of pages; never those of a value that may own pages itself.
+/// Types of the records in a space of pages; page_owner() finds nothing in either.
 inline constexpr ValueType kPageType = ValueType::string;
 inline constexpr ValueType kCondemnedType = ValueType::cell;
 
@@ -58,14 +58,21 @@ struct PageOwner {
 };
 
 inline constexpr bool may_own_pages(ValueType type) {
-    return type != ValueType::string && type != ValueType::cell;
+    return type != ValueType::string;
+}
+
+/// By its first byte: the collected form with the flag for pages (repl/cell_codec.h).
+inline bool is_paged_cell(std::string_view cell) {
+    return cell.size() >= PageOwner::kBytes && (static_cast<uint8_t>(cell[0]) & 0xf2) == 0x32;
 }
 
 inline std::optional<PageOwner> page_owner(ValueType type, std::string_view value) {
-    if (!may_own_pages(type) || value.size() < PageOwner::kBytes ||
-        (static_cast<uint8_t>(value[0]) & PageOwner::kPaged) == 0)
+    if (!may_own_pages(type) || value.size() < PageOwner::kBytes) return std::nullopt;
+    const bool is_cell = type == ValueType::cell;
+    if (is_cell ? !is_paged_cell(value) : (static_cast<uint8_t>(value[0]) & PageOwner::kPaged) == 0)
         return std::nullopt;
-    return PageOwner{load_le<uint64_t>(value.data() + 1), load_le<PageNumber>(value.data() + 9)};
+    const char* const at = value.data() + 1 + (is_cell ? value.size() - PageOwner::kBytes : 0);
+    return PageOwner{load_le<uint64_t>(at), load_le<PageNumber>(at + 8)};
 }
 
 /// In the record of a value that owns pages.

@@ -82,7 +82,7 @@ void Scrubber::look_at(const SegmentScanner::Step& step) {
     damaged_records_.fetch_add(1, std::memory_order_relaxed);
     const SegmentFlaw flaw{.kind = SegmentFlaw::Kind::damaged, .offset = step.offset};
     log_warning("{}", describe(flaw, segments_.segment_path(segment_)));
-    found_(record.db, std::string(record.key));
+    found_(record.db, record.slot, std::string(record.key));
 }
 
 Result<int64_t> Scrubber::step(uint64_t bytes_per_second) {

@@ -32,7 +32,7 @@ struct ScrubStats {
 class Scrubber {
   public:
     /// Told of each damaged live record, on the thread that calls step(). The record may be gone by then.
-    using Found = std::function<void(DbId db, const std::string& key)>;
+    using Found = std::function<void(SpaceId db, SlotId slot, const std::string& key)>;
 
     /// All must outlive this.
     Scrubber(SegmentSet& segments, LiveIndex& index, const Clock& clock, Found found);

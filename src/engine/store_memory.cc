@@ -156,8 +156,8 @@ bool Store::Impl::pick_part(const Pressure& pressure, SpaceId& db, ShardId& shar
     };
     gather(false);
     const unsigned of_keys = count;
-    // Who deletes takes the pages of a large value with its key.
-    if (pressure.policy == MaxmemoryPolicy::noeviction) gather(true);
+    // Who deletes takes the pages of a large value with its key; a choice may want them unloaded instead.
+    if (pressure.policy == MaxmemoryPolicy::noeviction || (pressure.choice != nullptr && logging())) gather(true);
     const auto pick = [&](std::span<const Present> among) {
         for (unsigned i = 0; i < kShards; ++i) {
             const auto s = static_cast<ShardId>((first_shard + i) % kShards);

@@ -2,25 +2,21 @@
 
 #include <deque>
 
-#include "base/check.h"
 #include "commands/keys/collection_payload.h"
 #include "engine/pages.h"
 #include "engine/segment_set.h"
 #include "types/hash_value.h"
 #include "types/large_string.h"
+#include "types/read_only_pages.h"
 
 namespace torc {
 namespace {
 
-struct PageIsGone {};
-
 /// The pages of one value, as they are in the store.
-class StoredPages final : public PageSet {
+class StoredPages final : public ReadOnlyPages {
   public:
     StoredPages(Store& store, const StoredKey& key, const PageOwner& owner)
         : store_(store), db_(pages_of(key.db)), slot_(key.slot), collection_(owner.collection) {}
-
-    uint64_t collection() const override { return collection_; }
 
     std::string_view read(PageNumber page) override {
         const PageName name(collection_, page);
@@ -30,28 +26,17 @@ class StoredPages final : public PageSet {
         while (found.state == Lookup::State::cold) {
             auto stored = store_.segments().read(found.address, 0);
             if (stored && stored->key == key.bytes) {
-                if (stored->value_damaged) throw PageIsGone{};
+                if (stored->value_damaged) throw Missing{};
                 return read_.emplace_back(std::move(*stored)).value;
             }
             not_these.push_back(found.address);
             found = store_.lookup_except(db_, key, not_these);
         }
-        if (found.state == Lookup::State::absent) throw PageIsGone{};
+        if (found.state == Lookup::State::absent) throw Missing{};
         return found.record->value();
     }
 
-    bool is_at_hand(PageNumber) override { return true; }
-    void fetch_too(PageNumber) override {}
-    uint64_t luck() override { return 1; }
-
-    // Nobody changes what is only looked at.
-    std::string& edit(PageNumber) override { refuse(); }
-    std::string& make(PageNumber) override { refuse(); }
-    void erase(PageNumber) override { refuse(); }
-
   private:
-    [[noreturn]] static void refuse() { check_failed("pages are only looked at", __FILE__, __LINE__); }
-
     Store& store_;
     SpaceId db_;
     SlotId slot_;
@@ -82,7 +67,7 @@ std::optional<DumpedKey> dump_stored(Store& store, const StoredKey& key, int64_t
     StoredPages pages(store, key, *owner);
     try {
         return DumpedKey{dump(key, &pages, now_ms, compress), expire_at_ms};
-    } catch (const PageIsGone&) {
+    } catch (const StoredPages::Missing&) {
         return std::nullopt;
     }
 }

@@ -37,11 +37,14 @@ void CellKeyspace::begin() {
     StoreKeyspace::begin();
     if (!shown_.empty()) shown_.clear();  // of a deque it's no trifle
     scanning_ = false;
+    opened_in_use_ = 0;
 }
 
 void CellKeyspace::finish() {
     finish_edits();
     while (!drafts_.empty()) settle(std::string(drafts_.front().name));
+    if (!run_.pages.empty()) run_.pages.store();
+    opened_in_use_ = 0;
     cached_ = {};
 }
 
@@ -66,6 +69,8 @@ CellKeyspace::Draft* CellKeyspace::draft_of(std::string_view key) {
 bool CellKeyspace::put_draft(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) {
     const bool more_may_follow = run_.pages.cold.read_in_place;
     if (!more_may_follow || type == ValueType::string || bytes.size() < kLeastDraft) return false;
+    // All else of that size is in pages, or about to be.
+    if (type == ValueType::list || type == ValueType::stream || names_pages(bytes) || has_outgrown(type, bytes)) return false;
     // Who is told of each change sees each; and the last field that expires takes the key with it.
     if (run_.news.any_wish() || (type == ValueType::hash && has_expiring_fields(bytes))) return false;
     if (Draft* const draft = draft_of(key); draft != nullptr && draft->type == type) {
@@ -159,7 +164,11 @@ void CellKeyspace::tell_replicas(const KeyRef& key, std::string_view cell) {
 void CellKeyspace::replace(const KeyRef& key, std::string_view cell) {
     tell_replicas(key, cell);
     cached_record_ = run_.cells->replace(run_.batch, key, record(key), cell, CellView::of_valid(cell));
-    if (__builtin_expect(listed_entries(cell) > kUsualEntries, 0) && cell.size() <= kMostTrimmed &&
+    note_long_context(key, cell);
+}
+
+void CellKeyspace::note_long_context(const KeyRef& key, std::string_view cell) {
+    if (__builtin_expect(listed_entries(cell) > kUsualEntries, 0) && cell_weight(cell) <= kMostTrimmed &&
         run_.long_contexts.size() < RunningCommand::kMostNoted)
         run_.long_contexts.emplace_back(key.bytes);
 }
@@ -195,13 +204,14 @@ void CellKeyspace::put_incremented(std::string_view key, ValueType type, std::st
 void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_view bytes,
                              int64_t expire_at_ms, std::optional<std::string_view> incremented) {
     const KeyRef at = ref(key);
+    if (type != ValueType::string && names_pages(bytes)) return put_paged(at, bytes, expire_at_ms, incremented.has_value());
     const std::string_view old = bytes_of(at);
     if (!old.empty() && CellView::parse(old)->siblings() > 1)
         ClusterCounters::add(run_.cells->cluster().counters.siblings_overwritten_unread);
     if (type == ValueType::string)
         write_value(out_, old, stamp(old), bytes, expire_at_ms);
     else
-        write_record(out_, old, stamp(old), type, bytes, expire_at_ms, incremented);
+        write_record(out_, without_pages(old), stamp(old), type, bytes, expire_at_ms, incremented);
     const bool overwrites = !old.empty();
     store(at, out_);
     if (overwrites && run_.touch) run_.store.touch(cached_record_, run_.now_ms);
@@ -265,7 +275,7 @@ bool CellKeyspace::put_resolved(std::string_view key, std::string_view token, st
     }
     settle(key);
     const KeyRef at = ref(key);
-    const std::string_view old = bytes_of(at);
+    const std::string_view old = whole_of(at);
     write_resolved(out_, old, stamp(old), bytes, expire_at_ms, std::move(seen), run_.siblings.most(key));
     store(at, out_);
     return true;
@@ -288,6 +298,7 @@ void CellKeyspace::set_expiry(std::string_view key, int64_t at_ms) {
     const KeyRef at = ref(key);
     TORC_CHECK(visible(at).has_value());
     const std::string_view old = bytes_of(at);
+    if (is_paged_cell(old)) return put_paged(at, visible(at)->bytes, at_ms, false);
     write_expiry(out_, old, stamp(old), at_ms);
     store(at, out_);
 }
@@ -299,8 +310,13 @@ std::string_view CellKeyspace::cell(std::string_view key) {
 bool CellKeyspace::merge(const KeyRef& key, const CellView& incoming) {
     ClusterCounters& counters = run_.cells->cluster().counters;
     size_t dropped = 0;
-    const Merged merged =
-        merge_cells(out_, bytes_of(key), incoming.bytes(), run_.siblings.most(key.bytes), &dropped);
+    std::string_view mine = bytes_of(key);
+    std::optional<Merged> merged;
+    if (__builtin_expect(is_paged_cell(mine), 0)) {
+        merged = merge_by_contexts(out_, mine, incoming);
+        if (!merged) mine = whole_of(key);
+    }
+    if (!merged) merged = merge_cells(out_, mine, incoming.bytes(), run_.siblings.most(key.bytes), &dropped);
     if (merged == Merged::unchanged) return false;
     if (dropped != 0) ClusterCounters::add(counters.siblings_dropped, dropped);
     const CellView view = merged == Merged::taken ? incoming : CellView::of_valid(out_);
@@ -354,12 +370,14 @@ bool CellKeyspace::evict(std::string_view key, std::string_view mark) {
 
 bool CellKeyspace::trim(std::string_view key, std::span<const OthersCell> others, const EndedBefore& ended) {
     const KeyRef at = ref(key);
-    const std::string_view mine = bytes_of(at);
+    const std::string_view mine = whole_of(at);
     if (mine.empty() || !decides_alone(at.shard()) || hidden(*CellView::parse(mine))) return false;
     std::vector<Context> known;
     for (const OthersCell& other : others) {
         if ((other.cell.empty() && !other.owner) || mutant("entry-retired-early")) continue;
-        if (other.cell.empty() || merge_cells(out_, mine, other.cell, SIZE_MAX) != Merged::unchanged)
+        if (other.cell.empty()) return false;
+        if (is_paged_cell(other.cell) ? !has_all_of(mine, other.cell)
+                                      : merge_cells(out_, mine, other.cell, SIZE_MAX) != Merged::unchanged)
             return false;
         known.push_back(CellView::parse(other.cell)->context());
     }
@@ -393,6 +411,11 @@ void CellKeyspace::log_again(std::string_view key) {
     const KeyRef at = ref(key);
     Record* found = record(at);
     if (found == nullptr) return;
+    if (is_paged_cell(found->value())) {
+        const std::string_view whole = whole_or_lost(key);
+        if (!whole.empty()) cached_record_ = run_.cells->replace(run_.batch, at, found, whole, CellView::of_valid(whole));
+        return;
+    }
     out_ = found->value();
     cached_record_ = run_.store.put(run_.batch, 0, at, found, ValueType::cell, out_, kNoExpiry);
 }

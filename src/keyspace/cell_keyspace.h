@@ -8,7 +8,9 @@
 #pragma once
 
 #include <deque>
+#include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +20,7 @@
 #include "base/scratch.h"
 #include "keyspace/keyspace.h"
 #include "repl/cell.h"
+#include "repl/paged_cell.h"
 
 namespace torc {
 
@@ -31,7 +34,10 @@ class CellKeyspace final : public StoreKeyspace {
     void begin() override;
     void finish() override;
     /// Between commands.
-    void release_scratch() { release_if_large(out_, patch_); }
+    void release_scratch() {
+        release_if_large(out_, patch_);
+        if (!shown_.empty()) shown_.clear();
+    }
 
     std::optional<Value> look(std::string_view key, unsigned traces) override;
     void put(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) override;
@@ -41,7 +47,9 @@ class CellKeyspace final : public StoreKeyspace {
     bool erase(std::string_view key) override;
     void set_expiry(std::string_view key, int64_t at_ms) override;
     uint64_t memory_usage(std::string_view key) override;
-    PageSet* pages(std::string_view, std::string_view) override { return nullptr; }
+    PageSet* pages(std::string_view key, std::string_view record) override;
+    void rename(std::string_view from, std::string_view to) override;
+    void copy(std::string_view from, Keyspace& target, std::string_view to) override;
 
     void add(std::string_view key, int64_t amount, std::string_view result, int64_t expire_at_ms) override;
     void add_decimal(std::string_view key, long double amount, std::string_view result,
@@ -58,13 +66,21 @@ class CellKeyspace final : public StoreKeyspace {
     std::optional<std::string_view> random_key() override;
 
     // ---- what only a cluster's node does
-    /// The key's cell as it is sent to others; empty when there's none.
+    /// The key's cell, or its head; empty when there's none.
     std::string_view cell(std::string_view key);
     /// Joins another replica's cell. True when it brought something new.
     bool merge(std::string_view key, std::string_view incoming) {
         return merge(ref(key), CellView::of_valid(incoming));
     }
     bool merge(const KeyRef& key, const CellView& incoming);
+    /// `pairs`: keys, each with a sound cell, a well-formed delta, or nothing. False when a delta is of another
+    /// cell than the one here; as a rule none of them is joined then.
+    bool merge_all(std::span<const std::string_view> pairs);
+    /// What a replica whose cell has this digest lacks: deltas, or else (0: in any case) the whole cell.
+    void append_missing(std::string& changes, std::string_view key, uint64_t digest);
+    /// The whole cell, until the next command. Empty when one of its pages is damaged: this copy goes then,
+    /// unless it's the only one, and the shard is unsettled.
+    std::string_view whole_or_lost(std::string_view key);
     /// Removes the key, as a delete that replicas are told, if its time has passed. False: not so.
     bool expire(std::string_view key);
     /// Removes the key for want of memory, as a delete that replicas are told, if it's still as it was when
@@ -110,12 +126,30 @@ class CellKeyspace final : public StoreKeyspace {
     /// all others where `passes_others`. kSlots: none.
     unsigned next_to_walk(unsigned slot, bool passes_others) const;
 
+    void note_long_context(const KeyRef& key, std::string_view cell);
+
+    // ---- cell_keyspace_pages.cc
+    /// The pages of a cell that the running command has asked for, and what it has done to its elements.
+    struct Opened {
+        std::optional<CellPages> pages;
+        DeltaRecorder recorder;
+    };
+    Opened& open(const KeyRef& key, uint64_t collection);
+    PageSet& pages_of_head(const KeyRef& key, std::string_view head);
+    /// As bytes_of(), and never a head.
+    std::string_view whole_of(const KeyRef& key);
+    std::string_view without_pages(std::string_view cell);
+    void put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms, bool increments);
+    void store_head(const KeyRef& key, PageSet& pages);
+    bool take_delta(const KeyRef& key, std::string_view bytes);
+    bool deltas_fit(std::span<const std::string_view> pairs);
+
     struct Edit {
         std::string name;
         std::string bytes;
         int64_t expire_at_ms;
     };
-    /// What EXEC or a script has made of a large collection so far. Writing a cell costs time in proportion to its
+    /// What EXEC or a script has made so far of a large collection that isn't in pages. Writing a cell costs time in proportion to its
     /// size: it's done once, at the end, not with each of their commands.
     struct Draft {
         std::string name;
@@ -131,9 +165,11 @@ class CellKeyspace final : public StoreKeyspace {
     void settle(std::string_view key);
 
     std::vector<Draft> drafts_;  // the oldest one first
+    std::vector<std::unique_ptr<Opened>> opened_;  // used again and again
+    size_t opened_in_use_ = 0;
     std::string out_;
     std::string patch_;
-    std::deque<std::string> shown_;  // counters' sums, as views of them were given out
+    std::deque<std::string> shown_;  // counters' sums and whole cells, as views of them were given out
     std::deque<Edit> edits_;
     bool scanning_ = false;  // scan() was called since begin()
 };

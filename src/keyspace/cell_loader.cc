@@ -7,6 +7,7 @@
 #include "engine/record_codec.h"
 #include "keyspace/cell_store.h"
 #include "keyspace/keyspace.h"
+#include "repl/history_ledger.h"
 #include "types/elements.h"
 #include "types/hash_value.h"
 #include "types/large_string.h"
@@ -20,8 +21,12 @@ struct Plain {
     bool cold = false;
 };
 
-/// Of a collection, each of a kilobyte on average.
-constexpr PageNumber kMostPages = kMostCollectionBytes >> 10;
+/// A collection in pages.
+struct Large {
+    std::string key;
+    ValueType type = ValueType::list;
+    std::string record;
+};
 
 /// Flushed now and then, so that the log's buffer holds.
 void make_room(Store& store) {
@@ -43,19 +48,17 @@ class Loader {
             if (record.type == ValueType::cell) cells_.count_damaged(key, record.value_length);
         } else if (record.type == ValueType::cell) {
             count(key, record.value);
-        } else if (const auto owner = page_owner(record.type, record.value);
-                   owner && record.type != kLargeString && owner->bound > kMostPages) {
-            trouble = fail(ErrorKind::refused,
-                           fmt::format("Key '{}' holds a collection that is too large for a cluster, whose nodes send each "
-                                       "other whole ones: start with cluster-enabled no, and delete it or split it up",
-                                       record.key));
         } else {
+            if (record.type != kLargeString && page_owner(record.type, record.value))
+                large_.push_back({std::string(record.key), record.type, std::string(record.value)});
             plain_.push_back({std::string(record.key), address, true});
         }
     }
 
     /// What a node without a cluster has written. Only when all of it can be taken: half of it would fit neither.
     void adopt_found() {
+        for (const Large& large : std::exchange(large_, {}))
+            if (trouble) trouble = check_weight(large);
         for (const Plain& plain : plain_) {
             if (!trouble) return;
             ShardLock& lock = store_.shard_lock(make_key_ref(plain.key, store_.hash_seed()).shard());
@@ -122,6 +125,28 @@ class Loader {
         plain.push_back({std::string(stored->key), address, true});
     }
 
+    Result<void> check_weight(const Large& large) {
+        const KeyRef key = make_key_ref(large.key, store_.hash_seed());
+        const std::lock_guard guard(store_.shard_lock(key.shard()));
+        WriteBatch batch;
+        PageOverlay overlay(store_, batch, now_ms_);
+        overlay.cold.read_in_place = true;
+        uint64_t weight = 0;
+        try {
+            const Elements elements(large.type, large.record,
+                                    &overlay.open(0, key.slot, page_owner(large.type, large.record)->collection));
+            for (const Element& element : elements.all())
+                weight += element.name.size() + element.value.size() + kElementWeight;
+        } catch (const PageIsDamaged&) {
+            return fail(ErrorKind::corrupt, "A page of key '" + large.key + "' is damaged; see `torc check`");
+        }
+        if (weight <= kMostCollectionBytes) return {};
+        return fail(ErrorKind::refused,
+                    fmt::format("Key '{}' holds a collection that is too large for a cluster ({} MB at most): start "
+                                "with cluster-enabled no, and delete it or split it up",
+                                large.key, kMostCollectionBytes >> 20));
+    }
+
     /// All or none: a plain value that stayed would be taken for a cell.
     Result<void> adopt(const Plain& plain) {
         const KeyRef key = make_key_ref(plain.key, store_.hash_seed());
@@ -147,7 +172,7 @@ class Loader {
         return {};
     }
 
-    /// Replicas send each other whole values.
+    /// A cell is made of the whole value.
     void leave_pages(WriteBatch& batch, const KeyRef& key, Record* record, const PageOwner& owner) {
         PageOverlay overlay(store_, batch, now_ms_);
         overlay.cold.read_in_place = true;
@@ -184,6 +209,7 @@ class Loader {
     CellStore cells_;
     const int64_t now_ms_;
     std::vector<Plain> plain_;
+    std::vector<Large> large_;
 };
 
 }  // namespace

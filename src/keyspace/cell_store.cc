@@ -6,6 +6,9 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
+#include "keyspace/load_in_place.h"
+#include "keyspace/page_overlay.h"
+#include "repl/paged_cell.h"
 #include "types/hash_value.h"
 
 namespace torc {
@@ -20,7 +23,7 @@ CellFacts cell_facts(std::string_view key, const CellView& cell) {
     else if (facts.has_expiry)
         facts.due_ms = cell.expire_at_ms();
     facts.entry = entry_hash(key, cell.digest());
-    facts.bytes = key.size() + cell.bytes().size();
+    facts.bytes = key.size() + (cell.type() == ValueType::string ? cell.bytes().size() : cell_weight(cell.bytes()));
     return facts;
 }
 
@@ -29,6 +32,16 @@ std::string eviction_mark(const Record& record) {
     store_le<uint64_t>(mark, CellView::parse(record.value())->newest());
     store_le<uint32_t>(mark + 8, record.access());
     return {mark, sizeof mark};
+}
+
+std::optional<std::string> key_of_page(Store& store, SlotId slot, std::string_view page) {
+    const PageName name(load_le<uint64_t>(page.data()), kPageOfKey);
+    const KeyRef at = name.ref(slot, store.hash_seed());
+    const std::lock_guard guard(store.shard_lock(at.shard()));
+    load_in_place(store, pages_of(0), at);
+    const Record* const found = store.lookup(pages_of(0), at).record;
+    if (found == nullptr) return std::nullopt;
+    return std::string(found->value());
 }
 
 namespace {
@@ -103,8 +116,26 @@ void CellStore::unload_tombstones(ShardId shard) {
     dues.fresh_count.store(static_cast<uint32_t>(dues.fresh.size()), std::memory_order_relaxed);
 }
 
+std::string CellStore::store_pages(WriteBatch& batch, const KeyRef& key, std::string_view whole) {
+    const int64_t now_ms = stamp_ms(cluster_.stamps.last());
+    PageOverlay overlay(store_, batch, now_ms);
+    std::string head;
+    PageSet& pages = overlay.open(0, key.slot, cluster_.actor + cluster_.paged_cells.fetch_add(1));
+    if (!move_to_pages(head, key.bytes, whole, pages)) return {};
+    overlay.store();
+    return head;
+}
+
+Record* CellStore::force_into_pages(WriteBatch& batch, const KeyRef& key, Record* whole) {
+    const std::string head = store_pages(batch, key, whole->value());
+    return head.empty() ? whole : replace(batch, key, whole, head, CellView::of_valid(head));
+}
+
 Record* CellStore::replace(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
                            const CellView& view) {
+    if (view.type() != ValueType::string && wants_pages(view, cluster_.least_paged))
+        if (const std::string head = store_pages(batch, key, cell); !head.empty())
+            return replace(batch, key, old, head, CellView::of_valid(head));
     CellFacts before;
     if (old != nullptr) before = cell_facts(key.bytes, CellView::of_valid(old->value()));
     const CellFacts after = cell_facts(key.bytes, view);
@@ -143,6 +174,7 @@ Record* CellStore::adopt(WriteBatch& batch, const KeyRef& key, Record* plain, in
         write_value(cell, {}, stamp, plain->value(), expire_at_ms);
     else
         write_record(cell, {}, stamp, plain->type(), plain->value(), expire_at_ms);
+    if (wants_pages(CellView::of_valid(cell), cluster_.least_paged)) cell = store_pages(batch, key, cell);
     count_loaded(key, cell);
     return store_.put(batch, 0, key, plain, ValueType::cell, cell, kNoExpiry);
 }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -28,14 +29,20 @@ CellFacts cell_facts(std::string_view key, const CellView& cell);
 /// Of a record with a cell: differs once the key was written or, as exactly as the access clock is, used.
 std::string eviction_mark(const Record& record);
 
+/// Whose cell the page of this name belongs to; nothing when that can't be read either. Waits for the shard's
+/// lock, and for the disk.
+std::optional<std::string> key_of_page(Store& store, SlotId slot, std::string_view page);
+
 class CellStore {
   public:
     CellStore(Store& store, ClusterCore& cluster) : store_(store), cluster_(cluster) {}
 
     /// Inserts or replaces the key's cell. `old`: its resident record, or null. `view`: of `cell`, or of one
-    /// that differs from it in the local flag only.
+    /// that differs from it in the local flag only. A large collection goes into pages.
     Record* replace(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
                     const CellView& view);
+    /// Whatever its size, for a delta's sake. It stays as it is unless it's one collection.
+    Record* force_into_pages(WriteBatch& batch, const KeyRef& key, Record* whole);
     /// This node's copy goes, and nothing is said to anybody: it has been handed to those it belongs to, or
     /// was a tombstone that nobody needs any more.
     void forget(WriteBatch& batch, const KeyRef& key, Record* record);
@@ -58,6 +65,8 @@ class CellStore {
     void unload_tombstones(ShardId shard);
 
   private:
+    /// Returns the head; empty when the cell can't have pages.
+    std::string store_pages(WriteBatch& batch, const KeyRef& key, std::string_view whole);
     void account(const KeyRef& key, const CellFacts* before, const CellFacts* after);
     void note_due(const KeyRef& key, const CellFacts* before, const CellFacts* after);
 

@@ -19,6 +19,8 @@
 #include "cluster/ring.h"
 #include "cluster/shard_set.h"
 #include "keyspace/actor_history.h"
+#include "keyspace/cell_transfers.h"
+#include "keyspace/delta_backlog.h"
 #include "keyspace/doubted_nodes.h"
 #include "keyspace/due_index.h"
 #include "keyspace/evictions_under_way.h"
@@ -121,6 +123,11 @@ class ClusterCore {
     ClusterCounters counters;
     /// Of a cell of so many bytes replicas are sent what a write has changed in it. Set before the node serves.
     size_t least_patched = 2048;
+    /// A collection of this weight goes into pages (repl/paged_cell.h), and leaves them below a quarter of it.
+    uint64_t least_paged = 2048;
+    std::atomic<uint64_t> paged_cells{0};  // ever, under this actor: names their pages
+    DeltaBacklog deltas;
+    CellTransfers transfers;
     std::array<ShardCells, kShards> cells;
     std::array<ShardDues, kShards> dues;
     EvictionsUnderWay evictions;

@@ -26,8 +26,7 @@ std::string_view refusal_of(const Call& call, bool gaps) {
     if (call.args.size() % 2 == 0) return "ERR a key without a cell";
     for (size_t i = 2; i < call.args.size(); i += 2) {
         if (gaps && call.args[i].empty()) continue;
-        if (const std::string_view refusal = cell_refusal(CellView::parse(call.args[i]), call.now_ms);
-            !refusal.empty())
+        if (const std::string_view refusal = change_refusal(call.args[i], call.now_ms); !refusal.empty())
             return refusal;
     }
     return {};
@@ -37,9 +36,9 @@ void merge(Call& call) {
     const bool has_gaps = &call.spec == &kHealCommand;
     if (const std::string_view refusal = refusal_of(call, has_gaps); !refusal.empty())
         return call.reply.error(refusal);
-    for (size_t i = 1; i + 1 < call.args.size(); i += 2)
-        if (!has_gaps || !call.args[i + 1].empty())
-            (void)cells_of(call).merge(call.args[i], call.args[i + 1]);
+    if (&call.spec == &kHealCommand)
+        for (size_t i = 1; i < call.args.size(); i += 2) (void)cells_of(call).whole_or_lost(call.args[i]);
+    if (!cells_of(call).merge_all(call.args.subspan(1))) call.reply.error("UNLIKE a delta of another cell");
 }
 
 void patch(Call& call) {
@@ -67,6 +66,8 @@ bool may_be_deleted(Call& call, std::string_view key, std::string_view cell) {
 void offer(Call& call) {
     if (const std::string_view refusal = refusal_of(call, false); !refusal.empty())
         return call.reply.error(refusal);
+    for (size_t i = 2; i < call.args.size(); i += 2)
+        if (is_delta(call.args[i])) return call.reply.error("ERR only whole cells are offered");
     const size_t pairs = call.args.size() / 2;
     std::string reply(1 + (pairs + 7) / 8, '\0');
     reply[0] = '+';
@@ -98,6 +99,14 @@ void cells(Call& call) {
     call.reply.raw(changes);
 }
 
+void missing(Call& call) {
+    uint64_t digest = 0;
+    std::from_chars(call.args[2].data(), call.args[2].data() + call.args[2].size(), digest);
+    std::string changes = "+";
+    cells_of(call).append_missing(changes, call.args[1], digest);
+    call.reply.raw(changes);
+}
+
 void flush_shard(Call& call) {
     unsigned shard = kShards;
     const std::string_view word = call.args[1];
@@ -124,9 +133,9 @@ EndedBefore unpack_ended(std::string_view bytes) {
 void trim(Call& call) {
     std::vector<CellKeyspace::OthersCell> others;
     for (size_t i = 3; i + 1 < call.args.size(); i += 2) {
-        if (!call.args[i + 1].empty() &&
-            !cell_refusal(CellView::parse(call.args[i + 1]), call.now_ms).empty())
-            return;
+        const auto cell = CellView::parse(call.args[i + 1]);
+        const bool is_head = cell && is_paged_cell(cell->bytes());
+        if (!call.args[i + 1].empty() && !is_head && !cell_refusal(cell, call.now_ms).empty()) return;
         others.push_back({call.args[i + 1], call.args[i] == "owner"});
     }
     (void)cells_of(call).trim(call.args[1], others, unpack_ended(call.args[2]));
@@ -166,6 +175,7 @@ constexpr KeySpec kPairs[] = {{.flags = kKeyRW | kKeyUpdate, .last_key = -1, .st
 // A copy that can't be read any more is replaced by what is merged.
 constexpr KeySpec kMerges[] = {{.flags = kKeyOW | kKeyUpdate, .last_key = -1, .step = 2}};
 constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess, .last_key = -1}};
+constexpr KeySpec kReadsOne[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr KeySpec kChanges[] = {{.flags = kKeyRW | kKeyDelete, .last_key = -1}};
 constexpr KeySpec kOne[] = {{.flags = kKeyRW | kKeyDelete}};
 
@@ -181,6 +191,7 @@ constexpr CommandSpec kOfferCommand{"offer", -3, kWrite | kDenyOom | kQuiet, 0, 
 constexpr CommandSpec kOfferAnywayCommand{"offer", -3, kWrite | kQuiet, 0, kMerges, offer};
 constexpr CommandSpec kDigestCommand{"digest", -2, kReadonly | kQuiet, 0, kReads, digest};
 constexpr CommandSpec kCellsCommand{"cells", -2, kReadonly | kQuiet, 0, kReads, cells};
+constexpr CommandSpec kMissingCommand{"missing", 3, kReadonly | kQuiet, 0, kReadsOne, missing};
 constexpr CommandSpec kFlushShardCommand{"flushshard", 2, kWrite | kLocksScan | kQuiet, 0, {}, flush_shard};
 constexpr CommandSpec kExpireCommand{"expire", -2, kWrite | kQuiet, 0, kChanges, expire};
 constexpr CommandSpec kEvictCommand{"evict", 3, kWrite | kQuiet, 0, kOne, evict};
@@ -202,6 +213,13 @@ std::string_view cell_refusal(const std::optional<CellView>& cell, int64_t now_m
     if (!StampClock::acceptable(cell->newest(), now_ms))
         return "ERR a cell from the far future: check the clocks";
     return {};
+}
+
+std::string_view change_refusal(std::string_view cell, int64_t now_ms) {
+    if (!is_delta(cell)) return cell_refusal(CellView::parse(cell), now_ms);
+    const auto delta = read_delta(cell);
+    if (!delta) return "ERR malformed delta";
+    return StampClock::acceptable(delta->dot.stamp, now_ms) ? "" : "ERR a delta from the far future: check the clocks";
 }
 
 uint64_t cell_digest(std::string_view cell) {

@@ -15,7 +15,7 @@
 namespace torc {
 
 /// merge key cell [key cell ...]: joins cells into this node's; they take the place of a damaged one. Reply:
-/// nothing.
+/// nothing. Deltas (repl/cell_delta.h) may stand for cells; see is_unlike().
 extern const CommandSpec kMergeCommand;
 /// The same, whatever memory there is.
 extern const CommandSpec kMergeAnywayCommand;
@@ -37,8 +37,11 @@ extern const CommandSpec kOfferCommand;
 extern const CommandSpec kOfferAnywayCommand;
 /// digest key [key ...]: '+' and 8 bytes over all the keys' cells, in order.
 extern const CommandSpec kDigestCommand;
-/// cells key [key ...]: '+' and the cells that are there, as append_change() writes them.
+/// cells key [key ...]: '+' and the cells that are there, as append_change() writes them; of those in
+/// pages the heads.
 extern const CommandSpec kCellsCommand;
+/// missing key digest: the same of what a copy with this digest, in decimal, lacks (CellKeyspace::append_missing).
+extern const CommandSpec kMissingCommand;
 /// flushshard n: deletes every key of a shard. Reply: nothing.
 extern const CommandSpec kFlushShardCommand;
 /// expire key [key ...]: removes those whose time has passed. Reply: nothing.
@@ -70,6 +73,13 @@ const CommandSpec* errand_command(std::string_view name);
 
 /// Why a peer's cell (nothing: malformed) can't be joined, as an error's text; empty when it can.
 std::string_view cell_refusal(const std::optional<CellView>& cell, int64_t now_ms);
+
+/// The same of a cell or a delta.
+std::string_view change_refusal(std::string_view cell, int64_t now_ms);
+/// Is it the error that a delta was made of another cell than this node's?
+inline bool is_unlike(std::string_view reply) {
+    return reply.starts_with("-UNLIKE");
+}
 
 /// Of a key's cell; 0 where there's none.
 uint64_t cell_digest(std::string_view cell);

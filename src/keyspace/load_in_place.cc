@@ -4,13 +4,13 @@
 
 namespace torc {
 
-void load_in_place(Store& store, DbId physical, const KeyRef& key) {
+void load_in_place(Store& store, SpaceId space, const KeyRef& key) {
     std::vector<LogAddress> not_these;  // other keys' records with the same hash bits
-    for (Lookup found = store.lookup(physical, key); found.state == Lookup::State::cold;
-         found = store.lookup_except(physical, key, not_these)) {
+    for (Lookup found = store.lookup(space, key); found.state == Lookup::State::cold;
+         found = store.lookup_except(space, key, not_these)) {
         const Result<StoredRecord> stored = store.segments().read(found.address, 0);
         if (!stored) return;
-        if (store.install(physical, key, found.address, *stored)) return store.unpin(physical, key);
+        if (store.install(space, key, found.address, *stored)) return store.unpin(space, key);
         not_these.push_back(found.address);
     }
 }

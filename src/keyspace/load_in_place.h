@@ -7,6 +7,6 @@
 namespace torc {
 
 /// Afterwards the key is in RAM, or there's none, or it can't be read.
-void load_in_place(Store& store, DbId physical, const KeyRef& key);
+void load_in_place(Store& store, SpaceId space, const KeyRef& key);
 
 }  // namespace torc

@@ -375,6 +375,20 @@ void PageOverlay::copy(PageSet& from, PageNumber bound, PageSet& to) {
     }
 }
 
+void PageOverlay::fetch_all(PageSet& pages, PageNumber bound) {
+    for (PageNumber page = 0; page < bound; ++page) pages.fetch_too(page);
+    if (!wanted.empty()) throw PageIsCold{};
+}
+
+void PageOverlay::store(PageSet& pages) {
+    Set& set = static_cast<Set&>(pages);
+    set.store();
+    for (Splice& splice : std::span(splices_).subspan(step_splices_))
+        if (splice.set == &set) splice.change = nullptr;
+    while (splices_.size() > step_splices_ && splices_.back().change == nullptr)
+        take_back(splices_.size() - 1);
+}
+
 void PageOverlay::store() {
     for (size_t i = 0; i < sets_in_use_; ++i) sets_[i]->store();
     splices_.clear();
@@ -408,9 +422,11 @@ void PageOverlay::take_back(size_t first_splice) {
         const Splice splice = splices_.back();
         splices_.pop_back();
         const size_t kept = replaced_.size() - splice.removed;
-        char* const at =
-            splice.set->splice_record(*splice.change, splice.offset, splice.added, splice.removed);
-        if (splice.removed != 0) std::memcpy(at, replaced_.data() + kept, splice.removed);
+        if (splice.change != nullptr) {
+            char* const at =
+                splice.set->splice_record(*splice.change, splice.offset, splice.added, splice.removed);
+            if (splice.removed != 0) std::memcpy(at, replaced_.data() + kept, splice.removed);
+        }
         replaced_.resize(kept);
     }
 }

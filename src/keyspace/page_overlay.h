@@ -46,9 +46,13 @@ class PageOverlay {
     PageSet& create(SpaceId db, SlotId slot);
     /// All pages with numbers below the bound.
     void copy(PageSet& from, PageNumber bound, PageSet& to);
+    /// Has those that are only on disk fetched together, for who is going to read them all.
+    void fetch_all(PageSet& pages, PageNumber bound);
 
     bool empty() const { return sets_in_use_ == 0; }
     void store();
+    /// What was done to these so far, which can't be taken back then.
+    void store(PageSet& pages);
     void drop();
     /// For commands of an EXEC: what was changed since begin_step() can be undone.
     void begin_step() {
@@ -86,7 +90,7 @@ class PageOverlay {
     /// A change in a record, and how to take it back.
     struct Splice {
         Set* set;
-        Change* change;
+        Change* change;                 // null: stored
         size_t offset, added, removed;  // bytes; those removed are the last of replaced_ then
     };
     Change& new_change();

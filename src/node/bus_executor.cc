@@ -37,7 +37,7 @@ void BusExecutor::run(const CommandSpec* spec, const std::vector<std::string_vie
         of_user.user = words[1];
         return run(spec, {words.begin() + 2, words.end()}, of_user, std::move(sink));
     }
-    if (queue_.empty() && client_->pause == Pause::none && client_->retry.empty()) {
+    if (!has_work()) {
         sinks_.push_back(std::move(sink));
         start(spec, words, settings);
         return;
@@ -69,6 +69,10 @@ void BusExecutor::run_transaction(const std::vector<std::vector<std::string_view
     if (client_->pause == Pause::none && client_->retry.empty())
         while (feed()) {
         }
+}
+
+bool BusExecutor::has_work() const {
+    return !queue_.empty() || client_->pause != Pause::none || !client_->retry.empty();
 }
 
 size_t BusExecutor::bytes_of(const Request& request) {

@@ -47,6 +47,8 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     void run_transaction(const std::vector<std::vector<std::string_view>>& commands, const Settings& settings,
                          Sink sink);
     bool idle() const { return queue_.empty() && sinks_.empty(); }
+    /// Something has yet to run; replies that wait don't count.
+    bool has_work() const;
     /// Of commands that haven't begun.
     size_t waiting_bytes() const { return waiting_bytes_; }
     ClientCore& client() { return *client_; }

@@ -7,8 +7,11 @@
 
 #include "base/config.h"
 #include "base/hash.h"
+#include "node/coordinator.h"
 #include "node/node_core.h"
 #include "node/worker_core.h"
+#include "repl/paged_cell.h"
+#include "types/page_views.h"
 
 namespace torc {
 namespace {
@@ -59,6 +62,9 @@ void CellCopy::age_cold(int64_t now_ms) {
     listings_.set_bound(each);
     records_.age(now_ms);
     listings_.age(now_ms);
+    if (worker_.index != 0) return;
+    const auto kept = static_cast<int64_t>(cells_.cluster().deltas.trim(worker_.now_ms, static_cast<size_t>(bytes)));
+    cells_.store().count_bytes(kept - std::exchange(backlog_bytes_, kept));
 }
 
 bool CellCopy::walk(SlotId slot, const std::function<void(std::string_view key, uint64_t digest)>& visit) {
@@ -122,9 +128,9 @@ void CellCopy::fetch(std::span<const std::string_view> keys) {
         const KeyRef key = make_key_ref(name, store.hash_seed());
         const TriedLock lock(store.shard_lock(key.shard()));
         if (!lock) continue;
-        const Lookup found = store.lookup(0, key);
-        if (found.state == Lookup::State::cold)
-            (void)records_.find(found.address, ColdRecords::Need::perhaps);
+        const std::string_view cell = find(0, key, ColdRecords::Need::perhaps).value;
+        if (is_paged_cell(cell) && cell_weight(cell) <= most_whole())
+            (void)find_pages(key, cell, ColdRecords::Need::perhaps);
     }
     records_.read_on();
     listings_.read_on();
@@ -177,35 +183,84 @@ void CellCopy::unload_tombstones(ShardId shard) {
     if (lock) cells_.unload_tombstones(shard);
 }
 
-ExchangeCopy::Read CellCopy::read(std::string_view name, std::string& cell) {
+CellCopy::Found CellCopy::find(SpaceId space, const KeyRef& key, ColdRecords::Need need) {
+    std::vector<LogAddress> not_these;
+    for (;;) {
+        const Lookup found = cells_.store().lookup_except(space, key, not_these);
+        if (found.state == Lookup::State::absent) return {};
+        if (found.state == Lookup::State::resident) return {Read::found, found.record->value()};
+        const StoredRecord* const stored = records_.find(found.address, need);
+        if (stored == nullptr) return {Read::later};
+        if (stored->key == key.bytes) return stored->value_damaged ? Found{} : Found{Read::found, stored->value, found.address};
+        not_these.push_back(found.address);
+    }
+}
+
+std::optional<std::vector<CellCopy::Found>> CellCopy::find_pages(const KeyRef& key, std::string_view head,
+                                                                 ColdRecords::Need need) {
+    const PageOwner owner = *page_owner(ValueType::cell, head);
+    std::vector<Found> pages;
+    for (PageNumber number = 0; number < owner.bound; ++number) {
+        const PageName name(owner.collection, number);
+        pages.push_back(find(pages_of(0), name.ref(key.slot, cells_.store().hash_seed()), need));
+    }
+    if (std::ranges::find(pages, Read::later, &Found::read) != pages.end()) return std::nullopt;
+    return pages;
+}
+
+ExchangeCopy::Read CellCopy::make_whole(const KeyRef& key, std::string_view head, std::string& whole) {
+    const auto found = find_pages(key, head, ColdRecords::Need::now);
+    if (!found) return Read::later;
+    PageViews pages;
+    for (const Found& page : *found) pages.add(page.read == Read::found ? std::optional(page.value) : std::nullopt);
+    try {
+        whole = whole_cell(head, pages).value_or("");
+    } catch (const PageViews::Missing&) {
+        whole.clear();
+    }
+    for (const Found& page : *found)
+        if (page.address) records_.drop(page.address);
+    if (whole.empty()) worker_.coordinator->check_pages(key.bytes);
+    return whole.empty() ? Read::absent : Read::found;
+}
+
+ExchangeCopy::Read CellCopy::read(std::string_view name, std::string& cell, uint64_t most_weight) {
     cell.clear();
     records_.take_read();
     const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
     const TriedLock lock(cells_.store().shard_lock(key.shard()));
     if (!lock) return Read::later;
-    std::vector<LogAddress> not_these;
-    for (;;) {
-        const Lookup found = cells_.store().lookup_except(0, key, not_these);
-        if (found.state == Lookup::State::absent) return Read::absent;
-        if (found.state == Lookup::State::resident) {
-            append_replicated(cell, found.record->value());
-            return Read::found;
-        }
-        const StoredRecord* const stored = records_.find(found.address, ColdRecords::Need::now);
-        if (stored == nullptr) return Read::later;
-        if (stored->key == name) {
-            if (stored->value_damaged) return Read::absent;
-            append_replicated(cell, stored->value);
-            records_.drop(found.address);
-            return Read::found;
-        }
-        not_these.push_back(found.address);
+    Found found = find(0, key, ColdRecords::Need::now);
+    std::string whole;
+    if (is_paged_cell(found.value) && cell_weight(found.value) <= most_weight) {
+        found.read = make_whole(key, found.value, whole);
+        found.value = whole;
     }
+    if (found.read != Read::found) return found.read;
+    append_replicated(cell, found.value);
+    if (found.address) records_.drop(found.address);
+    return Read::found;
+}
+
+std::optional<Merged> CellCopy::join(const KeyRef& key, std::string_view local, const CellView& incoming, size_t& dropped) {
+    if (is_paged_cell(incoming.bytes())) {
+        const auto order = local.empty() ? std::nullopt : merge_by_contexts(out_, local, incoming);
+        if (order != Merged::unchanged) worker_.coordinator->reconciler().want(peer_, key.bytes);
+        return has_all_of(local, incoming.bytes()) ? std::optional(Merged::unchanged) : std::nullopt;
+    }
+    std::string whole;
+    if (is_paged_cell(local)) {
+        if (const auto merged = merge_by_contexts(out_, local, incoming)) return merged;
+        if (make_whole(key, local, whole) != Read::found) return std::nullopt;
+        local = whole;
+    }
+    return merge_cells(out_, local, incoming.bytes(), worker_.run.siblings.most(key.bytes), &dropped);
 }
 
 bool CellCopy::merge(std::string_view name, std::string_view cell) {
     const auto incoming = CellView::parse(cell);
     if (!incoming || !StampClock::acceptable(incoming->newest(), worker_.now_ms)) return true;
+    if (!is_paged_cell(cell) && !incoming->is_sound()) return true;
     records_.take_read();
     Store& store = cells_.store();
     if (!worker_.node.log_takes_more()) return false;
@@ -239,8 +294,9 @@ bool CellCopy::merge(std::string_view name, std::string_view cell) {
     }
     size_t dropped = 0;
     const std::string_view local = old == nullptr ? std::string_view() : old->value();
-    if (merge_cells(out_, local, cell, worker_.run.siblings.most(name), &dropped) == Merged::unchanged)
-        return true;
+    if (damaged != nullptr && is_paged_cell(cell)) worker_.coordinator->check_pages(name);
+    if (const auto merged = join(key, local, *incoming, dropped); !merged || merged == Merged::unchanged)
+        return merged.has_value();
     ClusterCore& cluster = cells_.cluster();
     cluster.stamps.observe(incoming->newest(), worker_.now_ms + StampClock::kObserveAheadMs);
     if (dropped != 0) ClusterCounters::add(cluster.counters.siblings_dropped, dropped);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -26,7 +27,11 @@ class CellCopy final : public ExchangeCopy {
 
     const MerkleForest& forest() const override;
     bool list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) override;
-    Read read(std::string_view key, std::string& cell) override;
+    /// Of a large cell in pages the head: a busy one differs at each comparison, and by a few writes only.
+    Read read(std::string_view key, std::string& cell) override { return read(key, cell, most_whole()); }
+    Read read_whole(std::string_view key, std::string& cell) { return read(key, cell, UINT64_MAX); }
+    /// Whose cells merge() is given from here on: what stands behind a head is fetched from there.
+    void compare_with(NodeId peer) { peer_ = peer; }
     bool merge(std::string_view key, std::string_view cell) override;
     void fetch(std::span<const std::string_view> keys) override;
 
@@ -52,6 +57,21 @@ class CellCopy final : public ExchangeCopy {
 
   private:
     static Store* worker_store(WorkerCore& worker);
+    Read read(std::string_view key, std::string& cell, uint64_t most_weight);
+    /// The weight up to which an exchange carries a cell whole: 256 KB, as much as one of its pages.
+    uint64_t most_whole() { return cells_.cluster().least_paged * 128; }
+    /// A record's value, in memory or as it was read, and then where it lies. The shard is locked.
+    struct Found {
+        Read read = Read::absent;  // or damaged
+        std::string_view value = {};
+        LogAddress address = {};
+    };
+    Found find(SpaceId space, const KeyRef& key, ColdRecords::Need need);
+    /// The same of each page of a head, by number; nothing while some are on their way.
+    std::optional<std::vector<Found>> find_pages(const KeyRef& key, std::string_view head, ColdRecords::Need need);
+    Read make_whole(const KeyRef& key, std::string_view head, std::string& whole);
+    /// Into `out_`; nothing: later.
+    std::optional<Merged> join(const KeyRef& key, std::string_view local, const CellView& incoming, size_t& dropped);
     /// `leaf`: null for all.
     bool walk_locked(SlotId slot, const unsigned* leaf,
                      const std::function<void(std::string_view key, uint64_t digest)>& visit,
@@ -65,6 +85,8 @@ class CellCopy final : public ExchangeCopy {
     CellStore cells_;
     ColdRecords records_;
     SlotListings listings_;
+    NodeId peer_ = 0;
+    int64_t backlog_bytes_ = 0;  // as counted in the store's memory
     std::string out_;
 };
 

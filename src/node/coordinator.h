@@ -34,6 +34,7 @@
 #include "keyspace/cell_store.h"
 #include "keyspace/cluster_core.h"
 #include "node/gather.h"
+#include "node/reconciler.h"
 #include "stats/hedging.h"
 #include "bus/held_answers.h"
 #include "bus/op_table.h"
@@ -102,6 +103,8 @@ class Coordinator final : public BusUser {
     bool may_ask_others(const ClientCore& client, ShardId shard);
     /// The same for nobody's sake: a peer was told that the copy is damaged.
     void restore(const std::string& key);
+    /// A page of this key may be damaged: if so the other replicas' copy takes this one's place.
+    void check_pages(std::string_view key);
     /// The connection watches nothing any more, here or elsewhere.
     void end_watch(ClientCore& client);
 
@@ -206,6 +209,7 @@ class Coordinator final : public BusUser {
     int64_t request_timeout_ms() const;
     /// Any thread may read.
     RequestTimes& times() { return times_; }
+    Reconciler& reconciler() { return reconciler_; }
     Hedging& hedging() { return hedging_; }
     /// The link by which the answer came that an op is being given.
     uint64_t answering_link() const { return answering_link_; }
@@ -272,6 +276,9 @@ class Coordinator final : public BusUser {
     bool may_run_directly(ShardId shard, bool write);
     /// `epoch`: of its sender's ring.
     bool merge_directly(Link& link, uint64_t epoch, const KeyRef& first, const MergeMessage& message);
+    /// The same where deltas are among the changes.
+    bool take_deltas_directly(Link& link, uint64_t epoch, const KeyRef& first, const MergeMessage& message);
+    void acknowledge_merge(Link& link, uint64_t epoch, ShardId shard, const MergeMessage& message);
     /// What patches make of this node's cells, in `whole_`.
     enum class Patched : uint8_t { made, unlike, must_wait };
     Patched apply_directly(const KeyRef& first, std::string_view changes);
@@ -407,6 +414,7 @@ class Coordinator final : public BusUser {
     std::map<NodeId, uint64_t> told_doubts_;  // the last incarnation of each that others were told about
     uint64_t next_link_ = 1;
 
+    Reconciler reconciler_{*this};
     OpTable ops_;
     HeldAnswers held_;
     HeldAnswers held_syncs_;  // wait until what they depend on is synced, not only written
@@ -416,6 +424,7 @@ class Coordinator final : public BusUser {
     ForwardMessage forward_;  // the one being served
     std::vector<uint64_t> digests_;
     std::vector<CellView> incoming_;  // cells of the merge that is being served
+    std::vector<std::string_view> pairs_;  // ... with their keys, where some are deltas
     std::string whole_;               // ... where patches came in their place
 
     std::vector<uint64_t> open_links_;      // with something in their open frame

@@ -99,7 +99,9 @@ void Coordinator::replicate(ClientCore& client, SlotId slot, size_t mark, Lsn ls
         return times_.count(true, terms.level, 0);
     }
     const std::string& patched = worker_.run.patched_changes;
-    const bool patches = !patched.empty() && WriteGroup::takes_patches(*this, at);
+    const bool deltas = has_deltas(worker_.run.changes);
+    if (deltas) ClusterCounters::add(cluster_.counters.patches_sent, at.replicas.size() - 1);
+    const bool patches = !patched.empty() && !deltas && WriteGroup::takes_patches(*this, at);
     if (WriteGroup* const group = open_writes(at, terms, (patches ? patched : worker_.run.changes).size())) {
         const bool waits = !group->is_met_at_once();
         if (!waits) times_.count(true, terms.level, 0);

@@ -124,6 +124,7 @@ void Coordinator::serve_merge(Link& link, const BusFrameHead& head, const MergeM
         [this, answer, number = link.number, epoch = head.epoch, reason = message.reason](std::string_view reply) {
             const auto from = links_by_number_.find(number);
             if (from == links_by_number_.end()) return;
+            if (is_unlike(reply)) return answer(BusStatus::unlike);
             answer(is_error(reply) ? BusStatus::refused : verdict(*from->second, epoch, reason));
         });
 }
@@ -169,6 +170,7 @@ void Coordinator::serve_read(Link& link, const ReadMessage& message, const KeyRe
     words.insert(words.end(), message.keys.begin(), message.keys.end());
     BusExecutor& executor = executor_for(link, first.shard());
     if (executor.waiting_bytes() > kMostWaitingBytes) return answer("-ERR too much waits");
+    if (message.since) return executor.run(&kMissingCommand, {"missing", first.bytes, std::to_string(*message.since)}, {}, answer);
     executor.run(message.cells ? &kCellsCommand : &kDigestCommand, words, {}, answer);
 }
 
@@ -180,6 +182,13 @@ void Coordinator::restore(const std::string& key) {
     settings.read_level = static_cast<uint8_t>(Consistency::one);
     run_here(nullptr, {"exists", key}, settings,
              [this, key](std::string_view) { std::erase(restoring_, key); });
+}
+
+void Coordinator::check_pages(std::string_view key) {
+    if (restoring_.size() >= kMostRestoring || std::ranges::find(restoring_, key) != restoring_.end()) return;
+    restoring_.emplace_back(key);
+    run_here(&kRelogCommand, {"relog", key}, {},
+             [this, name = std::string(key)](std::string_view) { std::erase(restoring_, name); });
 }
 
 bool Coordinator::others_can_decide() const {
@@ -278,7 +287,7 @@ void Coordinator::serve_exchange(Link& link, const ExchangeMessage& message) {
     std::optional<std::string> bytes;
     // By a ring that is over another node may still be an owner, and push what was deleted long ago.
     if (topology_->ring->is_member(link.peer))
-        bytes = worker_.sync != nullptr ? worker_.sync->answer(message.least, message.bytes) : std::string();
+        bytes = worker_.sync != nullptr ? worker_.sync->answer(link.peer, message.least, message.bytes) : std::string();
     if (!bytes)
         reply.status = BusStatus::refused;
     else if (bytes->empty())

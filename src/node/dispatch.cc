@@ -56,14 +56,15 @@ Outcome start_fetch(WorkerCore& worker, ClientCore& client) {
 
 /// The command has met pages of a large value that are only on disk, and nothing has changed: it runs anew when
 /// they're here. False when they would need more memory than there may be.
-bool want_pages(WorkerCore& worker, ClientCore& client) {
+bool want_pages(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
     PageOverlay& pages = worker.run.pages;
     client.fetch.luck = pages.luck;
     client.fetch.count_miss();
     pages.drop();
     const auto wanted = std::exchange(pages.wanted, {});
     const int64_t most = worker.node.config.live.maxmemory_bytes.load(std::memory_order_relaxed);
-    if (most != 0 && client.fetch.page_bytes > static_cast<uint64_t>(most)) return false;
+    const bool is_bounded = most != 0 && (spec.flags & kInternal) == 0;  // repair has no other way
+    if (is_bounded && client.fetch.page_bytes > static_cast<uint64_t>(most)) return false;
     for (const PageOverlay::Wanted& page : wanted)
         client.fetch.want_key(page.db, {page.name, 0, page.slot}, page.address);
     return true;
@@ -347,13 +348,13 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
     } catch (const PageIsCold&) {
         run.news.take_back();
         client.reply.rewind(mark);
-        if (want_pages(worker, client)) return start_fetch(worker, client);
+        if (want_pages(worker, client, spec)) return start_fetch(worker, client);
         client.reply.error("OOM this command needs more of a value at once than 'maxmemory' allows");
     } catch (const PageIsDamaged&) {
         run.pages.drop();
         run.news.take_back();
         client.reply.rewind(mark);
-        client.reply.error(kDamagedPage);
+        refuse_for_damaged_page(worker, client);
     }
     const Lsn appended = commit(worker, client, command);
     if (__builtin_expect(run.news.any_wish(), 0))
@@ -548,7 +549,7 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
         pages.undo_step();
         worker.run.news.take_back();
         client.reply.rewind(mark);
-        client.reply.error(kDamagedPage);
+        refuse_for_damaged_page(worker, client);
     }
     pages.cold.read_in_place = read_in_place;
     queue_is_running = was_running;

@@ -11,6 +11,7 @@
 #include "keyspace/internal_commands.h"
 #include "node/node_core.h"
 #include "node/worker_core.h"
+#include "repl/paged_cell.h"
 #include "node/write_op.h"
 
 namespace torc {
@@ -42,6 +43,11 @@ bool Evictor::spares_what_stays() const {
 }
 
 EvictionChoice::Verdict Evictor::judge(SlotId slot, const Record& record) {
+    if (record.type() == kPageType) {
+        // Where keys go, their pages go with them.
+        const bool stays = !spares_what_stays() && may_take_of(shard_of(slot));
+        return {stays ? Fate::stays : Fate::unloads, false, kNoExpiry};
+    }
     const auto view = CellView::parse(record.value());
     if (!view) return {};
     if (!view->exists()) return {Fate::unloads, true, kNoExpiry};
@@ -54,7 +60,7 @@ EvictionChoice::Verdict Evictor::judge(SlotId slot, const Record& record) {
 
 void Evictor::take(SlotId, const Record& record) {
     const KeyRef key = make_key_ref(record.key(), worker_.node.store->hash_seed());
-    under_way_.begin(key.hash, allocation_size(record.allocated_size()));
+    under_way_.begin(key.hash, std::max(allocation_size(record.allocated_size()), cell_weight(record.value())));
     taken_.push_back({std::string(record.key()), eviction_mark(record), key.hash});
     worker_.host.post([] {});
 }

@@ -24,7 +24,9 @@ bool counts_own_copy(const CommandSpec& spec) {
 Fetched meet_damage(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
                     const ColdFetch::Key& key, const KeyRef& at) {
     if (holds_pages(key.db)) {
-        client.reply.error(kDamagedPage);
+        if (worker.coordinator != nullptr && (spec.flags & kInternal) == 0 && worker.coordinator->may_ask_others(client, at.shard()))
+            return Fetched::damaged;
+        refuse_for_damaged_page(worker, client);
         return Fetched::refused;
     }
     const bool others_have_it = worker.coordinator != nullptr && worker.coordinator->has_others(at.shard());
@@ -58,6 +60,13 @@ Fetched meet_damage(WorkerCore& worker, ClientCore& client, const CommandSpec& s
 }
 
 }  // namespace
+
+void refuse_for_damaged_page(WorkerCore& worker, ClientCore& client) {
+    client.reply.error(kDamagedPage);
+    if (worker.coordinator == nullptr) return;
+    for (const KeyRef& key : worker.run.known)
+        if (worker.coordinator->has_others(key.shard())) worker.coordinator->check_pages(key.bytes);
+}
 
 Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     const CommandSpec& spec = *command.spec;

@@ -12,7 +12,7 @@
 #include "node/node_faces.h"
 #include "node/shebang.h"
 #include "node/worker_core.h"
-#include "repl/cell.h"
+#include "repl/paged_cell.h"
 
 namespace torc {
 namespace {
@@ -285,7 +285,7 @@ bool fits_one_cell(const WorkerCore& worker, const CommandSpec& spec, std::strin
     if ((spec.flags & kDenyOom) == 0 || (spec.categories & kCollections) == 0) return true;
     for (const KeyRef& key : worker.run.known) {
         const Lookup found = worker.run.store.lookup(0, key);
-        if (found.state != Lookup::State::resident || found.record->value_size() <= kMostCollectionBytes) continue;
+        if (found.state != Lookup::State::resident || cell_weight(found.record->value()) <= kMostCollectionBytes) continue;
         if (CellView::of_valid(found.record->value()).type() == ValueType::string) continue;
         why = fmt::format("ERR a collection may not grow beyond {} MB on a cluster", kMostCollectionBytes >> 20);
         return false;

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "cluster/slots.h"
 #include "node/client_core.h"
 #include "node/coordinator.h"
 #include "keyspace/internal_commands.h"
+#include "repl/paged_cell.h"
 
 namespace torc {
 
@@ -12,6 +14,19 @@ namespace {
 
 constexpr int64_t kAllAliveNs = 500'000'000;
 constexpr std::string_view kDamaged = "-CORRUPT";
+
+/// Those that are well-formed.
+std::map<std::string_view, std::string_view> cells_by_key(std::string_view changes) {
+    std::map<std::string_view, std::string_view> cells;
+    while (const auto change = next_change(changes))
+        if (CellView::parse(change->cell)) cells.emplace(change->key, change->cell);
+    return cells;
+}
+
+std::string_view cell_in(const std::map<std::string_view, std::string_view>& cells, std::string_view key) {
+    const auto found = cells.find(key);
+    return found == cells.end() ? std::string_view() : found->second;
+}
 
 }  // namespace
 
@@ -111,10 +126,16 @@ bool JoinOp::on_read_reply(NodeId from, const ReadReply& reply) {
 
 void JoinOp::merge() {
     phase_ = Phase::merging;
+    has_fetched_ = fetch_failed_ = false;
     std::vector<std::string> words = {terms_.own_damaged ? "heal" : "join"};
     for (const Answer& answer : answers_) {
         std::string_view rest = answer.changes;
         while (const auto change = next_change(rest)) {
+            if (is_paged_cell(change->cell)) {
+                // What is damaged here goes before the elements have come.
+                if (terms_.own_damaged) coordinator_.cluster().unsettle(shard_of(key_slot(change->key)));
+                continue;
+            }
             words.emplace_back(change->key);
             words.emplace_back(change->cell);
         }
@@ -128,7 +149,7 @@ void JoinOp::merge() {
 void JoinOp::heal(std::vector<std::string> words) {
     const auto has = [](std::string_view changes, std::string_view key) {
         while (const auto change = next_change(changes))
-            if (change->key == key) return true;
+            if (change->key == key) return !is_paged_cell(change->cell);
         return false;
     };
     for (const std::string& key : keys_) {
@@ -174,27 +195,78 @@ void JoinOp::merged() {
                           [coordinator = &coordinator_, op = number, this](std::string_view mine) {
                               if (!coordinator->has(op)) return;
                               if (mine.starts_with(kDamaged) && !terms_.own_damaged) return ask_others();
-                              repair(raw_reply(mine).value_or(std::string_view()));
+                              const Cells cells = cells_by_key(raw_reply(mine).value_or(std::string_view()));
+                              if (std::exchange(has_fetched_, true) || !fetch_behind_heads(cells)) repair(cells);
                           });
 }
 
-void JoinOp::repair(std::string_view mine) {
-    phase_ = Phase::repairing;
-    bool waits = false;
-    for (Answer& answer : answers_) {
-        if (!quorum_.counted(answer.place) || answer.changes == mine || mine.empty()) continue;
-        ClusterCounters::add(coordinator_.cluster().counters.read_repairs);
-        answer.repairing = answer.waiting =
-            coordinator_.send(answer.node, MergeMessage{number, MergeReason::repair, mine});
-        waits |= answer.waiting;
+bool JoinOp::fetch_behind_heads(const Cells& mine) {
+    const auto fetched = [&coordinator = coordinator_, op = number, this](bool good) {
+        if (!coordinator.has(op)) return;
+        fetch_failed_ |= !good;
+        if (--fetching_ == 0) fetch_failed_ ? not_merged() : merged();
+    };
+    for (const Answer& answer : answers_) {
+        std::vector<std::string_view> keys;
+        for (std::string_view rest = answer.changes; const auto change = next_change(rest);)
+            if (is_paged_cell(change->cell) && CellView::parse(change->cell) &&
+                !has_all_of(cell_in(mine, change->key), change->cell))
+                keys.push_back(change->key);
+        if (keys.empty()) continue;
+        const bool has_begun = coordinator_.reconciler().reconcile(answer.node, keys, fetched);
+        fetching_ += has_begun ? 1 : 0;
+        fetch_failed_ |= !has_begun;
     }
-    if (!waits && finish(met())) coordinator_.remove(number);
+    if (fetching_ != 0 || !fetch_failed_) return fetching_ != 0;
+    not_merged();
+    return true;
 }
 
-bool JoinOp::on_ack(NodeId from, const AckMessage&) {
+void JoinOp::repair(const Cells& mine) {
+    phase_ = Phase::repairing;
+    for (Answer& answer : answers_)
+        if (quorum_.counted(answer.place)) repair(answer, mine);
+    if (std::ranges::none_of(answers_, &Answer::repairing) && finish(met())) coordinator_.remove(number);
+}
+
+void JoinOp::repair(Answer& answer, const Cells& mine) {
+    const Cells theirs = cells_by_key(answer.changes);
+    std::string changes;
+    for (const auto& [key, cell] : mine) {
+        const uint64_t from = cell_digest(cell_in(theirs, key)), to = cell_digest(cell);
+        if (from == to) continue;
+        if (is_paged_cell(cell)) {
+            answer.lacks_more |= !coordinator_.cluster().deltas.append_since(changes, shard_of(key_slot(key)), key, from, to);
+            answer.in_pages.emplace_back(key);
+        } else {
+            append_change(changes, key, cell);
+        }
+    }
+    if (changes.empty() && !answer.lacks_more) return;
+    ClusterCounters::add(coordinator_.cluster().counters.read_repairs);
+    answer.repairing = answer.waiting =
+        changes.empty() ? reconcile(answer) : coordinator_.send(answer.node, MergeMessage{number, MergeReason::repair, changes});
+}
+
+/// False when it can't be begun.
+bool JoinOp::reconcile(Answer& answer) {
+    const std::vector<std::string_view> keys(answer.in_pages.begin(), answer.in_pages.end());
+    const auto done = [&coordinator = coordinator_, op = number, this, &answer](bool) {
+        coordinator.step(op, [&](BusOp&) { return answer.repairing && repaired(answer); });
+    };
+    return coordinator_.reconciler().reconcile(answer.node, keys, done);
+}
+
+bool JoinOp::on_ack(NodeId from, const AckMessage& ack) {
     Answer* answer = answer_of(from);
     if (answer == nullptr || !answer->repairing) return false;
-    answer->repairing = answer->waiting = false;
+    if (ack.status == BusStatus::unlike) answer->in_pages = keys_;  // none of them was joined
+    if ((ack.status == BusStatus::unlike || answer->lacks_more) && reconcile(*answer)) return false;
+    return repaired(*answer);
+}
+
+bool JoinOp::repaired(Answer& answer) {
+    answer.repairing = answer.waiting = false;
     const bool waits = std::ranges::any_of(answers_, [](const Answer& a) { return a.repairing; });
     return !waits && finish(met());
 }
@@ -202,7 +274,7 @@ bool JoinOp::on_ack(NodeId from, const AckMessage&) {
 bool JoinOp::on_peer_lost(NodeId peer) {
     Answer* answer = answer_of(peer);
     if (answer == nullptr || !answer->waiting) return false;
-    if (phase_ == Phase::repairing) return on_ack(peer, {});
+    if (phase_ == Phase::repairing) return answer->repairing && repaired(*answer);
     ReadReply lost;
     lost.status = BusStatus::refused;
     return on_read_reply(peer, lost);

@@ -4,9 +4,12 @@
 //
 // Where this node's own copy of a key is damaged it counts for nothing: a quorum of the others is joined, or
 // all of them where they are fewer than that, and only what they have takes its place (CORRECTNESS 11).
+//
+// Of cells in pages only the heads are fetched: where they differ, the reconciler does the rest.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -54,6 +57,8 @@ class JoinOp final : public BusOp {
         bool waiting = false;
         bool repairing = false;
         std::string changes;
+        std::vector<std::string> in_pages = {};  // keys that it was sent deltas of, or is to be reconciled in
+        bool lacks_more = false;                 // than it was sent
     };
     Answer* answer_of(NodeId node);
     bool nobody_left() const;
@@ -68,7 +73,13 @@ class JoinOp final : public BusOp {
     void run(const CommandSpec* spec, const std::vector<std::string>& words, void (JoinOp::*then)());
     void merged();
     void not_merged();
-    void repair(std::string_view mine);
+    using Cells = std::map<std::string_view, std::string_view>;  // by key
+    /// False when there's nothing to be fetched.
+    bool fetch_behind_heads(const Cells& mine);
+    void repair(const Cells& mine);
+    void repair(Answer& answer, const Cells& mine);
+    bool reconcile(Answer& answer);
+    bool repaired(Answer& answer);
 
     Coordinator& coordinator_;
     const std::shared_ptr<ReplyQueue> client_;  // tells whether it's still there
@@ -81,6 +92,9 @@ class JoinOp final : public BusOp {
     Quorum quorum_;
     Phase phase_ = Phase::reading;
     std::vector<Answer> answers_;
+    bool has_fetched_ = false;  // what stands behind heads
+    unsigned fetching_ = 0;
+    bool fetch_failed_ = false;
 };
 
 }  // namespace torc

@@ -12,6 +12,7 @@
 #include "engine/compaction.h"
 #include "engine/manifest.h"
 #include "keyspace/cell_loader.h"
+#include "keyspace/cell_store.h"
 #include "control/cluster_settings.h"
 #include "control/control_plane.h"
 #include "node/coordinator.h"
@@ -333,7 +334,6 @@ int64_t NodeCore::scrub_step() {
 }
 
 void NodeCore::restore_rotten(const std::string& key) {
-    if (cluster == nullptr) return;
     std::lock_guard guard(workers_mutex);
     if (workers.empty()) return;
     WorkerCore* const worker = workers.front();
@@ -359,7 +359,10 @@ Result<void> Node::load() {
                                                       core_->environment.clock);
     core_->scrubber = std::make_unique<Scrubber>(
         core_->store->segments(), *core_->live_index, core_->environment.clock,
-        [core = core_.get()](DbId, const std::string& key) { core->restore_rotten(key); });
+        [core = core_.get()](SpaceId db, SlotId slot, const std::string& name) {
+            if (core->cluster == nullptr) return;
+            if (const auto key = holds_pages(db) ? key_of_page(*core->store, slot, name) : name) core->restore_rotten(*key);
+        });
     core_->loaded_keys = report->keys;
     if (core_->cluster != nullptr) {
         const auto cells = load_cells(*core_->store, *core_->cluster, core_->environment.clock.wall_ms());

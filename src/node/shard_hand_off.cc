@@ -105,7 +105,7 @@ class ShardSync::HandOffOp final : public BusOp {
         while (read_ < keys_.size() && !later) {
             if (changes_.size() >= kHandOffBytes) keys_.resize(read_);
             if (read_ == keys_.size()) break;
-            const ExchangeCopy::Read read = sync_.copy_.read(keys_[read_].name, cell);
+            const ExchangeCopy::Read read = sync_.copy_.read_whole(keys_[read_].name, cell);
             later = read == ExchangeCopy::Read::later;
             if (read == ExchangeCopy::Read::absent)
                 keys_.erase(keys_.begin() + static_cast<ptrdiff_t>(read_));

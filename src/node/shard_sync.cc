@@ -35,6 +35,7 @@ class ShardSync::ExchangeOp final : public BusOp {
 
     /// True when it's over.
     bool advance() {
+        sync_.copy_.compare_with(peer_);
         for (;;) {
             switch (exchange_.step()) {
                 case Exchange::State::request: {
@@ -124,9 +125,10 @@ ShardSync::ShardSync(Coordinator& coordinator)
 
 ShardSync::~ShardSync() = default;
 
-std::optional<std::string> ShardSync::answer(Copies least, std::string_view request) {
+std::optional<std::string> ShardSync::answer(NodeId peer, Copies least, std::string_view request) {
     if (worker_.node.loading.load()) return std::string();
     worker_.locks.release();
+    copy_.compare_with(peer);
     SharedCopy shared(copy_, cluster_, least);
     return answer_exchange(shared, request);
 }

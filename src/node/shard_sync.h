@@ -41,7 +41,7 @@ class ShardSync {
 
     void on_timer();
     /// The responder's side of an exchange (answer_exchange()).
-    std::optional<std::string> answer(Copies least, std::string_view request);
+    std::optional<std::string> answer(NodeId peer, Copies least, std::string_view request);
 
     /// A key whose context has grown long was written.
     void want_trim(std::string key) { trimmer_.want(std::move(key)); }

@@ -8,6 +8,7 @@
 #include "node/cluster_client.h"
 #include "node/coordinator.h"
 #include "node/worker_core.h"
+#include "repl/cell_delta.h"
 
 namespace torc {
 
@@ -121,12 +122,38 @@ void WriteOp::send_again() {
                 coordinator_.send(target.node, MergeMessage{number, MergeReason::write, changes_});
 }
 
-/// It was sent a patch, and its copy isn't the one that this is of. Not after a pause, as send_again().
+/// Its copy wasn't the one that a patch or a delta was made of. Not after a pause, as send_again().
 void WriteOp::send_whole(Target& target) {
-    ClusterCounters::add(coordinator_.cluster().counters.patches_unlike);
     if (!answered_ && begun_.pauses != coordinator_.pauses()) return;
     target.waiting = coordinator_.send(target.node, MergeMessage{number, MergeReason::write, changes_});
     if (!target.waiting) find_stand_in(target.place);
+}
+
+/// It gets what it lacks, and then this write once more: only that is acknowledged.
+void WriteOp::reconcile(Target& target) {
+    constexpr uint8_t kMostTries = 3;
+    std::vector<std::string_view> keys;
+    for (std::string_view rest = changes_; const auto change = next_change(rest);)
+        if (is_delta(change->cell) && (keys.empty() || keys.back() != change->key)) keys.push_back(change->key);
+    const auto done = [&coordinator = coordinator_, op = number, this, node = target.node](bool good) {
+        coordinator.step(op, [&](BusOp&) { return on_reconciled(node, good); });
+    };
+    target.waiting = target.reconciled < kMostTries && coordinator_.reconciler().reconcile(target.node, keys, done);
+    if (target.waiting)
+        ++target.reconciled;
+    else if (!answered_)
+        find_stand_in(target.place);
+}
+
+bool WriteOp::on_reconciled(NodeId node, bool good) {
+    const auto target = std::ranges::find(targets_, node, &Target::node);
+    if (target == targets_.end() || !target->waiting) return false;
+    target->waiting = false;
+    if (good)
+        send_whole(*target);
+    else if (!answered_)
+        find_stand_in(target->place);
+    return over();
 }
 
 bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
@@ -148,7 +175,10 @@ bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
         settle_if_met();
     } else if (ack.status == BusStatus::elsewhere) {
         ring_is_old_ = true;
+    } else if (ack.status == BusStatus::unlike && has_deltas(changes_)) {
+        reconcile(*target);
     } else if (ack.status == BusStatus::unlike) {
+        ClusterCounters::add(coordinator_.cluster().counters.patches_unlike);
         send_whole(*target);
     } else if (ack.status != BusStatus::doubted && !answered_) {
         // Who has yet to hear that this node knows is sent it again, by send_again().

@@ -60,11 +60,14 @@ class WriteOp final : public BusOp {
         size_t place = 0;  // of the replica in the plan; a stand-in counts for it
         bool stand_in = false;
         bool waiting = false;
+        uint8_t reconciled = 0;  // so often
     };
     void send_to(NodeId node, size_t place, bool stand_in);
     void find_stand_in(size_t place);
     void send_again();
     void send_whole(Target& target);
+    void reconcile(Target& target);
+    bool on_reconciled(NodeId node, bool good);
     void settle_if_met();
     bool over();
     /// Since it was sent the ring has changed: acknowledgements have to be counted by the present one.

@@ -96,6 +96,7 @@ bool CellView::read_collections(const Cell& cell) {
 
 bool CellView::is_sound() const {
     if (collections_ == 0) return true;
+    if (is_paged_cell(bytes_)) return false;
     if (const auto cell = read_collected(bytes_)) return is_sound_collection(cell->collection);
     return std::ranges::all_of(decode_valid_cell(bytes_).collections, is_sound_collection);
 }
@@ -143,7 +144,7 @@ Stamp CellView::newest() const {
 }
 
 uint64_t CellView::digest() const {
-    const uint64_t form = static_cast<uint8_t>(bytes_[0]) & ~kCellOwn;
+    const uint64_t form = static_cast<uint8_t>(bytes_[0]) & ~(collections_ == 0 ? kCellOwn : kCellOwn | kCellPaged);
     return hash64(bytes_.substr(1, head_size_ - 1), form) ^ collections_;
 }
 

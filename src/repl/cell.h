@@ -57,7 +57,7 @@ class CellView {
     /// Of bytes that were validated before, or are of our own making.
     static CellView of_valid(std::string_view bytes);
     std::string_view bytes() const { return bytes_; }
-    /// Validates the elements of collections as well: for a peer's bytes.
+    /// Validates the elements of collections as well: for a peer's bytes. A head (paged_cell.h) has none, and isn't.
     bool is_sound() const;
 
     /// Expiry not looked at: the caller compares expire_at_ms() with the time.

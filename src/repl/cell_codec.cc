@@ -133,12 +133,14 @@ bool read_collections(ByteReader& from, Cell& cell) {
 }
 
 std::optional<Cell> decode_general(std::string_view bytes) {
+    const std::string_view paged_tail = take_paged_tail(bytes);
     ByteReader from(bytes);
     const auto first = from.fixed<uint8_t>();
-    const unsigned form = first & ~(kCellOwn | kCellHasFloor);
+    const unsigned form = first & ~(kCellOwn | kCellHasFloor | (paged_tail.empty() ? 0 : kCellPaged));
     if (form != kGeneralForm && form != kCollectedForm) return std::nullopt;
     Cell cell;
     cell.own = (first & kCellOwn) != 0;
+    cell.paged_tail = paged_tail;
     if ((first & kCellHasFloor) != 0) {
         cell.floor = from.fixed<uint64_t>();
         if (cell.floor == 0) return std::nullopt;
@@ -292,6 +294,9 @@ void encode_cell(std::string& out, const Cell& cell) {
         append_varint(out, collection.size());
         out += collection;
     }
+    if (cell.collections.empty() || cell.paged_tail.empty()) return;
+    out[0] = static_cast<char>(out[0] | kCellPaged);
+    out += cell.paged_tail;
 }
 
 }  // namespace torc

@@ -21,13 +21,14 @@
 
 #include "base/coding.h"
 #include "base/types.h"
+#include "engine/pages.h"
 #include "repl/dot.h"
 #include "repl/varint.h"
 
 namespace torc {
 
-// Byte 0: the form in the upper half, flags below. Flags 2 and 4 belong to the plain form only, 8 to the
-// general one.
+// Byte 0: the form in the upper half, flags below. Flags 2 and 4 belong to the plain form, 8 to the
+// others; in the collected one 2 says that it's in pages.
 inline constexpr uint8_t kPlainForm = 0x10;
 inline constexpr uint8_t kGeneralForm = 0x20;
 inline constexpr uint8_t kCollectedForm = 0x30;
@@ -35,6 +36,8 @@ inline constexpr uint8_t kCellOwn = 0x01;
 inline constexpr uint8_t kCellExpires = 0x02;        // 8 bytes: the time
 inline constexpr uint8_t kCellExpiryChanged = 0x04;  // 8 bytes: the stamp of the EXPIRE or PERSIST
 inline constexpr uint8_t kCellHasFloor = 0x08;       // 8 bytes: the context's floor
+inline constexpr uint8_t kCellPaged = 0x02;          // at the end: paged_cell.h
+inline constexpr size_t kPagedTailSize = 20;
 
 /// Most cells have one or two of each part: no allocation up to there.
 template <class T, size_t N>
@@ -86,12 +89,19 @@ struct Cell {
     TotalList totals;
     Few<Sibling, 1> siblings;
     Few<ExpirySibling, 2> expiries;
-    std::vector<std::string_view> collections;  // by type; bytes of somebody else's
+    Few<std::string_view, 1> collections;  // by type; bytes of somebody else's
+    std::string_view paged_tail;           // of a head; goes with its collection
     size_t head_size = 0;  // where the values begin; set by decoding
 };
 
 inline bool has_own_flag(std::string_view cell) {
     return !cell.empty() && (static_cast<uint8_t>(cell[0]) & kCellOwn) != 0;
+}
+/// Cuts it off a head; empty for any other cell.
+inline std::string_view take_paged_tail(std::string_view& cell) {
+    if (!is_paged_cell(cell) || cell.size() <= kPagedTailSize) return {};
+    cell.remove_suffix(kPagedTailSize);
+    return {cell.data() + cell.size(), kPagedTailSize};
 }
 void set_own_flag(std::string& cell, bool own);
 

@@ -68,7 +68,7 @@ class Comparable {
 }  // namespace
 
 bool append_patch(std::string& to, std::string_view before, std::string_view after) {
-    if (before.empty()) return false;
+    if (before.empty() || is_paged_cell(before)) return false;
     const size_t begin = to.size();
     const ChangeShape shape = has_collections(after) ? ChangeShape::many_places : ChangeShape::one_place;
     to += static_cast<char>(kPatchForm);

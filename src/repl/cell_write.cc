@@ -1,5 +1,7 @@
 // Own writes. Which (actor, birth) a write belongs to is CORRECTNESS rule 1: the present one of this copy
 // when the copy says that it may be continued, otherwise a new one that begins with this write.
+#include "repl/cell_write.h"
+
 #include <algorithm>
 
 #include "base/check.h"
@@ -12,14 +14,11 @@
 #include "types/hash_value.h"
 
 namespace torc {
-namespace {
 
-/// Times before 1970 have passed whatever they are.
 int64_t stored_expiry(int64_t at_ms) {
     return at_ms == kNoExpiry ? kNoExpiry : std::clamp<int64_t>(at_ms, 0, INT64_MAX - 1);
 }
 
-/// Extends the cell's context by a new dot.
 Dot issue_dot(Cell& cell, WriteStamp stamp) {
     Dot* present = nullptr;
     if (cell.own) {
@@ -39,6 +38,8 @@ Dot issue_dot(Cell& cell, WriteStamp stamp) {
     cell.context.insert(std::ranges::lower_bound(cell.context, dot, entry_before), dot);
     return dot;
 }
+
+namespace {
 
 void insert_sibling(Cell& cell, Sibling sibling) {
     const auto at = std::ranges::lower_bound(cell.siblings, sibling.dot, {}, &Sibling::dot);
@@ -120,6 +121,13 @@ bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueT
 
 }  // namespace
 
+void cover_all_but_collection(Cell& cell, const Dot& dot, int64_t expire_at_ms) {
+    forget_strings(cell, dot);
+    if (!cell.expiries.empty() && effective_expiry(cell) == expire_at_ms) return;
+    cell.expiries.clear();
+    cell.expiries.push_back({dot, expire_at_ms});
+}
+
 void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
                  int64_t expire_at_ms) {
     const int64_t at_ms = stored_expiry(expire_at_ms);
@@ -156,11 +164,8 @@ void write_record(std::string& out, std::string_view old, WriteStamp stamp, Valu
     std::string collection;
     write_collection(collection, before, type, record, dot, incremented);
     cell.collections = {collection};
-    forget_strings(cell, dot);
-    if (before.empty() || cell.expiries.empty() || effective_expiry(cell) != at_ms) {
-        cell.expiries.clear();
-        cell.expiries.push_back({dot, at_ms});
-    }
+    if (before.empty()) cell.expiries.clear();
+    cover_all_but_collection(cell, dot, at_ms);
     encode_cell(out, cell);
 }
 

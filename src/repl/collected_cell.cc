@@ -63,7 +63,8 @@ CollectionHead CollectedCell::head() const {
 }
 
 std::optional<CollectedCell> read_collected(std::string_view bytes) {
-    if (bytes.empty() || (static_cast<uint8_t>(bytes[0]) & ~kCellOwn) != kCollectedForm) return std::nullopt;
+    const int flags = take_paged_tail(bytes).empty() ? kCellOwn : kCellOwn | kCellPaged;
+    if (bytes.empty() || (static_cast<uint8_t>(bytes[0]) & ~flags) != kCollectedForm) return std::nullopt;
     std::optional<CollectedCell> cell(std::in_place);
     cell->own = has_own_flag(bytes);
     ByteReader from(bytes.substr(1));

@@ -51,42 +51,6 @@ class Writers {
     size_t last_ = 0;
 };
 
-void append_text(std::string& to, std::string_view text) {
-    append_varint(to, text.size());
-    to += text;
-}
-
-void append_collection(std::string& out, ValueType type, std::span<const Atom> shown,
-                       std::span<const Atom> beside, std::string_view record) {
-    Writers writers;
-    uint64_t sum = 0;
-    for (const auto atoms : {shown, beside})
-        for (const Atom& atom : atoms) {
-            if (atom.role == Atom::Role::total) continue;
-            writers.add(atom.dot);
-            sum ^= sum_of(atom);
-        }
-    std::string dots, others;
-    dots.reserve(shown.size() * 8);
-    int64_t place = 0;
-    for (const Atom& atom : shown) {
-        append_write(dots, writers.index_of(atom.dot), atom);
-        if (type == ValueType::list) append_place(dots, atom.place, std::exchange(place, atom.place));
-    }
-    for (const Atom& atom : beside) append_beside(others, writers.index_of(atom.dot), atom);
-    const std::string_view all_dots = dots;
-    append_frame(out, {type, sum, writers.all(), shown.size(), beside.size(), others, record},
-                 {&all_dots, 1});
-}
-
-std::string_view read_text(ByteReader& from) {
-    return from.bytes(from.varint());
-}
-
-bool is_part(const Atom& atom) {
-    return atom.role == Atom::Role::stored || atom.role == Atom::Role::added;
-}
-
 /// A collection taken apart. Of no bytes: an empty one.
 struct Atoms {
     CollectionHead head;
@@ -100,36 +64,8 @@ struct Atoms {
         TORC_CHECK(found.has_value());
         head = *std::move(found);
         elements = Elements(head.type, head.record);
-        read_shown();
-        sound = read_beside(head, beside) && sound;
-    }
-
-    /// What was stored as this element, and what was added to it since, the oldest first.
-    std::vector<Atom> parts_of(std::string_view name) const {
-        std::vector<Atom> parts;
-        for (const auto* atoms : {&shown, &beside})
-            for (const Atom& atom : *atoms)
-                if (atom.element.name == name && is_part(atom)) parts.push_back(atom);
-        std::ranges::sort(parts, [](const Atom& a, const Atom& b) {
-            return std::tie(a.role, a.dot.stamp, a.dot.actor, a.dot.birth) <
-                   std::tie(b.role, b.dot.stamp, b.dot.actor, b.dot.birth);
-        });
-        return parts;
-    }
-
-  private:
-    void read_shown() {
-        ByteReader from(head.dots);
-        shown.reserve(elements.size());
-        int64_t place = 0;
-        uint64_t writer = 0;
-        for (const Element& element : elements.all()) {
-            Atom atom{element, {}};
-            read_write(from, head.writers, writer, atom);
-            if (atom.role == Atom::Role::beaten) from.fail();
-            if (head.type == ValueType::list) atom.place = place = read_place(from, place);
-            shown.push_back(atom);
-        }
+        shown = read_shown(head, elements.all());
+        sound = read_beside(head, beside);
     }
 };
 
@@ -185,9 +121,11 @@ void divide_incremented(const Atoms& before, ValueType type, std::string_view na
                         std::vector<Atom>& shown, std::vector<Atom>& beside, Texts& texts) {
     const auto now = std::ranges::find(shown, name, [](const Atom& atom) { return atom.element.name; });
     if (now == shown.end() || now->dot != dot) return;  // it is as it was
-    const std::vector<Atom> parts = count_increment(type, before.parts_of(name), now->element, dot, texts);
-    now->role = parts.size() == 1 ? parts.front().role : Atom::Role::total;
-    if (parts.size() > 1) beside.insert(beside.end(), parts.begin(), parts.end());
+    std::vector<Atom> of_name;
+    for (const auto* atoms : {&before.shown, &before.beside})
+        std::ranges::copy_if(*atoms, std::back_inserter(of_name),
+                             [&](const Atom& atom) { return atom.element.name == name; });
+    count_increment(type, std::move(of_name), *now, beside, texts);
 }
 
 // ---- a merge
@@ -307,6 +245,45 @@ std::vector<Atom> as_in_record(ValueType type, std::string_view record, std::vec
 
 }  // namespace
 
+void append_collection(std::string& out, ValueType type, std::span<const Atom> shown,
+                       std::span<const Atom> beside, std::string_view record) {
+    Writers writers;
+    uint64_t sum = 0;
+    for (const auto atoms : {shown, beside})
+        for (const Atom& atom : atoms) {
+            if (atom.role == Atom::Role::total) continue;
+            writers.add(atom.dot);
+            sum ^= sum_of(atom);
+        }
+    std::string dots, others;
+    dots.reserve(shown.size() * 8);
+    int64_t place = 0;
+    for (const Atom& atom : shown) {
+        append_write(dots, writers.index_of(atom.dot), atom);
+        if (type == ValueType::list) append_place(dots, atom.place, std::exchange(place, atom.place));
+    }
+    for (const Atom& atom : beside) append_beside(others, writers.index_of(atom.dot), atom);
+    const std::string_view all_dots = dots;
+    append_frame(out, {type, sum, writers.all(), shown.size(), beside.size(), others, record},
+                 {&all_dots, 1});
+}
+
+std::vector<Atom> read_shown(const CollectionHead& head, std::span<const Element> elements) {
+    ByteReader from(head.dots);
+    std::vector<Atom> shown;
+    shown.reserve(elements.size());
+    int64_t place = 0;
+    uint64_t writer = 0;
+    for (const Element& element : elements) {
+        Atom atom{element, {}};
+        read_write(from, head.writers, writer, atom);
+        if (atom.role == Atom::Role::beaten) from.fail();
+        if (head.type == ValueType::list) atom.place = place = read_place(from, place);
+        shown.push_back(atom);
+    }
+    return shown;
+}
+
 void append_frame(std::string& out, const CollectionFrame& frame, std::span<const std::string_view> dots) {
     size_t size = 0;
     for (const std::string_view part : dots) size += part.size();
@@ -347,9 +324,9 @@ std::optional<CollectionHead> read_collection(std::string_view bytes) {
         head.writers.push_back(writer);
     }
     head.elements = from.varint();
-    head.dots = read_text(from);
+    head.dots = from.text();
     head.beside = from.varint();
-    head.beside_bytes = read_text(from);
+    head.beside_bytes = from.text();
     head.record = from.bytes(from.left());
     if (!from.ok() || head.record.empty() || head.elements > head.dots.size()) return std::nullopt;
     return head;
@@ -404,18 +381,20 @@ void append_beside(std::string& to, size_t writer, const Atom& atom) {
     append_le(to, atom.element.number);
 }
 
+Atom read_one_beside(ByteReader& from, std::span<const Dot> writers) {
+    Atom atom;
+    uint64_t writer = 0;
+    read_write(from, writers, writer, atom);
+    if (atom.role == Atom::Role::total) from.fail();
+    atom.element.name = from.text();
+    atom.element.value = from.text();
+    atom.element.number = from.fixed<uint64_t>();
+    return atom;
+}
+
 bool read_beside(const CollectionHead& head, std::vector<Atom>& into) {
     ByteReader from(head.beside_bytes);
-    for (size_t i = 0; i < head.beside && from.ok(); ++i) {
-        Atom atom;
-        uint64_t writer = 0;
-        read_write(from, head.writers, writer, atom);
-        if (atom.role == Atom::Role::total) from.fail();
-        atom.element.name = read_text(from);
-        atom.element.value = read_text(from);
-        atom.element.number = from.fixed<uint64_t>();
-        into.push_back(atom);
-    }
+    for (size_t i = 0; i < head.beside && from.ok(); ++i) into.push_back(read_one_beside(from, head.writers));
     return from.ok() && from.left() == 0;
 }
 

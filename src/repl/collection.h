@@ -46,6 +46,11 @@ struct Atom {
     Role role = Role::stored;
 };
 
+/// Does it count for what its element shows?
+inline bool is_part(const Atom& atom) {
+    return atom.role == Atom::Role::stored || atom.role == Atom::Role::added;
+}
+
 /// What is found without looking at the elements.
 struct CollectionHead {
     ValueType type = ValueType::list;

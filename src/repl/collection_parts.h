@@ -1,4 +1,4 @@
-// The bytes of a collection's parts, for those who read and write them (collection.cc, collection_edit.cc).
+// The bytes of a collection's parts, for those who read and write them.
 #pragma once
 
 #include <bit>
@@ -45,6 +45,9 @@ inline void read_write(ByteReader& from, std::span<const Dot> writers, uint64_t&
 
 /// One that stands beside the record. `writer`: as for append_write().
 void append_beside(std::string& to, size_t writer, const Atom& atom);
+Atom read_one_beside(ByteReader& from, std::span<const Dot> writers);
+/// `elements`: of the record.
+std::vector<Atom> read_shown(const CollectionHead& head, std::span<const Element> elements);
 /// What stands beside the record. False when it's malformed.
 bool read_beside(const CollectionHead& head, std::vector<Atom>& into);
 
@@ -67,6 +70,9 @@ struct CollectionFrame {
 /// write_collection() without edit_collection(): takes all of it apart.
 void write_whole_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
                             const Dot& dot, const Incremented& incremented = {});
+/// `shown`: in the order of the record.
+void append_collection(std::string& out, ValueType type, std::span<const Atom> shown,
+                       std::span<const Atom> beside, std::string_view record);
 /// `dots`: one behind the other.
 void append_frame(std::string& out, const CollectionFrame& frame, std::span<const std::string_view> dots);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <tuple>
 #include <utility>
 
 #include "repl/decimal.h"
@@ -57,15 +58,9 @@ std::optional<Element> missing_amount(std::span<const Atom> others, const Elemen
     return missing;
 }
 
-}  // namespace
-
-std::optional<Element> add_up(ValueType type, std::span<const Atom> parts, Texts& texts) {
-    return type == ValueType::zset ? add_up_numbers<MemberScore>(parts, texts)
-                                   : add_up_numbers<FieldNumber>(parts, texts);
-}
-
-std::vector<Atom> count_increment(ValueType type, std::vector<Atom> parts, const Element& now, const Dot& dot,
-                                  Texts& texts) {
+/// `parts`: as add_up() takes them.
+std::vector<Atom> raise_own_part(ValueType type, std::vector<Atom> parts, const Element& now, const Dot& dot,
+                                 Texts& texts) {
     const auto is_own = [&](const Atom& part) { return same_entry(part.dot, dot); };
     const auto own = std::ranges::find_if(parts, is_own);
     Atom raised{now, dot, 0, own == parts.end() ? Atom::Role::added : own->role};
@@ -83,6 +78,24 @@ std::vector<Atom> count_increment(ValueType type, std::vector<Atom> parts, const
     }
     if (add_up(type, parts, texts) != now) return {{now, dot}};
     return parts;
+}
+
+}  // namespace
+
+std::optional<Element> add_up(ValueType type, std::span<const Atom> parts, Texts& texts) {
+    return type == ValueType::zset ? add_up_numbers<MemberScore>(parts, texts)
+                                   : add_up_numbers<FieldNumber>(parts, texts);
+}
+
+void count_increment(ValueType type, std::vector<Atom> before, Atom& shown, std::vector<Atom>& beside,
+                     Texts& texts) {
+    std::erase_if(before, [](const Atom& atom) { return !is_part(atom); });
+    std::ranges::sort(before, {}, [](const Atom& atom) {
+        return std::tie(atom.role, atom.dot.stamp, atom.dot.actor, atom.dot.birth);
+    });
+    const std::vector<Atom> parts = raise_own_part(type, std::move(before), shown.element, shown.dot, texts);
+    shown.role = parts.size() == 1 ? parts.front().role : Atom::Role::total;
+    if (parts.size() > 1) beside.insert(beside.end(), parts.begin(), parts.end());
 }
 
 }  // namespace torc

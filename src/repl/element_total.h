@@ -24,9 +24,10 @@ using Texts = std::forward_list<std::string>;
 /// where one of them is no number.
 std::optional<Element> add_up(ValueType type, std::span<const Atom> parts, Texts& texts);
 
-/// The parts after an increment by the writer of `dot`, which knew all of `parts` (none: the element is new)
-/// and made `now` of them. Where the parts can't say `now` to the last digit it's one stored value.
-std::vector<Atom> count_increment(ValueType type, std::vector<Atom> parts, const Element& now, const Dot& dot,
-                                  Texts& texts);
+/// An increment has made `shown` of the atoms that the element had `before` (none: it's new). Gives it its
+/// role, and appends its parts to `beside` where there are several. Where parts can't say it to the last
+/// digit it's one stored value.
+void count_increment(ValueType type, std::vector<Atom> before, Atom& shown, std::vector<Atom>& beside,
+                     Texts& texts);
 
 }  // namespace torc

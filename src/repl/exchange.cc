@@ -7,6 +7,7 @@
 #include <deque>
 #include <utility>
 
+#include "repl/cell.h"
 #include "repl/exchange_message.h"
 #include "repl/key_range.h"
 
@@ -14,6 +15,13 @@ namespace torc {
 namespace {
 
 constexpr size_t kFetchedAhead = 256;  // keys
+
+/// Two copies of a collection may have their elements in different orders.
+bool are_alike(std::string_view one, std::string_view other) {
+    if (one == other) return true;
+    const auto first = CellView::parse(one), second = CellView::parse(other);
+    return first && second && first->digest() == second->digest();
+}
 
 }  // namespace
 
@@ -293,7 +301,7 @@ bool Exchange::Impl::join_arrived() {
         std::string now;
         const ExchangeCopy::Read read = copy.read(item.key, now);
         if (read == ExchangeCopy::Read::later) return false;
-        if (read == ExchangeCopy::Read::found && now != item.cell) to_push.push_back(std::move(item.key));
+        if (read == ExchangeCopy::Read::found && !are_alike(now, item.cell)) to_push.push_back(std::move(item.key));
     }
     return true;
 }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "base/rng.h"
-
 namespace torc {
 namespace {
 
@@ -46,24 +44,33 @@ std::vector<const Atom*> find_kept(std::span<const Atom> before, std::span<const
     return kept;
 }
 
-/// New places for the elements [first, end) between two that stay. False when there's no room. Each is drawn
-/// by its write from half of the room that it has, so that racing writers seldom take the same one: nothing
-/// could go between them.
+/// New places for the elements [first, end) between two that stay. False when there's no room.
 bool place_between(std::span<Atom> atoms, size_t first, size_t end, Rng& draw) {
-    const bool has_before = first != 0, has_behind = end != atoms.size();
-    const auto count = static_cast<int64_t>(end - first);
-    int64_t from = has_before   ? atoms[first - 1].place
-                   : has_behind ? atoms[end].place - kGap * (count + 1)
-                                : 0;
-    int64_t step = kGap;
-    if (has_before && has_behind) step = (atoms[end].place - from) / (count + 1);
-    if (step < 2 || from < -kFarthest || from > kFarthest) return false;
-    for (size_t i = first; i < end; ++i, from += step)
-        atoms[i].place = from + step / 2 + static_cast<int64_t>(draw.below(static_cast<uint64_t>(step / 2)));
+    PlaceRoom room(first == 0 ? std::nullopt : std::optional(atoms[first - 1].place),
+                   end == atoms.size() ? std::nullopt : std::optional(atoms[end].place), end - first);
+    if (!room.is_enough()) return false;
+    for (size_t i = first; i < end; ++i) atoms[i].place = room.next(draw);
     return true;
 }
 
 }  // namespace
+
+PlaceRoom::PlaceRoom(std::optional<int64_t> before, std::optional<int64_t> behind, size_t count) {
+    const auto is_near = [](std::optional<int64_t> place) {
+        return !place || (*place >= -kFarthest && *place <= kFarthest);
+    };
+    if (!is_near(before) || !is_near(behind)) return;
+    const auto gaps = static_cast<int64_t>(count + 1);
+    from_ = before.value_or(behind ? *behind - kGap * gaps : 0);
+    step_ = before && behind ? (*behind - from_) / gaps : kGap;
+}
+
+int64_t PlaceRoom::next(Rng& draw) {
+    const int64_t place =
+        from_ + step_ / 2 + static_cast<int64_t>(draw.below(static_cast<uint64_t>(step_ / 2)));
+    from_ += step_;
+    return place;
+}
 
 std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const Element> now, const Dot& dot) {
     const std::vector<const Atom*> kept = find_kept(before, now);
@@ -72,7 +79,7 @@ std::vector<Atom> place_elements(std::span<const Atom> before, std::span<const E
     for (size_t i = 0; i < now.size(); ++i)
         atoms.push_back(kept[i] != nullptr ? Atom{now[i], kept[i]->dot, kept[i]->place}
                                            : Atom{now[i], dot, 0});
-    Rng draw(dot.actor + dot.stamp * 0x9e3779b97f4a7c15ULL);
+    Rng draw = places_drawn_by(dot);
     for (size_t first = 0; first < atoms.size(); ++first) {
         if (kept[first] != nullptr) continue;
         size_t end = first + 1;

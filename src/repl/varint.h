@@ -24,6 +24,12 @@ inline void append_wide_varint(std::string& to, Wide value) {
     append_any_varint(to, value);
 }
 
+/// Its length, then its bytes.
+inline void append_text(std::string& to, std::string_view text) {
+    append_varint(to, text.size());
+    to += text;
+}
+
 /// Small either side of zero.
 inline Wide zigzag(__int128 value) {
     return (static_cast<Wide>(value) << 1) ^ static_cast<Wide>(value >> 127);
@@ -61,6 +67,7 @@ class ByteReader {
     }
 
     uint64_t varint() { return read<uint64_t>(); }
+    std::string_view text() { return bytes(varint()); }
     Wide wide_varint() { return read<Wide>(); }
 
   private:

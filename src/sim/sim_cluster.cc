@@ -120,6 +120,11 @@ Result<void> SimCluster::start(unsigned index) {
         return started;
     }
     machine.id = machine.process->identity().id;
+    if (options_.varies_paging) {
+        constexpr std::array<uint64_t, 4> kLeastPaged = {0, 0, 200, 2048};  // always, from a few elements on, seldom
+        ClusterCore& core = machine.process->cluster();
+        core.least_paged = kLeastPaged[core.actor % kLeastPaged.size()];
+    }
     say(fmt::format("machine {} starts: node {:.8} actor {:016x}", index, node_name(machine.id),
                     machine.process->cluster().actor));
     if (net.watcher != nullptr) net.watcher->on_start(index);

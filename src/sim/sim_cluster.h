@@ -55,6 +55,8 @@ class SimCluster {
         /// That run commands, of each node. With several, links are dialled again as slowly as by the server.
         unsigned threads = 1;
         bool one_coordinator = false;  // of a ring in which every node holds everything
+        /// Each start of a node decides anew whether it keeps even small collections in pages.
+        bool varies_paging = true;
     };
     explicit SimCluster(const Options& options);
     ~SimCluster();

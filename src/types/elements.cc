@@ -32,6 +32,24 @@ StreamId id_at(const char* from) {
     return {__builtin_bswap64(load_le<uint64_t>(from)), __builtin_bswap64(load_le<uint64_t>(from + 8))};
 }
 
+size_t entry_bytes(std::span<const std::string_view> words) {
+    size_t bytes = kIdBytes;
+    for (const std::string_view word : words) bytes += length_size(word.size()) + word.size();
+    return bytes;
+}
+
+Element write_entry(char* to, StreamId id, std::span<const std::string_view> words) {
+    char* at = write_id(to, id);
+    for (const std::string_view word : words) at = std::ranges::copy(word, write_length(at, word.size())).out;
+    return {{to, kIdBytes}, {to + kIdBytes, at}};
+}
+
+template <class Value>
+std::string moved_to(PageSet& pages, Value value) {
+    value.move_to_pages(pages);
+    return std::string(value.bytes());
+}
+
 std::string hash_record(std::span<const Element> elements, bool outgrown) {
     HashValue hash({});
     for (const Element& field : elements)
@@ -67,16 +85,13 @@ std::string list_record(std::span<const Element> elements, bool outgrown) {
 
 std::string stream_record(std::span<const Element> elements) {
     StreamValue stream;
-    StreamId last, deleted;
-    uint64_t added = 0;
+    std::string_view counters;
     std::vector<std::string_view> words;
     for (const Element& element : elements) {
         if (element.name == Elements::kGroups) {
             stream.groups() = StreamGroups(element.value, {});
         } else if (element.name == Elements::kCounters) {
-            last = id_at(element.value.data());
-            deleted = id_at(element.value.data() + kIdBytes);
-            added = load_le<uint64_t>(element.value.data() + 2 * kIdBytes);
+            counters = element.value;
         } else {
             words.clear();
             for (const char *at = element.value.data(), *const end = at + element.value.size(); at != end;) {
@@ -88,9 +103,10 @@ std::string stream_record(std::span<const Element> elements) {
         }
     }
     // Of racing writers one has told the counters: entries of the others may go beyond.
+    const StreamId last = stream.last_id();
+    set_counters(stream, counters);
     stream.set_last_id(std::max(last, stream.last_id()));
-    stream.set_highest_deleted_id(deleted);
-    stream.set_entries_added(std::max<uint64_t>(added, stream.size()));
+    stream.set_entries_added(std::max<uint64_t>(stream.entries_added(), stream.size()));
     return std::string(stream.bytes());
 }
 
@@ -158,24 +174,36 @@ void Elements::read_stream(std::string_view record, PageSet* pages) {
     std::vector<std::string_view> words;
     for (StreamCursor cursor = stream.first(); !cursor.at_end(); cursor.next()) {
         cursor.read_words(words);
-        size_t bytes = kIdBytes;
-        for (const std::string_view word : words) bytes += length_size(word.size()) + word.size();
-        char* const id = room(bytes);
-        char* at = write_id(id, cursor.id());
-        for (const std::string_view word : words)
-            at = std::ranges::copy(word, write_length(at, word.size())).out;
-        add({id, kIdBytes}, {id + kIdBytes, at});
+        const Element entry = write_entry(room(entry_bytes(words)), cursor.id(), words);
+        add(entry.name, entry.value);
     }
-    char* const counters = room(kCounterBytes);
-    store_le(write_id(write_id(counters, stream.last_id()), stream.highest_deleted_id()),
-             stream.entries_added());
-    add(kCounters, {counters, kCounterBytes});
+    add(kCounters, keep(counters_of(stream)));
     add(kGroups, keep(stream.groups().whole()));
 }
 
 std::optional<StreamId> entry_id(const Element& element) {
     if (element.name.size() != kIdBytes) return std::nullopt;
     return id_at(element.name.data());
+}
+
+Element element_of_entry(StreamId id, std::span<const std::string_view> words, std::string& bytes) {
+    bytes.resize(entry_bytes(words));
+    return write_entry(bytes.data(), id, words);
+}
+
+std::string counters_of(const StreamValue& stream) {
+    std::string counters(kCounterBytes, '\0');
+    store_le(write_id(write_id(counters.data(), stream.last_id()), stream.highest_deleted_id()),
+             stream.entries_added());
+    return counters;
+}
+
+bool set_counters(StreamValue& stream, std::string_view counters) {
+    if (counters.size() != kCounterBytes) return false;
+    stream.set_last_id(id_at(counters.data()));
+    stream.set_highest_deleted_id(id_at(counters.data() + kIdBytes));
+    stream.set_entries_added(load_le<uint64_t>(counters.data() + 2 * kIdBytes));
+    return true;
 }
 
 std::string record_of_elements(ValueType type, std::span<const Element> elements, bool outgrown) {
@@ -196,6 +224,14 @@ std::string record_of_elements(ValueType type, std::span<const Element> elements
     }
     TORC_CHECK(!"not a collection");
     return {};
+}
+
+std::string record_in_pages(ValueType type, std::string_view record, PageSet& pages) {
+    if (type == ValueType::hash) return moved_to(pages, HashValue(record));
+    if (type == ValueType::set) return moved_to(pages, SetValue(record));
+    if (type == ValueType::zset) return moved_to(pages, ZsetValue(record));
+    if (type == ValueType::list) return moved_to(pages, ListValue(record));
+    return moved_to(pages, StreamValue(record));
 }
 
 bool has_outgrown(ValueType type, std::string_view record) {

@@ -27,6 +27,8 @@
 
 namespace torc {
 
+class StreamValue;
+
 struct Element {
     std::string_view name = {}, value = {};
     uint64_t number = 0;
@@ -58,10 +60,18 @@ class Elements {
 
 /// Of a stream's element; null when it is no entry.
 std::optional<StreamId> entry_id(const Element& element);
+/// It views `bytes`.
+Element element_of_entry(StreamId id, std::span<const std::string_view> words, std::string& bytes);
+/// The value of the element kCounters.
+std::string counters_of(const StreamValue& stream);
+/// False, and nothing changed, when it's no such value.
+bool set_counters(StreamValue& stream, std::string_view counters);
 
 /// The record of these elements, each name once. `outgrown`: redis-server would have left its compact
 /// encoding.
 std::string record_of_elements(ValueType type, std::span<const Element> elements, bool outgrown);
+/// The record that names these pages, which are new, with the elements of `record` in them.
+std::string record_in_pages(ValueType type, std::string_view record, PageSet& pages);
 bool has_outgrown(ValueType type, std::string_view record);
 
 }  // namespace torc

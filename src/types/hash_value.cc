@@ -198,6 +198,7 @@ bool HashValue::put(std::string_view name, std::string_view value, int64_t expir
 
 void HashValue::set_expiry(std::string_view name, int64_t at_ms) {
     if (paged_ != nullptr) {
+        if (journal_ != nullptr) tell_journal({name, paged_->find(name).find(name)->value, at_ms});
         set_expiry_in_pages(name, at_ms);
         return;
     }

@@ -189,6 +189,7 @@ class HashValue {
     std::string_view record_of_pages();
     /// Of a page's field; null when it has expired.
     std::optional<HashField> with_expiry(HashField field) const;
+    void tell_journal(const HashField& field) const;
     bool put_in_pages(const HashField& field);
     int64_t set_expiry_in_pages(std::string_view name, int64_t at_ms);
     bool erase_in_pages(std::string_view name);
@@ -197,6 +198,7 @@ class HashValue {
 
     std::unique_ptr<FieldExpiries> expiries_;  // of one in pages, from its first expiry on
     std::unique_ptr<Pages> paged_;
+    ElementJournal* journal_ = nullptr;
     ValueBytes bytes_;
     ElementIndex index_;
     int64_t now_ms_;

@@ -1,6 +1,7 @@
 // HashValue, when its fields are in pages.
 #include <algorithm>
 
+#include "types/element_journal.h"
 #include "types/hash_value.h"
 
 namespace torc {
@@ -12,6 +13,7 @@ constexpr size_t kMostDropped = 4;
 }  // namespace
 
 void HashValue::open_pages(PageSet& pages, std::string_view record) {
+    journal_ = pages.journal;
     if (!has_expiring_fields(record)) {
         paged_ = std::make_unique<Pages>(pages, record);
         return;
@@ -36,8 +38,19 @@ std::optional<HashField> HashValue::with_expiry(HashField field) const {
     return field;
 }
 
+/// Of a field that is about to be put.
+void HashValue::tell_journal(const HashField& field) const {
+    std::optional<Element> before;
+    if (const auto old = paged_->find(field.name).find(field.name)) {
+        const int64_t at_ms = expiries_ == nullptr ? kNoExpiry : expiries_->of(field.name);
+        before = Element{field.name, old->value, static_cast<uint64_t>(at_ms)};
+    }
+    journal_->put({field.name, field.value, static_cast<uint64_t>(field.expire_at_ms)}, before);
+}
+
 bool HashValue::put_in_pages(const HashField& field) {
     if (has_come(field.expire_at_ms)) return !erase_in_pages(field.name);
+    if (journal_ != nullptr) tell_journal(field);
     const bool is_new =
         paged_->change(field.name, [&](HashValue& page) { return page.put(field.name, field.value); });
     return has_come(set_expiry_in_pages(field.name, field.expire_at_ms)) || is_new;
@@ -59,6 +72,7 @@ int64_t HashValue::set_expiry_in_pages(std::string_view name, int64_t at_ms) {
 bool HashValue::erase_in_pages(std::string_view name) {
     if (expiries_ != nullptr && has_come(expiries_->of(name))) return false;
     if (!paged_->change(name, [&](HashValue& page) { return page.erase(name); })) return false;
+    if (journal_ != nullptr) journal_->erase(name);
     set_expiry_in_pages(name, kNoExpiry);
     return true;
 }
@@ -68,6 +82,7 @@ void HashValue::drop_some_expired() {
         const std::string name = expiries_->first_name();
         paged_->change(name, [&](HashValue& page) { return page.erase(name); });
         expiries_->set(name, kNoExpiry);
+        if (journal_ != nullptr) journal_->erase(name);
     }
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "types/element_journal.h"
 #include "types/listpack.h"
 #include "types/packed_list.h"
 
@@ -71,6 +72,7 @@ ListValue::ListValue(std::string_view bytes, PageSet* pages) : view_(bytes) {
     if (!has(bytes, kPaged)) return;
     TORC_CHECK(pages != nullptr);
     paged_ = std::make_unique<PagedList>(*pages, bytes);
+    journal_ = pages->journal;
     paged_is_large_ = has(bytes, kLarge);
 }
 
@@ -116,7 +118,7 @@ void ListValue::move_to_pages(PageSet& pages) {
 }
 
 void ListValue::leave_pages(size_t most_bytes) {
-    if (paged_ == nullptr || !paged_->fits(most_bytes)) return;
+    if (paged_ == nullptr || journal_ != nullptr || !paged_->fits(most_bytes)) return;
     std::string record(kHead, '\0');
     record[0] = static_cast<char>(paged_is_large_ ? kLarge : 0);
     store_le(record.data() + 1, static_cast<uint32_t>(size()));
@@ -129,6 +131,7 @@ void ListValue::leave_pages(size_t most_bytes) {
 // ---- changes
 
 void ListValue::push_back(std::string_view element) {
+    if (journal_ != nullptr) journal_->insert(size(), {{}, element});
     if (paged_ != nullptr) return paged_->push_back(element);
     const size_t count = size();
     packed_list::append(change(), element);
@@ -136,6 +139,7 @@ void ListValue::push_back(std::string_view element) {
 }
 
 void ListValue::insert(size_t index, std::string_view element) {
+    if (journal_ != nullptr) journal_->insert(index, {{}, element});
     if (paged_ != nullptr) return paged_->insert(index, element);
     const size_t offset = offset_of(index);
     const size_t count = size();
@@ -144,6 +148,10 @@ void ListValue::insert(size_t index, std::string_view element) {
 }
 
 void ListValue::replace(size_t index, std::string_view element) {
+    if (journal_ != nullptr) {
+        journal_->erase_run(index, 1);
+        journal_->insert(index, {{}, element});
+    }
     if (paged_ != nullptr) return paged_->replace(index, element);
     const size_t offset = offset_of(index);
     packed_list::replace(change(), offset, element);
@@ -151,6 +159,7 @@ void ListValue::replace(size_t index, std::string_view element) {
 
 void ListValue::erase(size_t index, size_t count) {
     if (count == 0) return;
+    if (journal_ != nullptr) journal_->erase_run(index, count);
     if (paged_ != nullptr) return paged_->erase(index, count);
     const size_t before = size();
     const size_t begin = offset_of(index);
@@ -196,7 +205,7 @@ size_t ListValue::remove_from_pages(std::string_view element, size_t first, size
     for (ListCursor cursor = from(first); !cursor.at_end() && found.size() < most; cursor.next(), ++index)
         if (cursor.element() == element) found.push_back(index);
     // The last first: the others keep their indexes.
-    for (size_t i = found.size(); i-- > 0;) paged_->erase(found[i], 1);
+    for (size_t i = found.size(); i-- > 0;) erase(found[i]);
     return found.size();
 }
 

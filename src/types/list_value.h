@@ -13,6 +13,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "types/packed_list.h"
 #include "types/paged_list.h"
@@ -82,6 +83,8 @@ class ListValue {
     bool is_paged() const { return paged_ != nullptr; }
     /// For who keeps more in the same pages; null: there are none.
     PageNumbers* page_numbers() { return paged_ == nullptr ? nullptr : &paged_->numbers(); }
+    /// For who gives the elements a meaning, and tells the journal itself; null: there's none.
+    ElementJournal* take_journal() { return std::exchange(journal_, nullptr); }
     void move_to_pages(PageSet& pages);
     /// Puts everything back into one record, if it takes no more bytes than this.
     void leave_pages(size_t most_bytes);
@@ -96,6 +99,7 @@ class ListValue {
     std::string_view view_;
     std::string changed_;  // takes the view's place with the first change
     std::unique_ptr<PagedList> paged_;
+    ElementJournal* journal_ = nullptr;
     bool paged_is_large_ = false;
 };
 

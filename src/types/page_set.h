@@ -16,6 +16,8 @@ namespace torc {
 
 using PageNumber = uint32_t;
 
+class ElementJournal;
+
 class PageSet {
   public:
     virtual ~PageSet() = default;
@@ -46,6 +48,9 @@ class PageSet {
     virtual bool is_at_hand(PageNumber page) = 0;
     /// To be fetched together with the page that was missed, by who has just seen the exception pass.
     virtual void fetch_too(PageNumber page) = 0;
+
+    /// Who wants to know how the collection in these pages changes; null: nobody.
+    ElementJournal* journal = nullptr;
 };
 
 /// Whether a record of a collection says that its elements are in pages (bit 0 of its first byte).

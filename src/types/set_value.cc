@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "types/element_journal.h"
 #include "types/element_match.h"
 
 namespace torc {
@@ -46,6 +47,18 @@ void SetValue::move_to_pages(PageSet& pages) {
         });
     });
     paged_ = std::move(paged);
+}
+
+bool SetValue::add_in_pages(std::string_view member) {
+    if (!paged_->change(member, [&](SetValue& page) { return page.add(member, kNoLimits); })) return false;
+    if (ElementJournal* const journal = paged_->pages().journal) journal->put({member}, std::nullopt);
+    return true;
+}
+
+bool SetValue::erase_in_pages(std::string_view member) {
+    if (!paged_->change(member, [&](SetValue& page) { return page.erase(member); })) return false;
+    if (ElementJournal* const journal = paged_->pages().journal) journal->erase(member);
+    return true;
 }
 
 std::string_view SetValue::bytes() {
@@ -224,8 +237,7 @@ void SetValue::expect(std::string_view first, size_t count, const SetLimits& lim
 }
 
 bool SetValue::add(std::string_view member, const SetLimits& limits) {
-    if (paged_ != nullptr)
-        return paged_->change(member, [&](SetValue& page) { return page.add(member, kNoLimits); });
+    if (paged_ != nullptr) return add_in_pages(member);
     const uint64_t before = size();
     if (!strings()) {
         if (const auto value = parse_integer(member)) {
@@ -251,7 +263,7 @@ bool SetValue::add(std::string_view member, const SetLimits& limits) {
 }
 
 bool SetValue::erase(std::string_view member) {
-    if (paged_ != nullptr) return paged_->change(member, [&](SetValue& page) { return page.erase(member); });
+    if (paged_ != nullptr) return erase_in_pages(member);
     settle();
     if (!strings()) {
         const auto value = parse_integer(member);

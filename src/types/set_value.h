@@ -197,6 +197,8 @@ class SetValue {
         if (__builtin_expect(!pending_.empty(), 0)) merge_pending();
     }
     void merge_pending();
+    bool add_in_pages(std::string_view member);
+    bool erase_in_pages(std::string_view member);
     void become_strings();
     size_t offset_of(std::string_view member);
     void append(std::string_view member);

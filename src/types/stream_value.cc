@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "types/element_journal.h"
 #include "types/element_length.h"
 #include "types/stream_names.h"
 
@@ -79,8 +80,10 @@ StreamValue::StreamValue(std::string_view record, PageSet* pages) {
     const size_t entries_size = record.size() - kCounters - groups_size - names_size;
     names_ = record.substr(entries_size, names_size);
     entries_ = ListValue(record.substr(0, entries_size), pages);
-    groups_ = StreamGroups(record.substr(entries_size + names_size, groups_size),
-                           {entries_.is_paged() ? pages : nullptr, entries_.page_numbers()});
+    journal_ = entries_.take_journal();
+    groups_ =
+        StreamGroups(record.substr(entries_size + names_size, groups_size),
+                     {entries_.is_paged() && journal_ == nullptr ? pages : nullptr, entries_.page_numbers()});
 }
 
 std::string_view StreamValue::bytes() {
@@ -169,6 +172,7 @@ void StreamValue::append(StreamId id, std::span<const std::string_view> words) {
         at = write_length(at, words[i].size());
         at = std::copy(words[i].begin(), words[i].end(), at);
     }
+    if (std::string bytes; journal_ != nullptr) journal_->insert(size(), element_of_entry(id, words, bytes));
     entries_.push_back({entry.data(), at});
     last_id_ = id;
     ++entries_added_;
@@ -177,13 +181,14 @@ void StreamValue::append(StreamId id, std::span<const std::string_view> words) {
 bool StreamValue::erase(StreamId id) {
     const size_t index = index_of(id);
     if (index == size() || id_of(entries_.from(index).element()) != id) return false;
-    entries_.erase(index);
+    erase_run(index, 1);
     highest_deleted_id_ = std::max(highest_deleted_id_, id);
     return true;
 }
 
-void StreamValue::erase_oldest(size_t count) {
-    entries_.erase(0, count);
+void StreamValue::erase_run(size_t index, size_t count) {
+    if (journal_ != nullptr && count != 0) journal_->erase_run(index, count);
+    entries_.erase(index, count);
 }
 
 bool StreamValue::wants_pages() const {
@@ -193,12 +198,12 @@ bool StreamValue::wants_pages() const {
 
 void StreamValue::move_to_pages(PageSet& pages) {
     entries_.move_to_pages(pages);
-    groups_.use_pages({&pages, entries_.page_numbers()});
+    if (pages.journal == nullptr) groups_.use_pages({&pages, entries_.page_numbers()});
 }
 
 void StreamValue::leave_pages() {
     constexpr size_t kFewEntries = 32, kFewBytes = 1000;
-    if (!entries_.is_paged() || size() > kFewEntries || groups_.has_pages()) return;
+    if (!entries_.is_paged() || journal_ != nullptr || size() > kFewEntries || groups_.has_pages()) return;
     entries_.leave_pages(kFewBytes);
     if (!entries_.is_paged()) groups_.use_pages({});
 }

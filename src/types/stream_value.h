@@ -77,7 +77,9 @@ class StreamValue {
     void append(StreamId id, std::span<const std::string_view> words);
     bool erase(StreamId id);
     /// Removes the `count` oldest entries. (That doesn't count as deleted.)
-    void erase_oldest(size_t count);
+    void erase_oldest(size_t count) { erase_run(0, count); }
+    /// The same from the entry on that has `index` others before it.
+    void erase_run(size_t index, size_t count);
 
     StreamGroups& groups() { return groups_; }
     const StreamGroups& groups() const { return groups_; }
@@ -94,6 +96,7 @@ class StreamValue {
     size_t set_of_names(std::span<const std::string_view> words);
 
     ListValue entries_;
+    ElementJournal* journal_ = nullptr;
     StreamId last_id_, highest_deleted_id_;
     uint64_t entries_added_ = 0;
     std::string_view names_;

@@ -9,6 +9,7 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "types/element_hash.h"
+#include "types/element_journal.h"
 #include "types/paged_zset.h"
 
 namespace torc {
@@ -105,6 +106,7 @@ ZsetValue::ZsetValue(std::string_view record_bytes, PageSet* pages) {
     }
     TORC_CHECK(pages != nullptr);
     paged_ = std::make_unique<PagedZset>(*pages, record_bytes);
+    journal_ = pages->journal;
     count_ = static_cast<uint32_t>(paged_->size());
 }
 
@@ -243,12 +245,24 @@ void ZsetValue::set_score(size_t rank, double score) {
     write_score(own_->data() + at, score_bytes_, score);
 }
 
-void ZsetValue::change(std::string_view member, const NewScore& new_score) {
-    if (paged_ != nullptr) {
+void ZsetValue::change_in_pages(std::string_view member, const NewScore& new_score) {
+    const auto told = [&](const std::optional<double>& present) {
+        const auto element = [&](double score) {
+            return Element{member, {}, std::bit_cast<uint64_t>(score + 0.0)};
+        };
+        const auto score = new_score(present);
+        if (score && score != present) journal_->put(element(*score), present.transform(element));
+        return score;
+    };
+    if (journal_ == nullptr)
         paged_->change(member, new_score);
-        count_ = static_cast<uint32_t>(paged_->size());
-        return;
-    }
+    else
+        paged_->change(member, std::cref(told));
+    count_ = static_cast<uint32_t>(paged_->size());
+}
+
+void ZsetValue::change(std::string_view member, const NewScore& new_score) {
+    if (paged_ != nullptr) return change_in_pages(member, new_score);
     const auto there = rank(member);
     const auto score = new_score(there ? std::optional(score_at(*there)) : std::nullopt);
     if (!score) return;
@@ -275,6 +289,7 @@ bool ZsetValue::erase(std::string_view member) {
     if (paged_ != nullptr) {
         const bool was_there = paged_->erase(member);
         count_ = static_cast<uint32_t>(paged_->size());
+        if (was_there && journal_ != nullptr) journal_->erase(member);
         return was_there;
     }
     const auto there = rank(member);
@@ -284,6 +299,8 @@ bool ZsetValue::erase(std::string_view member) {
 
 void ZsetValue::erase_ranks(size_t first, size_t end) {
     if (paged_ != nullptr) {
+        if (journal_ != nullptr)
+            walk(first, end, false, [&](std::string_view member, double) { journal_->erase(member); });
         paged_->erase_ranks(first, end);
         count_ = static_cast<uint32_t>(paged_->size());
     } else if (first < end) {

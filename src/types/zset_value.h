@@ -164,6 +164,7 @@ class ZsetValue {
     };
     Part part_at(size_t rank, size_t ahead) const;
     std::string_view paged_bytes() const;
+    void change_in_pages(std::string_view member, const NewScore& new_score);
 
     /// Of one that isn't in pages, as each page is. False when a visit was.
     template <class Visit>
@@ -195,6 +196,7 @@ class ZsetValue {
     uint8_t score_bytes_ = 2;
     std::optional<Buffer> own_;         // what base_ points into from the first change on
     std::unique_ptr<PagedZset> paged_;  // then only count_ of the rest counts
+    ElementJournal* journal_ = nullptr;
 };
 
 }  // namespace torc

@@ -17,7 +17,7 @@ struct ScrubberTest : ::testing::Test {
     ScrubberTest() {
         EXPECT_TRUE(store.open());
         scrubber = std::make_unique<Scrubber>(store.set(), store, clock,
-                                              [this](DbId, const std::string& key) { found.push_back(key); });
+                                              [this](SpaceId, SlotId, const std::string& key) { found.push_back(key); });
     }
     void rot(const std::string& bytes, uint64_t back = 0) {
         const std::string path = store.path_holding(bytes);
@@ -96,7 +96,7 @@ TEST_F(ScrubberTest, AReadThatFailsIsForTheNextRound) {
     int failures = 0;
     for (uint64_t n = 1;; ++n) {
         Scrubber fresh(store.set(), store, clock,
-                       [this](DbId, const std::string& key) { found.push_back(key); });
+                       [this](SpaceId, SlotId, const std::string& key) { found.push_back(key); });
         found.clear();
         disk.fail_read_at(disk.read_operations() + n, ErrorKind::io, false);
         bool failed = false;

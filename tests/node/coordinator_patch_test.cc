@@ -48,6 +48,7 @@ class Patches : public ClusterFixture {
     void begin(size_t least = 2048, std::vector<std::string> directives = {}) {
         start_cluster({kB, kC}, std::move(directives));
         core().least_patched = least;
+        core().least_paged = UINT32_MAX;
         client_ = &connect();
         key_ = key_with_owners({self, kB, kC});
     }
@@ -98,61 +99,6 @@ class Patches : public ClusterFixture {
     std::map<NodeId, Copy> copies_;
 };
 
-TEST_F(Patches, OneElementOfAMegabyteCostsSomeHundredBytes) {
-    begin();
-    const auto fill = [&](const std::string& command, const char* element) {
-        (void)cost("DEL " + key_);
-        for (int part = 0; part < 30; ++part) {
-            std::string words = command;
-            for (int i = part * 1000; i < part * 1000 + 1000; ++i)
-                words += fmt::format(fmt::runtime(element), i);
-            (void)cost(words);
-        }
-        EXPECT_GT(mine(key_).size(), 800'000u);
-    };
-    const std::string& k = key_;
-    const auto small = [&](const std::string& command) {
-        const size_t bytes = cost(command);
-        EXPECT_TRUE(bytes > 50 && bytes < 700) << command << ": " << bytes;
-        EXPECT_EQ(mine(k), copies_[kB].cells[k]) << command;
-    };
-    fill("HSET " + k, " field:{0:06} value:of:it:{0:06}");
-    small("HSET " + k + " field:015000 another");
-    small("HSET " + k + " new value");
-    small("HDEL " + k + " field:010000");
-    small("EXPIRE " + k + " 10000");
-    fill("SADD " + k, " member:with:a:long:name:{0:06}");
-    small("SADD " + k + " new");
-    small("SREM " + k + " member:with:a:long:name:010000");
-    fill("ZADD " + k, " {0} member:long:{0:06}");
-    small("ZADD " + k + " 15000 new");
-    small("ZINCRBY " + k + " 9000 member:long:010000");
-    small("ZREM " + k + " member:long:000000");
-    fill("RPUSH " + k, " element:long:{0:06}");
-    small("RPUSH " + k + " new");
-    small("LPUSH " + k + " new");
-    small("LPOP " + k);
-    small("LSET " + k + " 15000 other");
-    small("LINSERT " + k + " BEFORE element:long:020000 between");
-}
-
-TEST_F(Patches, OneEntryOfALongStream) {
-    begin();
-    const std::string& k = key_;
-    for (int i = 0; i < 400; ++i)
-        (void)cost(fmt::format("XADD {} {}-1 field a:rather:long:value:{}", k, i + 1, i));
-    const auto small = [&](const std::string& command) {
-        const size_t bytes = cost(command);
-        EXPECT_TRUE(bytes > 50 && bytes < 700) << command << ": " << bytes;
-        EXPECT_EQ(mine(k), copies_[kB].cells[k]) << command;
-    };
-    small("XADD " + k + " 1000-1 field value");
-    small("XGROUP CREATE " + k + " g 0");
-    small("XREADGROUP GROUP g c COUNT 1 STREAMS " + k + " >");
-    small("XACK " + k + " g 1-1");
-    small("XDEL " + k + " 100-1");
-}
-
 TEST_F(Patches, AStringOfAMegabyte) {
     begin();
     const std::string& k = key_;
@@ -193,6 +139,16 @@ TEST_F(Patches, OlderMembersAreSentWholeCells) {
     client_->send_only("APPEND " + key_ + " y\r\n");
     EXPECT_THAT(sent_to(kB, BusKind::merge), SizeIs(1));
     EXPECT_THAT(sent_to(kC, BusKind::merge), SizeIs(1));
+}
+
+TEST_F(Patches, History10NoCollectionIsMadeWhileAMemberKnowsStringsOnly) {
+    begin();
+    link(kC, true, 0, kCollectionsSince - 1);
+    EXPECT_THAT((*client_)("SADD " + key_ + " member"),
+                testing::HasSubstr("127.0.0.1:17012 runs a version that knows strings only"));
+    EXPECT_EQ(mine(key_), "");
+    link(kC);
+    EXPECT_GT(cost("SADD " + key_ + " member"), 0U);
 }
 
 /// Random commands of all types. C misses some messages, gets some late and some twice.

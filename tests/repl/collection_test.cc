@@ -173,6 +173,35 @@ TEST_F(RacingCollections, IncrementsOfAnElementAddUp) {
     EXPECT_EQ(fields(c)["f"], "8");
 }
 
+TEST_F(RacingCollections, History03DeletedIncrementsStayAwayUnlessTheirWriterGoesOnWithThem) {
+    hset(a, "stays", "x");
+    hincrby(a, "by another", 5);
+    hincrby(a, "by the same", 5);
+    b.receive(a);
+    c.receive(a);
+    hdel(b, "by another");
+    hdel(b, "by the same");
+    hincrby(c, "by another", 1);
+    hincrby(a, "by the same", 1);
+    expect_same(a, b);
+    expect_same(a, c);
+    EXPECT_EQ(fields(a)["by another"], "1");
+    EXPECT_EQ(fields(a)["by the same"], "6");  // what its client was told (docs/CLUSTER.md)
+}
+
+TEST_F(RacingCollections, History09TheCapOnSiblingsCountsForEachElement) {
+    for (TestReplica* replica : {&a, &b, &c}) {
+        hset(*replica, "of " + std::to_string(replica->actor), "x");
+        hset(*replica, "of all", std::to_string(replica->actor));
+    }
+    std::string all;
+    size_t dropped = 0;
+    merge_cells(all, merged(a.cell, b.cell, 2), c.cell, 2, &dropped);
+    a.cell = all;
+    EXPECT_EQ(dropped, 1U);
+    EXPECT_EQ(fields(a), (Fields{{"of 1", "x"}, {"of 2", "x"}, {"of 3", "x"}, {"of all", "3"}}));
+}
+
 TEST_F(RacingCollections, IncrementsOfAScoreAddUp) {
     zincrby(a, "m", 0.1);
     b.receive(a);

@@ -6,50 +6,18 @@
 #include <string>
 #include <vector>
 
-#include "base/log.h"
-#include "cluster/slots.h"
-#include "keyspace/cluster_core.h"
-#include "sim/sim_cluster.h"
+#include "tests/sim/cluster_fixture.h"
 
 namespace torc {
 namespace {
 
-constexpr int64_t kMs = 1000, kS = 1'000'000;
 constexpr unsigned kThreads = 3;
 
-class Deletions : public testing::TestWithParam<uint64_t> {
+class Deletions : public SimClusterFixture, public testing::WithParamInterface<uint64_t> {
   protected:
-    using Reply = std::shared_ptr<std::string>;
+    Deletions() : SimClusterFixture({.seed = GetParam(), .anti_entropy_seconds = 60, .threads = kThreads}) {}
 
-    void SetUp() override {
-        set_log_level(LogLevel::nothing);
-        for (unsigned i = 0; i < 3; ++i) {
-            cluster_.add_machine();
-            if (i > 0)
-                cluster_.machine(i).seeds = {SimNet::host_of(0) + ":" + std::to_string(SimNet::kBusPort)};
-            ASSERT_TRUE(cluster_.start(i));
-            for (int n = 0; n < 600 && (!cluster_.is_quiet() || members() != i + 1); ++n)
-                cluster_.run_for(100 * kMs);
-        }
-        ASSERT_EQ(members(), 3u);
-        cluster_.run_for(5 * kS);
-    }
-    void TearDown() override { set_log_level(LogLevel::notice); }
-
-    size_t members() { return core(0).topology()->ring->state().members.size(); }
-    ClusterCore& core(unsigned machine) { return cluster_.machine(machine).process->cluster(); }
-    Reply send(unsigned machine, unsigned lane, const std::string& line) {
-        auto reply = std::make_shared<std::string>();
-        SimProcess* const process = cluster_.machine(machine).process.get();
-        process->loop(lane).post([process, lane, reply, line] {
-            process->connect(lane, [reply](std::string bytes) { *reply += bytes; })
-                .lock()
-                ->input(line + "\r\n");
-        });
-        return reply;
-    }
-
-    SimCluster cluster_{{.seed = GetParam(), .anti_entropy_seconds = 60, .threads = kThreads}};
+    void SetUp() override { form(3); }
 };
 
 TEST_P(Deletions, NothingThatTheOthersWroteIsMissedByWhoIsBack) {

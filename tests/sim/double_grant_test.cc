@@ -7,59 +7,19 @@
 #include <string>
 #include <vector>
 
-#include "base/log.h"
-#include "cluster/slots.h"
-#include "keyspace/cluster_core.h"
 #include "control/control_plane.h"
-#include "sim/sim_cluster.h"
+#include "tests/sim/cluster_fixture.h"
 
 namespace torc {
 namespace {
 
-constexpr int64_t kMs = 1000, kS = 1'000'000;
-
-class DoubleGrant : public testing::TestWithParam<uint64_t> {
+class DoubleGrant : public SimClusterFixture, public testing::WithParamInterface<uint64_t> {
   protected:
-    using Reply = std::shared_ptr<std::string>;
+    // Nothing is told by chance comparisons.
+    DoubleGrant() : SimClusterFixture({.seed = GetParam(), .anti_entropy_seconds = 60}) {}
 
-    void SetUp() override { set_log_level(LogLevel::nothing); }
-    void TearDown() override { set_log_level(LogLevel::notice); }
-
-    void form(unsigned count) {
-        for (unsigned i = 0; i < count; ++i) {
-            cluster_.add_machine();
-            if (i > 0)
-                cluster_.machine(i).seeds = {SimNet::host_of(0) + ":" + std::to_string(SimNet::kBusPort)};
-            ASSERT_TRUE(cluster_.start(i));
-            for (int n = 0; n < 600 && (!cluster_.is_quiet() || ring(0).members.size() != i + 1); ++n)
-                cluster_.run_for(100 * kMs);
-        }
-        ASSERT_EQ(ring(0).members.size(), count);
-        cluster_.run_for(8 * kS);  // long enough in its place to decide by its own copies
-    }
-    ClusterCore& core(unsigned machine) { return cluster_.machine(machine).process->cluster(); }
-    const RingState& ring(unsigned machine) { return core(machine).topology()->ring->state(); }
-    /// Keys whose first owners are these machines.
-    std::vector<std::string> keys_of(const std::vector<unsigned>& machines, size_t count) {
-        std::vector<std::string> keys;
-        const auto topology = core(0).topology();
-        for (int i = 0; keys.size() < count && i < 500'000; ++i) {
-            const std::string key = "key" + std::to_string(i);
-            const auto owners = topology->ring->owners(shard_of(key_slot(key)));
-            if (std::ranges::equal(machines, owners.first(machines.size()), {},
-                                   [this](unsigned m) { return cluster_.machine(m).id; }))
-                keys.push_back(key);
-        }
-        EXPECT_EQ(keys.size(), count);
-        return keys;
-    }
     Reply lock(unsigned machine, const std::string& key, const std::string& owner) {
-        auto reply = std::make_shared<std::string>();
-        SimProcess* process = cluster_.machine(machine).process.get();
-        process->loop(1).post([process, reply, line = "SET " + key + " " + owner + " NX\r\n"] {
-            process->connect(1, [reply](std::string bytes) { *reply += bytes; }).lock()->input(line);
-        });
-        return reply;
+        return send(machine, 1, "SET " + key + " " + owner + " NX");
     }
     size_t granted(const std::vector<Reply>& replies) {
         for (const Reply& reply : replies)
@@ -76,9 +36,6 @@ class DoubleGrant : public testing::TestWithParam<uint64_t> {
         }
         return replies;
     }
-
-    // Nothing is told by chance comparisons.
-    SimCluster cluster_{{.seed = GetParam(), .anti_entropy_seconds = 60}};
 };
 
 // The first owner was cut off, and says that it isn't down: from that moment on others send it commands.

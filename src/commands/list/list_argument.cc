@@ -59,7 +59,6 @@ void store_list(Call& call, std::string_view key, FoundList& found, bool grown) 
     const PackLimits limits =
         pack_limits(call.node.config().live.list_listpack_size.load(std::memory_order_relaxed));
     if (!grown) found.list.leave_pages(std::min(limits.bytes / 2, kFewBytes));
-    // What has pages is larger than any listpack.
     if (found.list.is_paged())
         return call.keys.put(key, ValueType::list, found.list.bytes(), found.expire_at_ms);
     if (grown && !found.list.is_large())
@@ -69,6 +68,20 @@ void store_list(Call& call, std::string_view key, FoundList& found, bool grown) 
     if (found.list.is_large() && found.list.bytes().size() > ListValue::kMostInRecord)
         if (PageSet* const pages = pages_of_value(call.keys, key, {})) found.list.move_to_pages(*pages);
     call.keys.put(key, ValueType::list, found.list.bytes(), found.expire_at_ms);
+}
+
+bool is_quicklist(Call& call, std::string_view key, std::string_view record) {
+    PageSet* const pages = named_pages(call.keys, key, record);
+    const ListValue list(record, pages);
+    if (pages == nullptr || pages->journal == nullptr) return list.is_large();
+    // A cluster has small lists in pages, too, and nobody keeps their mark.
+    PackLimits limits =
+        pack_limits(call.node.config().live.list_listpack_size.load(std::memory_order_relaxed));
+    if (list.is_large()) limits = {limits.bytes / 2, limits.elements / 2};
+    size_t bytes = kListpackFrame;
+    for (ListCursor cursor = list.from(0); !cursor.at_end() && bytes <= limits.bytes; cursor.next())
+        bytes += listpack_entry_bytes(cursor.element());
+    return bytes > limits.bytes || (limits.elements != 0 && list.size() > limits.elements);
 }
 
 std::optional<ListEnd> list_end(std::string_view word) {

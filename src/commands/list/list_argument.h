@@ -35,4 +35,7 @@ enum class ListEnd : uint8_t { left, right };
 /// LEFT or RIGHT.
 std::optional<ListEnd> list_end(std::string_view word);
 
+/// Would redis-server have left its compact encoding?
+bool is_quicklist(Call& call, std::string_view key, std::string_view record);
+
 }  // namespace torc

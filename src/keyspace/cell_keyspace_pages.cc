@@ -1,0 +1,197 @@
+// CellKeyspace, where a cell is in pages (repl/paged_cell.h). Each change of a head takes its pages into the
+// batch at once: whatever becomes of the rest of the command, the two agree.
+#include <algorithm>
+#include <unordered_set>
+#include <utility>
+
+#include "base/check.h"
+#include "base/log.h"
+#include "bus/bus_message.h"
+#include "keyspace/cell_keyspace.h"
+#include "keyspace/cell_store.h"
+#include "repl/cell_codec.h"
+#include "types/stream_value.h"
+
+namespace torc {
+
+PageSet& CellKeyspace::pages_of_head(const KeyRef& key, std::string_view head) {
+    return run_.pages.open(0, key.slot, page_owner(ValueType::cell, head)->collection);
+}
+
+CellKeyspace::Opened& CellKeyspace::open(const KeyRef& key, uint64_t collection) {
+    for (size_t i = 0; i < opened_in_use_; ++i)
+        if (opened_[i]->pages->all.collection() == collection) return *opened_[i];
+    if (opened_in_use_ == opened_.size()) opened_.push_back(std::make_unique<Opened>());
+    Opened& opened = *opened_[opened_in_use_++];
+    opened.recorder.clear();
+    opened.pages.emplace(run_.pages.open(0, key.slot, collection)).elements.journal = &opened.recorder;
+    return opened;
+}
+
+PageSet* CellKeyspace::pages(std::string_view key, std::string_view record) {
+    // When a value goes into pages is the cell store's to say.
+    const auto owner = page_owner(ValueType::list, record);
+    return owner ? &open(ref(key), owner->collection).pages->elements : nullptr;
+}
+
+std::string_view CellKeyspace::whole_of(const KeyRef& key) {
+    const std::string_view cell = bytes_of(key);
+    if (!is_paged_cell(cell)) return cell;
+    PageSet& pages = pages_of_head(key, cell);
+    run_.pages.fetch_all(pages, page_owner(ValueType::cell, cell)->bound);
+    auto whole = whole_cell(cell, pages);
+    if (!whole) throw PageIsDamaged{};
+    return shown_.emplace_back(*std::move(whole));
+}
+
+// ---- own writes
+
+void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms,
+                             bool increments) {
+    const CellView head = CellView::of_valid(bytes_of(key));
+    const uint64_t collection = page_owner(ValueType::list, record)->collection;
+    TORC_CHECK(is_paged_cell(head.bytes()) &&
+               page_owner(ValueType::cell, head.bytes())->collection == collection);
+    Opened& opened = open(key, collection);
+    if (increments) opened.recorder.mark_increment();
+    if (PageSet* const pages = &opened.pages->elements; head.type() == ValueType::stream)
+        opened.recorder.compare_streams(StreamValue(*head.plain_value(), pages), StreamValue(record, pages));
+    const auto delta = write_paged(out_, head, *opened.pages,
+                                   {stamp(head.bytes()), record, expire_at_ms, opened.recorder.changes()});
+    if (!delta) throw PageIsDamaged{};
+    write_delta(patch_, *delta);
+    opened.recorder.clear();
+    store_head(key, opened.pages->all);
+
+    DeltaBacklog& backlog = run_.cells->cluster().deltas;
+    backlog.append_under_way(run_.changes, key.shard(), key.bytes, {&run_, run_.now_ms});
+    backlog.add(key.shard(), key.bytes, patch_, {&run_, run_.now_ms});
+    append_change(run_.changes, key.bytes, patch_);
+    note_long_context(key, out_);
+    note(KeyChange::What::changed, key.bytes);
+}
+
+/// `out_` becomes the key's cell: whole again where little is left.
+void CellKeyspace::store_head(const KeyRef& key, PageSet& pages) {
+    Record* const old = record(key);
+    std::optional<std::string> whole;
+    if (cell_weight(out_) < run_.cells->cluster().least_paged / 4) whole = whole_cell(out_, pages);
+    run_.pages.store(pages);
+    // Also on the way to a whole one: its bound says which pages are to be freed.
+    cached_record_ = run_.cells->replace(run_.batch, key, old, out_, CellView::of_valid(out_));
+    if (whole)
+        cached_record_ =
+            run_.cells->replace(run_.batch, key, cached_record_, *whole, CellView::of_valid(*whole));
+    changed(key);
+    note_ready(key.bytes);
+}
+
+/// For a write that stores a value in the place of all that the key has.
+std::string_view CellKeyspace::without_pages(std::string_view cell) {
+    if (!is_paged_cell(cell)) return cell;
+    Cell rest = decode_valid_cell(cell);
+    rest.collections.clear();
+    encode_cell(shown_.emplace_back(), rest);
+    return shown_.back();
+}
+
+void CellKeyspace::copy(std::string_view from, Keyspace& target, std::string_view to) {
+    Value value = *peek(from);
+    if (value.type != ValueType::string && names_pages(value.bytes))
+        value.bytes = *CellView::of_valid(whole_of(ref(from))).plain_value();
+    target.put(to, value.type, value.bytes, value.expire_at_ms);
+}
+
+void CellKeyspace::rename(std::string_view from, std::string_view to) {
+    copy(from, *this, to);
+    erase(from);
+}
+
+// ---- other replicas' writes
+
+bool CellKeyspace::take_delta(const KeyRef& key, std::string_view bytes) {
+    const CellDelta delta = *read_delta(bytes);
+    if (const DeltaFit fit = fit_of(delta, bytes_of(key)); fit != DeltaFit::next)
+        return fit == DeltaFit::known;
+    if (!is_paged_cell(bytes_of(key)))
+        cached_record_ = run_.cells->force_into_pages(run_.batch, key, record(key));
+    const std::string_view head = bytes_of(key);
+    if (!is_paged_cell(head)) return false;
+    PageSet& pages = pages_of_head(key, head);
+    if (!apply_delta(out_, head, pages, delta)) {
+        run_.pages.drop();
+        return false;
+    }
+    store_head(key, pages);
+    ClusterCore& cluster = run_.cells->cluster();
+    cluster.stamps.observe(delta.dot.stamp, run_.now_ms + StampClock::kObserveAheadMs);
+    cluster.deltas.add(key.shard(), key.bytes, bytes, {nullptr, run_.now_ms});
+    return true;
+}
+
+/// As far as that can be told beforehand: what follows a key's first new change is made of it.
+bool CellKeyspace::deltas_fit(std::span<const std::string_view> pairs) {
+    std::unordered_set<std::string_view> changed;
+    for (size_t i = 0; i < pairs.size(); i += 2) {
+        if (changed.contains(pairs[i])) continue;
+        const auto delta = read_delta(pairs[i + 1]);
+        const DeltaFit fit = delta ? fit_of(*delta, cell(pairs[i])) : DeltaFit::next;
+        if (fit == DeltaFit::unlike) return false;
+        if (fit == DeltaFit::next) changed.insert(pairs[i]);
+    }
+    return true;
+}
+
+bool CellKeyspace::merge_all(std::span<const std::string_view> pairs) {
+    bool has_deltas = false;
+    for (size_t i = 1; i < pairs.size(); i += 2) has_deltas |= is_delta(pairs[i]);
+    if (has_deltas && pairs.size() > 2 && !deltas_fit(pairs)) return false;
+    for (size_t i = 0; i < pairs.size(); i += 2) {
+        if (is_delta(pairs[i + 1])) {
+            if (!take_delta(ref(pairs[i]), pairs[i + 1])) return false;
+        } else if (!pairs[i + 1].empty()) {
+            (void)merge(pairs[i], pairs[i + 1]);
+        }
+    }
+    return true;
+}
+
+void CellKeyspace::append_missing(std::string& changes, std::string_view key, uint64_t digest) {
+    const KeyRef at = ref(key);
+    const std::string_view mine = bytes_of(at);
+    if (mine.empty()) return;
+    ClusterCore& cluster = run_.cells->cluster();
+    if (digest != 0 &&
+        cluster.deltas.append_since(changes, at.shard(), key, digest, CellView::of_valid(mine).digest()))
+        return;
+    append_change(changes, key, whole_of(at));
+    ClusterCounters::add(cluster.counters.patches_unlike);
+}
+
+// ---- damage
+
+std::string_view CellKeyspace::whole_or_lost(std::string_view key) {
+    const KeyRef at = ref(key);
+    const bool read_in_place = std::exchange(run_.pages.cold.read_in_place, true);
+    std::string_view whole;
+    try {
+        whole = whole_of(at);
+    } catch (const PageIsDamaged&) {
+        ClusterCore& cluster = run_.cells->cluster();
+        const auto owners = run_.topology->ring->owners(at.shard());
+        const bool is_only_copy =
+            cluster.placement.copies(key) == 1 ||
+            std::ranges::all_of(owners, [&](NodeId owner) { return owner == cluster.self; });
+        if (!is_only_copy) {
+            log_warning(
+                "A collection in slot {} has a damaged page: the other replicas' copy takes its place",
+                at.slot);
+            forget(key);
+            cluster.unsettle(at.shard());
+        }
+    }
+    run_.pages.cold.read_in_place = read_in_place;
+    return whole;
+}
+
+}  // namespace torc

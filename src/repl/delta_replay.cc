@@ -1,0 +1,133 @@
+#include "repl/delta_replay.h"
+
+#include <bit>
+#include <cmath>
+#include <type_traits>
+#include <vector>
+
+#include "base/hash.h"
+#include "repl/byte_difference.h"
+#include "repl/cell_delta.h"
+#include "types/hash_value.h"
+#include "types/list_value.h"
+#include "types/record_check.h"
+#include "types/set_value.h"
+#include "types/stream_value.h"
+#include "types/zset_value.h"
+
+namespace torc {
+namespace {
+
+using ChangeKind = ElementChange::Kind;
+
+bool stores_by_name(const ElementChange& change) {
+    return change.kind == ChangeKind::put || change.kind == ChangeKind::increment;
+}
+
+bool erases_within(const ElementChange& change, size_t size) {
+    return change.kind == ChangeKind::erase_run && change.index < size && change.count <= size - change.index;
+}
+
+bool replay(HashValue& hash, const ElementChange& change) {
+    if (change.kind == ChangeKind::erase) return hash.erase(change.element.name);
+    const auto at_ms = static_cast<int64_t>(change.element.number);
+    if (!stores_by_name(change) || (at_ms != kNoExpiry && at_ms <= 0)) return false;
+    hash.put(change.element.name, change.element.value, at_ms);
+    return true;
+}
+
+bool replay(SetValue& set, const ElementChange& change) {
+    if (change.kind == ChangeKind::erase) return set.erase(change.element.name);
+    return change.kind == ChangeKind::put && set.add(change.element.name, {});
+}
+
+bool replay(ZsetValue& zset, const ElementChange& change) {
+    if (change.kind == ChangeKind::erase) return zset.erase(change.element.name);
+    const auto score = std::bit_cast<double>(change.element.number);
+    if (!stores_by_name(change) || std::isnan(score)) return false;
+    zset.put(change.element.name, score);
+    return true;
+}
+
+bool replay(ListValue& list, const ElementChange& change) {
+    if (erases_within(change, list.size()))
+        list.erase(change.index, change.count);
+    else if (change.kind == ChangeKind::insert && change.index <= list.size() && change.element.name.empty())
+        list.insert(change.index, change.element.value);
+    else
+        return false;
+    return true;
+}
+
+struct ReplayedStream {
+    StreamValue value;
+    std::string groups = {};  // that it views, once they have changed
+
+    std::string_view bytes() { return value.bytes(); }
+};
+
+bool replay_entry(StreamValue& stream, const ElementChange& change) {
+    const auto id = entry_id(change.element);
+    if (!id || change.index != stream.size() || *id <= stream.last_id()) return false;
+    std::vector<std::string_view> words;
+    ByteReader from(change.element.value);
+    while (from.left() != 0) words.push_back(from.text());
+    if (!from.ok() || words.empty() || words.size() % 2 != 0) return false;
+    stream.append(*id, words);
+    return true;
+}
+
+bool replay_groups(ReplayedStream& stream, const ElementChange& change) {
+    std::string groups;
+    if (!apply_difference(groups, stream.value.groups().bytes(), change.element.value, change.count) ||
+        hash64(groups, 0) != change.element.number)
+        return false;
+    StreamValue without_entries;
+    without_entries.groups() = StreamGroups(groups, {});
+    if (!is_sound_record(ValueType::stream, without_entries.bytes())) return false;
+    stream.groups = std::move(groups);
+    stream.value.groups() = StreamGroups(stream.groups, {});
+    return true;
+}
+
+bool replay_counters(StreamValue& stream, const Element& counters) {
+    const StreamId last = stream.last_id();
+    if (counters.name != Elements::kCounters || !set_counters(stream, counters.value)) return false;
+    return last <= stream.last_id() || stream.size() == 0 || stream.last().id() <= stream.last_id();
+}
+
+bool replay(ReplayedStream& stream, const ElementChange& change) {
+    if (change.kind == ChangeKind::insert) return replay_entry(stream.value, change);
+    if (change.kind == ChangeKind::groups) return replay_groups(stream, change);
+    if (change.kind == ChangeKind::put) return replay_counters(stream.value, change.element);
+    if (!erases_within(change, stream.value.size())) return false;
+    stream.value.erase_run(change.index, change.count);
+    return true;
+}
+
+template <class Value>
+bool replay_all(std::string& out, Value value, std::string_view changes) {
+    ByteReader from(changes);
+    for (ElementChange change; read_change(from, change);)
+        if (!replay(value, change)) return false;
+    if constexpr (!std::is_same_v<Value, ReplayedStream>) {
+        const size_t left = value.size();
+        if (left == 0) return false;  // the write would have been a deletion
+    }
+    out = value.bytes();
+    return from.ok();
+}
+
+}  // namespace
+
+bool replay_changes(std::string& out, ValueType type, std::string_view record, PageSet& pages,
+                    std::string_view changes) {
+    // No field has expired here: which go, the coordinator has said.
+    if (type == ValueType::hash) return replay_all(out, HashValue(record, 0, &pages), changes);
+    if (type == ValueType::set) return replay_all(out, SetValue(record, &pages), changes);
+    if (type == ValueType::zset) return replay_all(out, ZsetValue(record, &pages), changes);
+    if (type == ValueType::list) return replay_all(out, ListValue(record, &pages), changes);
+    return replay_all(out, ReplayedStream{StreamValue(record, &pages)}, changes);
+}
+
+}  // namespace torc

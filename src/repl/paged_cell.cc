@@ -1,0 +1,191 @@
+#include "repl/paged_cell.h"
+
+#include <algorithm>
+#include <array>
+#include <unordered_map>
+#include <vector>
+
+#include "base/scratch.h"
+#include "repl/cell_codec.h"
+#include "repl/cell_value.h"
+#include "repl/cell_write.h"
+#include "repl/collection_parts.h"
+#include "repl/delta_replay.h"
+#include "repl/element_history.h"
+#include "repl/racing_groups.h"
+
+namespace torc {
+namespace {
+
+/// For a stream that is changed by somebody else than a command: its groups stay in its record all the same.
+class NoJournal final : public ElementJournal {
+    void put(const Element&, const std::optional<Element>&) override {}
+    void erase(std::string_view) override {}
+    void insert(size_t, const Element&) override {}
+    void erase_run(size_t, size_t) override {}
+};
+
+struct UntoldPages : CellPages {
+    UntoldPages(PageSet& pages, ValueType type) : CellPages(pages) {
+        if (type == ValueType::stream) elements.journal = &nobody;
+    }
+    NoJournal nobody;
+};
+
+bool is_one_collection(const Cell& cell) {
+    return cell.collections.size() == 1 && winning_value(cell) == nullptr && !has_unseen(cell, nullptr);
+}
+
+void encode_head(std::string& out, Cell& cell, ElementHistory& history, std::string_view record) {
+    static thread_local std::string collection;
+    history.write(collection, record);
+    const PageOwner of_elements = *page_owner(ValueType::list, record);
+    const PageNumber bound =
+        std::max(of_elements.bound, page_owner(ValueType::list, history.record())->bound);
+    std::array<char, kPagedTailSize> tail{};
+    store_le(tail.data(), history.ledger().weight());
+    store_le(tail.data() + 8, of_elements.collection);
+    store_le<PageNumber>(tail.data() + 16, 2 * bound + 1);
+    cell.collections[0] = collection;
+    cell.paged_tail = {tail.data(), tail.size()};
+    encode_cell(out, cell);
+    cell.paged_tail = {};
+    release_if_large(collection);
+}
+
+/// The head after the delta, whose dot is in the cell's context and whose changes have made `record`.
+bool advance_head(std::string& out, Cell& cell, ElementHistory& history, std::string_view record,
+                  const CellDelta& delta) {
+    if (!history.apply(delta.changes, delta.dot)) return false;
+    cover_all_but_collection(cell, delta.dot, delta.expire_at_ms);
+    encode_head(out, cell, history, record);
+    return true;
+}
+
+void add_all(ElementHistory& history, const CollectionHead& whole) {
+    const Elements elements(whole.type, whole.record);
+    std::vector<Atom> beside;
+    read_beside(whole, beside);
+    std::unordered_map<std::string_view, std::vector<Atom>> by_name;
+    for (const Atom& atom : beside)
+        by_name[is_sight(whole.type, atom) ? Elements::kGroups : atom.element.name].push_back(atom);
+    for (const Atom& atom : read_shown(whole, elements.all())) {
+        HistoryEntry entry{atom, atom.element.name.size() + atom.element.value.size()};
+        if (!by_name.empty() && whole.type != ValueType::list)
+            if (auto others = by_name.extract(atom.element.name)) entry.beside = std::move(others.mapped());
+        history.add(entry);
+    }
+}
+
+bool lacks_some(const Cell& cell, const Cell& other) {
+    return cell.floor < other.floor ||
+           std::ranges::any_of(
+               other.context, [&](const Dot& entry) { return !covers(cell, entry); }) ||
+           std::ranges::any_of(cell.context, [&](const Dot& entry) { return has_retired(other, entry); });
+}
+
+}  // namespace
+
+uint64_t cell_weight(std::string_view cell) {
+    return is_paged_cell(cell) ? load_le<uint64_t>(cell.data() + cell.size() - kPagedTailSize) : cell.size();
+}
+
+bool wants_pages(const CellView& view, uint64_t least_weight) {
+    constexpr size_t kLeastElementBytes = 4;  // with its dot
+    const uint64_t most = view.bytes().size() * (1 + kElementWeight / kLeastElementBytes);
+    if (view.type() == ValueType::string || most < least_weight || is_paged_cell(view.bytes())) return false;
+    const bool keeps_order = view.type() == ValueType::list || view.type() == ValueType::stream;
+    if (least_weight != 0 && !keeps_order && !has_outgrown(view.type(), *view.plain_value())) return false;
+    const Cell cell = decode_valid_cell(view.bytes());
+    if (!is_one_collection(cell)) return false;
+    const CollectionHead head = *read_collection(cell.collections[0]);
+    return least_weight == 0 ||
+           (head.elements > 1 && head.record.size() + head.elements * kElementWeight >= least_weight);
+}
+
+bool move_to_pages(std::string& out, std::string_view key, std::string_view whole, PageSet& pages) {
+    Cell cell = decode_valid_cell(whole);
+    if (!is_one_collection(cell)) return false;
+    const CollectionHead head = *read_collection(cell.collections[0]);
+    UntoldPages shares(pages, head.type);
+    pages.write(kPageOfKey, key);
+    ElementHistory history(head.type, shares.history);
+    add_all(history, head);
+    if (history.ledger().sum() != head.sum) return false;
+    encode_head(out, cell, history, record_in_pages(head.type, head.record, shares.elements));
+    return true;
+}
+
+std::optional<std::string> whole_cell(std::string_view head, PageSet& pages) {
+    Cell cell = decode_valid_cell(head);
+    const CollectionHead paged = *read_collection(cell.collections[0]);
+    const ValueType type = paged.type;
+    UntoldPages shares(pages, type);
+    // A list's next change finds out what redis-server would call it.
+    const std::string record = record_of_elements(type, Elements(type, paged.record, &shares.elements).all(),
+                                                  type != ValueType::list);
+    const Elements elements(type, record);  // in their order there
+    ElementHistory history(paged, cell_weight(head), shares.history);
+    const auto atoms = history.atoms_of(elements.all());
+    if (!atoms) return std::nullopt;
+    std::string collection, whole;
+    append_collection(collection, type, atoms->shown, atoms->beside, record);
+    if (const auto made = read_collection(collection); !made || made->sum != paged.sum) return std::nullopt;
+    cell.collections[0] = collection;
+    cell.paged_tail = {};
+    encode_cell(whole, cell);
+    return whole;
+}
+
+std::optional<CellDelta> write_paged(std::string& out, const CellView& head, CellPages& pages,
+                                     const PagedWrite& write) {
+    Cell cell = decode_valid_cell(head.bytes());
+    ElementHistory history(*read_collection(cell.collections[0]), cell_weight(head.bytes()), pages.history);
+    CellDelta delta{issue_dot(cell, write.stamp), head.digest(), 0, stored_expiry(write.expire_at_ms),
+                    write.changes};
+    if (!advance_head(out, cell, history, write.record, delta)) return std::nullopt;
+    delta.digest_after = CellView::of_valid(out).digest();
+    return delta;
+}
+
+DeltaFit fit_of(const CellDelta& delta, std::string_view cell) {
+    if (cell.empty()) return DeltaFit::unlike;
+    if (CellView::of_valid(cell).digest() == delta.digest_before) return DeltaFit::next;
+    return covers(decode_valid_cell(cell), delta.dot) ? DeltaFit::known : DeltaFit::unlike;
+}
+
+bool apply_delta(std::string& out, std::string_view head, PageSet& pages, const CellDelta& delta) {
+    static thread_local std::string record;
+    release_if_large(record);
+    Cell cell = decode_valid_cell(head);
+    if (covers(cell, delta.dot)) return false;
+    const auto entry = std::ranges::lower_bound(cell.context, delta.dot, entry_before);
+    if (entry != cell.context.end() && same_entry(*entry, delta.dot))
+        *entry = delta.dot;
+    else
+        cell.context.insert(entry, delta.dot);
+    const CollectionHead paged = *read_collection(cell.collections[0]);
+    UntoldPages shares(pages, paged.type);
+    ElementHistory history(paged, cell_weight(head), shares.history);
+    if (!replay_changes(record, paged.type, paged.record, shares.elements, delta.changes) ||
+        !advance_head(out, cell, history, record, delta))
+        return false;
+    const auto made = CellView::parse(out);
+    return made && made->digest() == delta.digest_after;
+}
+
+bool has_all_of(std::string_view cell, std::string_view other) {
+    return !lacks_some(decode_valid_cell(cell), decode_valid_cell(other));
+}
+
+std::optional<Merged> merge_by_contexts(std::string& out, std::string_view head, const CellView& incoming) {
+    if (CellView::of_valid(head).digest() == incoming.digest()) return Merged::unchanged;
+    const bool is_known = has_all_of(head, incoming.bytes());
+    if (is_known == has_all_of(incoming.bytes(), head)) return std::nullopt;
+    if (is_known) return Merged::unchanged;
+    out = incoming.bytes();
+    set_own_flag(out, has_own_flag(head));
+    return Merged::taken;
+}
+
+}  // namespace torc

@@ -1,0 +1,33 @@
+// Is told of each change in a collection that is in pages: there the value before and after a command can't
+// be compared, as records are. Replicas learn from it what a write has done.
+//
+// A collection whose pages have a journal (PageSet::journal) doesn't leave them by itself, and a stream keeps
+// its groups in its record. Counters and groups are not told.
+//
+// Views live until the call returns. On the command's thread.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string_view>
+
+#include "types/elements.h"
+
+namespace torc {
+
+class ElementJournal {
+  public:
+    virtual ~ElementJournal() = default;
+
+    // ---- hashes, sets and sorted sets
+    /// `before`: what had this name, expired or not.
+    virtual void put(const Element& element, const std::optional<Element>& before) = 0;
+    /// Of an element that was there.
+    virtual void erase(std::string_view name) = 0;
+
+    // ---- lists and streams
+    virtual void insert(size_t index, const Element& element) = 0;
+    virtual void erase_run(size_t index, size_t count) = 0;
+};
+
+}  // namespace torc

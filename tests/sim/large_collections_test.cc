@@ -1,0 +1,255 @@
+// Collections in pages on whole clusters: what a change costs on the bus, in health and out of it, and that
+// the replicas end with the same elements.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+
+#include "keyspace/keyspace.h"
+#include "node/node_core.h"
+#include "repl/paged_cell.h"
+#include "tests/sim/cluster_fixture.h"
+
+namespace torc {
+namespace {
+
+using ::testing::StartsWith;
+
+constexpr unsigned kThreads = 3;
+constexpr int kElements = 8000;  // too many to travel in an exchange
+
+class LargeCollections : public SimClusterFixture {
+  protected:
+    LargeCollections()
+        : SimClusterFixture({.anti_entropy_seconds = 600, .threads = kThreads, .varies_paging = false}) {}
+
+    void begin(unsigned machines = 3) {
+        form(machines);
+        key_ = keys_of({0, 1, 2}, 1)[0];
+    }
+    std::string await(const Reply& reply) {
+        for (int n = 0; n < 5000 && reply->empty(); ++n) cluster_.run_for(kMs);
+        return *reply;
+    }
+    /// {0} stands for the key.
+    std::string call(unsigned machine, const std::string& line) {
+        return await(send(machine, 1, fmt::format(fmt::runtime(line), key_)));
+    }
+    /// `arguments`: of redis.call(), with `k` and `i`.
+    void fill(const std::string& arguments) {
+        call(0, "DEL {0}");
+        ASSERT_EQ(
+            call(0, fmt::format("EVAL \"local k = KEYS[1] for i = 1, {} do redis.call({}) end\" 1 {{0}}",
+                                kElements, arguments)),
+            "$-1\r\n");
+        cluster_.run_for(100 * kMs);
+        ASSERT_TRUE(is_paged_cell(cell(0)));
+    }
+    /// From all threads at once; {1} stands for a number that is new each time.
+    void race(unsigned machine, const std::vector<std::string>& lines, int rounds) {
+        std::vector<Reply> replies;
+        for (int round = 0; round < rounds; ++round) {
+            for (unsigned lane = 1; lane <= kThreads; ++lane)
+                for (const std::string& line : lines)
+                    replies.push_back(send(machine, lane, fmt::format(fmt::runtime(line), key_, ++number_)));
+            cluster_.run_for(100);
+        }
+        for (const Reply& reply : replies)
+            ASSERT_THAT(await(reply), testing::AnyOf(StartsWith(":"), StartsWith("$")));
+        cluster_.run_for(100 * kMs);
+    }
+    Store& store(unsigned machine) { return *cluster_.machine(machine).process->node().core().store; }
+    std::string_view cell(unsigned machine) {
+        const Record* const record =
+            store(machine).lookup(0, make_key_ref(key_, store(machine).hash_seed())).record;
+        return record == nullptr ? std::string_view() : record->value();
+    }
+    uint64_t pages(unsigned machine) { return store(machine).db_size(pages_of(0)); }
+    uint64_t count(std::atomic<uint64_t> ClusterCounters::* counter) {
+        uint64_t sum = 0;
+        for (unsigned machine = 0; machine < cluster_.size(); ++machine)
+            if (cluster_.machine(machine).process != nullptr) sum += core(machine).counters.*counter;
+        return sum;
+    }
+    uint64_t sent_whole() { return count(&ClusterCounters::patches_unlike); }
+    /// What each owner has by itself.
+    std::string on_all(const std::string& read) {
+        std::string first = call(0, "TORC.WITH R one " + read);
+        for (const unsigned machine : {1U, 2U})
+            EXPECT_TRUE(call(machine, "TORC.WITH R one " + read) == first) << read << " on " << machine;
+        return first;
+    }
+    void expect_cheap(const std::vector<std::string>& lines, const std::string& read) {
+        for (const std::string& line : lines) {
+            const uint64_t before = core(0).counters.bytes_sent;
+            EXPECT_NE(call(0, line).at(0), '-') << line;
+            const uint64_t each = (core(0).counters.bytes_sent - before) / 2;
+            EXPECT_TRUE(each > 50 && each < 350) << line << ": " << each << " bytes";
+        }
+        cluster_.run_for(10 * kMs);
+        EXPECT_GT(on_all(read).size(), 10U * kElements);
+    }
+    void cut_off(unsigned machine) {
+        for (unsigned other = 0; other < cluster_.size(); ++other) {
+            cluster_.net.cut(machine, other, true);
+            cluster_.net.cut(other, machine, true);
+        }
+        cluster_.run_for(8 * kS);
+    }
+    void calm_down() {
+        cluster_.run_for(3 * kS);
+        for (int n = 0; n < 600 && !cluster_.is_quiet(); ++n) cluster_.run_for(100 * kMs);
+        ASSERT_TRUE(cluster_.is_quiet());
+        cluster_.run_for(3 * kS);
+    }
+    /// Flips a bit wherever the machine's log has this text.
+    void rot(unsigned machine, std::string_view text) {
+        SimDisk& disk = *cluster_.machine(machine).disk;
+        const std::vector<std::string> names = *disk.list("/data");
+        for (const std::string& name : names) {
+            const std::string bytes = name.ends_with(".seg") ? *read_file(disk, "/data/" + name) : "";
+            for (size_t at = bytes.find(text); at != std::string::npos; at = bytes.find(text, at + 1))
+                disk.flip_bit("/data/" + name, at, 0);
+        }
+    }
+
+    std::string key_;
+    int number_ = 0;
+};
+
+TEST_F(LargeCollections, OneElementCostsSomeHundredBytesOnTheBus) {
+    begin();
+    fill("'HSET', k, 'field' .. i, i");
+    expect_cheap({"HSET {0} field7 other", "HSET {0} new 1", "HINCRBY {0} field9 1", "HDEL {0} field8",
+                  "HEXPIRE {0} 1000 FIELDS 1 field5", "EXPIRE {0} 10000"},
+                 "HGETALL {0}");
+    EXPECT_EQ(on_all("HTTL {0} FIELDS 2 field5 field6"), "*2\r\n:1000\r\n:-1\r\n");
+    fill("'SADD', k, 'member' .. i");
+    expect_cheap({"SADD {0} new", "SREM {0} member7", "SPOP {0}"}, "SMEMBERS {0}");
+    fill("'ZADD', k, i, 'member' .. i");
+    expect_cheap({"ZADD {0} 1.5 new", "ZINCRBY {0} 900 member9", "ZREM {0} member7", "ZPOPMIN {0} 2"},
+                 "ZRANGE {0} 0 -1 WITHSCORES");
+    fill("'RPUSH', k, 'element' .. i");
+    expect_cheap({"RPUSH {0} new", "LPUSH {0} new", "LPOP {0}", "LSET {0} 1500 other", "LREM {0} 0 element77",
+                  "LINSERT {0} BEFORE element2000 between", "LMOVE {0} {0} LEFT RIGHT", "LTRIM {0} 100 -100"},
+                 "LRANGE {0} 0 -1");
+    fill("'XADD', k, i .. '-1', 'field', i");
+    expect_cheap({"XADD {0} MAXLEN 7000 * a b", "XGROUP CREATE {0} g 0",
+                  "XREADGROUP GROUP g c COUNT 2 STREAMS {0} >", "XACK {0} g 1002-1", "XDEL {0} 2000-1"},
+                 "XINFO STREAM {0} FULL COUNT 0");
+    EXPECT_EQ(sent_whole(), 0U);
+}
+
+TEST_F(LargeCollections, History07ABusyCollectionUnderQuorumReadsIsNeverSentWhole) {
+    begin();
+    fill("'HSET', k, 'field' .. i, i");
+    const uint64_t before = count(&ClusterCounters::bytes_sent);
+    race(0, {"HSET {0} new{1} x", "HGET {0} field7"}, 100);
+    EXPECT_EQ(sent_whole(), 0U);
+    EXPECT_LT(count(&ClusterCounters::bytes_sent) - before, 600 * 1500U);
+    EXPECT_EQ(on_all("HLEN {0}"), ":8300\r\n");
+}
+
+TEST_F(LargeCollections, ASubstituteSendsDeltasAndWhoIsBackCatchesUp) {
+    begin();
+    fill("'RPUSH', k, i");
+    cluster_.crash(0);
+    cluster_.run_for(8 * kS);
+    race(1, {"RPUSH {0} a{1} b{1}", "LPOP {0}"}, 50);
+    EXPECT_EQ(sent_whole(), 0U);
+    cluster_.run_for(DeltaBacklog::kKeptMs * kMs + kS);
+    ASSERT_TRUE(cluster_.start(0));
+    calm_down();
+    EXPECT_EQ(sent_whole(), 1U);
+    EXPECT_THAT(on_all("LRANGE {0} 0 -1"), StartsWith("*8150\r\n$3\r\n151\r\n"));
+}
+
+TEST_F(LargeCollections, WhoHasMissedAFewWritesIsSentOnlyThese) {
+    begin();
+    fill("'SADD', k, i");
+    cluster_.crash(2);
+    race(0, {"SADD {0} new{1}"}, 10);
+    ASSERT_TRUE(cluster_.start(2));
+    calm_down();
+    EXPECT_EQ(on_all("SCARD {0}"), ":8030\r\n");
+    EXPECT_EQ(sent_whole(), 0U);
+}
+
+TEST_F(LargeCollections, AStandInIsSentTheWholeOnceAndKeepsNothing) {
+    begin(4);
+    fill("'SADD', k, i");
+    cut_off(2);
+    race(0, {"TORC.WITH W all SADD {0} new{1}"}, 20);
+    EXPECT_EQ(sent_whole(), 1U);
+    EXPECT_GT(pages(3), 0U);
+    cluster_.net.heal();
+    calm_down();
+    EXPECT_EQ(on_all("SCARD {0}"), ":8060\r\n");
+    EXPECT_EQ(pages(3), 0U);
+}
+
+TEST_F(LargeCollections, ChangesOnBothSidesOfACutAllCount) {
+    begin();
+    fill("'HSET', k, 'f' .. i, i");
+    cut_off(0);
+    for (const char* line : {"HSET {0} left 1", "HDEL {0} f1", "HINCRBY {0} f100 10"})
+        EXPECT_THAT(call(0, std::string("TORC.WITH W one ") + line), StartsWith(":"));
+    for (const char* line : {"HSET {0} right 2", "HDEL {0} f2", "HINCRBY {0} f100 1"})
+        EXPECT_THAT(call(1, line), StartsWith(":"));
+    cluster_.net.heal();
+    calm_down();
+    race(0, {"HINCRBY {0} f100 100"}, 1);
+    EXPECT_EQ(on_all("HMGET {0} left right f1 f2 f100"),
+              "*5\r\n$1\r\n1\r\n$1\r\n2\r\n$-1\r\n$-1\r\n$3\r\n411\r\n");
+}
+
+TEST_F(LargeCollections, History08ACrashAtAnyWriteOfTheDiskLeavesNoHalfAndNoPage) {
+    begin();
+    for (uint64_t n = 0, stopped = 1; stopped != 0; ++n) {
+        fill("'RPUSH', k, i");
+        SimDisk& disk = *cluster_.machine(2).disk;
+        disk.stop_at(disk.operations() + n);
+        call(0, "LTRIM {0} 4000 -1");
+        call(0, "SORT {0} DESC STORE {0}");
+        cluster_.run_for(200 * kMs);
+        stopped = disk.stopped() ? 1 : 0;
+        cluster_.power_loss(2);
+        ASSERT_TRUE(cluster_.start(2));
+        calm_down();
+        ASSERT_THAT(on_all("LRANGE {0} 0 -1"), StartsWith("*4000\r\n$4\r\n8000\r\n")) << n;
+        ASSERT_EQ(pages(2), pages(1)) << n;
+    }
+    call(0, "LTRIM {0} 0 1");
+    cluster_.run_for(3 * kS);
+    EXPECT_EQ(pages(0) + pages(1) + pages(2), 0U);
+    EXPECT_LT(cell(0).size(), 150U);
+}
+
+TEST_F(LargeCollections, PagesOnDiskAreReadAndDamagedOnesComeFromTheOthers) {
+    begin();
+    fill("'HSET', k, 'f' .. i, 'value' .. i .. '.'");
+    for (const unsigned machine : {0U, 1U, 2U}) call(machine, "CONFIG SET maxmemory 1");
+    cluster_.run_for(5 * kS);
+    for (const unsigned machine : {0U, 1U, 2U}) call(machine, "CONFIG SET maxmemory 0");
+    rot(0, "value77.");
+    rot(1, "value78.");
+    EXPECT_EQ(call(0, "TORC.WITH W all HSET {0} f1 cold"), ":0\r\n");
+    EXPECT_EQ(call(0, "HSET {0} f78 new"), ":0\r\n");
+    calm_down();
+    EXPECT_EQ(call(0, "HGET {0} f77"), "$8\r\nvalue77.\r\n");
+    calm_down();
+    EXPECT_GE(sent_whole(), 2U);
+    EXPECT_THAT(on_all("HVALS {0}"), StartsWith("*8000\r\n"));
+    EXPECT_EQ(on_all("HGET {0} f78"), "$3\r\nnew\r\n");
+}
+
+TEST_F(LargeCollections, CopiesHavePagesOfTheirOwn) {
+    begin();
+    fill("'ZADD', k, i, 'm' .. i");
+    EXPECT_EQ(call(0, "COPY {0} {{{0}}}copy"), ":1\r\n");
+    EXPECT_EQ(call(0, "ZREM {0} m1"), ":1\r\n");
+    EXPECT_EQ(call(0, "RENAME {0} {{{0}}}other"), "+OK\r\n");
+    cluster_.run_for(3 * kS);
+    EXPECT_EQ(on_all("ZDIFF 3 {{{0}}}copy {{{0}}}other {0}"), "*1\r\n$2\r\nm1\r\n");
+}
+
+}  // namespace
+}  // namespace torc
