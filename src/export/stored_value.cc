@@ -4,7 +4,7 @@
 
 #include "commands/keys/collection_payload.h"
 #include "engine/pages.h"
-#include "engine/segment_set.h"
+#include "keyspace/load_in_place.h"
 #include "types/hash_value.h"
 #include "types/large_string.h"
 #include "types/read_only_pages.h"
@@ -21,19 +21,10 @@ class StoredPages final : public ReadOnlyPages {
     std::string_view read(PageNumber page) override {
         const PageName name(collection_, page);
         const KeyRef key = name.ref(slot_, store_.hash_seed());
-        std::vector<LogAddress> not_these;  // other pages' records with the same hash bits
-        Lookup found = store_.lookup(db_, key);
-        while (found.state == Lookup::State::cold) {
-            auto stored = store_.segments().read(found.address, 0);
-            if (stored && stored->key == key.bytes) {
-                if (stored->value_damaged) throw Missing{};
-                return read_.emplace_back(std::move(*stored)).value;
-            }
-            not_these.push_back(found.address);
-            found = store_.lookup_except(db_, key, not_these);
-        }
-        if (found.state == Lookup::State::absent) throw Missing{};
-        return found.record->value();
+        if (const Record* const record = store_.lookup(db_, key).record) return record->value();
+        auto bytes = copy_of_value(store_, db_, key);
+        if (!bytes) throw Missing{};
+        return read_.emplace_back(*std::move(bytes));
     }
 
   private:
@@ -41,7 +32,7 @@ class StoredPages final : public ReadOnlyPages {
     SpaceId db_;
     SlotId slot_;
     uint64_t collection_;
-    std::deque<StoredRecord> read_;  // views of them are out until the value is written
+    std::deque<std::string> read_;  // views of them are out until the value is written
 };
 
 /// The record of a hash expires with its last field; what was set for the key stands in the value.

@@ -76,8 +76,6 @@ class CellKeyspace final : public StoreKeyspace {
     /// `pairs`: keys, each with a sound cell, a well-formed delta, or nothing. False when a delta is of another
     /// cell than the one here; as a rule none of them is joined then.
     bool merge_all(std::span<const std::string_view> pairs);
-    /// What a replica whose cell has this digest lacks: deltas, or else (0: in any case) the whole cell.
-    void append_missing(std::string& changes, std::string_view key, uint64_t digest);
     /// The whole cell, until the next command. Empty when one of its pages is damaged: this copy goes then,
     /// unless it's the only one, and the shard is unsettled.
     std::string_view whole_or_lost(std::string_view key);

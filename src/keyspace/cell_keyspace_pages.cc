@@ -156,18 +156,6 @@ bool CellKeyspace::merge_all(std::span<const std::string_view> pairs) {
     return true;
 }
 
-void CellKeyspace::append_missing(std::string& changes, std::string_view key, uint64_t digest) {
-    const KeyRef at = ref(key);
-    const std::string_view mine = bytes_of(at);
-    if (mine.empty()) return;
-    ClusterCore& cluster = run_.cells->cluster();
-    if (digest != 0 &&
-        cluster.deltas.append_since(changes, at.shard(), key, digest, CellView::of_valid(mine).digest()))
-        return;
-    append_change(changes, key, whole_of(at));
-    ClusterCounters::add(cluster.counters.patches_unlike);
-}
-
 // ---- damage
 
 std::string_view CellKeyspace::whole_or_lost(std::string_view key) {

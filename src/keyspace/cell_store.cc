@@ -38,10 +38,7 @@ std::optional<std::string> key_of_page(Store& store, SlotId slot, std::string_vi
     const PageName name(load_le<uint64_t>(page.data()), kPageOfKey);
     const KeyRef at = name.ref(slot, store.hash_seed());
     const std::lock_guard guard(store.shard_lock(at.shard()));
-    load_in_place(store, pages_of(0), at);
-    const Record* const found = store.lookup(pages_of(0), at).record;
-    if (found == nullptr) return std::nullopt;
-    return std::string(found->value());
+    return copy_of_value(store, pages_of(0), at);
 }
 
 namespace {

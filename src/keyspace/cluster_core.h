@@ -125,6 +125,8 @@ class ClusterCore {
     size_t least_patched = 2048;
     /// A collection of this weight goes into pages (repl/paged_cell.h), and leaves them below a quarter of it.
     uint64_t least_paged = 2048;
+    /// Beyond that, 256 KB, repair doesn't take it apart on an I/O thread (whole_cells.h).
+    uint64_t most_light_weight() const { return 128 * least_paged; }
     std::atomic<uint64_t> paged_cells{0};  // ever, under this actor: names their pages
     DeltaBacklog deltas;
     CellTransfers transfers;

@@ -19,7 +19,7 @@ namespace torc {
 
 class DeltaBacklog {
   public:
-    static constexpr int64_t kKeptMs = 10'000;
+    static constexpr int64_t kKeptMs = 30'000;
     /// For so long what another thread has sent may not have arrived.
     static constexpr int64_t kUnderWayMs = 20;
 

@@ -99,14 +99,6 @@ void cells(Call& call) {
     call.reply.raw(changes);
 }
 
-void missing(Call& call) {
-    uint64_t digest = 0;
-    std::from_chars(call.args[2].data(), call.args[2].data() + call.args[2].size(), digest);
-    std::string changes = "+";
-    cells_of(call).append_missing(changes, call.args[1], digest);
-    call.reply.raw(changes);
-}
-
 void flush_shard(Call& call) {
     unsigned shard = kShards;
     const std::string_view word = call.args[1];
@@ -175,7 +167,6 @@ constexpr KeySpec kPairs[] = {{.flags = kKeyRW | kKeyUpdate, .last_key = -1, .st
 // A copy that can't be read any more is replaced by what is merged.
 constexpr KeySpec kMerges[] = {{.flags = kKeyOW | kKeyUpdate, .last_key = -1, .step = 2}};
 constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess, .last_key = -1}};
-constexpr KeySpec kReadsOne[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr KeySpec kChanges[] = {{.flags = kKeyRW | kKeyDelete, .last_key = -1}};
 constexpr KeySpec kOne[] = {{.flags = kKeyRW | kKeyDelete}};
 
@@ -191,7 +182,6 @@ constexpr CommandSpec kOfferCommand{"offer", -3, kWrite | kDenyOom | kQuiet, 0, 
 constexpr CommandSpec kOfferAnywayCommand{"offer", -3, kWrite | kQuiet, 0, kMerges, offer};
 constexpr CommandSpec kDigestCommand{"digest", -2, kReadonly | kQuiet, 0, kReads, digest};
 constexpr CommandSpec kCellsCommand{"cells", -2, kReadonly | kQuiet, 0, kReads, cells};
-constexpr CommandSpec kMissingCommand{"missing", 3, kReadonly | kQuiet, 0, kReadsOne, missing};
 constexpr CommandSpec kFlushShardCommand{"flushshard", 2, kWrite | kLocksScan | kQuiet, 0, {}, flush_shard};
 constexpr CommandSpec kExpireCommand{"expire", -2, kWrite | kQuiet, 0, kChanges, expire};
 constexpr CommandSpec kEvictCommand{"evict", 3, kWrite | kQuiet, 0, kOne, evict};

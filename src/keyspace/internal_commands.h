@@ -40,8 +40,6 @@ extern const CommandSpec kDigestCommand;
 /// cells key [key ...]: '+' and the cells that are there, as append_change() writes them; of those in
 /// pages the heads.
 extern const CommandSpec kCellsCommand;
-/// missing key digest: the same of what a copy with this digest, in decimal, lacks (CellKeyspace::append_missing).
-extern const CommandSpec kMissingCommand;
 /// flushshard n: deletes every key of a shard. Reply: nothing.
 extern const CommandSpec kFlushShardCommand;
 /// expire key [key ...]: removes those whose time has passed. Reply: nothing.

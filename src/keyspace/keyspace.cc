@@ -127,8 +127,7 @@ void StoreKeyspace::put(std::string_view key, ValueType type, std::string_view b
 }
 
 void StoreKeyspace::note_ready(std::string_view key) {
-    if (run_.element_waits != nullptr && run_.element_waits->load(std::memory_order_relaxed) != 0)
-        run_.ready.emplace_back(watch_db(), key);
+    if (run_.has_waiting()) run_.ready.emplace_back(watch_db(), key);
 }
 
 std::span<char> StoreKeyspace::edit(std::string_view key) {
@@ -319,8 +318,7 @@ void StoreKeyspace::flush(bool lazily) {
     KeyspaceCounters::add(run_.counters.changes, size());
     run_.store.flush_db(run_.batch, physical_, lazily);
     note(KeyChange::What::flushed, {});
-    if (run_.element_waits != nullptr && run_.element_waits->load(std::memory_order_relaxed) != 0)
-        run_.ready_dbs.push_back(watch_db());
+    if (run_.has_waiting()) run_.ready_dbs.push_back(watch_db());
     cached_ = {};
 }
 
@@ -338,7 +336,7 @@ void StoreKeyspace::swap(unsigned a, unsigned b) {
                 });
     run_.store.swap_dbs(run_.batch, a, b);
     note(KeyChange::What::flushed, {});
-    if (run_.element_waits != nullptr && run_.element_waits->load(std::memory_order_relaxed) != 0)
+    if (run_.has_waiting())
         for (const unsigned db : {a, b}) run_.ready_dbs.push_back(static_cast<DbId>(db));
     KeyspaceCounters::add(run_.counters.changes);
     for (const auto& sibling : siblings_) sibling->begin();

@@ -88,6 +88,7 @@ struct RunningCommand {
     /// How many commands wait for elements, on all threads; null: nobody can. `ready`: keys that may have got some, with
     /// their logical databases.
     const std::atomic<size_t>* element_waits = nullptr;
+    bool has_waiting() const { return element_waits != nullptr && element_waits->load(std::memory_order_relaxed) != 0; }
     std::vector<std::pair<DbId, std::string>> ready;
     std::vector<DbId> ready_dbs;  // whose keys may all be others now
     KeyNews news;

@@ -4,15 +4,27 @@
 
 namespace torc {
 
-void load_in_place(Store& store, SpaceId space, const KeyRef& key) {
+void load_in_place(Store& store, DbId physical, const KeyRef& key) {
     std::vector<LogAddress> not_these;  // other keys' records with the same hash bits
-    for (Lookup found = store.lookup(space, key); found.state == Lookup::State::cold;
-         found = store.lookup_except(space, key, not_these)) {
+    for (Lookup found = store.lookup(physical, key); found.state == Lookup::State::cold;
+         found = store.lookup_except(physical, key, not_these)) {
         const Result<StoredRecord> stored = store.segments().read(found.address, 0);
         if (!stored) return;
-        if (store.install(space, key, found.address, *stored)) return store.unpin(space, key);
+        if (store.install(physical, key, found.address, *stored)) return store.unpin(physical, key);
         not_these.push_back(found.address);
     }
+}
+
+std::optional<std::string> copy_of_value(Store& store, SpaceId space, const KeyRef& key) {
+    std::vector<LogAddress> not_these;
+    Lookup found = store.lookup(space, key);
+    for (; found.state == Lookup::State::cold; found = store.lookup_except(space, key, not_these)) {
+        const Result<StoredRecord> stored = store.segments().read(found.address, 0);
+        if (stored && stored->key == key.bytes && !stored->value_damaged) return std::string(stored->value);
+        not_these.push_back(found.address);
+    }
+    if (found.record == nullptr) return std::nullopt;
+    return std::string(found.record->value());
 }
 
 }  // namespace torc

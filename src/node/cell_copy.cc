@@ -11,7 +11,6 @@
 #include "node/node_core.h"
 #include "node/worker_core.h"
 #include "repl/paged_cell.h"
-#include "types/page_views.h"
 
 namespace torc {
 namespace {
@@ -129,7 +128,7 @@ void CellCopy::fetch(std::span<const std::string_view> keys) {
         const TriedLock lock(store.shard_lock(key.shard()));
         if (!lock) continue;
         const std::string_view cell = find(0, key, ColdRecords::Need::perhaps).value;
-        if (is_paged_cell(cell) && cell_weight(cell) <= most_whole())
+        if (is_paged_cell(cell) && cell_weight(cell) <= cells_.cluster().most_light_weight())
             (void)find_pages(key, cell, ColdRecords::Need::perhaps);
     }
     records_.read_on();
@@ -212,19 +211,15 @@ ExchangeCopy::Read CellCopy::make_whole(const KeyRef& key, std::string_view head
     const auto found = find_pages(key, head, ColdRecords::Need::now);
     if (!found) return Read::later;
     PageViews pages;
-    for (const Found& page : *found) pages.add(page.read == Read::found ? std::optional(page.value) : std::nullopt);
-    try {
-        whole = whole_cell(head, pages).value_or("");
-    } catch (const PageViews::Missing&) {
-        whole.clear();
-    }
+    for (const Found& page : *found) pages.push_back(page.read == Read::found ? std::optional(page.value) : std::nullopt);
+    whole = whole_cell(head, pages).value_or("");
     for (const Found& page : *found)
         if (page.address) records_.drop(page.address);
     if (whole.empty()) worker_.coordinator->check_pages(key.bytes);
     return whole.empty() ? Read::absent : Read::found;
 }
 
-ExchangeCopy::Read CellCopy::read(std::string_view name, std::string& cell, uint64_t most_weight) {
+ExchangeCopy::Read CellCopy::read(std::string_view name, std::string& cell) {
     cell.clear();
     records_.take_read();
     const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
@@ -232,7 +227,7 @@ ExchangeCopy::Read CellCopy::read(std::string_view name, std::string& cell, uint
     if (!lock) return Read::later;
     Found found = find(0, key, ColdRecords::Need::now);
     std::string whole;
-    if (is_paged_cell(found.value) && cell_weight(found.value) <= most_weight) {
+    if (is_paged_cell(found.value) && cell_weight(found.value) <= cells_.cluster().most_light_weight()) {
         found.read = make_whole(key, found.value, whole);
         found.value = whole;
     }
@@ -243,7 +238,8 @@ ExchangeCopy::Read CellCopy::read(std::string_view name, std::string& cell, uint
 }
 
 std::optional<Merged> CellCopy::join(const KeyRef& key, std::string_view local, const CellView& incoming, size_t& dropped) {
-    if (is_paged_cell(incoming.bytes())) {
+    const bool is_heavy = is_paged_cell(local) && cell_weight(local) > cells_.cluster().most_light_weight();
+    if (is_heavy || is_paged_cell(incoming.bytes())) {
         const auto order = local.empty() ? std::nullopt : merge_by_contexts(out_, local, incoming);
         if (order != Merged::unchanged) worker_.coordinator->reconciler().want(peer_, key.bytes);
         return has_all_of(local, incoming.bytes()) ? std::optional(Merged::unchanged) : std::nullopt;

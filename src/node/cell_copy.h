@@ -27,9 +27,8 @@ class CellCopy final : public ExchangeCopy {
 
     const MerkleForest& forest() const override;
     bool list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) override;
-    /// Of a large cell in pages the head: a busy one differs at each comparison, and by a few writes only.
-    Read read(std::string_view key, std::string& cell) override { return read(key, cell, most_whole()); }
-    Read read_whole(std::string_view key, std::string& cell) { return read(key, cell, UINT64_MAX); }
+    /// Of a cell in pages beyond ClusterCore::most_light_weight(), the head.
+    Read read(std::string_view key, std::string& cell) override;
     /// Whose cells merge() is given from here on: what stands behind a head is fetched from there.
     void compare_with(NodeId peer) { peer_ = peer; }
     bool merge(std::string_view key, std::string_view cell) override;
@@ -57,9 +56,6 @@ class CellCopy final : public ExchangeCopy {
 
   private:
     static Store* worker_store(WorkerCore& worker);
-    Read read(std::string_view key, std::string& cell, uint64_t most_weight);
-    /// The weight up to which an exchange carries a cell whole: 256 KB, as much as one of its pages.
-    uint64_t most_whole() { return cells_.cluster().least_paged * 128; }
     /// A record's value, in memory or as it was read, and then where it lies. The shard is locked.
     struct Found {
         Read read = Read::absent;  // or damaged

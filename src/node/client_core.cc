@@ -116,7 +116,7 @@ bool ClientCore::run_batch() {
     if (worker.prepared.size() > 1) {
         for (const Prepared& command : worker.prepared) prefetch_bucket(worker, *state, command);
         for (const Prepared& command : worker.prepared) prefetch_record(worker, *state, command);
-        if (worker.coordinator == nullptr) find_neighbours(worker.prepared);
+        find_neighbours(worker.prepared);
     }
     for (const Prepared& command : worker.prepared) {
         if (__builtin_expect(run_one(command), 1)) continue;

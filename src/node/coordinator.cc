@@ -423,9 +423,10 @@ void Coordinator::on_frame(BusLink& link, std::string_view payload) {
         }
         if (arrived_.empty()) break;
         look_ahead();
-        for (const Arrived& arrived : arrived_) {
-            on_message(from, reader.head(), arrived, good);
-            if (!good) break;
+        for (std::span<const Arrived> rest = arrived_; good && !rest.empty();) {
+            const size_t taken = take_deltas(from, reader.head().epoch, rest);
+            if (taken == 0) on_message(from, reader.head(), rest.front(), good);
+            rest = rest.subspan(std::max<size_t>(taken, 1));
         }
     }
     worker_.locks.release();

@@ -269,6 +269,8 @@ class Coordinator final : public BusUser {
     void on_message(Link& link, const BusFrameHead& head, const Arrived& arrived, bool& good);
     bool may_want_memory(std::string_view changes) const;
     void serve_merge(Link& link, const BusFrameHead& head, const MergeMessage& message, const KeyRef& ahead);
+    bool is_joined_aside(std::string_view cell, MergeReason reason) const;
+    void join_aside(const Link& link, uint64_t epoch, const Change& change, const MergeMessage& message);
     BusExecutor::Sink offer_sink(uint64_t link, uint64_t op);
     void look_ahead();
     /// `ahead`: what look_ahead() made of the message's first key, which this may be.
@@ -276,8 +278,9 @@ class Coordinator final : public BusUser {
     bool may_run_directly(ShardId shard, bool write);
     /// `epoch`: of its sender's ring.
     bool merge_directly(Link& link, uint64_t epoch, const KeyRef& first, const MergeMessage& message);
-    /// The same where deltas are among the changes.
-    bool take_deltas_directly(Link& link, uint64_t epoch, const KeyRef& first, const MergeMessage& message);
+    /// How many of the first messages were writes with deltas, and are done with.
+    size_t take_deltas(Link& link, uint64_t epoch, std::span<const Arrived> messages);
+    bool join_at_hand(ShardId shard, const KeyRef& ahead, std::string_view changes);
     void acknowledge_merge(Link& link, uint64_t epoch, ShardId shard, const MergeMessage& message);
     /// What patches make of this node's cells, in `whole_`.
     enum class Patched : uint8_t { made, unlike, must_wait };
@@ -306,6 +309,8 @@ class Coordinator final : public BusUser {
     template <class Message>
     void share(SharedBook& book, bool greets);
     void share_all();
+    /// Ahead of what another node is to run in the name of one of them.
+    void tell_changed_users();
     void load_shared_functions();
     void tell_changes();
     bool hear_shared(Link& link, const BusFrameReader::Message& message);

@@ -60,7 +60,6 @@ bool Coordinator::merge_directly(Link& link, uint64_t epoch, const KeyRef& first
     incoming_.clear();
     std::string_view rest = message.changes;
     while (const auto change = next_change(rest)) {
-        if (is_delta(change->cell)) return take_deltas_directly(link, epoch, first, message);
         const auto cell = CellView::parse(change->cell);
         if (!cell_refusal(cell, worker_.now_ms).empty()) return false;  // the executor says so
         const KeyRef key = key_ref(change->key, first);
@@ -80,43 +79,6 @@ bool Coordinator::merge_directly(Link& link, uint64_t epoch, const KeyRef& first
     if (__builtin_expect(!run.ready.empty(), 0)) serve_waits_later(worker_);
     acknowledge_merge(link, epoch, shard, message);
     return true;
-}
-
-bool Coordinator::take_deltas_directly(Link& link, uint64_t epoch, const KeyRef& first, const MergeMessage& message) {
-    const ShardId shard = first.shard();
-    // Deltas of one key build on each other: none overtakes another that has to wait.
-    if (const auto& others = link.executors[shard % kExecutorsPerLink]; others != nullptr && others->has_work()) return false;
-    RunningCommand& run = worker_.run;
-    run.known.clear();
-    pairs_.clear();
-    std::string_view rest = message.changes;
-    while (const auto change = next_change(rest)) {
-        const KeyRef key = key_ref(change->key, first);
-        if (!change_refusal(change->cell, worker_.now_ms).empty()) return false;
-        if (key.shard() != shard || run.look_up(0, key).state == Lookup::State::cold) return false;
-        run.known.push_back(key);
-        pairs_.push_back(change->key);
-        pairs_.push_back(change->cell);
-    }
-    if (!rest.empty()) return false;
-    auto& keys = static_cast<CellKeyspace&>(*worker_.keyspaces[0]);
-    run.now_ms = worker_.now_ms;
-    run.store.begin(worker_.batch, worker_.now_ms);
-    keys.begin();
-    std::optional<bool> fit;
-    try {
-        fit = keys.merge_all(pairs_);
-    } catch (const PageIsCold&) {
-        run.pages.wanted.clear();
-    } catch (const PageIsDamaged&) {  // the executor meets it, too
-    }
-    run.pages.drop();
-    keys.finish();
-    run.store.commit(worker_.batch);
-    if (!run.ready.empty()) serve_waits_later(worker_);
-    if (fit == true) acknowledge_merge(link, epoch, shard, message);
-    if (fit == false && message.op != 0) append_message(*frame_of(link), AckMessage{message.op, BusStatus::unlike});
-    return fit.has_value();
 }
 
 void Coordinator::acknowledge_merge(Link& link, uint64_t epoch, ShardId shard, const MergeMessage& message) {

@@ -60,6 +60,7 @@ bool Coordinator::is_write(const ClientCore& client, const CommandSpec& spec) co
 
 void Coordinator::pack(PackedCommands& to, const ClientCore& client, const CommandSpec& spec, Args args) {
     if (__builtin_expect(!runs_script(spec), 1)) return to.add(args);
+    if (!client.state->access->is_unrestricted()) tell_changed_users();
     std::vector<std::string_view> words(args.begin(), args.end());
     std::optional<std::string> source;
     if (spec.name.starts_with("evalsha")) source = worker_.node.faces->scripts().source(args[1]);

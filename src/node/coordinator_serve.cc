@@ -14,6 +14,7 @@
 #include "node/node_core.h"
 #include "node/shard_sync.h"
 #include "node/spec_cache.h"
+#include "node/whole_cell_ops.h"
 #include "node/worker_core.h"
 
 namespace torc {
@@ -98,7 +99,8 @@ void Coordinator::serve_merge(Link& link, const BusFrameHead& head, const MergeM
     // the tombstone was reaped. Who is behind in the ring, or unsettled, can't tell yet.
     const bool offered = ours && message.reason == MergeReason::repair && !ring.is_member(link.peer);
     if (offered && (head.epoch > ring.epoch() || !cluster_.settled(shard))) return answer(BusStatus::later);
-    if (ours && !offered && merge_directly(link, head.epoch, first_key, message)) return;
+    const bool aside = !offered && rest.empty() && is_joined_aside(first->cell, message.reason);
+    if (ours && !offered && !aside && merge_directly(link, head.epoch, first_key, message)) return;
     std::vector<std::string_view> words = {"merge"};
     rest = message.changes;
     while (const auto change = next_change(rest)) {
@@ -115,6 +117,7 @@ void Coordinator::serve_merge(Link& link, const BusFrameHead& head, const MergeM
             return answer(BusStatus::refused);
         }
     }
+    if (aside) return join_aside(link, head.epoch, *first, message);
     const bool limited = may_want_memory(message.changes);
     if (offered)
         return executor.run(limited ? &kOfferCommand : &kOfferAnywayCommand, words, {},
@@ -127,6 +130,27 @@ void Coordinator::serve_merge(Link& link, const BusFrameHead& head, const MergeM
             if (is_unlike(reply)) return answer(BusStatus::unlike);
             answer(is_error(reply) ? BusStatus::refused : verdict(*from->second, epoch, reason));
         });
+}
+
+/// Would the collection keep this thread for too long? A write of moderate size keeps its place among the
+/// deltas that follow it; and what may be refused for want of memory goes the way that asks.
+bool Coordinator::is_joined_aside(std::string_view cell, MergeReason reason) const {
+    if (__builtin_expect(cell.size() <= cluster_.most_light_weight() * (reason == MergeReason::repair ? 1 : 4), 1)) return false;
+    const NodeCore& node = worker_.node;
+    const bool lacks_memory = !node.evicts() && !node.store->log_enabled() && worker_.is_above_maxmemory();
+    const auto view = CellView::parse(cell);
+    return view && view->type() != ValueType::string && !lacks_memory && !node.loading.load();
+}
+
+void Coordinator::join_aside(const Link& link, uint64_t epoch, const Change& change, const MergeMessage& message) {
+    join_whole_aside(*this, change,
+                     [this, number = link.number, epoch, shard = shard_of(key_slot(change.key)),
+                      asked = MergeMessage{message.op, message.reason, {}}](bool joined) {
+                         const auto from = links_by_number_.find(number);
+                         if (from == links_by_number_.end() || asked.op == 0) return;
+                         if (joined) return acknowledge_merge(*from->second, epoch, shard, asked);
+                         append_message(*frame_of(*from->second), AckMessage{asked.op, BusStatus::refused});
+                     });
 }
 
 /// Acknowledges an offer, and says what was not taken.
@@ -164,13 +188,16 @@ void Coordinator::serve_read(Link& link, const ReadMessage& message, const KeyRe
         append_message(*frame, out);
     };
     if (message.keys.empty()) return answer("-ERR no keys");
+    if (message.since)
+        return read_missing_aside(*this, message.keys.front(), *message.since, [answer](std::string_view changes) {
+            answer(changes.empty() ? "-ERR no copy" : std::string("+").append(changes));
+        });
     const KeyRef first = key_ref(message.keys.front(), ahead);
     if (!message.cells && digest_directly(link, first, message)) return;
     std::vector<std::string_view> words = {message.cells ? "cells" : "digest"};
     words.insert(words.end(), message.keys.begin(), message.keys.end());
     BusExecutor& executor = executor_for(link, first.shard());
     if (executor.waiting_bytes() > kMostWaitingBytes) return answer("-ERR too much waits");
-    if (message.since) return executor.run(&kMissingCommand, {"missing", first.bytes, std::to_string(*message.since)}, {}, answer);
     executor.run(message.cells ? &kCellsCommand : &kDigestCommand, words, {}, answer);
 }
 

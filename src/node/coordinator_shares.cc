@@ -35,6 +35,10 @@ void Coordinator::share(SharedBook& book, bool greets) {
     if (!news.empty()) tell_all(Message{news});
 }
 
+void Coordinator::tell_changed_users() {
+    share<UsersMessage>(*worker_.node.shared_users, false);
+}
+
 /// One worker does it for the node.
 void Coordinator::share_all() {
     const int64_t now = now_ms();

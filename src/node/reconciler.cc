@@ -6,6 +6,7 @@
 #include "cluster/slots.h"
 #include "keyspace/internal_commands.h"
 #include "node/coordinator.h"
+#include "node/whole_cell_ops.h"
 #include "repl/paged_cell.h"
 
 namespace torc {
@@ -45,7 +46,8 @@ class Reconciler::Op final : public BusOp {
         if (phase_ == Phase::pulling) return join(reply.changes);
         theirs_ = first_cell(reply.changes);
         if (!theirs_.empty() && !CellView::parse(theirs_)) return fail();
-        return run(kCellsCommand, {"cells", key_}, &Op::compare);
+        coordinator_.run_here(&kCellsCommand, {"cells", key_}, {}, then(&Op::compare));
+        return false;
     }
     bool on_ack(NodeId from, const AckMessage& ack) override {
         if (from != peer_ || phase_ != Phase::pushing) return false;
@@ -66,15 +68,13 @@ class Reconciler::Op final : public BusOp {
         phase_ = phase;
         return !coordinator_.send(peer_, message) && fail();
     }
-    bool run(const CommandSpec& spec, const std::vector<std::string_view>& words,
-             bool (Op::*then)(std::string_view)) {
+    /// For who comes back with a result, when this may be over.
+    template <class Outcome>
+    std::function<void(Outcome)> then(bool (Op::*next)(Outcome)) {
         phase_ = Phase::running;
-        coordinator_.run_here(
-            &spec, words, {}, [&coordinator = coordinator_, op = number, this, then](std::string_view reply) {
-                coordinator.step(op,
-                                 [&](BusOp&) { return phase_ == Phase::running && (this->*then)(reply); });
-            });
-        return false;
+        return [&coordinator = coordinator_, op = number, this, next](Outcome outcome) {
+            coordinator.step(op, [&](BusOp&) { return phase_ == Phase::running && (this->*next)(outcome); });
+        };
     }
 
     bool ask_head() { return send(Phase::asking, ReadMessage{number, true, {key_}}); }
@@ -105,11 +105,18 @@ class Reconciler::Op final : public BusOp {
             if (change->key != key_) return fail();
             words.insert(words.end(), {change->key, change->cell});
         }
-        return words.size() == 1 ? fail() : run(kJoinCommand, words, &Op::joined);
+        if (words.size() == 1) return fail();
+        if (is_delta(words[2]))
+            coordinator_.run_here(&kJoinCommand, words, {}, then(&Op::took_deltas));
+        else
+            join_whole_aside(coordinator_, {key_, words[2]}, then(&Op::joined));
+        return false;
     }
-    bool joined(std::string_view reply) {
-        if (is_unlike(reply) && digest_ != 0) return pull(0);
-        if (reply.starts_with('-')) return fail();
+    bool took_deltas(std::string_view reply) {
+        return is_unlike(reply) && digest_ != 0 ? pull(0) : joined(!reply.starts_with('-'));
+    }
+    bool joined(bool good) {
+        if (!good) return fail();
         return both_lack_ ? push_whole() : succeed();
     }
 
@@ -121,11 +128,13 @@ class Reconciler::Op final : public BusOp {
             return push_whole();
         return send(Phase::pushing, MergeMessage{number, MergeReason::repair, changes});
     }
-    bool push_whole() { return take_turn() && run(kMissingCommand, {"missing", key_, "0"}, &Op::send_whole); }
-    bool send_whole(std::string_view reply) {
-        const auto changes = raw_reply(reply);
-        if (!changes || changes->empty()) return fail();
-        return send(Phase::pushing, MergeMessage{number, MergeReason::repair, *changes});
+    bool push_whole() {
+        if (take_turn()) read_missing_aside(coordinator_, key_, 0, then(&Op::send_whole));
+        return false;
+    }
+    bool send_whole(std::string_view changes) {
+        return changes.empty() ? fail()
+                               : send(Phase::pushing, MergeMessage{number, MergeReason::repair, changes});
     }
 
     /// False when another thread is at the same: this one looks again afterwards.

@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "keyspace/internal_commands.h"
 #include "node/shard_sync.h"
+#include "node/whole_cell_ops.h"
 #include "node/worker_core.h"
 #include "repl/merkle.h"
 
@@ -97,6 +98,7 @@ class ShardSync::HandOffOp final : public BusOp {
     /// Reads what it can of the cells. True once they are all there; keys for which there's no room in a
     /// message are left for the next batch.
     bool has_cells() {
+        if (reads_aside_) return false;
         if (read_ == 0 && sync_.handed_bytes_ >= kMostBytesHeld) return false;
         sync_.worker_.locks.release();
         const size_t before = changes_.size();
@@ -105,7 +107,13 @@ class ShardSync::HandOffOp final : public BusOp {
         while (read_ < keys_.size() && !later) {
             if (changes_.size() >= kHandOffBytes) keys_.resize(read_);
             if (read_ == keys_.size()) break;
-            const ExchangeCopy::Read read = sync_.copy_.read_whole(keys_[read_].name, cell);
+            const ExchangeCopy::Read read = sync_.copy_.read(keys_[read_].name, cell);
+            if (is_paged_cell(cell)) {
+                keys_.resize(std::max<size_t>(read_, 1));  // so large a one goes by itself
+                if (read_ != 0) break;
+                read_aside();
+                return false;
+            }
             later = read == ExchangeCopy::Read::later;
             if (read == ExchangeCopy::Read::absent)
                 keys_.erase(keys_.begin() + static_cast<ptrdiff_t>(read_));
@@ -117,6 +125,21 @@ class ShardSync::HandOffOp final : public BusOp {
         for (const Key& key : std::span(keys_).subspan(read_)) next.push_back(key.name);
         sync_.copy_.fetch(next);
         return false;
+    }
+    void read_aside() {
+        reads_aside_ = true;
+        const auto send = [this](std::string_view whole) {
+            if (whole.empty()) return end(false);
+            reads_aside_ = false;
+            read_ = 1;
+            changes_ = whole;
+            sync_.handed_bytes_ += changes_.size();
+            return send_cells();
+        };
+        read_missing_aside(sync_.coordinator_, keys_[0].name, 0,
+                           [&coordinator = sync_.coordinator_, op = number, send](std::string_view whole) {
+                               coordinator.step(op, [&](BusOp&) { return send(whole); });
+                           });
     }
     bool covered(Target& target) {
         target.waiting = false;
@@ -165,6 +188,7 @@ class ShardSync::HandOffOp final : public BusOp {
     uint64_t digest_ = 0;  // of all keys that were asked about
     std::string changes_;  // of the first `read_` keys
     size_t read_ = 0;
+    bool reads_aside_ = false;
     std::vector<Target> targets_;
 };
 

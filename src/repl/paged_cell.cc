@@ -13,6 +13,7 @@
 #include "repl/delta_replay.h"
 #include "repl/element_history.h"
 #include "repl/racing_groups.h"
+#include "types/read_only_pages.h"
 
 namespace torc {
 namespace {
@@ -30,6 +31,19 @@ struct UntoldPages : CellPages {
         if (type == ValueType::stream) elements.journal = &nobody;
     }
     NoJournal nobody;
+};
+
+class ViewedPages final : public ReadOnlyPages {
+  public:
+    explicit ViewedPages(const PageViews& pages) : pages_(pages) {}
+
+    std::string_view read(PageNumber page) override {
+        if (page >= pages_.size() || !pages_[page]) throw Missing{};
+        return *pages_[page];
+    }
+
+  private:
+    const PageViews& pages_;
 };
 
 bool is_one_collection(const Cell& cell) {
@@ -135,6 +149,15 @@ std::optional<std::string> whole_cell(std::string_view head, PageSet& pages) {
     cell.paged_tail = {};
     encode_cell(whole, cell);
     return whole;
+}
+
+std::optional<std::string> whole_cell(std::string_view head, const PageViews& pages) {
+    ViewedPages viewed(pages);
+    try {
+        return whole_cell(head, viewed);
+    } catch (const ViewedPages::Missing&) {
+        return std::nullopt;
+    }
 }
 
 std::optional<CellDelta> write_paged(std::string& out, const CellView& head, CellPages& pages,

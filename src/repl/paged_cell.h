@@ -17,6 +17,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "engine/pages.h"
 #include "repl/cell.h"
@@ -47,6 +48,9 @@ bool wants_pages(const CellView& cell, uint64_t least_weight);
 bool move_to_pages(std::string& out, std::string_view key, std::string_view whole, PageSet& pages);
 /// Nothing when the pages aren't what the head says.
 std::optional<std::string> whole_cell(std::string_view head, PageSet& pages);
+/// The same of pages by their numbers; of one that isn't there, or is damaged, nothing.
+using PageViews = std::vector<std::optional<std::string_view>>;
+std::optional<std::string> whole_cell(std::string_view head, const PageViews& pages);
 
 /// A command has changed the pages of the elements.
 struct PagedWrite {

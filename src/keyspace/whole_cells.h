@@ -1,0 +1,32 @@
+// Makes a whole cell of one in pages, and joins one. For a large collection either takes seconds, and an I/O
+// thread that is away for half of one is taken to have stood still (server/pause_watch.h).
+//
+// Thread rule: on a thread that may block; these wait for the shard's lock and for the disk.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "keyspace/cell_store.h"
+#include "keyspace/watch.h"
+
+namespace torc {
+
+/// What a replica whose cell has this digest lacks, as changes (bus/bus_message.h): deltas, or else the whole
+/// cell; with 0 that in any case. Empty when there's no such key. The shard is locked while pages are copied.
+/// `corrupt`: this copy can't be read.
+Result<std::string> read_missing(CellStore cells, std::string_view key, uint64_t digest);
+
+struct WholeCell {
+    std::string key, cell;  // a peer's bytes
+    size_t most_siblings = 0;
+    int64_t now_ms = 0;
+};
+/// The shard is locked throughout, or a busy key would never be done. `refused`: the cell isn't sound.
+/// `corrupt`: this copy can't be read.
+Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& incoming);
+
+}  // namespace torc

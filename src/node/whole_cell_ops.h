@@ -1,0 +1,25 @@
+// What keyspace/whole_cells.h does, as operations of a worker: it's done on a thread that may block, and the
+// worker is told afterwards. A copy that turns out to be damaged is given up for the other replicas'.
+//
+// Thread rule: the coordinator's. `done` is called there, later, unless the coordinator has stopped.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+#include "bus/bus_message.h"
+
+namespace torc {
+
+class Coordinator;
+
+/// See read_missing(). `changes` is empty when there's no such key, or it can't be read.
+void read_missing_aside(Coordinator& coordinator, std::string_view key, uint64_t digest,
+                        std::function<void(std::string_view changes)> done);
+
+/// See join_whole(). Not while the log has no room or writes are paused; the log needn't have been written by
+/// `done`.
+void join_whole_aside(Coordinator& coordinator, const Change& change, std::function<void(bool joined)> done);
+
+}  // namespace torc
