@@ -30,8 +30,13 @@ if(TARGET torc-server)
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --differences ${differences} ${cases})
   torc_test(NAME compat.cluster-of-one LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --server-arg --cluster-enabled --server-arg yes
-      --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt
-      --not-yet "not available on a cluster yet" ${cases})
+      --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt ${cases})
+  # The data types; README.md has the command for all cases.
+  torc_test(NAME compat.cluster-of-three LABELS compat TIMEOUT 600
+    COMMAND redis-tests --server $<TARGET_FILE:torc-server> --server-arg --cluster-enabled --server-arg yes --peers 2
+      --server-arg --cluster-request-timeout --server-arg 10000 --timeout-ms 20000
+      --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt --not-yet CROSSSLOT
+      --only hash: --only list: --only "set type:" --only zset: --only geo: --only large: ${cases})
   torc_test(NAME compat.random LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --seed 1 --count 1000)
   torc_test(NAME compat.random-hardship LABELS compat TIMEOUT 600

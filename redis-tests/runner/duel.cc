@@ -21,8 +21,8 @@ Reply array_of(std::vector<Reply> items) {
 
 }  // namespace
 
-Duel::Duel(ServerProcess& reference, ServerProcess& tested, std::chrono::milliseconds timeout)
-    : servers_{&reference, &tested}, timeout_(timeout) {}
+Duel::Duel(ServerProcess& reference, ServerProcess& tested, const Peers& peers, std::chrono::milliseconds timeout)
+    : servers_{&reference, &tested}, peers_(peers), timeout_(timeout) {}
 
 Reply Duel::ask(Connection& connection, const std::vector<std::string>& words) {
     connection.send(encode_command(words));
@@ -96,6 +96,7 @@ std::vector<Duel::Replies> Duel::run(const Step& step, Pair& pair) {
     std::vector<Replies> out;
     switch (step.kind) {
         case Step::Kind::command:
+            peers_.share_setting(step.words);
             for (auto& connection : pair) connection->send(encode_command(step.words));
             out.push_back({pair[0]->read(timeout_), pair[1]->read(timeout_)});
             break;

@@ -12,6 +12,7 @@
 #include "case_file.h"
 #include "connection.h"
 #include "reply.h"
+#include "peers.h"
 #include "server_process.h"
 
 namespace redis_tests {
@@ -27,7 +28,7 @@ struct Mismatch {
 class Duel {
   public:
     /// Both servers must outlive the duel.
-    Duel(ServerProcess& reference, ServerProcess& tested, std::chrono::milliseconds timeout);
+    Duel(ServerProcess& reference, ServerProcess& tested, const Peers& peers, std::chrono::milliseconds timeout);
 
     /// Empties both servers, plays all steps on new connections, returns what differed (only the first one if
     /// asked). Throws Unplayable when a server is gone.
@@ -54,6 +55,7 @@ class Duel {
     Reply scan(const Step& step, Connection& connection);
 
     std::array<ServerProcess*, kServers> servers_;
+    const Peers& peers_;
     std::chrono::milliseconds timeout_;
     std::map<std::string, Pair> connections_;
     bool has_hardship_ = false;

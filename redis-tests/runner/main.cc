@@ -79,7 +79,8 @@ bool says_not_yet(const std::vector<Mismatch>& mismatches, const std::string& te
 int play_cases(const Options& options, Duel& duel) {
     std::vector<Case> cases = load_cases(options.case_paths);
     std::vector<std::string> skipped;
-    if (!options.skip.empty()) skipped = or_throw(parse_skipped(read_file(options.skip), options.skip));
+    for (const std::string& file : options.skip)
+        std::ranges::move(or_throw(parse_skipped(read_file(file), file)), std::back_inserter(skipped));
     if (const auto known = skip_cases(cases, skipped); !known) throw Unplayable(known.error());
     Differences differences;
     if (!options.differences.empty())
@@ -88,7 +89,8 @@ int play_cases(const Options& options, Duel& duel) {
     std::set<std::string> not_yet;
     size_t played = 0, failed = 0, lines = 0, mismatches = 0, expected = 0;
     for (const Case& next : cases) {
-        if (next.name.find(options.only) == std::string::npos) continue;
+        const auto names_it = [&](const std::string& text) { return next.name.contains(text); };
+        if (!options.only.empty() && std::ranges::none_of(options.only, names_it)) continue;
         ++played;
         bool good = true;
         for (const int proto : next.protos) {
@@ -185,7 +187,8 @@ int run(const std::vector<std::string>& arguments) {
         tested_arguments.insert(tested_arguments.end(), options->server_arguments.begin(),
                                 options->server_arguments.end());
         ServerProcess tested(options->server, tested_arguments);
-        Duel duel(reference, tested, options->timeout);
+        const Peers peers(tested, options->peers, options->server, tested_arguments);
+        Duel duel(reference, tested, peers, options->timeout);
         if (options->hardship) duel.add_hardship();
         return options->random ? play_random(*options, duel) : play_cases(*options, duel);
     } catch (const Unplayable& failure) {

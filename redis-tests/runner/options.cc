@@ -14,9 +14,10 @@ const char* const kUsage =
   --reference PROGRAM     the server that is right (redis-server)
   --server-arg WORD       a further argument of the server under test; may be repeated
   --differences FILE      where the two are meant to differ
-  --skip FILE             cases that the server under test isn't asked to pass
+  --skip FILE             cases that the server under test isn't asked to pass; may be repeated
+  --peers N               so many more nodes join the server under test, which must be a cluster's (0)
   --not-yet TEXT          a case in which it answers with an error that contains this isn't judged, but named at the end
-  --only TEXT             only cases whose name contains TEXT
+  --only TEXT             only cases whose name contains TEXT; may be repeated
   --timeout-ms N          how long to wait for a reply (5000)
   --random                random sequences instead of cases
   --hardship              with --random: Torc has to move its values to disk every few commands, and is killed half-way
@@ -66,11 +67,13 @@ std::expected<Options, std::string> parse_options(const std::vector<std::string>
         } else if (name == "--differences") {
             out.differences = value;
         } else if (name == "--skip") {
-            out.skip = value;
+            out.skip.push_back(value);
+        } else if (name == "--peers") {
+            good = read_number(value, out.peers) && out.peers >= 0;
         } else if (name == "--not-yet") {
             out.not_yet = value;
         } else if (name == "--only") {
-            out.only = value;
+            out.only.push_back(value);
         } else if (name == "--timeout-ms") {
             good = read_number(value, milliseconds) && milliseconds > 0;
             out.timeout = std::chrono::milliseconds(milliseconds);

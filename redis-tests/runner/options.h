@@ -15,9 +15,10 @@ struct Options {
     std::vector<std::string> server_arguments;
     std::vector<std::string> case_paths;  // files, or folders with *.txt
     std::string differences;              // "" for none
-    std::string skip;                     // a file of names; "" for none
+    std::vector<std::string> skip;        // files of names
     std::string not_yet;                  // an error that says so; "" for none
-    std::string only;                     // play only cases whose name contains this
+    int peers = 0;                        // further nodes of the tested server's cluster
+    std::vector<std::string> only;        // play only cases whose name contains one of these
     std::chrono::milliseconds timeout{5000};
 
     bool random = false;
