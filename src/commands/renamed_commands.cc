@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/config_file.h"
+#include "commands/absent_commands.h"
 #include "commands/command_table.h"
 
 namespace torc {
@@ -20,8 +21,7 @@ Result<RenamedCommands> RenamedCommands::parse(std::string_view lines) {
         if (!words || words->empty() || words->size() > 2) return bad("expected a command and its new name");
         const CommandSpec* const spec =
             renamed.meaning((*words)[0], CommandTable::instance().find((*words)[0]));
-        // Hardened files hide this one of redis-server's, which isn't here to begin with.
-        if (spec == nullptr && lower_case((*words)[0]) == "pfdebug") continue;
+        if (spec == nullptr && only_redis_has(lower_case((*words)[0]))) continue;
         if (spec == nullptr) return bad(fmt::format("there's no command '{}'", (*words)[0]));
         renamed.by_name_.erase(lower_case((*words)[0]));
         renamed.hidden_.insert(spec);

@@ -10,6 +10,7 @@
 #include "base/glob.h"
 #include "base/secret.h"
 #include "base/sha256.h"
+#include "commands/absent_commands.h"
 #include "commands/command_table.h"
 #include "commands/server/command_info.h"
 
@@ -126,6 +127,10 @@ std::optional<std::string> AccessSelector::change_command(std::string_view name,
     const std::string lower = lower_case(name);
     if (lower == "@all") {
         allow_all(allow);
+        return std::nullopt;
+    }
+    if (only_redis_has(lower)) {
+        note_rule(lower, allow);
         return std::nullopt;
     }
     if (lower.starts_with('@')) {

@@ -30,6 +30,14 @@ TEST_F(AclTest, ThePasswordIsShownAsItsHash) {
     EXPECT_EQ(user.find("nopass"), std::string::npos);
 }
 
+TEST_F(AclTest, RulesMayNameWhatOnlyRedisHas) {
+    const std::string rules = "+@all -pfdebug -@array -cluster|slot-stats -hotkeys|start";
+    EXPECT_EQ(run("ACL SETUSER eve on " + rules), kOk);
+    EXPECT_NE(run("ACL LIST").find(rules), std::string::npos);
+    EXPECT_EQ(run("ACL DRYRUN eve CLUSTER SLOTS"), kOk);
+    EXPECT_NE(run("ACL SETUSER eve -flushal"), kOk);
+}
+
 TEST_F(AclTest, AUserMayDoWhatTheRulesSay) {
     EXPECT_EQ(run("ACL SETUSER eve on >pw +get +@list -lpush ~a* %R~r* &c"), kOk);
     const auto may = [&](std::string_view line) { return run("ACL DRYRUN eve " + std::string(line)) == kOk; };

@@ -1,0 +1,25 @@
+#include "commands/absent_commands.h"
+
+#include <gtest/gtest.h>
+
+#include "commands/command_table.h"
+#include "commands/renamed_commands.h"
+
+namespace torc {
+namespace {
+
+TEST(AbsentCommands, NoneIsInTheTableWhereRulesAboutItWouldBeIgnored) {
+    for (const CommandSpec* spec : CommandTable::instance().all()) {
+        EXPECT_FALSE(only_redis_has(spec->name)) << spec->name;
+        for (const CommandSpec& subcommand : spec->subcommands)
+            EXPECT_FALSE(only_redis_has(std::string(spec->name) + "|" + std::string(subcommand.name)))
+                << subcommand.name;
+    }
+}
+
+TEST(AbsentCommands, MayBeRenamed) {
+    EXPECT_TRUE(RenamedCommands::parse("HOTKEYS \nPFDEBUG other"));
+}
+
+}  // namespace
+}  // namespace torc
