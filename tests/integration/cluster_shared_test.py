@@ -78,6 +78,7 @@ class Shared(EndingTestCase):
         self.assertEqual(b.function_load(LIBRARY), "counting")  # as clients do, at each node
         away = self.cluster.nodes[2]
         away.kill()
+        self.assertEqual(len(a.script_load("return 'without the third'")), 40)
         until(lambda: a.function_delete("counting"))
         until(lambda: self.libraries_of(b) == 0)
         away.start()
@@ -87,6 +88,16 @@ class Shared(EndingTestCase):
     @staticmethod
     def libraries_of(client):
         return len(client.function_list())
+
+    def test_a_loaded_script_is_known_to_all_nodes(self):
+        client = redis.RedisCluster(host="127.0.0.1", port=self.cluster.nodes[0].port)
+        for number in range(12):
+            name = client.script_load(f"return {number}")
+            self.assertEqual([each.script_exists(name) for each in self.clients], [[True]] * 3)
+            self.assertEqual(client.evalsha(name, 1, f"scripted{number}"), number)
+        for is_transaction in (False, True):
+            batch = self.clients[0].pipeline(is_transaction)
+            self.assertEqual(batch.echo("a").script_load("return 11").echo("b").execute(), ["a", name, "b"])
 
     def test_caches_are_right_when_writes_have_ended(self):
         keys = [f"cached{number}" for number in range(40)]

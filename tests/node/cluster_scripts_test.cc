@@ -53,7 +53,7 @@ TEST_F(ClusterScripts, WhatOneChangesGoesToTheOtherReplicas) {
 
 TEST_F(ClusterScripts, OneGoesWhereItsKeysAreDecidedAboutWithItsText) {
     Connection& client = connect();
-    const std::string name = client("SCRIPT LOAD \"" + set_ + "\"").substr(5, 40);
+    const std::string name = serve({"script", "load", set_}).substr(5, 40);
     EXPECT_EQ(client("EVALSHA " + name + " 1 " + there_ + " v"), "");
     EXPECT_THAT(forwarded(), ElementsAre("eval", set_, "1", there_, "v"));
 }
