@@ -88,7 +88,7 @@ def lettuce(client, node, ports):
         assert client.call("CLIENT", "SETINFO", name, value) == b"OK"
     assert client.call("PING") == b"PONG"
     said = info(client.call("INFO"))
-    assert int(said["connected_clients"]) > 0 and int(said["master_repl_offset"]) >= 0
+    assert int(said["connected_clients"]) > 0 and int(said["master_repl_offset"]) > 0
     read_nodes(client.call("CLUSTER", "NODES"), node, ports)
     assert client.call("CLUSTER", "MYID").decode() == node.id()
     assert info(client.call("CLUSTER", "INFO"))["cluster_state"] == "ok"

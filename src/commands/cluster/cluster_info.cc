@@ -54,8 +54,8 @@ void write_replicas(const ClusterView* view, int64_t now_ms, InfoText& out) {
         const ClusterNode& node = *replicas[i];
         const int64_t lag_s =
             node.last_heard_ms == 0 ? 0 : std::max<int64_t>(now_ms - node.last_heard_ms, 0) / 1000;
-        out.field(fmt::format("slave{}", i), "ip={},port={},state=online,offset=0,lag={}", node.client.host,
-                  node.client.port, lag_s);
+        out.field(fmt::format("slave{}", i), "ip={},port={},state=online,offset={},lag={}", node.client.host,
+                  node.client.port, kClusterReplicationOffset, lag_s);
     }
 }
 

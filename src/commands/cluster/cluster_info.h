@@ -10,6 +10,10 @@
 
 namespace torc {
 
+/// A cluster has no replication stream, so INFO shows one offset for all nodes. Not 0: Lettuce takes such a
+/// replica for empty, and doesn't read from it.
+inline constexpr int64_t kClusterReplicationOffset = 1;
+
 /// The other live owners of this node's shards: what others call its replicas.
 std::vector<const ClusterNode*> replicas_in(const ClusterPicture& picture);
 /// INFO's connected_slaves and its slaveN lines: the other live owners of this node's shards. Null: none.

@@ -304,7 +304,9 @@ void replication(const InfoSource& from, InfoText& out) {
     out.field("master_failover_state", "no-failover");
     out.field("master_replid", history.empty() ? from.facts.server.run_id : history);
     out.field("master_replid2", std::string(40, '0'));
-    out.field("master_repl_offset", has_own_stream ? static_cast<int64_t>(followers.offset) : followed.offset);
+    const int64_t offset = has_own_stream ? static_cast<int64_t>(followers.offset) : followed.offset;
+    const bool is_streamless_member = from.node.cluster() != nullptr && offset == 0;
+    out.field("master_repl_offset", is_streamless_member ? kClusterReplicationOffset : offset);
     out.field("second_repl_offset", -1);
     out.field("repl_backlog_active", followers.has_backlog ? 1 : 0);
     out.field("repl_backlog_size", from.node.config().text("repl-backlog-size"));

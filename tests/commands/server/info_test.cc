@@ -138,8 +138,8 @@ TEST_F(InfoTest, AClusterShowsItself) {
     EXPECT_THAT(text_of("INFO server"), HasSubstr("redis_mode:cluster\r\n"));
     EXPECT_THAT(text_of("INFO replication"),
                 HasSubstr("role:master\r\nconnected_slaves:2\r\n"
-                          "slave0:ip=10.0.0.2,port=7000,state=online,offset=0,lag=3\r\n"
-                          "slave1:ip=10.0.0.3,port=7000,state=online,offset=0,lag=1\r\n"
+                          "slave0:ip=10.0.0.2,port=7000,state=online,offset=1,lag=3\r\n"
+                          "slave1:ip=10.0.0.3,port=7000,state=online,offset=1,lag=1\r\n"
                           "master_failover_state:"));
     std::string text = text_of("INFO cluster");
     EXPECT_THAT(text, StartsWith("# Cluster\r\ncluster_enabled:1\r\ncluster_id:0000000000000abc\r\n"));
