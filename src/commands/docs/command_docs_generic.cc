@@ -133,7 +133,7 @@ constexpr CommandDoc kDocs[] = {
      .summary = "Tells any one key.",
      .since = "1.0.0",
      .complexity = "O(1)",
-     .tips = "nondeterministic_output"},
+     .tips = "nondeterministic_output response_policy:special"},
     {.name = "rename",
      .summary = "Gives a key another name, replacing the key that had it.",
      .since = "1.0.0",
@@ -171,7 +171,7 @@ constexpr CommandDoc kDocs[] = {
                    "calls for the cursor to return back to 0. N is the number of elements inside the "
                    "collection.",
      .arguments = "cursor:integer pattern:pattern=MATCH? count:integer=COUNT? type=TYPE?+6.0.0",
-     .tips = "nondeterministic_output request_policy:special",
+     .tips = "nondeterministic_output request_policy:special response_policy:special",
      .history = "6.0.0 Added the `TYPE` subcommand."},
     {.name = "touch",
      .summary = "Marks keys as used just now, and counts those that exist.",
