@@ -1,5 +1,4 @@
-# What `cmake --install` and the Debian package (scripts/package) put where. The service, its configuration and its log's
-# rotation are the package's alone.
+# What `cmake --install` and the Debian package (scripts/package) put where.
 include(GNUInstallDirs)
 install(TARGETS torc-server torc)
 
@@ -11,14 +10,12 @@ foreach(line "dir /var/lib/torc" "logfile /var/log/torc/torc-server.log" "superv
 endforeach()
 file(CONFIGURE OUTPUT torc.conf CONTENT "${configuration}" @ONLY)
 
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/torc.conf DESTINATION /etc/torc COMPONENT service EXCLUDE_FROM_ALL)
-install(FILES torc.service DESTINATION /usr/lib/systemd/system COMPONENT service EXCLUDE_FROM_ALL)
-install(FILES torc.logrotate RENAME torc DESTINATION /etc/logrotate.d COMPONENT service EXCLUDE_FROM_ALL)
+configure_file(install_service.cmake.in install_service.cmake @ONLY)
+install(SCRIPT ${CMAKE_CURRENT_BINARY_DIR}/install_service.cmake)
 
 set(CPACK_GENERATOR DEB)
 set(CPACK_SET_DESTDIR ON)
 set(CPACK_INSTALL_PREFIX /usr)
-set(CPACK_INSTALL_CMAKE_PROJECTS "${CMAKE_BINARY_DIR};torc;ALL;/;${CMAKE_BINARY_DIR};torc;service;/")
 set(CPACK_STRIP_FILES ON)
 set(CPACK_PACKAGE_CONTACT "The Torc engineers <torc@localhost>")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Redis-compatible store that holds more than memory, alone or as a cluster")

@@ -49,6 +49,20 @@ class Package(unittest.TestCase):
                 server.terminate()
                 self.assertEqual(server.wait(30), 0)
 
+    def test_cmake_installs_the_service_under_any_prefix_and_keeps_an_edited_configuration(self):
+        with tempfile.TemporaryDirectory(prefix="torc-prefix-") as place:
+            prefix = pathlib.Path(place)
+            install = ["cmake", "--install", BUILD, "--prefix", place]
+            subprocess.run(install, check=True, stdout=subprocess.DEVNULL)
+            server, configuration = prefix / "bin/torc-server", prefix / "etc/torc/torc.conf"
+            for path in (server, configuration, prefix / "bin/torc", prefix / "etc/logrotate.d/torc"):
+                self.assertTrue(path.is_file(), path)
+            self.assertIn(f"ExecStart={server} {configuration}\n",
+                          (prefix / "lib/systemd/system/torc.service").read_text(encoding="utf-8"))
+            configuration.write_bytes(b"port 7000\n")
+            subprocess.run(install, check=True, stdout=subprocess.DEVNULL)
+            self.assertEqual(configuration.read_bytes(), b"port 7000\n")
+
     def test_it_runs_where_the_kernel_promises_no_more_memory_than_it_has(self):
         """jemalloc takes it for such a machine when there's no /proc to read it in."""
         hidden = f"mount -t tmpfs none /proc && exec {BUILD}/bin/torc-server --version"
