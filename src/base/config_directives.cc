@@ -254,7 +254,7 @@ constexpr Directive kDirectives[] = {
     integer("slowlog-log-slower-than", "10000", -1, kMax).live(&LiveSettings::slowlog_log_slower_than_us),
     integer("slowlog-max-len", "128", 0, kMax).live(&LiveSettings::slowlog_max_len),
     integer("slowlog-entry-max-argc", "32", 1, kMaxInt).no_effect().hide(),
-    integer("slowlog-entry-max-string-len", "128", 1, kMaxInt).no_effect().hide(),
+    integer("slowlog-entry-max-string-len", "128", 1, kMax).no_effect().hide(),
     yes_no("key-memory-histograms", "no").no_effect().hide(),
     integer("latency-monitor-threshold", "0", 0, kMax).live(&LiveSettings::latency_monitor_threshold_ms),
     yes_no("latency-tracking", "yes").live(&LiveSettings::latency_tracking),

@@ -41,6 +41,22 @@ std::optional<int64_t> parse_number(std::string_view text) {
     return value;
 }
 
+// Where redis-server is lenient: a '+' and leading zeros pass, and no digits at all are 0.
+std::optional<int64_t> parse_loose_number(const std::string& text, int base = 10) {
+    char* end = nullptr;
+    const int64_t value = std::strtoll(text.c_str(), &end, base);
+    return end == text.c_str() + text.size() ? std::optional(value) : std::nullopt;
+}
+
+// No digits are 0. redis-server's sizes are unsigned; one that doesn't fit here is never reached either.
+std::optional<int64_t> parse_size(std::string_view text) {
+    const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+    int64_t bytes = 0;
+    const bool has_known_unit = parse_memory(fmt::format("0{}", text.substr(digits)), bytes);
+    if (!has_known_unit) return std::nullopt;
+    return digits == 0 || parse_memory(text, bytes) ? bytes : std::numeric_limits<int64_t>::max();
+}
+
 std::string join(Words words) {
     return fmt::format("{}", fmt::join(words, " "));
 }
@@ -72,22 +88,20 @@ Result<std::string> accept_memory(const Directive& directive, std::string_view w
         if (*percent > 100) return invalid("percentage argument must be less or equal to 100");
         return fmt::format("{}%", *percent);
     }
-    int64_t bytes = 0;
-    if (!word.empty() && !parse_memory(word, bytes))  // no digits at all mean 0
+    const auto bytes = parse_size(word);
+    if (!bytes)
         return invalid(directive.kind == Kind::memory ? "argument must be a memory value"
                                                       : "argument must be a memory or percent value");
-    return in_bounds(directive, bytes);
+    return in_bounds(directive, *bytes);
 }
 
-Result<std::string> accept_octal(const Directive& directive, std::string_view word) {
-    int64_t value = 0;
-    const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), value, 8);
-    if (error != std::errc{} || end != word.data() + word.size())
-        return invalid("argument couldn't be parsed as an octal number");
-    if (value < directive.min || value > directive.max)
+Result<std::string> accept_octal(const Directive& directive, const std::string& word) {
+    const auto value = parse_loose_number(word, 8);
+    if (!value) return invalid("argument couldn't be parsed as an octal number");
+    if (*value < directive.min || *value > directive.max)
         return invalid(
             fmt::format("argument must be between {:o} and {:o} inclusive", directive.min, directive.max));
-    return fmt::format("{:o}", value);
+    return fmt::format("{:o}", *value);
 }
 
 const Choice* find_choice(const Directive& directive, std::string_view word) {
@@ -119,13 +133,14 @@ Result<std::string> accept_choices(const Directive& directive, Words words) {
 Result<std::string> accept_save_points(Words words, std::string_view current, bool again) {
     if (words.empty() || (words.size() == 1 && words[0].empty())) return std::string();
     if (words.size() % 2 != 0) return invalid("Invalid save parameters");
+    std::string points(again ? current : "");
     for (size_t i = 0; i < words.size(); i += 2) {
-        const auto seconds = parse_number(words[i]);
-        const auto changes = parse_number(words[i + 1]);
+        const auto seconds = parse_loose_number(words[i]);
+        const auto changes = parse_loose_number(words[i + 1]);
         if (!seconds || *seconds < 1 || !changes || *changes < 0) return invalid("Invalid save parameters");
+        points += fmt::format("{}{} {}", points.empty() ? "" : " ", *seconds, *changes);
     }
-    if (again && !current.empty()) return fmt::format("{} {}", current, join(words));
-    return join(words);
+    return points;
 }
 
 // "normal 0 0 0 slave 268435456 67108864 60 pubsub ..." in this order; "replica" is another word for slave.
@@ -151,16 +166,15 @@ Result<std::string> accept_output_limits(Words words, std::string_view current) 
             kClientClasses, [name](std::string_view known) { return same_word(name, known); });
         if (found == kClientClasses.end())
             return invalid("Invalid client class specified in buffer limit configuration.");
-        int64_t hard = 0;
-        int64_t soft = 0;
-        const auto seconds = parse_number(words[i + 3]);
-        if (!parse_memory(words[i + 1], hard) || !parse_memory(words[i + 2], soft) || !seconds ||
-            *seconds < 0)
+        const auto hard = parse_size(words[i + 1]);
+        const auto soft = parse_size(words[i + 2]);
+        const auto seconds = parse_loose_number(words[i + 3]);
+        if (!hard || !soft || !seconds || *seconds < 0)
             return invalid("Error in hard, soft or soft_seconds setting in buffer limit configuration.");
         const auto at = static_cast<size_t>(found - kClientClasses.begin()) * 4;
-        limits[at + 1] = fmt::to_string(hard);
-        limits[at + 2] = fmt::to_string(soft);
-        limits[at + 3] = fmt::to_string(*seconds);
+        limits[at + 1] = fmt::to_string(*hard);
+        limits[at + 2] = fmt::to_string(*soft);
+        limits[at + 3] = fmt::to_string(std::min<int64_t>(*seconds, std::numeric_limits<int32_t>::max()));
     }
     return join(limits);
 }
@@ -168,12 +182,12 @@ Result<std::string> accept_output_limits(Words words, std::string_view current) 
 Result<std::string> accept_keyspace_events(std::string_view letters) {
     constexpr std::string_view kClasses = "g$lshzxetdn";
     constexpr std::string_view kInAll = "g$lshzxetd";
-    constexpr std::string_view kOthers = "KEmoc";  // o and c are Redis 8's, and never published
+    const std::string others = fmt::format("KEm{}", kUnpublishedEventClasses);
     std::string given;
     for (const char c : letters) {
         if (c == 'A')
             given += kInAll;
-        else if (kClasses.find(c) != std::string_view::npos || kOthers.contains(c))
+        else if (kClasses.find(c) != std::string_view::npos || others.contains(c))
             given += c;
         else
             return invalid("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.");
@@ -186,7 +200,7 @@ Result<std::string> accept_keyspace_events(std::string_view letters) {
         for (const char c : kClasses)
             if (has(c)) canonical += c;
     }
-    for (const char c : kOthers)
+    for (const char c : others)
         if (has(c)) canonical += c;
     if (canonical[0] == 'A' && has('n'))
         canonical += 'n';  // redis-server doesn't show it there, and forgets it so
@@ -211,7 +225,7 @@ Result<std::string> accept_percentiles(Words words) {
 Result<std::string> accept_oom_scores(Words words) {
     if (words.size() != 3) return invalid("wrong number of arguments");
     for (const std::string& word : words) {
-        const auto value = parse_number(word);
+        const auto value = parse_loose_number(word);
         if (!value || *value < -2000 || *value > 2000)
             return invalid("Invalid oom-score-adj-values, elements must be between -2000 and 2000.");
     }
@@ -239,9 +253,9 @@ std::string with_line(std::string_view lines, Words words) {
 Result<std::string> accept_source(Words words) {
     const std::string source = join(words);
     if (source.empty() || same_word(source, "no one")) return std::string();
-    const auto port = words.size() == 2 ? parse_number(words[1]) : std::nullopt;
-    if (!port || *port < 1 || *port > 65535) return invalid("argument must be a host and a port, or 'no one'");
-    return source;
+    const auto port = words.size() == 2 ? parse_loose_number(words[1]) : std::nullopt;
+    if (!port || *port < 0 || *port > 65535) return invalid("argument must be a host and a port, or 'no one'");
+    return fmt::format("{} {}", words[0], *port);
 }
 
 Result<std::string> accept_path(std::string_view word) {

@@ -496,6 +496,7 @@ void Client::on_input() {
     KeyspaceCounters::add(core_->worker.traffic.reads);
     core_->state->input_bytes.store(core_->input.size(),
                                     std::memory_order_relaxed);  // for CLIENT LIST itself
+    core_->state->input_free.store(core_->input.capacity() - core_->input.size(), std::memory_order_relaxed);
     core_->on_input();
     core_->input_left = core_->input.size();
 }

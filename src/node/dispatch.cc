@@ -112,7 +112,7 @@ void account(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Ar
         worker.node.slow_log.add(ShownWords(spec, args), us, worker.now_ms / 1000, client.state->address,
                                  client.state->name, static_cast<size_t>(live.slowlog_max_len.load()));
     const int64_t spike_ms = live.latency_monitor_threshold_ms.load(std::memory_order_relaxed);
-    if (__builtin_expect(spike_ms != 0 && us >= spike_ms * 1000, 0))
+    if (__builtin_expect(spike_ms != 0 && us / 1000 >= spike_ms, 0))
         worker.node.latency.add((spec.flags & kFast) != 0 ? "fast-command" : "command", us / 1000,
                                 worker.now_ms / 1000);
 }

@@ -258,8 +258,9 @@ void FollowerTable::on_timer(int64_t now_ms) {
         ping(now_ms);
     }
     trim();
-    const int64_t patience_ms = std::stoll(node_.config.text("repl-backlog-ttl")) * 1000;
-    if (patience_ms == 0 || now_ms - alone_since_ms_ < patience_ms || job_ != nullptr) return;
+    const int64_t patience_seconds = std::stoll(node_.config.text("repl-backlog-ttl"));
+    if (patience_seconds == 0 || (now_ms - alone_since_ms_) / 1000 < patience_seconds || job_ != nullptr)
+        return;
     node_.news_wishes.fetch_and(~static_cast<unsigned>(KeyNews::kFollowed));
     id_.clear();
     stream_.trim(stream_.end());

@@ -172,13 +172,34 @@ TEST_F(ConfigFileTest, FileThenCommandLine) {
     EXPECT_EQ(config.file_path(), path);
 }
 
+TEST_F(ConfigFileTest, OddValuesThatRedisTakesAreTaken) {
+    const Pairs shown_for_line = {
+        {"maxmemory 18446744073709551615", "9223372036854775807"},
+        {"maxmemory 99999999999gb", "9223372036854775807"},
+        {"maxmemory gb", "0"},
+        {"save +900 01 60 ''", "900 1 60 0"},
+        {"unixsocketperm ''", "0"},
+        {"oom-score-adj-values 0 +200 0800", "0 +200 0800"},
+        {"replicaof localhost 00", "localhost 0"},
+        {"notify-keyspace-events VITSaE", "EaSTIV"},
+        {"slowlog-entry-max-string-len 4294967295", "4294967295"},
+        {"client-output-buffer-limit slave '' 0 00 pubsub 18446744073709551615 1 9223372036854775807",
+         "normal 0 0 0 slave 0 0 0 pubsub 9223372036854775807 1 2147483647"},
+    };
+    for (const auto& [line, shown] : shown_for_line) {
+        Config config;
+        ASSERT_TRUE(config.load({write("odd.conf", line)})) << line;
+        EXPECT_EQ(config.text(line.substr(0, line.find(' '))), shown);
+    }
+}
+
 TEST_F(ConfigFileTest, EachMalformedLineStopsTheStartWithPlaceAndRemedy) {
     EXPECT_EQ(refusal("port 1\nmaxmemroy 1gb\n"),
               "bad.conf:2: 'maxmemroy 1gb': no such directive; did you mean 'maxmemory'?");
     EXPECT_EQ(refusal("maxmemory lots\n"),
               "bad.conf:1: 'maxmemory lots': argument must be a memory value (the default is: maxmemory 0)");
     EXPECT_NE(refusal("maxmemory 1p\n"), "");
-    EXPECT_NE(refusal("maxmemory 99999999999gb\n"), "");
+    EXPECT_NE(refusal("segment-size 99999999999gb\n"), "");
     EXPECT_EQ(refusal("hz ten\n"),
               "bad.conf:1: 'hz ten': argument couldn't be parsed into an integer (the default is: hz 10)");
     EXPECT_EQ(
@@ -223,7 +244,7 @@ TEST_F(ConfigFileTest, WhatTorcCannotDoIsRefusedWithTheReason) {
 TEST_F(ConfigFileTest, ASourceIsAHostAndAPort) {
     EXPECT_EQ(refusal("replicaof 10.0.0.1 6379\n"), "");
     EXPECT_EQ(refusal("slaveof ::1 65535\n"), "");
-    for (const char* line : {"replicaof 10.0.0.1\n", "replicaof 10.0.0.1 0\n", "replicaof 10.0.0.1 x\n", "replicaof a b c\n"})
+    for (const char* line : {"replicaof 10.0.0.1\n", "replicaof 10.0.0.1 -1\n", "replicaof 10.0.0.1 x\n", "replicaof a b c\n"})
         EXPECT_NE(refusal(line).find("a host and a port"), std::string::npos) << line;
 }
 

@@ -249,7 +249,7 @@ class ServerTest(EndingTestCase):
         self.assertNotIn("no effect", self.log_text())
         self.stop(self.start("--activedefrag", "yes", "--min-slaves-to-write", "1"))
         self.assertEqual(self.log_text().count("no effect in Torc: activedefrag, min-replicas-to-write\n"), 1)
-        self.assertIn("Writes are taken however few servers follow", self.log_text())
+        self.assertIn("min-replicas-to-write is NOT enforced", self.log_text())
 
     def test_users_and_renamed_commands_of_file_and_command_line_add_up(self):
         path = os.path.join(self.directory, "torc.conf")
@@ -268,6 +268,17 @@ class ServerTest(EndingTestCase):
     def test_a_command_that_only_redis_has_may_be_hidden_but_no_misspelt_one(self):
         self.stop(self.start("--rename-command", "PFDEBUG", ""))
         self.assertIn("FLUSHAL", self.refusal("--port", str(self.port), "--dir", self.data, "--rename-command", "FLUSHAL", ""))
+
+    def test_client_info_shows_the_room_in_the_input_buffer(self):
+        self.start()
+        with Connection(self.port) as client:
+            self.assertRegex(client("CLIENT", "INFO"), r" qbuf=26 qbuf-free=[1-9]")
+
+    def test_the_largest_latency_threshold_is_never_reached(self):
+        self.start("--latency-monitor-threshold", str(2**63 - 1))
+        with Connection(self.port) as client:
+            client("SET", "a", "1")
+            self.assertEqual(client("LATENCY", "LATEST"), [])
 
     def test_the_pid_file_comes_and_goes(self):
         path = os.path.join(self.directory, "torc.pid")

@@ -92,6 +92,14 @@ TEST_F(FollowedNode, CostsNothingWhenNobodyHasFollowedForLong) {
     EXPECT_THAT(connect()(name_of(0, id)), HasSubstr("+FULLRESYNC"));
 }
 
+TEST_F(FollowedNode, KeepsTheBacklogUnderTheLargestTimeToLive) {
+    start({"--repl-backlog-ttl", "9223372036854775807"});
+    connect();
+    follow();
+    for (int i = 0; i < 3; ++i) pass_ms(1000);
+    EXPECT_NE(node->core().news_wishes.load(), 0u);
+}
+
 TEST_F(FollowedNode, ClosesWhoIsTooSlow) {
     start({"--client-output-buffer-limit", "replica 2mb 0 0"});
     Connection& client = connect();

@@ -108,7 +108,7 @@ void replicaof(Call& call) {
         return call.reply.ok();
     }
     const auto port = parse_integer(call.args[2]);
-    if (!port || *port < 1 || *port > 65535) return call.reply.error("ERR Invalid master port");
+    if (!port || *port < 0 || *port > 65535) return call.reply.error("ERR Invalid master port");
     const std::string host(call.args[1]);
     // It would be a line of the configuration's file.
     const auto is_odd = [](unsigned char c) { return c <= ' ' || c == '"' || c == '\'' || c == '\\' || c == 127; };

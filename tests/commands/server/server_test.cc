@@ -31,7 +31,7 @@ TEST_F(ServerTest, ReplicationIsThatOfAPrimaryAlone) {
     EXPECT_EQ(run("REPLICAOF no ONE"), kOk);
     EXPECT_EQ(run("SLAVEOF host port"), "-ERR Invalid master port\r\n");
     EXPECT_EQ(run("SLAVEOF host 70000"), "-ERR Invalid master port\r\n");
-    EXPECT_EQ(run("REPLICAOF host 0"), "-ERR Invalid master port\r\n");
+    EXPECT_EQ(run("REPLICAOF host -1"), "-ERR Invalid master port\r\n");
     for (const char* host : {"\"a b\"", "\"a\\nport 1\"", "\"\""})
         EXPECT_EQ(run(std::string("REPLICAOF ") + host + " 6379"), "-ERR Invalid master host\r\n") << host;
     EXPECT_FALSE(here.fake_following.told.follows());
