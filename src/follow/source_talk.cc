@@ -6,6 +6,8 @@
 #include <charconv>
 #include <limits>
 
+#include "base/ascii.h"
+
 namespace torc {
 namespace {
 
@@ -13,11 +15,6 @@ constexpr size_t kLongestLine = 64 << 10;
 constexpr size_t kHistoryBytes = 40;
 constexpr size_t kMarkBytes = 40;
 constexpr std::string_view kMarkedSnapshot = "$EOF:";
-
-bool is_word(std::string_view a, std::string_view lower) {
-    return std::ranges::equal(a, lower, {},
-                              [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
-}
 
 template <class Number>
 bool read_number(std::string_view digits, Number& number) {
@@ -224,7 +221,7 @@ SourceTalk::Step SourceTalk::read_command() {
         if (result.status != ParseStatus::command) at_ += result.consumed;
         if (result.status == ParseStatus::error) return refuse("its stream is malformed: " + parser_.error());
         if (result.status == ParseStatus::incomplete) return Step::wait;
-        const bool asks = words_.size() > 1 && is_word(words_[0], "replconf") && is_word(words_[1], "getack");
+        const bool asks = words_.size() > 1 && word_is(words_[0], "replconf") && word_is(words_[1], "getack");
         const bool is_shown = note_command();
         if (!in_transaction_) {
             position_.offset = read_offset_;
@@ -240,10 +237,10 @@ SourceTalk::Step SourceTalk::read_command() {
 
 bool SourceTalk::note_command() {
     const std::string_view name = words_[0];
-    if (is_word(name, "ping") || is_word(name, "replconf")) return false;
-    if (is_word(name, "multi")) in_transaction_ = true;
-    if (is_word(name, "exec")) in_transaction_ = false;
-    if (is_word(name, "select") && words_.size() == 2) (void)read_number(words_[1], stream_db_);
+    if (word_is(name, "ping") || word_is(name, "replconf")) return false;
+    if (word_is(name, "multi")) in_transaction_ = true;
+    if (word_is(name, "exec")) in_transaction_ = false;
+    if (word_is(name, "select") && words_.size() == 2) (void)read_number(words_[1], stream_db_);
     return true;
 }
 

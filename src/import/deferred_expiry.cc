@@ -1,9 +1,8 @@
 #include "import/deferred_expiry.h"
 
-#include <strings.h>
-
 #include <vector>
 
+#include "base/ascii.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -12,20 +11,16 @@ namespace {
 constexpr int64_t kShiftMs = int64_t{1} << 52;
 constexpr int64_t kLatestShiftedMs = int64_t{1} << 43;  // the year 2248
 
-bool spells(std::string_view word, std::string_view name) {
-    return word.size() == name.size() && ::strncasecmp(word.data(), name.data(), name.size()) == 0;
-}
-
 /// Of the word that is a time since 1970; 0: there's none.
 size_t place_of_time(std::span<const std::string_view> words) {
     const auto option = [&](std::string_view name) {
         size_t at = 3;
-        while (at < words.size() && !spells(words[at], name)) ++at;
+        while (at < words.size() && !word_is(words[at], name)) ++at;
         return at;
     };
-    if (spells(words[0], "pexpireat")) return 2;
-    if (spells(words[0], "restore")) return option("absttl") < words.size() ? 2 : 0;
-    return spells(words[0], "set") && option("pxat") + 1 < words.size() ? option("pxat") + 1 : 0;
+    if (word_is(words[0], "pexpireat")) return 2;
+    if (word_is(words[0], "restore")) return option("absttl") < words.size() ? 2 : 0;
+    return word_is(words[0], "set") && option("pxat") + 1 < words.size() ? option("pxat") + 1 : 0;
 }
 
 }  // namespace
@@ -38,7 +33,7 @@ int64_t DeferredExpiry::defer(std::string_view key, int64_t at_ms) {
 
 void DeferredExpiry::defer(std::span<std::string_view> words) {
     if (words.size() < 3) return;
-    if (spells(words[0], "rename") || spells(words[0], "renamenx") || spells(words[0], "copy"))
+    if (word_is(words[0], "rename") || word_is(words[0], "renamenx") || word_is(words[0], "copy"))
         keys_.emplace(words[2]);
     const size_t place = place_of_time(words);
     if (const auto at_ms = place != 0 ? parse_integer(words[place]) : std::nullopt)

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <optional>
 
+#include "base/ascii.h"
 #include "base/config_file.h"
 #include "import/mapped_file.h"
 #include "resp/parser.h"
@@ -18,11 +19,6 @@ namespace {
 
 constexpr std::string_view kSnapshotMagic = "REDIS";
 constexpr size_t kStepsPerShow = 1024;
-
-bool is_word(std::string_view a, std::string_view lower) {
-    return std::ranges::equal(a, lower, {},
-                              [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
-}
 
 /// What SET can bring: a payload would be put together and checked to be taken apart again.
 std::optional<std::string> plain_string(const RdbReader::Entry& entry) {
@@ -190,9 +186,9 @@ Result<void> RedisImport::read_commands(const std::string& path, std::string_vie
             return {};
         }
         at += result.consumed;
-        if (is_word(words[0], "multi") || is_word(words[0], "exec")) continue;  // nobody looks on
+        if (word_is(words[0], "multi") || word_is(words[0], "exec")) continue;  // nobody looks on
         ++report_.commands;
-        if (is_word(words[0], "select") && words.size() == 2) {
+        if (word_is(words[0], "select") && words.size() == 2) {
             db_ = UINT32_MAX;  // not known
             if (auto chosen = ask_for(words[1]); !chosen) return chosen;
             continue;

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cstdlib>
 
+#include "base/ascii.h"
 #include "base/time.h"
 #include "tools/reply_tree.h"
 
@@ -14,11 +15,6 @@ namespace {
 
 /// Below what CommandPipe sends by itself: replies are looked at here.
 constexpr size_t kMostUnderWay = 500, kMostBytesUnderWay = 512 << 10;
-
-bool is_named(const std::string& word, std::string_view lower) {
-    return std::ranges::equal(word, lower, {},
-                              [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
-}
 
 /// Keys that live for longer aren't remembered, and those are taken for dead that live for less.
 constexpr int64_t kSoonMs = 60'000, kLastMomentMs = 1000;
@@ -30,15 +26,15 @@ int64_t now_wall_ms() {
 
 /// When the command lets its key end: PEXPIREAT key TIME, SET key value PXAT TIME. 0: it doesn't say.
 int64_t end_of_life(const std::vector<std::string>& words) {
-    if (is_named(words[0], "pexpireat") && words.size() > 2) return std::atoll(words[2].c_str());
+    if (word_is(words[0], "pexpireat") && words.size() > 2) return std::atoll(words[2].c_str());
     for (size_t i = 3; i + 1 < words.size(); ++i)
-        if (is_named(words[i], "pxat")) return std::atoll(words[i + 1].c_str());
+        if (word_is(words[i], "pxat")) return std::atoll(words[i + 1].c_str());
     return 0;
 }
 
 /// The source sends these only when they have changed something.
 bool has_missed_its_key(const std::vector<std::string>& words, std::string_view reply) {
-    return reply == ":0\r\n" && (is_named(words[0], "pexpireat") || is_named(words[0], "persist"));
+    return reply == ":0\r\n" && (word_is(words[0], "pexpireat") || word_is(words[0], "persist"));
 }
 
 /// The other database of MOVE, and of COPY where it names one.
@@ -48,8 +44,8 @@ unsigned other_db(const StreamImport::Command& command) {
     const auto read = [&db](const std::string& text) {
         std::from_chars(text.data(), text.data() + text.size(), db);
     };
-    if (is_named(words[0], "move") && words.size() > 2) read(words[2]);
-    if (is_named(words[0], "copy") && words.size() > 4 && is_named(words[3], "db")) read(words[4]);
+    if (word_is(words[0], "move") && words.size() > 2) read(words[2]);
+    if (word_is(words[0], "copy") && words.size() > 4 && word_is(words[3], "db")) read(words[4]);
     return db;
 }
 
@@ -207,8 +203,8 @@ Result<void> StreamImport::bring_without_keys(const Command& command) {
         target_.insist(command.db, std::vector<std::string_view>(command.words.begin(), command.words.end()));
     if (!reply) return fail(reply.error());
     if (reply->starts_with('-')) leave_out(command.words[0], *reply);
-    const bool drops_keys = is_named(command.words[0], "flushall") || is_named(command.words[0], "flushdb") ||
-                            is_named(command.words[0], "swapdb");
+    const bool drops_keys = word_is(command.words[0], "flushall") || word_is(command.words[0], "flushdb") ||
+                            word_is(command.words[0], "swapdb");
     if (!drops_keys) return {};
     for (const auto& [key, place] : std::map(copied_))
         if (place >= command.end)
