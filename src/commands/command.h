@@ -157,9 +157,14 @@ constexpr bool spans_keyspace(const CommandSpec& spec) {
     return (spec.flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0 || spec.spread == Spread::to_nodes;
 }
 
-/// A script or function, which may do to its keys whatever commands do.
+/// A script or function, which may do to its keys whatever commands do; or SORT, which finds keys as they do.
 constexpr bool runs_script(const CommandSpec& spec) {
     return (spec.flags & (kRunsCommands | kControl)) == kRunsCommands && !spec.keys.empty();
+}
+
+/// EVAL, FCALL and their kin alone.
+constexpr bool runs_lua(const CommandSpec& spec) {
+    return runs_script(spec) && (spec.categories & kCatScripting) != 0;
 }
 
 }  // namespace torc

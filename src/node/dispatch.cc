@@ -120,8 +120,7 @@ void account(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Ar
 void show_to_monitors(WorkerCore& worker, const ClientState& client, const CommandSpec& spec, Args args,
                       std::string_view source = {}) {
     if (__builtin_expect(!worker.node.monitors.any(), 1)) return;
-    const bool is_script = (spec.flags & (kRunsCommands | kControl)) == kRunsCommands;  // before what it runs
-    if ((spec.flags & (kSkipMonitor | kAdmin)) != 0 && !is_script) return;
+    if ((spec.flags & (kSkipMonitor | kAdmin)) != 0 && !runs_lua(spec)) return;  // a script: before what it runs
     worker.node.monitors.feed(worker.node.environment.clock.wall_us(), client.db,
                               source.empty() ? client.address : source, ShownWords(spec, args));
 }

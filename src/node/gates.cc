@@ -212,8 +212,7 @@ uint32_t declared_flags(NodeCore& node, const CommandSpec& spec, std::string_vie
 
 template <class Words>
 bool may_have_effects(NodeCore& node, const CommandSpec& spec, const Words& words) {
-    const bool is_script = (spec.categories & kCatScripting) != 0 && (spec.flags & kRunsCommands) != 0 && !spec.keys.empty();
-    if (!is_script || (spec.flags & kReadonly) != 0) return has_effects(spec);
+    if (!runs_lua(spec) || (spec.flags & kReadonly) != 0) return has_effects(spec);
     return (declared_flags(node, spec, words[1]) & kScriptNoWrites) == 0;
 }
 

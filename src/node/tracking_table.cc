@@ -41,8 +41,8 @@ void TrackingTable::end(ClientState& client) {
 
 void TrackingTable::ran(ClientState& client, const CommandSpec& spec, Args args, bool inside_another) {
     TrackingChoice& choice = client.tracking;
-    const bool is_script = (spec.categories & kCatScripting) != 0;  // its commands say what it has read
-    if ((spec.flags & kReadonly) != 0 && !is_script && choice.keeps_reads()) {
+    // A script's commands say what it has read.
+    if ((spec.flags & kReadonly) != 0 && !runs_lua(spec) && choice.keeps_reads()) {
         std::vector<KeyPosition> positions;
         find_keys(spec, args, positions);
         for (const KeyPosition& position : positions)
