@@ -13,6 +13,7 @@
 #include "resp/parser.h"
 #include "types/dump_payload.h"
 #include "types/payload_codec.h"
+#include "types/rdb_mark.h"
 
 namespace torc {
 namespace {
@@ -28,6 +29,14 @@ std::optional<std::string> plain_string(const RdbReader::Entry& entry) {
 }
 
 }  // namespace
+
+bool is_bare_snapshot(const std::string& path) {
+    constexpr size_t kEndBytes = 9;  // the mark, and a checksum
+    const auto file = MappedFile::open(path);
+    const std::string_view bytes = file ? file->bytes() : std::string_view();
+    return bytes.starts_with(kSnapshotMagic) && bytes.size() > kEndBytes && !bytes.ends_with("\r\n") &&
+           static_cast<uint8_t>(bytes[bytes.size() - kEndBytes]) == rdb_mark::kEnd;
+}
 
 Result<std::vector<std::string>> append_only_files(const std::string& directory) {
     std::error_code error;

@@ -63,6 +63,9 @@ class RedisImport {
     uint64_t all_bytes_ = 0, bytes_before_ = 0;  // of all files; of those that are done
 };
 
+/// By its content: a snapshot with no commands behind it.
+bool is_bare_snapshot(const std::string& path);
+
 /// The files of an append-only directory in the order in which they're read, as its manifest says.
 Result<std::vector<std::string>> append_only_files(const std::string& directory);
 

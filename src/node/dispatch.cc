@@ -264,17 +264,12 @@ bool needs_no_locks(const WorkerCore& worker, const CommandSpec& spec) {
            &spec != worker.node.exec_spec;
 }
 
-/// Of redis-server's append-only files: a time that is over by now may be put off by a later command.
-bool replays_commands(const NodeCore& node) {
-    return node.importing.load(std::memory_order_relaxed) && !node.redis_data.ends_with(".rdb");
-}
-
 /// While writes are paused nothing expires, and on a node that follows another one that one alone says when a key is
 /// gone. False: what comes here was sent by one that isn't followed any more.
 bool aim_expiry(WorkerCore& worker, const ClientState& client) {
     const uint64_t epoch = worker.node.follow.epoch();
     worker.run.keeps_expired = epoch != 0 || worker.node.pause.holds(true, worker.now_ms);
-    worker.run.sees_expired = client.source_epoch != 0 || replays_commands(worker.node);
+    worker.run.sees_expired = client.source_epoch != 0 || worker.node.replays_commands.load(std::memory_order_relaxed);
     return client.source_epoch == 0 || client.source_epoch == epoch;
 }
 

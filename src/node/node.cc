@@ -467,11 +467,13 @@ Result<void> NodeCore::mark_done(std::string_view name) {
     return environment.disk.sync_directory(directory);
 }
 
-Result<void> Node::begin_import() {
+Result<void> Node::begin_import(bool has_commands) {
+    core_->replays_commands = has_commands;
     return core_->mark_half_done(kImportMarkName);
 }
 
 Result<void> Node::end_import() {
+    core_->replays_commands = false;
     return core_->mark_done(kImportMarkName);
 }
 

@@ -51,7 +51,8 @@ class Node {
     /// (kPeerUser); empty: there's none. Clients get -LOADING until end_import().
     std::string redis_data() const;
     /// From here on a directory that has lost its process counts as half read: it's begun anew.
-    Result<void> begin_import();
+    /// `has_commands`: nothing expires until the end, for a later command may put off a time that is over by now.
+    Result<void> begin_import(bool has_commands);
     Result<void> end_import();
 
     // ---- following another server (REPLICAOF)

@@ -94,6 +94,7 @@ struct NodeCore {
 
     std::atomic<bool> loading{true};
     std::atomic<bool> importing{false};
+    std::atomic<bool> replays_commands{false};  // of redis-server's append-only files
     std::string redis_data;  // fixed by open()
     std::atomic<bool> active_expire{true};
     std::atomic<bool> expiring_cold{false};  // keys that are on disk only: a task is at it

@@ -18,7 +18,7 @@ constexpr int64_t kSayEveryNs = 5'000'000'000;
 Result<void> import_redis_data(Node& node, EventLoop& loop, const std::string& path) {
     const auto ours = connect_inside(loop, "import:0");
     if (!ours) return fail(ours.error());
-    if (auto begun = node.begin_import(); !begun) return begun;
+    if (auto begun = node.begin_import(!is_bare_snapshot(path)); !begun) return begun;
     log_notice("Reading data of redis-server from {}", path);
 
     const int64_t began_ns = system_clock().monotonic_ns();

@@ -78,7 +78,7 @@ Result<int> import_file(const Wish& wish) {
         ProgressBar bar("import");
         RedisImport import(pipe, [&bar](double part) { bar.show(part); });
         import.go_on_after(notes.steps_done());
-        if (!wish.path.ends_with(".rdb")) import.defer_expiry();
+        if (!is_bare_snapshot(wish.path)) import.defer_expiry();
         import.stop_when([] { return is_stopped.load(); });
         report = import.run(wish.path);
     }

@@ -137,7 +137,8 @@ class Import(unittest.TestCase):
         _, at_its_start = self.start(TORC_SERVER, "--dir", str(self.root))
         _, running = self.start(TORC_SERVER, "--dir", str(self.root / "running"))
         port = running.connection_pool.connection_kwargs["port"]
-        subprocess.run([TORC, "import", "appendonly.aof", "--to", f"127.0.0.1:{port}"], cwd=self.root, check=True,
+        shutil.copy(self.root / "appendonly.aof", self.root / "misnamed.rdb")
+        subprocess.run([TORC, "import", "misnamed.rdb", "--to", f"127.0.0.1:{port}"], cwd=self.root, check=True,
                        capture_output=True)
         for target in (at_its_start, running):
             self.assertEqual((target.get("session"), target.llen("kept"), target.get("limit")), (b"a", 1, None))

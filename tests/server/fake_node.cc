@@ -206,7 +206,7 @@ Result<void> Node::load() {
 std::string Node::redis_data() const {
     return {};
 }
-Result<void> Node::begin_import() {
+Result<void> Node::begin_import(bool) {
     return {};
 }
 Result<void> Node::end_import() {
