@@ -205,13 +205,17 @@ void bitpos(Call& call) {
     call.reply.integer(endless ? static_cast<int64_t>(range->last + 1) : -1);
 }
 
-enum class BitOp : uint8_t { and_, or_, xor_, not_ };
+enum class BitOp : uint8_t { and_, or_, xor_, not_, diff, diff1, andor, one };
 
 std::optional<BitOp> bit_op(std::string_view word) {
     if (word_is(word, "and")) return BitOp::and_;
     if (word_is(word, "or")) return BitOp::or_;
     if (word_is(word, "xor")) return BitOp::xor_;
     if (word_is(word, "not")) return BitOp::not_;
+    if (word_is(word, "diff")) return BitOp::diff;
+    if (word_is(word, "diff1")) return BitOp::diff1;
+    if (word_is(word, "andor")) return BitOp::andor;
+    if (word_is(word, "one")) return BitOp::one;
     return std::nullopt;
 }
 
@@ -230,19 +234,66 @@ void combine(std::string& into, std::string_view with, Operation operation) {
             static_cast<char>(operation(static_cast<uint8_t>(into[at]), static_cast<uint8_t>(with[at])));
 }
 
-void apply(BitOp operation, std::string& result, std::string_view source) {
+using Sources = std::span<const std::string_view>;
+
+/// A source is all zeros from its end on, up to `size`.
+template <class Operation>
+std::string fold(Sources sources, size_t size, Operation operation) {
+    std::string result(sources[0]);
+    result.resize(size, '\0');
+    for (const std::string_view source : sources.subspan(1)) {
+        combine(result, source, operation);
+        if (operation(1, 0) == 0) result.replace(source.size(), size, size - source.size(), '\0');
+    }
+    return result;
+}
+
+constexpr auto kBoth = [](uint64_t a, uint64_t b) { return a & b; };
+constexpr auto kEither = [](uint64_t a, uint64_t b) { return a | b; };
+constexpr auto kFirstAlone = [](uint64_t a, uint64_t b) { return a & ~b; };
+
+/// Of the union of all sources but the first, and the first.
+template <class Operation>
+std::string others_with_first(Sources sources, size_t size, Operation operation) {
+    const std::string others = fold(sources.subspan(1), size, kEither);
+    const std::string_view both[] = {others, sources[0]};
+    return fold(both, size, operation);
+}
+
+std::string bits_set_once(Sources sources, size_t size) {
+    std::string seen(size, '\0'), seen_again(size, '\0');
+    for (const std::string_view source : sources) {
+        std::string again = seen.substr(0, source.size());
+        combine(again, source, kBoth);
+        combine(seen_again, again, kEither);
+        combine(seen, source, kEither);
+    }
+    combine(seen, seen_again, kFirstAlone);
+    return seen;
+}
+
+std::string outcome_of(BitOp operation, Sources sources, size_t size) {
     switch (operation) {
         case BitOp::and_:
-            // Where the source has ended it's all zeros.
-            std::fill(result.begin() + static_cast<std::ptrdiff_t>(source.size()), result.end(), '\0');
-            return combine(result, source, [](uint64_t a, uint64_t b) { return a & b; });
+            return fold(sources, size, kBoth);
         case BitOp::or_:
-            return combine(result, source, [](uint64_t a, uint64_t b) { return a | b; });
+            return fold(sources, size, kEither);
         case BitOp::xor_:
-            return combine(result, source, [](uint64_t a, uint64_t b) { return a ^ b; });
+            return fold(sources, size, [](uint64_t a, uint64_t b) { return a ^ b; });
+        case BitOp::diff:
+            return fold(sources, size, kFirstAlone);
+        case BitOp::diff1:
+            return others_with_first(sources, size, kFirstAlone);
+        case BitOp::andor:
+            return others_with_first(sources, size, kBoth);
+        case BitOp::one:
+            return bits_set_once(sources, size);
         case BitOp::not_:
-            return combine(result, source, [](uint64_t, uint64_t b) { return ~b; });
+            break;
     }
+    std::string inverse(size, '\xff');
+    combine(inverse, sources[0], kFirstAlone);
+    return inverse;
 }
 
 void bitop(Call& call) {
@@ -250,6 +301,9 @@ void bitop(Call& call) {
     if (!operation) return call.reply.error(errors::kSyntax);
     if (*operation == BitOp::not_ && call.args.size() != 4)
         return call.reply.error("ERR BITOP NOT must be called with a single source key.");
+    const bool compares = *operation == BitOp::diff || *operation == BitOp::diff1 || *operation == BitOp::andor;
+    if (compares && call.args.size() == 4)
+        return call.reply.error("ERR BITOP " + upper_case(call.args[1]) + " must be called with at least two source keys.");
     const std::string_view target = call.args[2];
     std::vector<std::string_view> sources;
     size_t longest = 0;
@@ -263,11 +317,7 @@ void bitop(Call& call) {
         call.keys.erase(target);
         return call.reply.integer(0);
     }
-    std::string result(sources[0]);
-    result.resize(longest, '\0');
-    if (*operation == BitOp::not_) apply(*operation, result, sources[0]);
-    for (size_t i = 1; i < sources.size(); ++i) apply(*operation, result, sources[i]);
-    store_edited(call, target, result, kNoExpiry);
+    store_edited(call, target, outcome_of(*operation, sources, longest), kNoExpiry);
     call.reply.integer(static_cast<int64_t>(longest));
 }
 

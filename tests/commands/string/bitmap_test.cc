@@ -112,6 +112,20 @@ TEST_F(BitmapCommands, Bitop) {
     EXPECT_EQ(run("BITOP or a a b"), integer(11));
 }
 
+TEST_F(BitmapCommands, BitopComparesSources) {
+    run(R"(MSET x "\xf0\x01" y "\xcc" z "\xaa\x03\x04")");
+    const auto outcome = [this](const std::string& operation) {
+        EXPECT_EQ(run("BITOP " + operation + " target x y nope z"), integer(3));
+        return run("GET target");
+    };
+    EXPECT_EQ(outcome("DIFF"), bulk(std::string("\x10\0\0", 3)));
+    EXPECT_EQ(outcome("DIFF1"), bulk("\x0e\x02\x04"));
+    EXPECT_EQ(outcome("ANDOR"), bulk(std::string("\xe0\x01\0", 3)));
+    EXPECT_EQ(outcome("ONE"), bulk("\x16\x02\x04"));
+    EXPECT_EQ(run("BITOP one target x"), integer(2));
+    EXPECT_EQ(run("BITOP diff target x"), "-ERR BITOP DIFF must be called with at least two source keys.\r\n");
+}
+
 TEST_F(BitmapCommands, BitopOfNothingDeletesTheTarget) {
     run("SET target old EX 100");
     EXPECT_EQ(run("BITOP or target nope nada"), integer(0));
