@@ -88,6 +88,8 @@ class Keyspace {
     /// A keyspace event that the command's name and what becomes of the key don't tell ("xtrim" of XADD). A
     /// literal.
     virtual void add_event(std::string_view /*key*/, std::string_view /*event*/) {}
+    /// An expired field that the command has cleared out of the hash that it changes.
+    virtual void note_dropped_field(std::string_view /*name*/) {}
 
     /// LRU/LFU facts about an existing key, and setting them (RESTORE ... IDLETIME / FREQ).
     virtual uint64_t idle_seconds(std::string_view key) = 0;

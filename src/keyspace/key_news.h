@@ -54,6 +54,7 @@ struct KeyNews {
     std::vector<KeyChange> changes;
     size_t settled = 0;  // so many of `changes` have their events, and can't be taken back
     std::vector<KeyEvent> events;
+    std::vector<std::string> dropped_fields;  // of the running command's hash, for followers
 
     bool any_wish() const { return wishes->load(std::memory_order_relaxed) != 0; }
     bool wishes_past() const { return (wishes->load(std::memory_order_relaxed) & kPast) != 0; }
@@ -63,6 +64,9 @@ struct KeyNews {
     void note_miss(DbId db, std::string_view key) {
         if (__builtin_expect((wishes->load(std::memory_order_relaxed) & kMisses) != 0, 0))
             changes.push_back({KeyChange::What::missed, db, std::string(key)});
+    }
+    void note_dropped_field(std::string_view name) {
+        if ((wishes->load(std::memory_order_relaxed) & kFollowed) != 0) dropped_fields.emplace_back(name);
     }
     /// The command runs anew, or has failed in the middle. What expired on the way stays so.
     void take_back() {
@@ -77,6 +81,7 @@ struct KeyNews {
     void clear() {
         changes.clear();
         events.clear();
+        dropped_fields.clear();
         settled = 0;
     }
 };

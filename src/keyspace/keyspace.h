@@ -135,6 +135,7 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     bool erase(std::string_view key) override;
     void set_expiry(std::string_view key, int64_t at_ms) override;
     void add_event(std::string_view key, std::string_view event) override;
+    void note_dropped_field(std::string_view name) override { run_.news.note_dropped_field(name); }
     PageSet* pages(std::string_view key, std::string_view record) override;
     void rename(std::string_view from, std::string_view to) override;
     void copy(std::string_view from, Keyspace& target, std::string_view to) override;

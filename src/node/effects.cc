@@ -27,6 +27,7 @@ using What = KeyChange::What;
 struct Saying {
     const CommandThatRan& ran;
     std::vector<const KeyChange*> changes;  // of keys, the last one of each
+    std::span<const std::string> dropped_fields;
     const Config& config;
     ChangeDraft& draft;
 
@@ -59,6 +60,10 @@ std::vector<std::string_view> strings_of(std::string_view reply) {
 
 // ---- what a key is now
 
+bool followers_know_field_expiry(const Saying& said) {
+    return said.config.text("repl-field-expiry") == "yes";
+}
+
 void say_value(const Saying& said, const KeyChange& change) {
     Keyspace& keys = said.ran.keys.in_db(change.db);
     const auto value = keys.peek(change.key);
@@ -71,7 +76,7 @@ void say_value(const Saying& said, const KeyChange& change) {
     }
     PageSet* const pages = named_pages(keys, change.key, value->bytes);
     std::string payload = dump_value(*value, pages, said.ran.now_ms, false);
-    if (has_field_expiry(payload) && said.config.text("repl-field-expiry") == "no")
+    if (has_field_expiry(payload) && !followers_know_field_expiry(said))
         payload = without_field_expiry(std::move(payload));
     said.draft.add(change.db, {"RESTORE", change.key, expires ? at_ms : "0", payload, "REPLACE", "ABSTTL"});
 }
@@ -96,23 +101,6 @@ void say_expiry(const Saying& said) {
 
 void repeat(const Saying& said) {
     said.add_with_rest({said.ran.spec.name}, 1);
-}
-
-bool some_field_expires(const Saying& said) {
-    const auto value = said.ran.keys.peek(said.args()[1]);
-    return value && value->type == ValueType::hash && has_expiring_fields(value->bytes);
-}
-
-/// But what has become of fields that have expired.
-void repeat_on_hash(const Saying& said) {
-    some_field_expires(said) ? say_values(said) : repeat(said);
-}
-
-/// With the sum that came of it here.
-void say_hincrbyfloat(const Saying& said) {
-    const auto sum = strings_of(said.ran.reply);
-    if (some_field_expires(said) || sum.size() != 1) return say_values(said);
-    said.add({"HSET", said.args()[1], said.args()[2], sum[0]});
 }
 
 void repeat_xgroup(const Saying& said) {
@@ -191,6 +179,53 @@ void say_xadd(const Saying& said) {
     }
     said.add_with_rest({"XADD", args[1], ids[0]}, at + 1);
     if (trims) say_length(said, args[1]);
+}
+
+// ---- fields of hashes
+
+/// In HSET and HMSET, and behind HSETEX's options, values stand between them.
+std::vector<std::string_view> named_fields(const CommandThatRan& ran) {
+    const std::string_view command = ran.spec.name;
+    if (command == "hsetnx" || command.starts_with("hincrby")) return {ran.args[2]};
+    const bool sets = command == "hset" || command == "hmset";
+    size_t at = 2;
+    if (!sets && command != "hdel") {
+        while (at < ran.args.size() && !word_is(ran.args[at], "fields")) ++at;
+        at += 2;
+    }
+    std::vector<std::string_view> names;
+    for (; at < ran.args.size(); at += sets || command == "hsetex" ? 2 : 1) names.push_back(ran.args[at]);
+    return names;
+}
+
+/// What each field is now that the command has named, or has found expired.
+void say_fields(const Saying& said) {
+    const std::string_view key = said.args()[1];
+    const auto value = said.ran.keys.peek(key);
+    if (!value) return said.add({"DEL", key});
+    HashValue hash(value->bytes, said.ran.now_ms, named_pages(said.ran.keys, key, value->bytes));
+    std::vector<std::string_view> names = named_fields(said.ran);
+    names.insert(names.end(), said.dropped_fields.begin(), said.dropped_fields.end());
+    std::vector<std::string_view> removal = {"HDEL", key};
+    for (const std::string_view name : names) {
+        const auto field = hash.find(name);
+        if (!field) {
+            removal.push_back(name);
+            continue;
+        }
+        said.add({"HSET", key, name, field->value});
+        if (field->expire_at_ms != kNoExpiry && followers_know_field_expiry(said))
+            said.add({"HPEXPIREAT", key, std::to_string(field->expire_at_ms), "FIELDS", "1", name});
+    }
+    // Last: a hash that were empty in between would lose its own expiry.
+    if (removal.size() > 2) said.draft.add(said.db(), removal);
+}
+
+/// Where fields expire, a follower may still have some that are gone here.
+void repeat_on_hash(const Saying& said) {
+    const auto value = said.ran.keys.peek(said.args()[1]);
+    const bool is_alike = value && !has_expiring_fields(value->bytes) && said.dropped_fields.empty();
+    is_alike ? repeat(said) : say_fields(said);
 }
 
 // ---- who has been given which entries of a stream
@@ -301,10 +336,18 @@ constexpr struct {
     {"srem", repeat},
     // hashes
     {"hdel", repeat_on_hash},
+    {"hexpire", say_fields},
+    {"hexpireat", say_fields},
+    {"hgetdel", say_fields},
+    {"hgetex", say_fields},
     {"hincrby", repeat_on_hash},
-    {"hincrbyfloat", say_hincrbyfloat},
+    {"hincrbyfloat", say_fields},
     {"hmset", repeat_on_hash},
+    {"hpersist", say_fields},
+    {"hpexpire", say_fields},
+    {"hpexpireat", say_fields},
     {"hset", repeat_on_hash},
+    {"hsetex", say_fields},
     {"hsetnx", repeat_on_hash},
     // sorted sets
     {"bzmpop", say_bzmpop},
@@ -367,6 +410,10 @@ bool changes_functions(const CommandSpec& spec) {
            (spec.flags & kNoScript) != 0;
 }
 
+bool has_expired(const KeyChange& change) {
+    return change.what == What::expired || change.what == What::last_field_expired;
+}
+
 std::span<const KeyChange> unsettled(const KeyNews& news) {
     return std::span<const KeyChange>(news.changes).subspan(news.settled);
 }
@@ -375,19 +422,18 @@ std::span<const KeyChange> unsettled(const KeyNews& news) {
 
 void add_expired(const KeyNews& news, ChangeDraft& draft) {
     for (const KeyChange& change : unsettled(news))
-        if (change.what == What::expired) draft.add(change.db, {"DEL", change.key});
+        if (has_expired(change)) draft.add(change.db, {"DEL", change.key});
 }
 
 void add_effects(const CommandThatRan& ran, const KeyNews& news, const Config& config, ChangeDraft& draft) {
     add_expired(news, draft);
     // A copy: a look at a key may note more.
     const std::vector<KeyChange> all(unsettled(news).begin(), unsettled(news).end());
-    Saying said{ran, {}, config, draft};
+    Saying said{ran, {}, news.dropped_fields, config, draft};
     std::set<std::pair<DbId, std::string_view>> seen;
     for (size_t i = all.size(); i-- > 0;) {
         const KeyChange& change = all[i];
-        if (change.what == What::missed || change.what == What::expired || change.what == What::named)
-            continue;
+        if (change.what == What::missed || has_expired(change) || change.what == What::named) continue;
         if (seen.emplace(change.db, change.key).second) said.changes.push_back(&change);
     }
     std::ranges::reverse(said.changes);
@@ -407,6 +453,7 @@ void note_effects(WorkerCore& worker, const CommandThatRan& ran) {
         worker.node.followers.break_off();
     }
     pages.cold.read_in_place = read_in_place;
+    worker.run.news.dropped_fields.clear();
 }
 
 uint64_t publish_effects(WorkerCore& worker) {

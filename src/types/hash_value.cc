@@ -133,6 +133,7 @@ void HashValue::drop_expired() {
         const Entry entry = entry_at(at);
         if (gone(entry)) {
             ++dropped;
+            dropped_.emplace_back(entry.field.name);
         } else {
             std::memmove(all + kept, all + at, entry.size);
             kept += entry.size;

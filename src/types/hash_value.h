@@ -68,6 +68,8 @@ class HashValue {
     /// Of a field that is there.
     void set_expiry(std::string_view name, int64_t at_ms);
     bool erase(std::string_view name);
+    /// The expired fields that these changes have cleared away.
+    std::span<const std::string> dropped() const { return dropped_; }
 
     /// visit(const HashField&) for each, in order.
     template <class Visit>
@@ -199,6 +201,7 @@ class HashValue {
     std::unique_ptr<Pages> paged_;
     ValueBytes bytes_;
     ElementIndex index_;
+    std::vector<std::string> dropped_;
     int64_t now_ms_;
     bool stale_ = false;  // some fields may have expired
     bool changed_ = false;

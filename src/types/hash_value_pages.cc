@@ -65,7 +65,7 @@ bool HashValue::erase_in_pages(std::string_view name) {
 
 void HashValue::drop_some_expired() {
     for (size_t left = std::min(expiries_->expired_by(now_ms_), kMostDropped); left != 0; --left) {
-        const std::string name = expiries_->first_name();
+        const std::string& name = dropped_.emplace_back(expiries_->first_name());
         paged_->change(name, [&](HashValue& page) { return page.erase(name); });
         expiries_->set(name, kNoExpiry);
     }

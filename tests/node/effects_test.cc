@@ -65,6 +65,28 @@ TEST_F(Effects, OfCollectionsAreTheCommandsThatDoTheSameAnywhere) {
     EXPECT_THAT(of("BZPOPMIN z 0"), ElementsAre("ZPOPMIN z"));
 }
 
+TEST_F(Effects, OfAHashWhoseFieldsExpireAreTheFieldsThatChanged) {
+    for (const int others : {1, 1000}) {  // in one record, and in pages
+        for (int i = 0; i < others; ++i) (*client)("HSET h other" + std::to_string(i) + " value");
+        effects();
+        EXPECT_THAT(of("HSETEX h PX 100 FIELDS 1 brief 5"), ElementsAre("HSET h brief 5"));
+        EXPECT_THAT(of("HINCRBY h brief 1"), ElementsAre("HSET h brief 6"));
+        clock.advance_ms(200);
+        EXPECT_THAT(of("HSET h new 1"), ElementsAre("MULTI", "HSET h new 1", "HDEL h brief", "EXEC"));
+        EXPECT_THAT(of("HGETDEL h FIELDS 1 new"), ElementsAre("HDEL h new"));
+    }
+}
+
+TEST_F(Effects, LeaveNoExpiredFieldsOfAHashThatHasGone) {
+    (*client)("HSETEX h PX 100 FIELDS 1 brief 1");
+    (*client)("HSETEX i PX 100 FIELDS 1 brief 1");
+    (*client)("HSET i last 1");
+    effects();
+    clock.advance_ms(200);
+    EXPECT_THAT(of("HSET h new 1"), ElementsAre("MULTI", "DEL h", "hset h new 1", "EXEC"));
+    EXPECT_THAT(of("HDEL i last"), ElementsAre("DEL i"));
+}
+
 TEST_F(Effects, OfStreamsNameTheirIds) {
     const std::string id = std::to_string(clock.wall_ms()) + "-0";
     EXPECT_THAT(of("XADD x MAXLEN ~ 5 * f v"),

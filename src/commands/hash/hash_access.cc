@@ -48,6 +48,7 @@ bool store_hash(Call& call, std::string_view key, HashValue& hash, int64_t expir
         call.keys.put_incremented(key, ValueType::hash, bytes, expire_at_ms, *incremented);
     else
         call.keys.put(key, ValueType::hash, bytes, expire_at_ms);
+    for (const std::string& name : hash.dropped()) call.keys.note_dropped_field(name);
     return true;
 }
 
