@@ -1,5 +1,5 @@
 // Servers that follow this one as redis-server replicas do, and tools that read its data or its changes that
-// way. Implemented by node/; a node of a cluster has none. Any thread.
+// way. Implemented by node/; a node of a cluster gives only its functions. Any thread.
 #pragma once
 
 #include <cstdint>
@@ -22,6 +22,7 @@ class Followers {
         std::string address;             // empty: the connection's
         bool knows_continue_id = false;  // +CONTINUE may name the stream (capa psync2)
         bool only_data = false;          // the connection ends behind it
+        bool only_functions = false;     // likewise, and without keys
         bool field_expiry = false;       // hashes whose fields expire may come as such
     };
     virtual void introduce(ClientState& client, const Introduction& itself) = 0;

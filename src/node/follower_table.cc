@@ -8,6 +8,9 @@
 #include "base/log.h"
 #include "base/secure_random.h"
 #include "commands/call.h"
+#include "commands/functions.h"
+#include "commands/node_view.h"
+#include "export/rdb_writer.h"
 #include "node/client_core.h"
 #include "node/node_core.h"
 #include "node/worker_core.h"
@@ -27,6 +30,21 @@ std::string new_stream_id() {
     std::string id;
     for (const std::byte byte : bytes) id += fmt::format("{:02x}", static_cast<unsigned>(byte));
     return id;
+}
+
+/// An RDB file without keys is small enough to be a reply.
+void reply_with_functions(Call& call, bool by_stream) {
+    std::string file;
+    RdbWriter out([&file](std::string_view piece) {
+        file += piece;
+        return Result<void>();
+    });
+    out.begin(call.now_ms);
+    for (const auto& library : call.node.functions().libraries()) out.add_function(library->code);
+    (void)out.end();
+    if (by_stream) call.reply.simple(fmt::format("FULLRESYNC {} 0", new_stream_id()));
+    call.reply.raw(fmt::format("${}\r\n{}", file.size(), file));
+    call.client.close_after_reply = true;
 }
 
 }  // namespace
@@ -83,7 +101,9 @@ void FollowerTable::begin_stream() {
 }
 
 void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) {
-    introduce(call.client, introduction(call.client));
+    const Introduction itself = introduction(call.client);
+    if (itself.only_functions) return reply_with_functions(call, !stream.empty());
+    introduce(call.client, itself);
     ClientCore& client = node_.clients.core_of(call.client);
     FollowerLink& follower = *client.follower;
     const std::lock_guard guard(mutex_);

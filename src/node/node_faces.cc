@@ -85,7 +85,7 @@ LoadHistoryView& NodeFaces::load_history() {
     return node_.load_history;
 }
 Followers* NodeFaces::followers() {
-    return node_.cluster == nullptr ? &node_.followers : nullptr;
+    return &node_.followers;
 }
 ClusterView* NodeFaces::cluster() {
     return node_.cluster == nullptr ? nullptr : &cluster_;

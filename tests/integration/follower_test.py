@@ -17,7 +17,7 @@ import unittest
 
 import redis
 
-from import_test import content, fill
+from import_test import FUNCTION, content, fill
 from ports import free_port
 
 TORC_SERVER = TORC = None
@@ -287,6 +287,14 @@ class Followers(unittest.TestCase):
         self.wait_for("expiry by a new snapshot", lambda: expiry("early") == [at_ms, -1])
         write("late")
         self.wait_for("expiry by the stream", lambda: expiry("late") == [at_ms, -1])
+
+    def test_a_file_of_functions(self):
+        torc, path = self.torc(), f"{self.root}/functions.rdb"
+        torc.execute_command("FUNCTION", "LOAD", FUNCTION)
+        torc.set("left", "out")
+        subprocess.run(["redis-cli", "-p", str(torc.port), "--functions-rdb", path], check=True, capture_output=True)
+        loaded = self.redis(snapshot=path)
+        self.assertEqual((loaded.dbsize(), loaded.execute_command("FCALL", "greet", 0, "Ann")), (0, b"hello Ann"))
 
     def test_files(self):
         torc = self.torc()

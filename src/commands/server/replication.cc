@@ -1,5 +1,5 @@
 // What a redis-server that follows this node asks for, and tools that read its data or its changes as
-// replicas do (commands/followers.h). On a cluster nobody can: nodes that share data are the cluster.
+// replicas do (commands/followers.h). A node of a cluster has all functions to give, but not all keys.
 #include <fmt/format.h>
 
 #include "commands/call.h"
@@ -12,16 +12,9 @@
 namespace torc {
 namespace {
 
-/// Null on a cluster: the error has been replied.
-Followers* followers(Call& call) {
-    Followers* const all = call.node.followers();
-    if (all == nullptr)
-        call.reply.error(
-            "ERR a node of a Torc cluster has no Redis replicas: nodes that share data are the cluster's, "
-            "and BGSAVE "
-            "makes a copy of it");
-    return all;
-}
+constexpr std::string_view kNoReplicas =
+    "ERR a node of a Torc cluster has no Redis replicas: `torc export` writes the cluster's data as an RDB "
+    "file";
 
 /// False: the error has been replied.
 bool introduce(Call& call, std::string_view option, std::string_view value, Followers::Introduction& itself) {
@@ -37,6 +30,8 @@ bool introduce(Call& call, std::string_view option, std::string_view value, Foll
     } else if (word_is(option, "rdb-only")) {
         if (!number) return call.reply.error(errors::kNotInteger), false;
         itself.only_data = *number == 1;
+    } else if (word_is(option, "rdb-filter-only") && word_is(value, "functions")) {
+        itself.only_functions = true;
     } else if (!word_is(option, "version")) {
         return call.reply.error(fmt::format("ERR Unrecognized REPLCONF option: {}", option)), false;
     }
@@ -44,8 +39,8 @@ bool introduce(Call& call, std::string_view option, std::string_view value, Foll
 }
 
 void replconf(Call& call) {
-    Followers* const all = followers(call);
-    if (all == nullptr) return;
+    Followers* const all = call.node.followers();
+    if (all == nullptr) return call.reply.error(kNoReplicas);
     if (call.args.size() % 2 == 0) return call.reply.error(errors::kSyntax);
     Followers::Introduction itself = all->introduction(call.client);
     for (size_t i = 1; i < call.args.size(); i += 2) {
@@ -63,16 +58,21 @@ void replconf(Call& call) {
     call.reply.ok();
 }
 
+void follow(Call& call, std::string_view stream, int64_t offset) {
+    Followers* const all = call.node.followers();
+    if (all == nullptr || (call.node.cluster() != nullptr && !all->introduction(call.client).only_functions))
+        return call.reply.error(kNoReplicas);
+    all->follow(call, stream, offset);
+}
+
 void psync(Call& call) {
-    Followers* const all = followers(call);
-    if (all == nullptr) return;
     const auto offset = parse_integer(call.args[2]);
     if (!offset) return call.reply.error(errors::kNotInteger);
-    all->follow(call, call.args[1], *offset);
+    follow(call, call.args[1], *offset);
 }
 
 void sync(Call& call) {
-    if (Followers* const all = followers(call)) all->follow(call, {}, 0);
+    follow(call, {}, 0);
 }
 
 void migrate(Call& call) {

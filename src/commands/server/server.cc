@@ -83,7 +83,8 @@ void role_of_follower(Call& call, const FollowFacts& facts) {
 
 void role(Call& call) {
     if (const FollowFacts facts = call.node.following().facts(); facts.follows()) return role_of_follower(call, facts);
-    if (const Followers* const followers = call.node.followers()) return role_of_followed(call, followers->facts());
+    const Followers* const followers = call.node.followers();
+    if (followers != nullptr && call.node.cluster() == nullptr) return role_of_followed(call, followers->facts());
     call.reply.array(3);
     call.reply.bulk("master");
     call.reply.integer(0);
