@@ -47,8 +47,9 @@ bool pass_stream(PayloadReader& in, PayloadType type) {
             in.take(type >= PayloadType::stream_of_7_2 ? 2 * kTime : kTime);
             pass_each(in, [&] { in.take(kId); });
         });
+        if (type >= PayloadType::stream_of_8_8) pass_each(in, [&] { in.take(kId); });  // given back
     });
-    return has_groups && (type != PayloadType::stream_of_8_6 || pass_producers(in));
+    return has_groups && (type < PayloadType::stream_of_8_6 || pass_producers(in));
 }
 
 }  // namespace
@@ -109,6 +110,7 @@ bool pass_value(PayloadReader& in, uint8_t type) {
         case PayloadType::stream_of_7_0:
         case PayloadType::stream_of_7_2:
         case PayloadType::stream_of_8_6:
+        case PayloadType::stream_of_8_8:
             return pass_stream(in, static_cast<PayloadType>(type));
         case PayloadType::hash_with_expiry:
             in.take(kTime);

@@ -46,6 +46,7 @@ enum class PayloadType : uint8_t {
     hash_with_expiry = 24,
     hash_listpack_with_expiry = 25,
     stream_of_8_6 = 26,
+    stream_of_8_8 = 27,
 };
 
 void append_length(std::string& out, uint64_t length);

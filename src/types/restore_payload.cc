@@ -184,7 +184,8 @@ bool read_value(PayloadReader& in, RestoredValue& value) {
         case PayloadType::stream_of_5_0:
         case PayloadType::stream_of_7_0:
         case PayloadType::stream_of_7_2:
-        case PayloadType::stream_of_8_6: {
+        case PayloadType::stream_of_8_6:
+        case PayloadType::stream_of_8_8: {
             StreamValue stream;
             if (!read_stream(in, type, stream)) return false;
             value.bytes = stream.bytes();

@@ -230,9 +230,17 @@ bool read_pending(PayloadReader& in, Pending& pending) {
 
 using Names = std::forward_list<std::string>;
 
-/// Each pending entry belongs to one consumer.
+bool read_owned(PayloadReader& in, uint64_t count, uint32_t consumer, Pending& pending) {
+    for (; count > 0 && !in.failed(); --count) {
+        const auto entry = pending.find(read_raw_id(in));
+        if (entry == pending.end() || entry->second.consumer != kNobody) return false;
+        entry->second.consumer = consumer;
+    }
+    return !in.failed();
+}
+
+/// Each pending entry belongs to one consumer; what was given back (XNACK) to one without a name.
 bool read_consumers(PayloadReader& in, PayloadType type, Pending& pending, StreamGroup& group, Names& names) {
-    size_t owned = 0;
     for (uint64_t left = in.length(); left > 0 && !in.failed(); --left) {
         auto name = in.string();
         if (!name || name->size() > kMostNameBytes) return false;
@@ -240,13 +248,13 @@ bool read_consumers(PayloadReader& in, PayloadType type, Pending& pending, Strea
         if (!is_new) return false;
         consumer.seen_ms = in.little<int64_t>();
         consumer.active_ms = type >= PayloadType::stream_of_7_2 ? in.little<int64_t>() : consumer.seen_ms;
-        for (uint64_t entries = in.length(); entries > 0 && !in.failed(); --entries, ++owned) {
-            const auto entry = pending.find(read_raw_id(in));
-            if (entry == pending.end() || entry->second.consumer != kNobody) return false;
-            entry->second.consumer = consumer.number;
-        }
+        if (!read_owned(in, in.length(), consumer.number, pending)) return false;
     }
-    if (in.failed() || owned != pending.size()) return false;
+    const uint64_t given_back = type >= PayloadType::stream_of_8_8 ? in.length() : 0;
+    if (given_back != 0 && !read_owned(in, given_back, group.consumer("").consumer.number, pending))
+        return false;
+    const auto is_nobodys = [](const auto& one) { return one.second.consumer == kNobody; };
+    if (in.failed() || std::ranges::any_of(pending, is_nobodys)) return false;
     for (const auto& [id, entry] : pending) group.give(entry);
     return true;
 }
@@ -300,7 +308,7 @@ bool read_stream(PayloadReader& in, PayloadType type, StreamValue& stream) {
         stream.set_entries_added(in.length());
     }
     if (in.failed() || !read_stream_groups(in, type, stream)) return false;
-    return (type != PayloadType::stream_of_8_6 || pass_producers(in)) && in.at_end();
+    return (type < PayloadType::stream_of_8_6 || pass_producers(in)) && in.at_end();
 }
 
 /// Two limits; names with what each has sent; two counts.
