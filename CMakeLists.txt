@@ -128,7 +128,7 @@ add_library(torc_sim_cluster STATIC ${sim_sources})
 target_link_libraries(torc_sim_cluster PUBLIC torc_sim torc_node)
 target_precompile_headers(torc_sim_cluster REUSE_FROM torc_base)
 set_target_properties(torc_sim_cluster PROPERTIES UNITY_BUILD OFF)  # its names are often those of what it drives
-torc_library(import DEPENDS torc_types torc_tls)
+torc_library(import DEPENDS torc_types torc_tls torc_follow)
 torc_library(scaling DEPENDS torc_base)
 torc_library(follow DEPENDS torc_resp)
 torc_library(http DEPENDS torc_commands OpenSSL::Crypto)

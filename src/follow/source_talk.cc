@@ -7,6 +7,7 @@
 #include <limits>
 
 #include "base/ascii.h"
+#include "follow/client_form.h"
 
 namespace torc {
 namespace {
@@ -222,6 +223,7 @@ SourceTalk::Step SourceTalk::read_command() {
         if (result.status == ParseStatus::error) return refuse("its stream is malformed: " + parser_.error());
         if (result.status == ParseStatus::incomplete) return Step::wait;
         const bool asks = words_.size() > 1 && word_is(words_[0], "replconf") && word_is(words_[1], "getack");
+        to_client_form(words_);
         const bool is_shown = note_command();
         if (!in_transaction_) {
             position_.offset = read_offset_;

@@ -9,6 +9,7 @@
 
 #include "base/ascii.h"
 #include "base/config_file.h"
+#include "follow/client_form.h"
 #include "import/mapped_file.h"
 #include "resp/parser.h"
 #include "types/dump_payload.h"
@@ -202,6 +203,7 @@ Result<void> RedisImport::read_commands(const std::string& path, std::string_vie
             if (auto chosen = ask_for(words[1]); !chosen) return chosen;
             continue;
         }
+        to_client_form(words);
         if (deferred_) deferred_->defer(words);
         if (!is_to_be_sent()) continue;
         if (auto sent = to_.send(words); !sent) return sent;

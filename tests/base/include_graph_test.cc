@@ -26,7 +26,7 @@ const std::map<std::string, Folders> kMayInclude = {
     {"tls", {"base"}},
     {"resp", {"base"}},
     {"types", {"base", "resp"}},
-    {"import", {"base", "tls", "resp", "types"}},
+    {"import", {"base", "tls", "resp", "types", "follow"}},
     {"follow", {"base", "resp"}},
     {"engine", {"base"}},
     {"scaling", {"base"}},

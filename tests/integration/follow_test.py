@@ -169,7 +169,7 @@ class Writer(threading.Thread):
             lambda: pipe.zadd(f"zset:{n}", {item: self.random.uniform(-9, 9) for item in some}),
             lambda: pipe.zincrby(f"zset:{n}", 1.5, word),
             lambda: pipe.zpopmin(f"zset:{n}"),
-            lambda: pipe.xadd(f"stream:{n}", {"word": word}, maxlen=100),
+            lambda: pipe.xadd(f"stream:{n}", {"word": word}, maxlen=100, limit=200 if n % 2 else None),
             lambda: pipe.xgroup_create(f"stream:{n % 20}", "group", 0, mkstream=True),
             lambda: pipe.xreadgroup("group", word[:2], {f"stream:{n % 20}": ">"}, count=3),
             lambda: pipe.xautoclaim(f"stream:{n % 20}", "group", word[:2], 0, count=2),
