@@ -109,8 +109,12 @@ Result<void> CommandPipe::read_replies() {
             in_.erase(0, std::exchange(at, 0));
             if (auto read = read_more(); !read) return read;
         }
-        look_at(at, end);
-        if (seen_) seen_(std::string_view(in_).substr(at, end - at));
+        if (asked_ != nullptr) {
+            asked_->push_back(in_.substr(at, end - at));
+        } else {
+            look_at(at, end);
+            if (seen_) seen_(std::string_view(in_).substr(at, end - at));
+        }
         at = end;
     }
     in_.erase(0, at);
@@ -128,6 +132,19 @@ Result<std::string> CommandPipe::ask(const std::string_view* words, size_t count
     std::string reply = in_.substr(0, end);
     in_.erase(0, end);
     return reply;
+}
+
+Result<std::vector<std::string>> CommandPipe::ask_together(
+    const std::vector<std::vector<std::string_view>>& commands) {
+    Result<void> done = flush();
+    std::vector<std::string> replies;
+    asked_ = &replies;
+    for (const auto& command : commands)
+        if (done) done = send(command);
+    if (done) done = flush();
+    asked_ = nullptr;
+    if (!done) return fail(done.error());
+    return replies;
 }
 
 }  // namespace torc

@@ -33,6 +33,8 @@ class CommandPipe {
     Result<std::string> ask(const std::vector<std::string_view>& words) {
         return ask(words.data(), words.size());
     }
+    /// Several that go at once, and their replies. As with ask(), refusals are the caller's to see.
+    Result<std::vector<std::string>> ask_together(const std::vector<std::vector<std::string_view>>& commands);
 
     uint64_t sent() const { return sent_; }
     /// Within the functions below: how many were answered before the one that they are told of.
@@ -61,6 +63,7 @@ class CommandPipe {
     size_t unwritten_ = 0;  // of their commands: those in out_
     uint64_t sent_ = 0, refused_ = 0;
     std::string first_refusal_;
+    std::vector<std::string>* asked_ = nullptr;  // takes the replies, within ask_together()
     std::function<void(std::string_view)> told_, seen_;
 };
 

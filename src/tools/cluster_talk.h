@@ -9,8 +9,8 @@
 #include "base/result.h"
 #include "import/command_pipe.h"
 #include "import/connect.h"
+#include "import/reply_tree.h"
 #include "scaling/autoscaler.h"
-#include "tools/reply_tree.h"
 #include "tools/server_options.h"
 
 namespace torc {

@@ -40,24 +40,10 @@ Result<uint64_t> number_of(const Result<std::string>& reply) {
     return number;
 }
 
-/// The replies to commands that go at once.
-Result<std::vector<std::string>> ask_together(CommandPipe& pipe,
-                                              const std::vector<std::vector<std::string_view>>& commands) {
-    std::vector<std::string> replies;
-    pipe.on_reply([&replies](std::string_view reply) { replies.emplace_back(reply); });
-    Result<void> done;
-    for (const auto& command : commands)
-        if (done) done = pipe.send(command);
-    if (done) done = pipe.flush();
-    pipe.on_reply({});
-    if (!done) return fail(done.error());
-    return replies;
-}
-
 /// Some keys that weren't seen before.
 Result<std::vector<SampleKey>> draw_keys(CommandPipe& pipe, std::unordered_set<std::string>& seen) {
     const std::vector<std::string_view> draw{"RANDOMKEY"};
-    const auto names = ask_together(pipe, std::vector(kDrawnAtOnce, draw));
+    const auto names = pipe.ask_together(std::vector(kDrawnAtOnce, draw));
     if (!names) return fail(names.error());
     std::vector<std::vector<std::string_view>> questions;
     for (const std::string& reply : *names) {
@@ -68,7 +54,7 @@ Result<std::vector<SampleKey>> draw_keys(CommandPipe& pipe, std::unordered_set<s
         questions.push_back({"DUMP", *kept});
         questions.push_back({"PTTL", *kept});
     }
-    const auto replies = ask_together(pipe, questions);
+    const auto replies = pipe.ask_together(questions);
     if (!replies) return fail(replies.error());
     std::vector<SampleKey> keys;
     for (size_t i = 0; i < questions.size(); i += 2) {

@@ -6,8 +6,8 @@
 #include <thread>
 
 #include "import/connect.h"
+#include "import/reply_tree.h"
 #include "tools/command.h"
-#include "tools/reply_tree.h"
 #include "tools/server_options.h"
 
 namespace torc {

@@ -17,8 +17,8 @@
 
 #include "base/disk.h"
 #include "follow/source_talk.h"
-#include "tools/server_link.h"
-#include "tools/stream_import.h"
+#include "import/server_link.h"
+#include "import/stream_import.h"
 
 namespace torc {
 

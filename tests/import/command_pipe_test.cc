@@ -25,6 +25,16 @@ class CommandPipeTest : public testing::Test {
     OwnedFd ours_, theirs_;
 };
 
+TEST_F(CommandPipeTest, AsksSeveralBehindWhatWasSent) {
+    CommandPipe pipe(ours_.get());
+    answer("+OK\r\n:1\r\n-ERR no\r\n");
+    EXPECT_TRUE(pipe.send({"SET", "k", "v"}));
+    const auto replies = pipe.ask_together({{"DBSIZE"}, {"NOSUCH"}});
+    ASSERT_TRUE(replies);
+    EXPECT_EQ(*replies, (std::vector<std::string>{":1\r\n", "-ERR no\r\n"}));
+    EXPECT_EQ(pipe.refused(), 0u);
+}
+
 TEST_F(CommandPipeTest, CountsWhatIsRefused) {
     CommandPipe pipe(ours_.get());
     answer("+OK\r\n-ERR no\r\n*2\r\n$3\r\nabc\r\n*1\r\n:1\r\n-ERR never\r\n$-1\r\n");

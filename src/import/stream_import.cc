@@ -1,4 +1,4 @@
-#include "tools/stream_import.h"
+#include "import/stream_import.h"
 
 #include <fmt/format.h>
 
@@ -8,7 +8,7 @@
 
 #include "base/ascii.h"
 #include "base/time.h"
-#include "tools/reply_tree.h"
+#include "import/reply_tree.h"
 
 namespace torc {
 namespace {

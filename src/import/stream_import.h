@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "tools/server_link.h"
+#include "import/server_link.h"
 
 namespace torc {
 

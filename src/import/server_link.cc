@@ -1,4 +1,4 @@
-#include "tools/server_link.h"
+#include "import/server_link.h"
 
 #include <fmt/format.h>
 

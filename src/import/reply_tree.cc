@@ -1,4 +1,4 @@
-#include "tools/reply_tree.h"
+#include "import/reply_tree.h"
 
 #include <algorithm>
 #include <charconv>
