@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -23,11 +24,14 @@ class DeferredExpiry {
     /// The same in a command as redis-server logs it. The changed word lives until the next call.
     void defer(std::span<std::string_view> words);
 
-    /// Gives the keys their own times, in all databases. io: the connection is gone.
-    Result<void> restore(CommandPipe& server) const;
+    /// Takes a command.
+    using Undo = std::function<Result<void>(std::initializer_list<std::string_view>)>;
+    /// Gives the keys their own times, in all databases. io: the connection is gone. `undo`: for an import
+    /// that may go on; it's given the commands that make the keys again as they are now, for they may expire.
+    Result<void> restore(CommandPipe& server, const Undo& undo = nullptr) const;
 
   private:
-    Result<void> restore_in(CommandPipe& server, std::string_view db) const;
+    void defer_msetex(std::span<std::string_view> words);
 
     std::unordered_set<std::string> keys_;
     std::string word_;

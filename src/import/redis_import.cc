@@ -75,7 +75,8 @@ Result<ImportReport> RedisImport::run(const std::string& path) {
     for (const std::string& file : files)
         if (read && !report_.stopped) read = read_file(file);
     // Also of what came before a damaged place.
-    const auto restored = deferred_ && !report_.stopped ? deferred_->restore(to_) : Result<void>();
+    const auto restored =
+        deferred_ ? deferred_->restore(to_, report_.stopped ? undo_ : nullptr) : Result<void>();
     if (!read) return fail(read.error());
     if (!restored) return fail(restored.error());
     if (auto done = to_.flush(); !done) return fail(done.error());

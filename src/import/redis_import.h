@@ -34,8 +34,12 @@ class RedisImport {
     void go_on_after(uint64_t steps) { done_before_ = steps; }
     /// Before run(): asked at each step. What was sent by then is answered before run() ends.
     void stop_when(std::function<bool()> told) { told_to_stop_ = std::move(told); }
-    /// Before run(), for append-only files and a server that lets keys expire meanwhile.
-    void defer_expiry() { deferred_.emplace(); }
+    /// Before run(), for append-only files and a server that lets keys expire meanwhile. `undo`: when it's
+    /// stopped; what it's given has to be sent before another run goes on.
+    void defer_expiry(DeferredExpiry::Undo undo) {
+        deferred_.emplace();
+        undo_ = std::move(undo);
+    }
 
     /// What the server refuses is counted by the pipe. corrupt: a damaged file; the error names file and
     /// place, and what came before has been sent.
@@ -49,7 +53,11 @@ class RedisImport {
     Result<void> choose(unsigned db);
     Result<void> ask_for(std::string_view db);
     void show(size_t position);
-    bool is_stopped() { return report_.stopped = report_.stopped || (told_to_stop_ && told_to_stop_()); }
+    /// Not before it has got to where an earlier run was: the next one would repeat steps.
+    bool is_stopped() {
+        return report_.stopped =
+                   report_.stopped || (report_.steps >= done_before_ && told_to_stop_ && told_to_stop_());
+    }
     /// The next step: is it still to be sent?
     bool is_to_be_sent() { return ++report_.steps > done_before_; }
 
@@ -58,6 +66,7 @@ class RedisImport {
     std::function<bool()> told_to_stop_;
     uint64_t done_before_ = 0;
     std::optional<DeferredExpiry> deferred_;
+    DeferredExpiry::Undo undo_;
     ImportReport report_;
     unsigned db_ = 0;
     uint64_t all_bytes_ = 0, bytes_before_ = 0;  // of all files; of those that are done

@@ -71,14 +71,16 @@ Result<int> import_file(const Wish& wish) {
     auto server = connect_as(wish.user, *address);
     if (!server) return fail(server.error());
     CommandPipe& pipe = server->pipe;
-    const ImportNotes notes(wish.path, wish.to);
+    ImportNotes notes(wish.path, wish.to);
     stop_at_signals();
     Result<ImportReport> report;
     {
         ProgressBar bar("import");
         RedisImport import(pipe, [&bar](double part) { bar.show(part); });
         import.go_on_after(notes.steps_done());
-        if (!is_bare_snapshot(wish.path)) import.defer_expiry();
+        if (auto taken = notes.take_up(pipe); !taken) return fail(taken.error());
+        if (!is_bare_snapshot(wish.path))
+            import.defer_expiry([&notes](auto words) { return notes.keep(words); });
         import.stop_when([] { return is_stopped.load(); });
         report = import.run(wish.path);
     }
@@ -91,7 +93,6 @@ Result<int> import_file(const Wish& wish) {
                 "stopped after {} keys and commands; said again in this directory, it goes on from there",
                 report->steps));
     }
-    notes.drop();
     fmt::print("{} keys, {} commands, {} libraries of functions\n", report->keys, report->commands,
                report->functions);
     if (!report->cut_off.empty()) fmt::print("{}\n", report->cut_off);

@@ -7,11 +7,13 @@
 #include <vector>
 
 #include "base/disk.h"
+#include "import/redis_import.h"
 
 namespace torc {
 namespace {
 
 constexpr const char* kFile = "torc-import.steps";
+constexpr const char* kKeptFile = "torc-import.expiring";
 constexpr std::string_view kVersion = "1 ";
 
 namespace fs = std::filesystem;
@@ -46,12 +48,25 @@ uint64_t ImportNotes::steps_done() const {
     return read.ec == std::errc() && std::string_view(read.ptr, end) == what_ ? steps : 0;
 }
 
-Result<void> ImportNotes::write(uint64_t steps) const {
-    return replace_file(posix_disk(), kFile, fmt::format("{}{}{}", kVersion, steps, what_));
+Result<void> ImportNotes::take_up(CommandPipe& server) const {
+    if (steps_done() == 0) return {};
+    const auto sent = RedisImport(server, [](double) {}).run(kKeptFile);
+    if (!sent) return fail(sent.error());
+    if (auto removed = posix_disk().remove(kFile); !removed) return removed;
+    return posix_disk().remove(kKeptFile);
 }
 
-void ImportNotes::drop() const {
-    if (steps_done() != 0) (void)posix_disk().remove(kFile);
+Result<void> ImportNotes::keep(std::initializer_list<std::string_view> words) {
+    if (!kept_.is_open()) kept_.open(kKeptFile, std::ios::binary);
+    kept_ << '*' << words.size() << "\r\n";
+    for (const std::string_view word : words) kept_ << '$' << word.size() << "\r\n" << word << "\r\n";
+    if (kept_.flush()) return {};
+    return fail(ErrorKind::io, fmt::format("{} can't be written", kKeptFile));
+}
+
+Result<void> ImportNotes::write(uint64_t steps) {
+    if (auto kept = keep({"SELECT", "0"}); !kept) return kept;  // where an import begins
+    return replace_file(posix_disk(), kFile, fmt::format("{}{}{}", kVersion, steps, what_));
 }
 
 }  // namespace torc

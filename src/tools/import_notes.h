@@ -3,13 +3,17 @@
 //
 //   "1 STEPS BYTES NEWEST TO PATH"   NEWEST: when the last of its files was changed
 //
+// Beside it stand the keys that may expire until then, as commands (import/deferred_expiry.h).
+//
 // One thread.
 #pragma once
 
 #include <cstdint>
+#include <fstream>
 #include <string>
 
 #include "base/result.h"
+#include "import/command_pipe.h"
 
 namespace torc {
 
@@ -20,12 +24,16 @@ class ImportNotes {
 
     /// 0 when there are none, or those of another import, or its files have changed since.
     uint64_t steps_done() const;
-    Result<void> write(uint64_t steps) const;
-    /// All is there.
-    void drop() const;
+    /// Sends what was kept, and drops the notes: they hold only until the import goes on.
+    Result<void> take_up(CommandPipe& server) const;
+
+    /// A command to be sent before it goes on. Before write().
+    Result<void> keep(std::initializer_list<std::string_view> words);
+    Result<void> write(uint64_t steps);
 
   private:
     std::string what_;  // the line behind STEPS
+    std::ofstream kept_;
 };
 
 }  // namespace torc

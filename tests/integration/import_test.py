@@ -57,6 +57,11 @@ def content(client, key):
     return kind, reads[kind](), client.execute_command("PEXPIRETIME", key)
 
 
+def framed(*commands):
+    return "".join(f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
+                   for words in map(str.split, commands)).encode()
+
+
 class Import(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(tempfile.mkdtemp(prefix="torc-import-"))
@@ -126,9 +131,6 @@ class Import(unittest.TestCase):
         self.expect_equal(source, target)
 
     def test_nothing_expires_in_the_middle_of_an_append_only_file(self):
-        def framed(*commands):
-            return "".join(f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
-                           for words in map(str.split, commands)).encode()
         (self.root / "appendonly.aof").write_bytes(
             framed("SET session a PXAT 1000", "RPUSH kept a", "PEXPIREAT kept 1000", "SET limit 1 PXAT 1000")
             + framed("INCR meanwhile") * 500_000
@@ -180,7 +182,8 @@ class Import(unittest.TestCase):
     def test_a_stopped_import_goes_on_where_it_was(self):
         increments = 400_000
         commands = self.root / "increments.aof"
-        commands.write_bytes(b"*2\r\n$6\r\nSELECT\r\n$1\r\n3\r\n" + b"*2\r\n$4\r\nINCR\r\n$5\r\ncount\r\n" * increments)
+        commands.write_bytes(framed("SELECT 3", "MSETEX 1 renewed a PXAT 1000", "SET later a PXAT 4102444800000")
+                             + framed("INCR count") * increments + framed("PERSIST renewed"))
         (self.root / "ours").mkdir()
         _, target = self.start(TORC_SERVER, "--dir", str(self.root / "ours"))
         port = target.connection_pool.connection_kwargs["port"]
@@ -194,10 +197,14 @@ class Import(unittest.TestCase):
         self.assertNotEqual(first.returncode, 0)
         self.assertIn("goes on from there", said)
         self.assertLess(int(counter.get("count")), increments)
+        self.assertEqual(counter.execute_command("PEXPIRETIME", "later"), 4102444800000)
+        self.assertIsNone(counter.get("renewed"))
         for _ in range(2):  # what is there whole is begun anew
             done = subprocess.run(command, cwd=self.root, text=True, capture_output=True, check=False)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
             self.assertEqual(int(counter.getset("count", 0)), increments)
+            self.assertEqual(counter.execute_command("PEXPIRETIME", "later"), 4102444800000)
+            self.assertEqual(counter.get("renewed"), b"a")
 
     def test_a_damaged_file_stops_the_start_until_it_is_mended(self):
         _, source = self.redis_server(self.root / "redis", "--save", "")
