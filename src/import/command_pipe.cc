@@ -43,13 +43,22 @@ Result<void> CommandPipe::send(const std::string_view* words, size_t count) {
     return write_out();
 }
 
+/// After a call that has failed.
+bool CommandPipe::tries_again(int& timeouts) const {
+    if (errno != EAGAIN) return errno == EINTR;
+    if (is_patient_ && is_patient_(++timeouts)) return true;
+    errno = ETIMEDOUT;
+    return false;
+}
+
 Result<void> CommandPipe::write_out() {
     std::string_view rest = out_;
-    while (!rest.empty()) {
+    for (int timeouts = 0; !rest.empty();) {
         const ssize_t sent = ::send(fd_, rest.data(), rest.size(), MSG_NOSIGNAL);
-        if (sent < 0 && errno == EINTR) continue;
+        if (sent < 0 && tries_again(timeouts)) continue;
         if (sent <= 0) return gone(std::strerror(errno));
         rest.remove_prefix(static_cast<size_t>(sent));
+        timeouts = 0;
     }
     out_.clear();
     unwritten_ = 0;
@@ -60,8 +69,9 @@ Result<void> CommandPipe::read_more() {
     const size_t had = in_.size();
     in_.resize(had + kReadBytes);
     ssize_t got = -1;
+    int timeouts = 0;
     do got = ::recv(fd_, in_.data() + had, kReadBytes, 0);
-    while (got < 0 && errno == EINTR);
+    while (got < 0 && tries_again(timeouts));
     in_.resize(had + static_cast<size_t>(got > 0 ? got : 0));
     if (got > 0) return {};
     return gone(got == 0 ? "it was closed" : std::strerror(errno));

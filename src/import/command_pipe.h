@@ -46,8 +46,12 @@ class CommandPipe {
     void on_reply(std::function<void(std::string_view)> seen) { seen_ = std::move(seen); }
     /// Called with each error reply, without its '-'; also with those inside of EXEC's.
     void on_refusal(std::function<void(std::string_view)> told) { told_ = std::move(told); }
+    /// For a socket with timeouts: asked each time one is over, with how many in a row are. Without it, or
+    /// when it says no, the connection counts as gone.
+    void wait_while(std::function<bool(int)> is_patient) { is_patient_ = std::move(is_patient); }
 
   private:
+    bool tries_again(int& timeouts) const;
     Result<void> send(const std::string_view* words, size_t count);
     Result<std::string> ask(const std::string_view* words, size_t count);
     Result<void> write_out();
@@ -65,6 +69,7 @@ class CommandPipe {
     std::string first_refusal_;
     std::vector<std::string>* asked_ = nullptr;  // takes the replies, within ask_together()
     std::function<void(std::string_view)> told_, seen_;
+    std::function<bool(int)> is_patient_;
 };
 
 }  // namespace torc

@@ -12,6 +12,8 @@ namespace torc {
 
 namespace {
 
+constexpr int kConnectSeconds = 10;
+
 Result<OwnedFd> connect_plain(const std::string& address) {
     const size_t colon = address.rfind(':');
     if (colon == std::string::npos || colon == 0 || colon + 1 == address.size())
@@ -26,12 +28,23 @@ Result<OwnedFd> connect_plain(const std::string& address) {
     const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(found, freeaddrinfo);
     for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
         OwnedFd socket{::socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0)};
-        if (socket.get() >= 0 && ::connect(socket.get(), one->ai_addr, one->ai_addrlen) == 0) return socket;
+        if (socket.get() < 0) continue;
+        set_timeouts(socket.get(), kConnectSeconds);
+        if (::connect(socket.get(), one->ai_addr, one->ai_addrlen) != 0) continue;
+        set_timeouts(socket.get(), 0);
+        return socket;
     }
-    return fail(ErrorKind::refused, fmt::format("{}: {}", address, std::strerror(errno)));
+    return fail(ErrorKind::refused,
+                fmt::format("{}: {}", address, std::strerror(errno == EINPROGRESS ? ETIMEDOUT : errno)));
 }
 
 }  // namespace
+
+void set_timeouts(int fd, int seconds) {
+    const timeval longest{seconds, 0};
+    for (const int which : {SO_RCVTIMEO, SO_SNDTIMEO})
+        ::setsockopt(fd, SOL_SOCKET, which, &longest, sizeof longest);
+}
 
 Result<ServerConnection> connect_to(const ServerAddress& address) {
     auto socket = connect_plain(address.host_and_port);

@@ -30,7 +30,10 @@ class ServerConnection {
     std::unique_ptr<TlsRelay> relay_;
 };
 
-/// All addresses of a name are tried. The error names what was tried.
+/// How long a call on the socket may block; 0: for ever.
+void set_timeouts(int fd, int seconds);
+
+/// All addresses of a name are tried, each for some seconds. The error names what was tried.
 Result<ServerConnection> connect_to(const ServerAddress& address);
 
 }  // namespace torc

@@ -11,7 +11,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kRest{200};
 /// Once it's told to stop: what is under way should still come to its end.
-constexpr int kLastTries = 10;
+constexpr std::chrono::seconds kLastTries{2};
+constexpr int kLastSilenceSeconds = 5;
 constexpr std::string_view kPassing[] = {"INDOUBT", "NOREPLICAS", "CLUSTERDOWN", "LOADING",   "MISCONF",
                                          "OOM",     "TRYAGAIN",   "BUSY",        "MASTERDOWN"};
 
@@ -21,20 +22,23 @@ bool is_passing(std::string_view error) {
     return std::ranges::find(kPassing, error.substr(0, error.find_first_of(" \r"))) != std::end(kPassing);
 }
 
-ServerLink::ServerLink(ServerAddress address, Login login, const std::atomic<bool>& stop)
-    : address_(std::move(address)), login_(std::move(login)), stop_(stop) {}
+ServerLink::ServerLink(ServerAccess access, const std::atomic<bool>& stop,
+                       std::function<void(const std::string&)> warn)
+    : access_(std::move(access)), stop_(stop), warn_(std::move(warn)) {}
 
 Result<void> ServerLink::connect() {
-    pipe_.reset();
-    connection_.reset();
-    auto made = connect_to(address_);
+    auto made = access_.connect();
     if (!made) return fail(made.error());
     connection_.emplace(std::move(*made));
     pipe_.emplace(connection_->get());
+    set_timeouts(connection_->get(), 1);
+    pipe_->wait_while([this](int seconds) {
+        return seconds != access_.silence_seconds && (seconds < kLastSilenceSeconds || !stop_.load());
+    });
     db_ = 0;
-    if (!login_.password.empty()) {
-        const auto reply = login_.user.empty() ? pipe_->ask({"AUTH", login_.password})
-                                               : pipe_->ask({"AUTH", login_.user, login_.password});
+    if (const Login login = access_.login(); !login.password.empty()) {
+        const auto reply = login.user.empty() ? pipe_->ask({"AUTH", login.password})
+                                              : pipe_->ask({"AUTH", login.user, login.password});
         if (!reply) return fail(reply.error());
         if (reply->starts_with('-')) return fail(ErrorKind::refused, reply->substr(1, reply->size() - 3));
     }
@@ -58,8 +62,8 @@ Result<void> ServerLink::choose(unsigned db) {
     if (!reply) return fail(reply.error());
     if (reply->starts_with('-'))
         return fail(ErrorKind::refused,
-                    fmt::format("there are keys in database {}, which {} doesn't have: {}", db,
-                                address_.host_and_port, reply->substr(1, reply->size() - 3)));
+                    fmt::format("there are keys in database {}, which {} doesn't have: {}", db, access_.name,
+                                reply->substr(1, reply->size() - 3)));
     db_ = db;
     return {};
 }
@@ -95,12 +99,15 @@ Result<std::string> ServerLink::insist(unsigned db, const std::function<Result<s
 }
 
 bool ServerLink::has_to_stop() {
-    return stop_.load() && ++last_tries_ > kLastTries;
+    if (!stop_.load()) return false;
+    const auto now = std::chrono::steady_clock::now();
+    if (!last_try_) last_try_ = now + kLastTries;
+    return now > *last_try_;
 }
 
 void ServerLink::say(const std::string& trouble) {
     if (std::exchange(said_, trouble) != trouble)
-        fmt::print(stderr, "waiting for {}: {}\n", address_.host_and_port, trouble);
+        warn_(fmt::format("waiting for {}: {}", access_.name, trouble));
 }
 
 }  // namespace torc

@@ -1,7 +1,8 @@
-// A server that `torc` sends commands to, and connects to anew when the connection is lost.
+// A server that an import sends commands to, and connects to anew when the connection is lost.
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
@@ -17,10 +18,19 @@ struct Login {
     std::string user, password;  // without a password there's no AUTH
 };
 
+/// How to get at a server. The functions are called for each connection.
+struct ServerAccess {
+    std::string name;  // for messages
+    std::function<Result<ServerConnection>()> connect;
+    std::function<Login()> login = [] { return Login(); };
+    int silence_seconds = 0;  // after which a connection counts as lost; 0: never
+};
+
 class ServerLink {
   public:
-    /// `stop`: ends attempts to connect.
-    ServerLink(ServerAddress address, Login login, const std::atomic<bool>& stop);
+    /// `stop`: ends attempts to connect, and waits. `warn`: is told what it waits for.
+    ServerLink(ServerAccess access, const std::atomic<bool>& stop,
+               std::function<void(const std::string&)> warn);
 
     Result<void> connect();
     /// Again and again until it's there; an error only when it's told to stop.
@@ -46,15 +56,15 @@ class ServerLink {
     bool has_to_stop();
     void say(const std::string& trouble);
 
-    const ServerAddress address_;
-    const Login login_;
+    const ServerAccess access_;
     const std::atomic<bool>& stop_;
+    const std::function<void(const std::string&)> warn_;
     std::function<void(std::string_view)> told_;
     std::optional<ServerConnection> connection_;
     std::optional<CommandPipe> pipe_;
     unsigned db_ = 0;
     std::string said_;  // of what it waits for
-    int last_tries_ = 0;
+    std::optional<std::chrono::steady_clock::time_point> last_try_;
 };
 
 /// An error reply that says nothing about the command: the server couldn't do it now, or doesn't know whether

@@ -9,6 +9,7 @@
 #include "base/ascii.h"
 #include "base/time.h"
 #include "import/reply_tree.h"
+#include "types/dump_payload.h"
 
 namespace torc {
 namespace {
@@ -18,7 +19,7 @@ constexpr size_t kMostUnderWay = 500, kMostBytesUnderWay = 512 << 10;
 
 /// Keys that live for longer aren't remembered, and those are taken for dead that live for less.
 constexpr int64_t kSoonMs = 60'000, kLastMomentMs = 1000;
-constexpr size_t kMostDying = 10'000;
+constexpr size_t kFewestSwept = 10'000;
 
 int64_t now_wall_ms() {
     return system_clock().wall_ms();
@@ -34,6 +35,7 @@ int64_t end_of_life(const std::vector<std::string>& words) {
 
 /// The source sends these only when they have changed something.
 bool has_missed_its_key(const std::vector<std::string>& words, std::string_view reply) {
+    if (word_is(words[0], "hpexpireat") || word_is(words[0], "hpersist")) return reply.contains(":-2");
     return reply == ":0\r\n" && (word_is(words[0], "pexpireat") || word_is(words[0], "persist"));
 }
 
@@ -56,9 +58,24 @@ int64_t offset_in(const std::string& info) {
     return at == std::string::npos ? 0 : std::atoll(info.c_str() + at + kName.size());
 }
 
+/// RESTORE refuses a newer server's version, also where the value is as it ever was.
+std::string with_own_footer(std::string payload) {
+    payload.resize(payload.size() - std::min(payload.size(), kPayloadFooterBytes));
+    append_payload_footer(payload);
+    return payload;
+}
+
 }  // namespace
 
-StreamImport::StreamImport(ServerLink& source, ServerLink& target) : source_(source), target_(target) {}
+StreamImport::StreamImport(ServerLink& source, ServerLink& target,
+                           std::function<Result<void>(int64_t)> before_copy)
+    : source_(source), target_(target), before_copy_(std::move(before_copy)) {}
+
+void StreamImport::begin_anew() {
+    copied_.clear();
+    dying_.clear();
+    last_copied_ = doubted_until_ = 0;
+}
 
 Result<void> StreamImport::take(Command command) {
     if (command.end > last_copied_) copied_.clear();
@@ -146,8 +163,9 @@ void StreamImport::note_end_of_life(const Key& key, int64_t at_ms) {
         dying_[key] = at_ms;
     else
         dying_.erase(key);
-    if (dying_.size() > kMostDying)
-        std::erase_if(dying_, [&](const auto& one) { return one.second < now_ms - kSoonMs; });
+    if (dying_.size() < 2 * dying_after_sweep_ + kFewestSwept) return;
+    std::erase_if(dying_, [&](const auto& one) { return one.second < now_ms - kSoonMs; });
+    dying_after_sweep_ = dying_.size();
 }
 
 Result<StreamImport::KeyRule> StreamImport::rule_of(const Command& command) {
@@ -180,7 +198,8 @@ Result<std::vector<std::string>> StreamImport::keys_of(const Command& command) {
     }
     std::vector<std::string_view> words = {"COMMAND", "GETKEYS"};
     words.insert(words.end(), command.words.begin(), command.words.end());
-    const auto reply = target_.insist(command.db, words);
+    auto reply = target_.insist(command.db, words);
+    if (reply && reply->starts_with('-')) reply = source_.insist(command.db, words);  // it may be newer
     if (!reply) return fail(reply.error());
     for (const ReplyTree& item : reply_tree(*reply).items) keys.push_back(item.text);
     return keys;
@@ -202,7 +221,7 @@ Result<void> StreamImport::bring_without_keys(const Command& command) {
     const auto reply =
         target_.insist(command.db, std::vector<std::string_view>(command.words.begin(), command.words.end()));
     if (!reply) return fail(reply.error());
-    if (reply->starts_with('-')) leave_out(command.words[0], *reply);
+    if (reply->starts_with('-')) leave_out(command.words[0], reply_tree(*reply).text);
     const bool drops_keys = word_is(command.words[0], "flushall") || word_is(command.words[0], "flushdb") ||
                             word_is(command.words[0], "swapdb");
     if (!drops_keys) return {};
@@ -220,28 +239,32 @@ Result<void> StreamImport::copy(const Key& key) {
     const auto items = reply_tree(*found).items;
     if (items.size() != 3) {
         if (!std::exchange(has_expiry_times_, false))
-            return fail(ErrorKind::refused, "the source gives no copy of a key: " + found->substr(0, 200));
+            return fail(ErrorKind::refused,
+                        "the source gives no copy of a key (MULTI, DUMP, PEXPIRETIME, INFO): " +
+                            source_.pipe().first_refusal());
         return copy(key);
     }
     const std::string at = items[1].text.starts_with('-') ? "0" : items[1].text;
-    std::vector<std::string_view> words = {"RESTORE", name, at, items[0].text, "REPLACE"};
+    const int64_t place = offset_in(items[2].text);
+    if (auto told = before_copy_(place); !told) return told;
+    const std::string payload = with_own_footer(items[0].text);
+    std::vector<std::string_view> words = {"RESTORE", name, at, payload, "REPLACE"};
     if (has_expiry_times_) words.push_back("ABSTTL");
     if (items[0].is_null) words = {"DEL", name};
     const auto stored = target_.insist(db, words);
     if (!stored) return fail(stored.error());
-    if (stored->starts_with('-')) leave_out(name, *stored);
+    if (stored->starts_with('-')) leave_out(name, reply_tree(*stored).text);
     const int64_t lives_ms = std::atoll(at.c_str());
     note_end_of_life(key, items[0].is_null || lives_ms == 0 ? 0
                           : has_expiry_times_               ? lives_ms
                                                             : now_wall_ms() + lives_ms);
-    last_copied_ = std::max(last_copied_, copied_[key] = offset_in(items[2].text));
+    last_copied_ = std::max(last_copied_, copied_[key] = place);
     ++report_.copies;
     return {};
 }
 
 void StreamImport::leave_out(std::string_view what, std::string_view why) {
-    if (++report_.left_out == 1)
-        report_.first_left_out = fmt::format("{:?}: {}", what, why.substr(1, why.find("\r\n") - 1));
+    if (++report_.left_out == 1) report_.first_left_out = fmt::format("{:?}: {}", what, why);
 }
 
 }  // namespace torc

@@ -14,7 +14,9 @@
 // One thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <utility>
@@ -38,8 +40,20 @@ class StreamImport {
         std::string first_left_out;  // and why
     };
 
-    /// `source` is one for commands, beside the stream's.
-    StreamImport(ServerLink& source, ServerLink& target);
+    /// `source` is one for commands, beside the stream's. `before_copy`: is told the place that a copy is
+    /// from, before the target gets it.
+    StreamImport(ServerLink& source, ServerLink& target, std::function<Result<void>(int64_t)> before_copy);
+
+    /// A snapshot takes the place of all that was brought so far.
+    void begin_anew();
+    /// Of a key that the target gets by that snapshot.
+    void note_expiry(unsigned db, const std::string& key, int64_t at_ms) {
+        note_end_of_life({db, key}, at_ms);
+    }
+    /// The target has nothing from behind this place but by the commands that were taken.
+    int64_t ahead_until() const { return std::max(last_copied_, doubted_until_); }
+    /// Counts something that the target doesn't get.
+    void leave_out(std::string_view what, std::string_view why);
 
     /// All up to this place is brought by value.
     void doubt_until(int64_t place) { doubted_until_ = place; }
@@ -68,16 +82,17 @@ class StreamImport {
     Result<void> bring_by_value(const Command& command);
     Result<void> bring_without_keys(const Command& command);
     Result<void> copy(const Key& key);
-    void leave_out(std::string_view what, std::string_view why);
 
     ServerLink& source_;
     ServerLink& target_;
+    const std::function<Result<void>(int64_t)> before_copy_;
     std::vector<Command> under_way_;  // all of one database
     unsigned db_ = 0;
     size_t bytes_under_way_ = 0;
     std::vector<size_t> refused_;    // of those
     std::map<Key, int64_t> copied_;  // and which place of the stream the copy is from
     std::map<Key, int64_t> dying_;   // and when; soon
+    size_t dying_after_sweep_ = 0;
     int64_t last_copied_ = 0, doubted_until_ = 0;
     std::map<std::string, KeyRule> rules_;  // by the command's name
     bool has_expiry_times_ = true;          // PEXPIRETIME, since 7.0

@@ -1,7 +1,6 @@
 #include "tools/cluster_talk.h"
 
 #include <fmt/format.h>
-#include <sys/socket.h>
 #include <sys/time.h>
 
 #include <algorithm>
@@ -52,9 +51,7 @@ Result<void> ClusterTalk::connect() {
         if (!address) return fail(address.error());
         auto connection = connect_to(*address);
         if (connection) {
-            const timeval patience{kPatienceSeconds, 0};
-            for (const int which : {SO_RCVTIMEO, SO_SNDTIMEO})
-                ::setsockopt(connection->get(), SOL_SOCKET, which, &patience, sizeof patience);
+            set_timeouts(connection->get(), kPatienceSeconds);
             pipe_ = nullptr;
             connection_.emplace(std::move(*connection));
             pipe_ = std::make_unique<CommandPipe>(connection_->get());

@@ -8,8 +8,8 @@
 #include "import/redis_import.h"
 #include "tools/command.h"
 #include "tools/import_notes.h"
-#include "tools/live_import.h"
 #include "tools/progress_bar.h"
+#include "tools/server_import.h"
 #include "tools/server_options.h"
 
 namespace torc {
@@ -114,13 +114,12 @@ Result<int> import_server(const Wish& wish) {
     if (!to) return fail(to.error());
     if (!from) return fail(from.error());
     stop_at_signals();
-    LiveImport import({.from = *from,
-                       .to = *to,
-                       .from_login = {wish.from_user, password_in("TORC_FROM_AUTH")},
-                       .to_login = {wish.user, password_in("REDISCLI_AUTH")},
-                       .replaces = wish.replaces},
-                      is_stopped);
-    const auto report = import.run();
+    const auto report = run_server_import({.from = *from,
+                                           .to = *to,
+                                           .from_login = {wish.from_user, password_in("TORC_FROM_AUTH")},
+                                           .to_login = {wish.user, password_in("REDISCLI_AUTH")},
+                                           .replaces = wish.replaces},
+                                          is_stopped);
     if (!report) {
         Error error = report.error();
         if (error.message.contains("NOAUTH") || error.message.contains("WRONGPASS"))
@@ -128,8 +127,8 @@ Result<int> import_server(const Wish& wish) {
                 " The source's password is taken from TORC_FROM_AUTH, the target's from REDISCLI_AUTH";
         return fail(error);
     }
-    fmt::print("All before {} of {} is there: {} commands, {} keys of them by value\n", report->place,
-               wish.from, report->stream.commands, report->stream.copies);
+    fmt::print("All before {} of {} is there: {} commands, {} keys of them by value\n",
+               report->position.offset, wish.from, report->stream.commands, report->stream.copies);
     if (report->stream.left_out == 0) return 0;
     fmt::print("{} things are left out; the first: {}\n", report->stream.left_out,
                report->stream.first_left_out);

@@ -1,0 +1,338 @@
+#include "import/live_import.h"
+
+#include <fmt/format.h>
+#include <poll.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include <sstream>
+#include <thread>
+
+#include "base/ascii.h"
+#include "base/disk.h"
+#include "base/time.h"
+#include "import/mapped_file.h"
+#include "import/redis_import.h"
+
+namespace torc {
+namespace {
+
+constexpr size_t kReadSize = 64 << 10;  // the source hears of it after each
+constexpr int64_t kTellMs = 1000;       // as a replica of Redis does
+constexpr std::chrono::milliseconds kSourceRest{500};
+/// How far commands may be ahead of the notes. After a crash so much is brought by value.
+constexpr int64_t kNotedAhead = 1 << 20;
+constexpr const char* kStoppedEarly = "stopped before all keys were there";
+
+int64_t now_ms() {
+    return system_clock().monotonic_ns() / 1'000'000;
+}
+
+}  // namespace
+
+LiveImport::LiveImport(Wish wish, Owner& owner, const std::atomic<bool>& stop)
+    : wish_(std::move(wish)),
+      owner_(owner),
+      stop_(stop),
+      source_(wish_.from, stop, std::bind_front(&Owner::warn, &owner)),
+      target_(wish_.to, stop, std::bind_front(&Owner::warn, &owner)),
+      import_(source_, target_, std::bind_front(&LiveImport::note_ahead_of, this)),
+      buffer_(kReadSize) {}
+
+LiveImport::~LiveImport() {
+    file_ = nullptr;
+    if (posix_disk().exists(wish_.snapshot)) (void)posix_disk().remove(wish_.snapshot);
+}
+
+Result<LiveImport::Report> LiveImport::run() {
+    if (auto connected = source_.connect(); !connected) return fail(connected.error());
+    if (auto connected = target_.connect(); !connected) return fail(connected.error());
+    if (auto read = read_notes(); !read) return fail(read.error());
+    const Result<void> followed = follow_until_stopped();
+    if (followed) noted_until_ = std::max(position_.offset, import_.ahead_until());
+    const Result<void> noted = position_.is_known() ? write_notes("following") : Result<void>();
+    if (!followed) return fail(followed.error());
+    if (!noted) return fail(noted.error());
+    return report();
+}
+
+/// Without an error nothing is left under way.
+Result<void> LiveImport::follow_until_stopped() {
+    while (!stop_.load()) {
+        const Result<void> followed = follow();
+        stream_.reset();
+        stage_ = Stage::apart;
+        owner_.show(report());
+        // All others leave something undone, which the notes tell.
+        if (followed || followed.error().kind != ErrorKind::io) return followed;
+        owner_.warn(fmt::format("{}: {}; connecting anew", wish_.from.name, followed.error().message));
+        std::this_thread::sleep_for(kSourceRest);
+    }
+    return {};
+}
+
+LiveImport::Report LiveImport::report() const {
+    return {stage_,      import_.report(), position_,           talk_ ? talk_->snapshot_size() : 0,
+            file_bytes_, loaded_,          now_ms() - heard_ms_};
+}
+
+// ---- the notes
+
+/// Of a run with the same two servers.
+Result<void> LiveImport::read_notes() {
+    if (!posix_disk().exists(wish_.notes)) return {};
+    const auto text = read_file(posix_disk(), wish_.notes);
+    if (!text) return fail(text.error());
+    std::istringstream words(*text);
+    std::string version, stage, from, to;
+    words >> version >> stage >> from >> to;
+    if (version != "1" || from != wish_.noted_from || to != wish_.noted_to)
+        return fail(
+            ErrorKind::exists,
+            fmt::format("{} tells of an import from {} to {}: go on with that one, or remove the file",
+                        wish_.notes, from, to));
+    if (stage != "following") return {};
+    int64_t doubted = 0;
+    words >> position_.history >> position_.offset >> position_.db >> doubted;
+    if (!words) return fail(ErrorKind::corrupt, wish_.notes + " is damaged: remove it, and begin anew");
+    noted_until_ = doubted;
+    import_.doubt_until(doubted);
+    return {};
+}
+
+Result<void> LiveImport::write_notes(const std::string& stage) {
+    std::string text = fmt::format("1 {} {} {}", stage, wish_.noted_from, wish_.noted_to);
+    if (stage == "following")
+        text += fmt::format(" {} {} {} {}", position_.history, position_.offset, position_.db, noted_until_);
+    const auto written = replace_file(posix_disk(), wish_.notes, text + "\n");
+    return written ? written : fail(ErrorKind::refused, written.error().message);  // io is a lost connection
+}
+
+/// Before the target gets anything of this place.
+Result<void> LiveImport::note_ahead_of(int64_t place) {
+    if (place <= noted_until_) return {};
+    noted_until_ = place + kNotedAhead;
+    return write_notes("following");
+}
+
+// ---- the source's stream
+
+Result<void> LiveImport::follow() {
+    auto made = wish_.from.connect();
+    if (!made) return fail(ErrorKind::io, made.error().message);
+    stream_.emplace(std::move(*made));
+    const Login login = wish_.from.login();
+    talk_.emplace(SourceTalk::Introduction{login.user, login.password, wish_.own_port, wish_.own_host},
+                  position_);
+    transaction_.clear();
+    in_transaction_ = false;
+    heard_ms_ = now_ms();
+    while (!stop_.load())
+        if (auto heard = hear(); !heard) return heard;
+    return {};
+}
+
+Result<void> LiveImport::hear() {
+    if (auto told = tell_source(); !told) return told;
+    const auto got = read_some();
+    if (!got) return fail(got.error());
+    talk_->feed({buffer_.data(), *got});
+    for (SourceTalk::Step step = talk_->next(); step != SourceTalk::Step::wait; step = talk_->next())
+        if (auto taken = take_step(step); !taken) return taken;
+    const Result<void> settled = stage_ == Stage::follows ? settle() : Result<void>();
+    if (*got != 0) heard_ms_ = now_ms();  // the time that the target took is no silence
+    owner_.show(report());
+    return settled;
+}
+
+/// 0: nothing has come for a moment.
+Result<size_t> LiveImport::read_some() {
+    pollfd stream{stream_->get(), POLLIN, 0};
+    if (::poll(&stream, 1, static_cast<int>(kTellMs)) <= 0) {
+        const int64_t longest = wish_.from.silence_seconds;
+        if (longest == 0 || now_ms() - heard_ms_ <= longest * 1000) return 0;
+        return fail(ErrorKind::io, fmt::format("nothing has come for {} seconds", longest));
+    }
+    const ssize_t got = ::recv(stream.fd, buffer_.data(), buffer_.size(), 0);
+    if (got > 0) return static_cast<size_t>(got);
+    if (got < 0 && errno == EINTR) return 0;
+    return fail(ErrorKind::io, got == 0 ? "it closed the connection" : std::strerror(errno));
+}
+
+Result<void> LiveImport::tell_source() {
+    if (stage_ == Stage::follows && now_ms() - told_ms_ >= kTellMs) {
+        told_ms_ = now_ms();
+        talk_->acknowledge();
+    }
+    const std::string words = talk_->take_output();
+    for (std::string_view rest = words; !rest.empty();) {
+        const ssize_t sent = ::send(stream_->get(), rest.data(), rest.size(), MSG_NOSIGNAL);
+        if (sent < 0 && errno == EINTR) continue;
+        if (sent <= 0) return fail(ErrorKind::io, std::strerror(errno));
+        rest.remove_prefix(static_cast<size_t>(sent));
+    }
+    return {};
+}
+
+Result<void> LiveImport::take_step(SourceTalk::Step step) {
+    switch (step) {
+        case SourceTalk::Step::wait:
+            return {};
+        case SourceTalk::Step::refused:
+            return fail(is_passing(talk_->reason()) ? ErrorKind::io : ErrorKind::refused,
+                        fmt::format("{}: {}", wish_.from.name, talk_->reason()));
+        case SourceTalk::Step::snapshot_begins:
+            return begin_snapshot();
+        case SourceTalk::Step::snapshot_bytes: {
+            const std::string_view bytes = talk_->bytes();
+            auto written = file_->write_at(file_bytes_, {&bytes, 1});
+            file_bytes_ += bytes.size();
+            return written;
+        }
+        case SourceTalk::Step::snapshot_ends:
+            return take_snapshot();
+        case SourceTalk::Step::continues:
+            owner_.say(fmt::format("Following {} from {} on", wish_.from.name, talk_->position().offset));
+            return begin_stream();
+        case SourceTalk::Step::command:
+            return take_command();
+        case SourceTalk::Step::asks:
+            if (auto settled = settle(); !settled) return settled;
+            talk_->acknowledge();
+            return tell_source();
+    }
+    return {};
+}
+
+Result<void> LiveImport::begin_stream() {
+    stage_ = Stage::follows;
+    db_ = talk_->position().db;
+    told_ms_ = 0;  // the source may wait to be told before it goes on
+    return settle();
+}
+
+Result<void> LiveImport::take_command() {
+    StreamImport::Command command;
+    for (const std::string_view word : talk_->words()) command.words.emplace_back(word);
+    const auto is = [this](std::string_view name) { return word_is(talk_->words()[0], name); };
+    if (is("select") && command.words.size() == 2) {
+        db_ = static_cast<unsigned>(std::atoi(command.words[1].c_str()));
+        return {};
+    }
+    command.db = db_;
+    if (is("multi") || is("exec"))
+        in_transaction_ = is("multi");
+    else
+        transaction_.push_back(std::move(command));
+    if (in_transaction_) return {};
+    // What belongs together has happened at its end, all at once.
+    const int64_t end = talk_->position().offset;
+    if (auto noted = note_ahead_of(end); !noted) return noted;
+    for (StreamImport::Command& each : std::exchange(transaction_, {})) {
+        each.end = end;
+        if (auto taken = import_.take(std::move(each)); !taken) return taken;
+    }
+    return {};
+}
+
+/// All that has come is in the target.
+Result<void> LiveImport::settle() {
+    if (auto settled = import_.settle(); !settled) return settled;
+    position_ = talk_->position();
+    return {};
+}
+
+// ---- a snapshot
+
+Result<void> LiveImport::begin_snapshot() {
+    stage_ = Stage::receives;
+    owner_.say(wish_.from.name + " sends all its data");
+    if (posix_disk().exists(wish_.snapshot)) (void)posix_disk().remove(wish_.snapshot);
+    auto made = posix_disk().create(wish_.snapshot);
+    if (!made) return fail(made.error());
+    file_ = std::move(*made);
+    file_bytes_ = 0;
+    return {};
+}
+
+Result<void> LiveImport::take_snapshot() {
+    file_ = nullptr;
+    stage_ = Stage::loads;
+    import_.begin_anew();
+    Result<void> done = look_through_snapshot();
+    if (done) done = make_room();
+    if (done) done = load_snapshot();
+    if (!done && done.error().kind == ErrorKind::io)
+        done.error().kind = ErrorKind::refused;  // not the source's
+    if (done) done = begin_stream();
+    if (!done) return done;
+    (void)posix_disk().remove(wish_.snapshot);
+    noted_until_ = position_.offset;
+    return write_notes("following");
+}
+
+/// The source takes who is silent for dead.
+void LiveImport::keep_in_touch() {
+    if (now_ms() - told_ms_ < kTellMs) return;
+    told_ms_ = now_ms();
+    talk_->keep_alive();
+    (void)tell_source();  // its loss shows when the stream goes on
+}
+
+/// Before the target's data go: it's whole, and the target has its databases.
+Result<void> LiveImport::look_through_snapshot() {
+    const auto file = MappedFile::open(wish_.snapshot);
+    if (!file) return fail(file.error());
+    auto reader = RdbReader::open(file->bytes());
+    if (!reader) return fail(reader.error());
+    while (!stop_.load()) {
+        keep_in_touch();
+        const auto entry = reader->next();
+        if (!entry) return fail(entry.error());
+        if (auto chosen = target_.choose(entry->db); !chosen) return chosen;
+        if (entry->kind == RdbReader::Entry::Kind::module_value)
+            import_.leave_out(entry->key, "a module's value");
+        if (entry->expire_at_ms != kNoExpiry) import_.note_expiry(entry->db, entry->key, entry->expire_at_ms);
+        if (entry->kind != RdbReader::Entry::Kind::end) continue;
+        talk_->select(reader->stream_db());
+        return {};
+    }
+    return fail(ErrorKind::refused, kStoppedEarly);
+}
+
+Result<void> LiveImport::make_room() {
+    const auto drops = owner_.drops_data_for(talk_->position().history);
+    if (!drops) return fail(drops.error());
+    position_ = {};
+    if (auto noted = write_notes("loading"); !noted || !*drops) return noted;
+    const auto emptied = target_.insist(0, std::vector<std::string_view>{"FLUSHALL"});
+    if (!emptied) return fail(emptied.error());
+    return emptied->starts_with('-') ? fail(ErrorKind::refused, *emptied) : Result<void>();
+}
+
+Result<void> LiveImport::load_snapshot() {
+    std::string inability;
+    target_.on_refusal([&](std::string_view text) {
+        if (is_passing(text))
+            inability = text;
+        else
+            import_.leave_out("a key of the snapshot", text);
+    });
+    RedisImport import(target_.pipe(), [this](double part) {
+        loaded_ = part;
+        owner_.show(report());
+        keep_in_touch();
+    });
+    import.stop_when([&] { return stop_.load() || !inability.empty(); });
+    const auto loaded = import.run(wish_.snapshot);
+    target_.on_refusal(nullptr);
+    if (!loaded) return fail(loaded.error());
+    if (!inability.empty()) return fail(ErrorKind::refused, "not all keys could be brought: " + inability);
+    if (loaded->stopped) return fail(ErrorKind::refused, kStoppedEarly);
+    owner_.say(fmt::format("{} keys are there. What changes follows, until this is stopped", loaded->keys));
+    return target_.connect();  // the snapshot has left this connection in some database
+}
+
+}  // namespace torc
