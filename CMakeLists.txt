@@ -67,7 +67,8 @@ set(torc_compiled_alone
   base/consistency base/directive_value base/key_policy cluster/agreement_message cluster/agreement_state
   cluster/cluster_file cluster/failure_detector cluster/membership_message cluster/membership
   cluster/ring_agreement_bus cluster/ring_codec cluster/step_verdict engine/recovery engine/segment_scanner
-  node/errand_op node/follow_board node/shard_sync node/trimmer server/event_loop server/http_loop server/server tools/dump_command)
+  node/errand_op node/follow_board node/shard_sync node/trimmer server/cluster_follower server/event_loop
+  server/http_loop server/server tools/dump_command)
 list(TRANSFORM torc_compiled_alone PREPEND ${CMAKE_SOURCE_DIR}/src/)
 list(TRANSFORM torc_compiled_alone APPEND .cc)
 set_source_files_properties(${torc_compiled_alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -251,7 +251,7 @@ Coordinator::Route Coordinator::route_keys(ClientCore& client, const Prepared& c
         const NodeId target = at.replicas[static_cast<size_t>(best)].id;
         // A client that takes this node for a replica may read here without READONLY: redirected, it would
         // come again and again.
-        const bool may_stay = !write && at.self_owns();
+        const bool may_stay = (!write && at.self_owns()) || client.state->source_epoch != 0;
         if (!may_stay && worker_.node.config.live.cluster_redirect.load(std::memory_order_relaxed) &&
             redirect(topology_->peer(target), slot, error)) {
             ClusterCounters::add(cluster_.counters.redirects);

@@ -269,7 +269,9 @@ bool needs_no_locks(const WorkerCore& worker, const CommandSpec& spec) {
 bool aim_expiry(WorkerCore& worker, const ClientState& client) {
     const uint64_t epoch = worker.node.follow.epoch();
     worker.run.keeps_expired = epoch != 0 || worker.node.pause.holds(true, worker.now_ms);
-    worker.run.sees_expired = client.source_epoch != 0 || worker.node.replays_commands.load(std::memory_order_relaxed);
+    // On a cluster most of what the source sends runs on other nodes, which go by their clocks.
+    worker.run.sees_expired = (client.source_epoch != 0 && worker.coordinator == nullptr) ||
+                              worker.node.replays_commands.load(std::memory_order_relaxed);
     return client.source_epoch == 0 || client.source_epoch == epoch;
 }
 

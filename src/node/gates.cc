@@ -112,6 +112,14 @@ bool may_write_here(const GateInput& in, std::string& why) {
     return false;
 }
 
+/// A node on its own asks under the command's locks; one of a cluster may send it on without taking any.
+bool source_is_followed(const GateInput& in, std::string& why) {
+    if (__builtin_expect(!comes_from_source(in), 1) || in.worker.coordinator == nullptr) return true;
+    if (in.client.source_epoch == in.node.follow.epoch()) return true;
+    why = "ERR This server isn't followed any more";
+    return false;
+}
+
 bool has_fresh_data(const GateInput& in, std::string& why) {
     if (__builtin_expect(in.node.follow.epoch() == 0, 1) || has(in, kStale) || in.node.follow.is_linked()) return true;
     if (in.node.config.live.replica_serves_stale.load(std::memory_order_relaxed) || in.client.user == kPeerUser)
@@ -307,7 +315,7 @@ bool may_run_meanwhile(const GateInput& in, std::string& why) {
 
 bool may_run(const GateInput& in, std::string& why) {
     return pass_all<authenticated, permitted, allowed_while_listening, allowed_in_transactions, fits_cluster, fits_memory, log_works,
-                    may_write_here, fits_entry_limit, has_fresh_data, loaded, saves_no_half_script>(in, why);
+                    may_write_here, source_is_followed, fits_entry_limit, has_fresh_data, loaded, saves_no_half_script>(in, why);
 }
 
 }  // namespace torc

@@ -142,7 +142,7 @@ Result<void> Node::open() {
     else if (const auto message = about_redis_files(redis_files(disk, core_->config), on_cluster); !message.empty())
         log_warning("{}", message);
     core_->importing = !core_->redis_data.empty() || is_half_replaced();
-    if (auto followed = core_->open_following(); !followed) return followed;
+    core_->open_following();
     core_->apply_memory_policy();
     for (const char* name :
          {"maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"})
@@ -176,13 +176,10 @@ Result<void> Node::open() {
 }
 
 /// From the start on: what expires before the source is heard isn't this node's to remove.
-Result<void> NodeCore::open_following() {
+void NodeCore::open_following() {
     const auto source = split_config_words(config.text("replicaof"));
-    if (!source || source->size() != 2) return {};
-    if (config.live.cluster_enabled.load())
-        return fail(ErrorKind::invalid, "replicaof: a node of a cluster follows no other server; remove the line");
+    if (!source || source->size() != 2) return;
     follow.follow(source->front(), std::atoi(source->back().c_str()));
-    return {};
 }
 
 void NodeCore::apply_news_wishes() {

@@ -185,7 +185,7 @@ struct NodeCore {
     /// The log on or off, as `appendonly` and `save` say now.
     Result<void> apply_log_wish();
     Result<void> open_cluster();
-    Result<void> open_following();
+    void open_following();
     /// A file that stands while the data are half of something; with the second one clients are let in.
     Result<void> mark_half_done(std::string_view name);
     Result<void> mark_done(std::string_view name);

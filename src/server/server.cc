@@ -20,6 +20,7 @@
 #include "node/node.h"
 #include "server/background.h"
 #include "server/bus_greeting.h"
+#include "server/cluster_follower.h"
 #include "server/control_loop.h"
 #include "server/disk_pool.h"
 #include "server/event_loop.h"
@@ -283,9 +284,13 @@ int Server::run() {
     for (unsigned i = 0; i < loops; ++i) {
         loops_.push_back(std::make_unique<EventLoop>(*node_, *disk_pool_, i, loops, node_->bus_control(), bus_tls()));
     }
-    if (!control_loop_) follower_ = std::make_unique<Follower>(*node_, *loops_.front(), [this] {
-            return config_.text("tls-replication") == "yes" ? tls_contexts_.for_connecting() : nullptr;
-        });
+    const auto source_tls = [this] {
+        return config_.text("tls-replication") == "yes" ? tls_contexts_.for_connecting() : nullptr;
+    };
+    if (control_loop_)
+        cluster_follower_ = std::make_unique<ClusterFollower>(*node_, *loops_.front(), source_tls);
+    else
+        follower_ = std::make_unique<Follower>(*node_, *loops_.front(), source_tls);
     background_ =
         std::make_unique<Background>(*node_, [this](const Result<void>& result) { on_loaded(result); });
     for (const auto& loop : loops_) threads_.emplace_back([&loop = *loop] { loop.run(); });
@@ -303,6 +308,7 @@ void Server::on_loaded(const Result<void>& loaded) {
     if (const std::string path = node_->redis_data(); loaded && !path.empty())
         result = import_redis_data(*node_, *loops_.front(), path);
     if (result && follower_) follower_->start();
+    if (result && cluster_follower_) cluster_follower_->start();
     if (result) {
         log_notice("Loaded in {:.3f} seconds",
                    static_cast<double>(system_clock().monotonic_ns() - load_began_ns_) / 1e9);
@@ -407,6 +413,7 @@ int Server::stop() {
         http_thread_.join();
         http_loop_.reset();
     }
+    if (cluster_follower_) cluster_follower_->stop();
     if (control_loop_) {
         control_loop_->stop();
         control_thread_.join();

@@ -31,6 +31,7 @@ class Config;
 class ControlLoop;
 class DiskPool;
 class EventLoop;
+class ClusterFollower;
 class Follower;
 class HttpLoop;
 class Listener;
@@ -86,6 +87,7 @@ class Server {
     std::vector<std::thread> threads_;
     std::thread control_thread_;
     std::unique_ptr<Follower> follower_;  // null on a cluster
+    std::unique_ptr<ClusterFollower> cluster_follower_;  // null without one
     std::unique_ptr<Background> background_;
     TlsContexts tls_contexts_;
     std::unique_ptr<TlsGreeter> tls_greeter_;  // from the first connection by TLS on

@@ -101,7 +101,6 @@ void role(Call& call) {
 }
 
 void replicaof(Call& call) {
-    if (call.node.cluster() != nullptr) return call.reply.error("ERR REPLICAOF not allowed in cluster mode.");
     Following& following = call.node.following();
     if (word_is(call.args[1], "no") && word_is(call.args[2], "one")) {
         following.stop_following();
@@ -115,6 +114,9 @@ void replicaof(Call& call) {
     const auto is_odd = [](unsigned char c) { return c <= ' ' || c == '"' || c == '\'' || c == '\\' || c == 127; };
     if (host.empty() || host.size() > kLongestHost || std::ranges::any_of(host, is_odd))
         return call.reply.error("ERR Invalid master host");
+    // Of keys that only other nodes have the log tells (server/cluster_follower.h).
+    if (call.node.cluster() != nullptr && !following.facts().follows() && !call.node.databases().empty())
+        return call.reply.error("ERR this cluster has keys, and only an empty one begins to follow: FLUSHALL drops them");
     if (!following.follow(host, static_cast<int>(*port)))
         return call.reply.simple("OK Already connected to specified master");
     call.node.config().note("replicaof", fmt::format("{} {}", host, *port));

@@ -60,11 +60,9 @@ TEST_F(ServerTest, NobodyToFailOverTo) {
         EXPECT_EQ(run(line), kSyntaxError) << line;
 }
 
-TEST_F(ServerTest, AClusterHasNoPrimaryToFollow) {
+TEST_F(ServerTest, AClusterHasNoFailover) {
     FakeCluster cluster;
     here.cluster_view = &cluster;
-    EXPECT_EQ(run("REPLICAOF no one"), "-ERR REPLICAOF not allowed in cluster mode.\r\n");
-    EXPECT_EQ(run("SLAVEOF host x"), "-ERR REPLICAOF not allowed in cluster mode.\r\n");
     EXPECT_EQ(run("FAILOVER"), "-ERR FAILOVER not allowed in cluster mode.\r\n");
 }
 
