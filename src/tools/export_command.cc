@@ -10,6 +10,7 @@
 #include "export/field_expiry.h"
 #include "import/mapped_file.h"
 #include "import/rdb_reader.h"
+#include "tools/cluster_export.h"
 #include "tools/command.h"
 #include "tools/progress_bar.h"
 #include "tools/rdb_download.h"
@@ -109,6 +110,23 @@ Result<void> rewrite(const std::string& path, FieldExpiry field_expiry) {
     return posix_disk().rename(draft, path);
 }
 
+Result<void> fetch_from_server(const ExportWish& wish, File& file) {
+    const auto address = wish.server.address(wish.from);
+    if (!address) return fail(address.error());
+    const Source server{*address, wish.user};
+    const auto is_cluster = is_torc_cluster(server);
+    if (!is_cluster) return fail(is_cluster.error());
+    ProgressBar bar("export");
+    if (*is_cluster) {
+        RdbWriter out(sink_to(file));
+        return export_cluster(server, out, [&bar](double part) { bar.show(part); });
+    }
+    // Making the file takes the server longer than sending it takes.
+    return download_rdb(
+        server, file, [&bar](double part) { bar.show(0.8 * part); },
+        [&bar](double part) { bar.show(0.8 + 0.2 * part); });
+}
+
 Result<uint64_t> fetch(const ExportWish& wish, const std::string& draft) {
     const auto file = posix_disk().create(draft);
     if (!file) return fail(file.error());
@@ -120,13 +138,7 @@ Result<uint64_t> fetch(const ExportWish& wish, const std::string& draft) {
             export_directory(posix_disk(), wish.from, out, [&bar](double part) { bar.show(part); });
         return report ? Result<uint64_t>(report->unreadable) : fail(report.error());
     }
-    const auto address = wish.server.address(wish.from);
-    if (!address) return fail(address.error());
-    ProgressBar bar("export");
-    // Making the file takes the server longer than sending it takes.
-    const auto done = download_rdb(
-        {*address, wish.user}, **file, [&bar](double part) { bar.show(0.8 * part); },
-        [&bar](double part) { bar.show(0.8 + 0.2 * part); });
+    const auto done = fetch_from_server(wish, **file);
     return done ? Result<uint64_t>(0) : fail(done.error());
 }
 

@@ -24,7 +24,7 @@ and scales clusters.
                            the same command goes on from there. Its files stand in the working directory. The source's
                            password: TORC_FROM_AUTH. --replace drops what the target has
   torc export FILE [--from HOST:PORT|DIR] [--user NAME] [--field-expiry drop|keep]
-                           the data of a running server, or of a directory, as a dump.rdb that redis-server 7.0 loads;
+                           the data of a running server or cluster, or of a directory, as a dump.rdb for redis-server 7.0;
                            fields of hashes that expire need 7.4 (keep), or are written to stay (drop)
   torc capacity FILE | --from HOST:PORT [--user NAME] | --keys COUNT:TYPE[:key=B,value=B,field=B,elements=N]...
                            how many nodes of what size the data need: those of a dump.rdb, of a running server, or

@@ -1,0 +1,170 @@
+#include "tools/cluster_export.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <span>
+
+#include "base/time.h"
+#include "import/reply_tree.h"
+#include "tools/command.h"
+
+namespace torc {
+namespace {
+
+constexpr size_t kDumpedAtOnce = 200;
+
+class ClusterExport {
+  public:
+    ClusterExport(const Source& any_node, RdbWriter& out, const std::function<void(double)>& progress)
+        : first_(any_node), out_(out), progress_(progress) {}
+
+    Result<void> run();
+
+  private:
+    using Question = std::vector<std::string_view>;
+    using Listers = std::map<std::string, int64_t>;  // nodes, and for how many slots
+
+    Result<CommandPipe*> pipe_to(const std::string& node);
+    Result<ReplyTree> ask(const std::string& node, const Question& question);
+    Result<std::vector<ReplyTree>> ask_all(const std::string& node, const std::vector<Question>& questions,
+                                           bool may_move = true);
+    Result<Listers> who_lists();
+    Result<void> add_listed_by(const std::string& node, size_t listers);
+    Result<void> add_keys(const std::string& node, std::span<const ReplyTree> names);
+
+    const Source& first_;
+    RdbWriter& out_;
+    const std::function<void(double)>& progress_;
+    std::map<std::string, LoggedIn> nodes_;  // by HOST:PORT
+    unsigned listers_done_ = 0;
+};
+
+Result<CommandPipe*> ClusterExport::pipe_to(const std::string& node) {
+    if (const auto known = nodes_.find(node); known != nodes_.end()) return &known->second.pipe;
+    auto made = connect_as(first_.user, {node, first_.address.tls, first_.address.tls_name});
+    if (!made) return fail(made.error());
+    return &nodes_.emplace(node, std::move(*made)).first->second.pipe;
+}
+
+/// An error reply is an error, but for "MOVED slot node" (cluster-redirect), which is followed once.
+Result<std::vector<ReplyTree>> ClusterExport::ask_all(const std::string& node,
+                                                      const std::vector<Question>& questions, bool may_move) {
+    const auto pipe = pipe_to(node);
+    if (!pipe) return fail(pipe.error());
+    const auto replies = (*pipe)->ask_together(questions);
+    if (!replies) return fail(replies.error());
+    std::vector<ReplyTree> trees;
+    for (size_t i = 0; i < questions.size(); ++i) {
+        ReplyTree& tree = trees.emplace_back(reply_tree((*replies)[i]));
+        if (tree.kind != '-') continue;
+        if (!may_move || !tree.text.starts_with("MOVED "))
+            return fail(ErrorKind::refused, fmt::format("{} on {}: {}", questions[i][0], node, tree.text));
+        auto there = ask_all(tree.text.substr(tree.text.rfind(' ') + 1), {questions[i]}, false);
+        if (!there) return there;
+        tree = std::move(there->front());
+    }
+    return trees;
+}
+
+Result<ReplyTree> ClusterExport::ask(const std::string& node, const Question& question) {
+    auto replies = ask_all(node, {question});
+    if (!replies) return fail(replies.error());
+    return std::move(replies->front());
+}
+
+Result<void> ClusterExport::add_keys(const std::string& node, std::span<const ReplyTree> names) {
+    std::vector<Question> questions;
+    for (const ReplyTree& name : names) {
+        questions.push_back({"DUMP", name.text});
+        questions.push_back({"PEXPIRETIME", name.text});
+    }
+    const auto replies = ask_all(node, questions);
+    if (!replies) return fail(replies.error());
+    constexpr int64_t kNoKey = -2;
+    for (size_t i = 0; i < names.size(); ++i) {
+        const ReplyTree& payload = (*replies)[2 * i];
+        const int64_t at_ms = (*replies)[2 * i + 1].number();
+        if (!payload.is_null && at_ms != kNoKey)
+            out_.add_key(0, names[i].text, payload.text, at_ms < 0 ? kNoExpiry : at_ms);
+    }
+    return {};
+}
+
+/// Any node lists all keys, but with cluster-keyspace-scope node: then each master those of its slots.
+Result<ClusterExport::Listers> ClusterExport::who_lists() {
+    const std::string& first = first_.address.host_and_port;
+    const auto scope = ask(first, {"CONFIG", "GET", "cluster-keyspace-scope"});
+    if (!scope) return fail(scope.error());
+    if ((*scope)["cluster-keyspace-scope"].text != "node") return Listers{{first, kSlots}};
+    const auto ranges = ask(first, {"CLUSTER", "SLOTS"});
+    if (!ranges) return fail(ranges.error());
+    Listers listers;
+    int64_t covered = 0;
+    for (const ReplyTree& range : ranges->items) {
+        if (range.items.size() < 3 || range.items[2].items.size() < 2) continue;
+        const auto& master = range.items[2].items;
+        const int64_t slots = range.items[1].number() - range.items[0].number() + 1;
+        listers[master[0].text + ":" + master[1].text] += slots;
+        covered += slots;
+    }
+    if (covered != kSlots) return fail(ErrorKind::refused, "some slots have no node that is up");
+    for (const auto& [node, slots] : listers) {
+        const auto its = ask(node, {"CONFIG", "GET", "cluster-keyspace-scope"});
+        if (!its) return fail(its.error());
+        if ((*its)["cluster-keyspace-scope"].text != "node") return Listers{{node, kSlots}};
+    }
+    return listers;
+}
+
+Result<void> ClusterExport::add_listed_by(const std::string& node, size_t listers) {
+    std::string cursor = "0";  // a slot
+    do {
+        const auto step = ask(node, {"SCAN", cursor, "COUNT", "1000"});
+        if (!step) return fail(step.error());
+        if (step->items.size() != 2)
+            return fail(ErrorKind::refused, node + " answers SCAN with something else");
+        const std::span names(step->items[1].items);
+        for (size_t at = 0; at < names.size(); at += kDumpedAtOnce)
+            if (auto added = add_keys(node, names.subspan(at, std::min(kDumpedAtOnce, names.size() - at)));
+                !added)
+                return added;
+        progress_((listers_done_ + std::atof(cursor.c_str()) / kSlots) / static_cast<double>(listers));
+        cursor = step->items[0].text;
+    } while (cursor != "0" && !out_.failed());
+    ++listers_done_;
+    return {};
+}
+
+Result<void> ClusterExport::run() {
+    out_.begin(system_clock().wall_ms());
+    const auto libraries = ask(first_.address.host_and_port, {"FUNCTION", "LIST", "WITHCODE"});
+    if (!libraries) return fail(libraries.error());
+    for (const ReplyTree& library : libraries->items) out_.add_function(library["library_code"].text);
+    const auto before = who_lists();
+    if (!before) return fail(before.error());
+    for (const auto& [node, slots] : *before)
+        if (auto added = add_listed_by(node, before->size()); !added) return added;
+    const auto after = who_lists();
+    if (!after) return fail(after.error());
+    if (*after != *before) return fail(ErrorKind::refused, "slots have changed hands meanwhile: try again");
+    return out_.end();
+}
+
+}  // namespace
+
+Result<bool> is_torc_cluster(const Source& server) {
+    auto node = connect_as(server.user, server.address);
+    if (!node) return fail(node.error());
+    const auto info = node->pipe.ask({"INFO", "cluster", "torc"});
+    if (!info) return fail(info.error());
+    return info->contains("cluster_enabled:1") && info->contains("# Torc");
+}
+
+Result<void> export_cluster(const Source& any_node, RdbWriter& out,
+                            const std::function<void(double)>& progress) {
+    return ClusterExport(any_node, out, progress).run();
+}
+
+}  // namespace torc
