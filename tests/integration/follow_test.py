@@ -126,6 +126,12 @@ class CuttingProxy:
         self.cut()
 
 
+def about_cuts(proxy, source):
+    stats = source.info("stats")
+    return (f"{proxy.cuts} connections cut, {stats['sync_full']} full and {stats['sync_partial_ok']} partial "
+            "synchronisations")
+
+
 class Writer(threading.Thread):
     """Changes keys of every type in the manner of applications, until it's stopped. Counts what was acknowledged."""
 
@@ -134,7 +140,7 @@ class Writer(threading.Thread):
         self.clients = [redis.Redis(port=port, db=db) for db in DATABASES]
         self.random = random.Random(number)
         self.has_field_expiry = asks(self.clients[0], "HPEXPIRE", "none", 1, "FIELDS", 1, "none") is not None
-        self.number, self.commands, self.increments, self.stopped = number, 0, 0, False
+        self.number, self.commands, self.failed, self.increments, self.stopped = number, 0, 0, 0, False
 
     def run(self):
         while not self.stopped:
@@ -144,7 +150,8 @@ class Writer(threading.Thread):
                 self.change(pipe, self.random.randrange(100))
             pipe.incr(f"counter:{self.number}")
             replies = pipe.execute(raise_on_error=False)  # a group may be there already, or not yet
-            self.commands += sum(not isinstance(reply, redis.exceptions.ResponseError) for reply in replies)
+            self.commands += len(replies)
+            self.failed += sum(isinstance(reply, Exception) and "GROUP " not in str(reply) for reply in replies)
             self.increments += 1
 
     def change(self, pipe, n):
@@ -254,6 +261,13 @@ class Follow(unittest.TestCase):
         time.sleep(0.05)  # the last sessions end: what two servers show a moment apart would differ
         return writers
 
+    def expect_no_loss(self, writers, left_out, counted, arrived, more):
+        """A command has failed when its client got an error, or the target left it out."""
+        failed = left_out + sum(writer.failed for writer in writers)
+        print(f"\n{sum(writer.commands for writer in writers)} commands sent, {failed} failed, "
+              f"{counted - arrived} of {counted} counted ones lost; {more}", flush=True)
+        self.assertEqual((failed, arrived), (0, counted))
+
     def test_under_load_with_connections_cut(self):
         source = self.source()
         self.write(source, 0.5)
@@ -274,11 +288,8 @@ class Follow(unittest.TestCase):
                    for db in DATABASES for writer in writers)
         sent = sum(writer.increments for writer in writers)
         stats = source.info("stats")
-        commands = sum(writer.commands for writer in writers)
-        print(f"\n{commands} commands sent, {sent - done} of {sent} counted ones lost; "
-              f"{compared} keys equal; {proxy.cuts} connections cut, {stats['sync_full']} full and "
-              f"{stats['sync_partial_ok']} partial synchronisations", flush=True)
-        self.assertEqual(done, sent)
+        self.expect_no_loss(writers, target.info("stats")["unexpected_error_replies"], sent, done,
+                            f"{compared} keys equal; {about_cuts(proxy, source)}")
         self.assertGreater(proxy.cuts, 3)
         self.assertGreater(stats["sync_partial_ok"], 0)
         self.assertEqual(asks(target, "FCALL", "greet", 0, "Ann"), b"hello Ann" if has_functions else None)

@@ -80,7 +80,8 @@ class Load(threading.Thread):
         self.client = redis.Redis(port=port)
         self.random = random.Random(seed)
         self.stopping = False
-        self.commands = 0
+        self.counter = redis.Redis(port=port, db=3)  # which is never emptied
+        self.commands = self.increments = 0
         self.empties = True  # whole databases, too
         self.trouble = None
 
@@ -174,6 +175,8 @@ class Load(threading.Thread):
                 if self.empties and self.random.random() < 0.005:
                     pipe.execute_command(*self.random.choice((("SWAPDB", 0, 1), ("FLUSHDB",), ("SELECT", 1))))
                 pipe.execute(raise_on_error=False)
+                self.counter.incr("increments")
+                self.increments += 1
         except redis.RedisError as trouble:
             self.trouble = trouble
 
@@ -262,7 +265,14 @@ class Followers(unittest.TestCase):
         shown = torc.info("replication")
         self.assertEqual((shown["connected_slaves"], shown["slave0"]["state"]), (1, "online"))
         self.assertGreater(torc.info("stats")["sync_partial_ok"], 0)
-        self.assertGreater(self.assert_same(torc, follower), 100)
+        compared = self.assert_same(torc, follower)
+        counted = sum(load.increments for load in loads)
+        lost = counted - int(redis.Redis(port=follower.port, db=3).get("increments"))
+        print(f"\n{counted + sum(load.commands for load in loads)} commands sent, "
+              f"{follower.info('stats')['unexpected_error_replies']} failed on the follower, "
+              f"{lost} of {counted} counted ones lost; {compared} keys equal", flush=True)
+        self.assertEqual(lost, 0)
+        self.assertGreater(compared, 100)
         self.assertEqual(follower.info("errorstats"), {})
         # It can go on alone.
         follower.execute_command("REPLICAOF", "NO", "ONE")

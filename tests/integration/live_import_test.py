@@ -6,6 +6,7 @@ usage: live_import_test.py TORC_SERVER TORC [TEST ...]
 import os
 import pathlib
 import random
+import re
 import signal
 import subprocess
 import sys
@@ -16,7 +17,7 @@ import redis
 
 import follow_test
 from cluster_harness import PATIENT, Cluster, Workplace
-from follow_test import CuttingProxy, contents
+from follow_test import CuttingProxy, about_cuts, contents
 
 TORC_SERVER = TORC = None
 
@@ -115,15 +116,12 @@ class LiveImport(follow_test.Follow):
         self.wait(lambda: self.is_level(source), "all is there", 150)
         compared = self.expect_same(source)
         code, words = self.end()
-        self.assertEqual(code, 0, words)
         done = sum(int(self.target.get(f"counter:{writer.number}") or 0) for writer in writers)
         sent = before + sum(writer.increments for writer in writers)
-        stats = source.info("stats")
-        commands = sum(writer.commands for writer in writers)
-        print(f"\n{commands} commands sent, {sent - done} of {sent} counted ones lost; {compared} keys equal; "
-              f"{proxy.cuts} connections cut, {stats['sync_full']} full and {stats['sync_partial_ok']} partial "
-              f"synchronisations\n{words}", flush=True)
-        self.assertEqual(done, sent)
+        left_out = re.search(r"(\d+) things are left out", words)
+        self.expect_no_loss(writers, int(left_out[1]) if left_out else 0, sent, done,
+                            f"{compared} keys equal; {about_cuts(proxy, source)}")
+        self.assertEqual(code, 0, words)
 
 
 if __name__ == "__main__":
