@@ -84,8 +84,13 @@ Coordinator::Route Coordinator::route_slots(ClientCore& client, const Prepared& 
         error = errors::kCrossSlot;
         return Route::refused;
     }
+    // The connection's commands on the other slots go other ways: it waits for earlier ones, later ones for
+    // it.
+    if (client.feeder == nullptr && !state.joined && !client.replies->empty())
+        return wait_for_replies(client);
     if (!state.joined) state.joined_shards.clear();
     const Route route = route_keys(client, command, args, lead, write, error, true);
+    state.forwards_astray |= state.forwards != 0;
     if (route != Route::here) return route;
     return join_others(client, command, args, uses, shard_of(lead));
 }

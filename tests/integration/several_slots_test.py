@@ -41,6 +41,14 @@ class AllCoordinate(EndingTestCase):
         cls.cluster.check_alive()
         cls.cluster.stop()
 
+    def test_a_pipeline_keeps_its_order_across_slots(self):
+        pipe = self.clients[0].pipeline(transaction=False)
+        for number in range(100):
+            pipe.sadd(f"read:{number}", "early")
+            pipe.sunionstore(f"stored:{number}", f"read:{number}")
+            pipe.sadd(f"read:{number}", "late")
+        self.assertEqual(pipe.execute(), [1] * 300)
+
     def test_what_other_slots_hold_is_read_as_it_was_acknowledged(self):
         for number in range(40):
             one, two, three = (self.clients[(number + at) % 3] for at in range(3))
