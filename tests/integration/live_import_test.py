@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""`torc import --from`: a redis-server under load moves into a cluster of three.
+"""A redis-server under load moves into a cluster of three, by `torc import --from` and by REPLICAOF, and out again.
 
 usage: live_import_test.py TORC_SERVER TORC [TEST ...]
 """
@@ -18,23 +18,16 @@ import redis
 import follow_test
 from cluster_harness import PATIENT, Cluster, Workplace
 from follow_test import CuttingProxy, about_cuts, contents
+from import_test import FUNCTION
 
 TORC_SERVER = TORC = None
 
 
-class LiveImport(follow_test.Follow):
+class Importing(follow_test.Follow):
     """Its helpers; its tests aren't these."""
 
-    def setUp(self):
-        workplace = Workplace("live-import")
-        self.root = pathlib.Path(workplace.__enter__())
-        self.addCleanup(workplace.__exit__, None, None, None)
-        cluster = Cluster(TORC_SERVER, str(self.root), PATIENT)
-        self.addCleanup(cluster.stop)
-        self.nodes = cluster.form(3).nodes
-        self.target = redis.Redis(port=self.nodes[0].port)
-        self.importer = None
-        self.has_password = False
+    importer = None
+    has_password = False
 
     def begin(self, port, *options, to=0):
         self.importer = subprocess.Popen(
@@ -77,6 +70,17 @@ class LiveImport(follow_test.Follow):
             return super().write(source, seconds, meanwhile)
         finally:
             follow_test.DATABASES, follow_test.WRITERS = before
+
+
+class IntoACluster(Importing):
+    def setUp(self):
+        workplace = Workplace("live-import")
+        self.root = pathlib.Path(workplace.__enter__())
+        self.addCleanup(workplace.__exit__, None, None, None)
+        cluster = Cluster(TORC_SERVER, str(self.root), PATIENT)
+        self.addCleanup(cluster.stop)
+        self.nodes = cluster.form(3).nodes
+        self.target = redis.Redis(port=self.nodes[0].port)
 
     def test_goes_on_where_it_was_stopped(self):
         source = self.source("source", "--requirepass", "secret", password="secret")
@@ -122,6 +126,104 @@ class LiveImport(follow_test.Follow):
         self.expect_no_loss(writers, int(left_out[1]) if left_out else 0, sent, done,
                             f"{compared} keys equal; {about_cuts(proxy, source)}")
         self.assertEqual(code, 0, words)
+
+    def test_by_replicaof_and_back(self):
+        """One story, for a cluster takes seconds to form."""
+        first = self.source("first")
+        first.execute_command("FUNCTION", "LOAD", FUNCTION)
+        second = self.source("second", "--replicaof", "127.0.0.1", str(first.port))
+        proxy = CuttingProxy(first.port)
+        self.addCleanup(proxy.close)
+        self.begin_on_an_empty_cluster_alone(proxy.port)
+        writers = self.write(first, 0.6)
+        self.wait_until_equal(first, self.target)
+        proxy.cut()
+        writers += self.write(first, 0.3)
+        for replica in (second, self.target):
+            self.wait_until_equal(first, replica)
+
+        first.process.kill()
+        second.execute_command("REPLICAOF", "NO", "ONE")
+        self.target.execute_command("REPLICAOF", "127.0.0.1", second.port)
+        writers += self.write(second, 0.3)
+        self.wait_until_equal(second, self.target)
+        self.expect_no_loss(writers, self.target.info("stats")["unexpected_error_replies"],
+                            sum(writer.increments for writer in writers), int(self.target.get("counter:0")),
+                            f"{self.expect_same(second)} keys equal; a cut and a failover")
+
+        self.target.execute_command("REPLICAOF", "127.0.0.1", self.source("stranger").port)
+        self.wait(lambda: "this cluster has keys, which are kept" in self.nodes[0].log_end(100), "the refusal")
+        self.expect_same(second)
+        self.assertRaises(redis.exceptions.ReadOnlyError, self.target.set, "mine", 1)
+        self.target.execute_command("REPLICAOF", "NO", "ONE")
+        self.assertTrue(self.target.set("mine", 1))
+        self.expect_whole_export("cluster", "no")
+        self.expect_whole_export("node", "yes")
+
+    def begin_on_an_empty_cluster_alone(self, port):
+        self.target.set("older", "stays")
+        self.wait(lambda: self.target.info("keyspace"), "this node's copy")
+        with self.assertRaisesRegex(redis.exceptions.ResponseError, "this cluster has keys"):
+            self.target.execute_command("REPLICAOF", "127.0.0.1", port)
+        self.target.delete("older")
+        self.wait(lambda: not any(b"db0" in node.call("INFO", "keyspace") for node in self.nodes), "no copy")
+        self.target.execute_command("REPLICAOF", "127.0.0.1", port)
+        self.wait(lambda: self.target.info("replication")["master_link_status"] == "up", "the link")
+        self.nodes[1].call("REPLICAOF", "127.0.0.1", port)
+        self.wait(lambda: "one node follows for the whole cluster" in self.nodes[1].log_end(100), "the refusal")
+        self.nodes[1].call("REPLICAOF", "NO", "ONE")
+
+    def expect_whole_export(self, scope, redirect):
+        def configure(scope, redirect):
+            for node in self.nodes:
+                node.call("CONFIG", "SET", "cluster-keyspace-scope", scope, "cluster-redirect", redirect)
+        (self.root / scope).mkdir()
+        configure(scope, redirect)
+        subprocess.run([TORC, "export", self.root / scope / "dump.rdb", "--from", f"127.0.0.1:{self.nodes[1].port}",
+                        "--field-expiry", "keep"], check=True)
+        configure("cluster", "no")
+        loaded = self.source(scope)
+        self.expect_same(loaded)
+        self.assertEqual(loaded.execute_command("FCALL", "greet", 0, "Ann"), b"hello Ann")
+
+
+class IntoOneNode(Importing):
+    def setUp(self):
+        super().setUp()
+        self.target = self.start(TORC_SERVER, "torc")
+        self.nodes = [self.target]
+
+    def test_a_copy_from_ahead_of_the_stream_counts_once(self):
+        source = self.source()
+        self.begin(source.port)
+        source.set("first", 1)
+        self.wait(lambda: self.target.exists("first") and self.is_level(source), "the first key")
+        self.end()
+        source.pipeline().set("count", 1, px=900).persist("count").execute()  # about to expire: brought by value
+        for _ in range(300):
+            source.set("between", bytes(100_000))
+        source.incr("count")
+        self.begin(source.port)
+        self.wait(lambda: self.target.exists("count"), "the copy")
+        self.end_and_begin(source.port, signal.SIGINT)
+        source.set("last", 1)
+        self.wait(lambda: self.target.exists("last"), "the last key")
+        self.assertEqual(self.target.get("count"), b"2")
+
+    def test_other_databases(self):
+        source = self.source("source", "--databases", "32")
+        ours, theirs = redis.Redis(port=self.target.port, db=3), redis.Redis(port=source.port, db=20)
+        ours.set("older", "stays")
+        theirs.set("far", "away")
+        for options, why in ((), "--replace drops them"), (("--replace",), "keys in database 20"):
+            self.begin(source.port, *options)
+            self.assertIn(why, self.importer.communicate(timeout=60)[0])
+            self.assertEqual(ours.keys(), [b"older"])
+        theirs.move("far", 3)
+        self.begin(source.port, "--replace")
+        self.wait(lambda: ours.keys() == [b"far"], "the snapshot")
+        source.set("near", 1)
+        self.wait(lambda: self.target.exists("near"), "the stream, in its own database")
 
 
 if __name__ == "__main__":
