@@ -32,24 +32,26 @@ void drop_void_limit(CommandWords& words) {
     if (limit != 0 && is_exact) words.erase(first, first + 2);
 }
 
-/// Redis 8 also takes options behind `FIELDS count field ...`, and leaves them there.
-void put_fields_last(CommandWords& words, int64_t words_per_field) {
-    const auto fields = std::find_if(words.begin() + 2, words.end(),
-                                     [](std::string_view word) { return word_is(word, "fields"); });
-    const int64_t rest = words.end() - fields - 2;
-    const int64_t count = rest > 0 ? parse_integer(fields[1]).value_or(0) : 0;
-    if (count > 0 && count <= rest / words_per_field)
-        std::rotate(fields, fields + 2 + count * words_per_field, words.end());
+/// Redis 8 also takes options behind `FIELDS count field ...` and `IDS count id ...`, and leaves them there.
+void put_list_last(CommandWords& words, ptrdiff_t from, std::string_view head, int64_t words_each) {
+    const auto list = std::find_if(words.begin() + from, words.end(),
+                                   [head](std::string_view word) { return word_is(word, head); });
+    const int64_t rest = words.end() - list - 2;
+    const int64_t count = rest > 0 ? parse_integer(list[1]).value_or(0) : 0;
+    if (count > 0 && count <= rest / words_each)
+        std::rotate(list, list + 2 + count * words_each, words.end());
 }
 
 }  // namespace
 
 void to_client_form(CommandWords& words) {
-    constexpr size_t kFewestWords = 7;  // of any of these
+    constexpr size_t kFewestWords = 6;  // of any of these
     if (words.size() < kFewestWords) return;
     if (word_is(words[0], "xadd") || word_is(words[0], "xtrim")) return drop_void_limit(words);
-    if (word_is(words[0], "hpexpireat")) return put_fields_last(words, 1);
-    if (word_is(words[0], "hsetex")) return put_fields_last(words, 2);
+    if (word_is(words[0], "hpexpireat")) return put_list_last(words, 2, "FIELDS", 1);
+    if (word_is(words[0], "hsetex")) return put_list_last(words, 2, "FIELDS", 2);
+    if (word_is(words[0], "xdelex")) return put_list_last(words, 2, "IDS", 1);
+    if (word_is(words[0], "xackdel")) return put_list_last(words, 3, "IDS", 1);
 }
 
 }  // namespace torc

@@ -22,7 +22,9 @@ TEST(ClientForm, AnExactTrimHasNoLimit) {
     EXPECT_EQ(client_form("XTRIM x LIMIT 10 MINID = 5-0"), "XTRIM x MINID = 5-0");
 }
 
-TEST(ClientForm, OptionsStandBeforeFields) {
+TEST(ClientForm, OptionsStandBeforeLists) {
+    EXPECT_EQ(client_form("xdelex x ids 1 2-1 keepref"), "xdelex x keepref ids 1 2-1");
+    EXPECT_EQ(client_form("xackdel x ids ids 1 2-1 acked"), "xackdel x ids acked ids 1 2-1");
     EXPECT_EQ(client_form("hsetex h fields 1 c 1 PXAT 5 fnx"), "hsetex h PXAT 5 fnx fields 1 c 1");
     EXPECT_EQ(client_form("HPEXPIREAT fields 5 fields 2 a b gt"), "HPEXPIREAT fields 5 gt fields 2 a b");
 }
