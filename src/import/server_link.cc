@@ -86,8 +86,10 @@ Result<std::string> ServerLink::insist(unsigned db, const std::function<Result<s
     while (true) {
         const Result<void> ready = choose(db);
         const Result<std::string> reply = ready ? ask() : fail(ready.error());
-        if (reply && !(reply->starts_with('-') && is_passing(std::string_view(*reply).substr(1))))
+        if (reply && !(reply->starts_with('-') && is_passing(std::string_view(*reply).substr(1)))) {
+            said_.clear();
             return reply;
+        }
         if (!reply && reply.error().kind != ErrorKind::io) return reply;
         const std::string trouble = reply ? reply->substr(1, reply->size() - 3) : reply.error().message;
         if (has_to_stop()) return fail(ErrorKind::refused, trouble);
