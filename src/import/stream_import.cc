@@ -212,7 +212,7 @@ Result<void> StreamImport::bring_by_value(const Command& command) {
     for (const std::string& key : *keys)
         for (const unsigned db : {command.db, other_db(command)})
             if (!is_copied({db, key}, command.end))
-                if (auto copied = copy({db, key}); !copied) return copied;
+                if (auto copied = copy({db, key}, command.end); !copied) return copied;
     return {};
 }
 
@@ -227,11 +227,12 @@ Result<void> StreamImport::bring_without_keys(const Command& command) {
     if (!drops_keys) return {};
     for (const auto& [key, place] : std::map(copied_))
         if (place >= command.end)
-            if (auto copied = copy(key); !copied) return copied;
+            if (auto copied = copy(key, command.end); !copied) return copied;
     return {};
 }
 
-Result<void> StreamImport::copy(const Key& key) {
+/// `end`: of the command that it stands for.
+Result<void> StreamImport::copy(const Key& key, int64_t end) {
     const auto& [db, name] = key;
     const char* const expiry = has_expiry_times_ ? "PEXPIRETIME" : "PTTL";
     const auto found = source_.insist_together(db, {{"DUMP", name}, {expiry, name}, {"INFO", "replication"}});
@@ -242,10 +243,12 @@ Result<void> StreamImport::copy(const Key& key) {
             return fail(ErrorKind::refused,
                         "the source gives no copy of a key (MULTI, DUMP, PEXPIRETIME, INFO): " +
                             source_.pipe().first_refusal());
-        return copy(key);
+        return copy(key, end);
     }
     const std::string at = items[1].text.starts_with('-') ? "0" : items[1].text;
     const int64_t place = offset_in(items[2].text);
+    if (place < end)
+        return fail(ErrorKind::refused, "the source is behind its own stream: has it been restarted?");
     if (auto told = before_copy_(place); !told) return told;
     const std::string payload = with_own_footer(items[0].text);
     std::vector<std::string_view> words = {"RESTORE", name, at, payload, "REPLACE"};

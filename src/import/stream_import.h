@@ -81,7 +81,7 @@ class StreamImport {
     Result<void> mend(bool all);
     Result<void> bring_by_value(const Command& command);
     Result<void> bring_without_keys(const Command& command);
-    Result<void> copy(const Key& key);
+    Result<void> copy(const Key& key, int64_t end);
 
     ServerLink& source_;
     ServerLink& target_;
