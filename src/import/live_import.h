@@ -50,6 +50,7 @@ class LiveImport {
         /// empty. An error ends the run, with the target as it is.
         virtual Result<bool> drops_data_for(const std::string& history) = 0;
         virtual void show(const Report& report) = 0;
+        /// What the source has begun to send, or has sent.
         virtual void say(const std::string& news) = 0;
         virtual void warn(const std::string& trouble) = 0;
     };

@@ -217,7 +217,7 @@ void say_fields(const Saying& said) {
         if (field->expire_at_ms != kNoExpiry && followers_know_field_expiry(said))
             said.add({"HPEXPIREAT", key, std::to_string(field->expire_at_ms), "FIELDS", "1", name});
     }
-    // Last: a hash that were empty in between would lose its own expiry.
+    // Last: a hash that was empty in between would lose its own expiry.
     if (removal.size() > 2) said.draft.add(said.db(), removal);
 }
 

@@ -16,7 +16,7 @@ namespace {
 using Stage = LiveImport::Stage;
 
 constexpr std::chrono::milliseconds kRest{1000};
-/// After a snapshot in vain: the next one costs the source as much, and may end likewise.
+/// After the source has sent in vain: the next time costs it as much, and may end likewise.
 constexpr std::chrono::milliseconds kFirstWaitInVain{2000}, kLongestWaitInVain{300'000};
 constexpr std::chrono::hours kForever{24};
 
@@ -71,13 +71,13 @@ void ClusterFollower::run() {
     Backoff in_vain(kFirstWaitInVain, kLongestWaitInVain, static_cast<uint64_t>(system_clock().wall_us()));
     for (take_wish(); !stopping_.load(); take_wish()) {
         const Result<void> followed = wish_.host.empty() ? Result<void>() : follow();
-        if (is_outdated_.load() || last_stage_ == Stage::follows) in_vain.reset();
+        if (is_outdated_.load() || attempt_.was_up) in_vain.reset();
         if (is_outdated_.load()) continue;
         if (!followed) warn(followed.error().message);
         if (followed || followed.error().kind == ErrorKind::exists) {
             while (!is_outdated_.load()) alarm_.wait(kForever);
         } else {
-            alarm_.wait(last_stage_ == Stage::apart ? kRest : in_vain.next());
+            alarm_.wait(attempt_.was_served ? in_vain.next() : kRest);
         }
     }
 }
@@ -89,8 +89,7 @@ void ClusterFollower::take_wish() {
     if (before.number != wish_.number && !before.host.empty())
         log_notice("{}:{} isn't followed any more", before.host, before.port);
     if (wish_.epoch == 0 || wish_.epoch != before.epoch) forget_position();
-    last_stage_ = Stage::apart;
-    left_out_ = 0;
+    attempt_ = {};
 }
 
 std::string ClusterFollower::notes_path() const {
@@ -174,11 +173,11 @@ Result<bool> ClusterFollower::drops_data_for(const std::string& history) {
 }
 
 void ClusterFollower::show(const LiveImport::Report& report) {
-    if (report.stage != Stage::apart) last_stage_ = report.stage;
+    attempt_.was_up |= report.stage == Stage::follows;
     if (report.stage == Stage::follows) history_ = report.position.history;
-    if (left_out_ == 0 && report.stream.left_out != 0 && !is_outdated_.load())
+    if (attempt_.left_out == 0 && report.stream.left_out != 0 && !is_outdated_.load())
         warn("left out here: " + report.stream.first_left_out);
-    const uint64_t left_out_before = std::exchange(left_out_, report.stream.left_out);
+    const uint64_t left_out_before = std::exchange(attempt_.left_out, report.stream.left_out);
     node_.following().report(wish_.number, [&](FollowFacts& facts) {
         facts.stage = report.stage == Stage::apart     ? FollowFacts::Stage::connect
                       : report.stage == Stage::follows ? FollowFacts::Stage::connected
@@ -188,11 +187,12 @@ void ClusterFollower::show(const LiveImport::Report& report) {
         facts.heard_ms = system_clock().wall_ms() - report.silent_ms;
         facts.snapshot_bytes = static_cast<int64_t>(report.snapshot_bytes);
         facts.snapshot_read_bytes = static_cast<int64_t>(report.received_bytes);
-        facts.refused += left_out_ - left_out_before;
+        facts.refused += attempt_.left_out - left_out_before;
     });
 }
 
 void ClusterFollower::say(const std::string& news) {
+    attempt_.was_served = true;
     trouble_.reset();
     log_notice("{}", news);
 }

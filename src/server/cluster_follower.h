@@ -66,9 +66,12 @@ class ClusterFollower final : private LiveImport::Owner {
     // The thread's own while it runs.
     FollowBoard::Wish wish_;
     std::string history_;  // that this process has brought the cluster's keys from
-    LiveImport::Stage last_stage_ = LiveImport::Stage::apart;  // of this attempt, while it was connected
-    uint64_t left_out_ = 0;                                    // likewise
-    std::optional<RepeatedWarning> trouble_;                   // made anew for another trouble
+    struct Attempt {
+        bool was_served = false;  // by the source
+        bool was_up = false;
+        uint64_t left_out = 0;
+    } attempt_;
+    std::optional<RepeatedWarning> trouble_;  // made anew for another trouble
     std::string said_;
 };
 

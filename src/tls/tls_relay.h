@@ -1,5 +1,5 @@
 // For code that reads and writes a plain socket: a TLS connection behind one. A thread of its own carries the
-// bytes. It costs a copy each way, and is meant for tools; servers use TlsChannel.
+// bytes. It costs a copy each way, and is meant for tools and imports; sessions use TlsChannel.
 //
 // Thread rule: one thread makes and ends it.
 #pragma once
