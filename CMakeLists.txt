@@ -67,7 +67,8 @@ set(torc_compiled_alone
   base/consistency base/directive_value base/key_policy cluster/agreement_message cluster/agreement_state
   cluster/cluster_file cluster/failure_detector cluster/membership_message cluster/membership
   cluster/ring_agreement_bus cluster/ring_codec cluster/step_verdict engine/recovery engine/segment_scanner
-  node/errand_op node/follow_board node/shard_sync node/trimmer server/event_loop server/http_loop server/server tools/dump_command)
+  node/errand_op node/follow_board node/shard_sync node/trimmer server/cluster_follower server/event_loop
+  server/http_loop server/server tools/dump_command)
 list(TRANSFORM torc_compiled_alone PREPEND ${CMAKE_SOURCE_DIR}/src/)
 list(TRANSFORM torc_compiled_alone APPEND .cc)
 set_source_files_properties(${torc_compiled_alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -128,7 +129,7 @@ add_library(torc_sim_cluster STATIC ${sim_sources})
 target_link_libraries(torc_sim_cluster PUBLIC torc_sim torc_node)
 target_precompile_headers(torc_sim_cluster REUSE_FROM torc_base)
 set_target_properties(torc_sim_cluster PROPERTIES UNITY_BUILD OFF)  # its names are often those of what it drives
-torc_library(import DEPENDS torc_types torc_tls)
+torc_library(import DEPENDS torc_types torc_tls torc_follow)
 torc_library(scaling DEPENDS torc_base)
 torc_library(follow DEPENDS torc_resp)
 torc_library(http DEPENDS torc_commands OpenSSL::Crypto)

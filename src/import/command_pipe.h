@@ -33,6 +33,8 @@ class CommandPipe {
     Result<std::string> ask(const std::vector<std::string_view>& words) {
         return ask(words.data(), words.size());
     }
+    /// Several that go at once, and their replies. As with ask(), refusals are the caller's to see.
+    Result<std::vector<std::string>> ask_together(const std::vector<std::vector<std::string_view>>& commands);
 
     uint64_t sent() const { return sent_; }
     /// Within the functions below: how many were answered before the one that they are told of.
@@ -44,8 +46,12 @@ class CommandPipe {
     void on_reply(std::function<void(std::string_view)> seen) { seen_ = std::move(seen); }
     /// Called with each error reply, without its '-'; also with those inside of EXEC's.
     void on_refusal(std::function<void(std::string_view)> told) { told_ = std::move(told); }
+    /// For a socket with timeouts: asked each time one is over, with how many in a row are. Without it, or
+    /// when it says no, the connection counts as gone.
+    void wait_while(std::function<bool(int)> is_patient) { is_patient_ = std::move(is_patient); }
 
   private:
+    bool tries_again(int& timeouts) const;
     Result<void> send(const std::string_view* words, size_t count);
     Result<std::string> ask(const std::string_view* words, size_t count);
     Result<void> write_out();
@@ -61,7 +67,9 @@ class CommandPipe {
     size_t unwritten_ = 0;  // of their commands: those in out_
     uint64_t sent_ = 0, refused_ = 0;
     std::string first_refusal_;
+    std::vector<std::string>* asked_ = nullptr;  // takes the replies, within ask_together()
     std::function<void(std::string_view)> told_, seen_;
+    std::function<bool(int)> is_patient_;
 };
 
 }  // namespace torc

@@ -7,22 +7,20 @@
 #include <fstream>
 #include <optional>
 
+#include "base/ascii.h"
 #include "base/config_file.h"
+#include "follow/client_form.h"
 #include "import/mapped_file.h"
 #include "resp/parser.h"
 #include "types/dump_payload.h"
 #include "types/payload_codec.h"
+#include "types/rdb_mark.h"
 
 namespace torc {
 namespace {
 
 constexpr std::string_view kSnapshotMagic = "REDIS";
 constexpr size_t kStepsPerShow = 1024;
-
-bool is_word(std::string_view a, std::string_view lower) {
-    return std::ranges::equal(a, lower, {},
-                              [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
-}
 
 /// What SET can bring: a payload would be put together and checked to be taken apart again.
 std::optional<std::string> plain_string(const RdbReader::Entry& entry) {
@@ -32,6 +30,14 @@ std::optional<std::string> plain_string(const RdbReader::Entry& entry) {
 }
 
 }  // namespace
+
+bool is_bare_snapshot(const std::string& path) {
+    constexpr size_t kEndBytes = 9;  // the mark, and a checksum
+    const auto file = MappedFile::open(path);
+    const std::string_view bytes = file ? file->bytes() : std::string_view();
+    return bytes.starts_with(kSnapshotMagic) && bytes.size() > kEndBytes && !bytes.ends_with("\r\n") &&
+           static_cast<uint8_t>(bytes[bytes.size() - kEndBytes]) == rdb_mark::kEnd;
+}
 
 Result<std::vector<std::string>> append_only_files(const std::string& directory) {
     std::error_code error;
@@ -69,7 +75,8 @@ Result<ImportReport> RedisImport::run(const std::string& path) {
     for (const std::string& file : files)
         if (read && !report_.stopped) read = read_file(file);
     // Also of what came before a damaged place.
-    const auto restored = deferred_ && !report_.stopped ? deferred_->restore(to_) : Result<void>();
+    const auto restored =
+        deferred_ ? deferred_->restore(to_, report_.stopped ? undo_ : nullptr) : Result<void>();
     if (!read) return fail(read.error());
     if (!restored) return fail(restored.error());
     if (auto done = to_.flush(); !done) return fail(done.error());
@@ -190,13 +197,14 @@ Result<void> RedisImport::read_commands(const std::string& path, std::string_vie
             return {};
         }
         at += result.consumed;
-        if (is_word(words[0], "multi") || is_word(words[0], "exec")) continue;  // nobody looks on
+        if (word_is(words[0], "multi") || word_is(words[0], "exec")) continue;  // nobody looks on
         ++report_.commands;
-        if (is_word(words[0], "select") && words.size() == 2) {
+        if (word_is(words[0], "select") && words.size() == 2) {
             db_ = UINT32_MAX;  // not known
             if (auto chosen = ask_for(words[1]); !chosen) return chosen;
             continue;
         }
+        to_client_form(words);
         if (deferred_) deferred_->defer(words);
         if (!is_to_be_sent()) continue;
         if (auto sent = to_.send(words); !sent) return sent;

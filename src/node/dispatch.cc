@@ -121,8 +121,7 @@ void account(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Ar
 void show_to_monitors(WorkerCore& worker, const ClientState& client, const CommandSpec& spec, Args args,
                       std::string_view source = {}) {
     if (__builtin_expect(!worker.node.monitors.any(), 1)) return;
-    const bool is_script = (spec.flags & (kRunsCommands | kControl)) == kRunsCommands;  // before what it runs
-    if ((spec.flags & (kSkipMonitor | kAdmin)) != 0 && !is_script) return;
+    if ((spec.flags & (kSkipMonitor | kAdmin)) != 0 && !runs_lua(spec)) return;  // a script: before what it runs
     worker.node.monitors.feed(worker.node.environment.clock.wall_us(), client.db,
                               source.empty() ? client.address : source, ShownWords(spec, args));
 }
@@ -266,17 +265,14 @@ bool needs_no_locks(const WorkerCore& worker, const CommandSpec& spec) {
            &spec != worker.node.exec_spec;
 }
 
-/// Of redis-server's append-only files: a time that is over by now may be put off by a later command.
-bool replays_commands(const NodeCore& node) {
-    return node.importing.load(std::memory_order_relaxed) && !node.redis_data.ends_with(".rdb");
-}
-
 /// While writes are paused nothing expires, and on a node that follows another one that one alone says when a key is
 /// gone. False: what comes here was sent by one that isn't followed any more.
 bool aim_expiry(WorkerCore& worker, const ClientState& client) {
     const uint64_t epoch = worker.node.follow.epoch();
     worker.run.keeps_expired = epoch != 0 || worker.node.pause.holds(true, worker.now_ms);
-    worker.run.sees_expired = client.source_epoch != 0 || replays_commands(worker.node);
+    // On a cluster most of what the source sends runs on other nodes, which go by their clocks.
+    worker.run.sees_expired = (client.source_epoch != 0 && worker.coordinator == nullptr) ||
+                              worker.node.replays_commands.load(std::memory_order_relaxed);
     return client.source_epoch == 0 || client.source_epoch == epoch;
 }
 

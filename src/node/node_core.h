@@ -94,6 +94,7 @@ struct NodeCore {
 
     std::atomic<bool> loading{true};
     std::atomic<bool> importing{false};
+    std::atomic<bool> replays_commands{false};  // of redis-server's append-only files
     std::string redis_data;  // fixed by open()
     std::atomic<bool> active_expire{true};
     std::atomic<bool> expiring_cold{false};  // keys that are on disk only: a task is at it
@@ -184,7 +185,7 @@ struct NodeCore {
     /// The log on or off, as `appendonly` and `save` say now.
     Result<void> apply_log_wish();
     Result<void> open_cluster();
-    Result<void> open_following();
+    void open_following();
     /// A file that stands while the data are half of something; with the second one clients are let in.
     Result<void> mark_half_done(std::string_view name);
     Result<void> mark_done(std::string_view name);

@@ -8,8 +8,8 @@
 #include "import/redis_import.h"
 #include "tools/command.h"
 #include "tools/import_notes.h"
-#include "tools/live_import.h"
 #include "tools/progress_bar.h"
+#include "tools/server_import.h"
 #include "tools/server_options.h"
 
 namespace torc {
@@ -71,14 +71,16 @@ Result<int> import_file(const Wish& wish) {
     auto server = connect_as(wish.user, *address);
     if (!server) return fail(server.error());
     CommandPipe& pipe = server->pipe;
-    const ImportNotes notes(wish.path, wish.to);
+    ImportNotes notes(wish.path, wish.to);
     stop_at_signals();
     Result<ImportReport> report;
     {
         ProgressBar bar("import");
         RedisImport import(pipe, [&bar](double part) { bar.show(part); });
         import.go_on_after(notes.steps_done());
-        if (!wish.path.ends_with(".rdb")) import.defer_expiry();
+        if (auto taken = notes.take_up(pipe); !taken) return fail(taken.error());
+        if (!is_bare_snapshot(wish.path))
+            import.defer_expiry([&notes](auto words) { return notes.keep(words); });
         import.stop_when([] { return is_stopped.load(); });
         report = import.run(wish.path);
     }
@@ -91,7 +93,6 @@ Result<int> import_file(const Wish& wish) {
                 "stopped after {} keys and commands; said again in this directory, it goes on from there",
                 report->steps));
     }
-    notes.drop();
     fmt::print("{} keys, {} commands, {} libraries of functions\n", report->keys, report->commands,
                report->functions);
     if (!report->cut_off.empty()) fmt::print("{}\n", report->cut_off);
@@ -113,13 +114,12 @@ Result<int> import_server(const Wish& wish) {
     if (!to) return fail(to.error());
     if (!from) return fail(from.error());
     stop_at_signals();
-    LiveImport import({.from = *from,
-                       .to = *to,
-                       .from_login = {wish.from_user, password_in("TORC_FROM_AUTH")},
-                       .to_login = {wish.user, password_in("REDISCLI_AUTH")},
-                       .replaces = wish.replaces},
-                      is_stopped);
-    const auto report = import.run();
+    const auto report = run_server_import({.from = *from,
+                                           .to = *to,
+                                           .from_login = {wish.from_user, password_in("TORC_FROM_AUTH")},
+                                           .to_login = {wish.user, password_in("REDISCLI_AUTH")},
+                                           .replaces = wish.replaces},
+                                          is_stopped);
     if (!report) {
         Error error = report.error();
         if (error.message.contains("NOAUTH") || error.message.contains("WRONGPASS"))
@@ -127,8 +127,8 @@ Result<int> import_server(const Wish& wish) {
                 " The source's password is taken from TORC_FROM_AUTH, the target's from REDISCLI_AUTH";
         return fail(error);
     }
-    fmt::print("All before {} of {} is there: {} commands, {} keys of them by value\n", report->place,
-               wish.from, report->stream.commands, report->stream.copies);
+    fmt::print("All before {} of {} is there: {} commands, {} keys of them by value\n",
+               report->position.offset, wish.from, report->stream.commands, report->stream.copies);
     if (report->stream.left_out == 0) return 0;
     fmt::print("{} things are left out; the first: {}\n", report->stream.left_out,
                report->stream.first_left_out);

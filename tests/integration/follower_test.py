@@ -17,7 +17,7 @@ import unittest
 
 import redis
 
-from import_test import content, fill
+from import_test import FUNCTION, content, fill
 from ports import free_port
 
 TORC_SERVER = TORC = None
@@ -80,7 +80,8 @@ class Load(threading.Thread):
         self.client = redis.Redis(port=port)
         self.random = random.Random(seed)
         self.stopping = False
-        self.commands = 0
+        self.counter = redis.Redis(port=port, db=3)  # which is never emptied
+        self.commands = self.increments = 0
         self.empties = True  # whole databases, too
         self.trouble = None
 
@@ -174,6 +175,8 @@ class Load(threading.Thread):
                 if self.empties and self.random.random() < 0.005:
                     pipe.execute_command(*self.random.choice((("SWAPDB", 0, 1), ("FLUSHDB",), ("SELECT", 1))))
                 pipe.execute(raise_on_error=False)
+                self.counter.incr("increments")
+                self.increments += 1
         except redis.RedisError as trouble:
             self.trouble = trouble
 
@@ -262,7 +265,14 @@ class Followers(unittest.TestCase):
         shown = torc.info("replication")
         self.assertEqual((shown["connected_slaves"], shown["slave0"]["state"]), (1, "online"))
         self.assertGreater(torc.info("stats")["sync_partial_ok"], 0)
-        self.assertGreater(self.assert_same(torc, follower), 100)
+        compared = self.assert_same(torc, follower)
+        counted = sum(load.increments for load in loads)
+        lost = counted - int(redis.Redis(port=follower.port, db=3).get("increments"))
+        print(f"\n{counted + sum(load.commands for load in loads)} commands sent, "
+              f"{follower.info('stats')['unexpected_error_replies']} failed on the follower, "
+              f"{lost} of {counted} counted ones lost; {compared} keys equal", flush=True)
+        self.assertEqual(lost, 0)
+        self.assertGreater(compared, 100)
         self.assertEqual(follower.info("errorstats"), {})
         # It can go on alone.
         follower.execute_command("REPLICAOF", "NO", "ONE")
@@ -287,6 +297,14 @@ class Followers(unittest.TestCase):
         self.wait_for("expiry by a new snapshot", lambda: expiry("early") == [at_ms, -1])
         write("late")
         self.wait_for("expiry by the stream", lambda: expiry("late") == [at_ms, -1])
+
+    def test_a_file_of_functions(self):
+        torc, path = self.torc(), f"{self.root}/functions.rdb"
+        torc.execute_command("FUNCTION", "LOAD", FUNCTION)
+        torc.set("left", "out")
+        subprocess.run(["redis-cli", "-p", str(torc.port), "--functions-rdb", path], check=True, capture_output=True)
+        loaded = self.redis(snapshot=path)
+        self.assertEqual((loaded.dbsize(), loaded.execute_command("FCALL", "greet", 0, "Ann")), (0, b"hello Ann"))
 
     def test_files(self):
         torc = self.torc()

@@ -1,4 +1,4 @@
-#include "tools/stream_import.h"
+#include "import/stream_import.h"
 
 #include <fmt/format.h>
 
@@ -6,8 +6,10 @@
 #include <charconv>
 #include <cstdlib>
 
+#include "base/ascii.h"
 #include "base/time.h"
-#include "tools/reply_tree.h"
+#include "import/reply_tree.h"
+#include "types/dump_payload.h"
 
 namespace torc {
 namespace {
@@ -15,14 +17,9 @@ namespace {
 /// Below what CommandPipe sends by itself: replies are looked at here.
 constexpr size_t kMostUnderWay = 500, kMostBytesUnderWay = 512 << 10;
 
-bool is_named(const std::string& word, std::string_view lower) {
-    return std::ranges::equal(word, lower, {},
-                              [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; });
-}
-
 /// Keys that live for longer aren't remembered, and those are taken for dead that live for less.
 constexpr int64_t kSoonMs = 60'000, kLastMomentMs = 1000;
-constexpr size_t kMostDying = 10'000;
+constexpr size_t kFewestSwept = 10'000;
 
 int64_t now_wall_ms() {
     return system_clock().wall_ms();
@@ -30,15 +27,16 @@ int64_t now_wall_ms() {
 
 /// When the command lets its key end: PEXPIREAT key TIME, SET key value PXAT TIME. 0: it doesn't say.
 int64_t end_of_life(const std::vector<std::string>& words) {
-    if (is_named(words[0], "pexpireat") && words.size() > 2) return std::atoll(words[2].c_str());
+    if (word_is(words[0], "pexpireat") && words.size() > 2) return std::atoll(words[2].c_str());
     for (size_t i = 3; i + 1 < words.size(); ++i)
-        if (is_named(words[i], "pxat")) return std::atoll(words[i + 1].c_str());
+        if (word_is(words[i], "pxat")) return std::atoll(words[i + 1].c_str());
     return 0;
 }
 
 /// The source sends these only when they have changed something.
 bool has_missed_its_key(const std::vector<std::string>& words, std::string_view reply) {
-    return reply == ":0\r\n" && (is_named(words[0], "pexpireat") || is_named(words[0], "persist"));
+    if (word_is(words[0], "hpexpireat") || word_is(words[0], "hpersist")) return reply.contains(":-2");
+    return reply == ":0\r\n" && (word_is(words[0], "pexpireat") || word_is(words[0], "persist"));
 }
 
 /// The other database of MOVE, and of COPY where it names one.
@@ -48,8 +46,8 @@ unsigned other_db(const StreamImport::Command& command) {
     const auto read = [&db](const std::string& text) {
         std::from_chars(text.data(), text.data() + text.size(), db);
     };
-    if (is_named(words[0], "move") && words.size() > 2) read(words[2]);
-    if (is_named(words[0], "copy") && words.size() > 4 && is_named(words[3], "db")) read(words[4]);
+    if (word_is(words[0], "move") && words.size() > 2) read(words[2]);
+    if (word_is(words[0], "copy") && words.size() > 4 && word_is(words[3], "db")) read(words[4]);
     return db;
 }
 
@@ -60,9 +58,24 @@ int64_t offset_in(const std::string& info) {
     return at == std::string::npos ? 0 : std::atoll(info.c_str() + at + kName.size());
 }
 
+/// RESTORE refuses a newer server's version, also where the value is as it ever was.
+std::string with_own_footer(std::string payload) {
+    payload.resize(payload.size() - std::min(payload.size(), kPayloadFooterBytes));
+    append_payload_footer(payload);
+    return payload;
+}
+
 }  // namespace
 
-StreamImport::StreamImport(ServerLink& source, ServerLink& target) : source_(source), target_(target) {}
+StreamImport::StreamImport(ServerLink& source, ServerLink& target,
+                           std::function<Result<void>(int64_t)> before_copy)
+    : source_(source), target_(target), before_copy_(std::move(before_copy)) {}
+
+void StreamImport::begin_anew() {
+    copied_.clear();
+    dying_.clear();
+    last_copied_ = doubted_until_ = 0;
+}
 
 Result<void> StreamImport::take(Command command) {
     if (command.end > last_copied_) copied_.clear();
@@ -150,8 +163,9 @@ void StreamImport::note_end_of_life(const Key& key, int64_t at_ms) {
         dying_[key] = at_ms;
     else
         dying_.erase(key);
-    if (dying_.size() > kMostDying)
-        std::erase_if(dying_, [&](const auto& one) { return one.second < now_ms - kSoonMs; });
+    if (dying_.size() < 2 * dying_after_sweep_ + kFewestSwept) return;
+    std::erase_if(dying_, [&](const auto& one) { return one.second < now_ms - kSoonMs; });
+    dying_after_sweep_ = dying_.size();
 }
 
 Result<StreamImport::KeyRule> StreamImport::rule_of(const Command& command) {
@@ -184,7 +198,8 @@ Result<std::vector<std::string>> StreamImport::keys_of(const Command& command) {
     }
     std::vector<std::string_view> words = {"COMMAND", "GETKEYS"};
     words.insert(words.end(), command.words.begin(), command.words.end());
-    const auto reply = target_.insist(command.db, words);
+    auto reply = target_.insist(command.db, words);
+    if (reply && reply->starts_with('-')) reply = source_.insist(command.db, words);  // it may be newer
     if (!reply) return fail(reply.error());
     for (const ReplyTree& item : reply_tree(*reply).items) keys.push_back(item.text);
     return keys;
@@ -197,7 +212,7 @@ Result<void> StreamImport::bring_by_value(const Command& command) {
     for (const std::string& key : *keys)
         for (const unsigned db : {command.db, other_db(command)})
             if (!is_copied({db, key}, command.end))
-                if (auto copied = copy({db, key}); !copied) return copied;
+                if (auto copied = copy({db, key}, command.end); !copied) return copied;
     return {};
 }
 
@@ -206,17 +221,18 @@ Result<void> StreamImport::bring_without_keys(const Command& command) {
     const auto reply =
         target_.insist(command.db, std::vector<std::string_view>(command.words.begin(), command.words.end()));
     if (!reply) return fail(reply.error());
-    if (reply->starts_with('-')) leave_out(command.words[0], *reply);
-    const bool drops_keys = is_named(command.words[0], "flushall") || is_named(command.words[0], "flushdb") ||
-                            is_named(command.words[0], "swapdb");
+    if (reply->starts_with('-')) leave_out(command.words[0], reply_tree(*reply).text);
+    const bool drops_keys = word_is(command.words[0], "flushall") || word_is(command.words[0], "flushdb") ||
+                            word_is(command.words[0], "swapdb");
     if (!drops_keys) return {};
     for (const auto& [key, place] : std::map(copied_))
         if (place >= command.end)
-            if (auto copied = copy(key); !copied) return copied;
+            if (auto copied = copy(key, command.end); !copied) return copied;
     return {};
 }
 
-Result<void> StreamImport::copy(const Key& key) {
+/// `end`: of the command that it stands for.
+Result<void> StreamImport::copy(const Key& key, int64_t end) {
     const auto& [db, name] = key;
     const char* const expiry = has_expiry_times_ ? "PEXPIRETIME" : "PTTL";
     const auto found = source_.insist_together(db, {{"DUMP", name}, {expiry, name}, {"INFO", "replication"}});
@@ -224,28 +240,34 @@ Result<void> StreamImport::copy(const Key& key) {
     const auto items = reply_tree(*found).items;
     if (items.size() != 3) {
         if (!std::exchange(has_expiry_times_, false))
-            return fail(ErrorKind::refused, "the source gives no copy of a key: " + found->substr(0, 200));
-        return copy(key);
+            return fail(ErrorKind::refused,
+                        "the source gives no copy of a key (MULTI, DUMP, PEXPIRETIME, INFO): " +
+                            source_.pipe().first_refusal());
+        return copy(key, end);
     }
     const std::string at = items[1].text.starts_with('-') ? "0" : items[1].text;
-    std::vector<std::string_view> words = {"RESTORE", name, at, items[0].text, "REPLACE"};
+    const int64_t place = offset_in(items[2].text);
+    if (place < end)
+        return fail(ErrorKind::refused, "the source is behind its own stream: has it been restarted?");
+    if (auto told = before_copy_(place); !told) return told;
+    const std::string payload = with_own_footer(items[0].text);
+    std::vector<std::string_view> words = {"RESTORE", name, at, payload, "REPLACE"};
     if (has_expiry_times_) words.push_back("ABSTTL");
     if (items[0].is_null) words = {"DEL", name};
     const auto stored = target_.insist(db, words);
     if (!stored) return fail(stored.error());
-    if (stored->starts_with('-')) leave_out(name, *stored);
+    if (stored->starts_with('-')) leave_out(name, reply_tree(*stored).text);
     const int64_t lives_ms = std::atoll(at.c_str());
     note_end_of_life(key, items[0].is_null || lives_ms == 0 ? 0
                           : has_expiry_times_               ? lives_ms
                                                             : now_wall_ms() + lives_ms);
-    last_copied_ = std::max(last_copied_, copied_[key] = offset_in(items[2].text));
+    last_copied_ = std::max(last_copied_, copied_[key] = place);
     ++report_.copies;
     return {};
 }
 
 void StreamImport::leave_out(std::string_view what, std::string_view why) {
-    if (++report_.left_out == 1)
-        report_.first_left_out = fmt::format("{:?}: {}", what, why.substr(1, why.find("\r\n") - 1));
+    if (++report_.left_out == 1) report_.first_left_out = fmt::format("{:?}: {}", what, why);
 }
 
 }  // namespace torc
