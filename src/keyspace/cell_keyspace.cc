@@ -12,6 +12,7 @@
 #include "repl/cell_patch.h"
 #include "repl/cell_trim.h"
 #include "types/hash_value.h"
+#include "types/large_string.h"
 
 namespace torc {
 namespace {
@@ -36,14 +37,14 @@ void CellKeyspace::begin() {
     if (!edits_.empty()) finish_edits();
     StoreKeyspace::begin();
     if (!shown_.empty()) shown_.clear();  // of a deque it's no trifle
-    scanning_ = false;
+    scanning_ = wants_pages_ = false;
     opened_in_use_ = 0;
 }
 
 void CellKeyspace::finish() {
     finish_edits();
     while (!drafts_.empty()) settle(std::string(drafts_.front().name));
-    if (!run_.pages.empty()) run_.pages.store();
+    if (!run_.pages.empty()) StoreKeyspace::finish();
     opened_in_use_ = 0;
     cached_ = {};
 }
@@ -131,7 +132,8 @@ std::optional<Value> CellKeyspace::visible(const KeyRef& key) {
         if (run_.expired.size() < RunningCommand::kMostNoted) run_.expired.emplace_back(key.bytes);
         return std::nullopt;
     }
-    if (const auto plain = view->plain_value()) return Value{view->type(), *plain, view->key_expire_at_ms()};
+    const ValueType type = is_paged_cell(bytes) && view->type() == ValueType::string ? kLargeString : view->type();
+    if (const auto plain = view->plain_value()) return Value{type, *plain, view->key_expire_at_ms()};
     shown_.emplace_back();
     const std::string_view sum = view->value(shown_.back());
     return Value{ValueType::string, sum, view->expire_at_ms()};
@@ -145,6 +147,7 @@ std::optional<Value> CellKeyspace::look(std::string_view key, unsigned traces) {
     const auto value = visible(ref(key));
     if ((traces & kCounted) != 0) count_look(key, value.has_value());
     if (value && (traces & kUsed) != 0 && run_.touch) run_.store.touch(cached_record_, run_.now_ms);
+    if (__builtin_expect(value && value->type == kLargeString, 0)) return shown_string(key, *value, traces);
     return value;
 }
 
@@ -216,10 +219,11 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
     store(at, out_);
     if (overwrites && run_.touch) run_.store.touch(cached_record_, run_.now_ms);
     if (type != ValueType::string) note_ready(at.bytes);
+    if (__builtin_expect(wants_pages_, 0) && type == ValueType::string) page_string(at);
 }
 
 std::span<char> CellKeyspace::edit(std::string_view key) {
-    const auto value = visible(ref(key));
+    const auto value = peek(key);
     TORC_CHECK(value.has_value());
     edits_.push_back({std::string(key), std::string(value->bytes), value->expire_at_ms});
     return edits_.back().bytes;
@@ -227,7 +231,7 @@ std::span<char> CellKeyspace::edit(std::string_view key) {
 
 std::string_view CellKeyspace::countable(const KeyRef& key) {
     const std::string_view old = bytes_of(key);
-    if (old.empty() || !hidden(*CellView::parse(old))) return old;
+    if (old.empty() || !hidden(*CellView::parse(old))) return whole_of(key);
     write_delete(out_, old, stamp(old), true);
     replace(key, out_);
     changed(key);
@@ -260,7 +264,7 @@ Siblings CellKeyspace::siblings(std::string_view key) {
     const auto view = CellView::parse(bytes);
     found.token = context_token(view->context());
     if (!view->exists() || hidden(*view)) return found;
-    found.values = view->values();
+    found.values = (view->type() == ValueType::string ? CellView::of_valid(whole_of(ref(key))) : *view).values();
     found.expire_at_ms = view->expire_at_ms();
     return found;
 }

@@ -138,6 +138,7 @@ class CellKeyspace final : public StoreKeyspace {
     std::string_view whole_of(const KeyRef& key);
     std::string_view without_pages(std::string_view cell);
     void put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms, bool increments);
+    void page_string(const KeyRef& key);
     void store_head(const KeyRef& key, PageSet& pages);
     bool take_delta(const KeyRef& key, std::string_view bytes);
     bool deltas_fit(std::span<const std::string_view> pairs);
@@ -165,6 +166,7 @@ class CellKeyspace final : public StoreKeyspace {
     std::vector<Draft> drafts_;  // the oldest one first
     std::vector<std::unique_ptr<Opened>> opened_;  // used again and again
     size_t opened_in_use_ = 0;
+    bool wants_pages_ = false;  // the running command has asked for new ones
     std::string out_;
     std::string patch_;
     std::deque<std::string> shown_;  // counters' sums and whole cells, as views of them were given out

@@ -29,8 +29,8 @@ CellKeyspace::Opened& CellKeyspace::open(const KeyRef& key, uint64_t collection)
 }
 
 PageSet* CellKeyspace::pages(std::string_view key, std::string_view record) {
-    // When a value goes into pages is the cell store's to say.
     const auto owner = page_owner(ValueType::list, record);
+    wants_pages_ |= !owner;  // it goes into them as a cell, once it has been put
     return owner ? &open(ref(key), owner->collection).pages->elements : nullptr;
 }
 
@@ -69,6 +69,12 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     append_change(run_.changes, key.bytes, patch_);
     note_long_context(key, out_);
     note(KeyChange::What::changed, key.bytes);
+}
+
+/// One of which a part was changed just now. Up to 16 KB a patch and the whole record cost little more.
+void CellKeyspace::page_string(const KeyRef& key) {
+    if (run_.cells->may_page_strings && bytes_of(key).size() > 8 * run_.cells->cluster().least_paged)
+        cached_record_ = run_.cells->force_into_pages(run_.batch, key, record(key));
 }
 
 /// `out_` becomes the key's cell: whole again where little is left.
@@ -111,14 +117,15 @@ void CellKeyspace::rename(std::string_view from, std::string_view to) {
 
 bool CellKeyspace::take_delta(const KeyRef& key, std::string_view bytes) {
     const CellDelta delta = *read_delta(bytes);
-    if (const DeltaFit fit = fit_of(delta, bytes_of(key)); fit != DeltaFit::next)
-        return fit == DeltaFit::known;
-    if (!is_paged_cell(bytes_of(key)))
+    auto head = CellView::parse(bytes_of(key));
+    if (const DeltaFit fit = fit_of(delta, head); fit != DeltaFit::next) return fit == DeltaFit::known;
+    if (!is_paged_cell(head->bytes())) {
         cached_record_ = run_.cells->force_into_pages(run_.batch, key, record(key));
-    const std::string_view head = bytes_of(key);
-    if (!is_paged_cell(head)) return false;
-    PageSet& pages = pages_of_head(key, head);
-    if (!apply_delta(out_, head, pages, delta)) {
+        head = CellView::of_valid(bytes_of(key));
+        if (!is_paged_cell(head->bytes())) return false;
+    }
+    PageSet& pages = pages_of_head(key, head->bytes());
+    if (!apply_delta(out_, *head, pages, delta)) {
         run_.pages.drop();
         return false;
     }
@@ -135,7 +142,7 @@ bool CellKeyspace::deltas_fit(std::span<const std::string_view> pairs) {
     for (size_t i = 0; i < pairs.size(); i += 2) {
         if (changed.contains(pairs[i])) continue;
         const auto delta = read_delta(pairs[i + 1]);
-        const DeltaFit fit = delta ? fit_of(*delta, cell(pairs[i])) : DeltaFit::next;
+        const DeltaFit fit = delta ? fit_of(*delta, CellView::parse(cell(pairs[i]))) : DeltaFit::next;
         if (fit == DeltaFit::unlike) return false;
         if (fit == DeltaFit::next) changed.insert(pairs[i]);
     }
@@ -172,7 +179,7 @@ std::string_view CellKeyspace::whole_or_lost(std::string_view key) {
             std::ranges::all_of(owners, [&](NodeId owner) { return owner == cluster.self; });
         if (!is_only_copy) {
             log_warning(
-                "A collection in slot {} has a damaged page: the other replicas' copy takes its place",
+                "A value in slot {} has a damaged page: the other replicas' copy takes its place",
                 at.slot);
             forget(key);
             cluster.unsettle(at.shard());

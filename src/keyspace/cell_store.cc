@@ -23,7 +23,7 @@ CellFacts cell_facts(std::string_view key, const CellView& cell) {
     else if (facts.has_expiry)
         facts.due_ms = cell.expire_at_ms();
     facts.entry = entry_hash(key, cell.digest());
-    facts.bytes = key.size() + (cell.type() == ValueType::string ? cell.bytes().size() : cell_weight(cell.bytes()));
+    facts.bytes = key.size() + cell_weight(cell.bytes());
     return facts;
 }
 

@@ -41,7 +41,7 @@ class CellStore {
     /// that differs from it in the local flag only. A large collection goes into pages.
     Record* replace(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
                     const CellView& view);
-    /// Whatever its size, for a delta's sake. It stays as it is unless it's one collection.
+    /// Whatever its size. It stays as it is unless it's one collection or one string.
     Record* force_into_pages(WriteBatch& batch, const KeyRef& key, Record* whole);
     /// This node's copy goes, and nothing is said to anybody: it has been handed to those it belongs to, or
     /// was a tombstone that nobody needs any more.
@@ -56,6 +56,9 @@ class CellStore {
     void count_loaded(const KeyRef& key, std::string_view cell);
     /// The same of one that can't be read, with `bytes`: the tree doesn't have it, and lose() will be told.
     void count_damaged(const KeyRef& key, size_t bytes);
+
+    /// Are all members known to take deltas? The first release has large strings, too.
+    bool may_page_strings = false;
 
     Store& store() { return store_; }
     ClusterCore& cluster() { return cluster_; }

@@ -91,13 +91,16 @@ std::optional<Value> StoreKeyspace::look(std::string_view key, unsigned traces) 
     if ((traces & kCounted) != 0) count_look(key, found != nullptr);
     if (found == nullptr) return std::nullopt;
     if ((traces & kUsed) != 0 && run_.touch) run_.store.touch(found, run_.now_ms);
-    if (__builtin_expect(found->type() == kLargeString, 0) && (traces & kInParts) == 0) {
-        const LargeString text(*pages(key, found->value()), found->value());
-        // Who only asks about the key needs no more than a part that tells the encoding.
-        const uint64_t shown = traces == kCounted ? std::min<uint64_t>(text.size(), LargeString::kPageBytes) : text.size();
-        return Value{ValueType::string, whole_strings.emplace_back(text.copy(0, shown)), key_expiry(found)};
-    }
-    return Value{found->type(), found->value(), key_expiry(found)};
+    const Value value{found->type(), found->value(), key_expiry(found)};
+    return __builtin_expect(value.type == kLargeString, 0) ? shown_string(key, value, traces) : value;
+}
+
+Value StoreKeyspace::shown_string(std::string_view key, const Value& in_parts, unsigned traces) {
+    if ((traces & kInParts) != 0) return in_parts;
+    const LargeString text(*pages(key, in_parts.bytes), in_parts.bytes);
+    // Who only asks about the key needs no more than a part that tells the encoding.
+    const uint64_t shown = traces == kCounted ? std::min<uint64_t>(text.size(), LargeString::kPageBytes) : text.size();
+    return {ValueType::string, whole_strings.emplace_back(text.copy(0, shown)), in_parts.expire_at_ms};
 }
 
 void StoreKeyspace::changed(const KeyRef& key) {

@@ -168,6 +168,8 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     Record* record(const KeyRef& key);  // resident, expired or not
     Record* live_record(const KeyRef& key);
     Record* existing(std::string_view key);
+    /// A string in pages, as look() gives it. Until finish().
+    Value shown_string(std::string_view key, const Value& in_parts, unsigned traces);
     std::string with_own_pages(const KeyRef& from, const PageOwner& owner, const StoreKeyspace& target,
                                const KeyRef& to);
     void count_look(std::string_view key, bool hit) {

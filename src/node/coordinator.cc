@@ -265,6 +265,9 @@ void Coordinator::on_timer() {
     hedging_.on_tick(now);
     if (worker_.index == 0) share_all();
     ask_sources();
+    cells_.may_page_strings = std::ranges::all_of(topology_->ring->state().members, [this](const RingMember& member) {
+        return member.id == cluster_.self || link_version(member.id) >= ReadMessage::kMissingSince;
+    });
     // After a pause of this node nobody else has been slow.
     const bool stood_still = std::exchange(timer_pauses_, pauses()) != pauses();
     std::vector<uint64_t> ending;

@@ -8,6 +8,7 @@
 #include "repl/cell_value.h"
 #include "repl/collected_cell.h"
 #include "repl/collection.h"
+#include "repl/paged_string.h"
 #include "types/hash_value.h"
 
 namespace torc {
@@ -79,6 +80,11 @@ void CellView::show(ValueType type, std::string_view record) {
 }
 
 bool CellView::read_collections(const Cell& cell) {
+    if (const auto string = read_string_head(cell)) {
+        winner_ = string->record;
+        collections_ = digest() ^ string->digest;
+        return true;
+    }
     Few<CollectionHead, 1> heads;
     for (const std::string_view collection : cell.collections) {
         auto head = read_collection(collection);
@@ -95,8 +101,8 @@ bool CellView::read_collections(const Cell& cell) {
 }
 
 bool CellView::is_sound() const {
-    if (collections_ == 0) return true;
     if (is_paged_cell(bytes_)) return false;
+    if (collections_ == 0) return true;
     if (const auto cell = read_collected(bytes_)) return is_sound_collection(cell->collection);
     return std::ranges::all_of(decode_valid_cell(bytes_).collections, is_sound_collection);
 }
@@ -144,7 +150,7 @@ Stamp CellView::newest() const {
 }
 
 uint64_t CellView::digest() const {
-    const uint64_t form = static_cast<uint8_t>(bytes_[0]) & ~(collections_ == 0 ? kCellOwn : kCellOwn | kCellPaged);
+    const uint64_t form = static_cast<uint8_t>(bytes_[0]) & ~(is_paged_cell(bytes_) ? kCellOwn | kCellPaged : kCellOwn);
     return hash64(bytes_.substr(1, head_size_ - 1), form) ^ collections_;
 }
 

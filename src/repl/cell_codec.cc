@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/hash.h"
 
 namespace torc {
 namespace {
@@ -261,7 +262,8 @@ Cell decode_valid_cell(std::string_view bytes) {
     return *std::move(cell);
 }
 
-void encode_cell(std::string& out, const Cell& cell) {
+/// `left_out`: bytes of each value that its length counts, and that aren't written.
+static void encode_cell(std::string& out, const Cell& cell, size_t left_out) {
     if (is_plain(cell)) {
         return write_plain(out, {.own = cell.own,
                                  .dot = cell.siblings[0].dot,
@@ -278,7 +280,7 @@ void encode_cell(std::string& out, const Cell& cell) {
     size_t bytes = 0;
     for (const Sibling& sibling : cell.siblings) {
         append_dot(out, cell.context, sibling.dot);
-        append_varint(out, sibling.nil ? 0 : sibling.bytes.size() + 1);
+        append_varint(out, sibling.nil ? 0 : sibling.bytes.size() + left_out + 1);
         append_saw(out, cell.totals, sibling.saw);
         bytes += sibling.bytes.size();
     }
@@ -297,6 +299,27 @@ void encode_cell(std::string& out, const Cell& cell) {
     if (cell.collections.empty() || cell.paged_tail.empty()) return;
     out[0] = static_cast<char>(out[0] | kCellPaged);
     out += cell.paged_tail;
+}
+
+void encode_cell(std::string& out, const Cell& cell) {
+    encode_cell(out, cell, 0);
+}
+
+void encode_head(std::string& out, Cell& cell, std::string_view collection, uint64_t weight, const PageOwner& pages) {
+    char tail[kPagedTailSize];
+    store_le(tail, weight);
+    store_le(tail + 8, pages.collection);
+    store_le<PageNumber>(tail + 16, 2 * pages.bound + 1);
+    cell.collections.assign(1, collection);
+    cell.paged_tail = {tail, sizeof tail};
+    encode_cell(out, cell);
+    cell.paged_tail = {};
+}
+
+uint64_t digest_with_value(const Cell& cell, size_t bytes) {
+    std::string rest;
+    encode_cell(rest, cell, bytes);
+    return hash64(std::string_view(rest).substr(1), static_cast<uint8_t>(rest[0]) & ~kCellOwn);
 }
 
 }  // namespace torc

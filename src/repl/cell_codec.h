@@ -142,6 +142,10 @@ std::optional<Cell> decode_cell(std::string_view bytes);
 Cell decode_valid_cell(std::string_view bytes);
 /// Replaces `out`, in the form that the cell must have.
 void encode_cell(std::string& out, const Cell& cell);
+/// The same as a head (paged_cell.h) with this collection. `pages`: the larger of the two shares.
+void encode_head(std::string& out, Cell& cell, std::string_view collection, uint64_t weight, const PageOwner& pages);
+/// CellView::digest() of a cell whose only value, which is empty, had so many bytes.
+uint64_t digest_with_value(const Cell& cell, size_t bytes);
 
 /// The context and totals as they stand in the general form; context tokens have them too.
 void append_context(std::string& to, std::span<const Dot> context, std::span<const Total> totals);

@@ -11,6 +11,7 @@
 #include "repl/collected_cell.h"
 #include "repl/collection.h"
 #include "repl/collection_edit.h"
+#include "repl/paged_string.h"
 #include "types/hash_value.h"
 
 namespace torc {
@@ -185,7 +186,7 @@ bool write_totals(std::string& out, std::string_view old, WriteStamp stamp,
 void write_delete(std::string& out, std::string_view old, WriteStamp stamp, bool has_expired) {
     Cell cell = decode_valid_cell(old);
     const Dot dot = issue_dot(cell, stamp);
-    if (cell.collections.empty() || !has_expired) cell.expiries.clear();
+    if (cell.collections.empty() || !has_expired || read_string_head(cell)) cell.expiries.clear();
     cell.collections.clear();
     forget_strings(cell, dot);
     encode_cell(out, cell);

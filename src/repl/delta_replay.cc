@@ -6,9 +6,11 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "cluster/bus_frame.h"
 #include "repl/byte_difference.h"
 #include "repl/cell_delta.h"
 #include "types/hash_value.h"
+#include "types/large_string.h"
 #include "types/list_value.h"
 #include "types/record_check.h"
 #include "types/set_value.h"
@@ -56,6 +58,12 @@ bool replay(ListValue& list, const ElementChange& change) {
         list.insert(change.index, change.element.value);
     else
         return false;
+    return true;
+}
+
+bool replay(LargeString& text, const ElementChange& change) {
+    if (change.kind != ChangeKind::insert || change.index > kMaxBusFrame) return false;
+    text.write(change.index, change.element.value);
     return true;
 }
 
@@ -114,7 +122,10 @@ bool replay_all(std::string& out, Value value, std::string_view changes) {
         const size_t left = value.size();
         if (left == 0) return false;  // the write would have been a deletion
     }
-    out = value.bytes();
+    if constexpr (std::is_same_v<Value, LargeString>)
+        out = value.record();
+    else
+        out = value.bytes();
     return from.ok();
 }
 
@@ -122,6 +133,7 @@ bool replay_all(std::string& out, Value value, std::string_view changes) {
 
 bool replay_changes(std::string& out, ValueType type, std::string_view record, PageSet& pages,
                     std::string_view changes) {
+    if (type == kLargeString) return replay_all(out, LargeString(pages, record), changes);
     // No field has expired here: which go, the coordinator has said.
     if (type == ValueType::hash) return replay_all(out, HashValue(record, 0, &pages), changes);
     if (type == ValueType::set) return replay_all(out, SetValue(record, &pages), changes);

@@ -1,7 +1,6 @@
 #include "repl/paged_cell.h"
 
 #include <algorithm>
-#include <array>
 #include <unordered_map>
 #include <vector>
 
@@ -12,7 +11,9 @@
 #include "repl/collection_parts.h"
 #include "repl/delta_replay.h"
 #include "repl/element_history.h"
+#include "repl/paged_string.h"
 #include "repl/racing_groups.h"
+#include "types/large_string.h"
 #include "types/read_only_pages.h"
 
 namespace torc {
@@ -50,29 +51,25 @@ bool is_one_collection(const Cell& cell) {
     return cell.collections.size() == 1 && winning_value(cell) == nullptr && !has_unseen(cell, nullptr);
 }
 
-void encode_head(std::string& out, Cell& cell, ElementHistory& history, std::string_view record) {
+void encode_collection_head(std::string& out, Cell& cell, ElementHistory& history, std::string_view record) {
     static thread_local std::string collection;
     history.write(collection, record);
-    const PageOwner of_elements = *page_owner(ValueType::list, record);
-    const PageNumber bound =
-        std::max(of_elements.bound, page_owner(ValueType::list, history.record())->bound);
-    std::array<char, kPagedTailSize> tail{};
-    store_le(tail.data(), history.ledger().weight());
-    store_le(tail.data() + 8, of_elements.collection);
-    store_le<PageNumber>(tail.data() + 16, 2 * bound + 1);
-    cell.collections[0] = collection;
-    cell.paged_tail = {tail.data(), tail.size()};
-    encode_cell(out, cell);
-    cell.paged_tail = {};
+    PageOwner pages = *page_owner(ValueType::list, record);
+    pages.bound = std::max(pages.bound, page_owner(ValueType::list, history.record())->bound);
+    encode_head(out, cell, collection, history.ledger().weight(), pages);
     release_if_large(collection);
 }
 
 /// The head after the delta, whose dot is in the cell's context and whose changes have made `record`.
-bool advance_head(std::string& out, Cell& cell, ElementHistory& history, std::string_view record,
-                  const CellDelta& delta) {
+bool advance_head(std::string& out, Cell& cell, CellPages& pages, std::string_view record, const CellDelta& delta) {
+    if (read_string_head(cell)) {
+        advance_string_head(out, cell, record, pages.elements, delta);
+        return true;
+    }
+    ElementHistory history(*read_collection(cell.collections[0]), load_le<uint64_t>(cell.paged_tail.data()), pages.history);
     if (!history.apply(delta.changes, delta.dot)) return false;
     cover_all_but_collection(cell, delta.dot, delta.expire_at_ms);
-    encode_head(out, cell, history, record);
+    encode_collection_head(out, cell, history, record);
     return true;
 }
 
@@ -100,10 +97,6 @@ bool lacks_some(const Cell& cell, const Cell& other) {
 
 }  // namespace
 
-uint64_t cell_weight(std::string_view cell) {
-    return is_paged_cell(cell) ? load_le<uint64_t>(cell.data() + cell.size() - kPagedTailSize) : cell.size();
-}
-
 bool wants_pages(const CellView& view, uint64_t least_weight) {
     constexpr size_t kLeastElementBytes = 4;  // with its dot
     const uint64_t most = view.bytes().size() * (1 + kElementWeight / kLeastElementBytes);
@@ -119,19 +112,21 @@ bool wants_pages(const CellView& view, uint64_t least_weight) {
 
 bool move_to_pages(std::string& out, std::string_view key, std::string_view whole, PageSet& pages) {
     Cell cell = decode_valid_cell(whole);
+    pages.write(kPageOfKey, key);
+    if (CellPages shares(pages); cell.collections.empty()) return move_string_to_pages(out, cell, shares.elements);
     if (!is_one_collection(cell)) return false;
     const CollectionHead head = *read_collection(cell.collections[0]);
     UntoldPages shares(pages, head.type);
-    pages.write(kPageOfKey, key);
     ElementHistory history(head.type, shares.history);
     add_all(history, head);
     if (history.ledger().sum() != head.sum) return false;
-    encode_head(out, cell, history, record_in_pages(head.type, head.record, shares.elements));
+    encode_collection_head(out, cell, history, record_in_pages(head.type, head.record, shares.elements));
     return true;
 }
 
 std::optional<std::string> whole_cell(std::string_view head, PageSet& pages) {
     Cell cell = decode_valid_cell(head);
+    if (CellPages shares(pages); read_string_head(cell)) return whole_string_cell(cell, shares.elements);
     const CollectionHead paged = *read_collection(cell.collections[0]);
     const ValueType type = paged.type;
     UntoldPages shares(pages, type);
@@ -163,35 +158,33 @@ std::optional<std::string> whole_cell(std::string_view head, const PageViews& pa
 std::optional<CellDelta> write_paged(std::string& out, const CellView& head, CellPages& pages,
                                      const PagedWrite& write) {
     Cell cell = decode_valid_cell(head.bytes());
-    ElementHistory history(*read_collection(cell.collections[0]), cell_weight(head.bytes()), pages.history);
     CellDelta delta{issue_dot(cell, write.stamp), head.digest(), 0, stored_expiry(write.expire_at_ms),
                     write.changes};
-    if (!advance_head(out, cell, history, write.record, delta)) return std::nullopt;
+    if (!advance_head(out, cell, pages, write.record, delta)) return std::nullopt;
     delta.digest_after = CellView::of_valid(out).digest();
     return delta;
 }
 
-DeltaFit fit_of(const CellDelta& delta, std::string_view cell) {
-    if (cell.empty()) return DeltaFit::unlike;
-    if (CellView::of_valid(cell).digest() == delta.digest_before) return DeltaFit::next;
-    return covers(decode_valid_cell(cell), delta.dot) ? DeltaFit::known : DeltaFit::unlike;
+DeltaFit fit_of(const CellDelta& delta, const std::optional<CellView>& cell) {
+    if (!cell) return DeltaFit::unlike;
+    if (cell->digest() == delta.digest_before) return DeltaFit::next;
+    return covers(decode_valid_cell(cell->bytes()), delta.dot) ? DeltaFit::known : DeltaFit::unlike;
 }
 
-bool apply_delta(std::string& out, std::string_view head, PageSet& pages, const CellDelta& delta) {
+bool apply_delta(std::string& out, const CellView& head, PageSet& pages, const CellDelta& delta) {
     static thread_local std::string record;
     release_if_large(record);
-    Cell cell = decode_valid_cell(head);
+    Cell cell = decode_valid_cell(head.bytes());
     if (covers(cell, delta.dot)) return false;
     const auto entry = std::ranges::lower_bound(cell.context, delta.dot, entry_before);
     if (entry != cell.context.end() && same_entry(*entry, delta.dot))
         *entry = delta.dot;
     else
         cell.context.insert(entry, delta.dot);
-    const CollectionHead paged = *read_collection(cell.collections[0]);
-    UntoldPages shares(pages, paged.type);
-    ElementHistory history(paged, cell_weight(head), shares.history);
-    if (!replay_changes(record, paged.type, paged.record, shares.elements, delta.changes) ||
-        !advance_head(out, cell, history, record, delta))
+    const ValueType type = head.type() == ValueType::string ? kLargeString : head.type();
+    UntoldPages shares(pages, type);
+    if (!replay_changes(record, type, *head.plain_value(), shares.elements, delta.changes) ||
+        !advance_head(out, cell, shares, record, delta))
         return false;
     const auto made = CellView::parse(out);
     return made && made->digest() == delta.digest_after;

@@ -7,6 +7,8 @@
 //           place of their dots, and a record that names pages; then [weight 8][collection 8][bound 4]
 //   pages   0: the key's name. Odd numbers: the elements. Even ones: the history
 //
+// A large string is kept alike, once a part of it has been changed (paged_string.h).
+//
 // Pages are a node's own affair. Copies that have gone different ways are joined as whole cells.
 //
 // On the thread of the pages, whose exceptions pass through. `out` is never a view of an argument.
@@ -21,6 +23,7 @@
 
 #include "engine/pages.h"
 #include "repl/cell.h"
+#include "repl/cell_codec.h"
 #include "repl/cell_delta.h"
 #include "types/page_share.h"
 
@@ -38,12 +41,14 @@ struct CellPages {
 };
 
 /// About the bytes of the whole cell, and more for each element; of one that isn't in pages, its bytes.
-uint64_t cell_weight(std::string_view cell);
+inline uint64_t cell_weight(std::string_view cell) {
+    return is_paged_cell(cell) ? load_le<uint64_t>(cell.data() + cell.size() - kPagedTailSize) : cell.size();
+}
 /// Is it one collection of at least this weight, whose order of elements pages wouldn't spoil? At 0 the order
 /// doesn't matter.
 bool wants_pages(const CellView& cell, uint64_t least_weight);
 
-/// Fills new pages, and replaces `out` by the head. False when the cell is more or less than one collection:
+/// Fills new pages, and replaces `out` by the head. False when the cell is more or less than one value:
 /// the pages have to be dropped.
 bool move_to_pages(std::string& out, std::string_view key, std::string_view whole, PageSet& pages);
 /// Nothing when the pages aren't what the head says.
@@ -68,11 +73,11 @@ enum class DeltaFit : uint8_t {
     next,   // it was made of this cell
     unlike,
 };
-/// `cell`: a head, a whole one, or empty.
-DeltaFit fit_of(const CellDelta& delta, std::string_view cell);
+/// `cell`: a head, a whole one, or none.
+DeltaFit fit_of(const CellDelta& delta, const std::optional<CellView>& cell);
 /// Of the delta that is next. False when it doesn't come to what it says: the pages' changes have to be
 /// dropped.
-bool apply_delta(std::string& out, std::string_view head, PageSet& pages, const CellDelta& delta);
+bool apply_delta(std::string& out, const CellView& head, PageSet& pages, const CellDelta& delta);
 
 /// Has `cell` seen all writes that `other` has? Each a head, a whole cell, or empty.
 bool has_all_of(std::string_view cell, std::string_view other);

@@ -25,7 +25,7 @@ class ElementJournal {
     /// Of an element that was there.
     virtual void erase(std::string_view name) = 0;
 
-    // ---- lists and streams
+    // ---- lists and streams; a string "inserts" bytes over those at an offset
     virtual void insert(size_t index, const Element& element) = 0;
     virtual void erase_run(size_t index, size_t count) = 0;
 };

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "types/element_journal.h"
 
 namespace torc {
 namespace {
@@ -56,6 +57,7 @@ std::string LargeString::copy(uint64_t first, uint64_t end) const {
 
 void LargeString::write(uint64_t at, std::string_view bytes) {
     if (bytes.empty()) return;
+    if (pages_->journal != nullptr) pages_->journal->insert(at, {{}, bytes});
     while (uint64_t{bound_} * page_bytes_ + page_bytes_ <= at) pages_->make(bound_++);
     size_ = std::max(size_, at + bytes.size());
     while (!bytes.empty()) {

@@ -8,6 +8,7 @@
 #include "tests/repl/cell_fixture.h"
 #include "tests/types/map_pages.h"
 #include "types/hash_value.h"
+#include "types/large_string.h"
 #include "types/list_value.h"
 #include "types/set_value.h"
 #include "types/stream_value.h"
@@ -48,10 +49,10 @@ struct PagedCopy {
     /// As a node does: again, when a page was cold.
     bool take(std::string_view bytes) {
         const auto delta = read_delta(bytes);
-        if (!delta || fit_of(*delta, head) != DeltaFit::next) return false;
+        if (!delta || fit_of(*delta, view_of(head)) != DeltaFit::next) return false;
         for (std::string next;; pages.fetch()) {
             try {
-                if (!apply_delta(next, head, pages, *delta)) break;
+                if (!apply_delta(next, view_of(head), pages, *delta)) break;
                 head = next;
                 pages.commit();
                 return true;
@@ -163,8 +164,8 @@ TEST_P(PagedCells, WritesAndTheirDeltasComeToWhatAWholeCellDoes) {
             ASSERT_EQ(view_of(writer.head).digest(), view_of(whole).digest()) << round << " " << i;
             replica.pages.cool_some(rng_);
             ASSERT_TRUE(replica.take(delta));
-            EXPECT_EQ(fit_of(*read_delta(delta), replica.head), DeltaFit::known);
-            EXPECT_EQ(fit_of(*read_delta(delta), racing), DeltaFit::unlike);
+            EXPECT_EQ(fit_of(*read_delta(delta), view_of(replica.head)), DeltaFit::known);
+            EXPECT_EQ(fit_of(*read_delta(delta), view_of(racing)), DeltaFit::unlike);
         }
         replica.pages.warm();
         const std::string made = replica.whole();
@@ -209,6 +210,30 @@ TEST_P(PagedCells, AHeadIsNoCellToBeJoinedAndTellsWhoIsBehind) {
 INSTANTIATE_TEST_SUITE_P(Types, PagedCells,
                          testing::Values(ValueType::list, ValueType::hash, ValueType::set, ValueType::zset,
                                          ValueType::stream));
+
+TEST(PagedString, WritesAndTheirDeltasComeToWhatAWholeCellDoes) {
+    std::string value(5000, 'x'), whole, next;
+    write_value(whole, {}, {1, 1}, value, kNoExpiry);
+    PagedCopy writer(whole), replica(whole);
+    for (Stamp stamp = 2; stamp < 40; ++stamp) {
+        const WriteStamp by{1 + stamp / 15, stamp};  // of the plain form at first
+        const std::string bytes(stamp % 4, 'y');     // none: as PERSIST
+        ASSERT_TRUE(replica.take(writer.write(by, [&](std::string_view record, PageSet* pages) {
+            LargeString text(*pages, record);
+            text.write(stamp * 999, bytes);
+            return text.record();
+        })));
+        if (bytes.empty()) {
+            write_expiry(next, whole, by, kNoExpiry);
+        } else {
+            value.resize(std::max(value.size(), stamp * 999));
+            write_value(next, whole, by, value.replace(stamp * 999, bytes.size(), bytes), kNoExpiry);
+        }
+        whole = next;
+        ASSERT_EQ(view_of(replica.head).digest(), view_of(whole).digest());
+        ASSERT_TRUE(replica.whole() == whole);
+    }
+}
 
 TEST(PagedList, History02InsertionsAtOnePointGiveOnlyTheirSurroundingsNewPlaces) {
     const std::vector<Element> elements(20'000, {{}, "old"});
