@@ -14,7 +14,9 @@ bool Topology::everybody_is_up(NodeId self) const {
     return !state.move && std::ranges::all_of(state.members, [&](const RingMember& member) {
         if (member.id == self) return true;
         const Peer* there = peer(member.id);
-        return there != nullptr && there->liveness == Liveness::alive && there->unsettled.none();
+        // Shards that it doesn't own are never settled.
+        return there != nullptr && there->liveness == Liveness::alive &&
+               (there->unsettled & ring->owned(member.id)).none();
     });
 }
 

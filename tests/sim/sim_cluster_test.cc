@@ -91,5 +91,14 @@ TEST_F(Stories, AReplacedNodeThatComesBackBringsNoDeletedKeysBack) {
               static_cast<uint64_t>(kDeleted));
 }
 
+TEST_F(Stories, TombstonesGoWhereNoNodeOwnsAllShards) {
+    SimCluster cluster({.seed = 1, .horizon_seconds = 3});
+    for (int i = 0; i < 5; ++i) add(cluster);
+    EXPECT_EQ(ask(cluster, 0, {"SET", "k", "v"}), "OK");
+    EXPECT_EQ(ask(cluster, 0, {"DEL", "k"}), "1");
+    cluster.run_for(8 * kSecond);
+    for (unsigned i = 0; i < 5; ++i) EXPECT_EQ(count(cluster, i, &ShardCells::tombstones), 0);
+}
+
 }  // namespace
 }  // namespace torc
