@@ -6,6 +6,8 @@ namespace torc {
 namespace {
 
 constexpr size_t kSmallTable = 64;  // isn't worth making smaller
+/// Without a bound nothing would come of a set that grows by more than one a millisecond.
+constexpr size_t kMostLateMs = 5'000;
 
 }  // namespace
 
@@ -38,7 +40,8 @@ void DueIndex::clear() {
 }
 
 void DueIndex::take(ShardId shard, int64_t now_ms, size_t limit, int64_t again_ms, std::vector<Ref>& into) {
-    if (next_ms() > now_ms || now_ms - next_ms() < static_cast<int64_t>(entries_.size())) return;
+    const auto late_ms = static_cast<int64_t>(std::min(entries_.size(), kMostLateMs));
+    if (next_ms() > now_ms || now_ms - next_ms() < late_ms) return;
     int64_t next = INT64_MAX;
     for (const Entry& entry : entries_) {
         if (entry.at_ms() <= now_ms) {

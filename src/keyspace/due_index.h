@@ -5,8 +5,8 @@
 // table's room to grow. A reference goes when its key changes; one whose key has gone otherwise (a damaged
 // record) shows when it's due.
 //
-// What is due is found by going over the set, at most once in as many milliseconds as it has references: of
-// many keys some are found later than their time, and a million in all cost milliseconds a second.
+// What is due is found by going over the set, at most once in as many milliseconds as it has references, or
+// in 5 s: of many keys some are found later than their time, and a million in all cost milliseconds a second.
 //
 // Under the shard's lock, except next_ms().
 #pragma once

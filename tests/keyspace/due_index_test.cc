@@ -63,6 +63,12 @@ TEST(DueIndex, WhatIsntDoneComesAgain) {
     EXPECT_EQ(take(index, 9100).size(), 100u);
 }
 
+TEST(DueIndex, ASetThatGrowsFastIsLookedAtAllTheSame) {
+    DueIndex index;
+    for (uint64_t n = 0; n < 12'000; ++n) index.note(key_of(n), static_cast<int64_t>(n / 2));
+    EXPECT_FALSE(take(index, 6000).empty());
+}
+
 TEST(DueIndex, AgreesWithAMapAndGivesItsMemoryBack) {
     const uint64_t seed = 5;
     SCOPED_TRACE(seed);
