@@ -9,11 +9,8 @@ namespace torc {
 ReapingModel::ReapingModel(const ReapingRules& rules, size_t machines, size_t owners, uint64_t seed)
     : rules_(rules), owners_(owners), rng_(seed), machines_(machines) {
     for (Machine& machine : machines_) {
-        Directory empty;
-        empty.confirmed.resize(machines);
         machine.actor = ++last_actor_;
-        empty.runs.push_back({machine.actor, 0});
-        machine.log.push_back(empty);
+        machine.log.push_back({.reached = round_zero_});
         machine.serves = true;
     }
 }
@@ -25,7 +22,6 @@ bool ReapingModel::all_serve() const {
 // ---- one machine's log
 
 void ReapingModel::append(size_t machine, Directory next) {
-    next.lsn = machines_[machine].now().lsn + 1;
     machines_[machine].log.push_back(std::move(next));
 }
 
@@ -61,17 +57,11 @@ void ReapingModel::del(size_t machine, size_t key) {
 
 void ReapingModel::join(size_t machine, size_t key, const Copy& copy) {
     if (copy.cell.empty()) return;
-    Copy incoming = copy;
-    const Copy& guard = machines_[machine].guards[key];
     Directory next = machines_[machine].now();
     Copy& mine = next.copies[key];
-    if (!guard.cell.empty()) {
-        incoming = {merged(guard.cell, copy.cell), guard.known | copy.known};
-        if (mine.cell.empty() && !view_of(incoming.cell).exists()) return;
-    }
-    const std::string joined = merged(mine.cell, incoming.cell);
+    const std::string joined = merged(mine.cell, copy.cell);
     if (joined == mine.cell) return;
-    mine = {joined, mine.known | incoming.known};
+    mine = {joined, mine.known | copy.known};
     append(machine, std::move(next));
 }
 
@@ -98,6 +88,7 @@ bool ReapingModel::drop_foreign(size_t machine, size_t key) {
     }
     Directory next = machines_[machine].now();
     next.copies[key] = {};
+    machines_[machine].held_foreign = true;
     append(machine, std::move(next));
     return true;
 }
@@ -122,30 +113,22 @@ void ReapingModel::run_merge(size_t operation) {
 ReapingModel::Link& ReapingModel::link(size_t from, size_t thread, size_t to) {
     for (Link& link : links_)
         if (link.from == from && link.thread == thread && link.to == to && !link.replaced) return link;
-    return links_.emplace_back(Link{from, thread, to, machines_[from].actor});
+    return links_.emplace_back(Link{from, thread, to});
 }
 
 void ReapingModel::send(size_t operation, size_t to) {
     const Operation& sent = operations_[operation];
-    if (machines_[to].serves) link(sent.machine, sent.thread, to).messages.push_back({sent.key, sent.copy});
+    if (machines_[to].serves)
+        link(sent.machine, sent.thread, to)
+            .messages.push_back({sent.key, sent.copy, machines_[sent.machine].now().reached});
 }
 
 void ReapingModel::deliver(size_t at) {
     const Link from = links_[at];
     links_[at].messages.pop_front();
     const Message& message = from.messages.front();
-    if (rules_.ends_old_links && !from.replaced)
-        std::erase_if(links_, [&](const Link& old) {
-            return old.replaced && old.from == from.from && old.to == from.to &&
-                   (old.thread == from.thread || old.run != from.run);
-        });
-    if (message.marker == 0) {
-        operations_.push_back(
-            {from.to, from.thread, message.key, message.copy, ++events_, /* merges */ true});
-        return;
-    }
-    for (Reap& reap : reaps_)
-        if (reap.number == message.marker) reap.arrived.insert({from.from, from.thread, from.to});
+    if (rules_.fences_links && message.round < machines_[from.to].fence) return;
+    operations_.push_back({from.to, from.thread, message.key, message.copy, ++events_, /* merges */ true});
 }
 
 void ReapingModel::receive(size_t from, size_t thread, size_t to) {
@@ -180,7 +163,9 @@ void ReapingModel::break_link(size_t from, size_t thread, size_t to) {
 
 void ReapingModel::stop(size_t machine) {
     machines_[machine].serves = false;
-    machines_[machine].guards = {};
+    machines_[machine].under_way = 0;
+    machines_[machine].held_foreign = false;
+    machines_[machine].fence = machines_[machine].now().fence;
     std::erase_if(links_, [&](const Link& link) { return link.to == machine; });
     for (Link& link : links_)
         if (link.from == machine && !link.replaced) break_link(link, rng_.below(link.messages.size() + 1));
@@ -201,33 +186,20 @@ void ReapingModel::copy_directory(size_t machine) {
 void ReapingModel::restore_directory(size_t machine) {
     stop(machine);
     machines_[machine].log = {machines_[machine].copied.back()};
+    machines_[machine].fence = machines_[machine].now().fence;
 }
 
-/// By what one other machine has noted of it.
 bool ReapingModel::is_older_copy(size_t machine) const {
-    std::vector<size_t> judges;
-    for (size_t i = 0; i < machines_.size(); ++i)
-        if (i != machine && machines_[i].serves) judges.push_back(i);
-    // All start at once: they ask each other.
-    if (judges.empty()) judges.push_back((machine + 1) % machines_.size());
-    Rng choice = rng_;
-    const Run noted = machines_[judges[choice.below(judges.size())]].now().confirmed[machine];
-    if (noted.actor == 0) return false;
-    const Directory& mine = machines_[machine].now();
-    const auto run = std::ranges::find(mine.runs, noted.actor, &Run::actor);
-    if (run == mine.runs.end()) return true;
-    // A run reaches to where a later one began: power may have been lost between the two.
-    uint64_t reaches = mine.lsn;
-    for (auto later = run + 1; later != mine.runs.end(); ++later) reaches = std::min(reaches, later->lsn);
-    return reaches < noted.lsn;
+    const uint64_t reached = machines_[machine].now().reached;
+    return std::ranges::any_of(machines_, [&](const Machine& other) { return reached < other.fence; });
 }
 
 bool ReapingModel::start(size_t at) {
     Machine& machine = machines_[at];
     if (machine.serves) return true;
-    if (rules_.judges_directories && is_older_copy(at)) return false;
+    if (rules_.fences_directories && is_older_copy(at)) return false;
     machine.actor = ++last_actor_;
-    for (Directory& state : machine.log) state.runs.push_back({machine.actor, machine.now().lsn});
+    machine.started_at = machine.now().reached;
     machine.serves = true;
     return true;
 }
@@ -237,23 +209,10 @@ void ReapingModel::replace(size_t at) {
     Machine& machine = machines_[at];
     strangers_.push_back(machine.now());
     machine = {.actor = ++last_actor_};
-    Directory fresh;
-    fresh.confirmed.resize(machines_.size());
-    fresh.runs.push_back({machine.actor, 0});
-    for (size_t i = 0; i < machines_.size(); ++i) {
-        if (i == at) continue;
-        const Directory& other = machines_[i].now();
-        fresh.reaped = std::max(fresh.reaped, other.reaped);
-        for (size_t of = 0; of < machines_.size(); ++of)
-            if (of != at && fresh.confirmed[of].actor < other.confirmed[of].actor)
-                fresh.confirmed[of] = other.confirmed[of];
-        // Under its id nobody comes back.
-        Directory next = other;
-        next.confirmed[at] = {};
-        append(i, std::move(next));
-        sync(i);
-    }
-    machine.log.push_back(std::move(fresh));
+    for (const Machine& other : machines_) machine.fence = std::max(machine.fence, other.fence);
+    for (Machine& other : machines_) other.under_way = 0;
+    round_zero_ += kRoundsPerRing;
+    machine.log.push_back({.reached = round_zero_, .fence = machine.fence});
     machine.serves = true;
     if (!owns(at)) return;
     for (size_t i = 0; i < machines_.size(); ++i)
@@ -262,13 +221,12 @@ void ReapingModel::replace(size_t at) {
     sync(at);
 }
 
-bool ReapingModel::has_unknown_older(size_t owner, size_t key, const Copy& copy) const {
+bool ReapingModel::has_unknown(size_t owner, size_t key, const Copy& copy) const {
     const Directory& mine = machines_[owner].now();
     const std::string& cell = mine.copies[key].cell;
     const Context known = cell.empty() ? Context() : view_of(cell).context();
-    return std::ranges::any_of(decode_valid_cell(copy.cell).siblings, [&](const Sibling& value) {
-        return value.dot.stamp <= mine.reaped && !known.covers(value.dot);
-    });
+    return std::ranges::any_of(decode_valid_cell(copy.cell).siblings,
+                               [&](const Sibling& value) { return !known.covers(value.dot); });
 }
 
 void ReapingModel::strangers_offer() {
@@ -277,7 +235,8 @@ void ReapingModel::strangers_offer() {
             for (size_t owner = 0; owner < owners_; ++owner) {
                 const Copy& copy = stranger.copies[key];
                 if (copy.cell.empty() || !machines_[owner].serves) continue;
-                if (rules_.keeps_reaped_stamp && has_unknown_older(owner, key, copy))
+                if (rules_.fences_strangers && stranger.reached < machines_[owner].fence &&
+                    has_unknown(owner, key, copy))
                     ++kept_aside_;
                 else
                     join(owner, key, copy);

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "tests/repl/cell_fixture.h"
 #include "tests/repl/reaping_model.h"
@@ -11,8 +12,8 @@ namespace torc {
 void ReapingModel::begin_reap(size_t by, size_t key) {
     const Copy& copy = machines_[by].now().copies[key];
     if (copy.cell.empty() || view_of(copy.cell).exists()) return;
-    Reap reap{.number = ++events_, .key = key, .tombstone = copy};
-    reap.runs.resize(machines_.size());
+    Reap reap{.by = by, .key = key, .tombstone = copy, .last_actor = last_actor_};
+    reap.from = std::max(machines_[by].now().reached, round_zero_);
     reap.done.resize(machines_.size());
     reaps_.push_back(std::move(reap));
 }
@@ -27,59 +28,46 @@ bool ReapingModel::has_tombstone(const Reap& reap, size_t machine) const {
     const Machine& asked = machines_[machine];
     const std::string& cell = asked.now().copies[reap.key].cell;
     if (!cell.empty()) return view_of(cell).digest() == view_of(reap.tombstone.cell).digest();
-    return !owns(machine) && (!rules_.guards || !asked.guards[reap.key].cell.empty());
+    return !owns(machine);
 }
 
-/// False: this reap comes to nothing.
-bool ReapingModel::confirm(Reap& reap, size_t at) {
+uint64_t ReapingModel::reached_by_all() const {
+    uint64_t least = UINT64_MAX;
+    for (const Machine& machine : machines_) least = std::min(least, machine.now().reached);
+    return std::max(least, round_zero_);
+}
+
+/// Begins a round or ends one. False: it has to wait.
+bool ReapingModel::go_round(size_t at) {
     Machine& machine = machines_[at];
-    if (rules_.guards && !owns(at) && machine.now().copies[reap.key].cell.empty())
-        machine.guards[reap.key] = reap.tombstone;
-    if (!has_tombstone(reap, at)) return false;
+    if (machine.under_way == 0) {
+        const uint64_t next = reached_by_all() + 1;
+        if (!machine.serves || next <= machine.now().reached) return false;
+        if (next > round_zero_ + 2) machine.fence = std::max(machine.fence, next - 2);
+        machine.under_way = next;
+        machine.begun = ++events_;
+        return true;
+    }
+    if (rules_.drains && has_old_operations(at, machine.begun)) return false;
     if (rules_.syncs) sync(at);
-    reap.runs[at] = {machine.actor, machine.log.front().lsn};
-    reap.done[at] = true;
+    const bool holds = !owns(at) && std::ranges::any_of(machine.now().copies,
+                                                        [](const Copy& copy) { return !copy.cell.empty(); });
+    if (std::exchange(machine.held_foreign, holds) || holds) held_in_ = std::max(held_in_, machine.under_way);
+    for (Directory& state : machine.log) {
+        state.reached = machine.under_way;
+        state.fence = machine.fence;
+    }
+    machine.under_way = 0;
     return true;
 }
 
-/// False: something has to end or to arrive first.
-bool ReapingModel::drain(Reap& reap, size_t at) {
-    if (rules_.judges_directories) {
-        Directory next = machines_[at].now();
-        for (size_t i = 0; i < machines_.size(); ++i) {
-            Run& noted = next.confirmed[i];
-            if (std::pair(noted.actor, noted.lsn) < std::pair(reap.runs[i].actor, reap.runs[i].lsn))
-                noted = reap.runs[i];
-        }
-        append(at, std::move(next));
-        if (rules_.syncs) sync(at);
-    }
-    if (!rules_.drains) return true;
-    if (has_old_operations(at, reap.phase_begun)) return false;
-    bool arrived = true;
-    for (size_t thread = 0; thread < kThreads; ++thread)
-        for (size_t to = 0; to < machines_.size(); ++to) {
-            if (to == at || reap.arrived.contains({at, thread, to})) continue;
-            arrived = false;
-            if (!machines_[to].serves) continue;
-            auto& messages = link(at, thread, to).messages;
-            if (std::ranges::find(messages, reap.number, &Message::marker) == messages.end())
-                messages.push_back({.marker = reap.number});
-        }
-    return arrived;
-}
-
 void ReapingModel::drop(Reap& reap, size_t at) {
-    machines_[at].guards[reap.key] = {};
     Directory next = machines_[at].now();
     Copy& copy = next.copies[reap.key];
-    if (!copy.cell.empty()) {
-        if (view_of(copy.cell).digest() != view_of(reap.tombstone.cell).digest()) return;
-        gone_ |= reap.tombstone.known;
-        ++reaped_;
-        copy = {};
-    }
-    next.reaped = std::max(next.reaped, view_of(reap.tombstone.cell).newest());
+    if (copy.cell.empty() || !has_tombstone(reap, at)) return;
+    gone_ |= reap.tombstone.known;
+    ++reaped_;
+    copy = {};
     append(at, std::move(next));
 }
 
@@ -88,30 +76,28 @@ void ReapingModel::advance(Reap& reap, size_t at) {
     if (reap.phase == Phase::over || reap.done[at] || (!machine.serves && reap.phase != Phase::drop)) return;
     switch (reap.phase) {
         case Phase::confirm:
-            if (!confirm(reap, at)) reap.phase = Phase::over;
+            reap.done[at] = true;
+            if (!has_tombstone(reap, at)) reap.phase = Phase::over;
             break;
-        case Phase::drain:
-            reap.done[at] = drain(reap, at);
-            break;
-        case Phase::ask_again:
-            if (machine.actor != reap.runs[at].actor || !has_tombstone(reap, at))
+        case Phase::wait:
+            if ((rules_.minds_starts && reap.last_actor != last_actor_) ||
+                (rules_.minds_foreign && held_in_ >= reap.from))
                 reap.phase = Phase::over;
-            else
-                reap.done[at] = !rules_.drains || !has_old_operations(at, reap.phase_begun);
+            else if (reached_by_all() >= reap.until)
+                next_phase(reap);
             break;
         default:
             if (machine.serves) drop(reap, at);
             reap.done[at] = true;
     }
     if (reap.phase != Phase::over && std::ranges::all_of(reap.done, std::identity())) next_phase(reap);
-    if (reap.phase == Phase::over)
-        for (Machine& each : machines_) each.guards[reap.key] = {};
 }
 
 void ReapingModel::next_phase(Reap& reap) {
+    const Machine& by = machines_[reap.by];
+    if (reap.phase == Phase::confirm)
+        reap.until = std::max({by.now().reached, by.started_at + 3, round_zero_}) + 4;
     reap.phase = static_cast<Phase>(static_cast<int>(reap.phase) + 1);
-    if (reap.phase == Phase::ask_again && !rules_.asks_again) reap.phase = Phase::drop;
-    reap.phase_begun = ++events_;
     reap.done.assign(machines_.size(), false);
 }
 
@@ -125,6 +111,8 @@ bool ReapingModel::reap(size_t by, size_t key) {
         const auto state = std::pair(at->phase, at->done);
         for (size_t machine = 0; machine < machines_.size(); ++machine) advance(*at, machine);
         moves = state != std::pair(at->phase, at->done);
+        for (size_t machine = 0; machine < machines_.size() && at->phase == Phase::wait; ++machine)
+            moves |= go_round(machine);
     }
     return reaped_ > before;
 }
@@ -234,6 +222,9 @@ std::string ReapingModel::step() {
         default:
             // What is under way goes on.
             for (Reap& reap : reaps_) advance(reap, at);
+            // Rounds come in bursts, or none would ever overtake a copy.
+            for (size_t n = rng_.one_in(4) ? rng_.below(64) : 0; n > 0 && all_serve(); --n)
+                (void)go_round(rng_.below(machines_.size()));
             if (!operations_.empty()) {
                 const size_t which = rng_.below(operations_.size());
                 const Operation& operation = operations_[which];
@@ -259,7 +250,6 @@ std::string ReapingModel::step() {
 
 std::string ReapingModel::heal() {
     reaps_.clear();
-    for (Machine& machine : machines_) machine.guards = {};
     for (size_t at = 0; at < machines_.size(); ++at) (void)start(at);
     for (size_t at = 0; at < machines_.size(); ++at)
         if (!machines_[at].serves) replace(at);

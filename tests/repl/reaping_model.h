@@ -2,26 +2,19 @@
 // with threads, links, logs that lose what isn't synced, and copies of directories that somebody restores.
 // Each rule can be left out, to see which history breaks the rest (reaping_model_test.cc).
 //
-// A reap goes through all members four times:
-//   confirm    the member has this very tombstone, and syncs. Who isn't an owner may know nothing of the key;
-//              until the end it keeps the tombstone beside its store, so that an older copy finds it there
-//   drain      it notes, synced, how far everybody had synced. On each of its threads all operations begun
-//              before have ended, and a marker has come through each of its links
-//   ask again  it's the same run, which still has the tombstone; what came before the markers is in its store
-//   drop       the tombstone goes, and the shard's highest reaped stamp is noted, in one record
+// The rule is that of keyspace/reaping_rounds.h. Machines go through rounds in step: in each one the
+// operations begun before it end, and the log is synced. Messages bear their sender's round, and none is
+// taken from below the fence. A tombstone that all have confirmed goes four rounds later, unless a machine
+// has started anew or has held a copy that isn't its own.
 //
-// Who starts is judged by any other member before it appends anything: a directory without what was noted of
-// it is an older copy. It's replaced by an empty machine, and what it has is offered as a stranger's. Of a
-// stranger nobody takes a value that he doesn't know and that is older than the highest reaped stamp.
+// A directory below the fence is replaced by an empty machine, and what it has is offered as a stranger's.
 #pragma once
 
 #include <array>
 #include <bitset>
 #include <cstdint>
 #include <deque>
-#include <set>
 #include <string>
-#include <tuple>
 #include <vector>
 
 #include "base/rng.h"
@@ -30,13 +23,13 @@
 namespace torc {
 
 struct ReapingRules {
-    bool syncs = true;           // before a member confirms
-    bool guards = true;          // who knows nothing of the key keeps the tombstone until the end
-    bool drains = true;          // operations end, and markers come through, before anything goes
-    bool ends_old_links = true;  // a new link ends those that it replaces, with what they still hold
-    bool asks_again = true;      // after the markers
-    bool keeps_reaped_stamp = true;
-    bool judges_directories = true;
+    bool syncs = true;             // in each round
+    bool drains = true;            // a round waits for the operations begun before it
+    bool fences_links = true;      // a message from below the fence is dropped
+    bool fences_strangers = true;  // of one below it no unknown value is taken
+    bool fences_directories = true;
+    bool minds_foreign = true;  // a stand-in that has held a copy ends the reap
+    bool minds_starts = true;   // so does a new run
 };
 
 class ReapingModel {
@@ -68,7 +61,7 @@ class ReapingModel {
     void restore_directory(size_t machine);
     /// What a stand-in has goes when all owners have it.
     bool drop_foreign(size_t machine, size_t key = 0);
-    /// False: its directory is an older copy, or nobody is there to judge it.
+    /// False: its directory is an older copy.
     bool start(size_t machine);
     /// An empty machine takes its place; its directory is a stranger's from now on.
     void replace(size_t machine);
@@ -92,28 +85,24 @@ class ReapingModel {
     size_t reaped() const { return reaped_; }
 
   private:
+    static constexpr uint64_t kRoundsPerRing = 1'000'000;
     using Set = std::bitset<kMostWrites>;
     struct Copy {
         std::string cell = {};
         Set known = {};
     };
-    struct Run {
-        ActorId actor = 0;
-        uint64_t lsn = 0;  // where it began; of a confirmation: up to where it was synced
-    };
     struct Directory {
         std::array<Copy, kKeys> copies = {};
-        Stamp reaped = 0;
-        std::vector<Run> runs = {};       // a file of its own, synced at each start
-        std::vector<Run> confirmed = {};  // of each machine
-        uint64_t lsn = 0;
+        uint64_t reached = 0, fence = 0;  // a file of their own
     };
     struct Machine {
         ActorId actor = 0;
         bool serves = false;
         std::vector<Directory> log = {};  // the first is synced, the last is what the process sees
         std::vector<Directory> copied = {};
-        std::array<Copy, kKeys> guards = {};
+        uint64_t fence = 0, started_at = 0;
+        uint64_t under_way = 0, begun = 0;  // a round, and the event that began it
+        bool held_foreign = false;          // since its last round
         Directory& now() { return log.back(); }
         const Directory& now() const { return log.back(); }
     };
@@ -127,24 +116,21 @@ class ReapingModel {
     struct Message {
         size_t key = 0;
         Copy copy = {};
-        uint64_t marker = 0;  // of the reap with this number; 0: a copy
+        uint64_t round = 0;
     };
     struct Link {
         size_t from = 0, thread = 0, to = 0;
-        ActorId run = 0;
         bool replaced = false;  // the receiver may still work through what it has received
         std::deque<Message> messages = {};
     };
-    enum class Phase : uint8_t { confirm, drain, ask_again, drop, over };
+    enum class Phase : uint8_t { confirm, wait, drop, over };
     struct Reap {
-        uint64_t number = 0;
-        size_t key = 0;
+        size_t by = 0, key = 0;
         Copy tombstone = {};
         Phase phase = Phase::confirm;
-        uint64_t phase_begun = 0;
-        std::vector<Run> runs = {};
+        uint64_t from = 0, until = 0;  // rounds
+        ActorId last_actor = 0;
         std::vector<bool> done = {};
-        std::set<std::tuple<size_t, size_t, size_t>> arrived = {};  // markers: from, thread, to
     };
 
     bool owns(size_t machine) const { return machine < owners_; }
@@ -159,13 +145,13 @@ class ReapingModel {
     static void break_link(Link& link, size_t received);
     void stop(size_t machine);
     bool is_older_copy(size_t machine) const;
-    bool has_unknown_older(size_t owner, size_t key, const Copy& copy) const;
+    bool has_unknown(size_t owner, size_t key, const Copy& copy) const;
     void begin_reap(size_t by, size_t key);
     bool has_old_operations(size_t machine, uint64_t before) const;
     bool has_tombstone(const Reap& reap, size_t machine) const;
     void advance(Reap& reap, size_t machine);
-    bool confirm(Reap& reap, size_t machine);
-    bool drain(Reap& reap, size_t machine);
+    uint64_t reached_by_all() const;
+    bool go_round(size_t machine);
     void drop(Reap& reap, size_t machine);
     void next_phase(Reap& reap);
     void note_acknowledged();
@@ -176,6 +162,8 @@ class ReapingModel {
     const size_t owners_;
     Rng rng_;
     uint64_t events_ = 1;
+    uint64_t round_zero_ = kRoundsPerRing;  // of the ring
+    uint64_t held_in_ = 0;                  // the last round in which a machine has held a foreign copy
     Stamp clock_ = 1000;
     ActorId last_actor_ = 0;
     std::vector<Machine> machines_;

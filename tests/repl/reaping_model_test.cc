@@ -19,28 +19,20 @@ void expect_needed(bool ReapingRules::* part, const History& history) {
     EXPECT_NE(history(rules), "(nil)") << "the model must see what this part is for";
 }
 
-void receive_markers(ReapingModel& model) {
-    for (size_t from = 0; from < 3; ++from)
-        for (size_t to = 0; to < 3; ++to)
-            for (size_t thread = 0; thread < ReapingModel::kThreads; ++thread)
-                model.receive(from, thread, to);
-}
-
 /// Until there's nothing more to wait for.
 void reap(ReapingModel& model) {
     for (int i = 0; i < 5 && !model.reap(kA); ++i) model.deliver_all();
 }
 
-TEST(ReapingModel, ALateCopyFindsTheTombstone) {
+TEST(ReapingModel, AnOperationThatHoldsAnOlderCopyIsWaitedFor) {
     expect_needed(&ReapingRules::drains, [](const ReapingRules& rules) {
         ReapingModel model(rules, 3, 3);
         model.set(kA);
         const size_t write = model.begin(kA, 1);
-        model.send(write, kC);  // this thread's link is slow
-        model.exchange();
         model.del(kA);
         model.exchange();
         (void)model.reap(kA);
+        model.send(write, kC);
         model.end(write);
         reap(model);
         model.deliver_all();
@@ -48,39 +40,33 @@ TEST(ReapingModel, ALateCopyFindsTheTombstone) {
     });
 }
 
-TEST(ReapingModel, ACopyOnALinkThatWasReplacedIsNeverRead) {
-    expect_needed(&ReapingRules::ends_old_links, [](const ReapingRules& rules) {
-        ReapingModel model(rules, 3, 3);
-        model.set(kA);
-        const size_t write = model.begin(kA, 1);
-        model.send(write, kC);
-        model.end(write);
-        model.break_link(kA, 1, kC);
-        model.exchange();
-        model.del(kA);
-        model.exchange();
-        (void)model.reap(kA);
-        receive_markers(model);
-        reap(model);
-        model.deliver_all();
-        return model.shows(kC);
-    });
+TEST(ReapingModel, ALateCopyIsNeverRead) {
+    for (const bool link_is_replaced : {false, true})
+        expect_needed(&ReapingRules::fences_links, [=](const ReapingRules& rules) {
+            ReapingModel model(rules, 3, 3);
+            model.set(kA);
+            const size_t write = model.begin(kA, 1);
+            model.send(write, kC);  // this thread's link is slow
+            model.end(write);
+            if (link_is_replaced) model.break_link(kA, 1, kC);
+            model.del(kA);
+            model.exchange();
+            EXPECT_TRUE(model.reap(kA));
+            model.deliver_all();
+            return model.shows(kC);
+        });
 }
 
 TEST(ReapingModel, ACopyThatWaitsForALockIsJoinedBeforeTheTombstoneGoes) {
-    expect_needed(&ReapingRules::asks_again, [](const ReapingRules& rules) {
+    expect_needed(&ReapingRules::drains, [](const ReapingRules& rules) {
         ReapingModel model(rules, 3, 3);
         model.set(kA);
         const size_t write = model.begin(kA, 1);
-        model.exchange();
-        model.del(kA);
-        model.exchange();
-        (void)model.reap(kA);
         model.send(write, kC);
         model.end(write);
-        (void)model.reap(kA);
         model.receive(kA, 1, kC);
-        receive_markers(model);
+        model.del(kA);
+        model.exchange();
         reap(model);
         model.deliver_all();
         return model.shows(kC);
@@ -88,32 +74,45 @@ TEST(ReapingModel, ACopyThatWaitsForALockIsJoinedBeforeTheTombstoneGoes) {
 }
 
 TEST(ReapingModel, AStandInHandsNothingOnThatItGotMeanwhile) {
-    expect_needed(&ReapingRules::guards, [](const ReapingRules& rules) {
+    expect_needed(&ReapingRules::minds_foreign, [](const ReapingRules& rules) {
         ReapingModel model(rules, 4, 3);
         model.set(kA);
         const size_t write = model.begin(kA, 0);
-        model.exchange();
         model.del(kA);
         model.exchange();
         (void)model.reap(kA);  // D knows nothing of the key
         model.send(write, kD);
         model.end(write);
-        model.receive(kA, 0, kD);
         model.deliver_all();
-        const size_t hand_over = model.begin(kD, 1);
-        (void)model.reap(kA);
-        model.deliver_all();
-        model.send(hand_over, kC);  // a slow link
-        model.end(hand_over);
-        (void)model.drop_foreign(kD);
         reap(model);
-        model.deliver_all();
+        model.exchange();
         return model.shows(kC);
     });
 }
 
+TEST(ReapingModel, WhoStartsAnewConfirmsAnew) {
+    expect_needed(&ReapingRules::minds_starts, [](const ReapingRules& rules) {
+        ReapingModel model(rules, 3, 3);
+        model.set(kA);
+        model.exchange();
+        model.del(kA);
+        const size_t deletion = model.begin(kA, 0);
+        model.send(deletion, kB);
+        model.send(deletion, kC);
+        model.end(deletion);
+        model.deliver_all();
+        (void)model.begin(kC, 0);  // holds up its round, and so its sync
+        (void)model.reap(kA);
+        model.lose_power(kC);
+        EXPECT_TRUE(model.start(kC));
+        reap(model);
+        model.exchange();
+        return model.shows(kA);
+    });
+}
+
 TEST(ReapingModel, AStrangerBringsNothingBack) {
-    expect_needed(&ReapingRules::keeps_reaped_stamp, [](const ReapingRules& rules) {
+    expect_needed(&ReapingRules::fences_strangers, [](const ReapingRules& rules) {
         ReapingModel model(rules, 3, 3);
         model.set(kA);
         model.exchange();
@@ -127,7 +126,7 @@ TEST(ReapingModel, AStrangerBringsNothingBack) {
 }
 
 TEST(ReapingModel, AnOlderCopyOfADirectoryIsAStrangers) {
-    expect_needed(&ReapingRules::judges_directories, [](const ReapingRules& rules) {
+    expect_needed(&ReapingRules::fences_directories, [](const ReapingRules& rules) {
         ReapingModel model(rules, 3, 3);
         model.set(kA);
         model.exchange();
@@ -200,8 +199,9 @@ TEST(ReapingModel, NoRandomHistoryBringsAnythingBackOrLosesIt) {
 TEST(ReapingModel, RandomHistoriesFindWhatAMissingPartBreaks) {
     EXPECT_NE(search({.syncs = false}, kSeeds), "");
     EXPECT_NE(search({.drains = false}, kSeeds), "");
-    EXPECT_NE(search({.keeps_reaped_stamp = false}, kSeeds), "");
-    EXPECT_NE(search({.judges_directories = false}, kSeeds), "");
+    EXPECT_NE(search({.fences_links = false}, kSeeds), "");
+    EXPECT_NE(search({.fences_strangers = false}, kSeeds), "");
+    EXPECT_NE(search({.fences_directories = false}, kSeeds), "");
 }
 
 }  // namespace
