@@ -178,6 +178,21 @@ void append_message(std::string& frame, const ChangedMessage& message) {
     for (const std::string_view key : message.keys) append_string(frame, key);
 }
 
+void append_message(std::string& frame, const RoundMessage& message) {
+    const MessageScope scope(frame, BusKind::round);
+    append_le<uint64_t>(frame, message.reached);
+    append_le<uint64_t>(frame, message.fence);
+}
+
+void append_message(std::string& frame, const ProgressMessage& message) {
+    const MessageScope scope(frame, BusKind::progress);
+    append_le<uint64_t>(frame, message.actor);
+    append_le<uint64_t>(frame, message.reached);
+    append_le<uint64_t>(frame, message.wanted);
+    append_u8(frame, message.takes_part ? 1 : 0);
+    frame += shard_set_bytes(message.foreign);
+}
+
 void append_message(std::string& frame, const ReadMessage& message) {
     const MessageScope scope(frame, BusKind::read);
     append_le<uint64_t>(frame, message.op);
@@ -261,7 +276,7 @@ std::optional<BusFrameReader::Message> BusFrameReader::next() {
     const bool whole = rest_.size() >= kMessageHead;
     const uint64_t length = whole ? load_le<uint32_t>(rest_.data() + 1) : 0;
     if (!whole || length > rest_.size() - kMessageHead || kind < 1 ||
-        kind > static_cast<uint8_t>(BusKind::changed)) {
+        kind > static_cast<uint8_t>(BusKind::progress)) {
         valid_ = false;
         return std::nullopt;
     }
@@ -463,6 +478,23 @@ std::optional<TellingMessage> decode_telling(std::string_view body) {
     WireReader reader(body);
     const TellingMessage message{reader.u64()};
     if (!reader.finished()) return std::nullopt;
+    return message;
+}
+
+std::optional<RoundMessage> decode_round(std::string_view body) {
+    WireReader reader(body);
+    const RoundMessage message{reader.u64(), reader.u64()};
+    if (!reader.finished()) return std::nullopt;
+    return message;
+}
+
+std::optional<ProgressMessage> decode_progress(std::string_view body) {
+    WireReader reader(body);
+    ProgressMessage message{reader.u64(), reader.u64(), reader.u64()};
+    const uint8_t takes_part = reader.u8();
+    message.takes_part = takes_part == 1;
+    message.foreign = shard_set_of(reader.raw(kShardSetBytes));
+    if (!reader.finished() || takes_part > 1) return std::nullopt;
     return message;
 }
 

@@ -18,6 +18,7 @@
 
 #include "base/coding.h"
 #include "cluster/ring.h"
+#include "cluster/shard_set.h"
 #include "cluster/wire.h"
 #include "bus/packed_commands.h"
 
@@ -45,6 +46,8 @@ enum class BusKind : uint8_t {
     tracking = 19,   // keyspace/tracking_peers.h, as the next two  -> telling
     telling = 20,
     changed = 21,
+    round = 22,  // keyspace/reaping_rounds.h, as the next
+    progress = 23,
 };
 
 /// How an operation ended at the peer.
@@ -210,6 +213,21 @@ struct ChangedMessage {
     std::vector<std::string_view> keys;
 };
 
+/// First in each frame of a node that knows of early reaping. Version 8, as the next.
+struct RoundMessage {
+    uint64_t reached = 0;  // by the sender, when it began the frame
+    uint64_t fence = 0;
+    static constexpr uint16_t kSince = 8;
+};
+struct ProgressMessage {
+    uint64_t actor = 0;
+    uint64_t reached = 0;
+    uint64_t wanted = 0;  // tombstones wait for this round; always one of the sender's ring
+    bool takes_part = false;
+    ShardSet foreign = {};  // of these it has held cells that aren't its own, in its last two rounds
+    friend bool operator==(const ProgressMessage&, const ProgressMessage&) = default;
+};
+
 /// Cells may hold collections from this version on.
 inline constexpr uint16_t kCollectionsSince = 7;
 
@@ -257,6 +275,8 @@ void append_message(std::string& frame, const FunctionsMessage& message);
 void append_message(std::string& frame, const TrackingMessage& message);
 void append_message(std::string& frame, const TellingMessage& message);
 void append_message(std::string& frame, const ChangedMessage& message);
+void append_message(std::string& frame, const RoundMessage& message);
+void append_message(std::string& frame, const ProgressMessage& message);
 
 /// Walks a frame.
 class BusFrameReader {
@@ -297,6 +317,8 @@ std::optional<DoubtMessage> decode_doubt(std::string_view body);
 std::optional<TrackingMessage> decode_tracking(std::string_view body);
 std::optional<TellingMessage> decode_telling(std::string_view body);
 std::optional<ChangedMessage> decode_changed(std::string_view body);
+std::optional<RoundMessage> decode_round(std::string_view body);
+std::optional<ProgressMessage> decode_progress(std::string_view body);
 std::optional<PublishMessage> decode_publish(std::string_view body);
 
 /// The first key that a merge, a read or a forwarded command of the usual shape speaks of, for prefetching: a

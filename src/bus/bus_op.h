@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 
 #include "cluster/node_id.h"
 #include "bus/bus_message.h"
@@ -23,9 +24,12 @@ class BusOp {
     /// Now and then while it waits, for hedging.
     virtual bool on_tick(int64_t /*now_ms*/) { return false; }
     virtual bool on_deadline() { return true; }
+    /// Rounds of early reaping wait for such an op, so it has to end by its deadline.
+    virtual bool may_hold_cells() const { return true; }
 
     uint64_t number = 0;
     int64_t deadline_ms = 0;  // monotonic: then on_deadline() comes, once
+    std::shared_ptr<void> mark;  // Coordinator::mark_work()
 };
 
 }  // namespace torc

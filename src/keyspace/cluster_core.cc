@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "keyspace/reaping_rounds.h"
+
 namespace torc {
 
 const Peer* Topology::peer(NodeId id) const {
@@ -21,10 +23,19 @@ bool Topology::everybody_is_up(NodeId self) const {
 }
 
 ClusterCore::ClusterCore(NodeId self_id, ActorId actor_id, std::string own_datacenter)
-    : self(self_id), actor(actor_id), datacenter(std::move(own_datacenter)) {
+    : self(self_id),
+      actor(actor_id),
+      datacenter(std::move(own_datacenter)),
+      rounds(std::make_unique<ReapingRounds>(self_id, actor_id)) {
     auto none = std::make_shared<Topology>();
     none->ring = std::make_shared<const RingTable>(RingState{});
     topology_ = std::move(none);
+}
+
+ClusterCore::~ClusterCore() = default;
+
+bool ClusterCore::is_empty() const {
+    return std::ranges::all_of(cells, [](const ShardCells& shard) { return shard.bytes.load() == 0; });
 }
 
 std::shared_ptr<const Topology> ClusterCore::topology() const {
@@ -33,6 +44,7 @@ std::shared_ptr<const Topology> ClusterCore::topology() const {
 }
 
 void ClusterCore::publish(std::shared_ptr<Topology> topology) {
+    rounds->see(topology->ring->state(), is_empty());
     std::lock_guard guard(mutex_);
     topology->version = topology_->version + 1;
     const uint64_t version = topology->version;

@@ -31,6 +31,8 @@
 
 namespace torc {
 
+class ReapingRounds;
+
 /// Another node, as workers need to know it.
 struct Peer {
     NodeId id = 0;
@@ -107,6 +109,7 @@ struct ShardDues {
 class ClusterCore {
   public:
     ClusterCore(NodeId self, ActorId actor, std::string datacenter);
+    ~ClusterCore();
 
     const NodeId self;
     const ActorId actor;
@@ -129,6 +132,10 @@ class ClusterCore {
     DoubtedNodes doubted;
     ChangedKeys changed_keys;
     TrackingPeers tracking_peers{changed_keys};
+    const std::unique_ptr<ReapingRounds> rounds;
+
+    /// Has this node no cell at all?
+    bool is_empty() const;
 
     // ---- topology
     std::shared_ptr<const Topology> topology() const;

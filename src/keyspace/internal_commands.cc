@@ -1,5 +1,6 @@
 #include "keyspace/internal_commands.h"
 
+#include <algorithm>
 #include <charconv>
 #include <vector>
 
@@ -56,10 +57,17 @@ void patch(Call& call) {
         (void)cells_of(call).merge(change->key, change->cell);
 }
 
+bool has_seen_all(std::string_view local, const CellView& incoming) {
+    if (local.empty()) return false;
+    const Context seen = CellView::of_valid(local).context();
+    return std::ranges::all_of(incoming.context().entries, [&](const Dot& dot) { return seen.covers(dot); });
+}
+
 /// May the key have been deleted, and the tombstone reaped, since this was written?
 bool may_be_deleted(Call& call, std::string_view key, std::string_view cell) {
     const int64_t horizon_ms = call.node.config().live.tombstone_horizon_seconds.load() * 1000;
     const auto view = CellView::parse(cell);
+    if (&call.spec == &kFencedOfferCommand) return view->exists() && !has_seen_all(cells_of(call).cell(key), *view);
     return view->exists() && stamp_ms(view->newest()) < call.now_ms - horizon_ms &&
            cells_of(call).cell(key).empty();
 }
@@ -179,6 +187,7 @@ constexpr CommandSpec kJoinCommand{"join", -3, kWrite | kQuiet, 0, kPairs, merge
 constexpr CommandSpec kHealCommand{"heal", -3, kWrite | kQuiet, 0, kMerges, merge};
 constexpr CommandSpec kOfferCommand{"offer", -3, kWrite | kDenyOom | kQuiet, 0, kMerges, offer};
 constexpr CommandSpec kOfferAnywayCommand{"offer", -3, kWrite | kQuiet, 0, kMerges, offer};
+constexpr CommandSpec kFencedOfferCommand{"offer", -3, kWrite | kQuiet, 0, kMerges, offer};
 constexpr CommandSpec kDigestCommand{"digest", -2, kReadonly | kQuiet, 0, kReads, digest};
 constexpr CommandSpec kCellsCommand{"cells", -2, kReadonly | kQuiet, 0, kReads, cells};
 constexpr CommandSpec kFlushShardCommand{"flushshard", 2, kWrite | kLocksScan | kQuiet, 0, {}, flush_shard};

@@ -35,6 +35,9 @@ extern const CommandSpec kHealCommand;
 extern const CommandSpec kOfferCommand;
 /// The same, whatever memory there is.
 extern const CommandSpec kOfferAnywayCommand;
+/// The same from below the fence (reaping_rounds.h): no write is taken that isn't known here, of whatever
+/// age, unless the cell is a tombstone.
+extern const CommandSpec kFencedOfferCommand;
 /// digest key [key ...]: '+' and 8 bytes over all the keys' cells, in order.
 extern const CommandSpec kDigestCommand;
 /// cells key [key ...]: '+' and the cells that are there, as append_change() writes them.

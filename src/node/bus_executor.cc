@@ -71,6 +71,11 @@ void BusExecutor::run_transaction(const std::vector<std::vector<std::string_view
         }
 }
 
+void BusExecutor::keep_until_answered(const std::shared_ptr<void>& mark) {
+    marked_ = queue_.size() + sinks_.size();
+    mark_ = marked_ == 0 ? nullptr : mark;
+}
+
 size_t BusExecutor::bytes_of(const Request& request) {
     size_t bytes = sizeof request;
     for (const std::string& word : request.words) bytes += word.size() + sizeof word;
@@ -157,6 +162,7 @@ void BusExecutor::send() {
         boundaries_.pop_front();
         const Sink sink = std::move(sinks_.front());
         sinks_.pop_front();
+        if (marked_ != 0 && --marked_ == 0) mark_ = nullptr;
         sink(client_->output.view().substr(0, size - ClientCore::kReplyEnd));
         client_->output.consume(size);
         client_->output_begin += size;

@@ -47,6 +47,8 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     void run_transaction(const std::vector<std::vector<std::string_view>>& commands, const Settings& settings,
                          Sink sink);
     bool idle() const { return queue_.empty() && sinks_.empty(); }
+    /// Keeps `mark`, in place of any other, until the commands that it was given so far are answered.
+    void keep_until_answered(const std::shared_ptr<void>& mark);
     /// Of commands that haven't begun.
     size_t waiting_bytes() const { return waiting_bytes_; }
     ClientCore& client() { return *client_; }
@@ -76,6 +78,8 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     size_t waiting_bytes_ = 0;         // in it
     std::deque<Sink> sinks_;           // of commands that have begun
     std::deque<uint64_t> boundaries_;  // behind the ends of their replies
+    std::shared_ptr<void> mark_;
+    size_t marked_ = 0;  // commands that it is kept for
 };
 
 }  // namespace torc

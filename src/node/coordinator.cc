@@ -13,9 +13,9 @@
 #include "node/errand_op.h"
 #include "node/key_waits.h"
 #include "keyspace/internal_commands.h"
+#include "keyspace/reaping_rounds.h"
 #include "node/node_core.h"
 #include "node/read_group.h"
-#include "node/sync_op.h"
 #include "node/worker_core.h"
 #include "node/write_group.h"
 
@@ -25,8 +25,6 @@ namespace {
 /// A link with so much unsent is as good as broken.
 constexpr size_t kMostQueued = 64u << 20;
 constexpr size_t kFrameSoftLimit = 1u << 20;
-/// A replica's disk may be slow; when its link breaks it's over at once.
-constexpr int64_t kSyncTimeoutMs = 60'000;
 /// Of a frame, looked at before the first is served.
 constexpr size_t kMessagesAhead = 64;
 /// A stand-in hears by gossip that the preferred coordinator is settled again; until then both decide.
@@ -162,6 +160,7 @@ void Coordinator::end_turn() {
             executor.run_transaction(commands, task.settings, std::move(task.sink));
         else
             executor.run(task.spec, commands.front(), task.settings, std::move(task.sink));
+        if (task.mark != nullptr) executor.keep_until_answered(task.mark);
     }
     if (!deferred_.empty()) worker_.host.post([] {});
 }
@@ -212,6 +211,7 @@ std::string* Coordinator::frame_of(Link& link) {
     if (link.open.empty()) {
         const RingState& ring = topology_->ring->state();
         append_frame_head(link.open, {ring.cluster_id, ring.epoch});
+        tell_round(link);
         open_links_.push_back(link.number);
     }
     return &link.open;
@@ -414,11 +414,13 @@ void Coordinator::on_frame(BusLink& link, std::string_view payload) {
     Link& from = *at->second;
     if (ours && reader.head().epoch > topology_->ring->epoch())
         cluster_.hear_epoch(reader.head().cluster_id, reader.head().epoch);
+    if (ours) judge_frame(from, reader);
     while (good && ours) {
         arrived_.clear();
         while (arrived_.size() < kMessagesAhead) {
             const auto message = reader.next();
             if (!message) break;
+            if (from.is_fenced && !passes_fence(from, reader.head(), message->kind)) continue;
             arrived_.push_back({*message, {}});
         }
         if (arrived_.empty()) break;
@@ -522,6 +524,13 @@ void Coordinator::on_message(Link& link, const BusFrameHead& head, const Arrived
         case BusKind::changed:
             good = hear_shared(link, message);
             return;
+        case BusKind::round:
+            good = false;  // malformed, or not the first: see judge_frame()
+            return;
+        case BusKind::progress: {
+            const auto progress = decode_progress(message.body);
+            return request(progress, [&] { cluster_.rounds->hear(link.peer, *progress); });
+        }
         case BusKind::session_end: {
             const auto end = decode_session_end(message.body);
             return request(end, [&] {
@@ -544,29 +553,6 @@ const Peer* Coordinator::knows_strings_only() const {
 uint16_t Coordinator::link_version(NodeId to) const {
     const auto link = dialled_.find(to);
     return link == dialled_.end() ? 0 : link->second->link->version();
-}
-
-void Coordinator::ask_synced(const WriteAcks& writes) {
-    boost::container::small_vector<std::pair<uint64_t, SyncOp::Writes>, 3> asks;  // by link
-    writes.for_each([&](const WriteAcks::Acks& acks) {
-        if (acks == nullptr) return;
-        for (ReplicaAcks::Replica& replica : acks->replicas) {
-            const auto link = dialled_.find(replica.node);
-            // Another link may lead to another run of that node, which needn't have the write.
-            if (replica.asked || link == dialled_.end() || link->second->number != replica.link ||
-                link->second->link->version() < SyncMessage::kSince)
-                continue;
-            replica.asked = true;
-            auto ask = std::ranges::find(asks, replica.link, &std::pair<uint64_t, SyncOp::Writes>::first);
-            if (ask == asks.end()) ask = asks.insert(asks.end(), {replica.link, {}});
-            ask->second.push_back(acks);
-        }
-    });
-    for (auto& [link, acks] : asks) {
-        const NodeId node = links_by_number_.at(link)->peer;
-        SyncOp& op = add(std::make_unique<SyncOp>(node, std::move(acks)), kSyncTimeoutMs);
-        (void)send(node, SyncMessage{op.number});
-    }
 }
 
 void Coordinator::forget(ClientCore& client) {

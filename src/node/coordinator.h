@@ -174,6 +174,9 @@ class Coordinator final : public BusUser {
     /// Lets the op do something, and removes it when that returns true.
     void step(uint64_t op, const std::function<bool(BusOp&)>& what);
     bool has(uint64_t op) const { return ops_.find(op) != nullptr; }
+    /// Expires when all that may hold cells on this thread now has ended: ops, what peers have asked for, and the
+    /// node's own commands. Not to be called again before.
+    std::weak_ptr<void> mark_work();
     /// How often a loop of this node stood still, or it was held for down: an op that began before is old.
     uint64_t pauses() const;
     /// The latter alone: what was decided before may have been decided otherwise, and isn't acknowledged.
@@ -293,6 +296,10 @@ class Coordinator final : public BusUser {
     void serve_question(Link& link, const QuestionMessage& message);
     void on_sending(Link& link, const SendingMessage& message);
     void tell_doubts();
+    // coordinator_fence.cc
+    void tell_round(Link& link);
+    void judge_frame(Link& link, BusFrameReader& reader);
+    bool passes_fence(const Link& link, const BusFrameHead& head, BusKind kind) const;
     // coordinator_shares.cc
     template <class Message>
     void tell_all(const Message& message);
@@ -433,6 +440,7 @@ class Coordinator final : public BusUser {
         BusExecutor::Sink sink;
         uint64_t session = 0;                          // those of one run in order; 0: in any
         std::shared_ptr<ReplyQueue> origin = nullptr;  // of the connection it came by; null: none's
+        std::shared_ptr<void> mark = nullptr;          // mark_work()
     };
     void defer(Deferred task);
     std::deque<Deferred> deferred_;

@@ -37,6 +37,7 @@ struct Coordinator::Link {
     // Is the peer doubted? By these versions of what is known.
     uint64_t doubts_seen = UINT64_MAX, topology_seen = 0;
     bool is_doubted = false;
+    bool is_fenced = false;  // the frame that is being served (coordinator_fence.cc)
     std::unique_ptr<BusExecutor> executors[kExecutorsPerLink];
     std::unordered_map<uint64_t, Session> sessions;  // of forwards, by the connection's number there
 };

@@ -11,6 +11,7 @@
 #include "node/coordinator.h"
 #include "node/coordinator_link.h"
 #include "keyspace/internal_commands.h"
+#include "keyspace/reaping_rounds.h"
 #include "node/node_core.h"
 #include "node/shard_sync.h"
 #include "node/spec_cache.h"
@@ -82,6 +83,7 @@ void Coordinator::serve_merge(Link& link, const BusFrameHead& head, const MergeM
     const RingTable& ring = *topology_->ring;
     // Ours to keep, now or once the ring's move is finished.
     const bool ours = plan(shard, copies_of(message.changes)).self >= 0;
+    if (link.is_fenced && (!ours || message.reason != MergeReason::repair)) return answer(BusStatus::refused);
     const BusStatus verdict_before = verdict(link, head.epoch, message.reason);
     if (verdict_before == BusStatus::elsewhere) {
         // Its sender counts by a ring that's over: what it says is joined, but is no acknowledgement.
@@ -115,6 +117,7 @@ void Coordinator::serve_merge(Link& link, const BusFrameHead& head, const MergeM
             return answer(BusStatus::refused);
         }
     }
+    if (link.is_fenced) return executor.run(&kFencedOfferCommand, words, {}, offer_sink(link.number, message.op));
     const bool limited = may_want_memory(message.changes);
     if (offered)
         return executor.run(limited ? &kOfferCommand : &kOfferAnywayCommand, words, {},
@@ -163,6 +166,8 @@ void Coordinator::serve_read(Link& link, const ReadMessage& message, const KeyRe
         append_message(*frame, out);
     };
     if (message.keys.empty()) return answer("-ERR no keys");
+    if (cluster_.rounds->in_use() && !link.is_fenced && !topology_->ring->is_member(link.peer))
+        cluster_.rounds->wait_for_leaver();  // each batch of a hand-off begins with a read
     const KeyRef first = key_ref(message.keys.front(), ahead);
     if (!message.cells && digest_directly(link, first, message)) return;
     std::vector<std::string_view> words = {message.cells ? "cells" : "digest"};

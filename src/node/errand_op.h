@@ -18,6 +18,7 @@ class ErrandOp final : public BusOp {
     bool on_peer_lost(NodeId peer) override;
     bool on_tick(int64_t now_ms) override;
     bool on_deadline() override;
+    bool may_hold_cells() const override { return false; }
 
   private:
     void try_later(int64_t at_ms);

@@ -20,6 +20,7 @@
 #include "node/node_core.h"
 #include "node/node_faces.h"
 #include "node/redis_files.h"
+#include "node/round_file.h"
 #include "node/shared_functions.h"
 #include "node/worker_core.h"
 #include "repl/cell.h"
@@ -247,6 +248,13 @@ Result<void> NodeCore::open_cluster() {
     if (const auto policies = cluster->key_policies())
         cluster->placement.set(policies->replication_factors());
     config.on_change("key-policy", [this] { return apply_key_policies(); });
+    round_file = std::make_unique<RoundFile>(*this);
+    const auto note_reaping = [this]() -> Result<void> {
+        cluster->rounds->take_part(config.text("early-reaping") == "yes");
+        return {};
+    };
+    config.on_change("early-reaping", note_reaping);
+    (void)note_reaping();
     tracking.is_on_cluster();
     shared_users = std::make_unique<SharedUsers>(users, clients, environment.disk, environment.clock, directory);
     if (auto opened = shared_users->open(); !opened) return opened;
@@ -367,6 +375,7 @@ Result<void> Node::load() {
             if (cells.error().kind == ErrorKind::refused) core_->forget_new_cluster();
             return fail(cells.error());
         }
+        if (auto opened = core_->round_file->open(); !opened) return opened;
         if (cells->adopted != 0) log_notice("{} keys became the cluster's", cells->adopted);
         if (cells->damaged != 0)
             log_warning("{} keys can't be read; other replicas' copies will replace them", cells->damaged);
@@ -432,6 +441,7 @@ bool NodeCore::free_pages() {
 int64_t Node::maintenance_step() {
     if (loading()) return kIdleWaitUs;
     core_->faces->backups().run_if_wanted();
+    if (core_->round_file != nullptr) core_->round_file->step();
     const bool freeing = core_->free_pages();
     if (!core_->store->log_enabled()) return freeing ? 0 : kIdleWaitUs;
     const bool sealing = core_->store->log().background_step();

@@ -44,6 +44,7 @@ namespace torc {
 struct WorkerCore;
 class ControlPlane;
 class NodeFaces;
+class RoundFile;
 class SharedFunctions;
 
 struct NodeCore {
@@ -123,6 +124,7 @@ struct NodeCore {
     std::unique_ptr<ControlPlane> control;
     std::unique_ptr<SharedUsers> shared_users;
     std::unique_ptr<SharedFunctions> shared_functions;
+    std::unique_ptr<RoundFile> round_file;
 
     std::unique_ptr<StoreLiveIndex> live_index;  // after load(), as the next
     std::unique_ptr<Compaction> compaction;      // after load()

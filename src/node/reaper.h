@@ -4,6 +4,9 @@
 // up to say so, and no move may be under way. An owner that misses the word to drop it gives it back by
 // anti-entropy, and it's tried again.
 //
+// With `early-reaping` the members are asked after a second, and what they confirm waits for a few rounds in
+// place of the horizon (keyspace/reaping_rounds.h).
+//
 // Which tombstones are old enough, an index tells (keyspace/due_index.h): each is read when its time has
 // come, and nothing else is. Until then all that it takes in memory is its place in the indexes: the cells of
 // those that are a second old, or many, are left to the log.
@@ -18,6 +21,7 @@
 
 #include "node/cell_copy.h"
 #include "node/coordinator.h"
+#include "node/round_runner.h"
 
 namespace torc {
 
@@ -33,6 +37,14 @@ class Reaper {
     struct Key {
         std::string name;
         uint64_t digest = 0;
+        bool is_early = false;  // younger than the horizon
+    };
+    /// Tombstones that all members have, and that wait for their rounds.
+    struct Confirmed {
+        ShardId shard = 0;
+        std::vector<Key> keys;
+        ReapingRounds::Grace grace;
+        int64_t since_ms = 0;
     };
     /// Tombstones of a shard that are being read.
     struct Batch {
@@ -44,16 +56,24 @@ class Reaper {
     bool everybody_is_up() const;
     int64_t horizon_ms() const;
     void unload_fresh();
-    void take_due(ShardId shard);
+    bool take_due(ShardId shard, bool early);
     bool read_on(Batch& batch);
     void ask(ShardId shard, std::vector<Key> keys);
+    void await_rounds(ShardId shard, std::vector<Key> keys, ReapingRounds::Grace grace);
+    bool end_wait(const Confirmed& confirmed);
+    void reap(const std::vector<Key>& keys);
+    static size_t bytes_of(const std::vector<Key>& keys);
 
     Coordinator& coordinator_;
     ClusterCore& cluster_;
     CellCopy& copy_;
+    RoundRunner round_runner_;
     std::vector<Batch> reading_;
+    std::vector<Confirmed> confirmed_;
+    size_t confirmed_bytes_ = 0;
     std::vector<std::pair<ShardId, std::vector<Key>>> halves_;  // of what somebody didn't agree on
     unsigned next_shard_ = 0;
+    unsigned batches_of_shard_ = 0;  // in a row
     unsigned running_ = 0;
     int64_t unloaded_ms_ = 0;
 };

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "keyspace/internal_commands.h"
+#include "keyspace/reaping_rounds.h"
 #include "node/shard_sync.h"
 #include "node/worker_core.h"
 #include "repl/merkle.h"
@@ -136,6 +137,7 @@ class ShardSync::HandOffOp final : public BusOp {
         }
         ClusterCounters::add(sync_.cluster_.counters.hints_delivered, (words.size() - 1) / 2);
         if (words.size() == 1) return end(true);
+        sync_.cluster_.rounds->note_foreign(shard_);
         sync_.coordinator_.run_here(&kForgetCommand, std::move(words), {},
                                     [sync = &sync_, shard = shard_](std::string_view refusal) {
                                         // Refused, as while the log fails: the owners aren't asked again
@@ -182,8 +184,8 @@ void ShardSync::keep(ShardState& state, uint64_t entry) {
     if (!state.kept.insert(entry).second || cluster_.counters.hints_kept.fetch_add(1) != 0) return;
     log_warning(
         "This node is outside of the ring and holds keys that their owners have not heard of, older than "
-        "tombstone-horizon: they may have been deleted since. They stay here, and are given to nobody (INFO "
-        "cluster: hints_kept)");
+        "tombstone-horizon or than what early-reaping has forgotten: they may have been deleted since. They stay "
+        "here, and are given to nobody (INFO cluster: hints_kept)");
 }
 
 void ShardSync::hand_off_ended(ShardId shard, bool good) {

@@ -122,6 +122,10 @@ bool decode(const BusFrameReader::Message& message) {
             return decode_telling(message.body).has_value();
         case BusKind::changed:
             return decode_changed(message.body).has_value();
+        case BusKind::round:
+            return decode_round(message.body).has_value();
+        case BusKind::progress:
+            return decode_progress(message.body).has_value();
     }
     ADD_FAILURE() << "a kind that isn't one";
     return false;
@@ -156,6 +160,17 @@ TEST(BusMessage, AFrameCarriesItsHeadAndAllMessages) {
     EXPECT_TRUE(decoded.valid);
     EXPECT_EQ(decoded.good, 12);
     EXPECT_THAT(decoded.kinds, ElementsAre(1, 17, 2, 2, 3, 4, 5, 5, 6, 7, 8, 9));
+}
+
+TEST(BusMessage, RoundsComeBackAsTheyWere) {
+    const auto round = decode_round(body_of(RoundMessage{9, 7}));
+    ASSERT_TRUE(round);
+    EXPECT_EQ(round->reached, 9u);
+    EXPECT_EQ(round->fence, 7u);
+    const ProgressMessage progress{1, 2, 3, true, ShardSet().set(1000)};
+    EXPECT_EQ(decode_progress(body_of(progress)), progress);
+    EXPECT_FALSE(decode_progress(body_of(progress) + "x"));
+    EXPECT_FALSE(decode_round("short"));
 }
 
 TEST(BusMessage, EachComesBackAsItWas) {
@@ -356,7 +371,7 @@ TEST(BusMessage, ValuesOutOfRangeAreRefused) {
     read[8] = 3;
     EXPECT_FALSE(decode_read(read)) << "neither a digest nor cells";
     // Kinds.
-    for (const int kind : {0, 22, 255}) {
+    for (const int kind : {0, 24, 255}) {
         std::string frame;
         append_frame_head(frame, {});
         append_message(frame, SessionEnd{1});

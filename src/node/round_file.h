@@ -1,0 +1,43 @@
+// The file `cluster-reaping`: which round of early reaping this directory has reached, and how far its log
+// was synced then (keyspace/reaping_rounds.h; docs/FORMATS.md). A member whose directory turns out to be
+// behind stops here, and doesn't start on it again.
+//
+// Thread rule: open() by who loads the data, then step() on the thread for maintenance. Both block.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/repeated_warning.h"
+#include "base/result.h"
+#include "keyspace/reaping_rounds.h"
+
+namespace torc {
+
+struct NodeCore;
+
+inline constexpr std::string_view kRoundFileName = "cluster-reaping";
+
+class RoundFile {
+  public:
+    explicit RoundFile(NodeCore& node);
+
+    /// When the cells are loaded, and before the node talks to others. Refuses a directory that is behind.
+    Result<void> open();
+    /// Saves what the rounds want saved; what fails is tried again by the next call.
+    void step();
+
+  private:
+    Result<std::optional<RoundNotes>> load() const;
+    Result<void> save();
+    std::string remedy() const;
+
+    NodeCore& node_;
+    ReapingRounds& rounds_;
+    const std::string directory_;
+    RepeatedWarning trouble_;
+    bool is_outdated_ = true;  // what the file says of the log
+};
+
+}  // namespace torc
