@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "repl/cell.h"
 #include "repl/cell_codec.h"
 #include "repl/dot.h"
 
@@ -38,6 +39,7 @@ class CopyRecord {
     bool ever_logged(const Dot& dot) const { return logged_.covers(dot); }
     /// What the copy covers, or covered last.
     const Context& context() const { return context_; }
+    bool was_tombstone() const { return !bytes_.empty() && !CellView::of_valid(bytes_).exists(); }
     /// Every write of this process to the copy as it stands has a higher stamp and birth; 0: not known.
     Stamp absent_at() const { return absent_at_; }
 

@@ -31,6 +31,7 @@ void Nemesis::step() {
     next_us_ = now + between_us(200 * kMs, 3 * kSecond);
     // Now and then some rest, so that what needs a quiet moment happens too.
     if (rng_.one_in(8)) next_us_ += 4 * kSecond;
+    if (options_.early_reaping && step_reaping()) return;
     if (options_.only_deaths) return only_death();
     begin_fault();
 }
@@ -47,6 +48,7 @@ void Nemesis::tend() {
         end();
     }
     finish_drains();
+    if (options_.early_reaping) replace_who_is_behind();
     if (options_.changes_coordinators && !options_.only_deaths) change_coordinators();
     quiet_ = faults_.empty() && cluster_.is_quiet();
     if (quiet_) data_at_risk_ = flipped_;
@@ -379,6 +381,11 @@ void Nemesis::replace() {
         !draining_.empty() || !forgotten_.empty())
         return;
     const unsigned old = ring[rng_.below(ring.size())];
+    replace(old, ring);
+    if (options_.early_reaping) return_as_stranger(old);
+}
+
+void Nemesis::replace(unsigned old, const std::vector<unsigned>& ring) {
     data_at_risk_ = true;
     cluster_.say(fmt::format("machine {} is lost for good", old));
     SimMachine& dead = cluster_.machine(old);

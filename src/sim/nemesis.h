@@ -33,6 +33,7 @@ class Nemesis {
         unsigned datacenters = 1;  // with two there's no calm: each has its own coordinators
         bool guests = false;       // some pauses go by unnoticed
         bool changes_coordinators = false;  // from one to all, and back
+        bool early_reaping = false;         // the faults of nemesis_reaping.cc too
     };
     Nemesis(SimCluster& cluster, Workload& workload, const Options& options, uint64_t seed);
 
@@ -65,6 +66,7 @@ class Nemesis {
     void drain();
     void change_coordinators();
     void replace();
+    void replace(unsigned old, const std::vector<unsigned>& ring);
     void copy_directory();
     void restore_directory();
 
@@ -80,6 +82,11 @@ class Nemesis {
     void flip_bit();
     void cut_between_datacenters();
     void end_disk_fault(unsigned machine);
+
+    // ---- nemesis_reaping.cc
+    bool step_reaping();
+    void replace_who_is_behind();
+    void return_as_stranger(unsigned machine);
 
     void cut_off(const std::string& text, const Links& cuts, int64_t least_us, int64_t most_us);
     /// The worst of what holds after one more, or one less; 0: nothing.

@@ -7,6 +7,7 @@
 
 #include "bus/bus_message.h"
 #include "bus/patched_changes.h"
+#include "keyspace/reaping_rounds.h"
 #include "node/coordinator.h"
 #include "node/node_core.h"
 #include "node/worker_core.h"
@@ -142,6 +143,7 @@ void Observer::look(unsigned machine, Watched& key) {
     record.found(bytes, *cell, lsn);
     record.logged(always_sync_ ? store.log().synced_lsn() : store.log().written_lsn());
     check_births(key, record, *cell, machine);
+    check_stays_deleted(key, *cell, machine);
     note_cell(key, *cell, machine, true);
 }
 
@@ -485,6 +487,17 @@ void Observer::forget_reaped(Watched& key, unsigned machine) {
     if (std::ranges::find(owners, cluster.self) == owners.end()) return;
     const CopyRecord& gone = copy(key, machine);
     std::erase_if(key.acknowledged, [&](const Acknowledged& write) { return gone.ever_covered(write.dot); });
+    if (!cluster.rounds->in_use() || !gone.was_tombstone()) return;
+    key.reaped.join(gone.context());
+    key.fence = std::max(key.fence, cluster.rounds->fence());
+}
+
+void Observer::check_stays_deleted(const Watched& key, const Cell& cell, unsigned machine) {
+    if (cluster_.machine(machine).process->cluster().rounds->reached() < key.fence) return;
+    for (const Sibling& value : cell.siblings)
+        if (!value.nil && key.reaped.covers(value.dot))
+            fail(fmt::format("machine {} has {} of {}, which was deleted and reaped", machine, show(value.dot),
+                             key.name));
 }
 
 // ---- hand-over

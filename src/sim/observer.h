@@ -7,6 +7,7 @@
 //                     of the owners, by the ring of the node that decided (CORRECTNESS 13, 15)
 //   deadlines         a forward that came too late isn't run (CORRECTNESS 3)
 //   hand-over         a copy goes only when every owner has covered what was in it (CORRECTNESS 10)
+//   early reaping     what a reaped tombstone had covered is on no machine but one below the fence
 //   settling          who calls its copy of a shard settled covers each write that had been acknowledged, and
 //                     was held by a majority of the present owners, when it became unsettled (CORRECTNESS 2)
 //   deciding          who isn't the one to decide alone has asked other owners for the key before it writes
@@ -84,6 +85,8 @@ class Observer final : public SimWatcher {
         uint32_t settled = 0;                                        // machines whose copy of the shard is
         uint32_t trusted = 0;  // machines that decide by their copy alone
         std::map<unsigned, int64_t> asked;  // when a machine last asked others for it
+        Context reaped;                     // what its tombstones covered that were reaped early
+        uint64_t fence = 0;                 // when the last one was
     };
     struct Merge {  // that a machine was sent
         std::vector<std::pair<Watched*, std::vector<Dot>>> changes;
@@ -132,6 +135,7 @@ class Observer final : public SimWatcher {
     int64_t unasked_since(const Watched& key, const Dot& dot, unsigned machine);
     void check_decision(const Watched& key, const Value& value, const HistoryOp& op);
     void forget_reaped(Watched& key, unsigned machine);
+    void check_stays_deleted(const Watched& key, const Cell& cell, unsigned machine);
     void check_hand_over(Watched& key, unsigned machine);
     /// What the machine has of the key; empty: nothing.
     std::string cell_of(unsigned machine, const std::string& key);

@@ -100,6 +100,7 @@ Result<void> SimCluster::start(unsigned index) {
         directives.insert(directives.end(),
                           {"--key-policy", "c:", "replication-factor=2", "o:", "replication-factor=2"});
     if (options_.one_coordinator) directives.insert(directives.end(), {"--cluster-coordinators", "one"});
+    if (options_.early_reaping) directives.insert(directives.end(), {"--early-reaping", "yes"});
     if (options_.evicts) directives.insert(directives.end(), {"--maxmemory-policy", "volatile-lru"});
     SimProcess::Setting setting{
         .net = net,

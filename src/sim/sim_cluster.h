@@ -55,6 +55,7 @@ class SimCluster {
         /// That run commands, of each node. With several, links are dialled again as slowly as by the server.
         unsigned threads = 1;
         bool one_coordinator = false;  // of a ring in which every node holds everything
+        bool early_reaping = false;
     };
     explicit SimCluster(const Options& options);
     ~SimCluster();

@@ -25,6 +25,8 @@ constexpr size_t kMostSiblings = 40;
 class Extras {
   public:
     explicit Extras(const TrialOptions& options) : rng_(options.seed * 104729 + 7) {
+        early_reaping = options.early_reaping || (!options.plain && options.seed % 5 == 3);
+        workload.deletes_once = early_reaping;
         if (options.plain || rng_.one_in(4)) return;
         workload.once_clients = 1;
         more_faults = true;
@@ -42,6 +44,7 @@ class Extras {
     }
 
     Workload::Options workload;
+    bool early_reaping = false;
     bool more_faults = false;
     bool sloppy_quorum = true;
     unsigned datacenters = 1;
@@ -85,19 +88,20 @@ class Trial {
           extras_(options),
           always_sync_(rng_.one_in(2)),
           only_deaths_(options.faults && rng_.one_in(4)),
-          early_reaping_(rng_.one_in(3)),
-          cluster_({options.seed, always_sync_, early_reaping_ ? 3 : 86400, options.verbose,
+          short_horizon_(rng_.one_in(3) && !extras_.early_reaping),
+          cluster_({options.seed, always_sync_, short_horizon_ ? 3 : 86400, options.verbose,
                     extras_.datacenters, extras_.sloppy_quorum, extras_.little_memory, extras_.fewer_copies, 4,
-                    extras_.threads, extras_.one_coordinator}),
+                    extras_.threads, extras_.one_coordinator, extras_.early_reaping}),
           workload_(cluster_, extras_.workload, rng_.next()),
           nemesis_(cluster_, workload_,
                    {.always_sync = always_sync_,
                     .only_deaths = only_deaths_,
-                    .old_copies = !early_reaping_,
+                    .old_copies = !short_horizon_,
                     .more = extras_.more_faults,
                     .datacenters = extras_.datacenters,
                     .guests = extras_.threads > 1,
-                    .changes_coordinators = extras_.one_coordinator},
+                    .changes_coordinators = extras_.one_coordinator,
+                    .early_reaping = extras_.early_reaping},
                    rng_.next()),
           observer_(cluster_, always_sync_, only_deaths_ && extras_.datacenters == 1) {
         for (const std::string& key : workload_.keys()) observer_.watch(key);
@@ -108,7 +112,8 @@ class Trial {
     TrialReport run() {
         cluster_.say(fmt::format(
             "appendfsync {}, {}tombstones kept {}{}{}{}{}{}{}", always_sync_ ? "always" : "everysec",
-            only_deaths_ ? "nothing but deaths, " : "", early_reaping_ ? "3 s" : "a day",
+            only_deaths_ ? "nothing but deaths, " : "",
+            extras_.early_reaping ? "for some rounds" : short_horizon_ ? "3 s" : "a day",
             extras_.datacenters == 1 ? "" : ", two datacenters",
             extras_.sloppy_quorum ? "" : ", strict quorums", extras_.little_memory ? ", little memory" : "",
             extras_.fewer_copies ? ", some keys kept by two" : "",
@@ -258,7 +263,7 @@ class Trial {
     const TrialOptions options_;
     Rng rng_;
     const Extras extras_;
-    const bool always_sync_, only_deaths_, early_reaping_;
+    const bool always_sync_, only_deaths_, short_horizon_;
     SimCluster cluster_;
     Workload workload_;
     Nemesis nemesis_;

@@ -13,6 +13,7 @@ struct TrialOptions {
     bool verbose = false;
     bool faults = true;
     bool plain = false;  // without the later faults and keys (docs/SIMULATOR.md)
+    bool early_reaping = false;  // whatever the seed
 };
 
 struct TrialReport {

@@ -1,6 +1,6 @@
 // The simulator's command line:
 //
-//   vopr --seed N [--seconds 20] [--verbose] [--no-faults] [--plain]
+//   vopr --seed N [--seconds 20] [--verbose] [--no-faults] [--plain] [--early-reaping]
 //   vopr --seeds A..B [--jobs 2] [--first] [--for 60]
 //                                               --first: ends with the first bad seed
 //                                               --for: begins none after so many seconds
@@ -49,6 +49,8 @@ bool parse(int argc, char** argv, Arguments& arguments) {
             arguments.trial.faults = false;
         } else if (word == "--plain") {
             arguments.trial.plain = true;
+        } else if (word == "--early-reaping") {
+            arguments.trial.early_reaping = true;
         } else if (word == "--first") {
             arguments.stop_at_first = true;
         } else if (word == "--log") {
@@ -101,8 +103,9 @@ bool run_seed(const Arguments& arguments, uint64_t seed) {
     if (report.wrong.empty()) return true;
     std::string text = fmt::format("seed {} FAILED\n", seed);
     for (size_t i = 0; i < report.wrong.size() && i < 20; ++i) text += "  " + report.wrong[i] + "\n";
-    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{} --verbose\n", seed, options.seconds,
+    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{} --verbose\n", seed, options.seconds,
                         options.faults ? "" : " --no-faults", options.plain ? " --plain" : "",
+                        options.early_reaping ? " --early-reaping" : "",
                         arguments.mutant.empty() ? "" : " --mutant " + arguments.mutant);
     fmt::print("{}", text);
     std::fflush(stdout);
@@ -134,7 +137,7 @@ int run(int argc, char** argv) {
     if (!parse(argc, argv, arguments)) {
         fmt::print(stderr,
                    "usage: vopr --seed N | --seeds A..B [--jobs J] [--seconds S] [--for S] [--verbose] [--log] "
-                   "[--no-faults] [--plain]\n");
+                   "[--no-faults] [--plain] [--early-reaping]\n");
         return 2;
     }
     set_log_level(arguments.log ? LogLevel::debug : LogLevel::nothing);

@@ -68,6 +68,7 @@ std::vector<std::string> Workload::keys() const {
     for (unsigned i = 0; i < options_.expiring; ++i) keys.push_back(fmt::format("x:{}", i));
     for (unsigned i = 0; i < options_.counters; ++i) keys.push_back(fmt::format("c:{}", i));
     for (uint64_t i = 1; i < next_once_; ++i) keys.push_back(fmt::format("o:{}", i));
+    for (uint64_t i = 1; i < next_doomed_; ++i) keys.push_back(fmt::format("d:{}", i));
     return keys;
 }
 
@@ -107,6 +108,7 @@ void Workload::begin(Caller& caller) {
     if (!caller.resolving.empty()) return;
     if (caller.once) return write_once(caller);
     if (caller.collects) return change_collection(caller);
+    if (options_.deletes_once && rng_.one_in(16)) return write_or_delete(caller);
     const uint64_t dice = rng_.below(100);
     if (dice < 25) {
         const std::string key = a_register(), value = fresh_value();
@@ -165,6 +167,20 @@ void Workload::begin(Caller& caller) {
     note(caller, Kind::add, key, "").amount = amount;
     if (amount == 1) return send(caller, {"INCR", key});
     send(caller, {"DECRBY", key, std::to_string(-amount)});
+}
+
+void Workload::write_or_delete(Caller& caller) {
+    constexpr size_t kMostDoomed = 40;
+    if (const size_t at = rng_.below(kMostDoomed); at < doomed_.size()) {
+        const std::string key = doomed_[at];
+        doomed_.erase(doomed_.begin() + static_cast<ptrdiff_t>(at));
+        note(caller, HistoryOp::Kind::del, key, "");
+        return send(caller, {"DEL", key});
+    }
+    const std::string key = doomed_.emplace_back(fmt::format("d:{}", next_doomed_++)), value = fresh_value();
+    if (on_new_key) on_new_key(key);
+    note(caller, HistoryOp::Kind::set, key, value);
+    send(caller, {"SET", key, value});
 }
 
 void Workload::write_once(Caller& caller) {

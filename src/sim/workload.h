@@ -32,6 +32,7 @@ class Workload {
         unsigned registers = 12, expiring = 4, counters = 6;
         int64_t think_us = 20'000;  // between two commands of a client, on average
         int64_t once_think_us = 100'000;
+        bool deletes_once = false;  // there are keys d:*, each written once and deleted some seconds later
     };
     Workload(SimCluster& cluster, const Options& options, uint64_t seed);
     ~Workload();
@@ -72,6 +73,7 @@ class Workload {
     std::string fresh_value();
     bool pick_machine(Rng& rng, unsigned& machine);
     void write_once(Caller& caller);
+    void write_or_delete(Caller& caller);
     void change_collection(Caller& caller);
 
     SimCluster& cluster_;
@@ -81,6 +83,8 @@ class Workload {
     std::vector<std::unique_ptr<Caller>> callers_;
     uint64_t next_value_ = 1, next_once_ = 1, next_element_ = 1;
     std::vector<std::pair<std::string, std::string>> put_;  // elements that are there, as their writers were told
+    uint64_t next_doomed_ = 1;
+    std::vector<std::string> doomed_;  // d:* that nobody has deleted yet
     bool stopped_ = false;
 };
 

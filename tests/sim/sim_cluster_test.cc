@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "keyspace/cluster_core.h"
+#include "node/node_core.h"
 #include "sim/sim_reply.h"
 
 namespace torc {
@@ -98,6 +99,66 @@ TEST_F(Stories, TombstonesGoWhereNoNodeOwnsAllShards) {
     EXPECT_EQ(ask(cluster, 0, {"DEL", "k"}), "1");
     cluster.run_for(8 * kSecond);
     for (unsigned i = 0; i < 5; ++i) EXPECT_EQ(count(cluster, i, &ShardCells::tombstones), 0);
+}
+
+/// Three nodes that have the keys "gone" and "stays".
+class EarlyStories : public Stories {
+  protected:
+    void SetUp() override {
+        Stories::SetUp();
+        for (int i = 0; i < 3; ++i) add(cluster);
+        for (const char* key : {"gone", "stays"}) EXPECT_EQ(ask(cluster, 0, {"SET", key, "old"}), "OK");
+        cluster.run_for(2 * kSecond);
+    }
+    void delete_and_reap() {
+        const int64_t begun_us = cluster.events.now_us();
+        EXPECT_EQ(ask(cluster, 0, {"DEL", "gone"}), "1");
+        cluster.run_for(100 * kMs);
+        wait_until(cluster, [&] { return count(cluster, 0, &ShardCells::tombstones) == 0; });
+        EXPECT_LT(cluster.events.now_us() - begun_us, 10 * kSecond);
+    }
+    Node& node(unsigned machine) { return cluster.machine(machine).process->node(); }
+
+    SimCluster cluster{{.seed = 1, .anti_entropy_seconds = 60, .early_reaping = true}};
+};
+
+TEST_F(EarlyStories, AReplacedNodeKeepsWhatWasDeleted) {
+    cluster.crash(2);
+    add(cluster, node_name(cluster.machine(2).id));
+    delete_and_reap();
+    EXPECT_TRUE(cluster.start(2));
+    wait_until(cluster, [&] { return node(2).core().cluster->counters.hints_kept.load() == 1; });
+    EXPECT_EQ(ask(cluster, 1, {"GET", "gone"}), "nil");
+    EXPECT_EQ(ask(cluster, 2, {"GET", "stays"}), "old");
+    EXPECT_FALSE(node(2).core().is_stopping.load());
+}
+
+TEST_F(EarlyStories, AMemberOnAnOlderCopyOfItsDirectoryStops) {
+    Disk& disk = *cluster.machine(2).disk;
+    ASSERT_TRUE(disk.make_directory("/copy"));
+    const auto names = disk.list("/data");
+    for (const std::string& name : *names)
+        if (const auto bytes = read_file(disk, "/data/" + name)) (void)replace_file(disk, "/copy/" + name, *bytes);
+    delete_and_reap();
+    cluster.crash(2);
+    cluster.machine(2).data = "/copy";
+    EXPECT_TRUE(cluster.start(2));
+    wait_until(cluster, [&] { return node(2).core().is_stopping.load(); });
+    cluster.run_for(3 * kSecond);  // however long it takes to end
+    EXPECT_EQ(count(cluster, 2, &ShardCells::keys), 2);
+    EXPECT_EQ(ask(cluster, 0, {"GET", "gone"}), "nil");
+    EXPECT_EQ(count(cluster, 0, &ShardCells::keys) + count(cluster, 1, &ShardCells::keys), 2);
+}
+
+TEST_F(EarlyStories, AfterAllHaveLostPowerOneStartsByItself) {
+    delete_and_reap();
+    for (unsigned i = 0; i < 3; ++i) cluster.power_loss(i);
+    EXPECT_TRUE(cluster.start(2));
+    wait_until(cluster, [&] { return node(2).serves_clients(); });
+    EXPECT_EQ(count(cluster, 2, &ShardCells::keys), 1);
+    for (unsigned i = 0; i < 2; ++i) EXPECT_TRUE(cluster.start(i));
+    wait_until(cluster, [&] { return cluster.is_quiet(); });
+    EXPECT_EQ(ask(cluster, 0, {"GET", "gone"}), "nil");
 }
 
 }  // namespace

@@ -1,0 +1,55 @@
+// What early reaping has to stand: directories and nodes that come back after deletions were forgotten. It
+// takes some seconds of rest to forget any, which the other faults seldom leave.
+#include <fmt/format.h>
+
+#include "keyspace/reaping_rounds.h"
+#include "node/node_core.h"
+#include "sim/nemesis.h"
+
+namespace torc {
+namespace {
+
+constexpr int64_t kSecond = 1'000'000;
+
+}  // namespace
+
+/// True: this was the step's fault.
+bool Nemesis::step_reaping() {
+    if (rng_.one_in(2)) return false;
+    // From less than a reaping takes to more, so that the next fault may strike in any of its rounds.
+    next_us_ = next_more_us_ = cluster_.events.now_us() + between_us(3 * kSecond, 10 * kSecond);
+    if (options_.only_deaths) return true;
+    if (copied_ >= 0)
+        restore_directory();
+    else if (rng_.one_in(3))
+        replace();
+    else
+        copy_directory();
+    return true;
+}
+
+/// As the node's last words tell its operator.
+void Nemesis::replace_who_is_behind() {
+    const std::vector<unsigned> ring = members();
+    for (const unsigned at : ring) {
+        if (ring.size() < 3 || !cluster_.machine(at).process->cluster().rounds->is_behind()) continue;
+        cluster_.say(fmt::format("machine {} is behind", at));
+        std::erase(draining_, at);
+        return replace(at, ring);
+    }
+}
+
+/// Nobody is told to forget it, so it learns that it's out, and offers what it has.
+void Nemesis::return_as_stranger(unsigned machine) {
+    forgotten_.pop_back();
+    lasting(8 * kSecond, 14 * kSecond, [this, machine] {
+        for (const unsigned other : members()) {
+            const auto topology = cluster_.machine(other).process->cluster().topology();
+            if (topology->ring->is_member(cluster_.machine(machine).id)) return;
+        }
+        cluster_.say(fmt::format("machine {} comes back as a stranger", machine));
+        (void)cluster_.start(machine);
+    });
+}
+
+}  // namespace torc
