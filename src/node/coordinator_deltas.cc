@@ -22,7 +22,7 @@ std::optional<MergeMessage> write_with_deltas(const BusFrameReader::Message& mes
 
 size_t Coordinator::take_deltas(Link& link, uint64_t epoch, std::span<const Arrived> messages) {
     auto merge = write_with_deltas(messages.front().message);
-    if (!merge) return 0;
+    if (!merge || link.is_fenced) return 0;
     std::string_view changes = merge->changes;
     const ShardId shard = key_ref(next_change(changes)->key, messages.front().key).shard();
     // Deltas of one key build on each other: none overtakes another that has to wait.

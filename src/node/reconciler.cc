@@ -34,6 +34,7 @@ class Reconciler::Op final : public BusOp {
     void begin() {
         served_ = std::exchange(waiting_, {});
         deadline_ms = coordinator_.now_ms() + kReconcileMs;
+        mark = nullptr;  // it holds no cell of the last round
         is_new_ = served_.empty();
         ask_head();
     }
