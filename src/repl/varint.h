@@ -2,6 +2,7 @@
 // its bytes. Each number has one form only: a superfluous zero byte at the end is malformed.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -66,19 +67,32 @@ class ByteReader {
         return ok_ ? load_le<T>(taken.data()) : T{};
     }
 
-    uint64_t varint() { return read<uint64_t>(); }
+    [[gnu::always_inline]] uint64_t varint() {
+        if (rest_.empty() || (static_cast<unsigned char>(rest_[0]) & 0x80) != 0) return long_varint();
+        const auto value = static_cast<unsigned char>(rest_[0]);
+        rest_.remove_prefix(1);
+        return value;
+    }
     std::string_view text() { return bytes(varint()); }
     Wide wide_varint() { return read<Wide>(); }
 
   private:
+    /// Up to eight bytes at once: a collection has a stamp of four or five for each element.
+    uint64_t long_varint() {
+        const uint64_t word = rest_.size() < 8 ? ~uint64_t{0} : load_le<uint64_t>(rest_.data());
+        const uint64_t ends = ~word & 0x8080808080808080;
+        const auto last = static_cast<size_t>(std::countr_zero(ends)) / 8;
+        if (ends == 0 || rest_[last] == 0) return read<uint64_t>();
+        rest_.remove_prefix(last + 1);
+        uint64_t value = word & (ends ^ (ends - 1));
+        value = (value & 0x007f007f007f007f) | (value & 0x7f007f007f007f00) >> 1;
+        value = (value & 0x00003fff00003fff) | (value & 0x3fff00003fff0000) >> 2;
+        return (value & 0x000000000fffffff) | (value & 0x0fffffff00000000) >> 4;
+    }
+
     template <class Unsigned>
     Unsigned read() {
         constexpr unsigned kBits = 8 * sizeof(Unsigned);
-        if (!rest_.empty() && (static_cast<unsigned char>(rest_[0]) & 0x80) == 0) {
-            const auto value = static_cast<unsigned char>(rest_[0]);
-            rest_.remove_prefix(1);
-            return value;
-        }
         Unsigned value = 0;
         const size_t end = rest_.size();
         size_t at = 0;

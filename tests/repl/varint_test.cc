@@ -21,6 +21,20 @@ TEST(Varint, ComesBackInTheExpectedSize) {
     }
 }
 
+TEST(Varint, OfEachLengthWithMoreBehindIt) {
+    for (unsigned shift = 0; shift < 64; ++shift) {
+        const uint64_t value = 0xd6e8feb86659fd93 >> shift;
+        std::string bytes;
+        append_varint(bytes, value);
+        bytes += std::string("\x81\0", 2) + "and more";
+        ByteReader from(bytes);
+        EXPECT_EQ(from.varint(), value);
+        EXPECT_EQ(from.left(), 10u);
+        from.varint();
+        EXPECT_FALSE(from.ok()) << "a superfluous zero";
+    }
+}
+
 TEST(Varint, WideAndSigned) {
     const auto lowest = static_cast<__int128>(Wide{1} << 127);
     for (const __int128 value :
