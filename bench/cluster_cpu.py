@@ -122,7 +122,7 @@ def run_types(options, report):
     shapes = {"small": {"keys": max(options.keys // 10, 1000), "elements": 10, "connections": 50,
                         "operations": options.operations},
               "large": {"keys": 1, "elements": 5000, "connections": 4,
-                        "operations": max(options.operations // 50, 1000)}}
+                        "operations": max(options.operations // 20, 1000)}}
     for log in options.logs:
         log_words = log_directives(log)
         report.note(f"types, log {log}: Redis with two replicas, and three nodes")

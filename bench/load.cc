@@ -130,7 +130,7 @@ class Work {
                                                      : random_() % load_.keys;
             ++given_;
             if (!load_.into.empty())
-                client.add_element(load_.into, number, bench::adds_elements(load_.into) ? random_() : random_() % load_.elements);
+                client.add_element(load_.into, number, bench::adds_elements(load_.into) ? ++fresh_ : random_() % load_.elements);
             else if (static_cast<double>(random_() % 10000) < load_.writes * 100)
                 client.add_set(number);
             else
@@ -144,6 +144,7 @@ class Work {
     const Load& load_;
     bench::Zipfian zipf_;
     std::mt19937_64 random_{42};
+    uint64_t fresh_ = uint64_t{std::random_device{}()} << 16;  // elements that an earlier run hasn't added
     uint64_t next_ = 0, given_ = 0;
 };
 
