@@ -178,9 +178,8 @@ std::string_view CellKeyspace::whole_or_lost(std::string_view key) {
             cluster.placement.copies(key) == 1 ||
             std::ranges::all_of(owners, [&](NodeId owner) { return owner == cluster.self; });
         if (!is_only_copy) {
-            log_warning(
-                "A value in slot {} has a damaged page: the other replicas' copy takes its place",
-                at.slot);
+            log_warning("A value in slot {} has a damaged page: the other replicas' copy takes its place",
+                        at.slot);
             forget(key);
             cluster.unsettle(at.shard());
         }

@@ -7,6 +7,7 @@
 
 #include "base/config.h"
 #include "base/hash.h"
+#include "base/scratch.h"
 #include "node/coordinator.h"
 #include "node/node_core.h"
 #include "node/worker_core.h"
@@ -61,9 +62,8 @@ void CellCopy::age_cold(int64_t now_ms) {
     listings_.set_bound(each);
     records_.age(now_ms);
     listings_.age(now_ms);
-    if (worker_.index != 0) return;
-    const auto kept = static_cast<int64_t>(cells_.cluster().deltas.trim(worker_.now_ms, static_cast<size_t>(bytes)));
-    cells_.store().count_bytes(kept - std::exchange(backlog_bytes_, kept));
+    release_if_large(out_);
+    if (worker_.index == 0) cells_.cluster().deltas.trim(worker_.now_ms, static_cast<size_t>(bytes));
 }
 
 bool CellCopy::walk(SlotId slot, const std::function<void(std::string_view key, uint64_t digest)>& visit) {

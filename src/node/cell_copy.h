@@ -82,7 +82,6 @@ class CellCopy final : public ExchangeCopy {
     ColdRecords records_;
     SlotListings listings_;
     NodeId peer_ = 0;
-    int64_t backlog_bytes_ = 0;  // as counted in the store's memory
     std::string out_;
 };
 

@@ -7,6 +7,7 @@
 #include "base/config.h"
 #include "base/log.h"
 #include "base/mutant.h"
+#include "base/scratch.h"
 #include "node/client_core.h"
 #include "control/control_plane.h"
 #include "node/coordinator_link.h"
@@ -276,6 +277,8 @@ void Coordinator::on_timer() {
         if (op.deadline_ms <= now) ending.push_back(op.number);
         return op.on_tick(now);
     });
+    for (const auto& [link, state] : links_)
+        if (state->open.empty()) release_if_large(state->open);
     for (const auto& [link, state] : links_)
         std::erase_if(state->sessions, [now](const auto& entry) {
             const Link::Session& session = entry.second;

@@ -61,12 +61,14 @@ void encode_collection_head(std::string& out, Cell& cell, ElementHistory& histor
 }
 
 /// The head after the delta, whose dot is in the cell's context and whose changes have made `record`.
-bool advance_head(std::string& out, Cell& cell, CellPages& pages, std::string_view record, const CellDelta& delta) {
+bool advance_head(std::string& out, Cell& cell, CellPages& pages, std::string_view record,
+                  const CellDelta& delta) {
     if (read_string_head(cell)) {
         advance_string_head(out, cell, record, pages.elements, delta);
         return true;
     }
-    ElementHistory history(*read_collection(cell.collections[0]), load_le<uint64_t>(cell.paged_tail.data()), pages.history);
+    ElementHistory history(*read_collection(cell.collections[0]), load_le<uint64_t>(cell.paged_tail.data()),
+                           pages.history);
     if (!history.apply(delta.changes, delta.dot)) return false;
     cover_all_but_collection(cell, delta.dot, delta.expire_at_ms);
     encode_collection_head(out, cell, history, record);
@@ -113,7 +115,8 @@ bool wants_pages(const CellView& view, uint64_t least_weight) {
 bool move_to_pages(std::string& out, std::string_view key, std::string_view whole, PageSet& pages) {
     Cell cell = decode_valid_cell(whole);
     pages.write(kPageOfKey, key);
-    if (CellPages shares(pages); cell.collections.empty()) return move_string_to_pages(out, cell, shares.elements);
+    if (CellPages shares(pages); cell.collections.empty())
+        return move_string_to_pages(out, cell, shares.elements);
     if (!is_one_collection(cell)) return false;
     const CollectionHead head = *read_collection(cell.collections[0]);
     UntoldPages shares(pages, head.type);

@@ -21,7 +21,8 @@ void encode_string_head(std::string& out, Cell& cell, const LargeString& text) {
 }  // namespace
 
 std::optional<StringHead> read_string_head(const Cell& cell) {
-    if (cell.paged_tail.empty() || cell.siblings.size() != 1 || cell.collections.size() != 1) return std::nullopt;
+    if (cell.paged_tail.empty() || cell.siblings.size() != 1 || cell.collections.size() != 1)
+        return std::nullopt;
     const std::string_view part = cell.collections[0];
     if (part.size() <= kStringRecordAt || part[0] != static_cast<char>(kLargeString)) return std::nullopt;
     return StringHead{load_le<uint64_t>(part.data() + 1), part.substr(kStringRecordAt)};
@@ -29,7 +30,8 @@ std::optional<StringHead> read_string_head(const Cell& cell) {
 
 bool move_string_to_pages(std::string& out, Cell& cell, PageSet& pages) {
     const Sibling* const value = winning_value(cell);
-    if (value == nullptr || cell.siblings.size() != 1 || !cell.collections.empty() || has_unseen(cell, value)) return false;
+    if (value == nullptr || cell.siblings.size() != 1 || !cell.collections.empty() || has_unseen(cell, value))
+        return false;
     LargeString text(pages);
     text.write(0, value->bytes);
     encode_string_head(out, cell, text);
@@ -46,8 +48,10 @@ std::string whole_string_cell(Cell& cell, PageSet& pages) {
     return whole;
 }
 
-void advance_string_head(std::string& out, Cell& cell, std::string_view record, PageSet& pages, const CellDelta& delta) {
-    if (!delta.changes.empty()) cell.siblings[0] = {delta.dot, false, {}, {cell.totals.begin(), cell.totals.end()}};
+void advance_string_head(std::string& out, Cell& cell, std::string_view record, PageSet& pages,
+                         const CellDelta& delta) {
+    if (!delta.changes.empty())
+        cell.siblings[0] = {delta.dot, false, {}, {cell.totals.begin(), cell.totals.end()}};
     cell.expiries.assign(1, {delta.dot, delta.expire_at_ms});
     encode_string_head(out, cell, LargeString(pages, record));
 }

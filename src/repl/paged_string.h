@@ -1,5 +1,6 @@
-// paged_cell.h for a string that is changed in parts (types/large_string.h). It has one dot as ever, and whole
-// values race; so there's no history, and a delta's changes are `insert`s of bytes over those at an offset.
+// paged_cell.h for a string that is changed in parts (types/large_string.h). It has one dot as ever, and
+// whole values race; so there's no history, and a delta's changes are `insert`s of bytes over those at an
+// offset.
 //
 // In the head the value is empty, and in the place of a collection stands
 //
@@ -30,6 +31,7 @@ std::optional<StringHead> read_string_head(const Cell& cell);
 bool move_string_to_pages(std::string& out, Cell& cell, PageSet& pages);
 std::string whole_string_cell(Cell& cell, PageSet& pages);
 /// The head after the delta, whose dot is in the cell's context and whose changes have made `record`.
-void advance_string_head(std::string& out, Cell& cell, std::string_view record, PageSet& pages, const CellDelta& delta);
+void advance_string_head(std::string& out, Cell& cell, std::string_view record, PageSet& pages,
+                         const CellDelta& delta);
 
 }  // namespace torc

@@ -20,7 +20,7 @@ from cluster_harness import ErrorReply, Gone, Silent
 
 COUNTERS = 16
 DELETED_AT_ONCE = 50
-ELEMENTS_EACH = 200  # then a new collection is begun
+ELEMENTS_EACH = 1500  # enough for pages; then a new collection is begun
 # By the first letter of a collection's key: how an element comes, how it goes, and how all are read.
 COLLECTIONS = {
     b"L": (lambda key, element: ("RPUSH", key, element), lambda key, element: ("LREM", key, 0, element),

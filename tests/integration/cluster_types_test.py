@@ -52,6 +52,16 @@ class Types(EndingTestCase):
             for client in self.clients[1:]:
                 self.assertEqual(everything(client, name), first, name)
 
+    def test_a_large_value_leaves_no_memory_behind(self):
+        def used():
+            return sum(client.info("memory")["used_memory"] for client in self.clients)
+
+        before = used()
+        for number, client in enumerate(2 * self.clients):
+            client.set(f"huge{number}", "x" * 10_000_000)
+            self.assertEqual(len(client.getdel(f"huge{number}")), 10_000_000)
+        self.cluster.wait_for("buffers are given back", lambda: used() < before + 20_000_000, 30)
+
     def test_any_node_takes_any_command(self):
         a, b, c = self.clients
         for number in range(30):  # keys of all three coordinators

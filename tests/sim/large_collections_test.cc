@@ -143,7 +143,8 @@ TEST_F(LargeCollections, ALargeStringChangesByPartsAndRacesAsAWhole) {
     call(0, "SETRANGE {0} 999999 x");
     call(0, "TORC.WITH W all APPEND {0} y");
     const uint64_t logged = store(1).log().appended_bytes();
-    expect_cheap({"SETBIT {0} 4000000 1", "APPEND {0} more", "SETRANGE {0} 5000 more", "EXPIRE {0} 1000"}, "GET {0}");
+    expect_cheap({"SETBIT {0} 4000000 1", "APPEND {0} more", "SETRANGE {0} 5000 more", "EXPIRE {0} 1000"},
+                 "GET {0}");
     EXPECT_LT(store(1).log().appended_bytes() - logged, 5000U);
     cut_off(0);
     EXPECT_EQ(call(0, "TORC.WITH W one APPEND {0} left"), ":1000009\r\n");
@@ -151,7 +152,8 @@ TEST_F(LargeCollections, ALargeStringChangesByPartsAndRacesAsAWhole) {
     cluster_.net.heal();
     calm_down();
     EXPECT_EQ(on_all("TORC.SIBLINGS {0}"), ":2\r\n");
-    for (const char* line : {"APPEND {0} 1", "APPEND {0} 2", "BITFIELD {0} SET u8 0 65", "APPEND {0} 3"}) call(0, line);
+    for (const char* line : {"APPEND {0} 1", "APPEND {0} 2", "BITFIELD {0} SET u8 0 65", "APPEND {0} 3"})
+        call(0, line);
     cluster_.run_for(kS);
     EXPECT_EQ(on_all("GETRANGE {0} -14 -1"), "$14\r\nxymoreright123\r\n");
     EXPECT_THAT(on_all("TORC.GET {0}"), testing::HasSubstr("$1000013\r\nA"));
