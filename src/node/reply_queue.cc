@@ -44,6 +44,10 @@ void ReplyQueue::complete(uint64_t number, std::string_view bytes) {
     }
 }
 
+void ReplyQueue::logged_from(uint64_t number, Lsn lsn) {
+    for (size_t i = std::max(number, first_) - first_; i < slots_.size(); ++i) slots_[i].seen = slots_[i].own = lsn;
+}
+
 void ReplyQueue::drain() {
     if (!slots_.front().ready) return;
     while (!slots_.empty() && slots_.front().ready) {

@@ -34,6 +34,10 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
     /// With the bytes it was pushed with; so many, one behind the other.
     void complete(uint64_t number, uint32_t count = 1);
     void complete(uint64_t number, std::string_view bytes);
+    /// Of the next one that is pushed.
+    uint64_t next_number() const { return first_ + slots_.size(); }
+    /// Those from this one on were pushed before their changes had an LSN (shared_frame.h).
+    void logged_from(uint64_t number, Lsn lsn);
     /// The connection dies.
     void detach() { client_ = nullptr; }
     ClientCore* client() const { return client_; }

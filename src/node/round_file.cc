@@ -85,11 +85,9 @@ Result<void> RoundFile::save() {
 
 std::string RoundFile::remedy() const {
     return fmt::format(
-        "The data in {} is older than deletions that the cluster has forgotten (early-reaping), and would "
-        "bring "
-        "their keys back. It is left as it is. Start a node on an empty directory instead; while this one is "
-        "a "
-        "member, with --cluster-replace {}",
+        "The data in {} is older than deletions that the cluster has forgotten (early-reaping), and "
+        "would bring their keys back. It is left as it is. Start a node on an empty directory instead; "
+        "while this one is a member, with --cluster-replace {}",
         directory_, node_name(node_.cluster->self));
 }
 

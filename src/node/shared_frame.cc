@@ -16,6 +16,7 @@ constexpr size_t kMostBytes = 64 << 10;
 }  // namespace
 
 Lsn SharedFrame::add_command(ClientCore& client, bool another_follows) {
+    if (!is_open() && client.replies != nullptr) first_reply_ = client.replies->next_number();
     client_ = &client;
     if (another_follows && !worker_.run.news.any_wish() && worker_.batch.byte_size() < kMostBytes) {
         worker_.locks.end_first(this);
@@ -35,6 +36,7 @@ Lsn SharedFrame::append() {
     if (lsn == 0) return 0;
     client.seen_lsn = std::max(client.seen_lsn, lsn);
     client.own_lsn = client.state->last_write_lsn = lsn;
+    if (client.replies != nullptr) client.replies->logged_from(first_reply_, lsn);
     return lsn;
 }
 

@@ -39,6 +39,17 @@ class Groups : public ClusterFixture {
     std::vector<std::string> keys_;
 };
 
+TEST_F(Groups, WritesThatShareAFrameEachWaitForThisNodesDisk) {
+    begin({kB, kC}, {"--appendfsync", "always"});
+    const std::string set = fmt::format("*3\r\n$3\r\nSET\r\n${}\r\n{}\r\n$1\r\nv\r\n", keys_[0].size(), keys_[0]);
+    client_->send_only(set + set);
+    ack(kB, sent_to(kB, BusKind::merge).at(0).op());
+    EXPECT_EQ(client_->take(), "");
+    node->sync_step();
+    settle();
+    EXPECT_EQ(client_->take(), "+OK\r\n");
+}
+
 TEST_F(Groups, OneAnswerIsEnoughForAPipeline) {
     begin();
     const uint64_t first = set(4);
