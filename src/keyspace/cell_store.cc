@@ -130,9 +130,14 @@ Record* CellStore::force_into_pages(WriteBatch& batch, const KeyRef& key, Record
 
 Record* CellStore::replace(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
                            const CellView& view) {
-    if (view.type() != ValueType::string && wants_pages(view, cluster_.least_paged))
-        if (const std::string head = store_pages(batch, key, cell); !head.empty())
+    if (view.type() != ValueType::string && wants_pages(view, cluster_.least_paged)) {
+        const uint64_t most = cluster_.most_written_bytes();
+        // A second write doesn't wait for it: each would cost the whole.
+        if (page_later && cell.size() > most && (old == nullptr || old->value_size() <= most))
+            page_later(key.bytes);
+        else if (const std::string head = store_pages(batch, key, cell); !head.empty())
             return replace(batch, key, old, head, CellView::of_valid(head));
+    }
     CellFacts before;
     if (old != nullptr) before = cell_facts(key.bytes, CellView::of_valid(old->value()));
     const CellFacts after = cell_facts(key.bytes, view);

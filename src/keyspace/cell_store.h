@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -57,6 +58,8 @@ class CellStore {
     /// The same of one that can't be read, with `bytes`: the tree doesn't have it, and lose() will be told.
     void count_damaged(const KeyRef& key, size_t bytes);
 
+    /// If set, a new collection above ClusterCore::most_written_bytes() is stored whole, and its key told.
+    std::function<void(std::string_view key)> page_later;
     /// Are all members known to take deltas? The first release has large strings, too.
     bool may_page_strings = false;
 

@@ -130,6 +130,8 @@ class ClusterCore {
     uint64_t least_paged = 2048;
     /// Beyond that, 256 KB, repair doesn't take it apart on an I/O thread (whole_cells.h).
     uint64_t most_light_weight() const { return 128 * least_paged; }
+    /// The same for a whole cell that a write has made, 1 MB: moving it aside costs the writes behind it a wait.
+    uint64_t most_written_bytes() const { return 4 * most_light_weight(); }
     std::atomic<uint64_t> paged_cells{0};  // ever, under this actor: names their pages
     DeltaBacklog deltas;
     CellTransfers transfers;

@@ -27,6 +27,16 @@ Result<Record*> resident_record(Store& store, const KeyRef& key) {
     }
 }
 
+void page_locked(CellStore& cells, const KeyRef& key, int64_t now_ms) {
+    Record* const whole = resident_record(cells.store(), key).value_or(nullptr);
+    if (whole == nullptr || !wants_pages(CellView::of_valid(whole->value()), cells.cluster().least_paged))
+        return;
+    WriteBatch batch;
+    cells.store().begin(batch, now_ms);
+    cells.force_into_pages(batch, key, whole);
+    cells.store().commit(batch);
+}
+
 /// A cell as it is at one moment.
 class CopiedCell {
   public:
@@ -71,7 +81,8 @@ Result<std::string> read_missing(CellStore cells, std::string_view key, uint64_t
     return changes;
 }
 
-Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& incoming) {
+Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& incoming,
+                        const std::function<void()>& on_stored) {
     const auto view = CellView::parse(incoming.cell);
     if (const std::string_view refusal = cell_refusal(view, incoming.now_ms); !refusal.empty())
         return fail(ErrorKind::refused, std::string(refusal));
@@ -92,12 +103,23 @@ Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& i
     if (merged == Merged::unchanged) return {};
     cells.cluster().stamps.observe(view->newest(), incoming.now_ms + StampClock::kObserveAheadMs);
     ClusterCounters::add(cells.cluster().counters.siblings_dropped, dropped);
+    bool is_left_whole = false;
+    cells.page_later = [&](std::string_view) { is_left_whole = true; };
     WriteBatch batch;
     store.begin(batch, incoming.now_ms);
     cells.replace(batch, key, *old, out, CellView::of_valid(out));
     store.commit(batch);
     if (watches.any(key.shard())) watches.touch(key.shard(), 0, key.bytes);
+    if (!is_left_whole) return {};
+    on_stored();
+    page_locked(cells, key, incoming.now_ms);
     return {};
+}
+
+void page_whole(CellStore cells, std::string_view key, int64_t now_ms) {
+    const KeyRef at = make_key_ref(key, cells.store().hash_seed());
+    const std::lock_guard lock(cells.store().shard_lock(at.shard()));
+    page_locked(cells, at, now_ms);
 }
 
 }  // namespace torc

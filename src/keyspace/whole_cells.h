@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -25,8 +26,13 @@ struct WholeCell {
     size_t most_siblings = 0;
     int64_t now_ms = 0;
 };
-/// The shard is locked throughout, or a busy key would never be done. `refused`: the cell isn't sound.
-/// `corrupt`: this copy can't be read.
-Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& incoming);
+/// `on_stored` is called when the join is in the log's buffer, and a long way from being in pages. The shard
+/// is locked throughout, or a busy key would never be done. `refused`: the cell isn't sound. `corrupt`: this
+/// copy can't be read.
+Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& incoming,
+                        const std::function<void()>& on_stored);
+
+/// Moves the key's collection into pages, if it's still one that wants them.
+void page_whole(CellStore cells, std::string_view key, int64_t now_ms);
 
 }  // namespace torc

@@ -17,6 +17,7 @@
 #include "keyspace/reaping_rounds.h"
 #include "node/node_core.h"
 #include "node/read_group.h"
+#include "node/whole_cell_ops.h"
 #include "node/worker_core.h"
 #include "node/write_group.h"
 
@@ -40,6 +41,7 @@ Coordinator::Coordinator(WorkerCore& worker, ClusterCore& cluster)
       topology_(cluster.topology()),
       plans_(kShards, std::make_shared<const ShardPlan>()),
       own_executors_(kExecutorsPerLink) {
+    cells_.page_later = [this](std::string_view key) { page_whole_aside(*this, key); };
     worker_.run.cells = &cells_;
     worker_.run.topology = topology_.get();
     cluster_.worker_sees(this, topology_->version);

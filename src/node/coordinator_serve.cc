@@ -135,10 +135,10 @@ void Coordinator::serve_merge(Link& link, const BusFrameHead& head, const MergeM
         });
 }
 
-/// Would the collection keep this thread for too long? A write of moderate size keeps its place among the
-/// deltas that follow it; and what may be refused for want of memory goes the way that asks.
+/// Would the collection keep this thread for too long? What may be refused for want of memory goes the way that asks.
 bool Coordinator::is_joined_aside(std::string_view cell, MergeReason reason) const {
-    if (__builtin_expect(cell.size() <= cluster_.most_light_weight() * (reason == MergeReason::repair ? 1 : 4), 1)) return false;
+    const uint64_t most = reason == MergeReason::repair ? cluster_.most_light_weight() : cluster_.most_written_bytes();
+    if (__builtin_expect(cell.size() <= most, 1)) return false;
     const NodeCore& node = worker_.node;
     const bool lacks_memory = !node.evicts() && !node.store->log_enabled() && worker_.is_above_maxmemory();
     const auto view = CellView::parse(cell);

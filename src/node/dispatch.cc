@@ -56,14 +56,14 @@ Outcome start_fetch(WorkerCore& worker, ClientCore& client) {
 
 /// The command has met pages of a large value that are only on disk, and nothing has changed: it runs anew when
 /// they're here. False when they would need more memory than there may be.
-bool want_pages(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+bool want_pages(WorkerCore& worker, ClientCore& client) {
     PageOverlay& pages = worker.run.pages;
     client.fetch.luck = pages.luck;
     client.fetch.count_miss();
     pages.drop();
     const auto wanted = std::exchange(pages.wanted, {});
     const int64_t most = worker.node.config.live.maxmemory_bytes.load(std::memory_order_relaxed);
-    const bool is_bounded = most != 0 && (spec.flags & kInternal) == 0;  // repair has no other way
+    const bool is_bounded = most != 0 && worker.coordinator == nullptr;  // a cluster's values have limits of their own
     if (is_bounded && client.fetch.page_bytes > static_cast<uint64_t>(most)) return false;
     for (const PageOverlay::Wanted& page : wanted)
         client.fetch.want_key(page.db, {page.name, 0, page.slot}, page.address);
@@ -344,7 +344,7 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
     } catch (const PageIsCold&) {
         run.news.take_back();
         client.reply.rewind(mark);
-        if (want_pages(worker, client, spec)) return start_fetch(worker, client);
+        if (want_pages(worker, client)) return start_fetch(worker, client);
         client.reply.error("OOM this command needs more of a value at once than 'maxmemory' allows");
     } catch (const PageIsDamaged&) {
         run.pages.drop();

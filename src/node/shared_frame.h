@@ -34,7 +34,7 @@ class SharedFrame final : private Unfinished {
 
     WorkerCore& worker_;
     ClientCore* client_ = nullptr;  // whose commands they are
-    uint64_t first_reply_ = 0;  // of theirs that may wait for other nodes (ReplyQueue)
+    uint64_t first_reply_ = 0;      // of theirs that may wait for other nodes (ReplyQueue)
 };
 
 }  // namespace torc

@@ -22,4 +22,7 @@ void read_missing_aside(Coordinator& coordinator, std::string_view key, uint64_t
 /// `done`.
 void join_whole_aside(Coordinator& coordinator, const Change& change, std::function<void(bool joined)> done);
 
+/// See page_whole(). Nobody waits for it.
+void page_whole_aside(Coordinator& coordinator, std::string_view key);
+
 }  // namespace torc

@@ -267,11 +267,14 @@ TEST_F(LargeCollections, PagesOnDiskAreReadAndDamagedOnesComeFromTheOthers) {
 
 TEST_F(LargeCollections, CopiesHavePagesOfTheirOwn) {
     begin();
-    fill("'ZADD', k, i, 'm' .. i");
+    fill(
+        "'ZADD', k, i, i == 1 and 'm1' or i .. ('m'):rep(150)");  // above a megabyte: paged by another thread
+    const uint64_t of_one = pages(0);
     EXPECT_EQ(call(0, "COPY {0} {{{0}}}copy"), ":1\r\n");
     EXPECT_EQ(call(0, "ZREM {0} m1"), ":1\r\n");
     EXPECT_EQ(call(0, "RENAME {0} {{{0}}}other"), "+OK\r\n");
     cluster_.run_for(3 * kS);
+    for (const unsigned machine : {0U, 1U, 2U}) EXPECT_GT(pages(machine), of_one * 3 / 2);
     EXPECT_EQ(on_all("ZDIFF 3 {{{0}}}copy {{{0}}}other {0}"), "*1\r\n$2\r\nm1\r\n");
 }
 
