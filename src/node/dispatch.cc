@@ -143,7 +143,7 @@ void run_row(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Ar
     int64_t largest = longest;
     uint64_t least_sequence = 0;
     if (worker.coordinator != nullptr) {
-        if (std::string why; !fits_one_cell(worker, spec, why)) return client.reply.error(why);
+        if (std::string why; !fits_one_cell(worker, spec, args, why)) return client.reply.error(why);
         longest = std::min<int64_t>(longest, kMostCommandBytes);
         largest = std::min<int64_t>(longest, kMostCollectionBytes);
         if ((spec.categories & kCatStream) != 0 && !worker.run.known.empty())

@@ -303,6 +303,15 @@ TEST_F(CellKeys, ATransactionsCommandsSeeWhatThoseBeforeHaveChanged) {
         EXPECT_EQ(client(of(read, "a")), client(of(read, "b"))) << read;
 }
 
+TEST_F(CellKeys, AFullQueueTakesNoMoreAndCanBeWorkedOff) {
+    Connection& client = begin();
+    const std::string push = "EVAL \"return redis.call('rpush', KEYS[1], ('x'):rep(2^20))\" 1 {q}jobs";
+    for (int i = 1; i <= 24; ++i) ASSERT_EQ(client(push), ":" + std::to_string(i) + "\r\n");
+    EXPECT_EQ(client("RPUSH {q}jobs more"), "-ERR a collection may not grow beyond 24 MB on a cluster\r\n");
+    EXPECT_EQ(client("LMOVE {q}jobs {q}active LEFT LEFT").substr(0, 10), "$1048576\r\n");
+    EXPECT_EQ(client("RPUSH {q}jobs more"), ":24\r\n");
+}
+
 TEST_F(CellKeys, ATransactionWritesALargeCollectionOnce) {
     Connection& client = begin();
     for (int i = 0; i < 100; ++i) client("HSET h f" + std::to_string(i) + " " + std::string(100, 'v'));
