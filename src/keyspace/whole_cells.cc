@@ -22,7 +22,9 @@ Result<Record*> resident_record(Store& store, const KeyRef& key) {
         const Lookup found = store.lookup_except(0, key, of_others);
         if (found.state != Lookup::State::cold) return found.record;
         const auto stored = store.segments().read(found.address, 0);
-        if (!stored || stored->key == key.bytes) return fail(ErrorKind::corrupt, kUnreadableCopy);
+        // One whose head is damaged shows no key, and stays in the index for good.
+        if (stored ? stored->key == key.bytes : stored.error().kind != ErrorKind::corrupt)
+            return fail(ErrorKind::corrupt, kUnreadableCopy);
         of_others.push_back(found.address);
     }
 }

@@ -26,8 +26,8 @@ struct WholeCell {
     size_t most_siblings = 0;
     int64_t now_ms = 0;
 };
-/// `on_stored` is called when the join is in the log's buffer, and a long way from being in pages. The shard
-/// is locked throughout, or a busy key would never be done. `refused`: the cell isn't sound. `corrupt`: this
+/// The shard is locked throughout, or a busy key would never be done. A very large result is logged whole
+/// first, and `on_stored` called before it goes into pages. `refused`: the cell isn't sound. `corrupt`: this
 /// copy can't be read.
 Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& incoming,
                         const std::function<void()>& on_stored);

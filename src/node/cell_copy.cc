@@ -260,6 +260,7 @@ bool CellCopy::merge(std::string_view name, std::string_view cell) {
     records_.take_read();
     Store& store = cells_.store();
     if (!worker_.node.log_takes_more()) return false;
+    if (worker_.is_above_maxmemory()) (void)worker_.make_room();  // the timer alone doesn't keep up with a join
     const KeyRef key = make_key_ref(name, store.hash_seed());
     const TriedLock lock(store.shard_lock(key.shard()));
     if (!lock) return false;

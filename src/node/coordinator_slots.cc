@@ -84,8 +84,7 @@ Coordinator::Route Coordinator::route_slots(ClientCore& client, const Prepared& 
         error = errors::kCrossSlot;
         return Route::refused;
     }
-    // The connection's commands on the other slots go other ways: it waits for earlier ones, later ones for
-    // it.
+    // Commands on the other slots go other ways: this one waits for earlier ones, later ones for it.
     if (client.feeder == nullptr && !state.joined && !client.replies->empty())
         return wait_for_replies(client);
     if (!state.joined) state.joined_shards.clear();

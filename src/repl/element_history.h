@@ -6,8 +6,7 @@
 // it's the same as before. They go by a delta's changes alone: so a replica comes to the same dots and places
 // as its coordinator.
 //
-//   state   [ledger][of a stream: the entries of its counters and its groups, as texts][record of the
-//   entries]
+//   state   [ledger][a stream's entries for counters and groups, as texts][record of the entries]
 //
 // On the thread of the pages, whose exceptions pass through.
 #pragma once

@@ -67,6 +67,14 @@ class Copies : public ClusterFixture {
     std::string cold_;
 };
 
+TEST_F(Copies, WhatIsJoinedMakesRoomForItself) {
+    begin(200);
+    const uint64_t before = node->core().store->used_bytes();
+    const std::string theirs = cell_of(std::string(10'000, 'v'), 99, stamp_now());
+    for (int i = 0; i < 200; ++i) ASSERT_TRUE(merge("{t}new" + std::to_string(i), theirs));
+    EXPECT_LT(node->core().store->used_bytes(), before + 500'000);
+}
+
 TEST_F(Copies, ReadsAndJoinsWhatIsInMemory) {
     begin();
     std::string cell;
