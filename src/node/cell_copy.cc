@@ -238,6 +238,9 @@ ExchangeCopy::Read CellCopy::read(std::string_view name, std::string& cell) {
 }
 
 std::optional<Merged> CellCopy::join(const KeyRef& key, std::string_view local, const CellView& incoming, size_t& dropped) {
+    // The ring has moved on: what was fetched would be handed off again before the sender asks anew, for ever.
+    const Copies copies = cells_.cluster().placement.copies(key.bytes);
+    if (is_paged_cell(incoming.bytes()) && worker_.coordinator->plan(key.shard(), copies).self < 0) return Merged::unchanged;
     const bool is_heavy = is_paged_cell(local) && cell_weight(local) > cells_.cluster().most_light_weight();
     if (is_heavy || is_paged_cell(incoming.bytes())) {
         const auto order = local.empty() ? std::nullopt : merge_by_contexts(out_, local, incoming);
