@@ -168,9 +168,9 @@ void HashIndex::move_to_array(uint64_t wanted, Context& context) {
         const uint64_t chunks = (now + kChunk - 1) / kChunk;
         for (uint64_t i = 0; i < chunks; ++i)
             context.reclaimer.retire(directory->chunk[i].load(std::memory_order_relaxed), free_memory);
-        context.reclaimer.retire(directory, free_memory);
         context.bytes_delta -=
             static_cast<int64_t>(chunks * kChunk * sizeof(Bucket) + Directory::bytes(directory->chunks));
+        context.reclaimer.retire(directory, free_memory);  // last: another thread may free it at once
     } else if (old != 0) {
         context.reclaimer.retire(reinterpret_cast<char*>(old & kPointerMask) - shift_, free_memory);
         context.bytes_delta -= static_cast<int64_t>(old_bytes);
@@ -405,9 +405,9 @@ void HashIndex::clear(Context& context) {
         const uint64_t chunks = (total + kChunk - 1) / kChunk;
         for (uint64_t i = 0; i < chunks; ++i)
             context.reclaimer.retire(directory->chunk[i].load(std::memory_order_relaxed), free_memory);
-        context.reclaimer.retire(directory, free_memory);
         context.bytes_delta -=
             static_cast<int64_t>(chunks * kChunk * sizeof(Bucket) + Directory::bytes(directory->chunks));
+        context.reclaimer.retire(directory, free_memory);
     } else {
         context.reclaimer.retire(reinterpret_cast<char*>(old & kPointerMask) - shift_, free_memory);
         context.bytes_delta -= static_cast<int64_t>(allocation_size(capacity_ * sizeof(Bucket) + shift_));
