@@ -6,7 +6,8 @@
 //   record   [layout 1][collection 8][pages 4][elements 8][weight of all pages 8]
 //
 // A page weighs its bytes, but no more than two average ones: one large element would make many empty pages
-// else.
+// else. That bound rises with its elements, for those that come or go in the order of a scan all meet in few
+// pages, which must go on splitting.
 //
 // The hash is that of scan_place(), taken from its highest bits on: each page has one part of the order in
 // which *SCAN walks, and walk() goes in that order, too.
@@ -97,7 +98,6 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         const PageNumber page = share.page;
         constexpr bool kChangesInPlace = requires(Bucket& each) { each.page_bytes(); };
         const std::string_view before = read(share, place);
-        const uint64_t weight_before = weight_of(before);
         Bucket bucket(before);
         if constexpr (kChangesInPlace) bucket.page_bytes().change_in(pages_, page);
         const auto in_place = [&] {
@@ -114,7 +114,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
             pages_.write(page, after);
         }
         elements_ += bucket.size() - size_before;
-        weight_ += weight_of(after) - weight_before;
+        weight_ += weight_of(after.size(), bucket.size()) - weight_of(before.size(), size_before);
         settle();
         return result;
     }
@@ -154,7 +154,10 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         return {load_le<PageNumber>(record.data() + 9), load_le<uint64_t>(record.data() + 13),
                 load_le<uint64_t>(record.data() + 21)};
     }
-    uint64_t weight_of(std::string_view page) const { return std::min(page.size(), 2 * bytes_per_page_); }
+    uint64_t weight_of(size_t bytes, size_t elements) const {
+        return std::min(bytes, std::max<size_t>(2, elements / 16) * bytes_per_page_);
+    }
+    uint64_t weight_of(std::string_view page) const { return weight_of(page.size(), Bucket(page).size()); }
 
     struct Found {
         PageNumber page = 0;

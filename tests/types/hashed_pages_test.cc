@@ -90,6 +90,22 @@ TEST(HashedPages, DoWhatAMapDoes) {
     }
 }
 
+TEST(HashedPages, ElementsThatComeAndGoInTheOrderOfAScanMakeNoHugePage) {
+    std::vector<std::string> names(20'000);
+    for (size_t i = 0; i < names.size(); ++i) names[i] = std::to_string(i);
+    std::ranges::sort(names, {}, scan_place);
+    size_t fullest = 0;
+    Subject().run([&](Pages& hash) {
+        for (const bool puts : {true, false})
+            for (const std::string& name : names)
+                hash.change(name, [&](HashValue& bucket) {
+                    fullest = std::max(fullest, bucket.size());
+                    return puts ? bucket.put(name, "some value") : bucket.erase(name);
+                });
+    });
+    EXPECT_LT(fullest, names.size() / 10);
+}
+
 TEST(HashedPages, ChooseFairly) {
     Subject subject;
     constexpr unsigned kFields = 300, kDraws = 60'000;
