@@ -81,10 +81,7 @@ bool has_seen_all(const Cell& cell, const Cell& other) {
 /// `bytes` keeps what is made here.
 void merge_collections(Cell& result, const Cell& local, const Cell& incoming, size_t most, size_t* dropped,
                        Difference& difference, std::vector<std::string>& bytes) {
-    const auto of_type = [](const Cell& cell, char type) {
-        const auto at = std::ranges::find(cell.collections, type, [](std::string_view bytes) { return bytes[0]; });
-        return at == cell.collections.end() ? std::string_view() : *at;
-    };
+    const auto of_type = [](const Cell& cell, char type) { return collection_of_type(cell, static_cast<ValueType>(type)); };
     for (char type = static_cast<char>(ValueType::list); type <= static_cast<char>(ValueType::stream); ++type) {
         const CollectionSide mine{of_type(local, type), [&](const Dot& dot) { return covers(local, dot); }};
         const CollectionSide theirs{of_type(incoming, type), [&](const Dot& dot) { return covers(incoming, dot); }};

@@ -1,12 +1,12 @@
 #include "repl/collection.h"
 
 #include <algorithm>
-#include <tuple>
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>
 
 #include "base/check.h"
+#include "repl/atom_choice.h"
 #include "repl/cell_value.h"
 #include "repl/collection_edit.h"
 #include "repl/collection_parts.h"
@@ -105,9 +105,7 @@ std::vector<Atom> match_names(std::span<const Atom> before, std::span<const Elem
 std::vector<Atom> still_beside(const Atoms& before, std::span<const Atom> now, const Dot& dot) {
     std::vector<Atom> left = before.beside;
     if (left.empty()) return left;
-    const auto name_of = [&](const Atom& atom) {
-        return is_sight(before.head.type, atom) ? Elements::kGroups : atom.element.name;
-    };
+    const auto name_of = [&](const Atom& atom) { return owning_name(before.head.type, atom); };
     std::unordered_set<std::string_view> changed;
     for (const Atom& atom : left) changed.insert(name_of(atom));
     for (const Atom& atom : now)
@@ -129,12 +127,6 @@ void divide_incremented(const Atoms& before, ValueType type, std::string_view na
 }
 
 // ---- a merge
-
-/// The order in which two replicas compare their elements. Of a list it's also that of its elements.
-bool stands_before(const Atom& a, const Atom& b) {
-    return std::tie(a.place, a.element.name, a.dot.stamp, a.dot.actor, a.dot.birth) <
-           std::tie(b.place, b.element.name, b.dot.stamp, b.dot.actor, b.dot.birth);
-}
 
 std::vector<Atom> sorted_atoms(const Atoms& from) {
     std::vector<Atom> all = from.shown;
@@ -161,86 +153,6 @@ std::vector<Atom> join_atoms(const CollectionSide& local, std::span<const Atom> 
         if (from_incoming) ++i;
     }
     return all;
-}
-
-/// Chooses what is shown of each name's atoms. The others go beside it, of beaten ones as many as may stay.
-class Choice {
-  public:
-    Choice(ValueType type, size_t most) : type_(type), most_(std::max<size_t>(most, 1)) {}
-
-    /// `all`: as sorted_atoms() has them, so that of each name the last one ranks first.
-    void choose(const std::vector<Atom>& all) {
-        std::span<const Atom> sights;
-        for (size_t first = 0; first < all.size();) {
-            size_t end = first + 1;
-            while (end < all.size() && all[end].element.name == all[first].element.name) ++end;
-            const std::span<const Atom> atoms(all.data() + first, end - first);
-            if (is_sight(type_, all[first]))
-                sights = atoms;
-            else
-                choose_one(atoms);
-            first = end;
-        }
-        if (type_ == ValueType::stream) unite_groups(shown, beside, sights, texts_);
-        // Oldest first, as who adds them one by one would have them.
-        std::ranges::sort(shown, [](const Atom& a, const Atom& b) {
-            return std::tie(a.dot.stamp, a.dot.actor, a.dot.birth, a.element.name) <
-                   std::tie(b.dot.stamp, b.dot.actor, b.dot.birth, b.element.name);
-        });
-    }
-
-    std::vector<Atom> shown, beside;
-    size_t dropped = 0;
-
-  private:
-    void choose_one(std::span<const Atom> atoms) {
-        if (atoms.size() == 1 && is_part(atoms[0])) return shown.push_back(atoms[0]);
-        std::vector<Atom> stored, parts;
-        for (const Atom& atom : atoms) (atom.role == Atom::Role::added ? parts : stored).push_back(atom);
-        if (!stored.empty()) {
-            parts.insert(parts.begin(), stored.back());
-            parts.front().role = Atom::Role::stored;
-            stored.pop_back();
-        }
-        for (Atom& atom : stored) atom.role = Atom::Role::beaten;
-        const size_t stay = std::min(stored.size(), most_ - 1);
-        dropped += stored.size() - stay;
-        beside.insert(beside.end(), stored.end() - static_cast<ptrdiff_t>(stay), stored.end());
-        show(parts);
-    }
-
-    void show(std::span<const Atom> parts) {
-        const auto total = parts.size() > 1 ? add_up(type_, parts, texts_) : std::nullopt;
-        if (total) {
-            const auto latest = std::ranges::max_element(parts, [](const Atom& a, const Atom& b) {
-                return std::tie(a.dot.stamp, a.dot.actor, a.dot.birth) <
-                       std::tie(b.dot.stamp, b.dot.actor, b.dot.birth);
-            });
-            shown.push_back({*total, latest->dot, 0, Atom::Role::total});
-        } else {
-            shown.push_back(parts.front());  // what no number is, nothing adds to
-            parts = parts.subspan(1);
-        }
-        beside.insert(beside.end(), parts.begin(), parts.end());
-    }
-
-    const ValueType type_;
-    const size_t most_;
-    Texts texts_;
-};
-
-/// Into the order that the record has made of them.
-std::vector<Atom> as_in_record(ValueType type, std::string_view record, std::vector<Atom> atoms) {
-    const Elements elements(type, record);
-    std::unordered_map<std::string_view, const Atom*> by_name;
-    for (const Atom& atom : atoms) by_name.emplace(atom.element.name, &atom);
-    std::vector<Atom> ordered;
-    ordered.reserve(atoms.size());
-    for (const Element& element : elements.all()) {
-        const auto atom = by_name.find(element.name);
-        ordered.push_back(atom != by_name.end() ? *atom->second : Atom{element, atoms.back().dot, 0});
-    }
-    return ordered;
 }
 
 }  // namespace
@@ -440,6 +352,28 @@ bool store_totals(std::string& out, std::string_view collection, const Dot& dot,
     return stores;
 }
 
+void visit_atoms(std::string_view collection, const std::function<void(const Atom&)>& visit) {
+    const Atoms atoms(collection);
+    for (const auto* some : {&atoms.shown, &atoms.beside})
+        for (const Atom& atom : *some)
+            if (atom.role != Atom::Role::total) visit(atom);
+}
+
+std::string_view collection_of_type(const Cell& cell, ValueType type) {
+    for (const std::string_view collection : cell.collections)
+        if (collection[0] == static_cast<char>(type)) return collection;
+    return {};
+}
+
+std::string without_collection(std::string_view cell, ValueType type) {
+    Cell rest = decode_valid_cell(cell);
+    erase_from(rest.collections,
+               [type](std::string_view bytes) { return bytes[0] == static_cast<char>(type); });
+    std::string bytes;
+    encode_cell(bytes, rest);
+    return bytes;
+}
+
 JoinedCollection join_collections(const CollectionSide& local, const CollectionSide& incoming, size_t most,
                                   size_t* dropped) {
     const Atoms mine(local.collection), theirs(incoming.collection);
@@ -455,22 +389,11 @@ JoinedCollection join_collections(const CollectionSide& local, const CollectionS
         joined.bytes = incoming.collection;
         return joined;
     }
-    Choice choice(type, most);
-    if (type == ValueType::list)
-        choice.shown = std::move(all);
-    else
-        choice.choose(all);
-    std::vector<Atom>& shown = choice.shown;
+    AtomChoice choice(type, most, std::move(all));
     if (dropped != nullptr) *dropped += choice.dropped;
-    std::vector<Element> elements;
-    elements.reserve(shown.size());
-    for (const Atom& atom : shown) elements.push_back(atom.element);
     const bool outgrown = (!local.collection.empty() && has_outgrown(type, mine.head.record)) ||
                           (!incoming.collection.empty() && has_outgrown(type, theirs.head.record));
-    if (type == ValueType::stream) std::ranges::sort(elements, {}, &Element::name);
-    const std::string record = record_of_elements(type, elements, outgrown);
-    if (type != ValueType::list) shown = as_in_record(type, record, std::move(shown));
-    append_collection(joined.bytes, type, shown, choice.beside, record);
+    joined.bytes = std::move(choice).collection(outgrown);
     return joined;
 }
 

@@ -84,6 +84,13 @@ void write_collection(std::string& out, std::string_view old, ValueType type, st
 bool store_totals(std::string& out, std::string_view collection, const Dot& dot,
                   const std::function<bool(const Dot&)>& has_ended);
 
+/// All but totals, in no order.
+void visit_atoms(std::string_view collection, const std::function<void(const Atom&)>& visit);
+/// Empty when it has none.
+std::string_view collection_of_type(const Cell& cell, ValueType type);
+/// What is left of a cell, or of a head, without that one.
+std::string without_collection(std::string_view cell, ValueType type);
+
 /// One side of a merge: its collection (empty: none), and which dots its context covers.
 struct CollectionSide {
     std::string_view collection;

@@ -7,12 +7,12 @@
 
 #include "base/hash.h"
 #include "cluster/bus_frame.h"
+#include "repl/atom_codec.h"
 #include "repl/byte_difference.h"
 #include "repl/cell_delta.h"
 #include "types/hash_value.h"
 #include "types/large_string.h"
 #include "types/list_value.h"
-#include "types/record_check.h"
 #include "types/set_value.h"
 #include "types/stream_value.h"
 #include "types/zset_value.h"
@@ -77,11 +77,9 @@ struct ReplayedStream {
 bool replay_entry(StreamValue& stream, const ElementChange& change) {
     const auto id = entry_id(change.element);
     if (!id || change.index != stream.size() || *id <= stream.last_id()) return false;
-    std::vector<std::string_view> words;
-    ByteReader from(change.element.value);
-    while (from.left() != 0) words.push_back(from.text());
-    if (!from.ok() || words.empty() || words.size() % 2 != 0) return false;
-    stream.append(*id, words);
+    const auto words = words_of_entry(change.element);
+    if (!words) return false;
+    stream.append(*id, *words);
     return true;
 }
 
@@ -90,9 +88,7 @@ bool replay_groups(ReplayedStream& stream, const ElementChange& change) {
     if (!apply_difference(groups, stream.value.groups().bytes(), change.element.value, change.count) ||
         hash64(groups, 0) != change.element.number)
         return false;
-    StreamValue without_entries;
-    without_entries.groups() = StreamGroups(groups, {});
-    if (!is_sound_record(ValueType::stream, without_entries.bytes())) return false;
+    if (!are_sound_groups(groups)) return false;
     stream.groups = std::move(groups);
     stream.value.groups() = StreamGroups(stream.groups, {});
     return true;

@@ -99,6 +99,36 @@ std::optional<ElementHistory::Atoms> ElementHistory::atoms_of(std::span<const El
     return atoms;
 }
 
+// ---- single entries
+
+std::optional<std::string_view> ElementHistory::bytes_of(std::string_view name) {
+    if (const std::string* const in_state = entry_in_state(name)) return *in_state;
+    const auto found = by_name_->find(name);
+    return found ? std::optional(found->value) : std::nullopt;
+}
+
+std::optional<HistoryEntry> ElementHistory::read(std::string_view bytes, std::string_view name) {
+    HistoryEntry entry = ledger_.read(bytes, name);
+    if (!ledger_.is_sound()) return std::nullopt;
+    return entry;
+}
+
+std::optional<HistoryEntry> ElementHistory::find(std::string_view name) {
+    const auto bytes = bytes_of(name);
+    return bytes ? read(*bytes, name) : std::nullopt;
+}
+
+void ElementHistory::replace(const HistoryEntry& entry) {
+    const std::string_view name = entry.shown.element.name;
+    if (const auto bytes = bytes_of(name)) ledger_.remove(*bytes, name);
+    add(entry);
+}
+
+void ElementHistory::insert_at(size_t index, const HistoryEntry& entry) {
+    ledger_.enter(entry_, entry);
+    in_order_.insert(index, entry_);
+}
+
 // ---- a write
 
 bool ElementHistory::apply(std::string_view changes, const Dot& dot) {

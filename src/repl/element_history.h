@@ -47,6 +47,21 @@ class ElementHistory {
     /// Of all elements of the collection. Nothing when they aren't those that are known here.
     std::optional<Atoms> atoms_of(std::span<const Element> elements);
 
+    // Single entries, for repair (paged_atoms.h). What stands beside an entry views its page.
+
+    /// The entries' bytes: of a hash, set or sorted set, and of a list or stream.
+    const HashValue& by_name() const { return *by_name_; }
+    const ListValue& in_order() const { return in_order_; }
+    /// Nothing when they are malformed.
+    std::optional<HistoryEntry> read(std::string_view bytes, std::string_view name);
+    /// By name; of a stream, its counters and groups.
+    std::optional<HistoryEntry> find(std::string_view name);
+    void replace(const HistoryEntry& entry);
+    void insert_at(size_t index, const HistoryEntry& entry);
+    /// False when there are no such entries.
+    bool erase(std::string_view name);
+    bool erase_run(size_t index, size_t count);
+
     const HistoryLedger& ledger() const { return ledger_; }
     /// That names the pages of the entries.
     std::string_view record() { return by_name_ ? by_name_->bytes() : in_order_.bytes(); }
@@ -58,12 +73,11 @@ class ElementHistory {
 
     /// Where a stream's counters or groups have their entry; null for all else.
     std::string* entry_in_state(std::string_view name);
+    std::optional<std::string_view> bytes_of(std::string_view name);
     bool put(const ElementChange& change, const Dot& dot);
     void put_in_state(std::string& entry, const ElementChange& change, const Dot& dot);
-    bool erase(std::string_view name);
     bool insert(const ElementChange& change, const Dot& dot, Rng& draw);
     void insert_into_list(size_t index, const HistoryEntry& added, Rng& draw);
-    bool erase_run(size_t index, size_t count);
 
     ValueType type_;
     HistoryLedger ledger_;

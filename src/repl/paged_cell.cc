@@ -19,21 +19,6 @@
 namespace torc {
 namespace {
 
-/// For a stream that is changed by somebody else than a command: its groups stay in its record all the same.
-class NoJournal final : public ElementJournal {
-    void put(const Element&, const std::optional<Element>&) override {}
-    void erase(std::string_view) override {}
-    void insert(size_t, const Element&) override {}
-    void erase_run(size_t, size_t) override {}
-};
-
-struct UntoldPages : CellPages {
-    UntoldPages(PageSet& pages, ValueType type) : CellPages(pages) {
-        if (type == ValueType::stream) elements.journal = &nobody;
-    }
-    NoJournal nobody;
-};
-
 class ViewedPages final : public ReadOnlyPages {
   public:
     explicit ViewedPages(const PageViews& pages) : pages_(pages) {}
@@ -46,19 +31,6 @@ class ViewedPages final : public ReadOnlyPages {
   private:
     const PageViews& pages_;
 };
-
-bool is_one_collection(const Cell& cell) {
-    return cell.collections.size() == 1 && winning_value(cell) == nullptr && !has_unseen(cell, nullptr);
-}
-
-void encode_collection_head(std::string& out, Cell& cell, ElementHistory& history, std::string_view record) {
-    static thread_local std::string collection;
-    history.write(collection, record);
-    PageOwner pages = *page_owner(ValueType::list, record);
-    pages.bound = std::max(pages.bound, page_owner(ValueType::list, history.record())->bound);
-    encode_head(out, cell, collection, history.ledger().weight(), pages);
-    release_if_large(collection);
-}
 
 /// The head after the delta, whose dot is in the cell's context and whose changes have made `record`.
 bool advance_head(std::string& out, Cell& cell, CellPages& pages, std::string_view record,
@@ -80,8 +52,7 @@ void add_all(ElementHistory& history, const CollectionHead& whole) {
     std::vector<Atom> beside;
     read_beside(whole, beside);
     std::unordered_map<std::string_view, std::vector<Atom>> by_name;
-    for (const Atom& atom : beside)
-        by_name[is_sight(whole.type, atom) ? Elements::kGroups : atom.element.name].push_back(atom);
+    for (const Atom& atom : beside) by_name[owning_name(whole.type, atom)].push_back(atom);
     for (const Atom& atom : read_shown(whole, elements.all())) {
         HistoryEntry entry{atom, atom.element.name.size() + atom.element.value.size()};
         if (!by_name.empty() && whole.type != ValueType::list)
@@ -98,6 +69,32 @@ bool lacks_some(const Cell& cell, const Cell& other) {
 }
 
 }  // namespace
+
+bool is_one_collection(const Cell& cell) {
+    return cell.collections.size() == 1 && winning_value(cell) == nullptr && !has_unseen(cell, nullptr);
+}
+
+void encode_collection_head(std::string& out, Cell& cell, ElementHistory& history, std::string_view record) {
+    static thread_local std::string collection;
+    history.write(collection, record);
+    PageOwner pages = *page_owner(ValueType::list, record);
+    pages.bound = std::max(pages.bound, page_owner(ValueType::list, history.record())->bound);
+    encode_head(out, cell, collection, history.ledger().weight(), pages);
+    release_if_large(collection);
+}
+
+std::string renamed_head(std::string_view head, uint64_t collection) {
+    const CollectionHead paged = *read_collection(decode_valid_cell(head).collections[0]);
+    const PageViews none;
+    ViewedPages pages(none);
+    const size_t history_bytes = ElementHistory(paged, cell_weight(head), pages).record().size();
+    std::string renamed(head);
+    // Each has the number behind its first byte.
+    for (const char* const owner :
+         {paged.record.data(), paged.dots.end() - history_bytes, head.end() - PageOwner::kBytes})
+        store_le(renamed.data() + (owner - head.data()) + 1, collection);
+    return renamed;
+}
 
 bool wants_pages(const CellView& view, uint64_t least_weight) {
     constexpr size_t kLeastElementBytes = 4;  // with its dot

@@ -9,7 +9,7 @@
 //
 // A large string is kept alike, once a part of it has been changed (paged_string.h).
 //
-// Pages are a node's own affair. Copies that have gone different ways are joined as whole cells.
+// Replicas agree on elements, not on pages: paged_join.h joins copies that have gone different ways.
 //
 // On the thread of the pages, whose exceptions pass through. `out` is never a view of an argument.
 #pragma once
@@ -29,6 +29,8 @@
 
 namespace torc {
 
+class ElementHistory;
+
 /// For who finds a page damaged.
 inline constexpr PageNumber kPageOfKey = 0;
 
@@ -40,10 +42,32 @@ struct CellPages {
     PageShare elements, history;
 };
 
+/// For a stream that is changed by somebody else than a command: its groups stay in its record all the same.
+class NoJournal final : public ElementJournal {
+    void put(const Element&, const std::optional<Element>&) override {}
+    void erase(std::string_view) override {}
+    void insert(size_t, const Element&) override {}
+    void erase_run(size_t, size_t) override {}
+};
+
+struct UntoldPages : CellPages {
+    UntoldPages(PageSet& pages, ValueType type) : CellPages(pages) {
+        if (type == ValueType::stream) elements.journal = &nobody;
+    }
+    NoJournal nobody;
+};
+
 /// About the bytes of the whole cell, and more for each element; of one that isn't in pages, its bytes.
 inline uint64_t cell_weight(std::string_view cell) {
     return is_paged_cell(cell) ? load_le<uint64_t>(cell.data() + cell.size() - kPagedTailSize) : cell.size();
 }
+/// Is it the head of a collection above this weight?
+inline bool is_heavy_collection(std::string_view cell, uint64_t weight) {
+    const auto head = is_paged_cell(cell) ? CellView::parse(cell) : std::nullopt;
+    return head && head->type() != ValueType::string && cell_weight(cell) > weight;
+}
+/// With no string beside it: only such a cell can have a collection's head.
+bool is_one_collection(const Cell& cell);
 /// Is it one collection of at least this weight, whose order of elements pages wouldn't spoil? At 0 the order
 /// doesn't matter.
 bool wants_pages(const CellView& cell, uint64_t least_weight);
@@ -56,6 +80,11 @@ std::optional<std::string> whole_cell(std::string_view head, PageSet& pages);
 /// The same of pages by their numbers; of one that isn't there, or is damaged, nothing.
 using PageViews = std::vector<std::optional<std::string_view>>;
 std::optional<std::string> whole_cell(std::string_view head, const PageViews& pages);
+
+/// Replaces `out`. `record`: names the pages of the elements.
+void encode_collection_head(std::string& out, Cell& cell, ElementHistory& history, std::string_view record);
+/// A collection's head for a copy of its pages under another number.
+std::string renamed_head(std::string_view head, uint64_t collection);
 
 /// A command has changed the pages of the elements.
 struct PagedWrite {

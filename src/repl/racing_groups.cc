@@ -11,19 +11,21 @@
 namespace torc {
 namespace {
 
+bool is_in_sight(const Dot& write, std::string_view sight, const Dot& entry) {
+    if (same_entry(write, entry)) return entry.stamp <= write.stamp;
+    for (size_t at = 0; at + kDotSize <= sight.size(); at += kDotSize)
+        if (const Dot seen = load_dot(sight.data() + at); same_entry(seen, entry))
+            return entry.stamp <= seen.stamp;
+    return false;
+}
+
 /// A group as one write has left it.
 struct WrittenGroup {
     StreamGroup state;
     Dot write;
     std::string_view sight;
 
-    bool has_seen(const Dot& entry) const {
-        if (same_entry(write, entry)) return entry.stamp <= write.stamp;
-        for (size_t at = 0; at + kDotSize <= sight.size(); at += kDotSize)
-            if (const Dot seen = load_dot(sight.data() + at); same_entry(seen, entry))
-                return entry.stamp <= seen.stamp;
-        return false;
-    }
+    bool has_seen(const Dot& entry) const { return is_in_sight(write, sight, entry); }
     bool is_done_with(StreamId id, const Dot& entry) const {
         return id <= state.last_id && has_seen(entry) && !state.pending().find(id);
     }
@@ -75,6 +77,22 @@ void unite_groups(std::vector<Atom>& shown, std::vector<Atom>& beside, std::span
     beside.push_back(*latest);
     latest->element.value = united;
     latest->role = Atom::Role::total;
+}
+
+LateEntries::LateEntries(std::span<const Atom> atoms) {
+    for (const Atom& write : atoms) {
+        if (write.element.name != Elements::kGroups || write.element.value.empty()) continue;
+        const auto sight = std::ranges::find_if(
+            atoms, [&](const Atom& atom) { return atom.element.name == kSight && atom.dot == write.dot; });
+        sights_.emplace_back(write.dot, sight != atoms.end() ? sight->element.value : std::string_view());
+        for (const StreamGroup& group : StreamGroups(write.element.value, {}).all())
+            last_id_ = std::max(last_id_, group.last_id);
+    }
+}
+
+bool LateEntries::may_have(const Dot& entry) const {
+    return !std::ranges::all_of(sights_,
+                                [&](const auto& of) { return is_in_sight(of.first, of.second, entry); });
 }
 
 }  // namespace torc

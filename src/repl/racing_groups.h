@@ -12,6 +12,7 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "repl/collection.h"
@@ -25,6 +26,11 @@ inline bool is_sight(ValueType type, const Atom& atom) {
     return type == ValueType::stream && atom.element.name == kSight;
 }
 
+/// The name of the element that the atom stands beside.
+inline std::string_view owning_name(ValueType type, const Atom& atom) {
+    return is_sight(type, atom) ? Elements::kGroups : atom.element.name;
+}
+
 /// Of groups that are written now, into a collection with these writers. Null where there's no group or no
 /// other writer.
 std::optional<Atom> sight_of(const Atom& groups, std::span<const Dot> writers, Texts& texts);
@@ -34,5 +40,19 @@ std::optional<Atom> sight_of(const Atom& groups, std::span<const Dot> writers, T
 /// as the sights do.
 void unite_groups(std::vector<Atom>& shown, std::vector<Atom>& beside, std::span<const Atom> sights,
                   Texts& texts);
+
+/// The entries that unite_groups() needs, for who can't give it all.
+class LateEntries {
+  public:
+    /// Those of groups and sights count, and their texts must outlive this.
+    explicit LateEntries(std::span<const Atom> atoms);
+
+    StreamId last_id() const { return last_id_; }
+    bool may_have(const Dot& entry) const;
+
+  private:
+    std::vector<std::pair<Dot, std::string_view>> sights_;  // of each write of some groups
+    StreamId last_id_;
+};
 
 }  // namespace torc

@@ -102,11 +102,8 @@ std::string stream_record(std::span<const Element> elements) {
             stream.append(id_at(element.name.data()), words);
         }
     }
-    // Of racing writers one has told the counters: entries of the others may go beyond.
-    const StreamId last = stream.last_id();
     set_counters(stream, counters);
-    stream.set_last_id(std::max(last, stream.last_id()));
-    stream.set_entries_added(std::max<uint64_t>(stream.entries_added(), stream.size()));
+    raise_counters(stream);
     return std::string(stream.bytes());
 }
 
@@ -204,6 +201,11 @@ bool set_counters(StreamValue& stream, std::string_view counters) {
     stream.set_highest_deleted_id(id_at(counters.data() + kIdBytes));
     stream.set_entries_added(load_le<uint64_t>(counters.data() + 2 * kIdBytes));
     return true;
+}
+
+void raise_counters(StreamValue& stream) {
+    if (stream.size() != 0) stream.set_last_id(std::max(stream.last().id(), stream.last_id()));
+    stream.set_entries_added(std::max<uint64_t>(stream.entries_added(), stream.size()));
 }
 
 std::string record_of_elements(ValueType type, std::span<const Element> elements, bool outgrown) {

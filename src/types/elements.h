@@ -66,6 +66,8 @@ Element element_of_entry(StreamId id, std::span<const std::string_view> words, s
 std::string counters_of(const StreamValue& stream);
 /// False, and nothing changed, when it's no such value.
 bool set_counters(StreamValue& stream, std::string_view counters);
+/// Of racing writers one has told the counters: entries of the others may go beyond.
+void raise_counters(StreamValue& stream);
 
 /// The record of these elements, each name once. `outgrown`: redis-server would have left its compact
 /// encoding.

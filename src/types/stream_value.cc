@@ -160,6 +160,12 @@ size_t StreamValue::set_of_names(std::span<const std::string_view> words) {
 }
 
 void StreamValue::append(StreamId id, std::span<const std::string_view> words) {
+    insert(size(), id, words);
+    last_id_ = id;
+    ++entries_added_;
+}
+
+void StreamValue::insert(size_t index, StreamId id, std::span<const std::string_view> words) {
     const size_t set = set_of_names(words);
     size_t most = (4 + words.size()) * kMostSizeBytes;
     for (const std::string_view word : words) most += word.size();
@@ -172,10 +178,11 @@ void StreamValue::append(StreamId id, std::span<const std::string_view> words) {
         at = write_length(at, words[i].size());
         at = std::copy(words[i].begin(), words[i].end(), at);
     }
-    if (std::string bytes; journal_ != nullptr) journal_->insert(size(), element_of_entry(id, words, bytes));
-    entries_.push_back({entry.data(), at});
-    last_id_ = id;
-    ++entries_added_;
+    if (std::string bytes; journal_ != nullptr) journal_->insert(index, element_of_entry(id, words, bytes));
+    if (index == size())
+        entries_.push_back({entry.data(), at});
+    else
+        entries_.insert(index, {entry.data(), at});
 }
 
 bool StreamValue::erase(StreamId id) {

@@ -69,12 +69,16 @@ class StreamValue {
     StreamCursor from(StreamId id, bool backwards = false) const;
     /// The same for who knows how many entries are probably before it: two looks instead of a search.
     StreamCursor from_near(StreamId id, uint64_t before) const;
-    StreamCursor first() const { return {entries_.from(0), names()}; }
+    /// The entry that has so many others before it.
+    StreamCursor at(size_t index) const { return {entries_.from(index), names()}; }
+    StreamCursor first() const { return at(0); }
     StreamCursor last() const { return from(StreamId::highest(), true); }
     bool contains(StreamId id) const;
 
     /// Higher than last_id(), which it becomes.
     void append(StreamId id, std::span<const std::string_view> words);
+    /// Between the entries with lower and higher ids. The counters stay as they are.
+    void insert(size_t index, StreamId id, std::span<const std::string_view> words);
     bool erase(StreamId id);
     /// Removes the `count` oldest entries. (That doesn't count as deleted.)
     void erase_oldest(size_t count) { erase_run(0, count); }

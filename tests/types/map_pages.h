@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <set>
 #include <string>
 
@@ -66,6 +67,7 @@ class MapPages final : public PageSet {
         return bytes;
     }
     size_t size() const { return pages_.size(); }
+    auto numbers() const { return std::views::keys(pages_); }
     PageNumber highest() const { return pages_.rbegin()->first; }
     /// Of the largest page.
     size_t largest() const {

@@ -1,0 +1,174 @@
+// Cells in pages, and random writes to collections of every type.
+#pragma once
+
+#include <functional>
+
+#include "base/rng.h"
+#include "repl/collection_parts.h"
+#include "repl/paged_cell.h"
+#include "tests/repl/cell_fixture.h"
+#include "tests/types/map_pages.h"
+#include "types/hash_value.h"
+#include "types/list_value.h"
+#include "types/set_value.h"
+#include "types/stream_value.h"
+#include "types/zset_value.h"
+
+namespace torc::paged_test {
+
+/// What a command does: the next record. The pages are null for a whole one.
+using Command = std::function<std::string(std::string_view record, PageSet* pages)>;
+
+struct PagedCopy {
+    explicit PagedCopy(const std::string& whole) {
+        EXPECT_TRUE(move_to_pages(head, "key", whole, pages));
+        pages.commit();
+    }
+    std::string whole() { return whole_cell(head, pages).value(); }
+    /// Takes the result of a join, and returns it whole.
+    std::string become(const std::string& cell) {
+        head = cell;
+        pages.commit();
+        return is_paged_cell(head) ? whole() : head;
+    }
+
+    /// Returns the delta.
+    std::string write(WriteStamp stamp, const Command& command, bool increments = false) {
+        const CellView view = view_of(head);
+        CellPages shares(pages);
+        DeltaRecorder recorder;
+        shares.elements.journal = &recorder;
+        const std::string record = command(*view.plain_value(), &shares.elements);
+        if (increments) recorder.mark_increment();
+        if (view.type() == ValueType::stream)
+            recorder.compare_streams(StreamValue(*view.plain_value(), &shares.elements),
+                                     StreamValue(record, &shares.elements));
+        std::string next, delta;
+        write_delta(delta,
+                    write_paged(next, view, shares, {stamp, record, kNoExpiry, recorder.changes()}).value());
+        head = next;
+        logged = pages.changed_bytes() + head.size();
+        pages.commit();
+        return delta;
+    }
+    /// As a node does: again, when a page was cold.
+    bool take(std::string_view bytes) {
+        const auto delta = read_delta(bytes);
+        if (!delta || fit_of(*delta, view_of(head)) != DeltaFit::next) return false;
+        for (std::string next;; pages.fetch()) {
+            try {
+                if (!apply_delta(next, view_of(head), pages, *delta)) break;
+                head = next;
+                pages.commit();
+                return true;
+            } catch (const MapPages::Missing&) {
+                continue;
+            }
+        }
+        pages.fetch();
+        return false;
+    }
+
+    MapPages pages;
+    std::string head;
+    size_t logged = 0;  // by the last write
+};
+
+/// A change by chance that never stores what is there already, and never empties the collection.
+struct Step {
+    Step(ValueType of, Rng& rng, uint64_t count)
+        : type(of), dice(rng.below(4)), pick(rng.next()), fresh(count) {}
+
+    std::string name() const { return "name" + std::to_string(pick % 60); }
+    bool increments() const { return dice == 1 && (type == ValueType::hash || type == ValueType::zset); }
+    bool erases(size_t size) const { return dice == 0 && size > 1; }
+
+    void change(HashValue& hash) const {
+        if (erases(hash.size())) return (void)hash.erase(name());
+        const uint64_t before =
+            std::stoull(std::string(hash.find(name()).value_or(HashField{{}, "0"}).value));
+        hash.put(name(), std::to_string(increments() ? before + 1 : fresh * 1000));
+    }
+    void change(SetValue& set) const { erases(set.size()) ? set.erase(name()) : set.add(name(), {}); }
+    void change(ZsetValue& zset) const {
+        if (erases(zset.size())) return zset.erase_ranks(0, 1);
+        zset.put(name(),
+                 increments() ? zset.score(name()).value_or(0) + 1 : static_cast<double>(fresh * 1000));
+    }
+    void change(ListValue& list) const {
+        if (erases(list.size())) return list.erase(pick % list.size());
+        list.insert(dice == 1 ? pick % (list.size() + 1) : (dice % 2) * list.size(), std::to_string(fresh));
+    }
+    void change(StreamValue& stream) const {
+        if (erases(stream.size())) return stream.erase_oldest(1);
+        if (dice != 1) return stream.append({fresh, 0}, std::array<std::string_view, 2>{"field", "value"});
+        StreamGroup group = stream.groups().find("group").value_or(StreamGroup("group"));
+        group.last_id = stream.last_id();
+        group.entries_read = static_cast<int64_t>(fresh);
+        stream.groups().put(group);
+    }
+    std::string operator()(std::string_view record, PageSet* pages) const {
+        const auto changed = [this](auto value) {
+            change(value);
+            return std::string(value.bytes());
+        };
+        if (type == ValueType::hash) return changed(HashValue(record, 0, pages));
+        if (type == ValueType::set) return changed(SetValue(record, pages));
+        if (type == ValueType::zset) return changed(ZsetValue(record, pages));
+        return type == ValueType::list ? changed(ListValue(record, pages))
+                                       : changed(StreamValue(record, pages));
+    }
+
+    ValueType type;
+    uint64_t dice, pick, fresh;
+};
+
+inline std::string written_whole(const std::string& cell, WriteStamp stamp, const Step& step) {
+    std::string out;
+    const std::string name = step.name();
+    write_record(out, cell, stamp, step.type, step(cell.empty() ? "" : *view_of(cell).plain_value(), nullptr),
+                 kNoExpiry, step.increments() ? Incremented(name) : std::nullopt);
+    return out;
+}
+
+inline std::vector<std::string> contents(const std::string& cell) {
+    const CellView view = view_of(cell);
+    const Elements elements(view.type(), *view.plain_value());
+    std::vector<std::string> all;
+    for (const Element& element : elements.all())
+        all.push_back(fmt::format("{} {} {}", element.name, element.value, element.number));
+    if (view.type() != ValueType::list) std::ranges::sort(all);
+    return all;
+}
+
+inline void expect_same(const std::string& cell, const std::string& expected) {
+    const CellView view = view_of(cell);
+    EXPECT_TRUE(view.is_sound());
+    EXPECT_EQ(view.digest(), view_of(expected).digest());
+    EXPECT_EQ(has_own_flag(cell), has_own_flag(expected));
+    ASSERT_EQ(view.type(), view_of(expected).type());
+    if (view.type() == ValueType::string) return;
+    EXPECT_EQ(contents(cell), contents(expected));
+}
+
+class PagedFixture : public testing::TestWithParam<ValueType> {
+  protected:
+    Step step() { return {GetParam(), rng_, ++clock_}; }
+    std::string grown(std::string cell, ActorId actor, int steps) {
+        for (int i = 0; i < steps; ++i) {
+            const Step next = step();
+            cell = written_whole(cell, {actor, clock_}, next);
+        }
+        return cell;
+    }
+
+    Rng rng_{7};
+    Stamp clock_ = 1000;
+};
+
+inline auto all_types() {
+    return testing::Values(ValueType::list, ValueType::hash, ValueType::set, ValueType::zset,
+                           ValueType::stream);
+}
+
+}  // namespace torc::paged_test
