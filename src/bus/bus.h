@@ -47,7 +47,7 @@ class BusLink {
 
 /// What a command may bring, or make of a value, so that a frame has room for it with all that is around.
 inline constexpr size_t kMostCommandBytes = 32u << 20;
-/// Of a collection's weight (repl/paged_cell.h). Repair may send it whole, and two that have grown apart as one.
+/// Of the weight (repl/paged_cell.h) of a collection that travels whole: one that a command makes at once.
 inline constexpr size_t kMostCollectionBytes = 24u << 20;
 
 /// Who gets links and frames: a worker (data lane), or the control plane.

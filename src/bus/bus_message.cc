@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kMessageHead = 5;
 constexpr size_t kForwardHead = 35;  // of the body, before its commands
-constexpr uint8_t kReadDigest = 0, kReadCells = 1, kReadExpected = 2, kReadMissing = 3;
+constexpr uint8_t kReadDigest = 0, kReadCells = 1, kReadExpected = 2, kReadMissing = 3, kReadFetch = 4;
 constexpr size_t kMostWords = 1u << 20;
 constexpr size_t kLongest = 1u << 30;
 
@@ -203,11 +203,13 @@ void append_message(std::string& frame, const ProgressMessage& message) {
 void append_message(std::string& frame, const ReadMessage& message) {
     const MessageScope scope(frame, BusKind::read);
     append_le<uint64_t>(frame, message.op);
-    append_u8(frame, message.since ? kReadMissing : message.cells ? kReadCells : message.expected ? kReadExpected : kReadDigest);
+    const uint8_t of_cells = !message.question.empty() ? kReadFetch : message.since ? kReadMissing : kReadCells;
+    append_u8(frame, message.cells ? of_cells : message.expected ? kReadExpected : kReadDigest);
     append_le<uint32_t>(frame, static_cast<uint32_t>(message.keys.size()));
     for (const std::string_view key : message.keys) append_string(frame, key);
     if (!message.cells && message.expected) append_le<uint64_t>(frame, *message.expected);
     if (message.since) append_le<uint64_t>(frame, *message.since);
+    frame += message.question;
 }
 
 void append_message(std::string& frame, const ReadReply& message) {
@@ -331,13 +333,14 @@ std::optional<ReadMessage> decode_read(std::string_view body) {
     ReadMessage message;
     message.op = reader.u64();
     const uint8_t what = reader.u8();
-    if (what > kReadMissing) return std::nullopt;
-    message.cells = what == kReadCells || what == kReadMissing;
+    if (what > kReadFetch) return std::nullopt;
+    message.cells = what == kReadCells || what >= kReadMissing;
     const uint32_t count = reader.u32();
     if (count > kMostWords) return std::nullopt;
     for (uint32_t i = 0; i < count && reader.ok(); ++i) message.keys.push_back(read_string(reader));
     if (what == kReadExpected) message.expected = reader.u64();
     if (what == kReadMissing) message.since = reader.u64();
+    if (what == kReadFetch) message.question = reader.raw(std::max<size_t>(reader.left(), 1));
     if (!reader.finished()) return std::nullopt;
     return message;
 }

@@ -109,6 +109,8 @@ struct ReadMessage {
     /// Of one key's cell: what a copy with this digest lacks, as deltas or whole (0: whole). Without it, a
     /// cell in pages comes as its head.
     std::optional<uint64_t> since = std::nullopt;
+    /// Of one key: a step of fetching its collection (keyspace/collection_fetch.h).
+    std::string_view question = {};
     static constexpr uint16_t kMissingSince = 8;
 };
 struct ReadReply {

@@ -268,6 +268,11 @@ class Store {
     /// Frees some of what flush_db() left behind, or pages of values that are gone. False when there's nothing,
     /// or it has to wait. Blocks on the disk and on shard locks; one thread at a time.
     bool free_pages_step(int64_t now_ms);
+    /// For pages that are written before a key names them, under the shard's lock: a restart frees them unless
+    /// the mark, their page PageName::kCondemned, has been erased.
+    void mark_unnamed_pages(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner);
+    /// Leaves marked pages to free_pages_step(). Any thread, no lock.
+    void free_unnamed_pages(SpaceId db, SlotId slot, const PageOwner& owner);
     /// Memory is about to be given back by that. Any thread, no lock.
     bool frees_pages() const;
     /// Switching the log: on writes a base of everything before it returns, blocking on the disk; not

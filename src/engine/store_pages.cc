@@ -10,13 +10,20 @@ constexpr PageNumber kPagesPerHold = 64;  // of a shard's lock
 }  // namespace
 
 void Store::condemn(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner) {
-    Impl& im = *impl_;
+    mark_unnamed_pages(batch, db, slot, owner);
+    free_unnamed_pages(db, slot, owner);
+}
+
+void Store::mark_unnamed_pages(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner) {
     const PageName name(owner.collection, PageName::kCondemned);
     char bound[sizeof(PageNumber)];
     store_le(bound, owner.bound);
-    put(batch, pages_of(db), name.ref(slot, im.hash_seed), nullptr, kCondemnedType, {bound, sizeof bound},
+    put(batch, pages_of(db), name.ref(slot, impl_->hash_seed), nullptr, kCondemnedType, {bound, sizeof bound},
         kNoExpiry);
-    im.note_condemned({pages_of(db), slot, {}, owner, 0});
+}
+
+void Store::free_unnamed_pages(SpaceId db, SlotId slot, const PageOwner& owner) {
+    impl_->note_condemned({pages_of(db), slot, {}, owner, 0});
 }
 
 void Store::Impl::note_condemned(const Condemned& condemned) {

@@ -318,6 +318,7 @@ bool CellKeyspace::merge(const KeyRef& key, const CellView& incoming) {
     std::optional<Merged> merged;
     if (__builtin_expect(is_paged_cell(mine), 0)) {
         merged = merge_by_contexts(out_, mine, incoming);
+        if (!merged && is_heavy(mine)) merged = join_heavy(key, incoming.bytes(), dropped);
         if (!merged) mine = whole_of(key);
     }
     if (!merged) merged = merge_cells(out_, mine, incoming.bytes(), run_.siblings.most(key.bytes), &dropped);
@@ -416,8 +417,8 @@ void CellKeyspace::log_again(std::string_view key) {
     Record* found = record(at);
     if (found == nullptr) return;
     if (is_paged_cell(found->value())) {
-        const std::string_view whole = whole_or_lost(key);
-        if (!whole.empty()) cached_record_ = run_.cells->replace(run_.batch, at, found, whole, CellView::of_valid(whole));
+        const std::string cell(sound_or_lost(key));
+        if (!cell.empty()) cached_record_ = run_.cells->replace(run_.batch, at, found, cell, CellView::of_valid(cell));
         return;
     }
     out_ = found->value();

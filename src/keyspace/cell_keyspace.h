@@ -76,9 +76,9 @@ class CellKeyspace final : public StoreKeyspace {
     /// `pairs`: keys, each with a sound cell, a well-formed delta, or nothing. False when a delta is of another
     /// cell than the one here; as a rule none of them is joined then.
     bool merge_all(std::span<const std::string_view> pairs);
-    /// The whole cell, until the next command. Empty when one of its pages is damaged: this copy goes then,
-    /// unless it's the only one, and the shard is unsettled.
-    std::string_view whole_or_lost(std::string_view key);
+    /// The whole cell, or a heavy collection's head, until the next command. Empty when one of its pages is
+    /// damaged: this copy goes then, unless it's the only one, and the shard is unsettled.
+    std::string_view sound_or_lost(std::string_view key);
     /// Removes the key, as a delete that replicas are told, if its time has passed. False: not so.
     bool expire(std::string_view key);
     /// Removes the key for want of memory, as a delete that replicas are told, if it's still as it was when
@@ -141,6 +141,8 @@ class CellKeyspace final : public StoreKeyspace {
     void page_string(const KeyRef& key);
     void store_head(const KeyRef& key, PageSet& pages);
     bool take_delta(const KeyRef& key, std::string_view bytes);
+    bool is_heavy(std::string_view cell) const;
+    Merged join_heavy(const KeyRef& key, std::string_view whole, size_t& dropped);
     bool deltas_fit(std::span<const std::string_view> pairs);
 
     struct Edit {

@@ -9,7 +9,9 @@
 #include "bus/bus_message.h"
 #include "keyspace/cell_keyspace.h"
 #include "keyspace/cell_store.h"
+#include "keyspace/stored_pages.h"
 #include "repl/cell_codec.h"
+#include "repl/paged_join.h"
 #include "types/stream_value.h"
 
 namespace torc {
@@ -163,15 +165,37 @@ bool CellKeyspace::merge_all(std::span<const std::string_view> pairs) {
     return true;
 }
 
+bool CellKeyspace::is_heavy(std::string_view cell) const {
+    return is_heavy_collection(cell, run_.cells->cluster().most_light_weight());
+}
+
+/// Into `out_`, which the caller stores.
+Merged CellKeyspace::join_heavy(const KeyRef& key, std::string_view whole, size_t& dropped) {
+    const std::string_view head = bytes_of(key);
+    PageSet& pages = pages_of_head(key, head);
+    const PagedJoinLimits limits{run_.siblings.most(key.bytes), run_.cells->cluster().least_paged / 4};
+    try {
+        PagedJoin joined = join_into_pages(head, pages, whole, limits);
+        out_ = std::move(joined.cell);
+        dropped = joined.dropped;
+    } catch (const StoredPages::Missing&) {
+        throw PageIsDamaged{};
+    }
+    is_paged_cell(out_) ? run_.pages.store(pages) : run_.pages.drop();
+    return Merged::joined;
+}
+
 // ---- damage
 
-std::string_view CellKeyspace::whole_or_lost(std::string_view key) {
+std::string_view CellKeyspace::sound_or_lost(std::string_view key) {
     const KeyRef at = ref(key);
     const bool read_in_place = std::exchange(run_.pages.cold.read_in_place, true);
-    std::string_view whole;
+    std::string_view cell;
     try {
-        whole = whole_of(at);
+        cell = is_heavy(bytes_of(at)) ? bytes_of(at) : whole_of(at);
+        if (is_paged_cell(cell) && !has_sound_pages(run_.store, at.slot, cell)) throw PageIsDamaged{};
     } catch (const PageIsDamaged&) {
+        cell = {};
         ClusterCore& cluster = run_.cells->cluster();
         const auto owners = run_.topology->ring->owners(at.shard());
         const bool is_only_copy =
@@ -185,7 +209,7 @@ std::string_view CellKeyspace::whole_or_lost(std::string_view key) {
         }
     }
     run_.pages.cold.read_in_place = read_in_place;
-    return whole;
+    return cell;
 }
 
 }  // namespace torc

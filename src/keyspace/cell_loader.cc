@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "base/hash.h"
-#include "bus/bus.h"
 #include "engine/record_codec.h"
 #include "keyspace/cell_store.h"
 #include "keyspace/keyspace.h"
@@ -14,6 +13,9 @@
 
 namespace torc {
 namespace {
+
+/// Of a collection's weight: it's taken apart in memory, and passes through one record.
+constexpr uint64_t kMostAdoptedBytes = 256 << 20;
 
 struct Plain {
     std::string key;
@@ -140,11 +142,11 @@ class Loader {
         } catch (const PageIsDamaged&) {
             return fail(ErrorKind::corrupt, "A page of key '" + large.key + "' is damaged; see `torc check`");
         }
-        if (weight <= kMostCollectionBytes) return {};
+        if (weight <= kMostAdoptedBytes) return {};
         return fail(ErrorKind::refused,
-                    fmt::format("Key '{}' holds a collection that is too large for a cluster ({} MB at most): start "
+                    fmt::format("Key '{}' holds a collection that is too large to bring along ({} MB at most): start "
                                 "with cluster-enabled no, and delete it or split it up",
-                                large.key, kMostCollectionBytes >> 20));
+                                large.key, kMostAdoptedBytes >> 20));
     }
 
     /// All or none: a plain value that stayed would be taken for a cell.

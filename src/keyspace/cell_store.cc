@@ -34,11 +34,19 @@ std::string eviction_mark(const Record& record) {
     return {mark, sizeof mark};
 }
 
-std::optional<std::string> key_of_page(Store& store, SlotId slot, std::string_view page) {
-    const PageName name(load_le<uint64_t>(page.data()), kPageOfKey);
-    const KeyRef at = name.ref(slot, store.hash_seed());
+std::optional<std::string> restore_page(Store& store, SlotId slot, std::string_view page, int64_t now_ms) {
+    const KeyRef at{page, hash64(page, store.hash_seed()), slot};
     const std::lock_guard guard(store.shard_lock(at.shard()));
-    return copy_of_value(store, pages_of(0), at);
+    Record* const record = store.lookup(pages_of(0), at).record;
+    if (record == nullptr) {
+        const PageName name(load_le<uint64_t>(page.data()), kPageOfKey);
+        return copy_of_value(store, pages_of(0), name.ref(slot, store.hash_seed()));
+    }
+    WriteBatch batch;
+    store.begin(batch, now_ms);
+    store.put(batch, pages_of(0), at, record, record->type(), std::string(record->value()), kNoExpiry);
+    store.commit(batch);
+    return std::nullopt;
 }
 
 namespace {
@@ -117,7 +125,7 @@ std::string CellStore::store_pages(WriteBatch& batch, const KeyRef& key, std::st
     const int64_t now_ms = stamp_ms(cluster_.stamps.last());
     PageOverlay overlay(store_, batch, now_ms);
     std::string head;
-    PageSet& pages = overlay.open(0, key.slot, cluster_.actor + cluster_.paged_cells.fetch_add(1));
+    PageSet& pages = overlay.open(0, key.slot, new_collection());
     if (!move_to_pages(head, key.bytes, whole, pages)) return {};
     overlay.store();
     return head;

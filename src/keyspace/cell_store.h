@@ -30,9 +30,9 @@ CellFacts cell_facts(std::string_view key, const CellView& cell);
 /// Of a record with a cell: differs once the key was written or, as exactly as the access clock is, used.
 std::string eviction_mark(const Record& record);
 
-/// Whose cell the page of this name belongs to; nothing when that can't be read either. Waits for the shard's
-/// lock, and for the disk.
-std::optional<std::string> key_of_page(Store& store, SlotId slot, std::string_view page);
+/// Of a page that is damaged in the log: writes it anew from RAM. If it isn't there, returns the key whose cell
+/// it belongs to, unless that can't be read either. Waits for the shard's lock, and for the disk.
+std::optional<std::string> restore_page(Store& store, SlotId slot, std::string_view page, int64_t now_ms);
 
 class CellStore {
   public:
@@ -62,6 +62,9 @@ class CellStore {
     std::function<void(std::string_view key)> page_later;
     /// Are all members known to take deltas? The first release has large strings, too.
     bool may_page_strings = false;
+
+    /// A number for new pages.
+    uint64_t new_collection() { return cluster_.actor + cluster_.paged_cells.fetch_add(1); }
 
     Store& store() { return store_; }
     ClusterCore& cluster() { return cluster_; }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "keyspace/page_snapshots.h"
 #include "keyspace/reaping_rounds.h"
 
 namespace torc {
@@ -26,6 +27,7 @@ ClusterCore::ClusterCore(NodeId self_id, ActorId actor_id, std::string own_datac
     : self(self_id),
       actor(actor_id),
       datacenter(std::move(own_datacenter)),
+      snapshots(std::make_unique<PageSnapshots>()),
       rounds(std::make_unique<ReapingRounds>(self_id, actor_id)) {
     auto none = std::make_shared<Topology>();
     none->ring = std::make_shared<const RingTable>(RingState{});

@@ -33,6 +33,7 @@
 
 namespace torc {
 
+class PageSnapshots;
 class ReapingRounds;
 
 /// Another node, as workers need to know it.
@@ -128,13 +129,14 @@ class ClusterCore {
     size_t least_patched = 2048;
     /// A collection of this weight goes into pages (repl/paged_cell.h), and leaves them below a quarter of it.
     uint64_t least_paged = 2048;
-    /// Beyond that, 256 KB, repair doesn't take it apart on an I/O thread (whole_cells.h).
+    /// Beyond that, 256 KB, it's heavy: repair doesn't send it whole (collection_fetch.h).
     uint64_t most_light_weight() const { return 128 * least_paged; }
     /// The same for a whole cell that a write has made, 1 MB: moving it aside costs the writes behind it a wait.
     uint64_t most_written_bytes() const { return 4 * most_light_weight(); }
     std::atomic<uint64_t> paged_cells{0};  // ever, under this actor: names their pages
     DeltaBacklog deltas;
     CellTransfers transfers;
+    const std::unique_ptr<PageSnapshots> snapshots;
     std::array<ShardCells, kShards> cells;
     std::array<ShardDues, kShards> dues;
     EvictionsUnderWay evictions;

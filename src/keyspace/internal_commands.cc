@@ -38,7 +38,7 @@ void merge(Call& call) {
     if (const std::string_view refusal = refusal_of(call, has_gaps); !refusal.empty())
         return call.reply.error(refusal);
     if (&call.spec == &kHealCommand)
-        for (size_t i = 1; i < call.args.size(); i += 2) (void)cells_of(call).whole_or_lost(call.args[i]);
+        for (size_t i = 1; i < call.args.size(); i += 2) (void)cells_of(call).sound_or_lost(call.args[i]);
     if (!cells_of(call).merge_all(call.args.subspan(1))) call.reply.error("UNLIKE a delta of another cell");
 }
 
@@ -72,6 +72,11 @@ bool may_be_deleted(Call& call, std::string_view key, std::string_view cell) {
 }
 
 void offer(Call& call) {
+    // Nothing is fetched from a stranger: it keeps what is too heavy to be sent, unless all of it is here.
+    if (call.args.size() == 3 && is_heavy_collection(call.args[2], 0)) {
+        const bool is_kept = !has_all_of(cells_of(call).cell(call.args[1]), call.args[2]);
+        return call.reply.raw(std::string{'+', static_cast<char>(is_kept)});
+    }
     if (const std::string_view refusal = refusal_of(call, false); !refusal.empty())
         return call.reply.error(refusal);
     for (size_t i = 2; i < call.args.size(); i += 2)

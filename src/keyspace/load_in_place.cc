@@ -4,7 +4,7 @@
 
 namespace torc {
 
-void load_in_place(Store& store, DbId physical, const KeyRef& key) {
+void load_in_place(Store& store, SpaceId physical, const KeyRef& key) {
     std::vector<LogAddress> not_these;  // other keys' records with the same hash bits
     for (Lookup found = store.lookup(physical, key); found.state == Lookup::State::cold;
          found = store.lookup_except(physical, key, not_these)) {

@@ -10,7 +10,7 @@
 namespace torc {
 
 /// Afterwards the key is in RAM, or there's none, or it can't be read.
-void load_in_place(Store& store, DbId physical, const KeyRef& key);
+void load_in_place(Store& store, SpaceId physical, const KeyRef& key);
 /// The record stays where it is. Nothing when there's none, or it can't be read.
 std::optional<std::string> copy_of_value(Store& store, SpaceId space, const KeyRef& key);
 

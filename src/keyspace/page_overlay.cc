@@ -12,6 +12,7 @@
 #include "base/scratch.h"
 #include "base/secure_random.h"
 #include "keyspace/cold_fetch.h"
+#include "keyspace/page_snapshots.h"
 
 namespace torc {
 namespace {
@@ -212,6 +213,8 @@ class PageOverlay::Set final : public PageSet {
 
     /// `record`: what was looked up just now.
     Change& add(PageNumber page, Record* record) {
+        if (overlay_.snapshots != nullptr)
+            overlay_.snapshots->preserve(overlay_.store_, slot_, collection_, page);
         Change& change = overlay_.new_change();
         change.number = page;
         change.hash = hash_;

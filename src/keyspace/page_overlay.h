@@ -19,6 +19,7 @@
 namespace torc {
 
 class ColdFetch;
+class PageSnapshots;
 
 /// Thrown for a page that has to be fetched first; caught by the dispatcher alone. Nothing has happened yet.
 struct PageIsCold {};
@@ -40,6 +41,8 @@ class PageOverlay {
     Cold cold;
     /// What chance decides by (PageSet::luck()); 0: nothing has asked yet.
     uint64_t luck = 0;
+    /// Told before a page changes; null without a cluster.
+    PageSnapshots* snapshots = nullptr;
 
     /// `db`: of the key. Valid until the command ends.
     PageSet& open(SpaceId db, SlotId slot, uint64_t collection);

@@ -1,43 +1,15 @@
 #include "keyspace/whole_cells.h"
 
-#include <mutex>
 #include <vector>
 
 #include "bus/bus_message.h"
 #include "keyspace/internal_commands.h"
-#include "keyspace/keyspace.h"
 #include "keyspace/load_in_place.h"
+#include "keyspace/locked_cell.h"
 #include "repl/paged_cell.h"
 
 namespace torc {
 namespace {
-
-constexpr const char* kUnreadableCopy = "this node's copy of the key can't be read";
-
-/// Null: there's no such key.
-Result<Record*> resident_record(Store& store, const KeyRef& key) {
-    load_in_place(store, 0, key);
-    std::vector<LogAddress> of_others;
-    for (;;) {
-        const Lookup found = store.lookup_except(0, key, of_others);
-        if (found.state != Lookup::State::cold) return found.record;
-        const auto stored = store.segments().read(found.address, 0);
-        // One whose head is damaged shows no key, and stays in the index for good.
-        if (stored ? stored->key == key.bytes : stored.error().kind != ErrorKind::corrupt)
-            return fail(ErrorKind::corrupt, kUnreadableCopy);
-        of_others.push_back(found.address);
-    }
-}
-
-void page_locked(CellStore& cells, const KeyRef& key, int64_t now_ms) {
-    Record* const whole = resident_record(cells.store(), key).value_or(nullptr);
-    if (whole == nullptr || !wants_pages(CellView::of_valid(whole->value()), cells.cluster().least_paged))
-        return;
-    WriteBatch batch;
-    cells.store().begin(batch, now_ms);
-    cells.force_into_pages(batch, key, whole);
-    cells.store().commit(batch);
-}
 
 /// A cell as it is at one moment.
 class CopiedCell {
@@ -51,8 +23,11 @@ class CopiedCell {
         }
     }
 
-    std::optional<std::string> whole() const {
-        return is_paged_cell(cell_) ? whole_cell(cell_, PageViews(pages_.begin(), pages_.end())) : cell_;
+    std::string whole() const {
+        auto whole =
+            is_paged_cell(cell_) ? whole_cell(cell_, PageViews(pages_.begin(), pages_.end())) : cell_;
+        if (!whole) throw PageIsDamaged{};
+        return *std::move(whole);
     }
 
   private:
@@ -60,68 +35,69 @@ class CopiedCell {
     std::vector<std::optional<std::string>> pages_;
 };
 
+/// Nothing when this copy has it all.
+std::optional<PagedJoin> joined_with(CellStore& cells, LockedCell& locked, const WholeCell& incoming) {
+    const std::string_view mine = locked.bytes();
+    const ClusterCore& cluster = cells.cluster();
+    PagedJoin joined;
+    std::optional<Merged> merged;
+    if (is_paged_cell(mine)) merged = merge_by_contexts(joined.cell, mine, CellView::of_valid(incoming.cell));
+    if (!merged && is_heavy_collection(mine, cluster.most_light_weight()))
+        return join_into_pages(mine, locked.pages_of_head(mine), incoming.cell,
+                               {incoming.most_siblings, cluster.least_paged / 4});
+    if (!merged)
+        merged = merge_cells(joined.cell, CopiedCell(cells.store(), locked.key().slot, mine).whole(),
+                             incoming.cell, incoming.most_siblings, &joined.dropped);
+    if (merged == Merged::unchanged) return std::nullopt;
+    return joined;
+}
+
 }  // namespace
 
-Result<std::string> read_missing(CellStore cells, std::string_view key, uint64_t digest) {
-    Store& store = cells.store();
-    const KeyRef at = make_key_ref(key, store.hash_seed());
-    std::unique_lock lock(store.shard_lock(at.shard()));
-    const auto record = resident_record(store, at);
-    if (!record) return fail(record.error());
-    std::string changes;
-    if (*record == nullptr) return changes;
-    const std::string_view cell = (*record)->value();
-    if (digest != 0 &&
-        cells.cluster().deltas.append_since(changes, at.shard(), key, digest, cell_digest(cell)))
+Result<std::string> read_missing(CellStore cells, std::string_view key, const MissingTerms& terms) {
+    return unless_damaged([&]() -> Result<std::string> {
+        std::optional<LockedCell> locked(std::in_place, cells, key, 0);
+        const std::string_view cell = locked->bytes();
+        const DeltaBacklog& deltas = cells.cluster().deltas;
+        std::string changes;
+        if (cell.empty() || (terms.digest != 0 && deltas.append_since(changes, locked->key().shard(), key,
+                                                                      terms.digest, cell_digest(cell))))
+            return changes;
+        if (is_heavy_collection(cell, terms.most_weight.value_or(cells.cluster().most_light_weight()))) {
+            append_change(changes, key, cell);
+            return changes;
+        }
+        const CopiedCell copied(cells.store(), locked->key().slot, cell);
+        locked.reset();
+        append_change(changes, key, copied.whole());
+        ClusterCounters::add(cells.cluster().counters.patches_unlike);
         return changes;
-    const CopiedCell copied(store, at.slot, cell);
-    lock.unlock();
-    const auto whole = copied.whole();
-    if (!whole) return fail(ErrorKind::corrupt, kUnreadableCopy);
-    append_change(changes, key, *whole);
-    ClusterCounters::add(cells.cluster().counters.patches_unlike);
-    return changes;
+    });
 }
 
 Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& incoming,
                         const std::function<void()>& on_stored) {
-    const auto view = CellView::parse(incoming.cell);
-    if (const std::string_view refusal = cell_refusal(view, incoming.now_ms); !refusal.empty())
+    if (const std::string_view refusal = cell_refusal(CellView::parse(incoming.cell), incoming.now_ms);
+        !refusal.empty())
         return fail(ErrorKind::refused, std::string(refusal));
-    Store& store = cells.store();
-    const KeyRef key = make_key_ref(incoming.key, store.hash_seed());
-    const std::lock_guard lock(store.shard_lock(key.shard()));
-    const auto old = resident_record(store, key);
-    if (!old) return fail(old.error());
-    const std::string_view mine = *old == nullptr ? std::string_view() : (*old)->value();
-    std::string out;
-    size_t dropped = 0;
-    auto merged = is_paged_cell(mine) ? merge_by_contexts(out, mine, *view) : std::nullopt;
-    if (!merged) {
-        const auto whole = CopiedCell(store, key.slot, mine).whole();
-        if (!whole) return fail(ErrorKind::corrupt, kUnreadableCopy);
-        merged = merge_cells(out, *whole, incoming.cell, incoming.most_siblings, &dropped);
-    }
-    if (merged == Merged::unchanged) return {};
-    cells.cluster().stamps.observe(view->newest(), incoming.now_ms + StampClock::kObserveAheadMs);
-    ClusterCounters::add(cells.cluster().counters.siblings_dropped, dropped);
     bool is_left_whole = false;
     cells.page_later = [&](std::string_view) { is_left_whole = true; };
-    WriteBatch batch;
-    store.begin(batch, incoming.now_ms);
-    cells.replace(batch, key, *old, out, CellView::of_valid(out));
-    store.commit(batch);
-    if (watches.any(key.shard())) watches.touch(key.shard(), 0, key.bytes);
-    if (!is_left_whole) return {};
-    on_stored();
-    page_locked(cells, key, incoming.now_ms);
-    return {};
+    return unless_damaged([&]() -> Result<void> {
+        LockedCell locked(cells, incoming.key, incoming.now_ms);
+        if (const auto joined = joined_with(cells, locked, incoming)) locked.store(*joined, watches);
+        if (!is_left_whole) return {};
+        locked.commit();
+        on_stored();
+        locked.move_to_pages();
+        return {};
+    });
 }
 
 void page_whole(CellStore cells, std::string_view key, int64_t now_ms) {
-    const KeyRef at = make_key_ref(key, cells.store().hash_seed());
-    const std::lock_guard lock(cells.store().shard_lock(at.shard()));
-    page_locked(cells, at, now_ms);
+    (void)unless_damaged([&]() -> Result<void> {
+        LockedCell(cells, key, now_ms).move_to_pages();
+        return {};
+    });
 }
 
 }  // namespace torc

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -16,10 +17,14 @@
 
 namespace torc {
 
-/// What a replica whose cell has this digest lacks, as changes (bus/bus_message.h): deltas, or else the whole
-/// cell; with 0 that in any case. Empty when there's no such key. The shard is locked while pages are copied.
-/// `corrupt`: this copy can't be read.
-Result<std::string> read_missing(CellStore cells, std::string_view key, uint64_t digest);
+struct MissingTerms {
+    uint64_t digest = 0;  // of the replica's cell; 0: no deltas
+    /// Of a collection that is sent whole; by default a heavy one isn't.
+    std::optional<uint64_t> most_weight = std::nullopt;
+};
+/// What a replica lacks, as changes (bus/bus_message.h): deltas, or else the whole cell, or a head for it to
+/// fetch. Empty when there's no such key. `corrupt`: this copy can't be read.
+Result<std::string> read_missing(CellStore cells, std::string_view key, const MissingTerms& terms);
 
 struct WholeCell {
     std::string key, cell;  // a peer's bytes

@@ -8,6 +8,7 @@
 #include "base/config.h"
 #include "base/hash.h"
 #include "base/scratch.h"
+#include "keyspace/page_snapshots.h"
 #include "node/coordinator.h"
 #include "node/node_core.h"
 #include "node/worker_core.h"
@@ -63,7 +64,9 @@ void CellCopy::age_cold(int64_t now_ms) {
     records_.age(now_ms);
     listings_.age(now_ms);
     release_if_large(out_);
-    if (worker_.index == 0) cells_.cluster().deltas.trim(worker_.now_ms, static_cast<size_t>(bytes));
+    if (worker_.index != 0) return;
+    cells_.cluster().deltas.trim(worker_.now_ms, static_cast<size_t>(bytes));
+    cells_.cluster().snapshots->expire(cells_.store(), worker_.now_ms);
 }
 
 bool CellCopy::walk(SlotId slot, const std::function<void(std::string_view key, uint64_t digest)>& visit) {

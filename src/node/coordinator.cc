@@ -43,6 +43,7 @@ Coordinator::Coordinator(WorkerCore& worker, ClusterCore& cluster)
       own_executors_(kExecutorsPerLink) {
     cells_.page_later = [this](std::string_view key) { page_whole_aside(*this, key); };
     worker_.run.cells = &cells_;
+    worker_.run.pages.snapshots = cluster.snapshots.get();
     worker_.run.topology = topology_.get();
     cluster_.worker_sees(this, topology_->version);
 }

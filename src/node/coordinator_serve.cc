@@ -12,11 +12,13 @@
 #include "node/coordinator_link.h"
 #include "keyspace/internal_commands.h"
 #include "keyspace/reaping_rounds.h"
+#include "node/fetch_op.h"
 #include "node/node_core.h"
 #include "node/shard_sync.h"
 #include "node/spec_cache.h"
 #include "node/whole_cell_ops.h"
 #include "node/worker_core.h"
+#include "repl/paged_cell.h"
 
 namespace torc {
 namespace {
@@ -114,7 +116,8 @@ void Coordinator::serve_merge(Link& link, const BusFrameHead& head, const MergeM
     if (executor.waiting_bytes() > kMostWaitingBytes) return answer(BusStatus::later);
     if (!ours) {
         const auto limit = static_cast<uint64_t>(worker_.node.config.live.hint_limit_bytes.load());
-        if (cluster_.foreign_bytes(ring) + message.changes.size() > limit) {
+        const uint64_t bytes = aside ? cell_weight(first->cell) : message.changes.size();
+        if (cluster_.foreign_bytes(ring) + bytes > limit) {
             ClusterCounters::add(cluster_.counters.hints_refused);
             return answer(BusStatus::refused);
         }
@@ -137,6 +140,7 @@ void Coordinator::serve_merge(Link& link, const BusFrameHead& head, const MergeM
 
 /// Would the collection keep this thread for too long? What may be refused for want of memory goes the way that asks.
 bool Coordinator::is_joined_aside(std::string_view cell, MergeReason reason) const {
+    if (reason == MergeReason::repair && is_heavy_collection(cell, 0)) return !worker_.node.loading.load();
     const uint64_t most = reason == MergeReason::repair ? cluster_.most_light_weight() : cluster_.most_written_bytes();
     if (__builtin_expect(cell.size() <= most, 1)) return false;
     const NodeCore& node = worker_.node;
@@ -146,7 +150,7 @@ bool Coordinator::is_joined_aside(std::string_view cell, MergeReason reason) con
 }
 
 void Coordinator::join_aside(const Link& link, uint64_t epoch, const Change& change, const MergeMessage& message) {
-    join_whole_aside(*this, change,
+    join_whole_aside(*this, link.peer, change,
                      [this, number = link.number, epoch, shard = shard_of(key_slot(change.key)),
                       asked = MergeMessage{message.op, message.reason, {}}](bool joined) {
                          const auto from = links_by_number_.find(number);
@@ -193,8 +197,12 @@ void Coordinator::serve_read(Link& link, const ReadMessage& message, const KeyRe
     if (message.keys.empty()) return answer("-ERR no keys");
     if (cluster_.rounds->in_use() && !link.is_fenced && !topology_->ring->is_member(link.peer))
         cluster_.rounds->wait_for_leaver();  // each batch of a hand-off begins with a read
+    if (!message.question.empty())
+        return answer_fetch_aside(*this, message.keys.front(), message.question, [answer](const std::string* bytes) {
+            answer(bytes == nullptr ? "-ERR no copy" : "+" + *bytes);
+        });
     if (message.since)
-        return read_missing_aside(*this, message.keys.front(), *message.since, [answer](std::string_view changes) {
+        return read_missing_aside(*this, message.keys.front(), {*message.since}, [answer](std::string_view changes) {
             answer(changes.empty() ? "-ERR no copy" : std::string("+").append(changes));
         });
     const KeyRef first = key_ref(message.keys.front(), ahead);

@@ -287,26 +287,15 @@ std::string log_refusal(const NodeCore& node) {
            "). Commands that change data are refused until it can; see the server's log.";
 }
 
-/// Not where it only reads the key, replaces it, or takes from it: a full queue has to be worked off.
-static bool adds_to(const CommandSpec& spec, Args args, std::string_view key) {
-    std::vector<KeyPosition> positions;
-    return find_keys(spec, args, positions) && std::ranges::any_of(positions, [&](const KeyPosition& position) {
-               return args[static_cast<size_t>(position.index)] == key && (position.flags & (kKeyRW | kKeyDelete)) == kKeyRW;
-           });
-}
-
 bool fits_one_cell(const WorkerCore& worker, const CommandSpec& spec, Args args, std::string& why) {
-    // Others replace it, if they touch it at all; and SET has no business with another look at its key.
-    if ((spec.flags & kDenyOom) == 0 || (spec.categories & kCollections) == 0) return true;
-    for (const KeyRef& key : worker.run.known) {
-        const Lookup found = worker.run.store.lookup(0, key);
-        if (found.state != Lookup::State::resident || cell_weight(found.record->value()) <= kMostCollectionBytes) continue;
-        if (CellView::of_valid(found.record->value()).type() == ValueType::string) continue;
-        if (!adds_to(spec, args, key.bytes)) continue;
-        why = fmt::format("ERR a collection may not grow beyond {} MB on a cluster", kMostCollectionBytes >> 20);
-        return false;
-    }
-    return true;
+    const bool copies_first_key =
+        (spec.categories & kCatKeyspace) != 0 && spec.keys.size() == 2 && (spec.flags & kMovableKeys) == 0;
+    if (!copies_first_key) return true;
+    Store& store = worker.run.store;
+    const Record* const source = store.lookup(0, make_key_ref(args[1], store.hash_seed())).record;
+    if (source == nullptr || !is_heavy_collection(source->value(), kMostCollectionBytes)) return true;
+    why = fmt::format("ERR a collection above {} MB can't be copied or renamed on a cluster", kMostCollectionBytes >> 20);
+    return false;
 }
 
 bool may_run_inside(const GateInput& in, std::string& why) {

@@ -366,7 +366,9 @@ Result<void> Node::load() {
         core_->store->segments(), *core_->live_index, core_->environment.clock,
         [core = core_.get()](SpaceId db, SlotId slot, const std::string& name) {
             if (core->cluster == nullptr) return;
-            if (const auto key = holds_pages(db) ? key_of_page(*core->store, slot, name) : name) core->restore_rotten(*key);
+            const int64_t now_ms = core->environment.clock.wall_ms();
+            if (const auto key = holds_pages(db) ? restore_page(*core->store, slot, name, now_ms) : name)
+                core->restore_rotten(*key);
         });
     core_->loaded_keys = report->keys;
     if (core_->cluster != nullptr) {

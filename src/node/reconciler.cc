@@ -110,7 +110,7 @@ class Reconciler::Op final : public BusOp {
         if (is_delta(words[2]))
             coordinator_.run_here(&kJoinCommand, words, {}, then(&Op::took_deltas));
         else
-            join_whole_aside(coordinator_, {key_, words[2]}, then(&Op::joined));
+            join_whole_aside(coordinator_, peer_, {key_, words[2]}, then(&Op::joined));
         return false;
     }
     bool took_deltas(std::string_view reply) {
@@ -130,7 +130,7 @@ class Reconciler::Op final : public BusOp {
         return send(Phase::pushing, MergeMessage{number, MergeReason::repair, changes});
     }
     bool push_whole() {
-        if (take_turn()) read_missing_aside(coordinator_, key_, 0, then(&Op::send_whole));
+        if (take_turn()) read_missing_aside(coordinator_, key_, {}, then(&Op::send_whole));
         return false;
     }
     bool send_whole(std::string_view changes) {

@@ -1,6 +1,6 @@
 // Brings two replicas' copies of a cell in pages (repl/paged_cell.h) together, when a delta didn't fit or
 // their heads differ. Both heads are read; who lacks something gets the deltas since its own copy, or, where
-// the backlog hasn't got them, the whole cell.
+// the backlog hasn't got them, the whole cell. A heavy collection it fetches (fetch_op.h).
 //
 // That may be expensive, and all who use a busy key want it at once. So there's one round at a time for a key
 // and a peer, and the next serves all who came meanwhile.

@@ -137,7 +137,10 @@ class ShardSync::HandOffOp final : public BusOp {
             sync_.handed_bytes_ += changes_.size();
             return send_cells();
         };
-        read_missing_aside(sync_.coordinator_, keys_[0].name, 0,
+        MissingTerms terms;
+        if (!sync_.coordinator_.topology().ring->is_member(sync_.cluster_.self))
+            terms.most_weight = kMostCollectionBytes;  // owners fetch from members only
+        read_missing_aside(sync_.coordinator_, keys_[0].name, terms,
                            [&coordinator = sync_.coordinator_, op = number, send](std::string_view whole) {
                                coordinator.step(op, [&](BusOp&) { return send(whole); });
                            });

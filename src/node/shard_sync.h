@@ -43,6 +43,9 @@ class ShardSync {
     /// The responder's side of an exchange (answer_exchange()).
     std::optional<std::string> answer(NodeId peer, Copies least, std::string_view request);
 
+    /// Counts bytes against `transfer-rate`. False when no more may be moved for now.
+    bool spend(uint64_t bytes);
+
     /// A key whose context has grown long was written.
     void want_trim(std::string key) { trimmer_.want(std::move(key)); }
 
@@ -113,7 +116,6 @@ class ShardSync {
     /// What this node held before it came into its ring is known to nobody there: it's compared with all
     /// owners.
     void spread_what_came_along();
-    bool spend(uint64_t bytes);
 
     Coordinator& coordinator_;
     ClusterCore& cluster_;

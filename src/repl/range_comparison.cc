@@ -144,7 +144,7 @@ bool RangeComparison::take(PagedAtoms& mine, std::string_view answer) {
     return from.ok() && (!is_done_ || their_sum_ == read_collection(theirs.collections[0])->sum);
 }
 
-std::optional<RangesAnswer> answer_ranges(PagedAtoms& mine, std::string_view question, uint64_t step_bytes) {
+std::optional<FetchAnswer> answer_ranges(PagedAtoms& mine, std::string_view question, uint64_t step_bytes) {
     ByteReader from(question);
     const auto seen = decode_cell(from.text());
     if (!seen) return std::nullopt;
@@ -164,7 +164,7 @@ std::optional<RangesAnswer> answer_ranges(PagedAtoms& mine, std::string_view que
     });
     const AtomPosition answered = ranges.finish(walked);
     if (!from.ok()) return std::nullopt;
-    RangesAnswer answer{{}, answered == kLastAtomPosition};
+    FetchAnswer answer{{}, answered == kLastAtomPosition};
     append_wide_varint(answer.bytes, answered);
     append_le(answer.bytes, sum);
     append_text(answer.bytes, added);

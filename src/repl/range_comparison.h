@@ -50,11 +50,11 @@ class RangeComparison {
     std::string added_, removed_;
 };
 
-struct RangesAnswer {
+struct FetchAnswer {
     std::string bytes;
     bool is_last = false;
 };
 /// Reads about `step_bytes`, and one element at least. Nothing when the question is malformed.
-std::optional<RangesAnswer> answer_ranges(PagedAtoms& mine, std::string_view question, uint64_t step_bytes);
+std::optional<FetchAnswer> answer_ranges(PagedAtoms& mine, std::string_view question, uint64_t step_bytes);
 
 }  // namespace torc

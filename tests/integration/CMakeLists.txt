@@ -49,6 +49,8 @@ torc_test(NAME process.cluster_faults LABELS process TIMEOUT 900 COMMAND ${clust
   five_nodes kill_and_restart all_at_once frozen cut_off both_sides small_disk --seed 1)
 torc_test(NAME process.cluster_types LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/cluster_types_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.heavy_collections LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/heavy_collections_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.several_slots LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/several_slots_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.cluster_shared LABELS process TIMEOUT 300 COMMAND /usr/bin/python3

@@ -303,13 +303,17 @@ TEST_F(CellKeys, ATransactionsCommandsSeeWhatThoseBeforeHaveChanged) {
         EXPECT_EQ(client(of(read, "a")), client(of(read, "b"))) << read;
 }
 
-TEST_F(CellKeys, AFullQueueTakesNoMoreAndCanBeWorkedOff) {
+TEST_F(CellKeys, WhatOutgrowsOneMessageIsNotCopied) {
     Connection& client = begin();
     const std::string push = "EVAL \"return redis.call('rpush', KEYS[1], ('x'):rep(2^20))\" 1 {q}jobs";
-    for (int i = 1; i <= 24; ++i) ASSERT_EQ(client(push), ":" + std::to_string(i) + "\r\n");
-    EXPECT_EQ(client("RPUSH {q}jobs more"), "-ERR a collection may not grow beyond 24 MB on a cluster\r\n");
-    EXPECT_EQ(client("LMOVE {q}jobs {q}active LEFT LEFT").substr(0, 10), "$1048576\r\n");
-    EXPECT_EQ(client("RPUSH {q}jobs more"), ":24\r\n");
+    for (int i = 1; i <= 26; ++i) ASSERT_EQ(client(push), ":" + std::to_string(i) + "\r\n");
+    for (const std::string command : {"RENAME", "RENAMENX", "COPY"})
+        EXPECT_EQ(client(command + " {q}jobs {q}other"),
+                  "-ERR a collection above 24 MB can't be copied or renamed on a cluster\r\n");
+    EXPECT_EQ(client("SORT {q}jobs BY nosort STORE {q}other").substr(0, 18), "-ERR value exceeds");
+    EXPECT_EQ(client("EXISTS {q}jobs {q}other"), ":1\r\n");
+    client("SET {q}other small");
+    EXPECT_EQ(client("RENAME {q}other {q}jobs"), "+OK\r\n");
 }
 
 TEST_F(CellKeys, ATransactionWritesALargeCollectionOnce) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include "keyspace/internal_commands.h"
 #include "keyspace/keyspace.h"
 #include "node/node_core.h"
 #include "repl/paged_cell.h"
@@ -94,6 +95,18 @@ class LargeCollections : public SimClusterFixture {
         }
         cluster_.run_for(8 * kS);
     }
+    /// Machine 2 misses what `write` does, and no backlog has it.
+    void while_away(const std::function<void()>& write) {
+        cluster_.crash(2);
+        write();
+        cluster_.run_for(DeltaBacklog::kKeptMs * kMs + kS);
+        ASSERT_TRUE(cluster_.start(2));
+    }
+    void await_pages(unsigned machine, uint64_t least) {
+        cluster_.run_for(100 * kMs);
+        for (int n = 0; n < 100'000 && pages(machine) < least; ++n) cluster_.run_for(100);
+        ASSERT_GE(pages(machine), least);
+    }
     void calm_down() {
         cluster_.run_for(3 * kS);
         for (int n = 0; n < 600 && !cluster_.is_quiet(); ++n) cluster_.run_for(100 * kMs);
@@ -182,7 +195,7 @@ TEST_F(LargeCollections, ASubstituteSendsDeltasAndWhoIsBackCatchesUp) {
     cluster_.run_for(DeltaBacklog::kKeptMs * kMs + kS);
     ASSERT_TRUE(cluster_.start(0));
     calm_down();
-    EXPECT_EQ(sent_whole(), 1U);
+    EXPECT_EQ(sent_whole(), 0U);
     EXPECT_THAT(on_all("LRANGE {0} 0 -1"), StartsWith("*8150\r\n$3\r\n151\r\n"));
 }
 
@@ -195,6 +208,83 @@ TEST_F(LargeCollections, WhoHasMissedAFewWritesIsSentOnlyThese) {
     calm_down();
     EXPECT_EQ(on_all("SCARD {0}"), ":8030\r\n");
     EXPECT_EQ(sent_whole(), 0U);
+}
+
+TEST_F(LargeCollections, WhoWasAwayForLongIsSentAndLogsTheDifference) {
+    begin();
+    const auto bytes_to_catch_up = [&](const std::vector<std::string>& lines) {
+        while_away([&] { race(0, lines, 1); });
+        const uint64_t before = count(&ClusterCounters::bytes_sent);
+        calm_down();
+        EXPECT_LT(store(2).log().appended_bytes(), 40'000U);
+        return count(&ClusterCounters::bytes_sent) - before;
+    };
+    const uint64_t of_nothing = bytes_to_catch_up({});
+    const std::vector<std::array<std::string, 4>> types = {
+        {"'HSET', k, i, 'value'", "HSET {0} {1} other", "HDEL {0} 7{1}", "HMGET {0} 1 2 3 4 5 6 72 74 76"},
+        {"'SADD', k, 'm' .. i", "SADD {0} new{1}", "SPOP {0}", "SORT_RO {0} ALPHA"},
+        {"'ZADD', k, i, i", "ZINCRBY {0} 9 {1}", "ZREM {0} 7{1}", "ZRANGE {0} 0 -1 WITHSCORES"},
+        {"'RPUSH', k, i", "LINSERT {0} BEFORE 4000 new{1}", "LPOP {0}", "LRANGE {0} 0 -1"},
+        {"'XADD', k, i, 'field', i", "XADD {0} * a b", "XDEL {0} 7{1}", "XINFO STREAM {0} FULL COUNT 0"}};
+    for (const auto& [filling, addition, removal, read] : types) {
+        fill(filling);
+        EXPECT_LT(bytes_to_catch_up({addition, removal}), of_nothing + 40'000) << filling;
+        EXPECT_EQ(cell_digest(cell(2)), cell_digest(cell(0))) << filling;
+        on_all(read);
+    }
+    EXPECT_EQ(sent_whole(), 0U);
+}
+
+TEST_F(LargeCollections, PagesAreCopiedOnceWhileTheCollectionIsWritten) {
+    begin();
+    while_away([&] { fill("'ZADD', k, i, i .. ('m'):rep(100)"); });
+    await_pages(2, 100);
+    ASSERT_EQ(cell(2), "");
+    race(0, {"ZADD {0} {1} new{1}", "ZREMRANGEBYRANK {0} -2 -1"}, 100);
+    calm_down();
+    EXPECT_EQ(sent_whole(), 1U);
+    EXPECT_THAT(on_all("ZRANGE {0} 0 -1"), StartsWith("*7700\r\n"));
+    EXPECT_EQ(pages(2), pages(0));
+}
+
+TEST_F(LargeCollections, ACopyThatIsBrokenOffLeavesNoPage) {
+    begin();
+    const std::vector<std::function<void()>> faults = {
+        [&] { cluster_.crash(2), (void)cluster_.start(2); },
+        [&] { cut_off(2), cluster_.net.heal(); },
+        [&] { call(0, "DEL {0}"); },
+    };
+    for (const auto& fault : faults) {
+        call(0, "TORC.WITH W all DEL {0}");
+        cluster_.run_for(3 * kS);
+        while_away([&] { fill("'RPUSH', k, i .. ('m'):rep(300)"); });
+        await_pages(2, 100);
+        ASSERT_FALSE(is_paged_cell(cell(2)));
+        fault();
+        calm_down();
+        cluster_.crash(2);  // a start frees no page that the key names
+        ASSERT_TRUE(cluster_.start(2));
+        calm_down();
+        on_all("LRANGE {0} 0 -1");
+        EXPECT_EQ(pages(2), pages(0));
+    }
+}
+
+TEST_F(LargeCollections, ASmallCopyAndADeletionRaceWithAHeavyOne) {
+    begin();
+    cut_off(2);
+    fill("'SADD', k, i");
+    EXPECT_EQ(call(2, "TORC.WITH W one SADD {0} alone"), ":1\r\n");
+    cluster_.net.heal();
+    calm_down();
+    EXPECT_EQ(on_all("SCARD {0}"), ":8001\r\n");
+    cut_off(2);
+    EXPECT_EQ(call(2, "TORC.WITH W one DEL {0}"), ":1\r\n");
+    EXPECT_EQ(call(0, "SADD {0} late"), ":1\r\n");
+    cluster_.net.heal();
+    calm_down();
+    EXPECT_EQ(on_all("SMEMBERS {0}"), "*1\r\n$4\r\nlate\r\n");
+    EXPECT_EQ(pages(0) + pages(1) + pages(2), 0U);
 }
 
 TEST_F(LargeCollections, AStandInIsSentTheWholeOnceAndKeepsNothing) {

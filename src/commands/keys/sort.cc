@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "commands/collection_limit.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/large_values.h"
@@ -168,6 +169,7 @@ void reply_or_store(Call& call, const SortOptions& options, const std::vector<st
     for (const std::string_view element : elements)
         for (const std::string_view pattern : get)
             result.list.push_back(look_up(call, pattern, element).value_or(""));
+    if (!collection_fits(call, result.list.bytes().size())) return;
     store_list(call, *options.store, result, true);
     call.reply.integer(static_cast<int64_t>(result.list.size()));
 }

@@ -1,0 +1,49 @@
+// Collections in pages as they were when another replica began to fetch them (collection_fetch.h). Nothing is
+// copied until a page is about to change, so a snapshot costs what is written while it lives.
+//
+// Thread rule: each call, and each use of a snapshot, under the lock of its shard; but for expire().
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <list>
+#include <string>
+#include <string_view>
+
+#include "keyspace/stored_pages.h"
+#include "repl/paged_atoms.h"
+
+namespace torc {
+
+struct PageSnapshot {
+    uint64_t number = 0;
+    std::string head;
+    int64_t used_ms = 0;
+    PageCheck check = {};
+    PageCopies earlier = {};
+    int64_t bytes = 0;  // counted in the store's memory
+
+    PageOwner owner() const { return *page_owner(ValueType::cell, head); }
+};
+
+class PageSnapshots {
+  public:
+    static constexpr int64_t kIdleMs = 10'000;
+
+    PageSnapshot& open(ShardId shard, std::string_view head, int64_t now_ms);
+    /// Null when it has been closed.
+    PageSnapshot* find(ShardId shard, uint64_t number);
+    void close(Store& store, ShardId shard, const PageSnapshot& snapshot);
+    /// Closes the idle ones. Any thread; it passes by shards that are locked.
+    void expire(Store& store, int64_t now_ms);
+
+    /// Before a page is changed, made or erased.
+    void preserve(Store& store, SlotId slot, uint64_t collection, PageNumber page);
+
+  private:
+    std::array<std::list<PageSnapshot>, kShards> shards_;
+    std::atomic<uint64_t> opened_{0}, closed_{0};
+};
+
+}  // namespace torc

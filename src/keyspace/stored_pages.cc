@@ -1,0 +1,50 @@
+#include "keyspace/stored_pages.h"
+
+#include <vector>
+
+#include "repl/paged_atoms.h"
+
+namespace torc {
+
+PageCopy StoredPages::copy(PageNumber page) const {
+    if (earlier_ != nullptr)
+        if (const auto kept = earlier_->find(page); kept != earlier_->end()) return kept->second;
+    const PageName name(collection_, page);
+    const KeyRef key = name.ref(slot_, store_.hash_seed());
+    for (std::vector<LogAddress> of_others;;) {
+        const Lookup found = store_.lookup_except(pages_of(0), key, of_others);
+        if (found.state == Lookup::State::absent) return {};
+        if (found.record != nullptr) return {PageCopy::State::found, std::string(found.record->value())};
+        // One that shows no name may be this page.
+        const auto stored = store_.segments().read(found.address, 0);
+        if (!stored || (stored->key == key.bytes && stored->value_damaged)) return {PageCopy::State::damaged};
+        if (stored->key == key.bytes) return {PageCopy::State::found, std::string(stored->value)};
+        of_others.push_back(found.address);
+    }
+}
+
+std::string_view StoredPages::read(PageNumber page) {
+    const auto [at, is_new] = copies_.try_emplace(page);
+    if (is_new) at->second = copy(page);
+    if (at->second.state != PageCopy::State::found) throw Missing{};
+    return at->second.bytes;
+}
+
+bool has_sound_pages(Store& store, SlotId slot, std::string_view head) {
+    constexpr uint64_t kBytesAtOnce = 1 << 20;
+    const PageOwner owner = *page_owner(ValueType::cell, head);
+    const StoredPages all(store, slot, owner.collection);
+    for (PageNumber page = 0; page < owner.bound; ++page)
+        if (all.copy(page).state == PageCopy::State::damaged) return false;
+    try {
+        for (PageCheck check; !check.is_done();) {
+            StoredPages some(store, slot, owner.collection);
+            check.step(head, some, kBytesAtOnce);
+        }
+    } catch (const StoredPages::Missing&) {
+        return false;
+    }
+    return true;
+}
+
+}  // namespace torc

@@ -1,0 +1,44 @@
+// Reads a cell's pages without bringing them into RAM: repair looks at each once.
+//
+// Thread rule: under the lock of their shard. Waits for the disk.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <unordered_map>
+
+#include "engine/store.h"
+#include "types/read_only_pages.h"
+
+namespace torc {
+
+struct PageCopy {
+    enum class State : uint8_t { found, absent, damaged };
+    State state = State::absent;
+    std::string bytes = {};
+};
+using PageCopies = std::unordered_map<PageNumber, PageCopy>;
+
+/// For one hold of the lock: it keeps what read() has returned.
+class StoredPages final : public ReadOnlyPages {
+  public:
+    /// `earlier`: count instead of what the store has; may be null.
+    StoredPages(Store& store, SlotId slot, uint64_t collection, const PageCopies* earlier = nullptr)
+        : store_(store), slot_(slot), collection_(collection), earlier_(earlier) {}
+
+    std::string_view read(PageNumber page) override;
+    PageCopy copy(PageNumber page) const;
+
+  private:
+    Store& store_;
+    SlotId slot_;
+    uint64_t collection_;
+    const PageCopies* earlier_;
+    PageCopies copies_;
+};
+
+/// Whether all pages of a collection's head can be read, and are what it says.
+bool has_sound_pages(Store& store, SlotId slot, std::string_view head);
+
+}  // namespace torc
