@@ -165,7 +165,7 @@ bool ErrandOp::on_deadline() {
 }
 
 bool is_resendable(const CommandSpec& spec) {
-    return (spec.flags & kWrite) == 0;
+    return (spec.flags & kReadonly) != 0;  // a script writes without the flag kWrite
 }
 
 }  // namespace torc

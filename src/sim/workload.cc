@@ -218,7 +218,11 @@ void Workload::change_collection(Caller& caller) {
     }
     const std::string number = std::to_string(next_element_++), element = "e" + number;
     note(caller, HistoryOp::Kind::put, key, element);
-    if (key[0] == 'l') return send(caller, {collecting_rng_.one_in(2) ? "LPUSH" : "RPUSH", key, element});
+    if (key[0] == 'l') {
+        const std::string push = collecting_rng_.one_in(2) ? "LPUSH" : "RPUSH";
+        if (key.back() == '0') return send(caller, {push, key, element});
+        return send(caller, {"EVAL", "return redis.call(ARGV[1], KEYS[1], ARGV[2])", "1", key, push, element});
+    }
     if (key[0] == 'h') return send(caller, {"HSET", key, element, number});
     if (key[0] == 's') return send(caller, {"SADD", key, element});
     if (key[0] == 'z') return send(caller, {"ZADD", key, number, element});

@@ -348,6 +348,10 @@ TEST(IsResendable, OnlyReads) {
     EXPECT_FALSE(is("set"));
     EXPECT_FALSE(is("del"));
     EXPECT_FALSE(is("incr"));
+    for (const std::string script : {"eval", "evalsha", "fcall"}) {
+        EXPECT_FALSE(is(script));
+        EXPECT_TRUE(is(script + "_ro"));
+    }
 }
 
 }  // namespace
