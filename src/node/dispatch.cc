@@ -243,8 +243,18 @@ void queue_command(WorkerCore& worker, ClientCore& client, const Prepared& comma
     client.reply.simple("QUEUED");
 }
 
+bool is_writing_script(const CommandSpec& spec) {
+    return runs_script(spec) && (spec.flags & kReadonly) == 0;
+}
+
 bool log_has_room(const WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args) {
     const bool logs = (spec.flags & kWrite) != 0 || &spec == worker.node.exec_spec;
+    // A script can't wait once it runs. Where the log refuses, so will its writes.
+    if (is_writing_script(spec)) {
+        if (worker.node.log_takes_more() || worker.node.log_refuses_data()) return true;
+        if (worker.node.maintenance_wanted) worker.node.maintenance_wanted();
+        return false;
+    }
     if (!logs || !worker.run.store.log_enabled()) return true;
     if (!worker.run.store.log().has_room()) return false;
     const uint64_t added = data_added(worker.node, *client.state, spec, args);
@@ -254,7 +264,7 @@ bool log_has_room(const WorkerCore& worker, const ClientCore& client, const Comm
 }
 
 bool may_write(const WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
-    if (&spec != worker.node.exec_spec) return (spec.flags & (kWrite | kMayReplicate)) != 0;
+    if (&spec != worker.node.exec_spec) return (spec.flags & (kWrite | kMayReplicate)) != 0 || is_writing_script(spec);
     for (const QueuedCommand& queued : client.state->queue)
         if ((queued.spec->flags & kWrite) != 0) return true;
     return false;

@@ -59,6 +59,18 @@ TEST_F(Dispatch, PipelinesAnswerInOrderInEverySplit) {
 }
 
 // CORRECTNESS 6: no thread waits for a lock.
+TEST_F(Dispatch, AScriptWaitsForCompactionAsAWriteDoes) {
+    start();
+    Connection& c = connect();
+    Log& log = node->core().store->log();
+    log.limit_growth({.by_bound = 0});
+    EXPECT_EQ(c("EVAL_RO \"return 1\" 0"), ":1\r\n");
+    EXPECT_EQ(c("EVAL \"return redis.call('INCR', 'k')\" 0"), "");
+    log.limit_growth({});
+    settle();
+    EXPECT_EQ(c.take(), ":1\r\n");
+}
+
 TEST_F(Dispatch, ALockedShardParksTheCommandUntilItIsUnlocked) {
     start();
     Connection& c = connect();
