@@ -101,6 +101,25 @@ class IntoACluster(Importing):
         self.assertEqual(source.info("stats")["sync_full"], 1)
         self.assertEqual(self.target.keys(), [b"count"])
 
+    def test_large_collections(self):
+        source = self.source("source")
+        source.eval("""for i = 1, 3000 do
+                local text = redis.sha1hex(i) .. redis.sha1hex(-i):rep(9)
+                redis.call('RPUSH', 'list', text) redis.call('HSET', 'hash', i, text) redis.call('SADD', 'set', text)
+                redis.call('ZADD', 'zset', i == 1 and '-inf' or i / 7, text) redis.call('XADD', 'stream', i, 'f', text)
+            end""", 0)
+        for command in ("XGROUP CREATE stream g 0", "XREADGROUP GROUP g c COUNT 9 STREAMS stream >", "XDEL stream 5",
+                        "XTRIM stream MINID 3", "XGROUP CREATECONSUMER stream g idle", "EXPIRE zset 9999"):
+            source.execute_command(*command.split())
+        source.rpush("beyond a message", *(os.urandom(1 << 20) for _ in range(33)))
+        self.begin(source.port)
+        self.wait(lambda: self.is_level(source), "all is there")
+        source.rename("beyond a message", "in another slot")
+        self.wait(lambda: self.is_level(source), "all is there")
+        self.expect_same(source)
+        for node in self.nodes:
+            self.assertRegex(node.info("commandstats").get("cmdstat_restore", "calls=0,"), "^calls=0,")
+
     def test_under_load(self):
         """Connections are cut, and the import itself is stopped, killed and begun again."""
         source = self.source()

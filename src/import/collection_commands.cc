@@ -1,0 +1,116 @@
+#include "import/collection_commands.h"
+
+#include <fmt/format.h>
+
+#include <deque>
+#include <set>
+#include <string>
+
+#include "types/stream_value.h"
+
+namespace torc {
+namespace {
+
+class CollectionSender {
+  public:
+    CollectionSender(const CommandSink& sink, std::string_view key) : sink_(sink), key_(key) {}
+
+    void send(const std::vector<std::string_view>& words) {
+        if (outcome) outcome = sink_(words);
+    }
+
+    void send_elements(std::string_view command, const RestoredValue& value) {
+        constexpr size_t kMostWords = 1000, kMostWordBytes = 256 << 10;
+        const size_t per_element = value.type == ValueType::hash ? 2 : 1;
+        for (size_t next = 0; next < value.elements.size();) {
+            std::vector<std::string_view> words = {command, key_};
+            std::deque<std::string> scores;
+            for (size_t bytes = 0;
+                 next < value.elements.size() && words.size() < kMostWords && bytes < kMostWordBytes;) {
+                if (!value.scores.empty())
+                    words.emplace_back(scores.emplace_back(fmt::to_string(value.scores[next])));
+                for (size_t i = 0; i < per_element; ++i)
+                    bytes += words.emplace_back(value.elements[next++]).size();
+            }
+            send(words);
+        }
+        for (size_t field = 0; field < value.fields_expire_at.size(); ++field)
+            if (const int64_t at_ms = value.fields_expire_at[field]; at_ms != kNoExpiry)
+                send({"HPEXPIREAT", key_, std::to_string(at_ms), "FIELDS", "1", value.elements[2 * field]});
+    }
+
+    void send_stream(const StreamValue& stream) {
+        // Only what is there can be claimed: a deleted entry that is still pending is there for a moment.
+        std::set<StreamId> deleted;
+        const std::vector<StreamGroup> groups = stream.groups().all();
+        for (const StreamGroup& group : groups)
+            group.pending().walk({}, [&](const PendingEntry& entry) {
+                deleted.insert(entry.id);
+                return true;
+            });
+        auto pending = deleted.begin();
+        for (StreamCursor entry = stream.first();; entry.next()) {
+            for (; pending != deleted.end() && (entry.at_end() || *pending < entry.id()); ++pending)
+                send({"XADD", key_, pending->text(), "", ""});
+            if (entry.at_end()) break;
+            if (pending != deleted.end() && *pending == entry.id()) pending = deleted.erase(pending);
+            const std::string id = entry.id().text();
+            std::vector<std::string_view> words = entry.words();
+            words.insert(words.begin(), {"XADD", key_, id});
+            send(words);
+        }
+        for (const StreamGroup& group : groups) send_group(group);
+        // Trimming doesn't raise the highest deleted id, which XSETID can't take back to 0.
+        send({"XTRIM", key_, "MINID",
+              (stream.size() == 0 ? StreamId::highest() : stream.first().id()).text()});
+        for (const StreamId id : deleted) send({"XDEL", key_, id.text()});
+        send({"XSETID", key_, stream.last_id().text(), "ENTRIESADDED", std::to_string(stream.entries_added()),
+              "MAXDELETEDID", stream.highest_deleted_id().text()});
+    }
+
+    Result<void> outcome;
+
+  private:
+    void send_group(const StreamGroup& group) {
+        send({"XGROUP", "CREATE", key_, group.name(), group.last_id.text(), "MKSTREAM", "ENTRIESREAD",
+              std::to_string(group.entries_read)});
+        for (const StreamConsumer& consumer : group.consumers())
+            send({"XGROUP", "CREATECONSUMER", key_, group.name(), consumer.name});
+        group.pending().walk({}, [&](const PendingEntry& entry) {
+            send({"XCLAIM", key_, group.name(), group.consumer_name(entry.consumer), "0", entry.id.text(),
+                  "TIME", std::to_string(entry.delivered_ms), "RETRYCOUNT", std::to_string(entry.deliveries),
+                  "FORCE", "JUSTID"});
+            return true;
+        });
+    }
+
+    const CommandSink& sink_;
+    std::string_view key_;
+};
+
+}  // namespace
+
+std::optional<RestoredValue> large_collection_in(std::string_view payload) {
+    constexpr size_t kLeastBytes = 1 << 20, kBytesPerElement = 32;
+    auto value = read_payload(payload);
+    if (!value || value->type == ValueType::string) return std::nullopt;
+    size_t bytes = value->bytes.size();
+    for (const std::string& element : value->elements) bytes += element.size() + kBytesPerElement;
+    if (bytes < kLeastBytes) return std::nullopt;
+    return *std::move(value);
+}
+
+Result<void> send_collection(const CommandSink& sink, std::string_view key, const RestoredValue& value,
+                             int64_t expire_at_ms) {
+    CollectionSender sender(sink, key);
+    sender.send({"DEL", key});
+    if (value.type == ValueType::list) sender.send_elements("RPUSH", value);
+    if (value.type == ValueType::hash) sender.send_elements("HSET", value);
+    if (value.type == ValueType::set) sender.send_elements("SADD", value);
+    if (value.type == ValueType::zset) sender.send_elements("ZADD", value);
+    if (value.type == ValueType::stream) sender.send_stream(StreamValue(value.bytes));
+    if (expire_at_ms != kNoExpiry) sender.send({"PEXPIREAT", key, std::to_string(expire_at_ms)});
+    return sender.outcome;
+}
+
+}  // namespace torc
