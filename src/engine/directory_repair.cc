@@ -10,6 +10,7 @@
 #include "base/crash_point.h"
 #include "base/hash.h"
 #include "engine/hint_file.h"
+#include "engine/loss_mark.h"
 #include "engine/record_codec.h"
 #include "engine/segment_file.h"
 
@@ -119,6 +120,10 @@ class Repair {
         }
         if (auto done = bury_unreadable(); !done) return fail(done.error());
         TORC_CRASH_POINT("repair.after_rewrite");
+        // Without the manifest nobody can tell whether a segment is missing.
+        if (!check_.damaged_segments.empty() || !files_.manifest_problem.empty()) {
+            if (auto marked = mark_loss(disk_, directory_); !marked) return fail(marked.error());
+        }
         if (auto done = exchange(); !done) return fail(done.error());
         return std::move(report_);
     }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "engine/database_map.h"
+#include "engine/loss_mark.h"
 #include "engine/segment_file.h"
 
 namespace torc {
@@ -188,6 +189,7 @@ Result<HintInput> Recovery::rescan(const TableSegment& segment, const std::strin
     auto scan = scan_segment(*segment.file, manifest_.directory_id, manifest_.hash_seed,
                              std::min(*size, segment.bytes), segment.ticket.origin, segment.base_lsn);
     if (!scan) return fail(scan.error());
+    const uint64_t unreadable_before = report_.unreadable_ranges;
     for (const SegmentFlaw& flaw : scan->flaws) {
         if (flaw.kind == SegmentFlaw::Kind::gap)
             ++report_.unreadable_ranges;
@@ -195,11 +197,15 @@ Result<HintInput> Recovery::rescan(const TableSegment& segment, const std::strin
             ++report_.damaged_records;
         report_.messages.push_back(describe(flaw, path_of(id)));
     }
+    // A file that was cut between two records shows no flaw.
+    if (*size < segment.bytes && report_.unreadable_ranges == unreadable_before) ++report_.unreadable_ranges;
     sort_hints(scan->entries);
     const HintSummary summary{id, scan->entries.size(), segment.lowest_lsn, segment.highest_lsn,
                               segment.bytes};
-    const auto written = write_hint_file(disk_, path_in(directory_, hint_file_name(id)), summary,
-                                         manifest_.directory_id, scan->entries);
+    auto written = report_.unreadable_ranges == unreadable_before ? Result<void>{} : mark_loss(disk_, directory_);
+    if (written)
+        written = write_hint_file(disk_, path_in(directory_, hint_file_name(id)), summary,
+                                  manifest_.directory_id, scan->entries);
     if (!written)
         report_.messages.push_back(
             fmt::format("{}; the next start will have to read the segment again", written.error().message));

@@ -8,6 +8,7 @@
 #include "base/crash_point.h"
 #include "base/log.h"
 #include "engine/database_map.h"
+#include "engine/loss_mark.h"
 #include "engine/recovery.h"
 #include "engine/segment_file.h"
 
@@ -313,6 +314,9 @@ Result<SegmentScan> SegmentSetImpl::close_segment(const TableSegment& segment) {
                              segment.base_lsn);
     if (!scan) return scan;
     for (const SegmentFlaw& flaw : scan->flaws) log_warning("{}", describe(flaw, segment_path(id)));
+    if (std::ranges::count(scan->flaws, SegmentFlaw::Kind::gap, &SegmentFlaw::kind) != 0) {
+        if (auto marked = mark_loss(disk_, directory_); !marked) return fail(marked.error());
+    }
     sort_hints(scan->entries);
     const HintSummary summary{id, scan->entries.size(), scan->lowest_lsn, scan->highest_lsn, *size};
     TORC_CRASH_POINT("seal.before_hint");

@@ -377,7 +377,7 @@ Result<void> Node::load() {
             if (cells.error().kind == ErrorKind::refused) core_->forget_new_cluster();
             return fail(cells.error());
         }
-        if (auto opened = core_->round_file->open(); !opened) return opened;
+        if (auto opened = core_->round_file->open(report->unreadable_ranges != 0); !opened) return opened;
         if (cells->adopted != 0) log_notice("{} keys became the cluster's", cells->adopted);
         if (cells->damaged != 0)
             log_warning("{} keys can't be read; other replicas' copies will replace them", cells->damaged);

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "cluster/cluster_file.h"
 #include "cluster/wire.h"
+#include "engine/loss_mark.h"
 #include "node/node_core.h"
 
 namespace torc {
@@ -21,11 +22,17 @@ RoundFile::RoundFile(NodeCore& node)
       directory_(node.config.text("dir")),
       trouble_(node.environment.clock) {}
 
-Result<void> RoundFile::open() {
-    const auto notes = load();
+Result<void> RoundFile::open(bool has_gaps) {
+    auto notes = load();
     if (!notes) return fail(notes.error());
+    Disk& disk = node_.environment.disk;
+    const std::string loss_mark = fmt::format("{}/{}", directory_, kLossMarkName);
+    const bool is_marked = disk.exists(loss_mark);
+    // Without a fence in the file nothing was reaped early: the others have the tombstones that it has lost.
+    if ((has_gaps || is_marked) && *notes && (*notes)->fence != 0) (*notes)->reached = 0;
     rounds_.open(*notes, node_.cluster->topology()->ring->state(), node_.cluster->is_empty());
     if (rounds_.is_behind()) return fail(ErrorKind::refused, remedy());
+    if (is_marked && rounds_.reached() >= rounds_.fence()) (void)disk.remove(loss_mark);
     // Now, for a log that was too short grows, and a newer ring makes a directory without notes look new.
     step();
     return {};
@@ -85,8 +92,9 @@ Result<void> RoundFile::save() {
 
 std::string RoundFile::remedy() const {
     return fmt::format(
-        "The data in {} is older than deletions that the cluster has forgotten (early-reaping), and "
-        "would bring their keys back. It is left as it is. Start a node on an empty directory instead; "
+        "The data in {} is too old, or has lost records, to hold all deletions that the cluster has "
+        "forgotten (early-reaping), and "
+        "could bring their keys back. It is left as it is. Start a node on an empty directory instead; "
         "while this one is a member, with --cluster-replace {}",
         directory_, node_name(node_.cluster->self));
 }

@@ -24,7 +24,8 @@ class RoundFile {
     explicit RoundFile(NodeCore& node);
 
     /// When the cells are loaded, and before the node talks to others. Refuses a directory that is behind.
-    Result<void> open();
+    /// `has_gaps`: recovery has missed records. That counts as behind, and so does engine/loss_mark.h.
+    Result<void> open(bool has_gaps = false);
     /// Saves what the rounds want saved; what fails is tried again by the next call.
     void step();
 

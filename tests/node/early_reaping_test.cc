@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "cluster/cluster_file.h"
+#include "engine/loss_mark.h"
 #include "keyspace/internal_commands.h"
 #include "node/round_file.h"
 #include "tests/node/cluster_fixture.h"
@@ -142,6 +143,17 @@ TEST_F(EarlyReaping, ALogThatWasOffDuringRoundsIsBehindUntilItIsOnAgain) {
     EXPECT_TRUE(RoundFile(node->core()).open());
     ASSERT_TRUE(store_cluster_file(*disk, directory, kRoundFileName, unlogged));
     EXPECT_FALSE(RoundFile(node->core()).open());
+}
+
+TEST_F(EarlyReaping, ALogThatHasLostRecordsIsBehindOnceSomethingWasReaped) {
+    ASSERT_TRUE(mark_loss(*disk, config->text("dir")));
+    EXPECT_TRUE(RoundFile(node->core()).open(true));
+    play();
+    merge(kB, rounds().reached(), cell_of("new", 98, stamp_now()));
+    EXPECT_FALSE(RoundFile(node->core()).open(true));
+    EXPECT_TRUE(RoundFile(node->core()).open()) << "the segment was put back, and the first mark is gone";
+    ASSERT_TRUE(mark_loss(*disk, config->text("dir")));
+    for (int start = 0; start < 2; ++start) EXPECT_FALSE(RoundFile(node->core()).open());
 }
 
 TEST_F(EarlyReaping, ADamagedFileIsNotTakenForAMissingOne) {
