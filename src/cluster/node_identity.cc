@@ -73,4 +73,12 @@ Result<NodeIdentity> open_node_identity(Disk& disk, const std::string& directory
     return identity;
 }
 
+Result<NodeId> peek_node_id(Disk& disk, const std::string& directory) {
+    const auto bytes = load_cluster_file(disk, directory, kNodeFileName);
+    if (!bytes) return fail(bytes.error());
+    const auto identity = decode(*bytes, directory);
+    if (!identity) return fail(identity.error());
+    return identity->node;
+}
+
 }  // namespace torc

@@ -23,5 +23,7 @@ struct NodeIdentity {
 /// source of randomness. Makes the files of a new directory; an error if one of them is damaged or missing
 /// beside the other (cluster_file.h).
 Result<NodeIdentity> open_node_identity(Disk& disk, const std::string& directory, uint64_t entropy);
+/// Whose directory it is; changes nothing.
+Result<NodeId> peek_node_id(Disk& disk, const std::string& directory);
 
 }  // namespace torc

@@ -45,6 +45,7 @@ class ControlPlane final : public BusControl, public BusUser {
         std::vector<Endpoint> seeds;
         std::string secret;
         NodeId replaces = 0;
+        bool comes_back = false;  // `replaces` was its own id: it joins if that is no member any more
         Endpoint bus;  // as announced; an empty host: as others see us
         Endpoint client;
         std::string hostname;
@@ -91,7 +92,7 @@ class ControlPlane final : public BusControl, public BusUser {
     Status status() const;
 
   private:
-    enum class RequestKind : uint8_t { join = 1, replace = 2, leave = 3, finish = 4, meet = 5 };
+    enum class RequestKind : uint8_t { join = 1, replace = 2, leave = 3, finish = 4, meet = 5, come_back = 6 };
     static constexpr uint8_t kRequest = 3;  // `what` of a frame
     struct PeerLinks {
         BusLink* dialled = nullptr;

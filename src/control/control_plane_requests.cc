@@ -77,13 +77,14 @@ void ControlPlane::on_request(NodeId from, std::string_view payload) {
             }
             return;
         case RequestKind::join:
+        case RequestKind::come_back:
         case RequestKind::replace: {
             if (ring.cluster_id == 0 || ring.member(member.id) != nullptr || ring.move || wish_ != 0) return;
             // Forgotten, and not yet heard of again: nobody would listen to it.
             if (membership_->find(from) == nullptr) return;
             RingStep step;
-            step.kind = kind == static_cast<uint8_t>(RequestKind::replace) ? RingStep::Kind::replace
-                                                                           : RingStep::Kind::join;
+            const bool replaces = kind == static_cast<uint8_t>(RequestKind::replace) || ring.member(node) != nullptr;
+            step.kind = replaces ? RingStep::Kind::replace : RingStep::Kind::join;
             step.member = member;
             step.node = node;
             wish_ = agreement_.propose(step, now().monotonic_ms);
@@ -129,7 +130,7 @@ void ControlPlane::seek_ring() {
     // which may be outside the ring itself: drained, or removed.
     const NodeId to = asked[seeks_++ / kSeeksOfOne % asked.size()];
     const RequestKind kind = settings_.replaces != 0 ? RequestKind::replace : RequestKind::join;
-    send_request(to, kind, settings_.self, settings_.replaces);
+    send_request(to, settings_.comes_back ? RequestKind::come_back : kind, settings_.self, settings_.replaces);
 }
 
 /// Was this node on its way into the ring when others ended that? They took it for dead, and nobody bars it.

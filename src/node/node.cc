@@ -17,6 +17,7 @@
 #include "control/control_plane.h"
 #include "node/coordinator.h"
 #include "node/dispatch.h"
+#include "node/former_self.h"
 #include "keyspace/internal_commands.h"
 #include "node/node_core.h"
 #include "node/node_faces.h"
@@ -46,6 +47,13 @@ bool is_no_tombstone(ValueType type, std::string_view value) {
     if (type != ValueType::cell) return true;
     const auto cell = CellView::parse(value);
     return !cell || cell->exists();
+}
+
+Result<void> prepare_cluster_directory(Disk& disk, const Config& config) {
+    if (!config.live.cluster_enabled.load()) return {};
+    const auto settings = cluster_settings(config);
+    if (!settings) return fail(settings.error());
+    return set_former_self_aside(disk, settings->directory, settings->replaces);
 }
 
 }  // namespace
@@ -131,6 +139,7 @@ Result<void> Node::open() {
     options.log.buffer_bytes = static_cast<uint64_t>(live.log_buffer_bytes.load());
     options.random_seed = core_->environment.random_seed;
     Disk& disk = core_->environment.disk;
+    if (auto prepared = prepare_cluster_directory(disk, core_->config); !prepared) return prepared;
     const bool is_half_imported = disk.exists(options.directory + "/" + std::string(kImportMarkName));
     const bool has_own_data = disk.exists(options.directory + "/" + std::string(kManifestName)) && !is_half_imported;
     auto store = Store::open(disk, core_->environment.clock, options);
@@ -239,6 +248,7 @@ Result<void> NodeCore::open_cluster() {
     const auto identity = open_node_identity(environment.disk, directory, entropy.next());
     if (!identity) return fail(identity.error());
     settings->self.id = identity->node;
+    settings->comes_back = environment.disk.exists(former_self_path(directory, settings->replaces));
     settings->random_seed = entropy.next();
     cluster_data_is_new = identity->starts == 1;
     cluster = std::make_unique<ClusterCore>(identity->node, identity->actor, settings->self.datacenter);

@@ -6,6 +6,7 @@
 #include "cluster/cluster_file.h"
 #include "cluster/wire.h"
 #include "engine/loss_mark.h"
+#include "node/former_self.h"
 #include "node/node_core.h"
 
 namespace torc {
@@ -31,7 +32,8 @@ Result<void> RoundFile::open(bool has_gaps) {
     // Without a fence in the file nothing was reaped early: the others have the tombstones that it has lost.
     if ((has_gaps || is_marked) && *notes && (*notes)->fence != 0) (*notes)->reached = 0;
     rounds_.open(*notes, node_.cluster->topology()->ring->state(), node_.cluster->is_empty());
-    if (rounds_.is_behind()) return fail(ErrorKind::refused, remedy());
+    is_replaced_ = disk.exists(fmt::format("{}/{}", directory_, kReplacedMarkName));
+    if (has_to_stop()) return fail(ErrorKind::refused, remedy());
     if (is_marked && rounds_.reached() >= rounds_.fence()) (void)disk.remove(loss_mark);
     // Now, for a log that was too short grows, and a newer ring makes a directory without notes look new.
     step();
@@ -39,11 +41,17 @@ Result<void> RoundFile::open(bool has_gaps) {
 }
 
 void RoundFile::step() {
-    const bool is_behind = rounds_.is_behind();
+    const bool is_behind = has_to_stop();
     if (const auto saved = save(); !saved) trouble_.say("early reaping: " + saved.error().message);
     if (!is_behind || node_.is_stopping.load()) return;
     log_warning("{}", remedy());
     node_.request_stop();
+}
+
+bool RoundFile::has_to_stop() {
+    if (is_replaced_ && !node_.cluster->topology()->ring->is_member(node_.cluster->self))
+        is_replaced_ = !node_.environment.disk.remove(fmt::format("{}/{}", directory_, kReplacedMarkName));
+    return !is_replaced_ && rounds_.is_behind();
 }
 
 Result<std::optional<RoundNotes>> RoundFile::load() const {
@@ -56,9 +64,8 @@ Result<std::optional<RoundNotes>> RoundFile::load() const {
     const Lsn synced = in.u64();
     while (in.ok() && in.left() != 0) notes.barred.push_back(in.u64());
     if (!in.finished())
-        return fail(ErrorKind::corrupt,
-                    path + ": damaged; start a node on an empty directory with --cluster-replace " +
-                        node_name(node_.cluster->self));
+        return fail(ErrorKind::corrupt, path + ": damaged; start this node with --cluster-replace " +
+                                            node_name(node_.cluster->self));
     if (node_.store->log().last_lsn() < synced && !node_.cluster->is_empty()) notes.reached = 0;
     return notes;
 }
@@ -92,10 +99,9 @@ Result<void> RoundFile::save() {
 
 std::string RoundFile::remedy() const {
     return fmt::format(
-        "The data in {} is too old, or has lost records, to hold all deletions that the cluster has "
-        "forgotten (early-reaping), and "
-        "could bring their keys back. It is left as it is. Start a node on an empty directory instead; "
-        "while this one is a member, with --cluster-replace {}",
+        "The data in {} is an older copy or has lost records. It could bring back keys whose deletion "
+        "the cluster has forgotten (early-reaping). To set it aside and come back under a new id, start "
+        "this node with cluster-seeds and --cluster-replace {}",
         directory_, node_name(node_.cluster->self));
 }
 

@@ -1,6 +1,6 @@
 // The file `cluster-reaping`: which round of early reaping this directory has reached, and how far its log
 // was synced then (keyspace/reaping_rounds.h; docs/FORMATS.md). A member whose directory turns out to be
-// behind stops here, and doesn't start on it again.
+// behind stops here, and doesn't start on it again under its id (node/former_self.h).
 //
 // Thread rule: open() by who loads the data, then step() on the thread for maintenance. Both block.
 #pragma once
@@ -32,13 +32,15 @@ class RoundFile {
   private:
     Result<std::optional<RoundNotes>> load() const;
     Result<void> save();
+    bool has_to_stop();
     std::string remedy() const;
 
     NodeCore& node_;
     ReapingRounds& rounds_;
     const std::string directory_;
     RepeatedWarning trouble_;
-    bool is_outdated_ = true;  // what the file says of the log
+    bool is_replaced_ = false;  // kReplacedMarkName is there
+    bool is_outdated_ = true;   // what the file says of the log
 };
 
 }  // namespace torc

@@ -86,6 +86,7 @@ class Nemesis {
     // ---- nemesis_reaping.cc
     bool step_reaping();
     void replace_who_is_behind();
+    void hand_disk_on(unsigned machine);
     void return_as_stranger(unsigned machine);
 
     void cut_off(const std::string& text, const Links& cuts, int64_t least_us, int64_t most_us);

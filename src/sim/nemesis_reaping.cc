@@ -35,8 +35,18 @@ void Nemesis::replace_who_is_behind() {
         if (ring.size() < 3 || !cluster_.machine(at).process->cluster().rounds->is_behind()) continue;
         cluster_.say(fmt::format("machine {} is behind", at));
         std::erase(draining_, at);
-        return replace(at, ring);
+        replace(at, ring);
+        return hand_disk_on(at);
     }
+}
+
+/// To the machine that replaces it: a node that comes back under a new id is another machine to the observer.
+void Nemesis::hand_disk_on(unsigned machine) {
+    SimMachine& heir = cluster_.machine(forgotten_.back().second);
+    std::swap(heir.disk, cluster_.machine(machine).disk);
+    heir.data = cluster_.machine(machine).data;
+    heir.disk->clear_faults();
+    heir.disk->set_capacity(UINT64_MAX);
 }
 
 /// Nobody is told to forget it, so it learns that it's out, and offers what it has.

@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "keyspace/cluster_core.h"
+#include "node/former_self.h"
 #include "node/node_core.h"
 #include "sim/sim_reply.h"
 
@@ -101,6 +102,13 @@ TEST_F(Stories, TombstonesGoWhereNoNodeOwnsAllShards) {
     for (unsigned i = 0; i < 5; ++i) EXPECT_EQ(count(cluster, i, &ShardCells::tombstones), 0);
 }
 
+void copy_files(Disk& source, const std::string& from, Disk& target, const std::string& to) {
+    ASSERT_TRUE(target.make_directory(to));
+    const auto names = source.list(from);
+    for (const std::string& name : names.value())
+        if (const auto bytes = read_file(source, from + "/" + name)) (void)replace_file(target, to + "/" + name, *bytes);
+}
+
 /// Three nodes that have the keys "gone" and "stays".
 class EarlyStories : public Stories {
   protected:
@@ -116,6 +124,12 @@ class EarlyStories : public Stories {
         cluster.run_for(100 * kMs);
         wait_until(cluster, [&] { return count(cluster, 0, &ShardCells::tombstones) == 0; });
         EXPECT_LT(cluster.events.now_us() - begun_us, 10 * kSecond);
+    }
+    void come_back(unsigned machine) {
+        cluster.crash(machine);
+        cluster.machine(machine).replaces = node_name(cluster.machine(machine).id);
+        ASSERT_TRUE(cluster.start(machine));
+        wait_until(cluster, [&] { return in_ring(cluster, machine) && cluster.is_quiet(); });
     }
     Node& node(unsigned machine) { return cluster.machine(machine).process->node(); }
 
@@ -133,12 +147,9 @@ TEST_F(EarlyStories, AReplacedNodeKeepsWhatWasDeleted) {
     EXPECT_FALSE(node(2).core().is_stopping.load());
 }
 
-TEST_F(EarlyStories, AMemberOnAnOlderCopyOfItsDirectoryStops) {
+TEST_F(EarlyStories, AMemberOnAnOlderCopyOfItsDirectoryStopsAndComesBackUnderANewId) {
     Disk& disk = *cluster.machine(2).disk;
-    ASSERT_TRUE(disk.make_directory("/copy"));
-    const auto names = disk.list("/data");
-    for (const std::string& name : *names)
-        if (const auto bytes = read_file(disk, "/data/" + name)) (void)replace_file(disk, "/copy/" + name, *bytes);
+    copy_files(disk, "/data", disk, "/copy");
     delete_and_reap();
     cluster.crash(2);
     cluster.machine(2).data = "/copy";
@@ -148,6 +159,21 @@ TEST_F(EarlyStories, AMemberOnAnOlderCopyOfItsDirectoryStops) {
     EXPECT_EQ(count(cluster, 2, &ShardCells::keys), 2);
     EXPECT_EQ(ask(cluster, 0, {"GET", "gone"}), "nil");
     EXPECT_EQ(count(cluster, 0, &ShardCells::keys) + count(cluster, 1, &ShardCells::keys), 2);
+
+    const std::string aside = former_self_path("/copy", cluster.machine(2).id);
+    come_back(2);
+    EXPECT_EQ(ring(cluster).state().members.size(), 3u);
+    EXPECT_EQ(count(cluster, 2, &ShardCells::keys), 1);
+
+    SimMachine& stranger = cluster.machine(cluster.add_machine());
+    stranger.seeds = {bus_of(0)};
+    copy_files(disk, aside, *stranger.disk, stranger.data);
+    ASSERT_TRUE(cluster.start(3));
+    wait_until(cluster, [&] {
+        return node(3).core().cluster->counters.hints_kept.load() == 1 && count(cluster, 3, &ShardCells::keys) == 1;
+    });
+    EXPECT_FALSE(node(3).core().is_stopping.load());
+    EXPECT_EQ(ask(cluster, 0, {"GET", "gone"}), "nil");
 }
 
 TEST_F(EarlyStories, AfterAllHaveLostPowerOneStartsByItself) {
