@@ -217,8 +217,25 @@ void ReapingModel::replace(size_t at) {
     if (!owns(at)) return;
     for (size_t i = 0; i < machines_.size(); ++i)
         for (size_t key = 0; key < kKeys; ++key)
-            if (i != at) join(at, key, machines_[i].now().copies[key]);
+            if (i != at && machines_[i].serves) join(at, key, machines_[i].now().copies[key]);
     sync(at);
+}
+
+void ReapingModel::play_side(std::initializer_list<size_t> side) {
+    reaps_.clear();
+    for (size_t at = 0; at < machines_.size(); ++at) {
+        machines_[at].serves = std::ranges::count(side, at) != 0;
+        machines_[at].is_left_out = false;
+    }
+}
+
+void ReapingModel::write_off(size_t at) {
+    if (machines_[at].serves) return;
+    const auto here = static_cast<size_t>(std::ranges::count_if(machines_, &Machine::serves));
+    if (!rules_.writes_off_by_ring)
+        machines_[at].is_left_out = true;
+    else if (2 * here > machines_.size() && (!rules_.writes_off_one || here + 1 == machines_.size()))
+        replace(at);
 }
 
 bool ReapingModel::has_unknown(size_t owner, size_t key, const Copy& copy) const {

@@ -33,7 +33,8 @@ bool ReapingModel::has_tombstone(const Reap& reap, size_t machine) const {
 
 uint64_t ReapingModel::reached_by_all() const {
     uint64_t least = UINT64_MAX;
-    for (const Machine& machine : machines_) least = std::min(least, machine.now().reached);
+    for (const Machine& machine : machines_)
+        if (!machine.is_left_out) least = std::min(least, machine.now().reached);
     return std::max(least, round_zero_);
 }
 
@@ -73,6 +74,8 @@ void ReapingModel::drop(Reap& reap, size_t at) {
 
 void ReapingModel::advance(Reap& reap, size_t at) {
     const Machine& machine = machines_[at];
+    for (size_t i = 0; i < machines_.size(); ++i)
+        if (machines_[i].is_left_out) reap.done[i] = true;
     if (reap.phase == Phase::over || reap.done[at] || (!machine.serves && reap.phase != Phase::drop)) return;
     switch (reap.phase) {
         case Phase::confirm:
@@ -218,6 +221,9 @@ std::string ReapingModel::step() {
             break;
         case 18:
             join_all();
+            break;
+        case 23:
+            write_off(at);
             break;
         default:
             // What is under way goes on.

@@ -28,8 +28,10 @@ struct ReapingRules {
     bool fences_links = true;      // a message from below the fence is dropped
     bool fences_strangers = true;  // of one below it no unknown value is taken
     bool fences_directories = true;
-    bool minds_foreign = true;  // a stand-in that has held a copy ends the reap
-    bool minds_starts = true;   // so does a new run
+    bool minds_foreign = true;       // a stand-in that has held a copy ends the reap
+    bool minds_starts = true;        // so does a new run
+    bool writes_off_by_ring = true;  // else rounds just go on without who is away
+    bool writes_off_one = true;      // only while all others are there; else a majority will do
 };
 
 class ReapingModel {
@@ -65,6 +67,11 @@ class ReapingModel {
     bool start(size_t machine);
     /// An empty machine takes its place; its directory is a stranger's from now on.
     void replace(size_t machine);
+    /// A partition, played one side at a time: these serve, the others are away.
+    void play_side(std::initializer_list<size_t> side);
+    /// Those that serve stop waiting for this one, if the rules let them. The member that gains its shard is
+    /// played by an empty machine in its place.
+    void write_off(size_t machine);
     void strangers_offer();
     /// As far as it comes: true when the tombstone went, false when something has to happen first. Goes on
     /// from there when it's called again.
@@ -98,6 +105,7 @@ class ReapingModel {
     struct Machine {
         ActorId actor = 0;
         bool serves = false;
+        bool is_left_out = false;         // of rounds
         std::vector<Directory> log = {};  // the first is synced, the last is what the process sees
         std::vector<Directory> copied = {};
         uint64_t fence = 0, started_at = 0;

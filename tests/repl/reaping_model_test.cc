@@ -7,7 +7,7 @@
 namespace torc {
 namespace {
 
-constexpr size_t kA = 0, kB = 1, kC = 2, kD = 3;
+constexpr size_t kA = 0, kB = 1, kC = 2, kD = 3, kE = 4;
 constexpr uint64_t kSeeds = 400;
 
 /// Plays the history with the whole rule, and without the part of it that the history is about.
@@ -174,6 +174,63 @@ TEST(ReapingModel, AValueThatNobodyElseHasIsKeptAside) {
     EXPECT_EQ(model.shows(kA, 1), "(nil)");
     EXPECT_GT(model.kept_aside(), 0u) << "deleted, or the last copy: only an operator can know";
     EXPECT_EQ(model.heal(), "");
+}
+
+TEST(ReapingModel, TwoHalvesDoNotWriteEachOtherOff) {
+    expect_needed(&ReapingRules::writes_off_by_ring, [](const ReapingRules& rules) {
+        ReapingModel model(rules, 2, 2);
+        for (const size_t key : {0, 1}) model.set(kA, key);
+        model.exchange();
+        // Both go through as many rounds, so neither ends below the other's fence.
+        for (const size_t half : {kA, kB}) {
+            model.play_side({half});
+            model.write_off(half == kA ? kB : kA);
+            model.del(half, half);
+            (void)model.reap(half, half);
+        }
+        for (const size_t half : {kA, kB}) EXPECT_TRUE(model.start(half));
+        model.exchange();
+        return model.shows(kA);
+    });
+}
+
+TEST(ReapingModel, WhatAMinorityHasAcknowledgedIsNotWrittenOffWithIt) {
+    for (const bool only_one : {true, false}) {
+        ReapingModel model({.writes_off_one = only_one}, 5, 3);
+        model.set(kC, 1);
+        model.send(model.begin(kC, 0, 1), kD);  // a stand-in makes the quorum
+        model.deliver_all();
+        model.play_side({kA, kB, kE});
+        for (const size_t away : {kC, kD}) model.write_off(away);
+        model.set(kA);
+        model.del(kA);
+        model.exchange();
+        reap(model);
+        EXPECT_EQ(model.heal(), "");
+        EXPECT_EQ(model.shows(kA, 1) != "(nil)", only_one);
+    }
+}
+
+TEST(ReapingModel, HintsForAndOfWhoIsWrittenOffBringNothingBack) {
+    for (const size_t away : {kC, kD}) {
+        ReapingModel model({}, 4, 3);
+        model.set(kA);
+        model.exchange();
+        const size_t write = model.begin(kA, 0);
+        model.send(write, kD);
+        model.end(write);
+        model.deliver_all();
+        model.sync(kD);
+        model.lose_power(away);
+        model.del(kA);
+        model.write_off(away);
+        model.exchange();
+        (void)model.drop_foreign(kD);
+        reap(model);
+        EXPECT_GT(model.reaped(), 0u);
+        EXPECT_EQ(model.heal(), "");
+        EXPECT_EQ(model.shows(kA), "(nil)");
+    }
 }
 
 /// Of so many random histories the first that goes wrong; "" when none does.
