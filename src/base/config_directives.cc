@@ -326,6 +326,7 @@ constexpr Directive kDirectives[] = {
     integer("cluster-request-timeout", "2000", 10, 600000).live(&LiveSettings::cluster_request_timeout_ms),
     integer("tombstone-horizon", "3600", 1, kMaxInt).live(&LiveSettings::tombstone_horizon_seconds),
     yes_no("early-reaping", "no"),
+    memory("tombstone-limit", "1073741824", 0, kMax),
     memory("hint-limit", "1073741824", 0, kMax).live(&LiveSettings::hint_limit_bytes),
     memory("transfer-rate", "67108864", 65536, kMax).live(&LiveSettings::transfer_bytes_per_second),
     integer("anti-entropy-interval", "60", 1, kMaxInt).live(&LiveSettings::anti_entropy_seconds),

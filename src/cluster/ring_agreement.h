@@ -40,7 +40,7 @@ struct RingStep {
     Kind kind = Kind::join;
     RingMember member;      // join, replace: who comes (vnodes, datacenter and rack filled in)
     NodeId node = 0;        // leave, force_remove: who; replace: the dead one
-    uint64_t of_epoch = 0;  // finish, abort: the epoch whose move is meant; other epochs' wishes lapse
+    uint64_t of_epoch = 0;  // finish, abort, and leave unless 0: the epoch that is meant; in others it lapses
     uint32_t replication_factor = 0;  // set_replication
     bool one_coordinator = false;     // set_coordination
 };

@@ -86,6 +86,8 @@ StepVerdict judge_departure(const RingState& ring, const RingStep& step, const W
     if (moves(ring, Move::leave, step.node)) return done(fmt::format("{} is leaving", node_name(step.node)));
     if (!member && memory.was_member)
         return done(fmt::format("{} is no member any more", node_name(step.node)));
+    if (step.of_epoch != 0 && step.of_epoch != ring.epoch)
+        return refused(fmt::format("epoch {} is past: it is {} now", step.of_epoch, ring.epoch), true);
     return verdict_of(begin_leave(ring, step.node));
 }
 

@@ -219,6 +219,7 @@ void ControlPlane::on_tick() {
     if (ms >= next_tend_ms_) {
         next_tend_ms_ = ms + kTendMs;
         tend_move();
+        tend_tombstones();
     }
     pump();
     if (ms >= next_snapshot_ms_) {
@@ -425,6 +426,23 @@ void ControlPlane::tend_move() {
     } else {
         return;
     }
+    wish_ = agreement_.propose(step, now().monotonic_ms);
+}
+
+void ControlPlane::tend_tombstones() {
+    const auto excess = tombstone_limit_.look();
+    if (!excess || wish_ != 0) return;
+    const std::string trouble = fmt::format("{} bytes of tombstones wait for node {}, which is down (tombstone-limit)",
+                                            excess->bytes, node_name(excess->absent));
+    if (!excess->obstacle.empty()) {
+        tombstones_stay_.say(fmt::format("{}. It stays a member, as {}: start it or replace it", trouble, excess->obstacle));
+        return;
+    }
+    log_warning("{}: taking it out of the ring. It can come back with its own id in cluster-replace", trouble);
+    RingStep step;
+    step.kind = RingStep::Kind::leave;
+    step.node = excess->absent;
+    step.of_epoch = agreement_.ring().epoch;
     wish_ = agreement_.propose(step, now().monotonic_ms);
 }
 

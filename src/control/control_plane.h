@@ -21,6 +21,7 @@
 #include <vector>
 
 #include "base/disk.h"
+#include "base/repeated_warning.h"
 #include "base/time.h"
 #include "cluster/cluster_file.h"
 #include "cluster/membership.h"
@@ -28,6 +29,7 @@
 #include "bus/bus.h"
 #include "keyspace/cluster_core.h"
 #include "control/take_over.h"
+#include "control/tombstone_limit.h"
 
 namespace torc {
 
@@ -77,6 +79,7 @@ class ControlPlane final : public BusControl, public BusUser {
     void drain();
     void forget(NodeId id);
     void force_remove(NodeId id);
+    void set_tombstone_limit(int64_t bytes) { tombstone_limit_.set(bytes); }
     /// Whether one node decides about all keys of the ring (RingState::one_coordinator).
     void set_one_coordinator(bool one);
     /// Leaves a ring of one; hard: and forgets the other nodes.
@@ -125,6 +128,7 @@ class ControlPlane final : public BusControl, public BusUser {
     void tend_meetings();
     bool shares_ring(NodeId peer) const;
     void tend_move();
+    void tend_tombstones();
     void keep_links();
     void publish();
     void refute(uint64_t incarnation);
@@ -147,6 +151,8 @@ class ControlPlane final : public BusControl, public BusUser {
     RingAgreement agreement_;
     std::unique_ptr<Membership> membership_;
     TakeOver take_over_;
+    TombstoneLimit tombstone_limit_{cluster_};
+    RepeatedWarning tombstones_stay_{clock_};
     /// What others have to prove anew since the ring changed, of those that haven't spoken by that ring yet.
     /// Were they sent commands meanwhile, two nodes would decide.
     std::map<NodeId, ShardSet> doubted_;

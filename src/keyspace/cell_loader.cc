@@ -200,7 +200,8 @@ class Loader {
         }
         ShardCells& counts = cluster_.cells[shard];
         for (auto* count :
-             {&counts.keys, &counts.tombstones, &counts.with_expiry, &counts.with_siblings, &counts.bytes})
+             {&counts.keys, &counts.tombstones, &counts.with_expiry, &counts.with_siblings, &counts.bytes,
+              &counts.tombstone_bytes})
             count->store(0, std::memory_order_relaxed);
         cluster_.dues[shard].tombstones.clear();
         cluster_.dues[shard].expiries.clear();

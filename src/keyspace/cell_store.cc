@@ -77,6 +77,10 @@ void CellStore::account(const KeyRef& key, const CellFacts* before, const CellFa
     const int64_t bytes = static_cast<int64_t>(after != nullptr ? after->bytes : 0) -
                           static_cast<int64_t>(before != nullptr ? before->bytes : 0);
     add(cells.bytes, bytes);
+    const auto dead_bytes = [](const CellFacts* facts) {
+        return facts != nullptr && !facts->exists ? static_cast<int64_t>(facts->bytes) : 0;
+    };
+    add(cells.tombstone_bytes, dead_bytes(after) - dead_bytes(before));
     note_due(key, before, after);
     const Copies copies = cluster_.placement.copies(key.bytes);
     cluster_.forest_of(copies).update(key.slot, key.bytes, before != nullptr ? before->entry : 0,

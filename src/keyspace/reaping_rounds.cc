@@ -63,6 +63,16 @@ void ReapingRounds::take_part(bool takes_part) {
     if (takes_part) in_use_ = true;
 }
 
+bool ReapingRounds::takes_part_with_all_but(NodeId absent) const {
+    const std::lock_guard guard(mutex_);
+    if (!takes_part_ || reached() < fence() || ring_.member(self_) == nullptr) return false;
+    return std::ranges::all_of(ring_.members, [&](const RingMember& member) {
+        const auto other = others_.find(member.id);
+        return member.id == self_ || member.id == absent ||
+               (other != others_.end() && other->second.takes_part);
+    });
+}
+
 // ---- the fence
 
 void ReapingRounds::hear_fence(NodeId from, Round heard) {

@@ -65,6 +65,8 @@ class ReapingRounds {
     void see(const RingState& ring, bool is_empty);
     /// `early-reaping`. Rounds go on while all members take part.
     void take_part(bool takes_part);
+    /// Would rounds go on if that member left the ring?
+    bool takes_part_with_all_but(NodeId absent) const;
     /// Has this node ever taken part, or heard of a fence? Until then it sends and saves nothing.
     bool in_use() const { return in_use_.load(); }
 

@@ -83,6 +83,7 @@ void ClusterFace::count_cells(ClusterFigures& figures) const {
         const ShardCells& cells = node_.cluster->cells[s];
         figures.keys_with_siblings += count_of(cells.with_siblings);
         figures.tombstones += count_of(cells.tombstones);
+        figures.tombstone_bytes += count_of(cells.tombstone_bytes);
         const ClusterCore::Foreign foreign = node_.cluster->foreign(*topology->ring, shard);
         figures.hints_pending += static_cast<uint64_t>(std::max<int64_t>(foreign.cells, 0));
         figures.hints_bytes += static_cast<uint64_t>(std::max<int64_t>(foreign.bytes, 0));

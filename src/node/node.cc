@@ -257,12 +257,6 @@ Result<void> NodeCore::open_cluster() {
         cluster->placement.set(policies->replication_factors());
     config.on_change("key-policy", [this] { return apply_key_policies(); });
     round_file = std::make_unique<RoundFile>(*this);
-    const auto note_reaping = [this]() -> Result<void> {
-        cluster->rounds->take_part(config.text("early-reaping") == "yes");
-        return {};
-    };
-    config.on_change("early-reaping", note_reaping);
-    (void)note_reaping();
     tracking.is_on_cluster();
     shared_users = std::make_unique<SharedUsers>(users, clients, environment.disk, environment.clock, directory);
     if (auto opened = shared_users->open(); !opened) return opened;
@@ -270,6 +264,13 @@ Result<void> NodeCore::open_cluster() {
     if (auto opened = shared_functions->open(); !opened) return opened;
     control =
         std::make_unique<ControlPlane>(*cluster, environment.disk, environment.clock, std::move(*settings));
+    const auto note_reaping = [this]() -> Result<void> {
+        cluster->rounds->take_part(config.text("early-reaping") == "yes");
+        control->set_tombstone_limit(std::stoll(config.text("tombstone-limit")));
+        return {};
+    };
+    for (const char* name : {"early-reaping", "tombstone-limit"}) config.on_change(name, note_reaping);
+    (void)note_reaping();
     return control->open();
 }
 

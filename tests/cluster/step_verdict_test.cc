@@ -95,6 +95,14 @@ TEST(JudgeStep, WhatALaterRingMayAllowIsNoFinalRefusal) {
     EXPECT_FALSE(judge(joining, future).final);
 }
 
+TEST(JudgeStep, ALeaveThatNamesItsEpochLapses) {
+    const RingState four = Cluster::formed(4);
+    RingStep leave = Cluster::leave(3);
+    leave.of_epoch = four.epoch;
+    EXPECT_EQ(judge(four, leave).kind, Kind::possible);
+    EXPECT_TRUE(judge(then(four, Cluster::remove(4)), leave).final);
+}
+
 TEST(JudgeStep, WhatNoRingAllowsIsRefusedAtOnce) {
     const RingState three = Cluster::formed(3);
     const RingState without = then(three, Cluster::remove(3));

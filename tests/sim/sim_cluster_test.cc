@@ -176,6 +176,21 @@ TEST_F(EarlyStories, AMemberOnAnOlderCopyOfItsDirectoryStopsAndComesBackUnderANe
     EXPECT_EQ(ask(cluster, 0, {"GET", "gone"}), "nil");
 }
 
+TEST_F(EarlyStories, PastTheLimitAMemberThatIsCutOffIsWrittenOff) {
+    for (unsigned i = 0; i < 3; ++i) ASSERT_TRUE(node(i).config().set({{"tombstone-limit", "1"}}));
+    for (unsigned i = 0; i < 2; ++i) cluster.net.cut(i, 2, true), cluster.net.cut(2, i, true);
+    cluster.run_for(8 * kSecond);
+    EXPECT_TRUE(in_ring(cluster, 2));
+    EXPECT_EQ(ask(cluster, 0, {"DEL", "gone"}), "1");
+    wait_until(cluster, [&] { return count(cluster, 0, &ShardCells::tombstone_bytes) == 0; });
+    EXPECT_EQ(ring(cluster).state().members.size(), 2u);
+    cluster.net.heal();
+    wait_until(cluster, [&] { return node(2).core().cluster->counters.hints_kept.load() == 1; });
+    come_back(2);
+    EXPECT_EQ(ask(cluster, 2, {"GET", "gone"}), "nil");
+    EXPECT_EQ(count(cluster, 2, &ShardCells::keys), 1);
+}
+
 TEST_F(EarlyStories, AfterAllHaveLostPowerOneStartsByItself) {
     delete_and_reap();
     for (unsigned i = 0; i < 3; ++i) cluster.power_loss(i);

@@ -132,6 +132,7 @@ void write_cluster_figures(const ClusterPicture& picture, const ClusterFigures& 
     out.field("siblings_dropped", figures.siblings_dropped);
     out.field("siblings_overwritten_unread", figures.siblings_overwritten_unread);
     out.field("tombstones", figures.tombstones);
+    out.field("tombstone_bytes", figures.tombstone_bytes);
     out.field("tombstones_reaped", figures.tombstones_reaped);
     out.field("entries_retired", figures.entries_retired);
 }
