@@ -83,6 +83,7 @@ spec:
               if [ "$HOSTNAME" = torc-0 ] && [ ! -e /data/MANIFEST ] && ! getent hosts torc-1.torc-nodes >/dev/null; then
                 seeds=""
               fi
+              # For a cache or a job queue, add --early-reaping yes (docs/OPERATIONS.md, Early reaping).
               exec torc-server --dir /data --maxmemory 3gb --requirepass "$REDISCLI_AUTH" --cluster-secret "$CLUSTER_SECRET" \
                 --cluster-enabled yes --cluster-seeds "$seeds" --cluster-announce-ip "$POD_IP" \
                 --cluster-announce-hostname "$HOSTNAME.torc-nodes" --http-port 9121 --http-bind "*"
