@@ -12,7 +12,6 @@ namespace {
 
 constexpr int64_t kMs = 1000, kSecond = 1'000'000;
 constexpr int64_t kDiskDelayUs = 100;
-constexpr size_t kMostMachines = 7;
 
 std::string seed_of(unsigned machine) {
     return SimNet::host_of(machine) + ":" + std::to_string(SimNet::kBusPort);
@@ -156,7 +155,9 @@ void Nemesis::only_death() {
     unsigned at = 0;
     if (!faults_.empty() || !pick_running(at)) return;
     next_us_ = cluster_.events.now_us() + between_us(50 * kMs, kSecond);
-    if (options_.always_sync && rng_.one_in(3))
+    const bool power = options_.always_sync && rng_.one_in(3);
+    count(power ? FaultClass::power_loss : FaultClass::crash);
+    if (power)
         cluster_.power_loss(at);
     else
         cluster_.crash(at);
@@ -167,6 +168,7 @@ void Nemesis::crash() {
     unsigned at = 0;
     if (!pick_running(at)) return;
     cluster_.crash(at);
+    count(FaultClass::crash);
     lasting(50 * kMs, rng_.one_in(4) ? 8 * kSecond : kSecond, [this, at] { restart(at); });
 }
 
@@ -174,6 +176,7 @@ void Nemesis::lose_power() {
     unsigned at = 0;
     if (!options_.always_sync && (!quiet_ || data_at_risk_)) return;
     if (!pick_running(at)) return;
+    count(FaultClass::power_loss);
     data_at_risk_ |= !options_.always_sync;
     cluster_.power_loss(at);
     lasting(500 * kMs, 4 * kSecond, [this, at] { restart(at); });
@@ -182,6 +185,7 @@ void Nemesis::lose_power() {
 void Nemesis::freeze() {
     unsigned at = 0;
     if (!pick_running(at)) return;
+    count(FaultClass::pause);
     cluster_.freeze(at);
     const bool unnoticed = options_.guests && rng_.one_in(3);
     lasting(100 * kMs, rng_.one_in(3) ? 8 * kSecond : 2 * kSecond,
@@ -222,6 +226,7 @@ void Nemesis::partition() {
                   true);
             break;
     }
+    if (!cuts.empty()) count(FaultClass::partition);
     cut_off(text, cuts, 200 * kMs, 6 * kSecond);
 }
 
@@ -252,6 +257,7 @@ void Nemesis::slow_disk() {
     unsigned at = 0;
     if (!pick_running(at)) return;
     cluster_.say(fmt::format("machine {} has a slow disk", at));
+    count(FaultClass::slow_disk);
     const int64_t us = between_us(10 * kMs, 300 * kMs);
     cluster_.machine(at).disk_delay_us = one_more(slow_[at], us);
     lasting(kSecond, 4 * kSecond, [this, at, us] {
@@ -264,6 +270,7 @@ void Nemesis::jump_clock() {
     if (!pick_running(at)) return;
     static constexpr int64_t kJumps[] = {100 * kMs, 700 * kMs, 10 * kSecond, 3600 * kSecond};
     const int64_t by = kJumps[rng_.below(4)] * (rng_.one_in(2) ? 1 : -1);
+    count(FaultClass::clock_jump);
     cluster_.jump_clock(at, by);
     lasting(kSecond, 6 * kSecond, [this, at, by] {
         if (!cluster_.machine(at).gone) cluster_.jump_clock(at, -by);
@@ -274,6 +281,7 @@ void Nemesis::lossy() {
     const auto one_in = static_cast<unsigned>(3 + rng_.below(30));
     cluster_.say(fmt::format("one packet in {} is lost", one_in));
     cluster_.net.set_loss(static_cast<unsigned>(-one_more(losses_, -int64_t{one_in})));
+    count(FaultClass::packet_loss);
     for (uint64_t n = rng_.below(6); n > 0; --n) cluster_.net.break_some_link();
     lasting(500 * kMs, 3 * kSecond, [this, one_in] {
         cluster_.net.set_loss(static_cast<unsigned>(-one_less(losses_, -int64_t{one_in})));
@@ -285,6 +293,7 @@ void Nemesis::clog() {
     const auto to = static_cast<unsigned>(rng_.below(cluster_.size()));
     cluster_.say(fmt::format("a clog from {} to {}", from, to));
     const int64_t us = between_us(5 * kMs, 400 * kMs);
+    if (from != to) count(FaultClass::clog);
     Values& clogs = clogs_[{from, to}];
     cluster_.net.set_clog(from, to, one_more(clogs, us));
     lasting(500 * kMs, 3 * kSecond,
@@ -296,11 +305,12 @@ bool Nemesis::is_leaving(unsigned at) const {
 }
 
 void Nemesis::join() {
-    if (cluster_.size() >= kMostMachines) return;
+    if (cluster_.size() >= most_machines_) return;
     unsigned seed = 0;
     if (!pick_running(seed)) return;
     const unsigned at = cluster_.add_machine();
     cluster_.say(fmt::format("machine {} joins", at));
+    count(FaultClass::join);
     unsigned second = (seed + 1) % at;
     // Seeds that have all gone for good are an operator's mistake that no node can mend.
     if (is_leaving(seed) && is_leaving(second))
@@ -318,6 +328,7 @@ void Nemesis::drain() {
     if (!cluster_.machine(at).serves()) return;
     cluster_.say(fmt::format("machine {} is drained", at));
     cluster_.machine(at).process->control().drain();
+    count(FaultClass::drain);
     draining_.push_back(at);
     workload_.calm = 0;
 }
@@ -377,7 +388,7 @@ void Nemesis::finish_drains() {
 
 void Nemesis::replace() {
     const std::vector<unsigned> ring = members();
-    if (!quiet_ || data_at_risk_ || ring.size() < 3 || cluster_.size() >= kMostMachines ||
+    if (!quiet_ || data_at_risk_ || ring.size() < 3 || cluster_.size() >= most_machines_ ||
         !draining_.empty() || !forgotten_.empty())
         return;
     const unsigned old = ring[rng_.below(ring.size())];
@@ -388,6 +399,7 @@ void Nemesis::replace() {
 void Nemesis::replace(unsigned old, const std::vector<unsigned>& ring) {
     data_at_risk_ = true;
     cluster_.say(fmt::format("machine {} is lost for good", old));
+    count(FaultClass::replacement);
     SimMachine& dead = cluster_.machine(old);
     cluster_.power_loss(old);
     dead.gone = true;
@@ -441,6 +453,7 @@ void Nemesis::restore_directory() {
     cluster_.crash(at);
     data_at_risk_ = true;
     machine.data = fmt::format("/copy{}", copies_);
+    count(FaultClass::old_copy);
     copied_ = -1;
     cluster_.say(fmt::format("machine {}: the copy of its directory is restored", at));
     lasting(50 * kMs, kSecond, [this, at] { restart(at); });

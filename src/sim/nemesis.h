@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "sim/fault_class.h"
 #include "sim/sim_cluster.h"
 #include "sim/workload.h"
 
@@ -43,6 +44,10 @@ class Nemesis {
     void tend();
     /// Everything that can be repaired is, and nothing breaks any more.
     void heal();
+    /// After heal(), ten times a second in place of step(): strikes with the classes that chance has left out.
+    /// False when it's over.
+    bool step_finale();
+    const FaultCounts& counts() const { return counts_; }
 
   private:
     struct Fault {
@@ -88,7 +93,20 @@ class Nemesis {
     void replace_who_is_behind();
     void hand_disk_on(unsigned machine);
     void return_as_stranger(unsigned machine);
+    bool long_outage();
+    void set_tombstone_limit(const std::string& bytes);
 
+    // ---- nemesis_finale.cc
+    enum class Stage : uint8_t { chance, healing, moves, storm };
+    void begin_finale();
+    void begin_moves();
+    void begin_storm();
+    void destroy_data();
+    bool storm();
+    void shorten_faults();
+
+    void count(FaultClass fault) { ++counts_[static_cast<size_t>(fault)]; }
+    bool has_struck(FaultClass fault) const { return counts_[static_cast<size_t>(fault)] != 0; }
     void cut_off(const std::string& text, const Links& cuts, int64_t least_us, int64_t most_us);
     /// The worst of what holds after one more, or one less; 0: nothing.
     int64_t one_more(Values& values, int64_t value);
@@ -104,7 +122,7 @@ class Nemesis {
 
     SimCluster& cluster_;
     Workload& workload_;
-    const Options options_;
+    Options options_;
     Rng rng_;
     std::vector<Fault> faults_;
     uint64_t calms_ = 1;
@@ -121,6 +139,11 @@ class Nemesis {
     std::vector<std::pair<NodeId, unsigned>> forgotten_;  // node, machine that replaces it
     int copied_ = -1;                                     // machine whose directory was copied
     unsigned copies_ = 0;
+    size_t most_machines_ = 7;
+    FaultCounts counts_{};
+    Stage stage_ = Stage::chance;
+    int64_t stage_end_us_ = 0;
+    std::vector<std::pair<FaultClass, void (Nemesis::*)()>> due_;  // in the storm
 };
 
 }  // namespace torc

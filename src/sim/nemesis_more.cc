@@ -49,6 +49,7 @@ void Nemesis::lose_power_of_many() {
     size_t spared = running.empty() ? 0 : rng_.below((running.size() + 1) / 2);
     for (; spared > 0; --spared)
         running.erase(running.begin() + static_cast<long>(rng_.below(running.size())));
+    if (!running.empty()) count(FaultClass::power_loss_of_many);
     for (const unsigned at : running) {
         cluster_.power_loss(at);
         lasting(500 * kMs, 4 * kSecond, [this, at] { restart(at); });
@@ -59,6 +60,7 @@ void Nemesis::lose_power_of_many() {
 void Nemesis::short_pauses() {
     unsigned at = 0;
     if (!pick_running(at)) return;
+    count(FaultClass::short_pauses);
     int64_t from = 0;
     for (uint64_t n = 1 + rng_.below(3); n > 0; --n) {
         const int64_t until = from + between_us(kPauseLimitUs - 20 * kMs, kPauseLimitUs + 20 * kMs);
@@ -94,6 +96,7 @@ void Nemesis::disk_fault(int64_t least_us, int64_t most_us,
 void Nemesis::failing_disk() {
     disk_fault(200 * kMs, 4 * kSecond, [this](SimDisk& disk) {
         const bool all = rng_.one_in(2);
+        count(FaultClass::write_error);
         disk.fail_at(disk.operations() + 1 + rng_.below(30), ErrorKind::io, all);
         return all ? "EIO from all writes of its disk" : "one EIO of its disk";
     });
@@ -102,6 +105,7 @@ void Nemesis::failing_disk() {
 void Nemesis::unreadable_disk() {
     disk_fault(200 * kMs, 4 * kSecond, [this](SimDisk& disk) {
         const bool all = rng_.one_in(2);
+        count(FaultClass::read_error);
         disk.fail_read_at(disk.read_operations() + 1, ErrorKind::io, all);
         return all ? "EIO from all reads of its disk" : "one EIO, reading of its disk";
     });
@@ -109,6 +113,7 @@ void Nemesis::unreadable_disk() {
 
 void Nemesis::full_disk() {
     disk_fault(500 * kMs, 6 * kSecond, [this](SimDisk& disk) {
+        count(FaultClass::full_disk);
         disk.set_capacity(disk.used_bytes() + rng_.below(8192));
         return "its disk is nearly full";
     });
@@ -120,6 +125,7 @@ void Nemesis::torn_write() {
     if (disk_fails_ || !pick_running(at)) return;
     cluster_.say(fmt::format("machine {}: its disk stops in a write", at));
     SimDisk& disk = *cluster_.machine(at).disk;
+    count(FaultClass::torn_write);
     disk.stop_at(disk.operations() + 1 + rng_.below(20));
     disk_fails_ = true;
     const bool power = options_.always_sync && rng_.one_in(2);
@@ -151,6 +157,7 @@ void Nemesis::flip_bit() {
     cluster_.crash(at);
     machine.disk->flip_bit(path, offset, static_cast<unsigned>(rng_.below(8)));
     cluster_.say(fmt::format("machine {}: a bit flips at {} of {}", at, offset, path));
+    count(FaultClass::flipped_bit);
     flipped_ = data_at_risk_ = true;
     lasting(50 * kMs, kSecond, [this, at] { restart(at); });
 }
@@ -160,6 +167,7 @@ void Nemesis::cut_between_datacenters() {
     for (unsigned a = 0; a < cluster_.size(); ++a)
         for (unsigned b = 0; b < cluster_.size(); ++b)
             if (cluster_.machine(a).datacenter != cluster_.machine(b).datacenter) cuts.emplace_back(a, b);
+    count(FaultClass::datacenter_cut);
     cut_off("the datacenters don't reach each other", cuts, 200 * kMs, 6 * kSecond);
 }
 

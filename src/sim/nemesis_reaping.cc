@@ -62,4 +62,29 @@ void Nemesis::return_as_stranger(unsigned machine) {
     });
 }
 
+/// A member is down until the others have written it off, or nearly, and comes back under a new id.
+bool Nemesis::long_outage() {
+    const std::vector<unsigned> ring = members();
+    if (!quiet_ || data_at_risk_ || ring.size() < 3 || !draining_.empty() || !forgotten_.empty())
+        return false;
+    const unsigned at = ring[rng_.below(ring.size())];
+    count(FaultClass::long_outage);
+    set_tombstone_limit("1");
+    replace(at, ring);
+    hand_disk_on(at);
+    Fault& outage = faults_.back();
+    outage.until_us += between_us(2 * kSecond, 6 * kSecond);
+    outage.end = [this, start = outage.end] {
+        set_tombstone_limit("0");
+        start();
+    };
+    return true;
+}
+
+void Nemesis::set_tombstone_limit(const std::string& bytes) {
+    cluster_.say("tombstone-limit " + bytes);
+    for (const unsigned at : members())
+        (void)cluster_.machine(at).process->node().config().set({{"tombstone-limit", bytes}});
+}
+
 }  // namespace torc

@@ -47,6 +47,9 @@ class Observer final : public SimWatcher {
     Observer(SimCluster& cluster, bool always_sync, bool only_deaths);
     ~Observer() override;
 
+    /// Ends `only_deaths`.
+    void expect_any_fault() { only_deaths_ = false; }
+
     /// From now on this key is looked at.
     void watch(const std::string& key);
     /// A client is being told that this write of it is done: its reply leaves the node.
@@ -149,7 +152,8 @@ class Observer final : public SimWatcher {
     std::vector<NodeId> keepers(const RingTable& ring, const Watched& key) const;
 
     SimCluster& cluster_;
-    const bool always_sync_, only_deaths_;
+    const bool always_sync_;
+    bool only_deaths_;
     std::map<std::string, Watched, std::less<>> keys_;
     std::vector<Listed> all_;  // of keys_: going through them is most of what there's to do
     std::vector<Machine> machines_;

@@ -129,6 +129,7 @@ class Trial {
             report_.in_doubt += op.outcome == HistoryOp::Outcome::in_doubt ? 1 : 0;
             report_.refused += op.outcome == HistoryOp::Outcome::refused ? 1 : 0;
         }
+        report_.faults = nemesis_.counts();
         report_.events = cluster_.events.count();
         report_.frames = cluster_.net.frames();
         report_.simulated_us = cluster_.events.now_us();
@@ -167,14 +168,16 @@ class Trial {
 
     void work() {
         workload_.start();
-        for (int64_t end = cluster_.events.now_us() + options_.seconds * kSecondUs;
-             cluster_.events.now_us() < end;) {
+        const bool has_finale = options_.faults && options_.finale && !options_.plain;
+        const int64_t by_chance_us = options_.seconds * kSecondUs * (has_finale ? 3 : 4) / 4;
+        for (int64_t end = cluster_.events.now_us() + by_chance_us; cluster_.events.now_us() < end;) {
             cluster_.run_for(kLookUs);
             if (extras_.little_memory) press_memory();
             if (options_.faults) nemesis_.step();
             nemesis_.tend();
         }
         if (options_.faults) nemesis_.heal();
+        if (has_finale) finale();
         cluster_.say("healed");
         cluster_.run_for(kSecondUs / 2);
         workload_.stop();
@@ -191,6 +194,17 @@ class Trial {
         }
         if (!differs.empty()) wrong("replicas are not equal after healing: " + differs);
         judge();
+    }
+
+    void finale() {
+        cluster_.say("finale");
+        observer_.expect_any_fault();
+        while (nemesis_.step_finale()) {
+            cluster_.run_for(kLookUs);
+            if (extras_.little_memory) press_memory();
+            nemesis_.tend();
+        }
+        nemesis_.heal();
     }
 
     /// A quarter of what each machine has in memory beside its index has to go.

@@ -5,6 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "sim/fault_class.h"
+
 namespace torc {
 
 struct TrialOptions {
@@ -14,6 +16,7 @@ struct TrialOptions {
     bool faults = true;
     bool plain = false;  // without the later faults and keys (docs/SIMULATOR.md)
     bool early_reaping = false;  // whatever the seed
+    bool finale = true;  // sim/nemesis_finale.cc; never with `plain`
 };
 
 struct TrialReport {
@@ -22,6 +25,7 @@ struct TrialReport {
     uint64_t commands = 0, acknowledged = 0, in_doubt = 0, refused = 0;
     uint64_t events = 0, frames = 0;
     int64_t simulated_us = 0;
+    FaultCounts faults{};
 };
 
 TrialReport run_trial(const TrialOptions& options);

@@ -1,6 +1,6 @@
 // The simulator's command line:
 //
-//   vopr --seed N [--seconds 20] [--verbose] [--no-faults] [--plain] [--early-reaping]
+//   vopr --seed N [--seconds 20] [--verbose] [--no-faults] [--plain] [--no-finale] [--early-reaping]
 //   vopr --seeds A..B [--jobs 2] [--first] [--for 60]
 //                                               --first: ends with the first bad seed
 //                                               --for: begins none after so many seconds
@@ -39,6 +39,12 @@ struct Arguments {
     double most_seconds = 0;  // of real time; 0: as long as it takes
 };
 
+/// Of all jobs.
+struct Totals {
+    std::atomic<uint64_t> played{0};
+    std::array<std::atomic<uint64_t>, kFaultNames.size()> faults{};
+};
+
 bool parse(int argc, char** argv, Arguments& arguments) {
     for (int i = 1; i < argc; ++i) {
         const std::string_view word = argv[i];
@@ -49,6 +55,8 @@ bool parse(int argc, char** argv, Arguments& arguments) {
             arguments.trial.faults = false;
         } else if (word == "--plain") {
             arguments.trial.plain = true;
+        } else if (word == "--no-finale") {
+            arguments.trial.finale = false;
         } else if (word == "--early-reaping") {
             arguments.trial.early_reaping = true;
         } else if (word == "--first") {
@@ -88,11 +96,12 @@ double seconds_since(std::chrono::steady_clock::time_point begin) {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
 }
 
-bool run_seed(const Arguments& arguments, uint64_t seed) {
+bool run_seed(const Arguments& arguments, uint64_t seed, Totals& totals) {
     TrialOptions options = arguments.trial;
     options.seed = seed;
     const auto begin = std::chrono::steady_clock::now();
     const TrialReport report = run_trial(options);
+    for (size_t i = 0; i < report.faults.size(); ++i) totals.faults[i] += report.faults[i];
     const double took = seconds_since(begin), simulated = static_cast<double>(report.simulated_us) / 1e6;
     if (options.verbose)
         fmt::print(
@@ -103,9 +112,9 @@ bool run_seed(const Arguments& arguments, uint64_t seed) {
     if (report.wrong.empty()) return true;
     std::string text = fmt::format("seed {} FAILED\n", seed);
     for (size_t i = 0; i < report.wrong.size() && i < 20; ++i) text += "  " + report.wrong[i] + "\n";
-    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{} --verbose\n", seed, options.seconds,
+    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{} --verbose\n", seed, options.seconds,
                         options.faults ? "" : " --no-faults", options.plain ? " --plain" : "",
-                        options.early_reaping ? " --early-reaping" : "",
+                        options.finale ? "" : " --no-finale", options.early_reaping ? " --early-reaping" : "",
                         arguments.mutant.empty() ? "" : " --mutant " + arguments.mutant);
     fmt::print("{}", text);
     std::fflush(stdout);
@@ -113,23 +122,31 @@ bool run_seed(const Arguments& arguments, uint64_t seed) {
 }
 
 /// Every jobs-th seed.
-int run_share(const Arguments& arguments, unsigned share, std::atomic<uint64_t>& played) {
+int run_share(const Arguments& arguments, unsigned share, Totals& totals) {
     const auto begin = std::chrono::steady_clock::now();
     uint64_t bad = 0;
     for (uint64_t seed = arguments.first + share; seed <= arguments.last; seed += arguments.jobs) {
         if (arguments.most_seconds != 0 && seconds_since(begin) >= arguments.most_seconds) break;
-        ++played;
-        if (!run_seed(arguments, seed) && (++bad, arguments.stop_at_first)) break;
+        ++totals.played;
+        if (!run_seed(arguments, seed, totals) && (++bad, arguments.stop_at_first)) break;
     }
     return bad == 0 ? 0 : 1;
 }
 
 /// Counts over all processes that are forked from now on.
-std::atomic<uint64_t>& shared_count() {
+Totals& shared_totals() {
     void* const memory =
-        mmap(nullptr, sizeof(std::atomic<uint64_t>), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+        mmap(nullptr, sizeof(Totals), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     TORC_CHECK(memory != MAP_FAILED);
-    return *new (memory) std::atomic<uint64_t>(0);
+    return *new (memory) Totals;
+}
+
+void print_faults(const Totals& totals) {
+    std::string text;
+    for (size_t i = 0; i < kFaultNames.size(); ++i)
+        text += fmt::format("{} {} {:.2f}", i == 0 ? ":" : i == kCommonFaults ? "\nwhere they can:" : ",", kFaultNames[i],
+                            static_cast<double>(totals.faults[i]) / static_cast<double>(totals.played));
+    fmt::print("faults per seed{}\n", text);
 }
 
 int run(int argc, char** argv) {
@@ -137,20 +154,20 @@ int run(int argc, char** argv) {
     if (!parse(argc, argv, arguments)) {
         fmt::print(stderr,
                    "usage: vopr --seed N | --seeds A..B [--jobs J] [--seconds S] [--for S] [--verbose] [--log] "
-                   "[--no-faults] [--plain] [--early-reaping]\n");
+                   "[--no-faults] [--plain] [--no-finale] [--early-reaping]\n");
         return 2;
     }
     set_log_level(arguments.log ? LogLevel::debug : LogLevel::nothing);
     const auto begin = std::chrono::steady_clock::now();
-    std::atomic<uint64_t>& played = shared_count();
+    Totals& totals = shared_totals();
     int result = 0;
     if (arguments.jobs == 1) {
-        result = run_share(arguments, 0, played);
+        result = run_share(arguments, 0, totals);
     } else {
         std::vector<pid_t> children;
         for (unsigned share = 0; share < arguments.jobs; ++share) {
             const pid_t child = fork();
-            if (child == 0) std::_Exit(run_share(arguments, share, played));
+            if (child == 0) std::_Exit(run_share(arguments, share, totals));
             children.push_back(child);
         }
         for (const pid_t child : children) {
@@ -159,9 +176,10 @@ int run(int argc, char** argv) {
             if (!WIFEXITED(status) || WEXITSTATUS(status) != 0) result = 1;
         }
     }
+    if (totals.played > 1 || arguments.trial.verbose) print_faults(totals);
     if (arguments.first != arguments.last)
         fmt::print("{}seeds {} to {}: {}, {:.1f} s\n",
-                   arguments.most_seconds == 0 ? "" : fmt::format("{} of the ", played.load()), arguments.first,
+                   arguments.most_seconds == 0 ? "" : fmt::format("{} of the ", totals.played.load()), arguments.first,
                    arguments.last, result == 0 ? "all good" : "FAILED", seconds_since(begin));
     return result;
 }

@@ -37,7 +37,8 @@ INSTANTIATE_TEST_SUITE_P(Kept, Trials,
 class LaterTrials : public Trials {};
 
 TEST_P(LaterTrials, ASeedThatFoundSomethingIsGood) {
-    EXPECT_EQ(judged(run_trial({.seed = GetParam()})), "") << "replay: vopr --seed " << GetParam();
+    EXPECT_EQ(judged(run_trial({.seed = GetParam(), .finale = false})), "")
+        << "replay: vopr --no-finale --seed " << GetParam();
 }
 INSTANTIATE_TEST_SUITE_P(Kept, LaterTrials,
                          testing::Values(1042,     // dropped what others were to keep by then
@@ -64,14 +65,15 @@ TEST(Trial, PlainSeedsHaveNoKeysThatAreWrittenOnce) {
     EXPECT_TRUE(has_them(full));
 }
 
-TEST(Trial, OneSeedIsOneHistory) {
+TEST(Trial, OneSeedIsOneHistoryWithEachCommonFault) {
     set_log_level(LogLevel::nothing);
-    const TrialReport first = run_trial({.seed = 9, .seconds = 8}),
-                      second = run_trial({.seed = 9, .seconds = 8});
+    const TrialReport first = run_trial({.seed = 9, .seconds = 2}),
+                      second = run_trial({.seed = 9, .seconds = 2});
     EXPECT_EQ(first.log, second.log);
     EXPECT_EQ(first.events, second.events);
     EXPECT_EQ(first.frames, second.frames);
-    EXPECT_NE(first.log, run_trial({.seed = 10, .seconds = 8}).log);
+    for (size_t i = 0; i < kCommonFaults; ++i) EXPECT_GT(first.faults[i], 0u) << kFaultNames[i];
+    EXPECT_NE(first.log, run_trial({.seed = 10, .seconds = 2}).log);
 }
 
 }  // namespace
