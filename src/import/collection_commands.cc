@@ -90,8 +90,14 @@ class CollectionSender {
 
 }  // namespace
 
-std::optional<RestoredValue> large_collection_in(std::string_view payload) {
+std::optional<RestoredValue> large_collection_for(CommandPipe& server, std::string_view payload) {
+    constexpr size_t kLeastPayload = 128
+                                     << 10;  // no shorter one unpacks to more than a cluster takes at once
     constexpr size_t kLeastBytes = 1 << 20, kBytesPerElement = 32;
+    // Where the connection is gone, the next command says so.
+    if (payload.size() < kLeastPayload ||
+        !server.ask({"INFO", "cluster"}).value_or("").contains("cluster_enabled:1"))
+        return std::nullopt;
     auto value = read_payload(payload);
     if (!value || value->type == ValueType::string) return std::nullopt;
     size_t bytes = value->bytes.size();

@@ -1,7 +1,7 @@
 // A dumped collection as the commands that build it. A cluster takes a RESTORE of 32 MB at most, and is held
 // up by much smaller ones; these it takes at any size. Consumers of a stream count as seen just now.
 //
-// Pure; thread-safe.
+// Thread rule: the pipe's, or the sink's.
 #pragma once
 
 #include <cstdint>
@@ -11,17 +11,16 @@
 #include <vector>
 
 #include "base/result.h"
+#include "import/command_pipe.h"
 #include "types/dump_payload.h"
 
 namespace torc {
 
-/// No shorter payload unpacks to more than a cluster takes at once.
-inline constexpr size_t kLeastLargePayload = 128 << 10;
-
 using CommandSink = std::function<Result<void>(const std::vector<std::string_view>& words)>;
 
-/// What the payload holds, if that is a collection worth such commands: of a megabyte or more.
-std::optional<RestoredValue> large_collection_in(std::string_view payload);
+/// What the payload holds, if that is a collection of a megabyte or more and the server, which is asked, is a
+/// cluster's.
+std::optional<RestoredValue> large_collection_for(CommandPipe& server, std::string_view payload);
 
 /// The first is a DEL; none has more than 1000 words, or 256 KB and one element. `value`: no string.
 /// `expire_at_ms`: kNoExpiry for never. Returns the sink's first error, after which nothing is sent.

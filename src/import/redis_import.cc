@@ -120,13 +120,6 @@ Result<void> RedisImport::ask_for(std::string_view db) {
                             reply->substr(1, reply->size() - 3)));
 }
 
-/// Where the connection is gone, the next command says so.
-bool RedisImport::is_into_cluster() {
-    if (!is_into_cluster_)
-        is_into_cluster_ = to_.ask({"INFO", "cluster"}).value_or("").contains("cluster_enabled:1");
-    return *is_into_cluster_;
-}
-
 Result<void> RedisImport::send_key(const RdbReader::Entry& entry) {
     if (auto chosen = choose(entry.db); !chosen) return chosen;
     const std::string at_ms = std::to_string(entry.expire_at_ms == kNoExpiry ? 0 : entry.expire_at_ms);
@@ -135,10 +128,9 @@ Result<void> RedisImport::send_key(const RdbReader::Entry& entry) {
         return to_.send({"SET", entry.key, *text, "PXAT", at_ms});
     }
     const std::string payload = payload_of(entry);
-    if (payload.size() >= kLeastLargePayload && is_into_cluster())
-        if (const auto value = large_collection_in(payload))
-            return send_collection([this](const auto& words) { return to_.send(words); }, entry.key, *value,
-                                   entry.expire_at_ms);
+    if (const auto value = large_collection_for(to_, payload))
+        return send_collection([this](const auto& words) { return to_.send(words); }, entry.key, *value,
+                               entry.expire_at_ms);
     const std::string idle = std::to_string(entry.idle_seconds.value_or(0));
     const std::string frequency = std::to_string(entry.frequency.value_or(0));
     std::vector<std::string_view> words = {"RESTORE", entry.key, at_ms, payload, "REPLACE", "ABSTTL"};

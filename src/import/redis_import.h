@@ -49,7 +49,6 @@ class RedisImport {
     Result<void> read_file(const std::string& path);
     Result<size_t> read_snapshot(const std::string& path, std::string_view bytes);
     Result<void> read_commands(const std::string& path, std::string_view bytes, size_t begin);
-    bool is_into_cluster();
     Result<void> send_key(const RdbReader::Entry& entry);
     Result<void> choose(unsigned db);
     Result<void> ask_for(std::string_view db);
@@ -69,7 +68,6 @@ class RedisImport {
     std::optional<DeferredExpiry> deferred_;
     DeferredExpiry::Undo undo_;
     ImportReport report_;
-    std::optional<bool> is_into_cluster_;
     unsigned db_ = 0;
     uint64_t all_bytes_ = 0, bytes_before_ = 0;  // of all files; of those that are done
 };

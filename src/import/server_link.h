@@ -50,9 +50,10 @@ class ServerLink {
     /// Several as one transaction; the reply is EXEC's.
     Result<std::string> insist_together(unsigned db,
                                         const std::vector<std::vector<std::string_view>>& commands);
+    /// The same for whatever `ask` does with pipe(); it returns the reply that counts.
+    Result<std::string> insist(unsigned db, const std::function<Result<std::string>()>& ask);
 
   private:
-    Result<std::string> insist(unsigned db, const std::function<Result<std::string>()>& ask);
     bool has_to_stop();
     void say(const std::string& trouble);
 

@@ -255,35 +255,30 @@ Result<void> StreamImport::copy(const Key& key, int64_t end) {
     std::vector<std::string_view> words = {"RESTORE", name, at, payload, "REPLACE"};
     if (has_expiry_times_) words.push_back("ABSTTL");
     if (items[0].is_null) words = {"DEL", name};
-    const auto stored = target_.insist(db, words);
-    if (!stored) return fail(stored.error());
     const int64_t lives_ms = items[0].is_null ? 0 : std::atoll(at.c_str());
     const int64_t ends_ms = lives_ms == 0 || has_expiry_times_ ? lives_ms : now_wall_ms() + lives_ms;
-    if (stored->starts_with('-')) {
-        if (const auto value = items[0].is_null ? std::nullopt : large_collection_in(payload)) {
-            if (auto built = build(name, *value, ends_ms == 0 ? kNoExpiry : ends_ms); !built) return built;
-        } else {
-            leave_out(name, reply_tree(*stored).text);
-        }
-    }
+    const auto large = large_collection_for(target_.pipe(), payload);
+    const auto stored = large ? target_.insist(db, [&] { return build(key.second, *large, ends_ms); })
+                              : target_.insist(db, words);
+    if (!stored) return fail(stored.error());
+    if (stored->starts_with('-')) leave_out(name, reply_tree(*stored).text);
     note_end_of_life(key, ends_ms);
     last_copied_ = std::max(last_copied_, copied_[key] = place);
     ++report_.copies;
     return {};
 }
 
-/// For a collection that the target doesn't take at once, in the database that was just asked.
-Result<void> StreamImport::build(const std::string& name, const RestoredValue& value, int64_t expire_at_ms) {
-    const auto ask = [this](const std::vector<std::string_view>& words) -> Result<void> {
-        const auto reply = target_.pipe().ask(words);
-        if (!reply) return fail(reply.error());
-        if (reply->starts_with('-')) return fail(ErrorKind::refused, reply_tree(*reply).text);
+/// Returns the first error reply, or else the last reply. `ends_ms`: 0 for never.
+Result<std::string> StreamImport::build(const std::string& name, const RestoredValue& value,
+                                        int64_t ends_ms) {
+    Result<std::string> reply;
+    const auto ask = [&](const std::vector<std::string_view>& words) -> Result<void> {
+        reply = target_.pipe().ask(words);
+        if (!reply || reply->starts_with('-')) return fail(ErrorKind::refused, "the reply says why");
         return {};
     };
-    auto built = send_collection(ask, name, value, expire_at_ms);
-    if (built || built.error().kind != ErrorKind::refused) return built;
-    leave_out(name, "only a part is there: " + built.error().message);
-    return {};
+    (void)send_collection(ask, name, value, ends_ms == 0 ? kNoExpiry : ends_ms);
+    return reply;
 }
 
 void StreamImport::leave_out(std::string_view what, std::string_view why) {

@@ -82,7 +82,7 @@ class StreamImport {
     Result<void> mend(bool all);
     Result<void> bring_by_value(const Command& command);
     Result<void> bring_without_keys(const Command& command);
-    Result<void> build(const std::string& name, const RestoredValue& value, int64_t expire_at_ms);
+    Result<std::string> build(const std::string& name, const RestoredValue& value, int64_t ends_ms);
     Result<void> copy(const Key& key, int64_t end);
 
     ServerLink& source_;
