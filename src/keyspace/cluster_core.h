@@ -178,6 +178,8 @@ class ClusterCore {
     ShardSet taken_shards() const { return shards_of(taken_); }
     /// Since when; monotonic.
     int64_t taken_since_ms(ShardId shard) const { return since_ms_[shard].load(std::memory_order_relaxed); }
+    /// As if it had been taken now: its writes ask a quorum first for a while longer.
+    void prolong_take_over(ShardId shard, int64_t now_ms) { since_ms_[shard].store(now_ms, std::memory_order_relaxed); }
     void settle(ShardId shard);
     /// Nothing happens when anything was unsettled after that count was read.
     void take(ShardId shard, int64_t now_ms, uint64_t unsettle_count);

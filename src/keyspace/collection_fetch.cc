@@ -148,9 +148,11 @@ Result<std::string> CollectionFetch::compare(LockedCell& mine, std::optional<std
     StoredPages pages(cells_.store(), mine.key().slot, page_owner(ValueType::cell, head)->collection);
     PagedAtoms atoms(head, pages);
     if (answer && !comparison_->take(atoms, *answer)) return copy_instead();  // the peer checks itself then
-    // The difference waits in memory, and is joined in one hold of the lock.
+    // The difference waits in memory, and is joined in one hold of the lock. But what is written during a
+    // copy must fit, or a busy key would be copied for ever.
     const CopyDifference difference = comparison_->difference();
-    const uint64_t most = std::max(16 * fetch_step_bytes(cells_.cluster()), cell_weight(theirs_) / 32);
+    const uint64_t step_bytes = fetch_step_bytes(cells_.cluster());
+    const uint64_t most = std::clamp(cell_weight(theirs_) / 2, 16 * step_bytes, 1024 * step_bytes);
     const bool is_behind = has_all_of(theirs_, head) && !has_all_of(head, theirs_);
     if (is_behind && difference.added.size() + difference.removed.size() > most) return copy_instead();
     if (!comparison_->is_done())

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/slots.h"
 #include "keyspace/collection_fetch.h"
 #include "keyspace/page_snapshots.h"
 #include "node/aside_work.h"
@@ -27,6 +28,8 @@ class FetchOp final : public BusOp {
 
     /// Has the next step run, unless something is in its way.
     void go_on() {
+        // The shard may have been proven by an earlier head of this key.
+        coordinator_.cluster().prolong_take_over(shard_of(key_slot(key_)), coordinator_.now_ms());
         if (phase_ != Phase::waiting || !may_go_on()) return;
         phase_ = Phase::running;
         const auto tell = way_back<Result<std::string>>(

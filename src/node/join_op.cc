@@ -184,7 +184,7 @@ void JoinOp::ask_others() {
 
 /// The log or the memory is full: what others have can't be answered from here.
 void JoinOp::not_merged() {
-    if (!terms_.must) return merged();
+    if (!terms_.must && !is_behind()) return merged();
     if (finish(false)) coordinator_.remove(number);
 }
 
@@ -210,8 +210,10 @@ bool JoinOp::fetch_behind_heads(const Cells& mine) {
         std::vector<std::string_view> keys;
         for (std::string_view rest = answer.changes; const auto change = next_change(rest);)
             if (is_paged_cell(change->cell) && CellView::parse(change->cell) &&
-                !has_all_of(cell_in(mine, change->key), change->cell))
+                !has_all_of(cell_in(mine, change->key), change->cell)) {
                 keys.push_back(change->key);
+                lacks_heavy_ |= is_heavy_collection(change->cell, coordinator_.cluster().most_light_weight());
+            }
         if (keys.empty()) continue;
         const bool has_begun = coordinator_.reconciler().reconcile(answer.node, keys, fetched);
         fetching_ += has_begun ? 1 : 0;
@@ -248,8 +250,12 @@ void JoinOp::repair(Answer& answer, const Cells& mine) {
         changes.empty() ? reconcile(answer) : coordinator_.send(answer.node, MergeMessage{number, MergeReason::repair, changes});
 }
 
-/// False when it can't be begun.
+/// False when it isn't waited for.
 bool JoinOp::reconcile(Answer& answer) {
+    if (!terms_.must) {  // it may take long, and a write has its own quorum
+        for (const std::string& key : answer.in_pages) coordinator_.reconciler().want(answer.node, key);
+        return false;
+    }
     const std::vector<std::string_view> keys(answer.in_pages.begin(), answer.in_pages.end());
     const auto done = [&coordinator = coordinator_, op = number, this, &answer](bool) {
         coordinator.step(op, [&](BusOp&) { return answer.repairing && repaired(answer); });
@@ -293,7 +299,7 @@ bool JoinOp::finish(bool met) {
         client->cluster.joining = false;
         // While this node stood still others may have decided: the command is routed as if it had just come.
         client->cluster.joined = pauses_ == coordinator_.pauses();
-        client->cluster.join_failed = client->cluster.joined && terms_.must && !met;
+        client->cluster.join_failed = client->cluster.joined && (terms_.must || is_behind()) && !met;
         client->cluster.was_damaged = client->cluster.joined && terms_.own_damaged;
         client->handle->wake();
     }

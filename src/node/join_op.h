@@ -63,6 +63,8 @@ class JoinOp final : public BusOp {
     Answer* answer_of(NodeId node);
     bool nobody_left() const;
     bool met() const;
+    /// Another replica has shown a heavy collection that isn't here yet: not even a write goes on then.
+    bool is_behind() const { return lacks_heavy_ && (fetching_ != 0 || fetch_failed_); }
     bool enough() const;
     void ask();
     void own_is_damaged();
@@ -94,7 +96,7 @@ class JoinOp final : public BusOp {
     std::vector<Answer> answers_;
     bool has_fetched_ = false;  // what stands behind heads
     unsigned fetching_ = 0;
-    bool fetch_failed_ = false;
+    bool fetch_failed_ = false, lacks_heavy_ = false;
 };
 
 }  // namespace torc

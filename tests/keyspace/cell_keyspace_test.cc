@@ -311,6 +311,7 @@ TEST_F(CellKeys, WhatOutgrowsOneMessageIsNotCopied) {
         EXPECT_EQ(client(command + " {q}jobs {q}other"),
                   "-ERR a collection above 24 MB can't be copied or renamed on a cluster\r\n");
     EXPECT_EQ(client("SORT {q}jobs BY nosort STORE {q}other").substr(0, 18), "-ERR value exceeds");
+    EXPECT_EQ(client("TORC.SET {q}jobs sibling CONTEXT -").substr(0, 10), "-WRONGTYPE");
     EXPECT_EQ(client("EXISTS {q}jobs {q}other"), ":1\r\n");
     client("SET {q}other small");
     EXPECT_EQ(client("RENAME {q}other {q}jobs"), "+OK\r\n");

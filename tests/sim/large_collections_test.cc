@@ -247,6 +247,24 @@ TEST_F(LargeCollections, PagesAreCopiedOnceWhileTheCollectionIsWritten) {
     EXPECT_EQ(pages(2), pages(0));
 }
 
+TEST_F(LargeCollections, NoWriteIsDecidedByACopyThatIsStillBeingFetched) {
+    begin();
+    cut_off(1);
+    fill("'HSET', k, i, ('v'):rep(400)");
+    call(1, "CONFIG SET transfer-rate 1mb");
+    cluster_.crash(0);
+    cluster_.crash(2);  // unsettled as well, it doesn't come first
+    cluster_.net.heal();
+    ASSERT_TRUE(cluster_.start(2));
+    await_pages(1, 1);
+    std::string reply;
+    for (int tries = 0; tries < 100 && !reply.starts_with(':'); ++tries) {
+        reply = call(1, "HSETNX {0} 5 mine");
+        ASSERT_THAT(reply, testing::AnyOf(StartsWith("-NOREPLICAS"), ":0\r\n"));
+    }
+    EXPECT_EQ(reply, ":0\r\n");
+}
+
 TEST_F(LargeCollections, ACopyThatIsBrokenOffLeavesNoPage) {
     begin();
     const std::vector<std::function<void()>> faults = {

@@ -42,6 +42,7 @@ void set(Call& call) {
         if (!at_ms) return;
         expire_at_ms = *at_ms;
     }
+    if (!is_string_or_absent(call, call.args[1])) return;
     if (!call.keys.put_resolved(call.args[1], call.args[4], call.args[2], expire_at_ms))
         return call.reply.error("ERR invalid context token: it must be one that TORC.GET gave for this key");
     call.reply.ok();
