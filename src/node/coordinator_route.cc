@@ -50,12 +50,9 @@ bool redirect(const Peer* peer, SlotId slot, std::string& error) {
 }  // namespace
 
 bool Coordinator::is_write(const ClientCore& client, const CommandSpec& spec) const {
-    const auto may_change = [](const CommandSpec& one) {
-        return (one.flags & kWrite) != 0 || (runs_script(one) && (one.flags & kReadonly) == 0);
-    };
-    if (&spec != worker_.node.exec_spec) return may_change(spec);
+    if (&spec != worker_.node.exec_spec) return may_change_data(spec);
     return std::ranges::any_of(client.state->queue,
-                               [&](const QueuedCommand& queued) { return may_change(*queued.spec); });
+                               [&](const QueuedCommand& queued) { return may_change_data(*queued.spec); });
 }
 
 void Coordinator::pack(PackedCommands& to, const ClientCore& client, const CommandSpec& spec, Args args) {
@@ -424,7 +421,10 @@ Coordinator::Route Coordinator::route_exec(ClientCore& client, const Prepared& c
         error = "ERR commands that walk the whole keyspace are not allowed in a cluster's transaction";
         return Route::refused;
     }
-    if (keys.empty() && client.cluster.watched_slot < 0) return Route::here;
+    const bool has_scripts =
+        std::ranges::any_of(state.queue, [](const QueuedCommand& queued) { return runs_script(*queued.spec); });
+    const bool is_keyless = keys.empty() && client.cluster.watched_slot < 0;
+    if (is_keyless && !(has_scripts && topology_->ring->decides_as_one())) return Route::here;
     if (client.feeder == nullptr && state.queued_bytes > kMostCommandBytes) {
         error = fmt::format(
             "ERR a transaction of {} bytes is too large for a cluster, whose nodes send each other "
@@ -434,7 +434,7 @@ Coordinator::Route Coordinator::route_exec(ClientCore& client, const Prepared& c
     }
     std::vector<SlotId> slots;
     for (const std::string& key : keys) slots.push_back(key_slot(key));
-    if (slots.empty()) slots.push_back(static_cast<SlotId>(client.cluster.watched_slot));
+    if (slots.empty()) slots.push_back(is_keyless ? 0 : static_cast<SlotId>(client.cluster.watched_slot));
     const auto led_by = slot_of_all(slots, error);
     if (!led_by) return Route::refused;
     const SlotId slot = *led_by;
@@ -453,11 +453,11 @@ Coordinator::Route Coordinator::route_exec(ClientCore& client, const Prepared& c
         end_transaction(worker_.node.faces->transactions(), state);
         return Route::answered;
     }
-    if (here) return route_keys(client, command, {}, slot, write, error);
+    if (here && is_keyless) return Route::here;
+    // One that only reads can't run anew when digests differ, so it asks beforehand.
+    if (here) return route_keys(client, command, {}, slot, write, error, !keys.empty() && !state.queue.empty());
     if (write && !cluster.reads.empty()) return wait_for_replies(client);
     Errand errand;
-    const bool has_scripts =
-        std::ranges::any_of(state.queue, [](const QueuedCommand& queued) { return runs_script(*queued.spec); });
     if (has_scripts && !state.access->is_unrestricted()) errand.commands.add({kRunAs, state.user});
     for (const QueuedCommand& queued : state.queue) {
         const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());

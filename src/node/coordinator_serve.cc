@@ -13,6 +13,7 @@
 #include "keyspace/internal_commands.h"
 #include "keyspace/reaping_rounds.h"
 #include "node/fetch_op.h"
+#include "node/gates.h"
 #include "node/node_core.h"
 #include "node/shard_sync.h"
 #include "node/spec_cache.h"
@@ -40,7 +41,7 @@ uint64_t bytes_of(const ForwardMessage& message) {
 bool changes_data(const ForwardMessage& message) {
     return std::ranges::any_of(message.commands, [](const std::vector<std::string_view>& words) {
         const CommandSpec* const spec = CommandTable::instance().find(words.front());
-        return spec != nullptr && (spec->flags & kWrite) != 0;
+        return spec != nullptr && may_change_data(*spec);
     });
 }
 

@@ -71,6 +71,7 @@ Coordinator::Route Coordinator::fan_out(ClientCore& client, const Prepared& comm
     }
     ClusterClient& state = client.cluster;
     if ((spec.flags & kWrite) != 0) {
+        whole->note_writes();
         state.writes = nullptr;
         state.wrote_at.clear();
         for (Errand& errand : errands) {

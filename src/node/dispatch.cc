@@ -243,30 +243,21 @@ void queue_command(WorkerCore& worker, ClientCore& client, const Prepared& comma
     client.reply.simple("QUEUED");
 }
 
-bool is_writing_script(const CommandSpec& spec) {
-    return runs_script(spec) && (spec.flags & kReadonly) == 0;
+/// Of the command, or of one in its transaction.
+template <class Predicate>
+bool holds_for_any(const WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Predicate holds) {
+    if (&spec != worker.node.exec_spec) return holds(spec);
+    return std::ranges::any_of(client.state->queue, [&](const QueuedCommand& queued) { return holds(*queued.spec); });
 }
 
 bool log_has_room(const WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args) {
-    const bool logs = (spec.flags & kWrite) != 0 || &spec == worker.node.exec_spec;
-    // A script can't wait once it runs. Where the log refuses, so will its writes.
-    if (is_writing_script(spec)) {
-        if (worker.node.log_takes_more() || worker.node.log_refuses_data()) return true;
-        if (worker.node.maintenance_wanted) worker.node.maintenance_wanted();
-        return false;
-    }
-    if (!logs || !worker.run.store.log_enabled()) return true;
-    if (!worker.run.store.log().has_room()) return false;
-    const uint64_t added = data_added(worker.node, *client.state, spec, args);
+    if (!holds_for_any(worker, client, spec, may_change_data) || !worker.run.store.log_enabled()) return true;
+    // What a script adds isn't known, and it can't wait once it runs. A failing log refuses its writes.
+    const bool has_script = holds_for_any(worker, client, spec, runs_script);
+    if (!worker.run.store.log().has_room()) return has_script && worker.node.log_is_failing();
+    const uint64_t added = data_added(worker.node, *client.state, spec, args) + (has_script ? 1 : 0);
     if (added == 0 || worker.node.log_growth(added + worker.batch.byte_size()) != Log::Growth::waits) return true;
     if (worker.node.maintenance_wanted) worker.node.maintenance_wanted();
-    return false;
-}
-
-bool may_write(const WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
-    if (&spec != worker.node.exec_spec) return (spec.flags & (kWrite | kMayReplicate)) != 0 || is_writing_script(spec);
-    for (const QueuedCommand& queued : client.state->queue)
-        if ((queued.spec->flags & kWrite) != 0) return true;
     return false;
 }
 
@@ -500,12 +491,11 @@ Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command
         apply_reply_mode(client, mark);
         return Outcome::done;
     }
-    const bool writes = may_write(worker, client, spec);
     if (__builtin_expect(worker.node.pause.holds(true, worker.now_ms), 0) && is_paused(asked)) {
         client.pause = Pause::client_pause;
         return Outcome::again;
     }
-    if (__builtin_expect(writes && !log_has_room(worker, client, spec, args), 0)) {
+    if (__builtin_expect(!log_has_room(worker, client, spec, args), 0)) {
         client.pause = Pause::room;
         return Outcome::again;
     }

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "node/client_core.h"
+#include "node/gates.h"
 #include "node/key_waits.h"
 #include "node/worker_core.h"
 
@@ -165,7 +166,7 @@ bool ErrandOp::on_deadline() {
 }
 
 bool is_resendable(const CommandSpec& spec) {
-    return (spec.flags & kReadonly) != 0;  // a script writes without the flag kWrite
+    return !may_change_data(spec);
 }
 
 }  // namespace torc

@@ -43,6 +43,11 @@ bool frees_space(const CommandSpec& spec);
 /// What a command, or the transaction that it ends, would add to the log; 0: nothing, or it makes room.
 uint64_t data_added(const NodeCore& node, const ClientState& client, const CommandSpec& spec, Args args);
 
+/// Scripts may without the flag kWrite.
+constexpr bool may_change_data(const CommandSpec& spec) {
+    return (spec.flags & kWrite) != 0 || (runs_script(spec) && (spec.flags & kReadonly) == 0);
+}
+
 /// True when the command may run; otherwise `why` is the error reply. Takes no shard lock for long, but may
 /// evict keys: a shard that the caller holds is passed by.
 bool may_run(const GateInput& in, std::string& why);

@@ -58,6 +58,12 @@ void Gather::part(size_t number, std::string_view reply) {
 }
 
 std::string Gather::combine() const {
+    const auto lacks_replicas = [](const Part& part) { return part.reply.starts_with("-NOREPLICAS"); };
+    const auto may_be_applied = [](const Part& part) {
+        return !part.reply.starts_with('-') || part.reply.starts_with("-INDOUBT");
+    };
+    if (writes_ && std::ranges::any_of(parts_, lacks_replicas) && std::ranges::any_of(parts_, may_be_applied))
+        return "-INDOUBT write may have been applied to some of its keys (others lack replicas)\r\n";
     for (const Part& part : parts_)
         if (!part.reply.empty() && part.reply.front() == '-') return part.reply;
     const std::string nonsense = "-ERR a node answered with nonsense\r\n";

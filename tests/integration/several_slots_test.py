@@ -124,6 +124,11 @@ class OneCoordinates(EndingTestCase):
             self.assertEqual(client.eval(RENAMES, 2, f"z{number}", f"y{number}"), number + 1)
             self.assertEqual(client.lrange(f"z{number}", 0, -1), ["1", "2"])
 
+    def test_a_transaction_with_a_script_without_keys_runs_at_the_coordinator(self):
+        script = "return redis.call('CLUSTER', 'MYID')"
+        ran_at = {client.pipeline().eval(script, 0).execute()[0] for client in self.clients}
+        self.assertEqual(len(ran_at), 1)
+
     def test_who_waits_for_several_keys_is_served(self):
         for number in range(6):
             taken = []

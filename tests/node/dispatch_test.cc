@@ -66,9 +66,14 @@ TEST_F(Dispatch, AScriptWaitsForCompactionAsAWriteDoes) {
     log.limit_growth({.by_bound = 0});
     EXPECT_EQ(c("EVAL_RO \"return 1\" 0"), ":1\r\n");
     EXPECT_EQ(c("EVAL \"return redis.call('INCR', 'k')\" 0"), "");
+    Connection& other = connect();
+    other("MULTI");
+    other("EVAL \"return redis.call('INCR', 'l')\" 0");
+    EXPECT_EQ(other("EXEC"), "");
     log.limit_growth({});
     settle();
     EXPECT_EQ(c.take(), ":1\r\n");
+    EXPECT_EQ(other.take(), "*1\r\n:1\r\n");
 }
 
 TEST_F(Dispatch, ALockedShardParksTheCommandUntilItIsUnlocked) {
