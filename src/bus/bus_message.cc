@@ -1,5 +1,6 @@
 #include "bus/bus_message.h"
 
+#include "base/byte_writer.h"
 #include "base/coding.h"
 #include "base/consistency.h"
 #include "cluster/member_facts.h"
@@ -36,13 +37,12 @@ class MessageScope {
 
 /// Most are so: an operation's number, one byte, and the rest as it is.
 void append_simple(std::string& frame, BusKind kind, uint64_t op, uint8_t byte, std::string_view rest) {
-    char head[kMessageHead + 9];
-    head[0] = static_cast<char>(kind);
-    store_le(head + 1, static_cast<uint32_t>(9 + rest.size()));
-    store_le(head + kMessageHead, op);
-    head[kMessageHead + 8] = static_cast<char>(byte);
-    frame.append(head, sizeof head);
-    frame.append(rest);
+    ByteWriter to(frame, kMessageHead + 9 + rest.size());
+    to.fixed(static_cast<uint8_t>(kind));
+    to.fixed(static_cast<uint32_t>(9 + rest.size()));
+    to.fixed(op);
+    to.fixed(byte);
+    to.bytes(rest);
 }
 
 void append_u8(std::string& to, uint8_t value) {
@@ -73,12 +73,10 @@ uint8_t read_level(WireReader& reader) {
 }
 
 void append_change_head(std::string& changes, std::string_view key, size_t size) {
-    changes.reserve(changes.size() + 8 + key.size() + size);
-    char sizes[8];
-    store_le(sizes, static_cast<uint32_t>(key.size()));
-    store_le(sizes + 4, static_cast<uint32_t>(size));
-    changes.append(sizes, sizeof sizes);
-    changes.append(key);
+    ByteWriter to(changes, 8 + key.size() + size);
+    to.fixed(static_cast<uint32_t>(key.size()));
+    to.fixed(static_cast<uint32_t>(size));
+    to.bytes(key);
 }
 
 }  // namespace

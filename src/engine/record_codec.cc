@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/byte_writer.h"
 #include "base/coding.h"
 #include "base/hash.h"
 
@@ -82,13 +83,15 @@ uint32_t encode_record(std::string& to, const RecordFields& fields) {
     header.flags = static_cast<uint8_t>(fields.flags | (expires ? format::kHasExpiry : 0) |
                                         (holds_pages(fields.db) ? format::kIsPage : 0));
 
-    const size_t start = to.size();
     const uint64_t size = full_size(header);
     const uint64_t padded = format::aligned(size);
-    to.append(reinterpret_cast<const char*>(&header), kHeader);
-    if (expires) append_le<int64_t>(to, fields.expire_at_ms);
-    to.append(fields.key).append(fields.value);
-    to.append(start + padded - to.size(), '\0');
+    static constexpr char kPadding[format::kAlignment] = {};
+    ByteWriter writer(to, padded);
+    writer.bytes({reinterpret_cast<const char*>(&header), kHeader});
+    if (expires) writer.fixed(fields.expire_at_ms);
+    writer.bytes(fields.key);
+    writer.bytes(fields.value);
+    writer.bytes({kPadding, padded - size});
     return static_cast<uint32_t>(padded);
 }
 

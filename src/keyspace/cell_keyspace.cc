@@ -209,7 +209,7 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
     const KeyRef at = ref(key);
     if (type != ValueType::string && names_pages(bytes)) return put_paged(at, bytes, expire_at_ms, incremented.has_value());
     const std::string_view old = bytes_of(at);
-    if (!old.empty() && CellView::parse(old)->siblings() > 1)
+    if (!old.empty() && CellView::of_valid(old).siblings() > 1)
         ClusterCounters::add(run_.cells->cluster().counters.siblings_overwritten_unread);
     if (type == ValueType::string)
         write_value(out_, old, stamp(old), bytes, expire_at_ms);

@@ -15,17 +15,17 @@ namespace torc {
 
 std::optional<CellView> CellView::parse(std::string_view bytes) {
     std::optional<CellView> view(std::in_place);
-    if (!view->read(bytes)) view.reset();
+    if (!view->read(bytes, false)) view.reset();
     return view;
 }
 
 CellView CellView::of_valid(std::string_view bytes) {
     CellView view;
-    TORC_CHECK(view.read(bytes));
+    TORC_CHECK(view.read(bytes, true));
     return view;
 }
 
-bool CellView::read(std::string_view bytes) {
+bool CellView::read(std::string_view bytes, bool is_valid) {
     bytes_ = bytes;
     if (const auto plain = read_plain(bytes)) {
         winner_ = plain->value;
@@ -36,8 +36,11 @@ bool CellView::read(std::string_view bytes) {
         plain_ = exists_ = true;
         return true;
     }
-    if (read_one_collection()) return true;
-    const auto cell = decode_cell(bytes);
+    return read_one_collection(is_valid) || read_general();
+}
+
+bool CellView::read_general() {
+    const auto cell = decode_cell(bytes_);
     if (!cell) return false;
     const Sibling* winner = winning_value(*cell);
     const bool unseen = has_unseen(*cell, winner);
@@ -54,8 +57,8 @@ bool CellView::read(std::string_view bytes) {
     return cell->collections.empty() || read_collections(*cell);
 }
 
-bool CellView::read_one_collection() {
-    const auto cell = read_collected(bytes_);
+bool CellView::read_one_collection(bool is_valid) {
+    const auto cell = is_valid ? read_valid_collected(bytes_) : read_collected(bytes_);
     if (!cell) return false;
     head_size_ = cell->head_size;
     siblings_ = 1;
@@ -103,7 +106,7 @@ bool CellView::read_collections(const Cell& cell) {
 bool CellView::is_sound() const {
     if (is_paged_cell(bytes_)) return false;
     if (collections_ == 0) return true;
-    if (const auto cell = read_collected(bytes_)) return is_sound_collection(cell->collection);
+    if (const auto cell = read_valid_collected(bytes_)) return is_sound_collection(cell->collection);
     return std::ranges::all_of(decode_valid_cell(bytes_).collections, is_sound_collection);
 }
 

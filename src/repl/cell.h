@@ -81,8 +81,9 @@ class CellView {
     bool is_counter() const;  // has totals
 
   private:
-    bool read(std::string_view bytes);
-    bool read_one_collection();
+    bool read(std::string_view bytes, bool is_valid);
+    bool read_one_collection(bool is_valid);
+    bool read_general();
     bool read_collections(const struct Cell& cell);
     void add_collection(ValueType type, uint64_t sum);
     void show(ValueType type, std::string_view record);

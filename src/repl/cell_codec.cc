@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/byte_writer.h"
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
@@ -38,8 +39,9 @@ Decimal read_amount(ByteReader& from) {
 void append_dot(std::string& to, std::span<const Dot> context, const Dot& dot) {
     const Dot* entry = find_entry(context, dot);
     TORC_CHECK(entry != nullptr && entry->stamp >= dot.stamp);
-    append_varint(to, static_cast<uint64_t>(entry - context.data()));
-    append_varint(to, entry->stamp - dot.stamp);
+    ByteWriter writer(to, 2 * kLongestVarint);
+    writer.varint(static_cast<uint64_t>(entry - context.data()));
+    writer.varint(entry->stamp - dot.stamp);
 }
 
 Dot read_dot(ByteReader& from, std::span<const Dot> context) {
@@ -133,32 +135,29 @@ bool read_collections(ByteReader& from, Cell& cell) {
     return from.ok();
 }
 
-std::optional<Cell> decode_general(std::string_view bytes) {
+bool decode_general(std::string_view bytes, Cell& cell) {
     const std::string_view paged_tail = take_paged_tail(bytes);
     ByteReader from(bytes);
     const auto first = from.fixed<uint8_t>();
     const unsigned form = first & ~(kCellOwn | kCellHasFloor | (paged_tail.empty() ? 0 : kCellPaged));
-    if (form != kGeneralForm && form != kCollectedForm) return std::nullopt;
-    Cell cell;
+    if (form != kGeneralForm && form != kCollectedForm) return false;
     cell.own = (first & kCellOwn) != 0;
     cell.paged_tail = paged_tail;
     if ((first & kCellHasFloor) != 0) {
         cell.floor = from.fixed<uint64_t>();
-        if (cell.floor == 0) return std::nullopt;
+        if (cell.floor == 0) return false;
     }
     Few<size_t, 4> sizes;
     if (!read_context(from, cell.context, cell.totals) || !read_siblings(from, cell, sizes) ||
         !read_expiries(from, cell))
-        return std::nullopt;
+        return false;
     cell.head_size = bytes.size() - from.left();
     for (size_t i = 0; i < sizes.size(); ++i) cell.siblings[i].bytes = from.bytes(sizes[i]);
-    if (form == kCollectedForm && !read_collections(from, cell)) return std::nullopt;
-    if (!from.ok() || from.left() != 0 || cell.context.empty() || is_plain(cell)) return std::nullopt;
-    return cell;
+    if (form == kCollectedForm && !read_collections(from, cell)) return false;
+    return from.ok() && from.left() == 0 && !cell.context.empty() && !is_plain(cell);
 }
 
-Cell widen(const PlainCell& plain) {
-    Cell cell;
+void widen(const PlainCell& plain, Cell& cell) {
     cell.own = plain.own;
     Dot newest = plain.dot;
     newest.stamp = plain.expiry_stamp;
@@ -166,7 +165,13 @@ Cell widen(const PlainCell& plain) {
     cell.siblings.push_back({plain.dot, false, plain.value, {}});
     cell.expiries.push_back({newest, plain.expire_at_ms});
     cell.head_size = plain.head_size();
-    return cell;
+}
+
+/// Into an empty one: moving a Cell costs half as much as decoding it.
+bool decode_into(Cell& cell, std::string_view bytes) {
+    const auto plain = read_plain(bytes);
+    if (plain) widen(*plain, cell);
+    return plain || decode_general(bytes, cell);
 }
 
 }  // namespace
@@ -251,15 +256,15 @@ bool read_context(ByteReader& from, DotList& context, TotalList& totals) {
 }
 
 std::optional<Cell> decode_cell(std::string_view bytes) {
-    if (const auto plain = read_plain(bytes)) return widen(*plain);
-    return decode_general(bytes);
+    std::optional<Cell> cell(std::in_place);
+    if (!decode_into(*cell, bytes)) cell.reset();
+    return cell;
 }
 
 Cell decode_valid_cell(std::string_view bytes) {
-    if (bytes.empty()) return {};
-    auto cell = decode_cell(bytes);
-    TORC_CHECK(cell.has_value());
-    return *std::move(cell);
+    Cell cell;
+    TORC_CHECK(bytes.empty() || decode_into(cell, bytes));
+    return cell;
 }
 
 /// `left_out`: bytes of each value that its length counts, and that aren't written.

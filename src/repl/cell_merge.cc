@@ -173,7 +173,7 @@ Merged merge_cells(std::string& out, std::string_view local, std::string_view in
                 break;
         }
     }
-    const auto mine = read_collected(local), theirs = mine ? read_collected(incoming) : std::nullopt;
+    const auto mine = read_valid_collected(local), theirs = mine ? read_valid_collected(incoming) : std::nullopt;
     if (theirs) {
         // As in merge_general().
         const bool knows_all = mine->context.covers(theirs->context), is_known = theirs->context.covers(mine->context);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/scratch.h"
 #include "repl/cell.h"
 #include "repl/cell_codec.h"
 #include "repl/cell_value.h"
@@ -92,31 +93,19 @@ bool add(std::string& out, std::string_view old, WriteStamp stamp, const Decimal
 /// something else.
 bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueType type, std::string_view record,
                 int64_t at_ms, const Incremented& incremented) {
-    const auto cell = read_collected(old);
+    const auto cell = read_valid_collected(old);
     if (!cell || !cell->own || cell->type != type) return false;
     size_t entry = cell->context.count;  // of this actor, as issue_dot() finds it
     for (size_t i = 0; i < cell->context.count; ++i)
         if (const Dot dot = cell->context[i]; dot.actor == stamp.actor && dot.stamp < stamp.stamp) entry = i;
     if (entry == cell->context.count) return false;
     const Dot before = cell->context[entry];
-    std::string collection;
+    static thread_local std::string collection;
+    collection.clear();
     const Dot dot{before.actor, before.birth, stamp.stamp};
     if (!edit_collection(collection, cell->head(), record, dot, incremented)) return false;
-    out.clear();
-    out.reserve(cell->head_size + collection.size() + 32);
-    out += static_cast<char>(kCollectedForm | kCellOwn);
-    append_varint(out, cell->context.count);
-    out += cell->context.bytes();
-    store_le(out.data() + out.size() - (cell->context.count - entry) * kDotSize + kDotSize - sizeof(Stamp), stamp.stamp);
-    out.append(2, '\0');  // no totals, no strings
-    append_varint(out, 1);
-    const bool stays = cell->expire_at_ms == at_ms;
-    append_varint(out, stays ? cell->expiry_entry : entry);
-    const Stamp later = cell->expiry_entry == entry ? stamp.stamp - before.stamp : 0;
-    append_varint(out, stays ? cell->expiry_back + later : 0);
-    append_varint(out, static_cast<uint64_t>(at_ms + 1));
-    append_varint(out, collection.size());
-    out += collection;
+    write_collected(out, *cell, entry, stamp.stamp, at_ms, collection);
+    release_if_large(collection);
     return true;
 }
 

@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "base/types.h"
@@ -35,6 +36,8 @@ struct PackedDots {
 };
 
 struct CollectedCell {
+    CollectedCell() {}  // NOLINT(modernize-use-equals-default): that would have all its bytes cleared first
+
     bool own = false;
     PackedDots context;
     size_t expiry_entry = 0;  // of the context: who has set the expiry, ...
@@ -56,5 +59,11 @@ struct CollectedCell {
 /// Nothing when the cell is of another kind, or malformed: decode_cell() knows which. The elements aren't
 /// looked at.
 std::optional<CollectedCell> read_collected(std::string_view bytes);
+/// The same of bytes that were validated before, or of none.
+std::optional<CollectedCell> read_valid_collected(std::string_view bytes);
+/// Replaces `out` by the whole cell that follows `old`: this node has written it with `stamp`, which
+/// continues that entry of the context.
+void write_collected(std::string& out, const CollectedCell& old, size_t entry, Stamp stamp,
+                     int64_t expire_at_ms, std::string_view collection);
 
 }  // namespace torc

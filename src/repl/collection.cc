@@ -5,6 +5,7 @@
 #include <unordered_set>
 #include <utility>
 
+#include "base/byte_writer.h"
 #include "base/check.h"
 #include "repl/atom_choice.h"
 #include "repl/cell_value.h"
@@ -199,22 +200,23 @@ std::vector<Atom> read_shown(const CollectionHead& head, std::span<const Element
 void append_frame(std::string& out, const CollectionFrame& frame, std::span<const std::string_view> dots) {
     size_t size = 0;
     for (const std::string_view part : dots) size += part.size();
-    out.reserve(out.size() + 64 + frame.writers.size() * kDotSize + size + frame.beside_bytes.size() +
-                frame.record.size());
-    out += static_cast<char>(frame.type);
-    append_le(out, frame.sum);
-    append_varint(out, frame.writers.size());
+    constexpr size_t kMostNumberBytes = 1 + sizeof frame.sum + 5 * kLongestVarint;
+    ByteWriter to(out, kMostNumberBytes + frame.writers.size() * kDotSize + size + frame.beside_bytes.size() +
+                           frame.record.size());
+    to.fixed(static_cast<uint8_t>(frame.type));
+    to.fixed(frame.sum);
+    to.varint(frame.writers.size());
     for (const Dot& writer : frame.writers) {
-        append_le(out, writer.actor);
-        append_le(out, writer.birth);
-        append_le(out, writer.stamp);
+        to.fixed(writer.actor);
+        to.fixed(writer.birth);
+        to.fixed(writer.stamp);
     }
-    append_varint(out, frame.elements);
-    append_varint(out, size);
-    for (const std::string_view part : dots) out += part;
-    append_varint(out, frame.beside);
-    append_text(out, frame.beside_bytes);
-    out += frame.record;
+    to.varint(frame.elements);
+    to.varint(size);
+    for (const std::string_view part : dots) to.bytes(part);
+    to.varint(frame.beside);
+    to.text(frame.beside_bytes);
+    to.bytes(frame.record);
 }
 
 const Dot& CollectionHead::latest() const {
@@ -246,7 +248,7 @@ std::optional<CollectionHead> read_collection(std::string_view bytes) {
 
 /// is_sound_collection() for what most are, without totals: one look at each. Nothing where
 /// there's more to it.
-static std::optional<bool> is_sound_alone(const CollectionHead& head) {
+[[gnu::flatten]] static std::optional<bool> is_sound_alone(const CollectionHead& head) {
     const Elements elements(head.type, head.record);
     if (elements.size() != head.elements) return false;
     uint64_t sum = 0;

@@ -77,7 +77,7 @@ class Edit {
 };
 
 /// Goes over the dots, once.
-bool Edit::read() {
+[[gnu::flatten]] bool Edit::read() {
     latest_.assign(old_.writers.size(), 0);
     ByteReader from(old_.dots);
     const auto offset = [&] { return old_.dots.size() - from.left(); };

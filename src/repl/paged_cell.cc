@@ -8,6 +8,7 @@
 #include "repl/cell_codec.h"
 #include "repl/cell_value.h"
 #include "repl/cell_write.h"
+#include "repl/collected_cell.h"
 #include "repl/collection_parts.h"
 #include "repl/delta_replay.h"
 #include "repl/element_history.h"
@@ -102,11 +103,13 @@ bool wants_pages(const CellView& view, uint64_t least_weight) {
     if (view.type() == ValueType::string || most < least_weight || is_paged_cell(view.bytes())) return false;
     const bool keeps_order = view.type() == ValueType::list || view.type() == ValueType::stream;
     if (least_weight != 0 && !keeps_order && !has_outgrown(view.type(), *view.plain_value())) return false;
+    const auto is_heavy = [least_weight](const auto& head) {
+        return least_weight == 0 ||
+               (head.elements > 1 && head.record.size() + head.elements * kElementWeight >= least_weight);
+    };
+    if (const auto collected = read_valid_collected(view.bytes())) return is_heavy(*collected);
     const Cell cell = decode_valid_cell(view.bytes());
-    if (!is_one_collection(cell)) return false;
-    const CollectionHead head = *read_collection(cell.collections[0]);
-    return least_weight == 0 ||
-           (head.elements > 1 && head.record.size() + head.elements * kElementWeight >= least_weight);
+    return is_one_collection(cell) && is_heavy(*read_collection(cell.collections[0]));
 }
 
 bool move_to_pages(std::string& out, std::string_view key, std::string_view whole, PageSet& pages) {

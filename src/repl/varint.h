@@ -52,7 +52,7 @@ class ByteReader {
     }
 
     std::string_view bytes(size_t size) {
-        if (size > rest_.size()) {
+        if (__builtin_expect(size > rest_.size(), 0)) {
             fail();
             return {};
         }
@@ -68,26 +68,42 @@ class ByteReader {
     }
 
     [[gnu::always_inline]] uint64_t varint() {
-        if (rest_.empty() || (static_cast<unsigned char>(rest_[0]) & 0x80) != 0) return long_varint();
-        const auto value = static_cast<unsigned char>(rest_[0]);
-        rest_.remove_prefix(1);
-        return value;
+        if (__builtin_expect(!rest_.empty() && static_cast<unsigned char>(rest_[0]) < 0x80, 1)) {
+            const auto value = static_cast<unsigned char>(rest_[0]);
+            rest_.remove_prefix(1);
+            return value;
+        }
+        const Long found = long_varint(rest_);
+        rest_.remove_prefix(found.size);
+        if (__builtin_expect(found.size == 0, 0)) fail();
+        return found.value;
     }
-    std::string_view text() { return bytes(varint()); }
+    [[gnu::always_inline]] std::string_view text() { return bytes(varint()); }
     Wide wide_varint() { return read<Wide>(); }
 
   private:
-    /// Up to eight bytes at once: a collection has a stamp of four or five for each element.
-    uint64_t long_varint() {
-        const uint64_t word = rest_.size() < 8 ? ~uint64_t{0} : load_le<uint64_t>(rest_.data());
+    struct Long {
+        uint64_t value = 0;
+        size_t size = 0;  // 0: malformed
+    };
+    /// Up to eight bytes at once: a collection has a stamp of four or five for each element. Static, so that a
+    /// caller's reader can stay in registers.
+    [[gnu::noinline]] static Long long_varint(std::string_view bytes) {
+        if (bytes.size() < 8) return byte_by_byte(bytes);
+        const auto word = load_le<uint64_t>(bytes.data());
+        if (static_cast<signed char>(word >> 8) > 0) return {(word & 0x7f) | (word & 0x7f00) >> 1, 2};
         const uint64_t ends = ~word & 0x8080808080808080;
         const auto last = static_cast<size_t>(std::countr_zero(ends)) / 8;
-        if (ends == 0 || rest_[last] == 0) return read<uint64_t>();
-        rest_.remove_prefix(last + 1);
+        if (ends == 0 || bytes[last] == 0) return byte_by_byte(bytes);
         uint64_t value = word & (ends ^ (ends - 1));
         value = (value & 0x007f007f007f007f) | (value & 0x7f007f007f007f00) >> 1;
         value = (value & 0x00003fff00003fff) | (value & 0x3fff00003fff0000) >> 2;
-        return (value & 0x000000000fffffff) | (value & 0x0fffffff00000000) >> 4;
+        return {(value & 0x000000000fffffff) | (value & 0x0fffffff00000000) >> 4, last + 1};
+    }
+    [[gnu::noinline]] static Long byte_by_byte(std::string_view bytes) {
+        ByteReader from(bytes);
+        const auto value = from.read<uint64_t>();
+        return {value, from.ok() ? bytes.size() - from.left() : 0};
     }
 
     template <class Unsigned>

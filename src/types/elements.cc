@@ -110,7 +110,7 @@ std::string stream_record(std::span<const Element> elements) {
 }  // namespace
 
 /// Member by member: a whole Element would be put together on the stack and read back, which stalls.
-inline void Elements::add(std::string_view name, std::string_view value, uint64_t number) {
+[[gnu::flatten]] inline void Elements::add(std::string_view name, std::string_view value, uint64_t number) {
     Element& element = all_.emplace_back();
     element.name = name;
     element.value = value;
