@@ -72,6 +72,10 @@ set(torc_compiled_alone
 list(TRANSFORM torc_compiled_alone PREPEND ${CMAKE_SOURCE_DIR}/src/)
 list(TRANSFORM torc_compiled_alone APPEND .cc)
 set_source_files_properties(${torc_compiled_alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  set_source_files_properties(src/base/hash_avx2.cc PROPERTIES
+    COMPILE_OPTIONS "-mavx2;-O3" SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
+endif()
 
 # One library per folder of src; what may link what is the dependency rule of docs/ARCHITECTURE.md.
 function(torc_library name)
