@@ -212,8 +212,8 @@ const CommandSpec* errand_command(std::string_view name) {
     return name == kFlushShardCommand.name ? &kFlushShardCommand : nullptr;
 }
 
-std::string_view cell_refusal(const std::optional<CellView>& cell, int64_t now_ms) {
-    if (!cell || !cell->is_sound()) return "ERR malformed cell";
+std::string_view cell_refusal(const std::optional<CellView>& cell, int64_t now_ms, std::string_view local) {
+    if (!cell || !cell->is_sound(local)) return "ERR malformed cell";
     if (!StampClock::acceptable(cell->newest(), now_ms))
         return "ERR a cell from the far future: check the clocks";
     return {};

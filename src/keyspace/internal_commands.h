@@ -73,7 +73,8 @@ std::optional<std::string_view> raw_reply(std::string_view reply);
 const CommandSpec* errand_command(std::string_view name);
 
 /// Why a peer's cell (nothing: malformed) can't be joined, as an error's text; empty when it can.
-std::string_view cell_refusal(const std::optional<CellView>& cell, int64_t now_ms);
+/// `local`: as for CellView::is_sound().
+std::string_view cell_refusal(const std::optional<CellView>& cell, int64_t now_ms, std::string_view local = {});
 
 /// The same of a cell or a delta.
 std::string_view change_refusal(std::string_view cell, int64_t now_ms);

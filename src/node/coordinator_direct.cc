@@ -60,11 +60,12 @@ bool Coordinator::merge_directly(Link& link, uint64_t epoch, const KeyRef& first
     incoming_.clear();
     std::string_view rest = message.changes;
     while (const auto change = next_change(rest)) {
-        const auto cell = CellView::parse(change->cell);
-        if (!cell_refusal(cell, worker_.now_ms).empty()) return false;  // the executor says so
         const KeyRef key = key_ref(change->key, first);
         if (key.shard() != shard || run.look_up(0, key).state == Lookup::State::cold) return false;
-        if (run.found.record != nullptr && is_paged_cell(run.found.record->value())) return false;
+        const std::string_view local = run.found.record == nullptr ? std::string_view() : run.found.record->value();
+        if (is_paged_cell(local)) return false;
+        const auto cell = CellView::parse(change->cell);
+        if (!cell_refusal(cell, worker_.now_ms, local).empty()) return false;  // the executor says so
         run.known.push_back(key);
         incoming_.push_back(*cell);
     }

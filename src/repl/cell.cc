@@ -9,6 +9,7 @@
 #include "repl/collected_cell.h"
 #include "repl/collection.h"
 #include "repl/paged_string.h"
+#include "repl/single_edit.h"
 #include "types/hash_value.h"
 
 namespace torc {
@@ -103,10 +104,13 @@ bool CellView::read_collections(const Cell& cell) {
     return true;
 }
 
-bool CellView::is_sound() const {
+bool CellView::is_sound(std::string_view local) const {
     if (is_paged_cell(bytes_)) return false;
     if (collections_ == 0) return true;
-    if (const auto cell = read_valid_collected(bytes_)) return is_sound_collection(cell->collection);
+    if (const auto cell = read_valid_collected(bytes_)) {
+        const auto before = read_valid_collected(is_paged_cell(local) ? std::string_view() : local);
+        return (before && follows_by_single_edit(*before, *cell)) || is_sound_collection(cell->collection);
+    }
     return std::ranges::all_of(decode_valid_cell(bytes_).collections, is_sound_collection);
 }
 

@@ -58,7 +58,8 @@ class CellView {
     static CellView of_valid(std::string_view bytes);
     std::string_view bytes() const { return bytes_; }
     /// Validates the elements of collections as well: for a peer's bytes. A head (paged_cell.h) has none, and isn't.
-    bool is_sound() const;
+    /// `local`: this node's cell of the key, if it's at hand; what the two share may go unchecked.
+    bool is_sound(std::string_view local = {}) const;
 
     /// Expiry not looked at: the caller compares expire_at_ms() with the time.
     bool exists() const;

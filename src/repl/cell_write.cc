@@ -13,6 +13,7 @@
 #include "repl/collection.h"
 #include "repl/collection_edit.h"
 #include "repl/paged_string.h"
+#include "repl/single_edit.h"
 #include "types/hash_value.h"
 
 namespace torc {
@@ -103,7 +104,9 @@ bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueT
     static thread_local std::string collection;
     collection.clear();
     const Dot dot{before.actor, before.birth, stamp.stamp};
-    if (!edit_collection(collection, cell->head(), record, dot, incremented)) return false;
+    if (!edit_single(collection, *cell, record, dot, incremented) &&
+        !edit_collection(collection, cell->head(), record, dot, incremented))
+        return false;
     write_collected(out, *cell, entry, stamp.stamp, at_ms, collection);
     release_if_large(collection);
     return true;

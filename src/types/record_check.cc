@@ -5,7 +5,6 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cmath>
 #include <cstdint>
-#include <cstring>
 #include <limits>
 #include <map>
 #include <optional>
@@ -13,6 +12,7 @@
 
 #include "base/coding.h"
 #include "base/hash.h"
+#include "types/zset_columns.h"
 
 namespace torc {
 namespace {
@@ -121,42 +121,28 @@ bool is_sound_set(std::string_view record) {
     return in.ok() && members.size() == count && count != 0;
 }
 
-double score_at(std::string_view scores, unsigned bytes, size_t index) {
-    const char* const at = scores.data() + index * bytes;
-    if (bytes == 2) return load_le<int16_t>(at);
-    if (bytes == 4) return load_le<int32_t>(at);
-    double score;
-    std::memcpy(&score, at, sizeof score);
-    return score;
-}
-
+/// Fingerprints aren't checked: a wrong one hides its member, no more.
 bool is_sound_zset(std::string_view record) {
-    constexpr unsigned kKnown = 2 | 3 << 2 | 1 << 4;
-    Reader in(record);
-    const unsigned layout = in.number<uint8_t>();
-    const uint64_t count = in.number<uint32_t>();
-    const unsigned width = layout >> 2 & 3, end_bytes = (layout & 1 << 4) != 0 ? 4 : 2,
-                   score_bytes = 2u << width;
-    if (!in.ok() || (layout & ~kKnown) != 0 || width == 3 || count == 0) return false;
-    in.take(count);  // fingerprints: a wrong one hides its member, no more
-    const std::string_view ends = in.take(count * end_bytes), scores = in.take(count * score_bytes);
-    const std::string_view members = in.take(in.left());
-    if (!in.ok()) return false;
-    Names seen(count, members.size());
+    constexpr unsigned kWidth = 3 << 2, kKnown = 2 | kWidth | 1 << 4;
+    const unsigned layout = static_cast<uint8_t>(record[0]);
+    if (record.size() < ZsetColumns::kHeadBytes || (layout & ~kKnown) != 0 || (layout & kWidth) == kWidth)
+        return false;
+    const ZsetColumns zset(record);
+    if (zset.size() == 0 || zset.members_at() > record.size()) return false;
+    const std::string_view members = record.substr(zset.members_at());
+    Names seen(zset.size(), members.size());
     size_t start = 0;
     std::string_view before;
-    for (size_t i = 0; i < count; ++i) {
-        const size_t end =
-            end_bytes == 2 ? load_le<uint16_t>(ends.data() + i * 2) : load_le<uint32_t>(ends.data() + i * 4);
+    double previous = 0;
+    for (size_t i = 0; i < zset.size(); ++i) {
+        const size_t end = zset.end_of(i);
         if (end < start || end > members.size()) return false;
         const std::string_view member = members.substr(start, end - start);
-        const double score = score_at(scores, score_bytes, i);
+        const double score = zset.score_at(i);
         if (std::isnan(score) || !seen.add(member)) return false;
-        if (i != 0) {
-            const double previous = score_at(scores, score_bytes, i - 1);
-            if (score < previous || (score == previous && member < before)) return false;
-        }
+        if (i != 0 && (score < previous || (score == previous && member < before))) return false;
         before = member;
+        previous = score;
         start = end;
     }
     return start == members.size();
@@ -294,6 +280,18 @@ bool is_sound_stream(std::string_view record) {
 }
 
 }  // namespace
+
+bool is_sound_entry(ValueType type, std::string_view entry) {
+    Reader in(entry);
+    if (type == ValueType::list) {
+        take_packed(in);
+    } else {
+        const uint64_t name = in.length(), value = type == ValueType::hash ? in.length() : 0;
+        in.take(name);
+        in.take(value);
+    }
+    return in.ok() && in.at_end();
+}
 
 bool is_sound_record(ValueType type, std::string_view record) {
     if (record.empty() || (static_cast<uint8_t>(record[0]) & kPaged) != 0) return false;

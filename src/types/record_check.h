@@ -12,5 +12,7 @@
 namespace torc {
 
 bool is_sound_record(ValueType type, std::string_view record);
+/// Are these bytes exactly one element of a list, a set of strings, or a hash whose fields don't expire?
+bool is_sound_entry(ValueType type, std::string_view entry);
 
 }  // namespace torc
