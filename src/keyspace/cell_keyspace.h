@@ -140,7 +140,7 @@ class CellKeyspace final : public StoreKeyspace {
     void put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms, bool increments);
     void page_string(const KeyRef& key);
     void store_head(const KeyRef& key, PageSet& pages);
-    bool take_delta(const KeyRef& key, std::string_view bytes);
+    size_t take_deltas(std::span<const std::string_view> pairs);
     bool is_heavy(std::string_view cell) const;
     Merged join_heavy(const KeyRef& key, std::string_view whole, size_t& dropped);
     bool deltas_fit(std::span<const std::string_view> pairs);

@@ -11,10 +11,25 @@
 #include "keyspace/cell_store.h"
 #include "keyspace/stored_pages.h"
 #include "repl/cell_codec.h"
+#include "repl/delta_replay.h"
 #include "repl/paged_join.h"
 #include "types/stream_value.h"
 
 namespace torc {
+namespace {
+
+using DeltaRun = Few<CellDelta, kLongestDeltaRun>;
+
+/// Adds those of `pairs` that follow the first one: of its key, and each made of the one before.
+void extend_run(DeltaRun& run, std::span<const std::string_view> pairs) {
+    for (size_t i = 2; i < pairs.size() && pairs[i] == pairs[0] && run.size() < kLongestDeltaRun; i += 2) {
+        const auto next = read_delta(pairs[i + 1]);
+        if (!next || next->digest_before != run.back().digest_after) return;
+        run.push_back(*next);
+    }
+}
+
+}  // namespace
 
 PageSet& CellKeyspace::pages_of_head(const KeyRef& key, std::string_view head) {
     return run_.pages.open(0, key.slot, page_owner(ValueType::cell, head)->collection);
@@ -117,25 +132,33 @@ void CellKeyspace::rename(std::string_view from, std::string_view to) {
 
 // ---- other replicas' writes
 
-bool CellKeyspace::take_delta(const KeyRef& key, std::string_view bytes) {
-    const CellDelta delta = *read_delta(bytes);
-    auto head = CellView::parse(bytes_of(key));
-    if (const DeltaFit fit = fit_of(delta, head); fit != DeltaFit::next) return fit == DeltaFit::known;
-    if (!is_paged_cell(head->bytes())) {
+/// The first of `pairs`, a delta, and those that build on it. Returns how many the cell has now; 0: it's
+/// unlike.
+size_t CellKeyspace::take_deltas(std::span<const std::string_view> pairs) {
+    const KeyRef key = ref(pairs[0]);
+    if (bytes_of(key).empty()) return 0;
+    DeltaRun deltas{*read_delta(pairs[1])};
+    CellView head = CellView::of_valid(bytes_of(key));
+    if (const DeltaFit fit = fit_of(deltas[0], head); fit != DeltaFit::next)
+        return fit == DeltaFit::known ? 1 : 0;
+    if (!is_paged_cell(head.bytes())) {
         cached_record_ = run_.cells->force_into_pages(run_.batch, key, record(key));
         head = CellView::of_valid(bytes_of(key));
-        if (!is_paged_cell(head->bytes())) return false;
+        if (!is_paged_cell(head.bytes())) return 0;
     }
-    PageSet& pages = pages_of_head(key, head->bytes());
-    if (!apply_delta(out_, *head, pages, delta)) {
+    extend_run(deltas, pairs);
+    PageSet& pages = pages_of_head(key, head.bytes());
+    if (!apply_deltas(out_, head, pages, deltas)) {
         run_.pages.drop();
-        return false;
+        return 0;
     }
     store_head(key, pages);
     ClusterCore& cluster = run_.cells->cluster();
-    cluster.stamps.observe(delta.dot.stamp, run_.now_ms + StampClock::kObserveAheadMs);
-    cluster.deltas.add(key.shard(), key.bytes, bytes, {nullptr, run_.now_ms});
-    return true;
+    for (size_t i = 0; i < deltas.size(); ++i) {
+        cluster.stamps.observe(deltas[i].dot.stamp, run_.now_ms + StampClock::kObserveAheadMs);
+        cluster.deltas.add(key.shard(), key.bytes, pairs[2 * i + 1], {nullptr, run_.now_ms});
+    }
+    return deltas.size();
 }
 
 /// As far as that can be told beforehand: what follows a key's first new change is made of it.
@@ -152,15 +175,20 @@ bool CellKeyspace::deltas_fit(std::span<const std::string_view> pairs) {
 }
 
 bool CellKeyspace::merge_all(std::span<const std::string_view> pairs) {
-    bool has_deltas = false;
-    for (size_t i = 1; i < pairs.size(); i += 2) has_deltas |= is_delta(pairs[i]);
-    if (has_deltas && pairs.size() > 2 && !deltas_fit(pairs)) return false;
+    bool has_deltas = false, has_several_keys = false;
     for (size_t i = 0; i < pairs.size(); i += 2) {
-        if (is_delta(pairs[i + 1])) {
-            if (!take_delta(ref(pairs[i]), pairs[i + 1])) return false;
-        } else if (!pairs[i + 1].empty()) {
-            (void)merge(pairs[i], pairs[i + 1]);
-        }
+        has_deltas |= is_delta(pairs[i + 1]);
+        has_several_keys |= pairs[i] != pairs[0];
+    }
+    if (has_deltas && has_several_keys && !deltas_fit(pairs)) return false;
+    while (!pairs.empty()) {
+        size_t taken = 1;
+        if (is_delta(pairs[1]))
+            taken = take_deltas(pairs);
+        else if (!pairs[1].empty())
+            (void)merge(pairs[0], pairs[1]);
+        if (taken == 0) return false;
+        pairs = pairs.subspan(2 * taken);
     }
     return true;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <boost/unordered/unordered_flat_map.hpp>
 #include <cstring>
 #include <span>
 
@@ -179,9 +180,11 @@ class PageOverlay::Set final : public PageSet {
 
     void forget() {
         // Clearing a map costs its buckets, which a large command has left many of.
-        if (changes_.size() > kFewChanges) {
-            std::unordered_map<PageNumber, Change*>().swap(by_number_);
+        if (changes_.size() > kKeptChanges) {
+            boost::unordered_flat_map<PageNumber, Change*>().swap(by_number_);
             release_if_large(changes_);
+        } else if (changes_.size() > kFewChanges) {
+            by_number_.clear();
         }
         changes_.clear();
     }
@@ -330,8 +333,8 @@ class PageOverlay::Set final : public PageSet {
     SlotId slot_ = 0;
     uint64_t collection_ = 0;
     std::vector<Change*> changes_;
-    std::unordered_map<PageNumber, Change*> by_number_;  // only when there are more than a few
-    std::array<Seen, 8> seen_;
+    boost::unordered_flat_map<PageNumber, Change*> by_number_;  // only when there are more than a few
+    std::array<Seen, 11> seen_;  // an odd number: a share has every second or fourth page
     Moment seen_at_;
     uint64_t hash_ = 0;  // of the name that was looked up just now
 };
@@ -405,7 +408,7 @@ void PageOverlay::drop() {
     sets_in_use_ = 0;
     step_splices_ = 0;
     replaced_.clear();
-    if (replaced_.capacity() > kKeptBytes) std::string().swap(replaced_);
+    if (replaced_.capacity() > kMostReplaced) std::string().swap(replaced_);
     if (changes_.size() > kKeptChanges) {
         changes_.resize(kKeptChanges);
         changes_.shrink_to_fit();

@@ -283,7 +283,8 @@ class Coordinator final : public BusUser {
     bool merge_directly(Link& link, uint64_t epoch, const KeyRef& first, const MergeMessage& message);
     /// How many of the first messages were writes with deltas, and are done with.
     size_t take_deltas(Link& link, uint64_t epoch, std::span<const Arrived> messages);
-    bool join_at_hand(ShardId shard, const KeyRef& ahead, std::string_view changes);
+    bool gather_pairs(ShardId shard, const KeyRef& ahead, std::string_view changes);
+    bool join_pairs();
     void acknowledge_merge(Link& link, uint64_t epoch, ShardId shard, const MergeMessage& message);
     /// What patches make of this node's cells, in `whole_`.
     enum class Patched : uint8_t { made, unlike, must_wait };

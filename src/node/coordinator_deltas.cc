@@ -1,5 +1,5 @@
 // Writes that come as deltas (repl/cell_delta.h), taken without an executor. Those of one shard that follow
-// each other share a frame of the log, as a client's commands do: a head is written once for them all.
+// each other share a frame of the log, as a client's commands do, and those of one key are applied together.
 #include <boost/container/small_vector.hpp>
 
 #include "keyspace/cell_keyspace.h"
@@ -8,6 +8,7 @@
 #include "node/coordinator_link.h"
 #include "node/serve_waits.h"
 #include "node/worker_core.h"
+#include "repl/delta_replay.h"
 
 namespace torc {
 namespace {
@@ -16,6 +17,24 @@ std::optional<MergeMessage> write_with_deltas(const BusFrameReader::Message& mes
     auto merge = message.kind == BusKind::merge ? decode_merge(message.body) : std::nullopt;
     if (merge && (merge->reason != MergeReason::write || !has_deltas(merge->changes))) merge.reset();
     return merge;
+}
+
+/// Adds the changes to `pairs`, if all are acceptable deltas of the first key there.
+bool add_of_same_key(std::vector<std::string_view>& pairs, std::string_view changes, int64_t now_ms) {
+    const size_t before = pairs.size();
+    // Once a run is stored, the next one of the same join would read cold pages on this thread.
+    if (before >= 2 * kLongestDeltaRun) return false;
+    while (!changes.empty()) {
+        const auto change = next_change(changes);
+        if (!change || change->key != pairs[0] || !is_delta(change->cell) ||
+            !change_refusal(change->cell, now_ms).empty()) {
+            pairs.resize(before);
+            return false;
+        }
+        pairs.push_back(change->key);
+        pairs.push_back(change->cell);
+    }
+    return true;
 }
 
 }  // namespace
@@ -33,10 +52,16 @@ size_t Coordinator::take_deltas(Link& link, uint64_t epoch, std::span<const Arri
     worker_.run.now_ms = worker_.now_ms;
     worker_.run.store.begin(worker_.batch, worker_.now_ms);
     boost::container::small_vector<uint64_t, 64> taken;
-    while (merge && join_at_hand(shard, messages[taken.size()].key, merge->changes)) {
-        taken.push_back(merge->op);
-        merge =
-            taken.size() < messages.size() ? write_with_deltas(messages[taken.size()].message) : std::nullopt;
+    while (merge && gather_pairs(shard, messages[taken.size()].key, merge->changes)) {
+        const size_t joined = taken.size();
+        do {
+            taken.push_back(merge->op);
+            merge = taken.size() < messages.size() ? write_with_deltas(messages[taken.size()].message)
+                                                   : std::nullopt;
+        } while (merge && add_of_same_key(pairs_, merge->changes, worker_.now_ms));
+        if (join_pairs()) continue;
+        taken.resize(joined);
+        break;
     }
     worker_.run.store.commit(worker_.batch);
     if (!worker_.run.ready.empty()) serve_waits_later(worker_);
@@ -44,9 +69,8 @@ size_t Coordinator::take_deltas(Link& link, uint64_t epoch, std::span<const Arri
     return taken.size();
 }
 
-/// Into the open batch. False when anything is in the way: an executor waits for it then, or says what's
-/// wrong.
-bool Coordinator::join_at_hand(ShardId shard, const KeyRef& ahead, std::string_view changes) {
+/// Into pairs_. False when anything is in the way: an executor waits for it then, or says what's wrong.
+bool Coordinator::gather_pairs(ShardId shard, const KeyRef& ahead, std::string_view changes) {
     if (plan(shard, copies_of(changes)).self < 0) return false;
     RunningCommand& run = worker_.run;
     run.known.clear();
@@ -60,12 +84,18 @@ bool Coordinator::join_at_hand(ShardId shard, const KeyRef& ahead, std::string_v
         pairs_.push_back(change->key);
         pairs_.push_back(change->cell);
     }
+    return changes.empty();
+}
+
+/// Into the open batch. When it's false some may have been joined; to get them again does no harm.
+bool Coordinator::join_pairs() {
+    RunningCommand& run = worker_.run;
     auto& keys = static_cast<CellKeyspace&>(*worker_.keyspaces[0]);
     run.store.go_on(worker_.batch);
     keys.begin();
     bool joined = false;
     try {
-        joined = changes.empty() && keys.merge_all(pairs_);
+        joined = keys.merge_all(pairs_);
     } catch (const PageIsCold&) {
         run.pages.wanted.clear();
     } catch (const PageIsDamaged&) {

@@ -60,7 +60,10 @@ void write_delta(std::string& out, const CellDelta& delta) {
 
 bool read_change(ByteReader& from, ElementChange& change) {
     if (from.left() == 0) return false;
-    change = {};
+    // Member by member: clearing all of it at once costs as much as reading it.
+    change.index = change.count = 0;
+    change.element = {};
+    change.before.reset();
     change.kind = static_cast<ChangeKind>(from.fixed<uint8_t>());
     switch (change.kind) {
         case ChangeKind::put:

@@ -110,10 +110,14 @@ bool replay(ReplayedStream& stream, const ElementChange& change) {
 }
 
 template <class Value>
-bool replay_all(std::string& out, Value value, std::string_view changes) {
-    ByteReader from(changes);
-    for (ElementChange change; read_change(from, change);)
-        if (!replay(value, change)) return false;
+bool replay_all(std::string& out, Value value, std::span<const CellDelta> deltas) {
+    ElementChange change;
+    for (const CellDelta& delta : deltas) {
+        ByteReader from(delta.changes);
+        while (read_change(from, change))
+            if (!replay(value, change)) return false;
+        if (!from.ok()) return false;
+    }
     if constexpr (!std::is_same_v<Value, ReplayedStream>) {
         const size_t left = value.size();
         if (left == 0) return false;  // the write would have been a deletion
@@ -122,20 +126,20 @@ bool replay_all(std::string& out, Value value, std::string_view changes) {
         out = value.record();
     else
         out = value.bytes();
-    return from.ok();
+    return true;
 }
 
 }  // namespace
 
 bool replay_changes(std::string& out, ValueType type, std::string_view record, PageSet& pages,
-                    std::string_view changes) {
-    if (type == kLargeString) return replay_all(out, LargeString(pages, record), changes);
+                    std::span<const CellDelta> deltas) {
+    if (type == kLargeString) return replay_all(out, LargeString(pages, record), deltas);
     // No field has expired here: which go, the coordinator has said.
-    if (type == ValueType::hash) return replay_all(out, HashValue(record, 0, &pages), changes);
-    if (type == ValueType::set) return replay_all(out, SetValue(record, &pages), changes);
-    if (type == ValueType::zset) return replay_all(out, ZsetValue(record, &pages), changes);
-    if (type == ValueType::list) return replay_all(out, ListValue(record, &pages), changes);
-    return replay_all(out, ReplayedStream{StreamValue(record, &pages)}, changes);
+    if (type == ValueType::hash) return replay_all(out, HashValue(record, 0, &pages), deltas);
+    if (type == ValueType::set) return replay_all(out, SetValue(record, &pages), deltas);
+    if (type == ValueType::zset) return replay_all(out, ZsetValue(record, &pages), deltas);
+    if (type == ValueType::list) return replay_all(out, ListValue(record, &pages), deltas);
+    return replay_all(out, ReplayedStream{StreamValue(record, &pages)}, deltas);
 }
 
 }  // namespace torc

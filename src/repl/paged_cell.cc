@@ -33,17 +33,19 @@ class ViewedPages final : public ReadOnlyPages {
     const PageViews& pages_;
 };
 
-/// The head after the delta, whose dot is in the cell's context and whose changes have made `record`.
+/// The head after the deltas, whose dots are in the cell's context and whose changes have made `record`.
 bool advance_head(std::string& out, Cell& cell, CellPages& pages, std::string_view record,
-                  const CellDelta& delta) {
+                  std::span<const CellDelta> deltas) {
     if (read_string_head(cell)) {
-        advance_string_head(out, cell, record, pages.elements, delta);
+        for (const CellDelta& delta : deltas) advance_string_head(out, cell, record, pages.elements, delta);
         return true;
     }
     ElementHistory history(*read_collection(cell.collections[0]), load_le<uint64_t>(cell.paged_tail.data()),
                            pages.history);
-    if (!history.apply(delta.changes, delta.dot)) return false;
-    cover_all_but_collection(cell, delta.dot, delta.expire_at_ms);
+    for (const CellDelta& delta : deltas) {
+        if (!history.apply(delta.changes, delta.dot)) return false;
+        cover_all_but_collection(cell, delta.dot, delta.expire_at_ms);
+    }
     encode_collection_head(out, cell, history, record);
     return true;
 }
@@ -163,7 +165,7 @@ std::optional<CellDelta> write_paged(std::string& out, const CellView& head, Cel
     Cell cell = decode_valid_cell(head.bytes());
     CellDelta delta{issue_dot(cell, write.stamp), head.digest(), 0, stored_expiry(write.expire_at_ms),
                     write.changes};
-    if (!advance_head(out, cell, pages, write.record, delta)) return std::nullopt;
+    if (!advance_head(out, cell, pages, write.record, {&delta, 1})) return std::nullopt;
     delta.digest_after = CellView::of_valid(out).digest();
     return delta;
 }
@@ -174,23 +176,25 @@ DeltaFit fit_of(const CellDelta& delta, const std::optional<CellView>& cell) {
     return covers(decode_valid_cell(cell->bytes()), delta.dot) ? DeltaFit::known : DeltaFit::unlike;
 }
 
-bool apply_delta(std::string& out, const CellView& head, PageSet& pages, const CellDelta& delta) {
+bool apply_deltas(std::string& out, const CellView& head, PageSet& pages, std::span<const CellDelta> deltas) {
     static thread_local std::string record;
     release_if_large(record);
     Cell cell = decode_valid_cell(head.bytes());
-    if (covers(cell, delta.dot)) return false;
-    const auto entry = std::ranges::lower_bound(cell.context, delta.dot, entry_before);
-    if (entry != cell.context.end() && same_entry(*entry, delta.dot))
-        *entry = delta.dot;
-    else
-        cell.context.insert(entry, delta.dot);
+    for (const CellDelta& delta : deltas) {
+        if (covers(cell, delta.dot)) return false;
+        const auto entry = std::ranges::lower_bound(cell.context, delta.dot, entry_before);
+        if (entry != cell.context.end() && same_entry(*entry, delta.dot))
+            *entry = delta.dot;
+        else
+            cell.context.insert(entry, delta.dot);
+    }
     const ValueType type = head.type() == ValueType::string ? kLargeString : head.type();
     UntoldPages shares(pages, type);
-    if (!replay_changes(record, type, *head.plain_value(), shares.elements, delta.changes) ||
-        !advance_head(out, cell, shares, record, delta))
+    if (!replay_changes(record, type, *head.plain_value(), shares.elements, deltas) ||
+        !advance_head(out, cell, shares, record, deltas))
         return false;
     const auto made = CellView::parse(out);
-    return made && made->digest() == delta.digest_after;
+    return made && made->digest() == deltas.back().digest_after;
 }
 
 bool has_all_of(std::string_view cell, std::string_view other) {

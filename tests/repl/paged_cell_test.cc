@@ -34,6 +34,22 @@ TEST_P(PagedCells, WritesAndTheirDeltasComeToWhatAWholeCellDoes) {
     }
 }
 
+TEST_P(PagedCells, DeltasAppliedTogetherComeToTheSameCell) {
+    PagedCopy writer(grown("", 1, 3)), replica = writer;
+    for (int round = 0; round < 60; ++round) {
+        std::vector<std::string> sent(1 + rng_.below(16));
+        std::vector<CellDelta> deltas;
+        for (std::string& bytes : sent) {
+            const Step next = step();
+            bytes = writer.write({1 + rng_.below(3), clock_}, next, next.increments());
+            deltas.push_back(*read_delta(bytes));
+        }
+        std::string head;
+        ASSERT_TRUE(apply_deltas(head, view_of(replica.head), replica.pages, deltas)) << round;
+        ASSERT_EQ(contents(replica.become(head)), contents(writer.whole()));
+    }
+}
+
 TEST_P(PagedCells, ASpoiledDeltaIsRefusedOrLeavesASoundCell) {
     PagedCopy writer(grown("", 1, 30));
     for (int i = 0; i < 8; ++i) {

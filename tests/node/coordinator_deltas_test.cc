@@ -1,0 +1,74 @@
+// Deltas of one key that arrive in one frame: each is acknowledged only if the replica has it.
+#include <gmock/gmock.h>
+
+#include "tests/node/cluster_fixture.h"
+#include "tests/repl/paged_fixture.h"
+
+namespace torc {
+namespace {
+
+class DeltaRuns : public ClusterFixture {
+  protected:
+    static constexpr uint64_t kFirstOp = 256;
+
+    /// The node gets a list of one element; deltas_ has 40 pushes to it.
+    void SetUp() override {
+        start_cluster({kB, kC});
+        key_ = key_with_owners({kB});
+        const auto push = [](std::string_view record, PageSet* pages) {
+            ListValue list(record, pages);
+            list.push_back(std::string(600, 'x'));
+            return std::string(list.bytes());
+        };
+        std::string whole;
+        write_record(whole, {}, {99, stamp_now()}, ValueType::list, push({}, nullptr), kNoExpiry);
+        ASSERT_EQ(acknowledged({whole}), "+");
+        paged_test::PagedCopy writer(whole);
+        for (Stamp i = 1; i <= 40; ++i) deltas_.push_back(writer.write({99, stamp_now() + i}, push));
+    }
+    /// For each: '+' done, '-' anything else, ' ' no answer.
+    std::string acknowledged(const std::vector<std::string>& cells) {
+        std::string frame, answers(cells.size(), ' ');
+        append_frame_head(frame, {ring.cluster_id, ring.epoch});
+        for (size_t i = 0; i < cells.size(); ++i)
+            append_message(frame, MergeMessage{kFirstOp + i, MergeReason::write, change_of(key_, cells[i])});
+        feed(*link_of(kB, false), frame);
+        for (const Sent& sent : sent_to(kB, BusKind::ack, false)) {
+            const AckMessage ack = *decode_ack(sent.body);
+            answers.replace(ack.op - kFirstOp, ack.more + 1, ack.more + 1,
+                            ack.status == BusStatus::done ? '+' : '-');
+        }
+        return answers;
+    }
+    uint64_t digest() {
+        Store& store = *node->core().store;
+        return CellView::of_valid(store.lookup(0, make_key_ref(key_, store.hash_seed())).record->value())
+            .digest();
+    }
+    uint64_t digest_after(size_t delta) const { return read_delta(deltas_[delta])->digest_after; }
+
+    std::string key_;
+    std::vector<std::string> deltas_;
+};
+
+TEST_F(DeltaRuns, AllAreTakenAndKeptForWhoIsBehind) {
+    EXPECT_EQ(acknowledged(deltas_), std::string(40, '+'));
+    EXPECT_EQ(digest(), digest_after(39));
+    std::string changes;
+    EXPECT_TRUE(core().deltas.append_since(changes, shard_of_key(key_), key_, digest_after(2), digest()));
+}
+
+TEST_F(DeltaRuns, RepeatedOnesCountOnceAndThoseBehindAGapAreRefused) {
+    EXPECT_EQ(acknowledged({deltas_[0], deltas_[1], deltas_[0], deltas_[2], deltas_[4], deltas_[5]}),
+              "++++--");
+    EXPECT_EQ(digest(), digest_after(2));
+}
+
+TEST_F(DeltaRuns, AMalformedOneLeavesThoseBeforeItAndNothingOfItself) {
+    EXPECT_EQ(acknowledged({deltas_[0], deltas_[1], deltas_[2] + "?", deltas_[3]}), "++--");
+    EXPECT_EQ(digest(), digest_after(1));
+    EXPECT_EQ(acknowledged({deltas_[2], deltas_[3]}), "++");
+}
+
+}  // namespace
+}  // namespace torc
