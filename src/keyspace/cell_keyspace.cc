@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/config.h"
 #include "base/mutant.h"
+#include "base/prefetch.h"
 #include "bus/bus_message.h"
 #include "keyspace/cell_store.h"
 #include "keyspace/shard_plan.h"
@@ -125,6 +126,7 @@ std::string_view CellKeyspace::bytes_of(const KeyRef& key) {
 std::optional<Value> CellKeyspace::visible(const KeyRef& key) {
     const std::string_view bytes = bytes_of(key);
     if (bytes.empty()) return std::nullopt;
+    prefetch_rest(bytes);
     const auto view = CellView::parse(bytes);
     TORC_CHECK(view.has_value());
     if (!view->exists()) return std::nullopt;

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/prefetch.h"
 #include "base/rng.h"
 #include "base/scratch.h"
 #include "base/secure_random.h"
@@ -22,6 +23,7 @@ constexpr size_t kFewChanges = 8;          // searched one by one
 constexpr size_t kKeptChanges = 64;        // with their memory, after a large command
 constexpr size_t kKeptBytes = 1 << 14;     // of each
 constexpr size_t kMostReplaced = 1 << 16;  // by whole pages of one EXEC; then they're copies
+constexpr size_t kMostSearched = 1024;     // bytes of a page; larger ones are of lists, and walked
 constexpr PageNumber kPagesAhead = 256;    // fetched together when all are copied
 
 uint64_t new_collection(Lsn last_lsn) {
@@ -30,13 +32,6 @@ uint64_t new_collection(Lsn last_lsn) {
     store_le(seed, last_lsn);  // rises over restarts
     store_le(seed + 8, count.fetch_add(1, std::memory_order_relaxed));
     return hash64({seed, sizeof seed}, 0);
-}
-
-/// A search jumps about in its page: each line that isn't in the cache would be waited for by itself.
-void prefetch(std::string_view page) {
-    constexpr size_t kLine = 64, kMostSearched = 1024;  // larger ones are of lists, and walked
-    if (page.size() > kMostSearched) return;
-    for (size_t at = kLine / 2; at < page.size(); at += kLine) __builtin_prefetch(page.data() + at);
 }
 
 uint64_t draw_luck() {
@@ -261,7 +256,7 @@ class PageOverlay::Set final : public PageSet {
         Record* const record =
             found.state == Lookup::State::resident ? found.record : fetch(page, found.address);
         seen(page) = {record, hash_, page};
-        prefetch(record->value());
+        prefetch_rest(record->value(), kMostSearched);
         overlay_.store_.touch(record, overlay_.now_ms_);
         return record;
     }

@@ -2,6 +2,7 @@
 // digests of such keys. Whatever would have to wait (a locked shard, a key on disk, a full log, CLIENT PAUSE)
 // takes the way through an executor instead. A merge may overtake others that wait there: joining is
 // commutative.
+#include "base/prefetch.h"
 #include "cluster/slots.h"
 #include "keyspace/cell_keyspace.h"
 #include "node/coordinator.h"
@@ -64,6 +65,7 @@ bool Coordinator::merge_directly(Link& link, uint64_t epoch, const KeyRef& first
         if (key.shard() != shard || run.look_up(0, key).state == Lookup::State::cold) return false;
         const std::string_view local = run.found.record == nullptr ? std::string_view() : run.found.record->value();
         if (is_paged_cell(local)) return false;
+        prefetch_rest(local);
         const auto cell = CellView::parse(change->cell);
         if (!cell_refusal(cell, worker_.now_ms, local).empty()) return false;  // the executor says so
         run.known.push_back(key);
