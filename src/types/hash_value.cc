@@ -17,7 +17,9 @@ constexpr char kNoFields[5] = {};
 }  // namespace
 
 std::optional<HashEnd> hash_end(std::string_view record_bytes) {
-    if ((record_bytes[0] & HashValue::kExpiring) == 0) return std::nullopt;
+    // A peer's record comes here before it is checked.
+    if (record_bytes.size() < HashValue::kExpiringHeader || !has_expiring_fields(record_bytes))
+        return std::nullopt;
     const auto last = load_le<int64_t>(record_bytes.data() + HashValue::kLastExpiryAt);
     if (last == kNoExpiry) return std::nullopt;
     return HashEnd{last, load_le<int64_t>(record_bytes.data() + HashValue::kKeyExpiryAt)};
