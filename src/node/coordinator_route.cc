@@ -455,7 +455,9 @@ Coordinator::Route Coordinator::route_exec(ClientCore& client, const Prepared& c
     }
     if (here && is_keyless) return Route::here;
     // One that only reads can't run anew when digests differ, so it asks beforehand.
-    if (here) return route_keys(client, command, {}, slot, write, error, !keys.empty() && !state.queue.empty());
+    const bool will_abort = watches && state.watch == nullptr;
+    const bool asks_first = !keys.empty() && !state.queue.empty() && !will_abort;
+    if (here) return route_keys(client, command, {}, slot, write, error, asks_first);
     if (write && !cluster.reads.empty()) return wait_for_replies(client);
     Errand errand;
     if (has_scripts && !state.access->is_unrestricted()) errand.commands.add({kRunAs, state.user});
