@@ -354,6 +354,7 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
         refuse_for_damaged_page(worker, client);
     }
     const Lsn appended = commit(worker, client, command);
+    run.pages.cold.fetch = nullptr;  // also where no end_fetch() follows: the client may go
     if (__builtin_expect(run.news.any_wish(), 0))
         if (const uint64_t end = publish_effects(worker); end != 0) client.change_end = end;
     if (__builtin_expect(!run.news.changes.empty(), 0))

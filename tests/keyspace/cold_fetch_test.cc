@@ -5,6 +5,7 @@
 #include <sstream>
 #include <string>
 
+#include "node/worker_core.h"
 #include "tests/node/node_fixture.h"
 
 namespace torc {
@@ -88,6 +89,7 @@ TEST_F(ColdKeys, WalkingNamesKeysThatAreOnlyOnDisk) {
     EXPECT_GT(cold(), 100u);
     const std::string all = c("KEYS *");
     EXPECT_EQ(all.substr(0, all.find('\r')), "*300");
+    EXPECT_EQ(workers[0]->core().run.pages.cold.fetch, nullptr) << "it would outlive the connection";
     EXPECT_EQ(c("DBSIZE"), ":300\r\n");
     for (int i = 0; i < 50; ++i) EXPECT_EQ(c("RANDOMKEY")[0], '$');
     const std::string inside = c("MULTI\nKEYS *\nEXEC");
