@@ -395,8 +395,9 @@ std::optional<ForwardReply> decode_forward_reply(std::string_view body) {
     WireReader reader(body);
     ForwardReply message;
     message.op = reader.u64();
-    message.status = read_status(reader, BusStatus::called);
-    const bool of_merges = message.status == BusStatus::partly || message.status == BusStatus::doubted;
+    message.status = read_status(reader, BusStatus::blocked);
+    const bool of_merges = message.status == BusStatus::partly || message.status == BusStatus::doubted ||
+                           message.status == BusStatus::unlike;
     if (!reader.ok() || of_merges) return std::nullopt;
     message.bytes = reader.raw(reader.left());
     return message;

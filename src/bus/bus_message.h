@@ -61,6 +61,7 @@ enum class BusStatus : uint8_t {
     doubted = 6,    // a merge isn't acknowledged: its sender was held for down, and has to hear of it first
     called = 7,     // a forward found nothing, and now there may be elements: try again if somebody still waits
     unlike = 8,     // a patch isn't of what is here: send the whole
+    blocked = 9,    // a forward found nothing, and takes nothing unless it is sent again. Another reply follows
 };
 
 struct BusFrameHead {

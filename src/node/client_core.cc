@@ -322,7 +322,7 @@ void ClientCore::retry_key_wait() {
     state->blocked = false;
     pause = Pause::none;
     called_wait = wait;
-    if (feeder != nullptr && (wait->spec->categories & kCatStream) == 0) {
+    if (feeder != nullptr && (wait->spec->flags & kWrite) != 0) {
         ++unmarked_replies;
         output.append(kCalledReply);
         end_reply();

@@ -67,6 +67,12 @@ class WriteAcks {
     std::deque<Acks> writes_;
 };
 
+/// Where the replies to a peer's forward go.
+struct ForwardSource {
+    uint64_t link = 0;  // 0: the command is no forward
+    uint64_t op = 0;
+};
+
 struct ClusterClient {
     // ---- the running command
     uint8_t read_level = ForwardMessage::kDefaultLevel;  // TORC.WITH, or as the forward says
@@ -74,6 +80,7 @@ struct ClusterClient {
     bool must_join = false;   // what this node has isn't enough, even for a read (a digest differed)
     bool relayed = false;     // a forward that mustn't go on to a third node
     int64_t deadline_ms = 0;  // of a forward, cluster time; 0: none
+    ForwardSource source;
 
     // ---- until it has run
     std::optional<RequestPolicy> policy;  // of its keys; nothing while no prefix has one

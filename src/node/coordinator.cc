@@ -357,8 +357,6 @@ void Coordinator::send_errand(Errand&& errand) {
 void Coordinator::wait_here(Errand&& errand, const CommandSpec* spec, const BusExecutor::Settings& settings) {
     auto again = std::make_shared<Errand>(std::move(errand));
     auto sink = [this, again](std::string_view reply) {
-        if (again->maybe_applied && reply.starts_with("-NOREPLICAS"))
-            return again->done("-INDOUBT write may have been applied (an earlier attempt was never answered)\r\n");
         if (reply != kCalledReply) return again->done(reply);
         ClientCore* const client = again->origin->client();
         if (client != nullptr && client->feeder != nullptr) return again->done(reply);  // relayed: see ErrandOp

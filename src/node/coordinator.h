@@ -95,6 +95,8 @@ class Coordinator final : public BusUser {
     /// May what runs here touch a key of `other`, when it was sent here for one of `slot`?
     bool decides_about_both(SlotId slot, SlotId other) const;
     void forget(ClientCore& client);
+    /// If a peer has sent its command: that waits for elements, so the peer may send it elsewhere should this node fail.
+    void tell_blocked(const ClientCore& client);
     /// This node's copy of a key of the command is damaged, and stays as it is until the others have been
     /// asked: the client is paused, and the command is routed anew with what they have in its place. To be
     /// called when it hasn't run, while may_ask_others().

@@ -261,7 +261,7 @@ Coordinator::Route Coordinator::route_keys(ClientCore& client, const Prepared& c
         errand.resendable = is_resendable(*command.spec);
         errand.shard = shard;
         if (__builtin_expect(may_wait_for_elements(*command.spec), 0)) {
-            errand.waits = errand.resendable = state.waits_elsewhere = true;
+            errand.waits = state.waits_elsewhere = true;
             errand.deadline_ms = now_ms() + kForeverMs;
         }
         return forward(client, std::move(errand));

@@ -275,6 +275,7 @@ void Coordinator::serve_forward(Link& link, const ForwardMessage& message, const
     settings.must_watch = message.watches;
     settings.relayed = message.relayed;
     settings.deadline_ms = message.deadline_ms;
+    settings.source = {link.number, message.op};
     if (link.sessions.size() >= kMostSessions && !link.sessions.contains(message.session))
         return answer(BusStatus::later, {});
     auto& session = link.sessions[message.session];
@@ -302,6 +303,12 @@ void Coordinator::serve_forward(Link& link, const ForwardMessage& message, const
     else
         session.executor->run(errand_command(message.commands.front().front()), message.commands.front(),
                               settings, sink);
+}
+
+void Coordinator::tell_blocked(const ClientCore& client) {
+    const ForwardSource& source = client.cluster.source;
+    if (std::string* const frame = reply_frame(source.link))
+        append_message(*frame, ForwardReply{source.op, BusStatus::blocked, {}});
 }
 
 void Coordinator::serve_reap(Link& link, const ReapMessage& message) {

@@ -15,7 +15,11 @@ constexpr int kMostAttempts = 50;
 }  // namespace
 
 ErrandOp::ErrandOp(Coordinator& coordinator, Coordinator::Errand&& errand, NodeId target)
-    : coordinator_(coordinator), errand_(std::move(errand)), target_(target), pauses_(coordinator.pauses()) {}
+    : coordinator_(coordinator),
+      errand_(std::move(errand)),
+      target_(target),
+      pauses_(coordinator.pauses()),
+      sent_ms_(coordinator.now_ms()) {}
 
 bool ErrandOp::start() {
     ClusterCore& cluster = coordinator_.cluster();
@@ -53,15 +57,12 @@ bool ErrandOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
             // the message old before it was sent.
             try_later(coordinator_.now_ms() + kRetryMs);
             return false;
-        case BusStatus::called: {
-            ClientCore* const client = origin();
-            // Of a command that was relayed, where it came from knows whether somebody still waits.
-            const bool is_relay = client != nullptr && client->feeder != nullptr;
-            if (client != nullptr && !is_relay && !client->port.peer_left()) return retry();
-            (void)coordinator_.send(target_, SessionEnd{errand_.session});
-            if (is_relay) finish(kCalledReply);
-            return true;
-        }
+        case BusStatus::blocked:
+            is_blocked_ = true;
+            if (const ClientCore* const client = origin()) coordinator_.tell_blocked(*client);  // a relay's
+            return false;
+        case BusStatus::called:
+            return wait_anew();
         case BusStatus::refused:
         case BusStatus::partly:
         case BusStatus::doubted:  // of merges alone
@@ -70,6 +71,16 @@ bool ErrandOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
     }
     if (errand_.maybe_applied) return on_deadline();
     fail("NOREPLICAS the node that coordinates this key refused; the command was not applied");
+    return true;
+}
+
+bool ErrandOp::wait_anew() {
+    ClientCore* const client = origin();
+    // Of a command that was relayed, where it came from knows whether somebody still waits.
+    const bool is_relay = client != nullptr && client->feeder != nullptr;
+    if (client != nullptr && !is_relay && !client->port.peer_left()) return retry();
+    (void)coordinator_.send(target_, SessionEnd{errand_.session});
+    if (is_relay) finish(kCalledReply);
     return true;
 }
 
@@ -127,6 +138,7 @@ bool ErrandOp::retry() {
 
 bool ErrandOp::on_peer_lost(NodeId peer) {
     if (peer != target_) return false;
+    if (is_blocked_) return wait_anew();
     if (!errand_.write || errand_.resendable || retry_at_ms_ != 0) {
         errand_.maybe_applied |= errand_.write && retry_at_ms_ == 0;
         return retry();
@@ -138,20 +150,28 @@ bool ErrandOp::on_tick(int64_t now_ms) {
     // Nobody waits any more, and it may be for ever (WAIT).
     if (!errand_.write && errand_.origin != nullptr && origin() == nullptr) return true;
     if (retry_at_ms_ != 0) return now_ms >= retry_at_ms_ && retry();
-    // A suspect is avoided as coordinator; what may be sent twice needn't wait for it.
-    if (errand_.write && !errand_.resendable) return false;
+    return is_target_replaced() && leave_target(now_ms);
+}
+
+/// A suspect is avoided as coordinator.
+bool ErrandOp::is_target_replaced() const {
     const Peer* peer = coordinator_.topology().peer(target_);
-    if (errand_.node == 0 && (peer == nullptr || peer->liveness != Liveness::alive)) {
-        const ShardPlan& plan = coordinator_.plan(errand_.shard);
-        const int best = plan.coordinator();
-        if (best >= 0 && plan.replicas[static_cast<size_t>(best)].id != target_) {
-            errand_.maybe_applied |= errand_.write;
-            // Where it waited it mustn't be called any more.
-            if (errand_.waits) (void)coordinator_.send(target_, SessionEnd{errand_.session});
-            return retry();
-        }
-    }
-    return false;
+    if (errand_.node != 0 || (peer != nullptr && peer->liveness == Liveness::alive)) return false;
+    const ShardPlan& plan = coordinator_.plan(errand_.shard);
+    const int best = plan.coordinator();
+    return best >= 0 && plan.replicas[static_cast<size_t>(best)].id != target_;
+}
+
+/// What may be sent twice needn't wait for it. A blocking write has no deadline, and is given that of any write.
+bool ErrandOp::leave_target(int64_t now_ms) {
+    const bool is_in_doubt = errand_.write && !errand_.resendable && !is_blocked_;
+    if (is_in_doubt && (!errand_.waits || now_ms < sent_ms_ + coordinator_.request_timeout_ms())) return false;
+    // Where it waited it mustn't be called any more.
+    if (errand_.waits) (void)coordinator_.send(target_, SessionEnd{errand_.session});
+    if (is_in_doubt) return on_deadline();
+    if (is_blocked_) return wait_anew();
+    errand_.maybe_applied |= errand_.write;
+    return retry();
 }
 
 bool ErrandOp::on_deadline() {

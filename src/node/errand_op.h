@@ -1,5 +1,5 @@
 // A command on its way to the node that coordinates it, and back. When that node dies a read is sent again;
-// a write is in doubt (CORRECTNESS 3).
+// a write is in doubt (CORRECTNESS 3), unless it was known to wait for elements there.
 #pragma once
 
 #include "bus/bus_op.h"
@@ -23,6 +23,9 @@ class ErrandOp final : public BusOp {
   private:
     void try_later(int64_t at_ms);
     bool retry();
+    bool wait_anew();
+    bool is_target_replaced() const;
+    bool leave_target(int64_t now_ms);
     ClientCore* origin() const;
     void finish(std::string_view reply);
     void fail(std::string_view text);
@@ -31,6 +34,8 @@ class ErrandOp final : public BusOp {
     Coordinator::Errand errand_;
     const NodeId target_;
     const uint64_t pauses_;
+    const int64_t sent_ms_;
+    bool is_blocked_ = false;  // the target has said so
     int64_t retry_at_ms_ = 0;  // the target asked for it
 };
 

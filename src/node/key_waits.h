@@ -31,7 +31,7 @@ inline bool may_wait_for_elements(const CommandSpec& spec) {
 }
 
 /// What a peer's executor says instead of a reply: the connection there may be gone, and what it would be
-/// given lost. A stream's readers take nothing away, and are served at once.
+/// given lost. XREAD takes nothing away, and is served at once.
 inline constexpr std::string_view kCalledReply = "-CALLED";
 
 /// One waiting command. Whoever takes it from `waiting` to another state goes on with it; nobody else.

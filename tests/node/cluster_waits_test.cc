@@ -10,6 +10,7 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
+using ::testing::StartsWith;
 
 /// This node stands in for C, whose shard it is, and asks the others before it decides.
 class ClusterWaits : public ClusterFixture {
@@ -57,7 +58,28 @@ class ClusterWaits : public ClusterFixture {
         feed(*link_of(kB, false), frame_of(message));
     }
     void its_client_leaves() { feed(*link_of(kB, false), frame_of(SessionEnd{3})); }
+    std::vector<BusStatus> replies_to_b() {
+        std::vector<BusStatus> statuses;
+        for (const Sent& sent : sent_to(kB, BusKind::forward_reply, false))
+            statuses.push_back(decode_forward_reply(sent.body)->status);
+        return statuses;
+    }
 
+    /// In place of begin(): a client of this node pops where B coordinates, and C after it. Returns the op.
+    uint64_t pop_at_b() {
+        start_cluster({kB, kC, kD});
+        key_ = key_with_owners({kB, kC});
+        popping_ = &connect();
+        EXPECT_EQ((*popping_)("BRPOP " + key_ + " 60"), "");
+        return sent_to(kB, BusKind::forward).at(0).op();
+    }
+    void suspect_b() {
+        alive(kB, Liveness::suspect);
+        publish();
+        pass_ms(30);
+    }
+
+    Connection* popping_ = nullptr;
     std::string key_;
 };
 
@@ -111,9 +133,7 @@ TEST_F(ClusterWaits, WhoRelayedOneAsksWhereItCameFrom) {
     ASSERT_THAT(relayed, SizeIs(1));
     answer(kC, ForwardReply{relayed[0].op(), BusStatus::called, {}});
     EXPECT_THAT(sent_to(kC, BusKind::forward), IsEmpty());
-    const std::vector<Sent> asked = sent_to(kB, BusKind::forward_reply, false);
-    ASSERT_THAT(asked, SizeIs(1));
-    EXPECT_EQ(decode_forward_reply(asked[0].body)->status, BusStatus::called);
+    EXPECT_THAT(replies_to_b(), ElementsAre(BusStatus::called));
 }
 
 TEST_F(ClusterWaits, WhoRelayedOneTellsThatItsClientLeft) {
@@ -129,17 +149,60 @@ TEST_F(ClusterWaits, WhoRelayedOneTellsThatItsClientLeft) {
 }
 
 TEST_F(ClusterWaits, WhereOneWasSentAgainHearsThatItsClientLeft) {
-    start_cluster({kB, kC, kD});
-    key_ = key_with_owners({kB, kC});
-    EXPECT_EQ(connect()("BRPOP " + key_ + " 60"), "");
-    EXPECT_THAT(sent_to(kB, BusKind::forward), SizeIs(1));
-    alive(kB, Liveness::suspect);
-    publish();
-    pass_ms(30);
+    answer(kB, ForwardReply{pop_at_b(), BusStatus::blocked, {}});
+    suspect_b();
     ASSERT_THAT(sent_to(kC, BusKind::forward), SizeIs(1));
     connections.clear();
     settle();
     EXPECT_THAT(sent_to(kC, BusKind::session_end), SizeIs(1));
+}
+
+TEST_F(ClusterWaits, ACoordinatorSaysThatOneIsBlockedAndThenOnlyCallsIt) {
+    begin();
+    ask_for_a_job();
+    others_answer();
+    EXPECT_THAT(replies_to_b(), ElementsAre(BusStatus::blocked));
+    push_a_job();
+    EXPECT_THAT(replies_to_b(), ElementsAre(BusStatus::called));
+    EXPECT_EQ(jobs_left(), ":1\r\n");
+}
+
+TEST_F(ClusterWaits, ARelayThatHasSaidSoDoesNotSendItAgainItself) {
+    begin();
+    cede();
+    ask_for_a_job();
+    answer(kC, ForwardReply{sent_to(kC, BusKind::forward).at(0).op(), BusStatus::blocked, {}});
+    EXPECT_THAT(replies_to_b(), ElementsAre(BusStatus::blocked));
+    unlink(kC);
+    EXPECT_THAT(replies_to_b(), ElementsAre(BusStatus::called));
+}
+
+TEST_F(ClusterWaits, OneThatWasBlockedOutlivesItsCoordinator) {
+    answer(kB, ForwardReply{pop_at_b(), BusStatus::blocked, {}});
+    unlink(kB);
+    suspect_b();
+    EXPECT_THAT(sent_to(kC, BusKind::forward), SizeIs(1));
+    EXPECT_EQ(popping_->take(), "");
+}
+
+TEST_F(ClusterWaits, OneThatWasCalledMayHaveBeenServedAndIsInDoubt) {
+    const uint64_t op = pop_at_b();
+    answer(kB, ForwardReply{op, BusStatus::blocked, {}});
+    answer(kB, ForwardReply{op, BusStatus::called, {}});
+    unlink(kB);
+    suspect_b();
+    EXPECT_THAT(sent_to(kC, BusKind::forward), IsEmpty());
+    EXPECT_THAT(popping_->take(), StartsWith("-INDOUBT"));
+}
+
+TEST_F(ClusterWaits, OneThatASuspectHasNotAnsweredIsInDoubtAfterTheRequestTimeout) {
+    pop_at_b();
+    suspect_b();
+    EXPECT_EQ(popping_->take(), "");
+    pass_ms(2100);
+    EXPECT_THAT(popping_->take(), StartsWith("-INDOUBT"));
+    EXPECT_THAT(sent_to(kC, BusKind::forward), IsEmpty());
+    EXPECT_THAT(sent_to(kB, BusKind::session_end), SizeIs(1));
 }
 
 }  // namespace
