@@ -91,8 +91,8 @@ class CollectionSender {
 }  // namespace
 
 std::optional<RestoredValue> large_collection_for(CommandPipe& server, std::string_view payload) {
-    constexpr size_t kLeastPayload = 128
-                                     << 10;  // no shorter one unpacks to more than a cluster takes at once
+    // No shorter one unpacks to more than a cluster takes at once.
+    constexpr size_t kLeastPayload = 128 << 10;
     constexpr size_t kLeastBytes = 1 << 20, kBytesPerElement = 32;
     // Where the connection is gone, the next command says so.
     if (payload.size() < kLeastPayload ||

@@ -98,7 +98,7 @@ void CellKeyspace::page_string(const KeyRef& key) {
 void CellKeyspace::store_head(const KeyRef& key, PageSet& pages) {
     Record* const old = record(key);
     std::optional<std::string> whole;
-    if (cell_weight(out_) < run_.cells->cluster().least_paged / 4) whole = whole_cell(out_, pages);
+    if (cell_weight(out_) < run_.cells->cluster().least_kept_paged()) whole = whole_cell(out_, pages);
     run_.pages.store(pages);
     // Also on the way to a whole one: its bound says which pages are to be freed.
     cached_record_ = run_.cells->replace(run_.batch, key, old, out_, CellView::of_valid(out_));
@@ -201,7 +201,7 @@ bool CellKeyspace::is_heavy(std::string_view cell) const {
 Merged CellKeyspace::join_heavy(const KeyRef& key, std::string_view whole, size_t& dropped) {
     const std::string_view head = bytes_of(key);
     PageSet& pages = pages_of_head(key, head);
-    const PagedJoinLimits limits{run_.siblings.most(key.bytes), run_.cells->cluster().least_paged / 4};
+    const PagedJoinLimits limits{run_.siblings.most(key.bytes), run_.cells->cluster().least_kept_paged()};
     try {
         PagedJoin joined = join_into_pages(head, pages, whole, limits);
         out_ = std::move(joined.cell);

@@ -128,8 +128,10 @@ class ClusterCore {
     ClusterCounters counters;
     /// Of a cell of so many bytes replicas are sent what a write has changed in it. Set before the node serves.
     size_t least_patched = 2048;
-    /// A collection of this weight goes into pages (repl/paged_cell.h), and leaves them below a quarter of it.
+    /// A collection of this weight goes into pages (repl/paged_cell.h).
     uint64_t least_paged = 2048;
+    /// It leaves them below this one.
+    uint64_t least_kept_paged() const { return least_paged / 4; }
     /// Beyond that, 256 KB, it's heavy: repair doesn't send it whole (collection_fetch.h).
     uint64_t most_light_weight() const { return 128 * least_paged; }
     /// The same for a whole cell that a write has made, 1 MB: moving it aside costs the writes behind it a wait.

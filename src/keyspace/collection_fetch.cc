@@ -86,7 +86,7 @@ CollectionFetch::CollectionFetch(CellStore cells, WatchTable& watches, std::stri
       watches_(watches),
       key_(key),
       wanted_(wanted),
-      limits_{most_siblings, cells_.cluster().least_paged / 4} {}
+      limits_{most_siblings, cells_.cluster().least_kept_paged()} {}
 
 Result<std::string> CollectionFetch::step(std::optional<std::string_view> answer, int64_t now_ms) {
     return unless_damaged([&]() -> Result<std::string> {
