@@ -86,6 +86,7 @@ struct ClusterClient {
     std::optional<RequestPolicy> policy;  // of its keys; nothing while no prefix has one
     bool joining = false;                 // other replicas are asked for its keys
     bool joined = false;                  // they have answered, and what they had is here
+    bool caught_up = false;               // its scripts have waited for their shards (catch_up.h)
     bool join_failed = false;             // too few have
     std::vector<ShardId> joined_shards;   // while `joined`, beside the one it's routed by
     bool was_damaged = false;             // they were asked since this node's copy can't be read

@@ -2,13 +2,24 @@
 // thread.
 #pragma once
 
+#include <algorithm>
+
 #include "commands/args.h"
 #include "commands/command.h"
 #include "node/client_core.h"
+#include "node/node_core.h"
+#include "node/worker_core.h"
 
 namespace torc {
 
-struct WorkerCore;
+/// Of the command, or of one in its transaction.
+template <class Predicate>
+bool holds_for_any(const WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,
+                   Predicate holds) {
+    if (&spec != worker.node.exec_spec) return holds(spec);
+    return std::ranges::any_of(client.state->queue,
+                               [&](const QueuedCommand& queued) { return holds(*queued.spec); });
+}
 
 /// Fills the worker's plan and its known keys; for EXEC those of the whole queue and what is watched. True
 /// when the keys may be looked at in other databases than the client's.

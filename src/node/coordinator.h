@@ -364,7 +364,10 @@ class Coordinator final : public BusUser {
     bool is_alone() const;
     bool took_long_ago(ShardId shard) const;
     bool trusts_own_copy(const ShardPlan& at, ShardId shard) const;
-    bool reads_here(const ClientCore& client, const ShardPlan& kept, ShardId shard, Consistency wanted) const;
+    bool reads_here(const ClientCore& client, const CommandSpec& spec, const ShardPlan& kept, ShardId shard,
+                    Consistency wanted) const;
+    /// True when the command has a script, and the client is paused until its shard is up to date (catch_up.h).
+    bool catches_up_first(ClientCore& client, const CommandSpec& spec, ShardId shard);
     static bool has_ceded(const ClientCore& client, const ShardPlan& at, int best);
     bool others_can_decide() const;
     void expire_seen();

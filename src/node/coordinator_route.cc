@@ -12,6 +12,7 @@
 #include "commands/transactions.h"
 #include "keyspace/cell_keyspace.h"
 #include "node/client_core.h"
+#include "node/command_keys.h"
 #include "node/coordinator.h"
 #include "node/errand_op.h"
 #include "node/gates.h"
@@ -50,9 +51,13 @@ bool redirect(const Peer* peer, SlotId slot, std::string& error) {
 }  // namespace
 
 bool Coordinator::is_write(const ClientCore& client, const CommandSpec& spec) const {
-    if (&spec != worker_.node.exec_spec) return may_change_data(spec);
-    return std::ranges::any_of(client.state->queue,
-                               [&](const QueuedCommand& queued) { return may_change_data(*queued.spec); });
+    return holds_for_any(worker_, client, spec, may_change_data);
+}
+
+bool Coordinator::catches_up_first(ClientCore& client, const CommandSpec& spec, ShardId shard) {
+    if (__builtin_expect(!holds_for_any(worker_, client, spec, runs_script), 1)) return false;
+    const bool may_be_stale = !is_write(client, spec) && level(client, false) == Consistency::one;
+    return !may_be_stale && worker_.sync->catch_up().holds(client, shard);
 }
 
 void Coordinator::pack(PackedCommands& to, const ClientCore& client, const CommandSpec& spec, Args args) {
@@ -243,7 +248,7 @@ Coordinator::Route Coordinator::route_keys(ClientCore& client, const Prepared& c
 
     const Consistency wanted = level(client, write);
     const bool here = (client.feeder != nullptr && !ceded) || (best >= 0 && best == at.self) || best < 0 ||
-                      (!write && reads_here(client, kept, shard, wanted));
+                      (!write && reads_here(client, *command.spec, kept, shard, wanted));
     if (write && std::ranges::find(state.reads, shard) != state.reads.end()) return wait_for_replies(client);
     if (!here) {
         const NodeId target = at.replicas[static_cast<size_t>(best)].id;
@@ -266,6 +271,7 @@ Coordinator::Route Coordinator::route_keys(ClientCore& client, const Prepared& c
         }
         return forward(client, std::move(errand));
     }
+    if (catches_up_first(client, *command.spec, shard)) return Route::wait;
     if (write) {
         if (__builtin_expect(worker_.out_of_memory, 0)) {
             error = kOutOfMemory;
@@ -301,14 +307,15 @@ Coordinator::Route Coordinator::route_keys(ClientCore& client, const Prepared& c
 ///   - who watches keys is told by it whether they have changed since: what is read mustn't be older
 ///   - commands that are on their way there mustn't be overtaken
 ///   - it evicts what is seldom read, by what it sees itself
-///   - written all the time, a key differs between two other replicas: each read would run twice.
-bool Coordinator::reads_here(const ClientCore& client, const ShardPlan& kept, ShardId shard,
-                             Consistency wanted) const {
+///   - written all the time, a key differs between two other replicas: each read would run twice
+///   - no digests are compared of the keys that a script doesn't declare.
+bool Coordinator::reads_here(const ClientCore& client, const CommandSpec& spec, const ShardPlan& kept,
+                             ShardId shard, Consistency wanted) const {
     if (wanted == Consistency::one) return kept.self_owns();
     const ClusterClient& state = client.cluster;
     return kept.all_near && kept.owners == topology_->ring->state().members.size() &&
            cluster_.settled(shard) && state.forwards == 0 && state.watching == 0 &&
-           client.state->watch == nullptr && !worker_.node.evicts() &&
+           client.state->watch == nullptr && !worker_.node.evicts() && !runs_script(spec) &&
            level(client, true) != Consistency::one && now_ms() >= differs_until_ms_[shard];
 }
 
@@ -421,8 +428,7 @@ Coordinator::Route Coordinator::route_exec(ClientCore& client, const Prepared& c
         error = "ERR commands that walk the whole keyspace are not allowed in a cluster's transaction";
         return Route::refused;
     }
-    const bool has_scripts =
-        std::ranges::any_of(state.queue, [](const QueuedCommand& queued) { return runs_script(*queued.spec); });
+    const bool has_scripts = holds_for_any(worker_, client, *command.spec, runs_script);
     const bool is_keyless = keys.empty() && client.cluster.watched_slot < 0;
     if (is_keyless && !(has_scripts && topology_->ring->decides_as_one())) return Route::here;
     if (client.feeder == nullptr && state.queued_bytes > kMostCommandBytes) {
@@ -453,7 +459,7 @@ Coordinator::Route Coordinator::route_exec(ClientCore& client, const Prepared& c
         end_transaction(worker_.node.faces->transactions(), state);
         return Route::answered;
     }
-    if (here && is_keyless) return Route::here;
+    if (here && is_keyless) return catches_up_first(client, *command.spec, 0) ? Route::wait : Route::here;
     // One that only reads can't run anew when digests differ, so it asks beforehand.
     const bool will_abort = watches && state.watch == nullptr;
     const bool asks_first = !keys.empty() && !state.queue.empty() && !will_abort;

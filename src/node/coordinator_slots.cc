@@ -117,7 +117,8 @@ Coordinator::Route Coordinator::join_others(ClientCore& client, const Prepared& 
 Coordinator::Route Coordinator::route_keyless_script(ClientCore& client, const Prepared& command, Args args) {
     const ShardPlan& at = plan(0);
     if (client.feeder != nullptr || at.coordinator() < 0 || at.coordinator() == at.self) {
-        return client.replies->empty() ? Route::here : wait_for_replies(client);
+        if (!client.replies->empty()) return wait_for_replies(client);
+        return catches_up_first(client, *command.spec, 0) ? Route::wait : Route::here;
     }
     Errand errand;
     pack(errand.commands, client, *command.spec, args);

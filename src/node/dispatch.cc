@@ -243,13 +243,6 @@ void queue_command(WorkerCore& worker, ClientCore& client, const Prepared& comma
     client.reply.simple("QUEUED");
 }
 
-/// Of the command, or of one in its transaction.
-template <class Predicate>
-bool holds_for_any(const WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Predicate holds) {
-    if (&spec != worker.node.exec_spec) return holds(spec);
-    return std::ranges::any_of(client.state->queue, [&](const QueuedCommand& queued) { return holds(*queued.spec); });
-}
-
 bool log_has_room(const WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args) {
     if (!holds_for_any(worker, client, spec, may_change_data) || !worker.run.store.log_enabled()) return true;
     // What a script adds isn't known, and it can't wait once it runs. A failing log refuses its writes.

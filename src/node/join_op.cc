@@ -299,6 +299,7 @@ bool JoinOp::finish(bool met) {
         client->cluster.joining = false;
         // While this node stood still others may have decided: the command is routed as if it had just come.
         client->cluster.joined = pauses_ == coordinator_.pauses();
+        client->cluster.caught_up &= client->cluster.joined;
         client->cluster.join_failed = client->cluster.joined && (terms_.must || is_behind()) && !met;
         client->cluster.was_damaged = client->cluster.joined && terms_.own_damaged;
         client->handle->wake();

@@ -24,11 +24,11 @@ constexpr int64_t kWatchMs = 500;
 /// One comparison of a shard with one peer.
 class ShardSync::ExchangeOp final : public BusOp {
   public:
-    ExchangeOp(ShardSync& sync, ShardId shard, NodeId peer, uint64_t unsettles)
+    ExchangeOp(ShardSync& sync, ShardId shard, NodeId peer, Compared done)
         : sync_(sync),
           shard_(shard),
           peer_(peer),
-          unsettles_(unsettles),
+          done_(std::move(done)),
           least_(least_shared(*sync.coordinator_.topology().ring, shard, sync.cluster_.self, peer)),
           shared_(sync.copy_, sync.cluster_, least_),
           exchange_(shared_, shard) {}
@@ -94,14 +94,14 @@ class ShardSync::ExchangeOp final : public BusOp {
         if (good && !exchange_.was_equal() && stats.keys_differing == 0)
             for (unsigned slot = shard_ * kSlotsPerShard; slot < (shard_ + 1u) * kSlotsPerShard; ++slot)
                 (void)sync_.copy_.correct_leaves(static_cast<SlotId>(slot));
-        sync_.ended(shard_, peer_, good, exchange_.was_equal(), unsettles_, stats);
+        done_(good, exchange_);
         return true;
     }
 
     ShardSync& sync_;
     const ShardId shard_;
     const NodeId peer_;
-    const uint64_t unsettles_;
+    const Compared done_;
     const Copies least_;
     SharedCopy shared_;
     Exchange exchange_;
@@ -119,6 +119,11 @@ ShardSync::ShardSync(Coordinator& coordinator)
       reaper_(coordinator, copy_),
       trimmer_(coordinator, copy_),
       expirer_(coordinator, copy_),
+      catch_up_(coordinator,
+                [this](ShardId shard, NodeId owner, std::function<void(bool)> done) {
+                    worker_.locks.release();
+                    compare(shard, owner, [done = std::move(done)](bool good, const Exchange&) { done(good); });
+                }),
       shards_(kShards),
       next_shard_(worker_.index),
       born_ms_(coordinator.now_ms()) {}
@@ -150,6 +155,7 @@ void ShardSync::on_timer() {
         cluster_.unsettle_all();
     spread_what_came_along();
     start_more();
+    catch_up_.on_timer();
     expirer_.on_timer();
     reaper_.on_timer();
     trimmer_.on_timer();
@@ -272,10 +278,16 @@ bool ShardSync::start_one(ShardId shard, ShardState& state, int64_t now) {
     ++state.running;
     ++running_;
     const uint64_t proves_for = would_prove(shard, state, best) ? unsettles : kProvesNothing;
-    const uint64_t number =
-        coordinator_.add(std::make_unique<ExchangeOp>(*this, shard, best, proves_for), 600'000).number;
-    coordinator_.step(number, [](BusOp& op) { return static_cast<ExchangeOp&>(op).advance(); });
+    compare(shard, best, [this, shard, best, proves_for](bool good, const Exchange& exchange) {
+        ended(shard, best, good, exchange.was_equal(), proves_for, exchange.stats());
+    });
     return true;
+}
+
+void ShardSync::compare(ShardId shard, NodeId peer, Compared done) {
+    const uint64_t number =
+        coordinator_.add(std::make_unique<ExchangeOp>(*this, shard, peer, std::move(done)), 600'000).number;
+    coordinator_.step(number, [](BusOp& op) { return static_cast<ExchangeOp&>(op).advance(); });
 }
 
 void ShardSync::ended(ShardId shard, NodeId peer, bool good, bool equal, uint64_t unsettles,

@@ -26,6 +26,7 @@
 #include <unordered_set>
 #include <vector>
 
+#include "node/catch_up.h"
 #include "node/cell_copy.h"
 #include "node/coordinator.h"
 #include "node/expirer.h"
@@ -48,6 +49,8 @@ class ShardSync {
 
     /// A key whose context has grown long was written.
     void want_trim(std::string key) { trimmer_.want(std::move(key)); }
+
+    CatchUp& catch_up() { return catch_up_; }
 
     /// How a repair of one shard ended.
     struct Repaired {
@@ -92,6 +95,8 @@ class ShardSync {
         Repaired result;
         std::vector<std::function<void(const Repaired&)>> done;
     };
+    using Compared = std::function<void(bool good, const Exchange& exchange)>;
+    void compare(ShardId shard, NodeId peer, Compared done);
     void start_more();
     bool would_prove(ShardId shard, const ShardState& state, NodeId owner) const;
     bool start_one(ShardId shard, ShardState& state, int64_t now);
@@ -124,6 +129,7 @@ class ShardSync {
     Reaper reaper_;
     Trimmer trimmer_;
     Expirer expirer_;
+    CatchUp catch_up_;
     std::vector<ShardState> shards_;
     unsigned running_ = 0;
     unsigned handing_off_ = 0;  // batches
