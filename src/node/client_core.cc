@@ -261,7 +261,8 @@ void ClientCore::resume() {
     }
     if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::replied) return finish_key_wait();
     if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::called) return retry_key_wait();
-    if (const int unblock = state->unblock.exchange(0); unblock != 0 && pause == Pause::block) {
+    const int unblock = cluster.waits_elsewhere ? 0 : state->unblock.exchange(0);  // see ErrandOp
+    if (unblock != 0 && pause == Pause::block) {
         finish_block(true, unblock != 1);
         return;
     }
@@ -364,7 +365,6 @@ void ClientCore::finish_block(bool timed_out, bool with_error) {
     set_dirty();
     ++unmarked_replies;
     if (with_error) {
-        constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
         reply.error(kUnblocked);
         count_late_error(worker, *state->last_command.load(), kUnblocked);
     } else if (block.finish != nullptr) {

@@ -12,7 +12,6 @@
 #include "control/control_plane.h"
 #include "node/coordinator_link.h"
 #include "node/errand_op.h"
-#include "node/key_waits.h"
 #include "keyspace/internal_commands.h"
 #include "keyspace/reaping_rounds.h"
 #include "node/node_core.h"
@@ -292,10 +291,7 @@ void Coordinator::on_timer() {
             if (session.ending && session.executor->client().pause == Pause::block) return true;
             return (session.ending || quiet) && session.executor->idle();
         });
-    for (OwnExecutor& own : own_executors_)
-        if (own.runs != nullptr && own.runs->client().pause == Pause::block && own.origin != nullptr &&
-            own.origin->client() == nullptr)
-            own.runs = nullptr;
+    watch_own_waits();
     // As many as were needed at once; a few are kept.
     for (size_t i = own_executors_.size(); i-- > 0 && own_executors_.size() > kExecutorsPerLink;)
         if (own_executors_[i].runs == nullptr || own_executors_[i].idle())
@@ -350,27 +346,6 @@ void Coordinator::send_errand(Errand&& errand) {
         ForwardReply nobody;
         nobody.status = BusStatus::later;
         (void)op.on_forward_reply(target, nobody);
-    }
-}
-
-/// What waits here for elements is called as a peer's client is: it asks anew, wherever that is by then.
-void Coordinator::wait_here(Errand&& errand, const CommandSpec* spec, const BusExecutor::Settings& settings) {
-    auto again = std::make_shared<Errand>(std::move(errand));
-    auto sink = [this, again](std::string_view reply) {
-        if (reply != kCalledReply) return again->done(reply);
-        ClientCore* const client = again->origin->client();
-        if (client != nullptr && client->feeder != nullptr) return again->done(reply);  // relayed: see ErrandOp
-        if (client != nullptr && !client->port.peer_left()) return send_errand(std::move(*again));
-        worker_.host.post([this, session = again->session] { end_own_waits(session); });
-    };
-    defer({spec, again->commands, false, settings, std::move(sink), again->session, again->origin});
-}
-
-/// Nobody is there to be given elements: who waits behind is called.
-void Coordinator::end_own_waits(uint64_t session) {
-    for (OwnExecutor& own : own_executors_) {
-        if (own.runs == nullptr || own.session != session) continue;
-        if (own.runs->client().awaits_elements()) own.runs = nullptr;
     }
 }
 

@@ -95,7 +95,8 @@ class Coordinator final : public BusUser {
     /// May what runs here touch a key of `other`, when it was sent here for one of `slot`?
     bool decides_about_both(SlotId slot, SlotId other) const;
     void forget(ClientCore& client);
-    /// If a peer has sent its command: that waits for elements, so the peer may send it elsewhere should this node fail.
+    /// Its command waits for elements. That is passed on to the node of the connection that sent it, which may then
+    /// unblock it, or send it elsewhere when this node fails.
     void tell_blocked(const ClientCore& client);
     /// This node's copy of a key of the command is damaged, and stays as it is until the others have been
     /// asked: the client is paused, and the command is routed anew with what they have in its place. To be
@@ -476,6 +477,7 @@ class Coordinator final : public BusUser {
     OwnExecutor& own_executor(uint64_t session);
     void wait_here(Errand&& errand, const CommandSpec* spec, const BusExecutor::Settings& settings);
     void end_own_waits(uint64_t session);
+    void watch_own_waits();
     std::vector<OwnExecutor> own_executors_;
     bool wrote_ = false;
     bool acked_ = false;  // in this turn: somebody may WAIT for it

@@ -394,6 +394,10 @@ Coordinator::Route Coordinator::forward(ClientCore& client, Errand&& errand) {
     }
     errand.done = [ticket = std::move(ticket), bytes](std::string_view reply) {
         if (ClientCore* origin = ticket.client()) {
+            if (origin->cluster.waits_elsewhere) {
+                origin->state->blocked = false;
+                origin->state->unblock = 0;
+            }
             origin->cluster.end_forward();
             origin->cluster.forwarded_bytes -= bytes;
         }

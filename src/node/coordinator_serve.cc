@@ -305,12 +305,6 @@ void Coordinator::serve_forward(Link& link, const ForwardMessage& message, const
                               settings, sink);
 }
 
-void Coordinator::tell_blocked(const ClientCore& client) {
-    const ForwardSource& source = client.cluster.source;
-    if (std::string* const frame = reply_frame(source.link))
-        append_message(*frame, ForwardReply{source.op, BusStatus::blocked, {}});
-}
-
 void Coordinator::serve_reap(Link& link, const ReapMessage& message) {
     std::vector<std::string> digests;
     digests.reserve(message.keys.size());

@@ -59,7 +59,7 @@ bool ErrandOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
             return false;
         case BusStatus::blocked:
             is_blocked_ = true;
-            if (const ClientCore* const client = origin()) coordinator_.tell_blocked(*client);  // a relay's
+            if (const ClientCore* const client = origin()) coordinator_.tell_blocked(*client);
             return false;
         case BusStatus::called:
             return wait_anew();
@@ -74,7 +74,20 @@ bool ErrandOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
     return true;
 }
 
+/// CLIENT UNBLOCK. Only while the command is known to take nothing.
+bool ErrandOp::end_if_unblocked() {
+    const int unblock = is_blocked_ && origin() != nullptr ? origin()->state->unblock.load() : 0;
+    if (unblock == 0) return false;
+    (void)coordinator_.send(target_, SessionEnd{errand_.session});
+    if (unblock == 1)
+        finish(errand_.resp3 ? "_\r\n" : "*-1\r\n");
+    else
+        fail(kUnblocked);
+    return true;
+}
+
 bool ErrandOp::wait_anew() {
+    if (end_if_unblocked()) return true;
     ClientCore* const client = origin();
     // Of a command that was relayed, where it came from knows whether somebody still waits.
     const bool is_relay = client != nullptr && client->feeder != nullptr;
@@ -150,7 +163,7 @@ bool ErrandOp::on_tick(int64_t now_ms) {
     // Nobody waits any more, and it may be for ever (WAIT).
     if (!errand_.write && errand_.origin != nullptr && origin() == nullptr) return true;
     if (retry_at_ms_ != 0) return now_ms >= retry_at_ms_ && retry();
-    return is_target_replaced() && leave_target(now_ms);
+    return end_if_unblocked() || (is_target_replaced() && leave_target(now_ms));
 }
 
 /// A suspect is avoided as coordinator.

@@ -24,6 +24,7 @@ class ErrandOp final : public BusOp {
     void try_later(int64_t at_ms);
     bool retry();
     bool wait_anew();
+    bool end_if_unblocked();
     bool is_target_replaced() const;
     bool leave_target(int64_t now_ms);
     ClientCore* origin() const;

@@ -34,6 +34,8 @@ inline bool may_wait_for_elements(const CommandSpec& spec) {
 /// given lost. XREAD takes nothing away, and is served at once.
 inline constexpr std::string_view kCalledReply = "-CALLED";
 
+inline constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+
 /// One waiting command. Whoever takes it from `waiting` to another state goes on with it; nobody else.
 struct KeyWait {
     enum class State : uint8_t { waiting, running, replied, called, ended };

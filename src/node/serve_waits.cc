@@ -232,7 +232,7 @@ void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& s
     if (client.waits_until) client.state->block.deadline_ms = *client.waits_until;
     worker.node.key_waits.add(wait);
     client.key_wait = std::move(wait);
-    if (worker.coordinator != nullptr && may_change_data(spec)) worker.coordinator->tell_blocked(client);
+    if (worker.coordinator != nullptr) worker.coordinator->tell_blocked(client);
 }
 
 void call_next(WorkerCore& worker, const KeyWait& wait) {

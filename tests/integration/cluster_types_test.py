@@ -16,7 +16,7 @@ from cluster_harness import PATIENT, Cluster, Workplace
 from ending_test_case import EndingTestCase
 
 SERVER = None
-BUS_SECONDS = 1  # for a wait to begin or end at its key's coordinator, which shows nothing of other nodes' clients
+BUS_SECONDS = 1  # for a wait to end at its key's coordinator, which shows nothing of other nodes' clients
 
 
 def everything(client, name):
@@ -148,6 +148,19 @@ class Types(EndingTestCase):
             self.clients[(number + 1) % 3].rpush(f"nothing{number}", "job")
             self.assertEqual(client.llen(f"nothing{number}"), 1)
 
+    def test_a_wait_is_unblocked_on_the_node_of_its_client(self):
+        for node in self.cluster.nodes:
+            with node.client() as client:
+                its = client.call("CLIENT", "ID")
+                for command in ("BLPOP", "unblocked", 0), ("XREAD", "BLOCK", 0, "STREAMS", "unblocked", "$"):
+                    for how, reply in ("TIMEOUT", "None"), ("ERROR", "UNBLOCKED"):
+                        client.send([command])
+                        self.cluster.wait_for("it is unblocked", lambda: node.call("CLIENT", "UNBLOCK", its, how))
+                        self.assertIn(reply, str(client.read()))
+                self.assertEqual(node.call("CLIENT", "UNBLOCK", its), 0)
+                client.call("RPUSH", "unblocked", "job")
+                self.assertEqual(client.call("LPOP", "unblocked"), b"job")
+
     def test_readers_of_a_stream_all_hear_of_an_entry(self):
         self.clients[0].xgroup_create("events", "workers", mkstream=True)
         heard = []
@@ -162,8 +175,8 @@ class Types(EndingTestCase):
         for thread in threads:
             thread.start()
         self.cluster.wait_for("all wait", lambda: all(
-            any(one["cmd"] == "xread" for one in client.client_list()) for client in self.clients))
-        time.sleep(BUS_SECONDS)
+            any(one["cmd"] == "xread" and "b" in one["flags"] for one in client.client_list())
+            for client in self.clients))
         entry = self.clients[2].xadd("events", {"what": "news"})
         for thread in threads:
             thread.join(10)

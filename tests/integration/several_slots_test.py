@@ -182,7 +182,7 @@ class OneIsKilled(EndingTestCase):
         for waiter in waiters:
             waiter.start()
         self.cluster.wait_for("both wait", lambda: all(
-            any(one["cmd"] == "blpop" for one in client.client_list()) for client in self.survivors))
+            client.info("clients")["blocked_clients"] == 1 for client in self.survivors))
         self.victim.kill()
         self.cluster.wait_settled()  # until the others know, a write may be in doubt
         pusher = redis.Redis(port=self.survivors[0].connection_pool.connection_kwargs["port"])

@@ -113,7 +113,7 @@ TEST_F(ClusterWaits, AndOfOneWhoseCommandCameHome) {
     cede();
     Connection& client = connect();
     EXPECT_EQ(client("BRPOP " + key_ + " 60"), "");
-    EXPECT_THAT(sent_to(kC, BusKind::forward), SizeIs(1));
+    answer(kC, ForwardReply{sent_to(kC, BusKind::forward).at(0).op(), BusStatus::blocked, {}});
     peer(kC).unsettled.set(shard_of_key(key_));
     publish();
     unlink(kC);
@@ -203,6 +203,24 @@ TEST_F(ClusterWaits, OneThatASuspectHasNotAnsweredIsInDoubtAfterTheRequestTimeou
     EXPECT_THAT(popping_->take(), StartsWith("-INDOUBT"));
     EXPECT_THAT(sent_to(kC, BusKind::forward), IsEmpty());
     EXPECT_THAT(sent_to(kB, BusKind::session_end), SizeIs(1));
+}
+
+TEST_F(ClusterWaits, OneThatCameHomeCanBeUnblocked) {
+    begin();
+    cede();
+    Connection& client = connect();
+    const std::string id = std::to_string(std::stoi(client("CLIENT ID").substr(1)));
+    client("BRPOP " + key_ + " 60");
+    answer(kC, ForwardReply{sent_to(kC, BusKind::forward).at(0).op(), BusStatus::elsewhere, {}});
+    peer(kC).unsettled.set(shard_of_key(key_));
+    publish();
+    pass_ms(30);
+    others_answer();
+    EXPECT_EQ(connect()("CLIENT UNBLOCK " + id + " ERROR"), ":1\r\n");
+    pass_ms(30);
+    EXPECT_THAT(client.take(), StartsWith("-UNBLOCKED"));
+    push_a_job();
+    EXPECT_EQ(jobs_left(), ":1\r\n");
 }
 
 }  // namespace
