@@ -95,9 +95,10 @@ Result<std::string> CollectionFetch::step(std::optional<std::string_view> answer
         if (!mine.bytes().empty() &&
             merge_by_contexts(unused, mine.bytes(), CellView::of_valid(wanted_)) == Merged::unchanged)
             return {};
-        if (!answer) return begin_anew();
-        if (phase_ == Phase::opening) return opened(mine, *answer, now_ms);
-        return phase_ == Phase::comparing ? compare(mine, answer) : copy(mine, *answer);
+        // A stream's groups may be too large for any answer.
+        if (!answer) return comparison_ && tries_ > 1 ? copy_instead() : begin_anew();
+        if (comparison_) return compare(mine, answer);
+        return copied_ ? copy(mine, *answer) : opened(mine, *answer, now_ms);
     });
 }
 
@@ -109,7 +110,6 @@ Result<std::string> CollectionFetch::begin_anew() {
     abandon();
     comparison_.reset();
     if (++tries_ > kMostFetchTries) return refuse_fetch();
-    phase_ = Phase::opening;
     return std::string(1, static_cast<char>(FetchQuestion::open));
 }
 
@@ -131,11 +131,9 @@ Result<std::string> CollectionFetch::opened(LockedCell& mine, std::string_view a
         !StampClock::acceptable(CellView::of_valid(theirs_).newest(), now_ms))
         return refuse_fetch();
     if (!std::exchange(must_copy_, false) && is_comparable(mine.bytes())) {
-        phase_ = Phase::comparing;
         comparison_.emplace(mine.bytes(), theirs_, fetch_step_bytes(cells_.cluster()));
         return compare(mine, std::nullopt);
     }
-    phase_ = Phase::copying;
     next_page_ = 0;
     copied_ = PageOwner{cells_.new_collection(), page_owner(ValueType::cell, theirs_)->bound};
     cells_.store().mark_unnamed_pages(mine.batch(), 0, mine.key().slot, *copied_);

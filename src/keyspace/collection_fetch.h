@@ -39,8 +39,6 @@ class CollectionFetch {
     void abandon();
 
   private:
-    enum class Phase : uint8_t { opening, comparing, copying };
-
     Result<std::string> begin_anew();
     Result<std::string> opened(LockedCell& mine, std::string_view answer, int64_t now_ms);
     Result<std::string> compare(LockedCell& mine, std::optional<std::string_view> answer);
@@ -53,7 +51,6 @@ class CollectionFetch {
     WatchTable& watches_;
     const std::string key_, wanted_;
     const PagedJoinLimits limits_;
-    Phase phase_ = Phase::opening;
     unsigned tries_ = 0;
     bool must_copy_ = false;
     uint64_t snapshot_ = 0;

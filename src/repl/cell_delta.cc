@@ -2,10 +2,7 @@
 
 #include <array>
 
-#include "base/check.h"
-#include "base/hash.h"
 #include "base/scratch.h"
-#include "repl/byte_difference.h"
 #include "repl/cell_codec.h"
 #include "types/stream_value.h"
 
@@ -88,7 +85,7 @@ bool read_change(ByteReader& from, ElementChange& change) {
         case ChangeKind::groups:
             change.element.name = Elements::kGroups;
             change.count = from.varint();
-            read_contents(from, change.element);
+            change.element.value = from.text();
             return from.ok();
     }
     from.fail();
@@ -136,17 +133,15 @@ void DeltaRecorder::erase_run(size_t index, size_t count) {
 void DeltaRecorder::compare_streams(const StreamValue& before, const StreamValue& now) {
     if (const std::string counters = counters_of(now); counters != counters_of(before))
         put({Elements::kCounters, counters}, std::nullopt);
-    const std::string_view groups = now.groups().bytes();
-    if (groups == before.groups().bytes()) return;
-    std::string steps;
-    TORC_CHECK(
-        append_difference(steps, before.groups().bytes(), groups, ChangeShape::many_places, SIZE_MAX / 2));
+    const std::string of_groups = groups_.encode(before.groups(), now.groups());
+    if (of_groups.empty()) return;
     changes_ += static_cast<char>(ChangeKind::groups);
-    append_varint(changes_, groups.size());
-    append_contents(changes_, {{}, steps, hash64(groups, 0)});
+    append_varint(changes_, now.groups().whole_size());
+    append_text(changes_, of_groups);
 }
 
 void DeltaRecorder::clear() {
+    groups_.clear();
     changes_.clear();
     release_if_large(changes_);
     put_end_ = 0;

@@ -11,7 +11,7 @@
 //   2 erase      [name]
 //   3 insert     [varint index][name][value]
 //   4 erase_run  [varint index][varint count]
-//   5 groups     [varint: their bytes][steps from those before, byte_difference.h][their hash 8]
+//   5 groups     [varint: their bytes][text, see group_changes.h]
 //
 // Pure functions of bytes; thread-safe. A recorder belongs to one thread.
 #pragma once
@@ -24,6 +24,7 @@
 
 #include "base/types.h"
 #include "repl/dot.h"
+#include "repl/group_changes.h"
 #include "repl/varint.h"
 #include "types/element_journal.h"
 
@@ -51,7 +52,7 @@ struct ElementChange {
     Kind kind = Kind::put;
     uint64_t index = 0;
     uint64_t count = 0;  // of groups: their bytes
-    Element element;     // of groups: the steps and the hash
+    Element element;     // of groups: their changes are its value
     std::optional<Element> before;
 };
 /// False at the end, and when it's malformed: then `from` says so.
@@ -64,6 +65,9 @@ class DeltaRecorder final : public ElementJournal {
     void erase(std::string_view name) override;
     void insert(size_t index, const Element& element) override;
     void erase_run(size_t index, size_t count) override;
+    void change_pending(std::string_view group, const PendingChange& change) override {
+        groups_.add(group, change);
+    }
 
     /// The last put, if there was any, has added a number to its element.
     void mark_increment();
@@ -75,6 +79,7 @@ class DeltaRecorder final : public ElementJournal {
 
   private:
     std::string changes_;
+    GroupChanges groups_;
     size_t put_begin_ = 0, put_end_ = 0;  // of the last one, if it may be an increment
     std::string replaced_;                // what it would have to say then
 };

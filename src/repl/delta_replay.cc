@@ -5,10 +5,8 @@
 #include <type_traits>
 #include <vector>
 
-#include "base/hash.h"
 #include "cluster/bus_frame.h"
 #include "repl/atom_codec.h"
-#include "repl/byte_difference.h"
 #include "repl/cell_delta.h"
 #include "types/hash_value.h"
 #include "types/large_string.h"
@@ -67,13 +65,6 @@ bool replay(LargeString& text, const ElementChange& change) {
     return true;
 }
 
-struct ReplayedStream {
-    StreamValue value;
-    std::string groups = {};  // that it views, once they have changed
-
-    std::string_view bytes() { return value.bytes(); }
-};
-
 bool replay_entry(StreamValue& stream, const ElementChange& change) {
     const auto id = entry_id(change.element);
     if (!id || change.index != stream.size() || *id <= stream.last_id()) return false;
@@ -83,15 +74,9 @@ bool replay_entry(StreamValue& stream, const ElementChange& change) {
     return true;
 }
 
-bool replay_groups(ReplayedStream& stream, const ElementChange& change) {
-    std::string groups;
-    if (!apply_difference(groups, stream.value.groups().bytes(), change.element.value, change.count) ||
-        hash64(groups, 0) != change.element.number)
-        return false;
-    if (!are_sound_groups(groups)) return false;
-    stream.groups = std::move(groups);
-    stream.value.groups() = StreamGroups(stream.groups, {});
-    return true;
+bool replay_groups(StreamValue& stream, const ElementChange& change) {
+    return replay_group_changes(stream.groups(), change.element.value) &&
+           stream.groups().whole_size() == change.count;
 }
 
 bool replay_counters(StreamValue& stream, const Element& counters) {
@@ -100,12 +85,12 @@ bool replay_counters(StreamValue& stream, const Element& counters) {
     return last <= stream.last_id() || stream.size() == 0 || stream.last().id() <= stream.last_id();
 }
 
-bool replay(ReplayedStream& stream, const ElementChange& change) {
-    if (change.kind == ChangeKind::insert) return replay_entry(stream.value, change);
+bool replay(StreamValue& stream, const ElementChange& change) {
+    if (change.kind == ChangeKind::insert) return replay_entry(stream, change);
     if (change.kind == ChangeKind::groups) return replay_groups(stream, change);
-    if (change.kind == ChangeKind::put) return replay_counters(stream.value, change.element);
-    if (!erases_within(change, stream.value.size())) return false;
-    stream.value.erase_run(change.index, change.count);
+    if (change.kind == ChangeKind::put) return replay_counters(stream, change.element);
+    if (!erases_within(change, stream.size())) return false;
+    stream.erase_run(change.index, change.count);
     return true;
 }
 
@@ -118,7 +103,7 @@ bool replay_all(std::string& out, Value value, std::span<const CellDelta> deltas
             if (!replay(value, change)) return false;
         if (!from.ok()) return false;
     }
-    if constexpr (!std::is_same_v<Value, ReplayedStream>) {
+    if constexpr (!std::is_same_v<Value, StreamValue>) {
         const size_t left = value.size();
         if (left == 0) return false;  // the write would have been a deletion
     }
@@ -139,7 +124,7 @@ bool replay_changes(std::string& out, ValueType type, std::string_view record, P
     if (type == ValueType::set) return replay_all(out, SetValue(record, &pages), deltas);
     if (type == ValueType::zset) return replay_all(out, ZsetValue(record, &pages), deltas);
     if (type == ValueType::list) return replay_all(out, ListValue(record, &pages), deltas);
-    return replay_all(out, ReplayedStream{StreamValue(record, &pages)}, deltas);
+    return replay_all(out, StreamValue(record, &pages), deltas);
 }
 
 }  // namespace torc

@@ -31,7 +31,7 @@ AtomPosition position_of(ValueType type, const Atom& atom) {
 PagedAtoms::PagedAtoms(std::string_view head, PageSet& pages)
     : cell_(decode_valid_cell(head)),
       collection_(*read_collection(cell_.collections[0])),
-      pages_(pages, type()),
+      pages_(pages),
       history_(collection_, cell_weight(head), pages_.history) {
     if (type() == ValueType::hash) hash_.emplace(collection_.record, 0, &pages_.elements);
     if (type() == ValueType::set) set_.emplace(collection_.record, &pages_.elements);
@@ -133,7 +133,7 @@ void PagedAtoms::read_value(HistoryEntry& entry) {
             list_cursor_ = list_->from(index_);
         element.value = list_cursor_.element();
     } else if (is_state(element.name)) {
-        value_ = element.name == Elements::kGroups ? stream_->groups().whole() : counters_of(*stream_);
+        value_ = element.name == Elements::kGroups ? groups() : counters_of(*stream_);
         element.value = value_;
     } else {
         element.value = element_of_entry(stream_cursor_.id(), stream_cursor_.words(), value_).value;
@@ -166,6 +166,10 @@ std::optional<HistoryEntry> PagedAtoms::find(const Atom& atom) {
     return entry;
 }
 
+HistoryEntry PagedAtoms::entry_of_groups() {
+    return present(history_.find(Elements::kGroups));
+}
+
 void PagedAtoms::put_value(const Element& element) {
     if (hash_)
         hash_->put(element.name, element.value, static_cast<int64_t>(element.number));
@@ -178,7 +182,7 @@ void PagedAtoms::put_value(const Element& element) {
     else if (element.name == Elements::kCounters)
         set_counters(*stream_, element.value);
     else if (element.name == Elements::kGroups)
-        stream_->groups() = StreamGroups(groups_.assign(element.value), {});
+        stream_->groups().replace(element.value);
     else
         stream_->insert(index_, *entry_id(element), *words_of_entry(element));
 }

@@ -59,6 +59,9 @@ class PagedAtoms {
     /// The element that this atom belongs to, with its value; valid until the next find(). The entries of a
     /// list or stream must be asked for in their order, and before any walk.
     std::optional<HistoryEntry> find(const Atom& atom);
+    /// The same of a stream's groups, without the value: that alone may lie in pages.
+    HistoryEntry entry_of_groups();
+    std::string groups() const { return stream_->groups().whole(); }
     /// Each in the place of what was last looked for. A stream's counters and groups can't be erased.
     void put(const HistoryEntry& entry);
     void erase(std::string_view name);
@@ -78,7 +81,7 @@ class PagedAtoms {
 
     Cell cell_;
     CollectionHead collection_;
-    UntoldPages pages_;
+    CellPages pages_;
     ElementHistory history_;
     // The one of its type.
     std::optional<HashValue> hash_;
@@ -92,7 +95,7 @@ class PagedAtoms {
     ListCursor list_cursor_;
     size_t next_in_list_ = 0;  // the index behind that cursor; 0: there's none
     StreamCursor stream_cursor_;
-    std::string name_, value_, groups_;
+    std::string name_, value_;
     Texts found_;
 };
 

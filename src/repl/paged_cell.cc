@@ -117,11 +117,10 @@ bool wants_pages(const CellView& view, uint64_t least_weight) {
 bool move_to_pages(std::string& out, std::string_view key, std::string_view whole, PageSet& pages) {
     Cell cell = decode_valid_cell(whole);
     pages.write(kPageOfKey, key);
-    if (CellPages shares(pages); cell.collections.empty())
-        return move_string_to_pages(out, cell, shares.elements);
+    CellPages shares(pages);
+    if (cell.collections.empty()) return move_string_to_pages(out, cell, shares.elements);
     if (!is_one_collection(cell)) return false;
     const CollectionHead head = *read_collection(cell.collections[0]);
-    UntoldPages shares(pages, head.type);
     ElementHistory history(head.type, shares.history);
     add_all(history, head);
     if (history.ledger().sum() != head.sum) return false;
@@ -131,10 +130,10 @@ bool move_to_pages(std::string& out, std::string_view key, std::string_view whol
 
 std::optional<std::string> whole_cell(std::string_view head, PageSet& pages) {
     Cell cell = decode_valid_cell(head);
-    if (CellPages shares(pages); read_string_head(cell)) return whole_string_cell(cell, shares.elements);
+    CellPages shares(pages);
+    if (read_string_head(cell)) return whole_string_cell(cell, shares.elements);
     const CollectionHead paged = *read_collection(cell.collections[0]);
     const ValueType type = paged.type;
-    UntoldPages shares(pages, type);
     // A list's next change finds out what redis-server would call it.
     const std::string record = record_of_elements(type, Elements(type, paged.record, &shares.elements).all(),
                                                   type != ValueType::list);
@@ -189,7 +188,7 @@ bool apply_deltas(std::string& out, const CellView& head, PageSet& pages, std::s
             cell.context.insert(entry, delta.dot);
     }
     const ValueType type = head.type() == ValueType::string ? kLargeString : head.type();
-    UntoldPages shares(pages, type);
+    CellPages shares(pages);
     if (!replay_changes(record, type, *head.plain_value(), shares.elements, deltas) ||
         !advance_head(out, cell, shares, record, deltas))
         return false;

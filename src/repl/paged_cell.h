@@ -43,21 +43,6 @@ struct CellPages {
     PageShare elements, history;
 };
 
-/// For a stream that is changed by somebody else than a command: its groups stay in its record all the same.
-class NoJournal final : public ElementJournal {
-    void put(const Element&, const std::optional<Element>&) override {}
-    void erase(std::string_view) override {}
-    void insert(size_t, const Element&) override {}
-    void erase_run(size_t, size_t) override {}
-};
-
-struct UntoldPages : CellPages {
-    UntoldPages(PageSet& pages, ValueType type) : CellPages(pages) {
-        if (type == ValueType::stream) elements.journal = &nobody;
-    }
-    NoJournal nobody;
-};
-
 /// About the bytes of the whole cell, and more for each element; of one that isn't in pages, its bytes.
 inline uint64_t cell_weight(std::string_view cell) {
     return is_paged_cell(cell) ? load_le<uint64_t>(cell.data() + cell.size() - kPagedTailSize) : cell.size();

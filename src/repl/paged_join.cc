@@ -58,7 +58,7 @@ class Joiner {
             change_element({std::exchange(first, end), end});
         }
         if (is_stream && is_paged_cell(theirs_) && has_all_of(theirs_, head_)) {
-            take_state();
+            take_state(difference.groups);
         } else if (is_stream) {
             std::vector<Atom> state = after_changes(collect({}, 0, 0), {changes.begin(), elements});
             if (!choose_state(state)) return whole(collect(std::move(state), 1));
@@ -127,11 +127,13 @@ class Joiner {
 
     // ---- a stream's counters and groups
 
-    /// They stand in the head: no page is read.
-    void take_state() {
+    /// The rest stands in the head: none of that copy's pages is read.
+    void take_state(std::string_view groups) {
         PagedAtoms theirs(theirs_, pages_);
-        for (const std::string_view name : {Elements::kCounters, Elements::kGroups})
-            if (const auto entry = theirs.find({{name}, {}})) atoms_.put(*entry);
+        if (const auto counters = theirs.find({{Elements::kCounters}, {}})) atoms_.put(*counters);
+        HistoryEntry entry = theirs.entry_of_groups();
+        entry.shown.element.value = groups;
+        atoms_.put(entry);
     }
 
     /// False when one of the two has gone with a racing DEL.

@@ -15,9 +15,10 @@ namespace torc {
 
 /// What another copy knows better. Atoms are encoded (atom_codec.h).
 struct CopyDifference {
-    std::string_view cell;     // its head, or all of it
-    std::string_view added;    // its atoms that this copy hasn't seen
-    std::string_view removed;  // this copy's that it has seen and no longer has; they need no values
+    std::string_view cell;         // its head, or all of it
+    std::string_view added;        // its atoms that this copy hasn't seen
+    std::string_view removed;      // this copy's that it has seen and no longer has; they need no values
+    std::string_view groups = {};  // with a stream's head: as that copy shows them
 };
 
 struct PagedJoinLimits {

@@ -126,6 +126,10 @@ bool RangeComparison::take(PagedAtoms& mine, std::string_view answer) {
     };
     if (answered < next_ || !atoms || !std::ranges::all_of(*atoms, is_new)) return false;
     added_ += added;
+    if (mine.type() == ValueType::stream && answered == kLastAtomPosition) {
+        groups_ = from.text();
+        if (!are_sound_groups(groups_)) return false;
+    }
     while (from.left() != 0) {
         const AtomPosition first = from.wide_varint(), last = first + from.wide_varint();
         const std::vector<uint64_t> kept = sorted_sums(from.text());
@@ -168,6 +172,7 @@ std::optional<FetchAnswer> answer_ranges(PagedAtoms& mine, std::string_view ques
     append_wide_varint(answer.bytes, answered);
     append_le(answer.bytes, sum);
     append_text(answer.bytes, added);
+    if (mine.type() == ValueType::stream && answer.is_last) append_text(answer.bytes, mine.groups());
     answer.bytes += ranges.differing;
     return answer;
 }

@@ -7,6 +7,7 @@
 //   question   [text: the asker's cell without elements][first position], then for each range
 //              [its last position less its first][sum 8]
 //   answer     [last position answered][sum of all atoms up to there 8][text: atoms, see atom_codec.h],
+//              in a stream's last answer [text: its groups],
 //              then for each range that differs [first position][last less first][text: a sum of 8 an atom]
 //
 // Positions are varints. The peer answers from one snapshot; the asker's copy may be written meanwhile.
@@ -38,7 +39,7 @@ class RangeComparison {
 
     bool is_done() const { return is_done_; }
     /// So far. It views this.
-    CopyDifference difference() const { return {theirs_, added_, removed_}; }
+    CopyDifference difference() const { return {theirs_, added_, removed_, groups_}; }
 
   private:
     std::string seen_;  // this copy's cell at the beginning, without its elements
@@ -47,7 +48,7 @@ class RangeComparison {
     AtomPosition next_ = 0;
     uint64_t their_sum_ = 0;
     bool is_done_ = false;
-    std::string added_, removed_;
+    std::string added_, removed_, groups_;
 };
 
 struct FetchAnswer {

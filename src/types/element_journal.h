@@ -1,8 +1,8 @@
 // Is told of each change in a collection that is in pages: there the value before and after a command can't
 // be compared, as records are. Replicas learn from it what a write has done.
 //
-// A collection whose pages have a journal (PageSet::journal) doesn't leave them by itself, and a stream keeps
-// its groups in its record. Counters and groups are not told.
+// A collection whose pages have a journal (PageSet::journal) doesn't leave them by itself. Of a stream's
+// counters and groups only pending entries are told, and not those that go with their group.
 //
 // Views live until the call returns. On the command's thread.
 #pragma once
@@ -14,6 +14,8 @@
 #include "types/elements.h"
 
 namespace torc {
+
+struct PendingChange;
 
 class ElementJournal {
   public:
@@ -28,6 +30,7 @@ class ElementJournal {
     // ---- lists and streams; a string "inserts" bytes over those at an offset
     virtual void insert(size_t index, const Element& element) = 0;
     virtual void erase_run(size_t index, size_t count) = 0;
+    virtual void change_pending(std::string_view group, const PendingChange& change) = 0;
 };
 
 }  // namespace torc

@@ -1,7 +1,10 @@
 #include "types/stream_groups.h"
 
+#include <map>
+
 #include "base/check.h"
 #include "base/coding.h"
+#include "types/element_journal.h"
 
 namespace torc {
 namespace {
@@ -43,6 +46,11 @@ void append_id(std::string& to, StreamId id) {
     append_le(to, id.sequence);
 }
 
+void count_given(StreamConsumer& to, StreamId id) {
+    to.oldest = to.pending == 0 ? id : std::min(to.oldest, id);
+    ++to.pending;
+}
+
 }  // namespace
 
 // ---- one group
@@ -62,6 +70,7 @@ StreamGroup::StreamGroup(std::string_view bytes, StreamPages pages) {
         consumer.oldest = in.id();
     }
     pending_ = PendingEntries(in.left(), pages);
+    if (pages) journal_ = pages.set->journal;
 }
 
 void StreamGroup::save(std::string& to, Pending pending) const {
@@ -76,10 +85,12 @@ void StreamGroup::save(std::string& to, Pending pending) const {
         append_le(to, consumer.seen_ms);
         append_le(to, consumer.active_ms);
         append_le(to, consumer.number);
-        append_le(to, consumer.pending);
+        append_le(to, pending == Pending::left_out ? 0 : consumer.pending);
         append_id(to, consumer.oldest);
     }
-    pending == Pending::in_record ? pending_.save_whole(to) : pending_.save(to);
+    if (pending == Pending::where_it_is) pending_.save(to);
+    if (pending == Pending::in_record) pending_.save_whole(to);
+    if (pending == Pending::left_out) PendingEntries().save(to);
     store_le(to.data() + begin, static_cast<uint32_t>(to.size() - begin - kSize));
 }
 
@@ -126,22 +137,44 @@ std::optional<size_t> StreamGroup::remove_consumer(std::string_view name) {
         ids.push_back(entry.id);
         return true;
     });
-    for (const StreamId id : ids) pending_.erase(id);
+    for (const StreamId id : ids) acknowledge(id);
     consumers_.erase(place);
     return ids.size();
 }
 
 void StreamGroup::give(const PendingEntry& entry) {
     if (const auto before = pending_.put(entry)) --numbered(before->consumer)->pending;
-    StreamConsumer& to = *numbered(entry.consumer);
-    to.oldest = to.pending == 0 ? entry.id : std::min(to.oldest, entry.id);
-    ++to.pending;
+    count_given(*numbered(entry.consumer), entry.id);
+    if (journal_ != nullptr) journal_->change_pending(name_, {entry});
 }
 
 bool StreamGroup::acknowledge(StreamId id) {
     const auto before = pending_.erase(id);
-    if (before) --numbered(before->consumer)->pending;
-    return before.has_value();
+    if (!before) return false;
+    --numbered(before->consumer)->pending;
+    if (journal_ != nullptr) journal_->change_pending(name_, {.entry = *before, .is_acknowledged = true});
+    return true;
+}
+
+bool StreamGroup::inherit_pending(const StreamGroup& before, std::span<const PendingChange> changes) {
+    std::map<uint32_t, StreamConsumer> holders;  // by number: the same write may have added or removed some
+    for (const StreamConsumer& consumer : before.consumers_)
+        if (consumer.pending != 0) holders[consumer.number] = consumer;
+    pending_ = before.pending_;
+    for (const auto& [entry, is_acknowledged] : changes) {
+        const auto replaced = is_acknowledged ? pending_.erase(entry.id) : pending_.put(entry);
+        if (is_acknowledged && !replaced) return false;
+        if (replaced) --holders[replaced->consumer].pending;
+        if (!is_acknowledged) count_given(holders[entry.consumer], entry.id);
+    }
+    size_t held = 0;
+    for (StreamConsumer& consumer : consumers_) {
+        const auto holder = holders.find(consumer.number);
+        consumer.pending = holder == holders.end() ? 0 : holder->second.pending;
+        if (consumer.pending != 0 && holder->second.oldest < consumer.oldest) return false;
+        held += consumer.pending;
+    }
+    return held == pending_.size();
 }
 
 void StreamGroup::add_late(StreamId id) {
@@ -206,6 +239,19 @@ std::string StreamGroups::whole() const {
     return bytes;
 }
 
+size_t StreamGroups::whole_size() const {
+    size_t pending = 0;
+    for (const StreamGroup& group : all()) pending += group.pending().size();
+    return outline().size() + pending * PendingEntries::kEntryBytes;
+}
+
+std::string StreamGroups::outline() const {
+    std::string bytes;
+    bytes.reserve(bytes_.size());
+    for (const StreamGroup& group : all()) group.save(bytes, StreamGroup::Pending::left_out);
+    return bytes;
+}
+
 bool StreamGroups::has_pages() const {
     return pages_ && std::ranges::any_of(all(), [](const auto& group) { return group.pending().is_paged(); });
 }
@@ -237,6 +283,12 @@ void StreamGroups::assign(std::span<StreamGroup> groups) {
         group.save(bytes);
     }
     become(std::move(bytes));
+}
+
+void StreamGroups::replace(std::string_view whole) {
+    for (StreamGroup& group : all()) group.acknowledge_all();
+    std::vector<StreamGroup> groups = StreamGroups(whole, {}).all();
+    assign(groups);
 }
 
 bool StreamGroups::erase(std::string_view name) {

@@ -36,6 +36,11 @@ struct StreamConsumer {
     StreamId oldest;  // none that is pending comes before it
 };
 
+struct PendingChange {
+    PendingEntry entry;
+    bool is_acknowledged = false;  // then only its id counts
+};
+
 class StreamGroup {
   public:
     static constexpr int64_t kUnknown = -1;
@@ -44,7 +49,7 @@ class StreamGroup {
     /// `bytes`: as save() wrote them.
     StreamGroup(std::string_view bytes, StreamPages pages);
 
-    enum class Pending : uint8_t { where_it_is, in_record };
+    enum class Pending : uint8_t { where_it_is, in_record, left_out };
     void save(std::string& to, Pending pending = Pending::where_it_is) const;
 
     std::string_view name() const { return name_; }
@@ -79,6 +84,9 @@ class StreamGroup {
     /// False: it wasn't pending.
     bool acknowledge(StreamId id);
     void acknowledge_all() { pending_.clear(); }  // before the group goes
+    /// For a group that was saved without its pending entries: takes those of `before`, and changes them.
+    /// False when the changes don't fit these, or the result doesn't fit its consumers.
+    bool inherit_pending(const StreamGroup& before, std::span<const PendingChange> changes);
 
     /// An entry that has come after the group had passed its id, as on a cluster after a failure. Until
     /// somebody takes it it's pending for a consumer of this name, with no delivery.
@@ -103,6 +111,7 @@ class StreamGroup {
     std::string_view name_;
     std::vector<StreamConsumer> consumers_;
     PendingEntries pending_;
+    ElementJournal* journal_ = nullptr;
 };
 
 class StreamGroups {
@@ -115,6 +124,10 @@ class StreamGroups {
     std::string_view bytes() const { return bytes_; }
     /// The same without pages: what is pending stands in it.
     std::string whole() const;
+    /// Reads no page.
+    size_t whole_size() const;
+    /// The groups as if nothing were pending. Reads no page.
+    std::string outline() const;
 
     size_t size() const;
     bool contains(std::string_view name) const { return place_of(name).found; }
@@ -125,6 +138,8 @@ class StreamGroups {
     void put(StreamGroup& group);
     /// In the place of all there are.
     void assign(std::span<StreamGroup> groups);
+    /// The same with other groups than were taken out here, as whole() gives them.
+    void replace(std::string_view whole);
     /// False: there's none.
     bool erase(std::string_view name);
 

@@ -81,9 +81,8 @@ StreamValue::StreamValue(std::string_view record, PageSet* pages) {
     names_ = record.substr(entries_size, names_size);
     entries_ = ListValue(record.substr(0, entries_size), pages);
     journal_ = entries_.take_journal();
-    groups_ =
-        StreamGroups(record.substr(entries_size + names_size, groups_size),
-                     {entries_.is_paged() && journal_ == nullptr ? pages : nullptr, entries_.page_numbers()});
+    groups_ = StreamGroups(record.substr(entries_size + names_size, groups_size),
+                           {entries_.is_paged() ? pages : nullptr, entries_.page_numbers()});
 }
 
 std::string_view StreamValue::bytes() {
@@ -205,7 +204,7 @@ bool StreamValue::wants_pages() const {
 
 void StreamValue::move_to_pages(PageSet& pages) {
     entries_.move_to_pages(pages);
-    if (pages.journal == nullptr) groups_.use_pages({&pages, entries_.page_numbers()});
+    groups_.use_pages({&pages, entries_.page_numbers()});
 }
 
 void StreamValue::leave_pages() {

@@ -106,6 +106,17 @@ struct Step {
         group.last_id = stream.last_id();
         group.entries_read = static_cast<int64_t>(fresh);
         stream.groups().put(group);
+        group = *stream.groups().find("group");  // one that is taken out tells the journal
+        change_pending(group);
+        stream.groups().put(group);
+    }
+    /// So many that they move into pages and out again.
+    void change_pending(StreamGroup& group) const {
+        const std::string_view consumer = pick % 2 == 0 ? "even" : "odd";
+        if (pick % 5 == 0) return (void)group.remove_consumer(consumer);
+        for (uint64_t i = 0; i < 25; ++i)
+            group.give({{1, pick % 101 + i}, 0, fresh, group.consumer(consumer).consumer.number});
+        group.acknowledge({1, pick % 103});
     }
     std::string operator()(std::string_view record, PageSet* pages) const {
         const auto changed = [this](auto value) {

@@ -175,6 +175,29 @@ TEST_F(LargeCollections, ALargeStringChangesByPartsAndRacesAsAWhole) {
     EXPECT_EQ(pages(0) + pages(1) + pages(2), 0U);
 }
 
+TEST_F(LargeCollections, PendingEntriesLieInPagesAndAreRepaired) {
+    begin();
+    fill("'XADD', k, i .. '-1', 'a', 'b'");
+    const std::string pending = "XINFO STREAM {0} FULL COUNT 0";
+    const uint64_t without_group = pages(2);
+    call(0, "XGROUP CREATE {0} g 0");
+    call(0, "XREADGROUP GROUP g c COUNT 7000 STREAMS {0} >");
+    expect_cheap({"XREADGROUP GROUP g d COUNT 1 STREAMS {0} >", "XACK {0} g 5-1", "XCLAIM {0} g d 0 3000-1",
+                  "XGROUP DELCONSUMER {0} g d"},
+                 pending);
+    while_away([this] { call(0, "XAUTOCLAIM {0} g e 0 0"); });
+    calm_down();
+    expect_cheap({"XACK {0} g 6-1"}, pending);
+    for (const unsigned machine : {0U, 1U, 2U}) EXPECT_LT(cell(machine).size(), 1000U);
+    const uint64_t with_group = pages(2);
+    EXPECT_GT(with_group, without_group + 200);
+    expect_cheap({"XGROUP DESTROY {0} g"}, pending);
+    call(0, "XGROUP CREATE {0} h 0");
+    call(0, "TORC.WITH W all XREADGROUP GROUP h c COUNT 7000 STREAMS {0} >");
+    EXPECT_LE(pages(2), with_group) << "they are used again";
+    EXPECT_EQ(sent_whole(), 0U);
+}
+
 TEST_F(LargeCollections, History07ABusyCollectionUnderQuorumReadsIsNeverSentWhole) {
     begin();
     fill("'HSET', k, 'field' .. i, i");
