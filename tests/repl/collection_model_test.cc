@@ -2,7 +2,8 @@
 // copies dropped and old ones come back. An oracle that knows nothing of dots has for each replica the set of
 // operations it has heard of; what the replica shows must follow from it at every step. A failure prints the
 // seed that replays it.
-#include <gtest/gtest.h>
+#include <fmt/format.h>
+#include <gmock/gmock.h>
 
 #include <algorithm>
 #include <bitset>
@@ -42,11 +43,20 @@ struct Replica {
     std::vector<Copy> older;
 };
 
+/// Simpler rules than Torc's, which the oracle has to find fault with.
+enum class Loosened : uint8_t {
+    nothing,
+    later_deletion_wins,
+    later_copy_wins,
+    increments_store,
+    actor_outlives_restore
+};
+
 class CollectionModel {
   public:
     /// `counts`: some of a hash's fields are numbers, which are only incremented, and the key isn't deleted.
-    CollectionModel(uint64_t seed, ValueType type, bool counts = false)
-        : rng_(seed), type_(type), counts_(counts), replicas_(2 + rng_.below(3)) {
+    CollectionModel(uint64_t seed, ValueType type, bool counts, Loosened loosened)
+        : rng_(seed), type_(type), counts_(counts), loosened_(loosened), replicas_(2 + rng_.below(3)) {
         for (Replica& replica : replicas_) replica.actor = ++last_actor_;
     }
 
@@ -75,7 +85,7 @@ class CollectionModel {
                 if (replica.older.empty()) break;
                 hand_over(at);
                 replica.copy = replica.older[rng_.below(replica.older.size())];
-                replica.actor = ++last_actor_;
+                if (loosened_ != Loosened::actor_outlives_restore) replica.actor = ++last_actor_;
                 break;
             default:
                 write(replica);
@@ -132,7 +142,7 @@ class CollectionModel {
             auto field = std::ranges::find(now, operation.element, &Shown::value_type::first);
             if (field == now.end()) field = now.insert(field, {operation.element, "0"});
             field->second = std::to_string(std::stoi(field->second) + operation.amount);
-            incremented = operation.element;
+            if (loosened_ != Loosened::increments_store) incremented = operation.element;
         } else if (what == 0 && !counts_) {
             operation.covers = replica.copy.known;
             now.clear();
@@ -177,9 +187,14 @@ class CollectionModel {
         replica.older.push_back(replica.copy);
         replica.copy.cell = cell;
     }
+    bool wins_whole(const std::string& cell, const std::string& mine) const {
+        const bool may_win = loosened_ == Loosened::later_copy_wins ||
+                             (loosened_ == Loosened::later_deletion_wins && !view_of(cell).exists());
+        return may_win && !mine.empty() && view_of(cell).newest() > view_of(mine).newest();
+    }
     void join(Replica& replica, const Copy& copy) {
         if (copy.cell.empty()) return;
-        keep(replica, merged(replica.copy.cell, copy.cell));
+        keep(replica, merged(wins_whole(copy.cell, replica.copy.cell) ? "" : replica.copy.cell, copy.cell));
         replica.copy.known |= copy.known;
     }
     void hand_over(size_t from) {
@@ -221,6 +236,7 @@ class CollectionModel {
     Rng rng_;
     ValueType type_;
     bool counts_;
+    Loosened loosened_;
     std::vector<Replica> replicas_;
     std::vector<Operation> operations_;
     std::vector<std::pair<size_t, Copy>> messages_;
@@ -228,13 +244,23 @@ class CollectionModel {
     ActorId last_actor_ = 0;
 };
 
-void expect_right(ValueType type, bool counts = false, uint64_t seeds = 1000) {
+/// Empty when there's none.
+std::string first_fault(ValueType type, bool counts, uint64_t seeds, Loosened loosened) {
     for (uint64_t seed = 1; seed <= seeds; ++seed) {
-        CollectionModel model(seed, type, counts);
-        for (int step = 0; step < kSteps; ++step)
-            ASSERT_EQ(model.step(), "") << "seed " << seed << ", step " << step;
-        ASSERT_EQ(model.heal(), "") << "seed " << seed;
+        CollectionModel model(seed, type, counts, loosened);
+        for (int step = 0; step <= kSteps; ++step)
+            if (const std::string fault = step < kSteps ? model.step() : model.heal(); !fault.empty())
+                return fmt::format("seed {}, step {}: {}", seed, step, fault);
     }
+    return "";
+}
+
+void expect_right(ValueType type, bool counts = false, uint64_t seeds = 1000) {
+    EXPECT_EQ(first_fault(type, counts, seeds, Loosened::nothing), "");
+}
+
+void expect_wrong(Loosened loosened, ValueType type, bool counts = false) {
+    EXPECT_THAT(first_fault(type, counts, 50, loosened), testing::HasSubstr("should show"));
 }
 
 TEST(CollectionModel, HashesShowWhatTheirWritersHaveLeft) {
@@ -247,6 +273,22 @@ TEST(CollectionModel, IncrementsOfFieldsAllCountOnce) {
 
 TEST(CollectionModel, ListsKeepEachElementInOneOrder) {
     expect_right(ValueType::list);
+}
+
+TEST(CollectionModel, History01ADeletionThatWinsByItsStampLosesAnAdd) {
+    expect_wrong(Loosened::later_deletion_wins, ValueType::hash);
+}
+
+TEST(CollectionModel, History02AListThatWinsByItsStampLosesAPush) {
+    expect_wrong(Loosened::later_copy_wins, ValueType::list);
+}
+
+TEST(CollectionModel, IncrementsThatStoreTheirResultLoseEachOther) {
+    expect_wrong(Loosened::increments_store, ValueType::hash, true);
+}
+
+TEST(CollectionModel, AnOldCopyThatIsContinuedCoversElementsItNeverHad) {
+    expect_wrong(Loosened::actor_outlives_restore, ValueType::hash);
 }
 
 }  // namespace
