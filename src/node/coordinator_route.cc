@@ -65,7 +65,11 @@ void Coordinator::pack(PackedCommands& to, const ClientCore& client, const Comma
     if (!client.state->access->is_unrestricted()) tell_changed_users();
     std::vector<std::string_view> words(args.begin(), args.end());
     std::optional<std::string> source;
-    if (spec.name.starts_with("evalsha")) source = worker_.node.faces->scripts().source(args[1]);
+    ScriptRunner& scripts = worker_.node.faces->scripts();
+    if (spec.name.starts_with("evalsha"))
+        source = scripts.source(args[1]);
+    else if (spec.name.starts_with("eval"))
+        scripts.remember(worker_, args[1]);
     if (source) {
         words[0] = (spec.flags & kReadonly) != 0 ? "eval_ro" : "eval";
         words[1] = *source;

@@ -25,7 +25,7 @@ class NodeFaces final : public NodeView {
     Channels& channels() override;
     Tracking& tracking() override;
     UserTable& users() override;
-    Scripts& scripts() override { return scripts_; }
+    ScriptRunner& scripts() override { return scripts_; }
     FunctionRunner& functions() override { return functions_; }
     Transactions& transactions() override { return transactions_; }
     SlowLogView& slow_log() override;

@@ -115,6 +115,10 @@ void ScriptRunner::load(Call& call, std::string_view source) {
     if (!passes_on || !load_on_peers(client, source, name)) call.reply.bulk(name);
 }
 
+void ScriptRunner::remember(WorkerCore& worker, std::string_view source) {
+    (void)prepare(worker, sha1_hex(source), source);  // the node that runs it reports errors
+}
+
 bool ScriptRunner::exists(std::string_view name) const {
     const std::lock_guard guard(mutex_);
     return sources_.contains(lower_case(name));

@@ -29,6 +29,9 @@ class ScriptRunner final : public Scripts {
     size_t source_bytes() const;
     size_t memory_bytes() const { return memory_bytes_.load(std::memory_order_relaxed); }
 
+    /// Of an EVAL that runs on another node: its client may go on with EVALSHA.
+    void remember(WorkerCore& worker, std::string_view source);
+
   private:
     /// The reason, as a whole error, when the script can't be had.
     std::optional<std::string> prepare(WorkerCore& worker, const std::string& name,
