@@ -74,11 +74,17 @@ bool ErrandOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
     return true;
 }
 
+/// The target forgets the wait, and with it the keys that the connection watches there.
+void ErrandOp::end_session() {
+    (void)coordinator_.send(target_, SessionEnd{errand_.session});
+    if (ClientCore* const client = origin()) client->cluster.watch_lost |= client->cluster.watching == target_;
+}
+
 /// CLIENT UNBLOCK. Only while the command is known to take nothing.
 bool ErrandOp::end_if_unblocked() {
     const int unblock = is_blocked_ && origin() != nullptr ? origin()->state->unblock.load() : 0;
     if (unblock == 0) return false;
-    (void)coordinator_.send(target_, SessionEnd{errand_.session});
+    end_session();
     if (unblock == 1)
         finish(errand_.resp3 ? "_\r\n" : "*-1\r\n");
     else
@@ -92,7 +98,7 @@ bool ErrandOp::wait_anew() {
     // Of a command that was relayed, where it came from knows whether somebody still waits.
     const bool is_relay = client != nullptr && client->feeder != nullptr;
     if (client != nullptr && !is_relay && !client->port.peer_left()) return retry();
-    (void)coordinator_.send(target_, SessionEnd{errand_.session});
+    end_session();
     if (is_relay) finish(kCalledReply);
     return true;
 }
@@ -180,7 +186,7 @@ bool ErrandOp::leave_target(int64_t now_ms) {
     const bool is_in_doubt = errand_.write && !errand_.resendable && !is_blocked_;
     if (is_in_doubt && (!errand_.waits || now_ms < sent_ms_ + coordinator_.request_timeout_ms())) return false;
     // Where it waited it mustn't be called any more.
-    if (errand_.waits) (void)coordinator_.send(target_, SessionEnd{errand_.session});
+    if (errand_.waits) end_session();
     if (is_in_doubt) return on_deadline();
     if (is_blocked_) return wait_anew();
     errand_.maybe_applied |= errand_.write;

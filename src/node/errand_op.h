@@ -23,6 +23,7 @@ class ErrandOp final : public BusOp {
   private:
     void try_later(int64_t at_ms);
     bool retry();
+    void end_session();
     bool wait_anew();
     bool end_if_unblocked();
     bool is_target_replaced() const;

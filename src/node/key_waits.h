@@ -6,7 +6,8 @@
 // somebody waits for.
 //
 // On a cluster a change has to reach other replicas, and who decides may be another node by then. So the
-// first who waits is called, and tries again as if it came anew; all are, where reading takes nothing away.
+// first who waits is called, and tries again as if it came anew. Of a stream's readers all are, but
+// only the first of each group.
 #pragma once
 
 #include <atomic>

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "base/buffer.h"
@@ -9,6 +10,7 @@
 #include "commands/call.h"
 #include "commands/command_table.h"
 #include "keyspace/load_in_place.h"
+#include "keyspace/stored_pages.h"
 #include "node/client_core.h"
 #include "node/coordinator.h"
 #include "node/effects.h"
@@ -19,6 +21,7 @@
 #include "node/node_faces.h"
 #include "node/worker_core.h"
 #include "repl/cell.h"
+#include "types/stream_value.h"
 
 namespace torc {
 namespace {
@@ -152,19 +155,39 @@ void serve_later(WorkerCore& worker, DbId db, std::string key) {
     });
 }
 
-/// What the key holds now; nothing when it holds nothing.
-std::optional<ValueType> type_of(const WorkerCore& worker, const KeyRef& key) {
+/// What a key's cell offers to those who wait.
+struct Offer {
+    std::optional<ValueType> type;      // nothing: it holds nothing
+    std::set<std::string> done_groups;  // no reader of these is to be called: it would only lose its turn
+};
+
+Offer offer_of(const WorkerCore& worker, const KeyRef& key) {
     const Lookup found = worker.run.store.lookup(0, key);
-    if (found.state != Lookup::State::resident) return std::nullopt;
+    if (found.state != Lookup::State::resident) return {};
     const CellView cell = CellView::of_valid(found.record->value());
-    return cell.exists() ? std::optional(cell.type()) : std::nullopt;
+    if (!cell.exists()) return {};
+    Offer offer{cell.type(), {}};
+    if (cell.type() != ValueType::stream) return offer;
+    StoredPages unread(worker.run.store, key.slot, 0);  // all that is looked at stands in the record
+    const StreamValue stream(*cell.plain_value(), &unread);
+    for (const StreamGroup& group : stream.groups().all())
+        if (stream.last_id() <= group.last_id && group.find_consumer(StreamGroup::kKeeperOfLate) == nullptr)
+            offer.done_groups.emplace(group.name());
+    return offer;
+}
+
+/// Of a reader that competes with the others of its group for new entries, and for nothing else.
+std::optional<std::string> competing_group(const KeyWait& wait) {
+    if (!reads_in_group(wait) || wait.again_ms != 0) return std::nullopt;
+    return *std::next(
+        std::ranges::find_if(wait.words, [](std::string_view word) { return word_is(word, "group"); }));
 }
 
 /// On a cluster: see key_waits.h.
 void call_waiting(WorkerCore& worker, const std::string& key) {
     const KeyRef at = make_key_ref(key, worker.run.store.hash_seed());
     if (!worker.locks.try_take_one(at.shard())) return serve_later(worker, 0, key);
-    const auto type = type_of(worker, at);
+    auto [type, done_groups] = offer_of(worker, at);
     worker.locks.release();
     const KeyWaits& waits = worker.node.key_waits;
     const uint64_t newest = waits.newest();
@@ -172,7 +195,10 @@ void call_waiting(WorkerCore& worker, const std::string& key) {
          wait = waits.next(0, key, wait->ticket)) {
         const ValueType wanted = awaited_type(*wait);
         if (type != wanted && !reads_in_group(*wait)) continue;
+        const auto group = competing_group(*wait);
+        if (group && done_groups.contains(*group)) continue;
         if (wait->handle->peer_left() || !wait->take(State::called)) continue;
+        if (group) done_groups.insert(*group);
         worker.node.key_waits.remove(*wait);
         wait->handle->wake();
         if (wanted != ValueType::stream) return;

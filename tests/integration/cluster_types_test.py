@@ -5,6 +5,7 @@ is served wherever they are pushed, and what was acknowledged outlives a kill -9
 usage: cluster_types_test.py SERVER [TEST ...]
 """
 import contextlib
+import hashlib
 import sys
 import threading
 import time
@@ -160,6 +161,44 @@ class Types(EndingTestCase):
                 self.assertEqual(node.call("CLIENT", "UNBLOCK", its), 0)
                 client.call("RPUSH", "unblocked", "job")
                 self.assertEqual(client.call("LPOP", "unblocked"), b"job")
+
+    def test_a_watch_is_not_forgotten_when_a_wait_is_unblocked(self):
+        for node in self.cluster.nodes:
+            with node.client() as client:
+                its = client.call("CLIENT", "ID")
+                client.call("WATCH", "{w}first")
+                client.send([("BLPOP", "{w}empty", 0)])
+                self.cluster.wait_for("it is unblocked", lambda: node.call("CLIENT", "UNBLOCK", its))
+                client.read()
+                node.call("SET", "{w}first", "changed")
+                replies = client.pipeline([("WATCH", "{w}second"), ("MULTI",), ("DEL", "{w}first"), ("EXEC",)])
+                self.assertIsNone(replies[-1])
+
+    def test_a_script_is_known_where_it_was_sent(self):
+        for number, client in enumerate(self.clients):
+            script = f"return {number}"
+            client.eval(script, 1, "any")
+            self.assertEqual(client.script_exists(hashlib.sha1(script.encode()).hexdigest()), [True])
+
+    def test_the_consumers_of_a_group_take_turns_on_any_node(self):
+        def consume(client, name):
+            with contextlib.suppress(redis.ResponseError):  # when the stream is gone
+                while client.xreadgroup("g", name, {"turns": ">"}, count=1, block=60000):
+                    served.append(name)
+        served = []
+        self.clients[0].xgroup_create("turns", "g", mkstream=True)
+        threads = [threading.Thread(daemon=True, target=consume, args=pair) for pair in zip(self.clients, "abc")]
+        for thread in threads:
+            thread.start()
+        for number in range(30):
+            self.cluster.wait_for("all wait", lambda: len(served) == number and all(
+                client.info("clients")["blocked_clients"] for client in self.clients))
+            self.clients[0].xadd("turns", {"number": number})
+        self.clients[0].delete("turns")
+        for thread in threads:
+            thread.join(10)
+            self.assertFalse(thread.is_alive())
+        self.assertEqual(set(served), set("abc"))
 
     def test_readers_of_a_stream_all_hear_of_an_entry(self):
         self.clients[0].xgroup_create("events", "workers", mkstream=True)
