@@ -226,7 +226,12 @@ void Workload::change_collection(Caller& caller) {
     if (key[0] == 'h') return send(caller, {"HSET", key, element, number});
     if (key[0] == 's') return send(caller, {"SADD", key, element});
     if (key[0] == 'z') return send(caller, {"ZADD", key, number, element});
-    send(caller, {"XADD", key, "*", element, number});
+    if (key.back() == '0') return send(caller, {"XADD", key, "*", element, number});
+    constexpr const char* kAddAndDeliver =
+        "redis.pcall('XGROUP', 'CREATE', KEYS[1], 'g', 0) "
+        "redis.pcall('XREADGROUP', 'GROUP', 'g', ARGV[2] % 3, 'STREAMS', KEYS[1], '>') "
+        "return redis.call('XADD', KEYS[1], '*', ARGV[1], ARGV[2])";
+    send(caller, {"EVAL", kAddAndDeliver, "1", key, element, number});
 }
 
 HistoryOp& Workload::note(Caller& caller, HistoryOp::Kind kind, std::string key, std::string value) {
