@@ -269,7 +269,8 @@ void Coordinator::on_timer() {
     if (worker_.index == 0) share_all();
     ask_sources();
     cells_.may_page_strings = std::ranges::all_of(topology_->ring->state().members, [this](const RingMember& member) {
-        return member.id == cluster_.self || link_version(member.id) >= ReadMessage::kMissingSince;
+        const auto met = peer_versions_.find(member.id);
+        return member.id == cluster_.self || (met != peer_versions_.end() && met->second >= ReadMessage::kMissingSince);
     });
     // After a pause of this node nobody else has been slow.
     const bool stood_still = std::exchange(timer_pauses_, pauses()) != pauses();
@@ -358,10 +359,7 @@ void Coordinator::on_link_up(BusLink& link) {
     state->peer = link.peer();
     links_by_number_[state->number] = state.get();
     Link& up = *(links_[&link] = std::move(state));
-    if (link.version() < kBusVersionMax)
-        older_peers_[up.peer] = link.version();
-    else
-        older_peers_.erase(up.peer);
+    peer_versions_[up.peer] = link.version();
     if (link.dialled()) {
         dialled_[up.peer] = &up;
         for (const Peer& peer : topology_->peers) tell_doubt(up, peer.id, peer.doubted);
@@ -530,8 +528,8 @@ void Coordinator::on_message(Link& link, const BusFrameHead& head, const Arrived
 }
 
 const Peer* Coordinator::knows_strings_only() const {
-    for (const auto& [id, version] : older_peers_)
-        if (const Peer* const peer = topology_->peer(id); version < kCollectionsSince && peer != nullptr) return peer;
+    for (const auto& [id, version] : peer_versions_)
+        if (const Peer* const peer = version < kCollectionsSince ? topology_->peer(id) : nullptr) return peer;
     return nullptr;
 }
 

@@ -429,7 +429,7 @@ class Coordinator final : public BusUser {
     boost::unordered_flat_map<NodeId, Link*> dialled_;
     boost::unordered_flat_map<uint64_t, Link*> links_by_number_;
     std::vector<NodeId> kept_;  // links asked for
-    std::map<NodeId, uint16_t> older_peers_;     // the bus version of each that speaks less than this node
+    std::map<NodeId, uint16_t> peer_versions_;   // of the bus, as each one last spoke it
     std::map<NodeId, uint64_t> told_doubts_;  // the last incarnation of each that others were told about
     uint64_t next_link_ = 1;
 

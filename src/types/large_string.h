@@ -4,8 +4,8 @@
 //
 //   record   [layout 1][collection 8][pages 4][length 8]
 //
-// Such a string becomes one by APPEND, SETRANGE or SETBIT; what is SET is one record, whatever its size.
-// Strings never shrink but by being replaced.
+// Such a string becomes one by APPEND, SETRANGE, SETBIT or BITFIELD; what is SET is one record, whatever its
+// size. Strings never shrink but by being replaced.
 #pragma once
 
 #include <algorithm>

@@ -159,6 +159,7 @@ TEST_F(LargeCollections, ALargeStringChangesByPartsAndRacesAsAWhole) {
     expect_cheap({"SETBIT {0} 4000000 1", "APPEND {0} more", "SETRANGE {0} 5000 more", "EXPIRE {0} 1000"},
                  "GET {0}");
     EXPECT_LT(store(1).log().appended_bytes() - logged, 5000U);
+    expect_cheap({"BITFIELD {0} INCRBY u8 8 1"}, "GET {0}");
     cut_off(0);
     EXPECT_EQ(call(0, "TORC.WITH W one APPEND {0} left"), ":1000009\r\n");
     EXPECT_EQ(call(1, "APPEND {0} right"), ":1000010\r\n");
@@ -173,6 +174,14 @@ TEST_F(LargeCollections, ALargeStringChangesByPartsAndRacesAsAWhole) {
     call(0, "PEXPIRE {0} 1");
     cluster_.run_for(5 * kS);
     EXPECT_EQ(pages(0) + pages(1) + pages(2), 0U);
+}
+
+TEST_F(LargeCollections, AStringMovesIntoPagesWhileAMemberIsDown) {
+    begin();
+    cluster_.crash(2);
+    cluster_.run_for(8 * kS);
+    call(0, "BITFIELD {0} SET u8 800000 1");
+    EXPECT_TRUE(is_paged_cell(cell(0)));
 }
 
 TEST_F(LargeCollections, PendingEntriesLieInPagesAndAreRepaired) {

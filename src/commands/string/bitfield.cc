@@ -7,6 +7,7 @@
 #include "commands/string/bit_arguments.h"
 #include "commands/string/bit_string.h"
 #include "commands/families.h"
+#include "commands/string/string_parts.h"
 #include "commands/string/string_value.h"
 
 namespace torc {
@@ -137,7 +138,37 @@ void run_write(Call& call, const Operation& operation, std::string_view bytes, T
     reply_value(call, operation.kind == Operation::Kind::add ? value : old);
 }
 
+size_t bytes_needed(const Operation& operation) {
+    return (operation.offset + operation.type.width - 1) / 8 + 1;
+}
+
+/// Each operation runs on a copy of the few bytes that it concerns.
+void run_in_parts(Call& call, StringInParts& large, const std::vector<Operation>& operations) {
+    bool changed = false;
+    call.reply.array(operations.size());
+    for (Operation operation : operations) {
+        const uint64_t first = operation.offset / 8, end = bytes_needed(operation), size = large.text.size();
+        std::string bytes = large.text.copy(std::min(first, size), std::min(end, size));
+        bytes.resize(end - first, '\0');
+        operation.offset %= 8;
+        if (operation.kind == Operation::Kind::get) {
+            run_get(call, operation, bytes);
+            continue;
+        }
+        bool writes = end > size;  // the string grows even where the operation fails
+        run_write(call, operation, bytes, [&] {
+            writes = true;
+            return std::span<char>(bytes);
+        });
+        if (writes) large.text.write(first, bytes);
+        changed |= writes;
+    }
+    if (changed) store_in_parts(call, call.args[1], large);
+}
+
 void read_fields(Call& call, const std::vector<Operation>& operations) {
+    if (auto large = find_in_parts(call, call.args[1], Keyspace::kCounted | Keyspace::kUsed))
+        return run_in_parts(call, *large, operations);
     const auto value = find_string(call, call.args[1]);
     if (!value) return;
     call.reply.array(operations.size());
@@ -146,22 +177,25 @@ void read_fields(Call& call, const std::vector<Operation>& operations) {
 
 void change_fields(Call& call, const std::vector<Operation>& operations) {
     const std::string_view key = call.args[1];
+    if (auto large = find_in_parts(call, key, Keyspace::kUsed)) return run_in_parts(call, *large, operations);
     const auto value = find_string_to_change(call, key);
     if (!value) return;
     size_t needed = 0;
     for (const Operation& operation : operations)
-        if (operation.kind != Operation::Kind::get)
-            needed = std::max<size_t>(needed, (operation.offset + operation.type.width - 1) / 8 + 1);
+        if (operation.kind != Operation::Kind::get) needed = std::max(needed, bytes_needed(operation));
 
-    std::string grown;
+    std::string copy;
     std::span<char> bytes;
     if (needed > value->bytes.size()) {
-        grown.reserve(needed);
-        grown.append(value->bytes);
-        grown.resize(needed, '\0');
-        bytes = grown;
+        copy.reserve(needed);
+        copy.append(value->bytes);
+        copy.resize(needed, '\0');
+        bytes = copy;
     }
-    const auto to_change = [&] { return bytes.empty() ? bytes = edit_string(call, key, *value) : bytes; };
+    const auto to_change = [&] {
+        if (bytes.empty() && value->bytes.size() > LargeString::kMostInRecord) bytes = copy = value->bytes;
+        return bytes.empty() ? bytes = edit_string(call, key, *value) : bytes;
+    };
     call.reply.array(operations.size());
     for (const Operation& operation : operations) {
         const std::string_view now =
@@ -171,7 +205,8 @@ void change_fields(Call& call, const std::vector<Operation>& operations) {
         else
             run_write(call, operation, now, to_change);
     }
-    if (!grown.empty()) store_edited(call, key, grown, value->expire_at_ms);
+    if (!copy.empty() && !write_in_parts(call, key, {}, value->expire_at_ms, 0, copy))
+        store_edited(call, key, copy, value->expire_at_ms);
 }
 
 bool only_reads(const std::vector<Operation>& operations) {
