@@ -8,6 +8,7 @@
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "resp/number.h"
+#include "types/large_string.h"
 
 namespace torc {
 namespace {
@@ -69,7 +70,7 @@ void expire_generic(Call& call, int64_t unit_ms, int64_t base_ms) {
         return call.reply.error(fmt::format("ERR invalid expire time in '{}' command", call.spec.name));
 
     const std::string_view key = call.args[1];
-    const auto value = call.keys.find_to_change(key);
+    const auto value = call.keys.look(key, Keyspace::kUsed | kInParts);
     if (!value || !allowed(*c, value->expire_at_ms, at_ms)) return call.reply.integer(0);
     if (at_ms <= call.expiry_now_ms)
         call.keys.erase(key);
@@ -125,7 +126,7 @@ void pexpiretime(Call& call) {
 
 void persist(Call& call) {
     const std::string_view key = call.args[1];
-    const auto value = call.keys.find_to_change(key);
+    const auto value = call.keys.look(key, Keyspace::kUsed | kInParts);
     if (!value || value->expire_at_ms == kNoExpiry) return call.reply.integer(0);
     call.keys.set_expiry(key, kNoExpiry);
     call.reply.integer(1);

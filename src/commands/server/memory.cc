@@ -6,6 +6,7 @@
 #include "commands/help_reply.h"
 #include "commands/node_view.h"
 #include "resp/number.h"
+#include "types/large_string.h"
 
 namespace torc {
 namespace {
@@ -18,7 +19,7 @@ void usage(Call& call) {
         if (!samples) return call.reply.error(errors::kNotInteger);
         if (*samples < 0) return call.reply.error(errors::kSyntax);
     }
-    if (!call.keys.peek(call.args[2])) return call.reply.null();
+    if (!call.keys.look(call.args[2], kInParts)) return call.reply.null();
     call.reply.integer(static_cast<int64_t>(call.keys.memory_usage(call.args[2])));
 }
 
