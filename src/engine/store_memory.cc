@@ -283,8 +283,10 @@ bool Store::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
     while (above() && handled < budget) {
         if (!unloads && frees_pages()) return true;  // what was evicted is still being freed
         if (fruitless >= kFruitlessRounds) {
-            // What waits for the log to be written, or is locked by others, can go a moment later.
-            return pressure.busy || (pressure.unwritten && im.log->state() == Log::State::ok);
+            // Samples miss records that are few among many cold ones; the counters know of them.
+            const bool missed = unloads && used_bytes() <= bound + stats().record_bytes;
+            // Those, and what waits for the log to be written or is locked by others, can go a moment later.
+            return pressure.busy || ((missed || pressure.unwritten) && im.log->state() == Log::State::ok);
         }
         if (im.logging() && !unloads && !im.log->has_room()) return true;
         SpaceId db = 0;

@@ -311,8 +311,8 @@ void NodeCore::count_memory() {
     const uint64_t uncounted = known + store->log().buffered_bytes() + followers.bytes() + base_memory_bytes.load();
     const uint64_t allocated = environment.allocator_use().allocated;
     const uint64_t now = allocated > uncounted ? allocated - uncounted : 0;
-    if (memory_counts++ == 0) other_samples.fill(now);
-    other_samples[memory_counts % other_samples.size()] = now;
+    // The samples begin as zeros: a start seals and compacts at once, so the first count is no measure.
+    other_samples[memory_counts++ % other_samples.size()] = now;
     const uint64_t other = *std::ranges::min_element(other_samples);
     // A flushed database that is still being freed isn't a reason to evict what comes after it.
     store->set_other_bytes(store->has_freed_all() ? other : std::min(other, store->other_bytes()));

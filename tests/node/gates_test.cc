@@ -23,6 +23,18 @@ TEST_F(GatesTest, AScriptThatHasWrittenIsNotStoppedForMemory) {
     EXPECT_EQ(client(R"(EVAL "return redis.call('rpush', 'to', redis.call('lpop', 'from'));" 0)"), ":1\r\n");
 }
 
+TEST_F(GatesTest, MemoryThatIsTakenForAMomentAfterTheStartRefusesNothing) {
+    uint64_t allocated = 0;
+    allocator_use = [&] { return AllocatorUse{.allocated = allocated}; };
+    start({"--maxmemory", "8mb"});
+    Connection& client = connect();
+    allocated = 20 << 20;
+    workers[0]->on_timer();
+    EXPECT_EQ(client("SET a 1"), "+OK\r\n");
+    for (int ticks = 0; ticks < 40; ++ticks) workers[0]->on_timer();
+    EXPECT_THAT(client("SET a 2"), StartsWith("-OOM")) << "what stays counts";
+}
+
 TEST_F(GatesTest, CommandsThatWaitAnswerAScriptAtOnce) {
     start();
     EXPECT_EQ(connect()(R"(EVAL "return {redis.call('brpop', 'l', 0), redis.call('wait', 1, 0)}" 0)"),

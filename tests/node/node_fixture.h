@@ -91,8 +91,8 @@ class NodeFixture : public testing::Test {
         config = std::make_unique<Config>();
         const auto parsed = config->load(argv);
         ASSERT_TRUE(parsed) << parsed.error().message;
-        node = std::make_unique<Node>(*config,
-                                      Node::Environment{*disk, clock, 42, [this] { stop_requested = true; }});
+        node = std::make_unique<Node>(
+            *config, Node::Environment{*disk, clock, 42, [this] { stop_requested = true; }, allocator_use});
         const auto opened = node->open();
         ASSERT_TRUE(opened) << opened.error().message;
         for (size_t i = 0; i < workers; ++i) {
@@ -190,6 +190,7 @@ class NodeFixture : public testing::Test {
     std::vector<std::unique_ptr<Worker>> workers;
     std::vector<std::unique_ptr<Connection>> connections;
     bool stop_requested = false;
+    std::function<AllocatorUse()> allocator_use;  // set before start()
 };
 
 inline Connection::Connection(NodeFixture& the_fixture, size_t at) : fixture(the_fixture), worker(at) {
