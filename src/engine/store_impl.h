@@ -164,15 +164,18 @@ struct Store::Impl {
         LogAddress address;  // of the record that condemned them, when that's all that is known
         PageOwner owner;
         PageNumber next;  // to be freed
+        bool has_unread = false;  // the disk failed to give one of those before
     };
     struct ColdPage {
         PageNumber number;
         LogAddress address;
     };
     void note_condemned(const Condemned& condemned);
+    void postpone(Condemned condemned, int64_t now_ms);
+    bool take_condemned(Condemned& next, int64_t now_ms);
     void free_page(Store& store, WriteBatch& batch, const Condemned& from, PageNumber number,
                    std::vector<ColdPage>& cold);
-    bool free_cold_pages(Store& store, WriteBatch& batch, const Condemned& from,
+    bool free_cold_pages(Store& store, WriteBatch& batch, Condemned& from,
                          const std::vector<ColdPage>& cold, int64_t now_ms);
 
     // store_flush.cc
@@ -257,7 +260,9 @@ struct Store::Impl {
     std::mutex condemned_mutex;
     std::vector<Condemned> condemned_pages;
     std::atomic<bool> frees_pages{false};  // there are some
-    WriteBatch page_batch;                 // of free_pages_step()
+    WriteBatch page_batch;                 // of free_pages_step(), as are the next two
+    std::vector<Condemned> postponed_pages;
+    int64_t postponed_at_ms = 0;
     std::array<std::atomic<uint32_t>, 64> expire_from{};  // where each part's next step begins
 
     Reclaimer reclaimer;

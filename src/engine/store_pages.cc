@@ -1,4 +1,7 @@
 // Values that are gone, and their pages: condemned at once, freed in steps by a background thread.
+#include <cstdlib>
+#include <utility>
+
 #include "base/log.h"
 #include "engine/store_impl.h"
 
@@ -6,6 +9,7 @@ namespace torc {
 namespace {
 
 constexpr PageNumber kPagesPerHold = 64;  // of a shard's lock
+constexpr int64_t kPostponedMs = 10'000;
 
 }  // namespace
 
@@ -32,6 +36,27 @@ void Store::Impl::note_condemned(const Condemned& condemned) {
     frees_pages.store(true, std::memory_order_relaxed);
 }
 
+/// After a read error. Meanwhile eviction doesn't wait for these pages: the disk may never give them.
+void Store::Impl::postpone(Condemned condemned, int64_t now_ms) {
+    condemned.next = 0;
+    condemned.has_unread = false;
+    postponed_pages.push_back(condemned);
+    postponed_at_ms = now_ms;
+}
+
+bool Store::Impl::take_condemned(Condemned& next, int64_t now_ms) {
+    if (std::abs(now_ms - postponed_at_ms) >= kPostponedMs)
+        for (const Condemned& again : std::exchange(postponed_pages, {})) note_condemned(again);
+    const std::lock_guard guard(condemned_mutex);
+    if (condemned_pages.empty()) {
+        frees_pages.store(false, std::memory_order_relaxed);
+        return false;
+    }
+    next = condemned_pages.back();
+    condemned_pages.pop_back();
+    return true;
+}
+
 /// Removes one record of a space of pages, wherever it is: `cold` gets the addresses at which it may be.
 void Store::Impl::free_page(Store& store, WriteBatch& batch, const Condemned& from, PageNumber number,
                             std::vector<ColdPage>& cold) {
@@ -53,12 +78,13 @@ void Store::Impl::free_page(Store& store, WriteBatch& batch, const Condemned& fr
 
 /// Pages that aren't in RAM: which entry is whose, only reading them tells. False when compaction has just
 /// moved one: it has to be looked for again.
-bool Store::Impl::free_cold_pages(Store& store, WriteBatch& batch, const Condemned& from,
+bool Store::Impl::free_cold_pages(Store& store, WriteBatch& batch, Condemned& from,
                                   const std::vector<ColdPage>& cold, int64_t now_ms) {
     std::vector<StoredRecord> found;
     std::vector<LogAddress> addresses;
     for (const ColdPage& page : cold) {
         auto stored = segments->read(page.address, 0);
+        from.has_unread |= !stored && stored.error().kind == ErrorKind::io;
         if (!stored || stored->key != PageName(from.owner.collection, page.number).bytes()) continue;
         found.push_back(std::move(*stored));
         addresses.push_back(page.address);
@@ -78,21 +104,17 @@ bool Store::free_pages_step(int64_t now_ms) {
     Impl& im = *impl_;
     if (im.free_flushed()) return true;
     Impl::Condemned next;
-    {
-        const std::lock_guard guard(im.condemned_mutex);
-        if (im.condemned_pages.empty()) {
-            im.frees_pages.store(false, std::memory_order_relaxed);
-            return false;
-        }
-        next = im.condemned_pages.back();
-        im.condemned_pages.pop_back();
-    }
+    if (!im.take_condemned(next, now_ms)) return false;
     if (im.logging() && !im.log->has_room()) {
         im.note_condemned(next);
         return false;
     }
     if (next.address) {  // left by an earlier run: its record says which pages
         const auto stored = im.segments->read(next.address, 0);
+        if (!stored && stored.error().kind == ErrorKind::io) {
+            im.postpone(next, now_ms);
+            return true;
+        }
         if (!stored || stored->type != kCondemnedType || stored->key.size() != PageName::kBytes ||
             stored->value.size() != sizeof(PageNumber)) {
             log_warning("A record that names pages to be freed can't be read: they stay. See `torc check`");
@@ -111,11 +133,15 @@ bool Store::free_pages_step(int64_t now_ms) {
         for (PageNumber number = next.next; number < end; ++number)
             im.free_page(*this, im.page_batch, next, number, cold);
         // What condemned them stays until all of them have gone.
-        if (!pages_left) im.free_page(*this, im.page_batch, next, PageName::kCondemned, cold);
+        if (!pages_left && !next.has_unread)
+            im.free_page(*this, im.page_batch, next, PageName::kCondemned, cold);
         commit(im.page_batch);
     }
     const bool moved = !cold.empty() && !im.free_cold_pages(*this, im.page_batch, next, cold, now_ms);
-    if (!pages_left && !moved) return true;
+    if (!pages_left && !moved) {
+        if (next.has_unread) im.postpone(next, now_ms);
+        return true;
+    }
     if (!moved) next.next = end;
     im.note_condemned(next);
     return true;

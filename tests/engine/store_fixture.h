@@ -39,7 +39,7 @@ class StoreTest : public ::testing::Test {
         options.log_enabled = log_enabled;
         options.log.segment_bytes = 1 << 20;
         options.random_seed = 42;
-        auto store = Store::open(posix_disk(), clock_, options);
+        auto store = Store::open(*disk_, clock_, options);
         ASSERT_TRUE(store.has_value()) << store.error().message;
         store_ = std::move(*store);
         auto report = store_->load();
@@ -158,6 +158,7 @@ class StoreTest : public ::testing::Test {
     }
 
     TestClock clock_;
+    Disk* disk_ = &posix_disk();
     std::string directory_;
     std::unique_ptr<Store> store_;
     WriteBatch batch_;

@@ -8,6 +8,7 @@
 #include "engine/manifest.h"
 #include "engine/pages.h"
 #include "engine/store.h"
+#include "sim/sim_disk.h"
 #include "tests/engine/store_fixture.h"
 
 namespace torc {
@@ -104,6 +105,26 @@ TEST_F(StorePages, GoWhenTheirKeyGoes) {
     }
 }
 
+TEST_F(StorePages, GoWhicheverReadFails) {
+    for (uint64_t n = 1, reads = 1; n <= reads; ++n) {
+        SimDisk disk(n);
+        disk_ = &disk;
+        open(true);
+        put_large("large", 7);
+        del("large");
+        reopen();
+        const uint64_t before = disk.read_operations();
+        disk.fail_read_at(before + n, ErrorKind::io, false);
+        free_all();
+        EXPECT_FALSE(store_->frees_pages());
+        clock_.now_ms += 10'000;
+        free_all();
+        EXPECT_EQ(pages(), 0U) << n;
+        reads = std::min<uint64_t>(disk.read_operations() - before, kPages + 2);
+        store_.reset();
+    }
+}
+
 TEST_F(StorePages, WithoutAKeyAreCounted) {
     open(true);
     put_large("large", 7);
@@ -185,6 +206,20 @@ TEST_F(StorePages, ThatNobodyUsesLeaveMemoryBeforeKeysInUse) {
     store_->evict_step(batch_, clock_.now_ms, 100, [](DbId, std::string_view) {});
     EXPECT_EQ(store_->stats().unloaded_keys, 100U);
     EXPECT_GT(store_->stats().resident_keys, 4950U);
+}
+
+TEST_F(StorePages, ThatSamplesMissAreNoReasonToRefuseWrites) {
+    open(true);
+    const auto step = [&](uint64_t bound) {
+        store_->set_memory_policy(bound, MaxmemoryPolicy::noeviction, 5, 10, 1);
+        return store_->evict_step(batch_, clock_.now_ms, 1000, [](DbId, std::string_view) {});
+    };
+    for (uint64_t i = 1; i <= 200; ++i) put_large("{a}" + std::to_string(i), i);
+    while (store_->stats().record_bytes != 0) {
+        (void)step(1);
+        ASSERT_TRUE(store_->stats().record_bytes == 0 || step(store_->used_bytes() - 1));
+    }
+    EXPECT_FALSE(step(store_->used_bytes() - 1)) << "the index alone is too much";
 }
 
 TEST_F(StorePages, AreMarkedInTheManifestBeforeTheyCome) {
