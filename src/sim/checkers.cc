@@ -25,7 +25,9 @@ class KeyCheck {
     }
 
     void run(size_t most_siblings) {
+        if (ops_.front()->kind == Kind::mixed) return;
         if (ops_.front()->kind == Kind::add) return counter();
+        if (key_.starts_with("t:")) distinct_ids();
         if (key_.starts_with("o:")) return written_once();
         if (ops_.front()->kind == Kind::put || ops_.front()->kind == Kind::take) return elements();
         if (siblings_.size() > most_siblings) fail(fmt::format("{} siblings", siblings_.size()));
@@ -68,6 +70,12 @@ class KeyCheck {
         for (const auto& [element, op] : put)
             if (op->acknowledged() && !taken.contains(element) && !there.contains(element))
                 fail("lost: " + describe(*op));
+    }
+
+    void distinct_ids() {
+        std::set<std::string> ids;
+        for (const HistoryOp* op : ops_)
+            if (op->acknowledged() && !ids.insert(op->reply).second) fail("an id was given twice: " + describe(*op));
     }
 
     /// No other write can excuse that its value isn't there, and alone.
@@ -165,7 +173,7 @@ class KeyCheck {
 }  // namespace
 
 std::string describe(const HistoryOp& op) {
-    static constexpr const char* kKinds[] = {"SET", "SET PX", "TORC.SET", "DEL", "GET", "ADD", "PUT", "TAKE"};
+    static constexpr const char* kKinds[] = {"SET", "SET PX", "TORC.SET", "DEL", "GET", "ADD", "PUT", "TAKE", "ON"};
     static constexpr const char* kOutcomes[] = {"acknowledged", "in doubt", "refused"};
     const double start = static_cast<double>(op.start_us) / 1e6;
     std::string text = fmt::format("{} {}", kKinds[static_cast<int>(op.kind)], op.key);
@@ -179,7 +187,8 @@ std::string describe(const HistoryOp& op) {
     if (op.outcome == Outcome::in_doubt && op.reply.empty()) return text + ", not answered yet";
     text += fmt::format(", {}", kOutcomes[static_cast<int>(op.outcome)]);
     if (op.calm != 0) text += fmt::format(", calm {}", op.calm);
-    if (!op.acknowledged() || op.kind == Kind::del || op.kind == Kind::take) text += fmt::format(" ({})", op.reply);
+    if (!op.acknowledged() || op.kind == Kind::del || op.kind == Kind::take || op.kind == Kind::mixed)
+        text += fmt::format(" ({})", op.reply);
     return text;
 }
 

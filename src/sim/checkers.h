@@ -11,7 +11,7 @@
 //   fresh reads      in a calm a quorum read sees the last acknowledged write
 //   few siblings
 //   elements         one that was put in, as its writer was told, and never taken out is there in the end; one that was
-//                    taken out is not; none is there twice, or that nobody put in
+//                    taken out is not; none is there twice, or that nobody put in; no stream gives an id twice
 #pragma once
 
 #include <map>

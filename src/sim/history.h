@@ -9,7 +9,7 @@
 namespace torc {
 
 struct HistoryOp {
-    enum class Kind : uint8_t { set, set_expiring, resolve, del, get, add, put, take };
+    enum class Kind : uint8_t { set, set_expiring, resolve, del, get, add, put, take, mixed };
     enum class Outcome : uint8_t {
         acknowledged,
         in_doubt,  // may have happened, or happen yet
@@ -23,6 +23,7 @@ struct HistoryOp {
     unsigned machine = 0;
     std::string key;
     std::string value;    // written, or read (of a get; nothing when it was absent); put into a collection, or taken out
+                          // Of `mixed`: the whole command.
     bool absent = false;  // a get's
     bool weak = false;    // a get of level one
     int64_t amount = 0;   // added, or taken
@@ -32,7 +33,7 @@ struct HistoryOp {
     uint64_t calm = 0;
     std::string reply;  // an error's
 
-    bool writes() const { return kind != Kind::get && kind != Kind::add; }
+    bool writes() const { return kind != Kind::get && kind != Kind::add && kind != Kind::mixed; }
     bool acknowledged() const { return outcome == Outcome::acknowledged; }
 };
 

@@ -7,6 +7,7 @@
 
 #include "node/node_core.h"
 #include "sim/checkers.h"
+#include "sim/mixed_checks.h"
 #include "sim/nemesis.h"
 #include "sim/observer.h"
 #include "sim/sim_cluster.h"
@@ -36,6 +37,7 @@ class Extras {
         one_coordinator = options.seed % 4 == 1;
         fewer_copies = rng_.one_in(6);
         workload.collecting_clients = 2;
+        workload.mixing_clients = 2;
         if (!rng_.one_in(2)) return;
         threads = 2 + static_cast<unsigned>(rng_.below(2));
         // What one thread can't send for a moment shows in keys that nobody touches again.
@@ -194,6 +196,10 @@ class Trial {
         }
         if (!differs.empty()) wrong("replicas are not equal after healing: " + differs);
         judge();
+        if (extras_.workload.mixing_clients == 0) return;
+        for (std::string& text : check_mixed_keys(cluster_)) wrong(std::move(text));
+        if (report_.wrong.empty())
+            for (std::string& text : check_that_pages_go(cluster_, workload_.collections())) wrong(std::move(text));
     }
 
     void finale() {

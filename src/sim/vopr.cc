@@ -29,6 +29,8 @@
 namespace torc {
 namespace {
 
+constexpr int kSeedWasBad = 3;  // a child's exit code; sanitizers end with 1
+
 struct Arguments {
     uint64_t first = 1, last = 1;
     unsigned jobs = 1;
@@ -96,6 +98,18 @@ double seconds_since(std::chrono::steady_clock::time_point begin) {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
 }
 
+void print_failure(const Arguments& arguments, uint64_t seed, const std::vector<std::string>& wrong) {
+    const TrialOptions& options = arguments.trial;
+    std::string text = fmt::format("seed {} FAILED\n", seed);
+    for (size_t i = 0; i < wrong.size() && i < 20; ++i) text += "  " + wrong[i] + "\n";
+    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{} --verbose\n", seed, options.seconds,
+                        options.faults ? "" : " --no-faults", options.plain ? " --plain" : "",
+                        options.finale ? "" : " --no-finale", options.early_reaping ? " --early-reaping" : "",
+                        arguments.mutant.empty() ? "" : " --mutant " + arguments.mutant);
+    fmt::print("{}", text);
+    std::fflush(stdout);
+}
+
 bool run_seed(const Arguments& arguments, uint64_t seed, Totals& totals) {
     TrialOptions options = arguments.trial;
     options.seed = seed;
@@ -110,15 +124,20 @@ bool run_seed(const Arguments& arguments, uint64_t seed, Totals& totals) {
             seed, report.commands, report.acknowledged, report.in_doubt, report.refused, report.frames,
             report.events, simulated, took, simulated / took);
     if (report.wrong.empty()) return true;
-    std::string text = fmt::format("seed {} FAILED\n", seed);
-    for (size_t i = 0; i < report.wrong.size() && i < 20; ++i) text += "  " + report.wrong[i] + "\n";
-    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{} --verbose\n", seed, options.seconds,
-                        options.faults ? "" : " --no-faults", options.plain ? " --plain" : "",
-                        options.finale ? "" : " --no-finale", options.early_reaping ? " --early-reaping" : "",
-                        arguments.mutant.empty() ? "" : " --mutant " + arguments.mutant);
-    fmt::print("{}", text);
-    std::fflush(stdout);
+    print_failure(arguments, seed, report.wrong);
     return false;
+}
+
+/// In a process of its own: a seed that crashes is named, and the next ones are played.
+bool run_seed_apart(const Arguments& arguments, uint64_t seed, Totals& totals) {
+    const pid_t child = fork();
+    TORC_CHECK(child >= 0);
+    if (child == 0) std::exit(run_seed(arguments, seed, totals) ? 0 : kSeedWasBad);
+    int status = 0;
+    waitpid(child, &status, 0);
+    if (status != 0 && !(WIFEXITED(status) && WEXITSTATUS(status) == kSeedWasBad))
+        print_failure(arguments, seed, {"the process crashed"});
+    return status == 0;
 }
 
 /// Every jobs-th seed.
@@ -128,7 +147,8 @@ int run_share(const Arguments& arguments, unsigned share, Totals& totals) {
     for (uint64_t seed = arguments.first + share; seed <= arguments.last; seed += arguments.jobs) {
         if (arguments.most_seconds != 0 && seconds_since(begin) >= arguments.most_seconds) break;
         ++totals.played;
-        if (!run_seed(arguments, seed, totals) && (++bad, arguments.stop_at_first)) break;
+        const auto play = arguments.first == arguments.last ? run_seed : run_seed_apart;
+        if (!play(arguments, seed, totals) && (++bad, arguments.stop_at_first)) break;
     }
     return bad == 0 ? 0 : 1;
 }

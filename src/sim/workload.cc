@@ -2,6 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <optional>
+
+#include "sim/mixed_commands.h"
+
 namespace torc {
 namespace {
 
@@ -20,6 +24,7 @@ struct Workload::Caller {
     unsigned number = 0;
     bool once = false;  // writes o:* and nothing else
     bool collects = false;
+    std::optional<MixedCommands> mixed;
     Rng* rng = nullptr;
     unsigned machine = 0;
     uint64_t connection = 0;  // raised with each new one
@@ -45,12 +50,14 @@ Workload::~Workload() = default;
 
 void Workload::start() {
     const unsigned plain = options_.clients + options_.once_clients;
-    for (unsigned i = 0; i < plain + options_.collecting_clients; ++i) {
+    const unsigned checked = plain + options_.collecting_clients;
+    for (unsigned i = 0; i < checked + options_.mixing_clients; ++i) {
         callers_.push_back(std::make_unique<Caller>());
         Caller& caller = *callers_.back();
         caller.number = i;
         caller.once = i >= options_.clients && i < plain;
         caller.collects = i >= plain;
+        if (i >= checked) caller.mixed.emplace(collecting_rng_.next());
         caller.rng = caller.once ? &once_rng_ : caller.collects ? &collecting_rng_ : &rng_;
         next(caller);
     }
@@ -107,6 +114,7 @@ void Workload::begin(Caller& caller) {
     const auto a_register = [&] { return fmt::format("r:{}", rng_.below(options_.registers)); };
     if (!caller.resolving.empty()) return;
     if (caller.once) return write_once(caller);
+    if (caller.mixed) return send_mixed(caller);
     if (caller.collects) return change_collection(caller);
     if (options_.deletes_once && rng_.one_in(16)) return write_or_delete(caller);
     const uint64_t dice = rng_.below(100);
@@ -234,6 +242,25 @@ void Workload::change_collection(Caller& caller) {
     send(caller, {"EVAL", kAddAndDeliver, "1", key, element, number});
 }
 
+void Workload::send_mixed(Caller& caller) {
+    const std::vector<std::string> words = caller.mixed->next();
+    note(caller, HistoryOp::Kind::mixed, std::string(caller.mixed->key()), fmt::format("{}", fmt::join(words, " ")));
+    send(caller, words);
+}
+
+/// Many of these commands don't fit what they find: such an error is an answer like any other.
+void Workload::on_mixed_reply(Caller& caller, const SimReply& reply) {
+    using Outcome = HistoryOp::Outcome;
+    HistoryOp& op = history_[caller.ops.front()];
+    op.reply = reply.text;
+    op.end_us = cluster_.events.now_us();
+    op.outcome = reply.is_error("INDOUBT")      ? Outcome::in_doubt
+                 : reply.is_error("NOREPLICAS") ? Outcome::refused
+                                                : Outcome::acknowledged;
+    caller.mixed->hear(reply);
+    next(caller);
+}
+
 HistoryOp& Workload::note(Caller& caller, HistoryOp::Kind kind, std::string key, std::string value) {
     caller.ops.push_back(history_.size());
     HistoryOp op;
@@ -321,7 +348,7 @@ void Workload::on_bytes(Caller& caller, uint64_t connection, std::string bytes) 
     caller.received.erase(0, used);
     if (!caller.waiting) return;
     caller.waiting = false;
-    on_reply(caller, reply);
+    caller.mixed ? on_mixed_reply(caller, reply) : on_reply(caller, reply);
 }
 
 void Workload::on_reply(Caller& caller, const SimReply& reply) {

@@ -7,6 +7,7 @@
 //   o:*  each is written once, and never again
 //   l:* h:* s:* z:* t:*  lists, hashes, sets, sorted sets and streams: elements are put in, each once, and taken out
 //   f:* m:*  a hash's field and a sorted set's member that are incremented, and nothing else
+//   w:*  any command of any type (mixed_commands.h)
 #pragma once
 
 #include <cstdint>
@@ -29,6 +30,7 @@ class Workload {
         unsigned clients = 6;
         unsigned once_clients = 0;
         unsigned collecting_clients = 0;
+        unsigned mixing_clients = 0;
         unsigned registers = 12, expiring = 4, counters = 6;
         int64_t think_us = 20'000;  // between two commands of a client, on average
         int64_t once_think_us = 100'000;
@@ -75,6 +77,8 @@ class Workload {
     void write_once(Caller& caller);
     void write_or_delete(Caller& caller);
     void change_collection(Caller& caller);
+    void send_mixed(Caller& caller);
+    void on_mixed_reply(Caller& caller, const SimReply& reply);
 
     SimCluster& cluster_;
     const Options options_;

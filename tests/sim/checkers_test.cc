@@ -38,6 +38,14 @@ TEST(Checkers, AnAcknowledgedWriteThatIsNowhereIsLost) {
     EXPECT_THAT(check_history(history, {}, 9), ElementsAre(HasSubstr("lost: SET r:1 v1")));
 }
 
+TEST(Checkers, AStreamGivesNoIdTwice) {
+    History history = {op(Kind::put, "e1", 1, 2, 0, "t:0"), op(Kind::put, "e2", 1, 2, 0, "t:0")};
+    history[0].reply = history[1].reply = "5-0";
+    EXPECT_THAT(check_history(history, {{"t:0", {"e1", "e2"}}}, 9), ElementsAre(HasSubstr("given twice")));
+    history[1].reply = "5-1";
+    EXPECT_THAT(check_history(history, {{"t:0", {"e1", "e2"}}}, 9), IsEmpty());
+}
+
 TEST(Checkers, NothingExcusesTheLossOfAKeyThatWasWrittenOnce) {
     HistoryOp write = op(Kind::set, "once1", 1, 2, 0, "o:1");
     EXPECT_THAT(check_history({write}, {{"o:1", {"once1"}}}, 9), IsEmpty());

@@ -1,0 +1,44 @@
+// Commands of all types on a few keys (w:*), with deletions, expiry, renames and scripts among them. No
+// oracle says what they leave when they race; mixed_checks.h has what must hold all the same.
+//
+// Thread rule: the simulator's.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/rng.h"
+#include "sim/sim_reply.h"
+
+namespace torc {
+
+/// Those of one slot stand together.
+inline constexpr std::array<std::string_view, 4> kMixedKeys = {"w:{a}0", "w:{a}1", "w:{b}0", "w:{b}1"};
+
+/// One client's.
+class MixedCommands {
+  public:
+    explicit MixedCommands(uint64_t seed);
+
+    /// The key that the last command was drawn for.
+    std::string_view key() const { return kMixedKeys[key_]; }
+    std::vector<std::string> next();
+    /// After -WRONGTYPE it asks for the key's type, so that most commands fit.
+    void hear(const SimReply& reply);
+
+  private:
+    std::vector<std::string> draw();
+    std::vector<std::string> draw_script();
+    std::string fill(std::string_view word);
+
+    Rng rng_;
+    size_t key_ = 0;
+    bool is_type_wrong_ = false;
+    std::array<size_t, kMixedKeys.size()> families_{};  // of commands, for each key
+};
+
+}  // namespace torc
