@@ -65,7 +65,7 @@ torc_test(NAME process.scaling LABELS process TIMEOUT 700 COMMAND /usr/bin/pytho
 # The benchmark of a cluster, as small as it gets, so that it still runs on the day it is needed. No figure is judged.
 set(bench_cluster /usr/bin/python3 ${CMAKE_SOURCE_DIR}/bench/cluster --smoke --torc $<TARGET_FILE:torc-server> --loader $<TARGET_FILE:bench-load>)
 torc_test(NAME process.bench_cluster_cost LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections cpu,rebalance,memory,lasting)
-torc_test(NAME process.bench_cluster_faults LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections detection,failover,repair,start)
+torc_test(NAME process.bench_cluster_faults LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections detection,failover,repair,start,queue --queues list,stream)
 torc_test(NAME process.live_import LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/live_import_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.tls_cluster LABELS process TIMEOUT 240 COMMAND /usr/bin/python3
