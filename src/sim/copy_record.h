@@ -23,6 +23,8 @@ class CopyRecord {
     /// The copy as it is now.
     void found(std::string_view bytes, const Cell& cell, Lsn lsn);
     bool is(std::string_view bytes) const { return present_ && bytes_ == bytes; }
+    /// It is(): the change was another key's.
+    void unchanged(Lsn lsn) { looked_ = lsn; }
     /// There is one, on disk only. It's looked at again: it may be read any moment.
     void hidden() { hidden_ = true; }
     /// There's none. Was there one in this process's life? `clock`: its stamps so far.

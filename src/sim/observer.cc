@@ -137,7 +137,7 @@ void Observer::look(unsigned machine, Watched& key) {
         return;
     }
     const std::string_view bytes = cold.empty() ? found.record->value() : cold;
-    if (record.is(bytes)) return;
+    if (record.is(bytes)) return record.unchanged(lsn);
     const auto cell = decode_cell(bytes);
     if (!cell) return fail(fmt::format("machine {} has a malformed cell of {}", machine, key.name));
     record.found(bytes, *cell, lsn);
