@@ -129,10 +129,12 @@ std::vector<std::string> check_that_pages_go(SimCluster& cluster, std::vector<st
     for (int looks = 0; looks == 0 || (!wrong.empty() && looks < 10 * kMostSeconds); ++looks) {
         cluster.run_for(kSecondUs / 10);
         wrong.clear();
-        for (const unsigned machine : running(cluster))
-            if (const uint64_t pages =
-                    cluster.machine(machine).process->node().core().store->db_size(pages_of(0)))
-                wrong.push_back(fmt::format("machine {} keeps {} pages of no key", machine, pages));
+        for (const unsigned at : running(cluster)) {
+            const SimMachine& machine = cluster.machine(at);
+            const uint64_t pages = machine.process->node().core().store->db_size(pages_of(0));
+            if (pages != 0 && !machine.has_flipped_bit)
+                wrong.push_back(fmt::format("machine {} keeps {} pages of no key", at, pages));
+        }
     }
     return wrong;
 }

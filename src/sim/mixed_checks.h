@@ -15,7 +15,8 @@ namespace torc {
 /// hash trees don't tell that: of a value in pages they know the head alone.
 std::vector<std::string> check_mixed_keys(SimCluster& cluster);
 
-/// Deletes these keys and the mixed ones, which must be all that ever had pages. No page may be left.
+/// Deletes these keys and the mixed ones, which must be all that ever had pages. No page may be left, but
+/// where a bit has flipped: the damaged record may be the one that named them.
 std::vector<std::string> check_that_pages_go(SimCluster& cluster, std::vector<std::string> keys);
 
 }  // namespace torc

@@ -158,7 +158,7 @@ void Nemesis::flip_bit() {
     machine.disk->flip_bit(path, offset, static_cast<unsigned>(rng_.below(8)));
     cluster_.say(fmt::format("machine {}: a bit flips at {} of {}", at, offset, path));
     count(FaultClass::flipped_bit);
-    flipped_ = data_at_risk_ = true;
+    machine.has_flipped_bit = flipped_ = data_at_risk_ = true;
     lasting(50 * kMs, kSecond, [this, at] { restart(at); });
 }
 

@@ -33,6 +33,7 @@ class SimMachine {
     double rest_us = 0;
     bool frozen = false;
     bool gone = false;  // for good: drained, or its disk is lost
+    bool has_flipped_bit = false;
     int64_t frozen_since_us = 0;
     std::vector<std::function<void()>> postponed;  // till it's thawed
     NodeId id = 0;
