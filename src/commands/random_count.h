@@ -6,26 +6,14 @@
 #include <cstdint>
 #include <limits>
 #include <optional>
-#include <span>
 #include <string_view>
 #include <vector>
 
-#include "base/secure_random.h"
 #include "commands/call.h"
 #include "resp/number.h"
 #include "types/random_places.h"
 
 namespace torc {
-
-/// What this thread's commands choose by.
-inline Rng& choices() {
-    thread_local Rng rng([] {
-        uint64_t seed = 0;
-        fill_secure_random(std::as_writable_bytes(std::span(&seed, 1)));
-        return seed;
-    }());
-    return rng;
-}
 
 /// Null when the word is no such count: the error has been replied.
 inline std::optional<int64_t> random_count_argument(Call& call, std::string_view word) {

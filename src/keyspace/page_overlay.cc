@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cstring>
 #include <span>
@@ -12,7 +11,7 @@
 #include "base/prefetch.h"
 #include "base/rng.h"
 #include "base/scratch.h"
-#include "base/secure_random.h"
+#include "base/thread_rng.h"
 #include "keyspace/cold_fetch.h"
 #include "keyspace/page_snapshots.h"
 
@@ -25,23 +24,6 @@ constexpr size_t kKeptBytes = 1 << 14;     // of each
 constexpr size_t kMostReplaced = 1 << 16;  // by whole pages of one EXEC; then they're copies
 constexpr size_t kMostSearched = 1024;     // bytes of a page; larger ones are of lists, and walked
 constexpr PageNumber kPagesAhead = 256;    // fetched together when all are copied
-
-uint64_t new_collection(Lsn last_lsn) {
-    static std::atomic<uint64_t> count{0};
-    char seed[16];
-    store_le(seed, last_lsn);  // rises over restarts
-    store_le(seed + 8, count.fetch_add(1, std::memory_order_relaxed));
-    return hash64({seed, sizeof seed}, 0);
-}
-
-uint64_t draw_luck() {
-    static thread_local Rng rng([] {
-        uint64_t seed = 0;
-        fill_secure_random(std::as_writable_bytes(std::span(&seed, 1)));
-        return seed;
-    }());
-    return rng.next();
-}
 
 }  // namespace
 
@@ -130,7 +112,7 @@ class PageOverlay::Set final : public PageSet {
     }
 
     uint64_t luck() override {
-        if (overlay_.luck == 0) overlay_.luck = draw_luck() | 1;
+        if (overlay_.luck == 0) overlay_.luck = thread_rng().next() | 1;
         return overlay_.luck;
     }
 
@@ -362,7 +344,7 @@ PageSet& PageOverlay::open(SpaceId db, SlotId slot, uint64_t collection) {
 }
 
 PageSet& PageOverlay::create(SpaceId db, SlotId slot) {
-    return open(db, slot, new_collection(store_.log().last_lsn()));
+    return open(db, slot, thread_rng().next());
 }
 
 void PageOverlay::copy(PageSet& from, PageNumber bound, PageSet& to) {

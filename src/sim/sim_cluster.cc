@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/thread_rng.h"
 #include "control/control_plane.h"
 #include "node/node_core.h"
 
@@ -14,6 +15,7 @@ constexpr int64_t kPauseLimitUs = 500'000;  // server/pause_watch.h
 
 SimCluster::SimCluster(const Options& options)
     : net(events, options.seed * 3 + 1), rng(options.seed * 3 + 2), options_(options) {
+    thread_rng() = Rng(options.seed * 3);
     // As server/bus_dialer.h has it.
     if (options_.threads > 1) net.set_redial(2'000'000, 2'000'000);
 }

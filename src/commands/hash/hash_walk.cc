@@ -1,4 +1,5 @@
 // Hashes: fields by chance (HRANDFIELD) and in steps (HSCAN).
+#include "base/thread_rng.h"
 #include "commands/errors.h"
 #include "commands/hash/hash_access.h"
 #include "commands/hash/hash_commands.h"
@@ -13,7 +14,7 @@ void reply_one_field(Call& call) {
     if (!found) return;
     const uint64_t size = found->fields.size();
     if (size == 0) return call.reply.null();
-    Rng& rng = choices();
+    Rng& rng = thread_rng();
     call.reply.bulk(found->fields.fields_at(distinct_places(rng, size, 1))[0].name);
 }
 
@@ -35,7 +36,7 @@ void hrandfield(Call& call) {
     const uint64_t chosen =
         *count < 0 ? static_cast<uint64_t>(-*count) : std::min(static_cast<uint64_t>(*count), size);
     call.reply.array(with_values && !call.reply.resp3() ? chosen * 2 : chosen);
-    Rng& rng = choices();
+    Rng& rng = thread_rng();
     choose_places(rng, size, *count, [&](const std::vector<uint64_t>& places) {
         for (const HashField& field : found->fields.fields_at(places)) {
             if (with_values && call.reply.resp3()) call.reply.array(2);

@@ -2,6 +2,7 @@
 #include <string>
 #include <vector>
 
+#include "base/thread_rng.h"
 #include "commands/errors.h"
 #include "commands/random_count.h"
 #include "commands/set/set_access.h"
@@ -23,7 +24,7 @@ void srandmember(Call& call) {
     if (!one)
         call.reply.array(*count < 0 ? static_cast<uint64_t>(-*count)
                                     : std::min(static_cast<uint64_t>(*count), size));
-    Rng& rng = choices();
+    Rng& rng = thread_rng();
     choose_places(rng, size, *count, [&](const std::vector<uint64_t>& places) {
         found->members.walk_places(places, [&](std::string_view member) { call.reply.bulk(member); });
     });
@@ -53,7 +54,7 @@ void spop(Call& call) {
 
     constexpr uint64_t kFewLeft = 5;  // left, of as many taken
     const uint64_t taken = std::min(static_cast<uint64_t>(*count), size);
-    Rng& rng = choices();
+    Rng& rng = thread_rng();
     const std::vector<uint64_t> places = distinct_places(rng, size, taken);
     if (!one) call.reply.set(taken);
     std::vector<std::string> members;  // of one in pages, where looking for them again costs more

@@ -1,5 +1,6 @@
 // Sorted sets: members by chance (ZRANDMEMBER) and in steps (ZSCAN).
 #include "base/buffer.h"
+#include "base/thread_rng.h"
 #include "commands/errors.h"
 #include "commands/keys/scan_options.h"
 #include "commands/random_count.h"
@@ -15,7 +16,7 @@ void reply_one_member(Call& call) {
     const size_t size = found->value.size();
     if (size == 0) return call.reply.null();
     const auto luck = found->value.luck();
-    call.reply.bulk(found->value.member_at(luck ? Rng(*luck).below(size) : choices().below(size)));
+    call.reply.bulk(found->value.member_at(luck ? Rng(*luck).below(size) : thread_rng().below(size)));
 }
 
 void zrandmember(Call& call) {
@@ -39,7 +40,7 @@ void zrandmember(Call& call) {
     call.reply.array(with_scores && !pairs ? chosen * 2 : chosen);
     const auto luck = value.luck();
     Rng same_again(luck.value_or(0));
-    choose_places(luck ? same_again : choices(), value.size(), *count,
+    choose_places(luck ? same_again : thread_rng(), value.size(), *count,
                   [&](const std::vector<uint64_t>& ranks) {
                       for (const uint64_t rank : ranks) {
                           if (pairs) call.reply.array(2);

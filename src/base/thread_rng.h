@@ -1,0 +1,22 @@
+// What a thread draws from where no Rng is handed in: SPOP's members, the ids of values in pages. It is seeded
+// by the kernel; the simulator assigns it a seeded one, so that a run repeats. Not for secrets.
+#pragma once
+
+#include <cstdint>
+#include <span>
+
+#include "base/rng.h"
+#include "base/secure_random.h"
+
+namespace torc {
+
+inline Rng& thread_rng() {
+    thread_local Rng rng([] {
+        uint64_t seed = 0;
+        fill_secure_random(std::as_writable_bytes(std::span(&seed, 1)));
+        return seed;
+    }());
+    return rng;
+}
+
+}  // namespace torc
