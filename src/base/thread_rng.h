@@ -1,5 +1,5 @@
-// What a thread draws from where no Rng is handed in: SPOP's members, the ids of values in pages. It is seeded
-// by the kernel; the simulator assigns it a seeded one, so that a run repeats. Not for secrets.
+// What a thread draws from where no Rng is handed in: SPOP's members, the ids of values in pages. The kernel
+// seeds it; the simulator seeds it anew, so that a run repeats. Not for secrets.
 #pragma once
 
 #include <cstdint>

@@ -9,7 +9,7 @@
 namespace torc {
 
 struct HistoryOp {
-    enum class Kind : uint8_t { set, set_expiring, resolve, del, get, add, put, take, mixed };
+    enum class Kind : uint8_t { set, set_expiring, resolve, del, get, add, put, take, mixed };  // mixed: its value is the command
     enum class Outcome : uint8_t {
         acknowledged,
         in_doubt,  // may have happened, or happen yet
@@ -23,7 +23,6 @@ struct HistoryOp {
     unsigned machine = 0;
     std::string key;
     std::string value;    // written, or read (of a get; nothing when it was absent); put into a collection, or taken out
-                          // Of `mixed`: the whole command.
     bool absent = false;  // a get's
     bool weak = false;    // a get of level one
     int64_t amount = 0;   // added, or taken

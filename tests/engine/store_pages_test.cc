@@ -209,12 +209,13 @@ TEST_F(StorePages, ThatNobodyUsesLeaveMemoryBeforeKeysInUse) {
 }
 
 TEST_F(StorePages, ThatSamplesMissAreNoReasonToRefuseWrites) {
+    one_slot_ = true;
     open(true);
     const auto step = [&](uint64_t bound) {
         store_->set_memory_policy(bound, MaxmemoryPolicy::noeviction, 5, 10, 1);
         return store_->evict_step(batch_, clock_.now_ms, 1000, [](DbId, std::string_view) {});
     };
-    for (uint64_t i = 1; i <= 200; ++i) put_large("{a}" + std::to_string(i), i);
+    for (uint64_t i = 1; i <= 200; ++i) put_large(std::to_string(i), i);
     while (store_->stats().record_bytes != 0) {
         (void)step(1);
         ASSERT_TRUE(store_->stats().record_bytes == 0 || step(store_->used_bytes() - 1));
