@@ -6,6 +6,7 @@
 #include "commands/call.h"
 #include "node/coordinator.h"
 #include "node/dispatch.h"
+#include "node/fetched_keys.h"
 #include "node/key_waits.h"
 #include "node/node_faces.h"
 #include "node/serve_waits.h"
@@ -154,7 +155,10 @@ bool ClientCore::run_retry() {
     const size_t mark = output.size();
     const bool go_on = run_one(command);
     release_batch(worker);
-    if (retry.empty()) waits_until.reset();
+    if (retry.empty()) {
+        waits_until.reset();
+        if (!fetch.idle()) abandon_fetch(worker, *this);
+    }
     end_call(mark);
     return go_on;
 }
@@ -239,8 +243,6 @@ bool ClientCore::listens_without_leave() {
 
 void ClientCore::resume() {
     if (pause == Pause::closing || pause == Pause::script) return;
-    // What it has read is for later: its command needs data.
-    if (worker.scripting != nullptr && pause == Pause::fetch) return;
     set_dirty();
     std::string pushed = inbox->take();
     if (listens_without_leave()) return start_closing(true);

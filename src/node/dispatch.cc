@@ -208,7 +208,7 @@ void apply_reply_mode(ClientCore& client, size_t mark) {
 Outcome park(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     worker.run.pages.cold.fetch = nullptr;
     const bool locked_out = std::exchange(client.locked_out, false) && worker.node.running_script.takes_long();
-    if (__builtin_expect(locked_out && client.fetch.idle(), 0)) {
+    if (__builtin_expect(locked_out, 0)) {
         const size_t mark = client.reply.position();
         refuse(worker, client, command, worker.node.running_script.busy_error());
         apply_reply_mode(client, mark);

@@ -1,5 +1,8 @@
 #include "node/fetched_keys.h"
 
+#include <algorithm>
+#include <iterator>
+
 #include "node/coordinator.h"
 #include "keyspace/internal_commands.h"
 
@@ -112,6 +115,11 @@ void end_fetch(WorkerCore& worker, ClientCore& client) {
     worker.run.pages.cold.fetch = nullptr;
     // (Cells come with their values: too much to keep.)
     if (worker.run.cells == nullptr) worker.run.names_ahead.keep(client.fetch.take_names());
+    client.fetch.clear();
+}
+
+void abandon_fetch(WorkerCore& worker, ClientCore& client) {
+    std::ranges::move(client.fetch.pins(), std::back_inserter(worker.pins_left));
     client.fetch.clear();
 }
 

@@ -25,6 +25,9 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
 
 /// The command has run, or won't: eviction may have what was fetched for it.
 void end_fetch(WorkerCore& worker, ClientCore& client);
+/// The same without the locks, for a command that was refused or sent elsewhere after its read: the timer
+/// unpins.
+void abandon_fetch(WorkerCore& worker, ClientCore& client);
 
 /// Replies so. On a cluster the copies of the running command's keys are checked then.
 void refuse_for_damaged_page(WorkerCore& worker, ClientCore& client);

@@ -71,7 +71,7 @@ struct WorkerCore {
     // ---- over several turns
     std::vector<ClientCore*> clients;       // all of this thread
     std::vector<ClientCore*> waiting;       // for the log: replies held back, or no room for a write
-    std::vector<ColdFetch::Pin> pins_left;  // by connections that died before their command ran
+    std::vector<ColdFetch::Pin> pins_left;  // by commands that didn't run after all
     std::vector<ClientCore*> timed;         // blocked with a deadline, or paused by CLIENT PAUSE
     std::atomic<bool> progress_posted{false};
     std::atomic<size_t> waiting_count{0};  // of `waiting`, and answers to peers that wait; for other threads

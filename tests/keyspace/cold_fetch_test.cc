@@ -28,6 +28,11 @@ class ColdKeys : public NodeFixture {
         const uint64_t limit = node->core().store->used_bytes() + bytes;
         ASSERT_TRUE(config->set({{"maxmemory", std::to_string(limit)}}));
     }
+    void unload_all(Connection& c) {
+        ASSERT_TRUE(config->set({{"maxmemory", "1"}}));
+        for (int i = 0; i < 100; ++i) c("PING");
+        ASSERT_TRUE(config->set({{"maxmemory", "0"}}));
+    }
 };
 
 TEST_F(ColdKeys, EveryKeyIsReadBackWhetherInMemoryOrNot) {
@@ -66,20 +71,64 @@ TEST_F(ColdKeys, ACommandOnManyColdPagesDoesNotRunAnewForEach) {
         c("HSET h f" + std::to_string(i) + " " + value(i).substr(0, 300));
         names += " f" + std::to_string(i);
     }
-    const auto unload_all = [&] {
-        ASSERT_TRUE(config->set({{"maxmemory", "1"}}));
-        for (int i = 0; i < 100; ++i) c("PING");
-        ASSERT_TRUE(config->set({{"maxmemory", "0"}}));
-    };
     const std::string values = c("HMGET h" + names);
-    unload_all();
+    unload_all(c);
     const uint64_t cold_bytes = node->core().store->used_bytes();
     const size_t before = hosts[0]->blocking_tasks;
     EXPECT_EQ(c("HMGET h" + names), values);
     EXPECT_GT(node->core().store->used_bytes(), cold_bytes + 500'000);
     EXPECT_LT(hosts[0]->blocking_tasks - before, 150u);
-    unload_all();
+    unload_all(c);
     EXPECT_LT(node->core().store->used_bytes(), cold_bytes + 20'000) << "pages stay pinned";
+}
+
+TEST_F(ColdKeys, WhatWasReadForACommandThatIsThenRefusedIsLetGo) {
+    start();
+    Connection& c = connect();
+    std::string names;
+    for (int i = 0; i < 200; ++i) {
+        c("HSET h f" + std::to_string(i) + " " + value(i));
+        names += " f" + std::to_string(i);
+    }
+    unload_all(c);
+    const uint64_t resident = node->core().store->stats().resident_keys;
+    c.send_only("HMGET h" + names + "\r\n");
+    run_blocking(0);
+    turn(0);  // the key's record is pinned, and a page is being read
+    Connection& admin = connect();
+    admin.send_only("ACL SETUSER default -hmget\r\n");
+    settle();
+    EXPECT_TRUE(c.take().starts_with("-NOPERM"));
+    const uint64_t used = node->core().store->used_bytes();
+    EXPECT_EQ(c("PING"), "+PONG\r\n");
+    EXPECT_EQ(node->core().store->used_bytes(), used) << "a shard was changed without its lock";
+    pass_ms(2000);
+    unload_all(admin);
+    EXPECT_EQ(node->core().store->stats().resident_keys, resident) << "it stays pinned";
+}
+
+TEST_F(ColdKeys, WhoseKeyALongScriptTakesDuringTheReadIsToldSo) {
+    start({"--busy-reply-threshold", "0"}, 2);
+    Connection& busy = connect(0);
+    for (const size_t thread : {0U, 1U}) {
+        Connection& reader = connect(thread);
+        reader("SET k " + value(0));
+        unload_all(reader);
+        reader.send_only("GET k\r\n");
+        int looks = 0;
+        hosts[0]->meanwhile = [&] {
+            run_blocking(thread);
+            if (thread == 1) workers[1]->on_timer();
+            turn(thread);
+            return ++looks < 3;
+        };
+        busy.send_only("EVAL 'while true do end' 1 k\r\n");
+        run_blocking(0);
+        turn(0);
+        EXPECT_TRUE(reader.take().starts_with("-BUSY ")) << thread;
+        settle();
+        EXPECT_EQ(reader("STRLEN k"), ":1000\r\n") << thread;
+    }
 }
 
 TEST_F(ColdKeys, WalkingNamesKeysThatAreOnlyOnDisk) {
