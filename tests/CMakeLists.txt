@@ -12,8 +12,9 @@ add_compile_options(-O0)
 # sanitizers the same ways.
 set(left_out "")
 if(NOT TORC_TEST_BUILD STREQUAL "release")
-  set(left_out FailureDetector.*Hour* RingAgreementFaults.NoTwoRings* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo*
-      TokenAllocator.UnevenRacks* CellModel.History* CollectionModel.* Kept/*)
+  set(left_out FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
+      RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
+      TokenAllocator.TheLightest* CellModel.History* CollectionModel.* ReapingModel.*Random* Kept/*)
 endif()
 if(TORC_TEST_BUILD STREQUAL "tsan")
   list(APPEND left_out HashIndex.AWalk* HashIndex.OneTable* HashIndex.*AgainstAModel SpaceGuard.NoFailing*
