@@ -21,6 +21,8 @@ HERE = "build/tidy"
 # What begins a line and isn't qualified: in these sources, namespaces don't indent.
 PRIVATE_NAME = re.compile(r"^[A-Za-z_][^\n(=;{]*?[\s&*](\w+)\s*(?:[(=;{\[]|:(?!:)|$)", re.MULTILINE)
 CONSTANT = re.compile(r"k[A-Z]")
+# Behind the first of one declaration.
+FURTHER_CONSTANT = re.compile(r", (k[A-Z]\w*)(?: =|\{)")
 
 Entry = dict[str, str]
 
@@ -44,7 +46,9 @@ def library(entry: Entry) -> str:
 
 def private_names(source: str) -> set[str]:
     with open(source) as file:
-        return set(PRIVATE_NAME.findall(file.read())) - {"torc"}
+        text = file.read()
+    declarations = "\n".join(line for line in text.splitlines() if line.startswith("constexpr "))
+    return set(PRIVATE_NAME.findall(text) + FURTHER_CONSTANT.findall(declarations)) - {"torc"}
 
 
 def apart(sources: list[str]) -> list[list[str]]:
@@ -114,7 +118,7 @@ def look(path: str, members: list[str], filters: list[str]) -> tuple[int, str]:
     status, said = tidy(path, HERE, filters)
     if "clang-diagnostic-error" not in said:
         return status, said
-    # They don't go together after all.
+    print(f"{path} doesn't compile, so its files are read one by one, which is slow:", said, sep="\n", file=sys.stderr)
     found = [tidy(member, "build/asan", filters) for member in members]
     return max(status for status, _ in found), "".join(said for _, said in found)
 
