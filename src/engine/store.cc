@@ -94,7 +94,7 @@ Result<RecoveryReport> Store::load() {
     };
     auto on_key = [&im](const RecoveredKey& key) {
         if (__builtin_expect(holds_pages(key.db) && key.type == kCondemnedType, 0))
-            im.note_condemned({key.db, key.slot, key.address, {}, 0});
+            im.note_condemned({key.db, key.slot, key.hash, {}, 0});
         const Impl::Where w = im.where(key.db, key.slot);
         im.change_index(w, [&](HashIndex::Context& context) {
             w.table.insert(key.hash, IndexEntry::cold(key.address), context);

@@ -161,7 +161,8 @@ struct Store::Impl {
     struct Condemned {
         SpaceId db;  // of the pages
         SlotId slot;
-        LogAddress address;  // of the record that condemned them, when that's all that is known
+        /// Of the record that condemned them, when nothing else is known. Its address would go stale.
+        std::optional<uint64_t> mark_hash;
         PageOwner owner;
         PageNumber next;  // to be freed
         bool has_unread = false;  // the disk failed to give one of those before
@@ -173,6 +174,7 @@ struct Store::Impl {
     void note_condemned(const Condemned& condemned);
     void postpone(Condemned condemned, int64_t now_ms);
     bool take_condemned(Condemned& next, int64_t now_ms);
+    Result<std::optional<PageOwner>> read_mark(const Condemned& condemned);
     void free_page(Store& store, WriteBatch& batch, const Condemned& from, PageNumber number,
                    std::vector<ColdPage>& cold);
     bool free_cold_pages(Store& store, WriteBatch& batch, Condemned& from,

@@ -57,6 +57,41 @@ bool Store::Impl::take_condemned(Condemned& next, int64_t now_ms) {
     return true;
 }
 
+/// Nothing when the record has gone, as it does with its database.
+Result<std::optional<PageOwner>> Store::Impl::read_mark(const Condemned& condemned) {
+    std::optional<PageOwner> owner;
+    const auto take = [&](ValueType type, std::string_view name, std::string_view bound) {
+        if (type == kCondemnedType && name.size() == PageName::kBytes && bound.size() == sizeof(PageNumber) &&
+            hash64(name, hash_seed) == condemned.mark_hash)
+            owner = {load_le<uint64_t>(name.data()), load_le<PageNumber>(bound.data())};
+        return owner.has_value();
+    };
+    std::vector<LogAddress> addresses;
+    {
+        const std::lock_guard guard(shards[shard_of(condemned.slot)].lock);
+        if (!exists(condemned.db, condemned.slot)) return owner;
+        HashIndex& table = space(condemned.db)->tables[condemned.slot];
+        table.match(*condemned.mark_hash, [&](IndexEntry entry, HashIndex::Place) {
+            if (!entry.is_cold())
+                return take(entry.record()->type(), entry.record()->key(), entry.record()->value());
+            addresses.push_back(entry.address());
+            return false;
+        });
+    }
+    std::optional<Error> error;
+    for (const LogAddress address : addresses) {
+        const auto stored = segments->read(address, 0);
+        if (!stored)
+            error = stored.error();
+        else if (stored->value_damaged)
+            error = Error{ErrorKind::corrupt, "a damaged value"};
+        else
+            take(stored->type, stored->key, stored->value);
+    }
+    if (!owner && error) return fail(*error);
+    return owner;
+}
+
 /// Removes one record of a space of pages, wherever it is: `cold` gets the addresses at which it may be.
 void Store::Impl::free_page(Store& store, WriteBatch& batch, const Condemned& from, PageNumber number,
                             std::vector<ColdPage>& cold) {
@@ -109,19 +144,15 @@ bool Store::free_pages_step(int64_t now_ms) {
         im.note_condemned(next);
         return false;
     }
-    if (next.address) {  // left by an earlier run: its record says which pages
-        const auto stored = im.segments->read(next.address, 0);
-        if (!stored && stored.error().kind == ErrorKind::io) {
+    if (next.mark_hash) {  // left by an earlier run: its record says which pages
+        const auto owner = im.read_mark(next);
+        if (!owner && owner.error().kind == ErrorKind::io)
             im.postpone(next, now_ms);
-            return true;
-        }
-        if (!stored || stored->type != kCondemnedType || stored->key.size() != PageName::kBytes ||
-            stored->value.size() != sizeof(PageNumber)) {
+        else if (!owner)
             log_warning("A record that names pages to be freed can't be read: they stay. See `torc check`");
-            return true;
-        }
-        next.owner = {load_le<uint64_t>(stored->key.data()), load_le<PageNumber>(stored->value.data())};
-        next.address = {};
+        if (!owner || !*owner) return true;
+        next.owner = **owner;
+        next.mark_hash.reset();
     }
     const bool pages_left = next.next < next.owner.bound;
     const PageNumber end = pages_left ? std::min(next.owner.bound, next.next + kPagesPerHold) : 0;

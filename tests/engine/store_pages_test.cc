@@ -4,10 +4,12 @@
 #include <functional>
 #include <string>
 
+#include "engine/compaction.h"
 #include "engine/directory_check.h"
 #include "engine/manifest.h"
 #include "engine/pages.h"
 #include "engine/store.h"
+#include "engine/store_live_index.h"
 #include "sim/sim_disk.h"
 #include "tests/engine/store_fixture.h"
 
@@ -123,6 +125,27 @@ TEST_F(StorePages, GoWhicheverReadFails) {
         reads = std::min<uint64_t>(disk.read_operations() - before, kPages + 2);
         store_.reset();
     }
+}
+
+TEST_F(StorePages, GoThoughCompactionHasMovedWhatCondemnsThem) {
+    open(true);
+    put_large("large", 7);
+    del("large");
+    for (int i = 0; i < 300; ++i) {
+        set("garbage", std::string(10'000, static_cast<char>(i)));
+        store_->log().flush();
+    }
+    reopen();
+    StoreLiveIndex index(*store_);
+    Compaction compaction(store_->segments(), store_->log(), index, clock_);
+    for (bool idle = false; !idle;) {
+        const auto step = compaction.step({.segment_bytes = 1 << 20, .slack_segments = 0});
+        ASSERT_TRUE(step) << step.error().message;
+        idle = step->idle;
+    }
+    ASSERT_GT(compaction.stats().bytes_copied, 0U);
+    free_all();
+    EXPECT_EQ(pages(), 0U);
 }
 
 TEST_F(StorePages, WithoutAKeyAreCounted) {
