@@ -56,6 +56,7 @@ Result<std::unique_ptr<Log>> Log::open(SegmentSet& segments, const Clock& clock,
         segment->ticket.place = info->place;
         segment->file = std::move(*file);
         segment->appended = segment->written = segment->max_bytes = info->bytes;
+        segment->flawed_bytes = info->flawed_bytes;
         segment->lowest_lsn = info->lowest_lsn;
         segment->highest_lsn = segment->written_lsn = info->highest_lsn;
         segment->closed = true;

@@ -15,6 +15,7 @@ struct LogSegment {
     Lsn base_lsn = 0;
     uint64_t previous_id = 0;
     uint64_t max_bytes = 0;
+    uint64_t flawed_bytes = 0;  // of an earlier run's segment, as the start found it
 
     // Behind the log's lock.
     std::shared_ptr<File> file;  // null until the first flush makes it

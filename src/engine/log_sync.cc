@@ -57,9 +57,12 @@ std::vector<Unsynced> unsynced_segments(SpinLock& lock, const auto& segments) {
 Result<std::shared_ptr<File>> rewrite(SegmentSetWriter& set, const Unsynced& unsynced) {
     const uint64_t id = unsynced.segment->ticket.id;
     const std::string path = set.segment_path(id);
-    const auto scan = scan_segment(*unsynced.file, set.directory_id(), set.hash_seed(), unsynced.written,
-                                   format::SegmentOrigin::log, unsynced.segment->base_lsn);
+    auto scan = scan_segment(*unsynced.file, set.directory_id(), set.hash_seed(), unsynced.written,
+                             format::SegmentOrigin::log, unsynced.segment->base_lsn);
     if (!scan) return fail(scan.error());
+    // Damage that the start found and reported isn't the failed sync's doing.
+    const uint64_t known = unsynced.segment->flawed_bytes;
+    if (known != 0 && known == flawed_bytes(*scan)) scan->flaws.clear();
     for (const SegmentFlaw& flaw : scan->flaws) {
         // Behind the last whole frame there may be a part of one whose rest is still buffered.
         if (flaw.offset + flaw.size > unsynced.synced && flaw.lsn_before < unsynced.written_lsn)

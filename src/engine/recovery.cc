@@ -115,6 +115,7 @@ Result<void> Recovery::apply_tail() {
             it.base_lsn = tail.base_lsn;
             it.lowest_lsn = tail.scan.lowest_lsn;
             it.highest_lsn = tail.scan.highest_lsn;
+            it.flawed_bytes = flawed_bytes(tail.scan);
         });
         HintInput input;
         input.memory = std::move(tail.scan.entries);

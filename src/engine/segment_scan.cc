@@ -107,6 +107,13 @@ void cut_scan(SegmentScan& scan, uint64_t offset) {
     }
 }
 
+uint64_t flawed_bytes(const SegmentScan& scan) {
+    uint64_t sum = 0;
+    for (const SegmentFlaw& flaw : scan.flaws)
+        if (flaw.offset >= kSegmentHeaderBytes) sum += flaw.size;
+    return sum;
+}
+
 std::string describe(const SegmentFlaw& flaw, const std::string& path) {
     switch (flaw.kind) {
         case SegmentFlaw::Kind::gap:

@@ -45,6 +45,9 @@ Result<SegmentScan> scan_segment(const File& file, uint64_t directory_id, uint64
 /// Takes out what lies at or behind `offset`: entries and flaws. Lowest and highest LSN follow.
 void cut_scan(SegmentScan& scan, uint64_t offset);
 
+/// The sizes of all flaws behind the segment's header, summed.
+uint64_t flawed_bytes(const SegmentScan& scan);
+
 /// One line for people: file, offset, what.
 std::string describe(const SegmentFlaw& flaw, const std::string& path);
 

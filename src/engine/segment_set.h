@@ -60,6 +60,7 @@ struct SegmentInfo {
     Lsn lowest_lsn = 0;
     Lsn highest_lsn = 0;
     bool sealed = false;
+    uint64_t flawed_bytes = 0;  // what the start found damaged, if it was unsealed then
 };
 
 struct RecoveryReport {

@@ -17,7 +17,7 @@ namespace {
 
 SegmentInfo info_of(const TableSegment& segment, uint64_t live_bytes) {
     return {segment.ticket.id,  segment.ticket.place, segment.bytes, live_bytes,
-            segment.lowest_lsn, segment.highest_lsn,  segment.sealed};
+            segment.lowest_lsn, segment.highest_lsn,  segment.sealed, segment.flawed_bytes};
 }
 
 bool contains(std::span<const uint64_t> ids, uint64_t id) {

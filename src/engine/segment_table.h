@@ -32,6 +32,7 @@ struct TableSegment {
     Lsn lowest_lsn = 0;
     Lsn highest_lsn = 0;
     bool sealed = false;  // closed for good: synced, with hints (but perhaps not listed yet)
+    uint64_t flawed_bytes = 0;  // as in SegmentInfo
 };
 
 class SegmentTable {

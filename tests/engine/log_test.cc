@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/disk.h"
+#include "engine/segment_file.h"
 #include "engine/segment_set_writer.h"
 #include "tests/engine/log_fixture.h"
 
@@ -196,6 +197,40 @@ TEST(Log, AfterAFailedSyncNothingIsAcknowledgedUntilItStandsInANewFile) {
     f.close_all();
     ASSERT_TRUE(f.start());
     EXPECT_EQ(f.contents(), (Contents{{"a", "1"}, {"b", "2"}, {"c", "3"}}));
+}
+
+/// Leaves a segment unsealed with a flipped bit, starts on it, and has its first sync fail.
+void fail_sync_after_damage(LogFixture& f, uint64_t offset) {
+    ASSERT_TRUE(f.start());
+    for (const char* key : {"a", "b", "c"}) f.put(key, std::string(20, 'v'));
+    ASSERT_TRUE(f.log->sync());
+    ASSERT_TRUE(f.log->flush());
+    f.disk.flip_bit("data/0000000000000001.seg", offset, 1);
+    ASSERT_TRUE(f.restart());
+    f.disk.fail_at(f.disk.operations() + 1, ErrorKind::io, false);
+    ASSERT_FALSE(f.log->sync());
+    ASSERT_EQ(f.log->state(), Log::State::sync_failed);
+}
+
+TEST(Log, DamageThatTheStartFoundDoesNotKeepAFailedSyncFromBeingMended) {
+    for (uint64_t offset = 0; offset < kSegmentHeaderBytes + 192; ++offset) {
+        LogFixture f;
+        ASSERT_NO_FATAL_FAILURE(fail_sync_after_damage(f, offset)) << offset;
+        const Contents found = f.contents();
+        f.log->retry();
+        ASSERT_EQ(f.log->state(), Log::State::ok) << offset;
+        f.disk.power_loss(offset);
+        ASSERT_TRUE(f.restart());
+        EXPECT_EQ(f.contents(), found) << offset;
+    }
+}
+
+TEST(Log, DamageSinceTheStartKeepsAFailedSyncFromBeingMended) {
+    LogFixture f;
+    ASSERT_NO_FATAL_FAILURE(fail_sync_after_damage(f, kSegmentHeaderBytes + 40));
+    f.disk.flip_bit("data/0000000000000001.seg", kSegmentHeaderBytes + 170, 1);
+    f.log->retry();
+    EXPECT_EQ(f.log->state(), Log::State::sync_failed);
 }
 
 TEST(Log, AFailingDeviceIsRewrittenEvenWhenAllWasSynced) {
