@@ -26,6 +26,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 else()
   # g++ 12's own std::stable_sort uses what C++20 has removed.
   add_compile_options(-Wno-deprecated-declarations)
+  # ccache can reuse what was compiled with a precompiled header only if that holds no time.
+  add_compile_options("SHELL:-Xclang -fno-pch-timestamp")
 endif()
 if(TORC_SANITIZE)
   add_compile_options(-fsanitize=${TORC_SANITIZE} -fno-sanitize-recover=all)
@@ -60,18 +62,11 @@ find_library(TORC_LUA_BIT liblua5.1-bitop.a REQUIRED)
 
 include_directories(src)
 
-# Files are compiled several at a time, which spares reading their headers each time. These have private names that
-# a neighbour has too, so they are compiled by themselves; node/follow_board is also linked without its neighbours, by the
-# tests of the server.
-set(torc_compiled_alone
-  base/consistency base/directive_value base/key_policy cluster/agreement_message cluster/agreement_state
-  cluster/cluster_file cluster/failure_detector cluster/membership_message cluster/membership
-  cluster/ring_agreement_bus cluster/ring_codec cluster/step_verdict engine/recovery engine/segment_scanner
-  node/errand_op node/follow_board node/shard_sync node/trimmer server/cluster_follower server/event_loop
-  server/http_loop server/server tools/dump_command)
-list(TRANSFORM torc_compiled_alone PREPEND ${CMAKE_SOURCE_DIR}/src/)
-list(TRANSFORM torc_compiled_alone APPEND .cc)
-set_source_files_properties(${torc_compiled_alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# Files are compiled several at a time, which spares reading their headers each time. So the private names of a folder's
+# files must differ, or stand in a namespace that is named after the file, as the tables of src/commands do.
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 16 CACHE STRING "Files in one compilation; 0 joins a whole folder, which shows all name clashes")
+# The tests of the server link these without their neighbours.
+set_source_files_properties(src/node/follow_board.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   set_source_files_properties(src/base/hash_avx2.cc PROPERTIES
     COMPILE_OPTIONS "-mavx2;-O3" SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
@@ -94,17 +89,14 @@ function(torc_library name)
     target_precompile_headers(torc_${name} PRIVATE <boost/asio.hpp> <string> <vector> <memory> <functional>)
   elseif(name STREQUAL "base")
     target_precompile_headers(torc_${name} PRIVATE <string> <string_view> <vector> <memory> <functional>
-      <algorithm> <expected> <optional> <span> <atomic> <mutex> <unordered_map> <map> <fmt/format.h>)
+      <algorithm> <expected> <optional> <span> <atomic> <mutex> <unordered_map> <map> <array> <bit> <charconv> <chrono>
+      <cmath> <deque> <set> <thread> <unordered_set> <boost/container/small_vector.hpp> <fmt/format.h>)
   else()
     target_precompile_headers(torc_${name} REUSE_FROM torc_base)
   endif()
   # Coverage for the fuzzers' guidance, in what they feed.
   if(TORC_FUZZ AND name MATCHES "^(resp|types|cluster|commands|script)$")
     target_compile_options(torc_${name} PRIVATE -fsanitize-coverage=inline-8bit-counters,pc-table,indirect-calls,trace-cmp)
-  endif()
-  # Their files are alike by design, and so are the private names in them.
-  if(name MATCHES "^(commands|types|script)$")
-    set_target_properties(torc_${name} PROPERTIES UNITY_BUILD OFF)
   endif()
 endfunction()
 
@@ -132,7 +124,6 @@ list(FILTER sim_sources EXCLUDE REGEX "/(sim_clock|sim_disk|sim_file|vopr)\\.cc$
 add_library(torc_sim_cluster STATIC ${sim_sources})
 target_link_libraries(torc_sim_cluster PUBLIC torc_sim torc_node)
 target_precompile_headers(torc_sim_cluster REUSE_FROM torc_base)
-set_target_properties(torc_sim_cluster PROPERTIES UNITY_BUILD OFF)  # its names are often those of what it drives
 torc_library(import DEPENDS torc_types torc_tls torc_follow)
 torc_library(scaling DEPENDS torc_base)
 torc_library(follow DEPENDS torc_resp)

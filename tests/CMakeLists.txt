@@ -33,14 +33,6 @@ target_link_libraries(test_pch PRIVATE torc_base GTest::gmock GTest::gtest_main)
 target_precompile_headers(test_pch PRIVATE <gtest/gtest.h> <gmock/gmock.h> <algorithm> <chrono> <deque> <expected> <map>
   <mutex> <span> <string> <thread> <vector> <boost/container/small_vector.hpp> <fmt/format.h>)
 
-# Tests are compiled several at a time, as sources are. These have private names that a neighbour has too.
-set(compiled_alone
-  commands/cluster/torc_with commands/connection/client commands/connection/connection engine/backup
-  engine/compaction_plan engine/log_batch node/gather node/reply_queue node/shared_functions repl/byte_difference
-  repl/cell_model repl/exchange repl/merkle server/bus_listener sim/deletion sim/observer)
-list(TRANSFORM compiled_alone APPEND _test.cc)
-set_source_files_properties(${compiled_alone} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-
 foreach(folder base tls resp types import export scaling follow script engine cluster repl commands stats http bus keyspace control node sim server scenarios)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cc)
   if(NOT sources)
@@ -65,9 +57,6 @@ foreach(folder base tls resp types import export scaling follow script engine cl
     set(subject torc_node)  # their fixtures are whole nodes
   endif()
   target_link_libraries(${folder}_test PRIVATE ${subject} torc_sim GTest::gmock GTest::gtest_main)
-  if(folder MATCHES "^(cluster|types)$")  # where most have
-    set_target_properties(${folder}_test PROPERTIES UNITY_BUILD OFF)
-  endif()
   target_precompile_headers(${folder}_test REUSE_FROM test_pch)
   # These link a fake instead of the node. Its library would be drawn in all the same, for functions of std::string that
   # unoptimized code calls and any library may define: the standard library has to come first.

@@ -11,7 +11,7 @@
 namespace torc {
 namespace {
 
-std::unexpected<Error> invalid(std::string text) {
+std::unexpected<Error> invalid_policy(std::string text) {
     return fail(ErrorKind::invalid, std::move(text));
 }
 
@@ -101,17 +101,17 @@ Result<KeyPolicies> KeyPolicies::parse(std::span<const std::string> words) {
     for (size_t i = 0; i < words.size(); ++i) {
         const std::string& word = words[i];
         if (const Option* const named = option_of(word)) {
-            if (policy == nullptr) return invalid(fmt::format("'{}' needs a prefix before it", word));
+            if (policy == nullptr) return invalid_policy(fmt::format("'{}' needs a prefix before it", word));
             if (!named->take(*policy, std::string_view(word).substr(named->name.size())))
-                return invalid(fmt::format("'{}' has no such value", word));
+                return invalid_policy(fmt::format("'{}' has no such value", word));
             continue;
         }
-        if (word.empty()) return invalid("a prefix can't be empty");
+        if (word.empty()) return invalid_policy("a prefix can't be empty");
         if (i + 1 == words.size() || option_of(words[i + 1]) == nullptr)
-            return invalid(fmt::format("'{}' is followed by none of {}", word, option_names()));
+            return invalid_policy(fmt::format("'{}' is followed by none of {}", word, option_names()));
         const auto known = std::ranges::find(all.policies_, word, &KeyPolicy::prefix);
         if (known == all.policies_.end()) {
-            if (all.policies_.size() == kMost) return invalid(fmt::format("more than {} prefixes", kMost));
+            if (all.policies_.size() == kMost) return invalid_policy(fmt::format("more than {} prefixes", kMost));
             all.policies_.emplace_back().prefix = word;
             policy = &all.policies_.back();
         } else {

@@ -7,7 +7,7 @@
 namespace torc {
 namespace {
 
-constexpr uint8_t kVersion = 1;
+constexpr uint8_t kStateVersion = 1;
 
 std::unexpected<Error> damaged(std::string_view what) {
     return fail(ErrorKind::corrupt, fmt::format("the memory of the ring's agreement is damaged: {}", what));
@@ -17,7 +17,7 @@ std::unexpected<Error> damaged(std::string_view what) {
 
 std::string encode_agreement_state(const AgreementState& state) {
     WireWriter out;
-    out.u8(kVersion);
+    out.u8(kStateVersion);
     // A node without a ring has epoch 0, for which decode_ring has no reason to allow an encoding.
     out.string(state.ring.cluster_id == 0 ? std::string() : encode_ring(state.ring));
     out.u64(state.fork.epoch);
@@ -41,11 +41,11 @@ std::string encode_agreement_state(const AgreementState& state) {
 Result<AgreementState> decode_agreement_state(std::string_view bytes) {
     WireReader in(bytes);
     const uint8_t version = in.u8();
-    if (in.ok() && version > kVersion)
+    if (in.ok() && version > kStateVersion)
         return fail(ErrorKind::refused,
                     fmt::format("written in format version {} by a newer program, which must be started "
                                 "instead; this one reads up to {}",
-                                version, kVersion));
+                                version, kStateVersion));
     AgreementState state;
     const std::string_view ring = in.string(kMaxRingBytes);
     state.fork.epoch = in.u64();
@@ -69,7 +69,7 @@ Result<AgreementState> decode_agreement_state(std::string_view bytes) {
         entry.epoch = in.u64();
         state.left.push_back(entry);
     }
-    if (version != kVersion || !in.finished()) return damaged("its fields don't fit its length");
+    if (version != kStateVersion || !in.finished()) return damaged("its fields don't fit its length");
     if (!ring.empty()) {
         auto decoded = decode_ring(ring);
         if (!decoded) return damaged(decoded.error().message);

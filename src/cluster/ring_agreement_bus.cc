@@ -5,13 +5,13 @@
 
 namespace torc {
 
-using Kind = AgreementMessage::Kind;
+using AgreementKind = AgreementMessage::Kind;
 
 void RingAgreement::Impl::receive(NodeId from, const AgreementMessage& m, int64_t now_ms) {
-    if (m.kind == Kind::announce) return on_announce(from, m);
-    if (m.kind == Kind::ask) return on_ask(from, m, now_ms);
+    if (m.kind == AgreementKind::announce) return on_announce(from, m);
+    if (m.kind == AgreementKind::ask) return on_ask(from, m, now_ms);
     if (ring().cluster_id == 0 || m.cluster_id != ring().cluster_id) return;
-    const bool request = m.kind == Kind::prepare || m.kind == Kind::accept;
+    const bool request = m.kind == AgreementKind::prepare || m.kind == AgreementKind::accept;
     if (m.at < acceptor.position()) {
         if (request) announce(from);
         return;
@@ -19,17 +19,17 @@ void RingAgreement::Impl::receive(NodeId from, const AgreementMessage& m, int64_
     if (m.at > acceptor.position()) return ask(from, now_ms);
     if (request && (m.ballot.proposer != from || ring().member(from) == nullptr || !is_voter(self))) return;
     switch (m.kind) {
-        case Kind::prepare:
+        case AgreementKind::prepare:
             return on_prepare(from, m);
-        case Kind::accept:
+        case AgreementKind::accept:
             return on_accept(from, m, now_ms);
-        case Kind::refuse:
+        case AgreementKind::refuse:
             return on_refuse(from, m, now_ms);
-        case Kind::promise:
+        case AgreementKind::promise:
             if (!round || m.ballot != round->ballot()) return;
             round->on_promise(from, m.ring ? std::optional(AcceptedRing{m.other, *m.ring}) : std::nullopt);
             return advance_round();
-        case Kind::accepted:
+        case AgreementKind::accepted:
             if (!round || m.ballot != round->ballot()) return;
             round->on_accepted(from);
             return advance_round();
@@ -42,9 +42,9 @@ void RingAgreement::Impl::on_prepare(NodeId from, const AgreementMessage& m) {
     highest_round = std::max(highest_round, m.ballot.round);
     const auto promised = acceptor.promise(m.ballot);
     if (promised)
-        answer(from, m, Kind::promise);
+        answer(from, m, AgreementKind::promise);
     else if (promised.error().kind == ErrorKind::refused)
-        answer(from, m, Kind::refuse);
+        answer(from, m, AgreementKind::refuse);
 }
 
 void RingAgreement::Impl::on_accept(NodeId from, const AgreementMessage& m, int64_t now_ms) {
@@ -53,9 +53,9 @@ void RingAgreement::Impl::on_accept(NodeId from, const AgreementMessage& m, int6
     if (accepted) {
         // Its proposer is at work; only if it falls silent does complete() step in.
         completion_at_ms = now_ms + 2 * settings.round_timeout_ms + random_ms(2 * settings.round_timeout_ms);
-        answer(from, m, Kind::accepted);
+        answer(from, m, AgreementKind::accepted);
     } else if (accepted.error().kind == ErrorKind::refused) {
-        answer(from, m, Kind::refuse);
+        answer(from, m, AgreementKind::refuse);
     }
 }
 
@@ -85,14 +85,14 @@ void RingAgreement::Impl::on_ask(NodeId from, const AgreementMessage& m, int64_t
     if (round && m.at < acceptor.position() && round->is_voter(from)) send_phase();
 }
 
-void RingAgreement::Impl::answer(NodeId to, const AgreementMessage& request, Kind kind) {
+void RingAgreement::Impl::answer(NodeId to, const AgreementMessage& request, AgreementKind kind) {
     AgreementMessage m;
     m.kind = kind;
     m.cluster_id = request.cluster_id;
     m.at = request.at;
     m.ballot = request.ballot;
-    if (kind == Kind::refuse) m.other = acceptor.promised();
-    if (kind == Kind::promise && acceptor.accepted()) {
+    if (kind == AgreementKind::refuse) m.other = acceptor.promised();
+    if (kind == AgreementKind::promise && acceptor.accepted()) {
         m.other = acceptor.accepted()->ballot;
         m.ring = acceptor.accepted()->ring;
     }
@@ -106,7 +106,7 @@ void RingAgreement::Impl::send(NodeId to, const AgreementMessage& m) {
 void RingAgreement::Impl::announce(NodeId to) {
     if (to == self) return;
     AgreementMessage m;
-    m.kind = Kind::announce;
+    m.kind = AgreementKind::announce;
     m.cluster_id = ring().cluster_id;
     m.at = acceptor.position();
     m.ring = ring();
@@ -118,7 +118,7 @@ void RingAgreement::Impl::ask(NodeId to, int64_t now_ms) {
     if (!is_new && now_ms - at->second < settings.round_timeout_ms) return;
     at->second = now_ms;
     AgreementMessage m;
-    m.kind = Kind::ask;
+    m.kind = AgreementKind::ask;
     m.cluster_id = ring().cluster_id;
     m.at = acceptor.position();
     send(to, m);

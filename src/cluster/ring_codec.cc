@@ -16,7 +16,7 @@
 namespace torc {
 namespace {
 
-constexpr uint8_t kFormat = 1, kFormatOneCoordinator = 2;
+constexpr uint8_t kRingFormat = 1, kFormatOneCoordinator = 2;
 static_assert(kMaxRingMembers <= 256, "a member's place is one byte");
 static_assert(kMaxPlaceName <= 255 && kMaxVnodes <= 0xffff && kMaxReplicationFactor <= 255);
 
@@ -132,7 +132,7 @@ bool move_fits(const RingState& ring) {
 
 bool take_ring(Reader& in, RingState& ring) {
     const auto format = in.take<uint8_t>();
-    if (format != kFormat && format != kFormatOneCoordinator) return false;
+    if (format != kRingFormat && format != kFormatOneCoordinator) return false;
     ring.one_coordinator = format == kFormatOneCoordinator;
     ring.cluster_id = in.take<uint64_t>();
     ring.epoch = in.take<uint64_t>();
@@ -165,7 +165,7 @@ bool take_ring(Reader& in, RingState& ring) {
 std::string encode_ring(const RingState& ring) {
     TORC_CHECK(ring.members.size() <= kMaxRingMembers);
     std::string bytes;
-    append_le(bytes, ring.one_coordinator ? kFormatOneCoordinator : kFormat);
+    append_le(bytes, ring.one_coordinator ? kFormatOneCoordinator : kRingFormat);
     append_le(bytes, ring.cluster_id);
     append_le(bytes, ring.epoch);
     append_le(bytes, static_cast<uint8_t>(ring.replication_factor));

@@ -10,7 +10,7 @@
 namespace torc {
 namespace {
 
-using Kind = RingStep::Kind;
+using StepKind = RingStep::Kind;
 using Move = RingMove::Kind;
 
 StepVerdict done(std::string text) {
@@ -43,7 +43,7 @@ bool is_barred(const RingState& ring, NodeId id) {
 StepVerdict judge_end(const RingState& ring, const RingStep& step, const WishMemory& memory) {
     if (step.of_epoch == ring.epoch) {
         if (!ring.move) return refused(fmt::format("no move is under way in epoch {}", ring.epoch), true);
-        return verdict_of(step.kind == Kind::finish ? finish_move(ring) : abort_move(ring));
+        return verdict_of(step.kind == StepKind::finish ? finish_move(ring) : abort_move(ring));
     }
     if (step.of_epoch > ring.epoch)
         return refused(fmt::format("epoch {} isn't reached: it is {}", step.of_epoch, ring.epoch), false);
@@ -56,14 +56,14 @@ StepVerdict judge_end(const RingState& ring, const RingStep& step, const WishMem
     const bool finished = was_finished(ring, *memory.move);
     std::string text =
         fmt::format("the move of epoch {} was {}", step.of_epoch, finished ? "finished" : "aborted");
-    return finished == (step.kind == Kind::finish) ? done(std::move(text)) : refused(std::move(text), true);
+    return finished == (step.kind == StepKind::finish) ? done(std::move(text)) : refused(std::move(text), true);
 }
 
 StepVerdict judge_arrival(const RingState& ring, const RingStep& step) {
     const NodeId id = step.member.id;
     if (is_barred(ring, id))
         return refused(fmt::format("{} was removed by force and may not come back", node_name(id)), true);
-    if (step.kind == Kind::join) {
+    if (step.kind == StepKind::join) {
         if (moves(ring, Move::join, id)) return done(fmt::format("{} is joining", node_name(id)));
         if (ring.member(id) != nullptr && !moves(ring, Move::replace, id))
             return done(fmt::format("{} is a member", node_name(id)));
@@ -78,7 +78,7 @@ StepVerdict judge_arrival(const RingState& ring, const RingStep& step) {
 
 StepVerdict judge_departure(const RingState& ring, const RingStep& step, const WishMemory& memory) {
     const bool member = ring.member(step.node) != nullptr;
-    if (step.kind == Kind::force_remove) {
+    if (step.kind == StepKind::force_remove) {
         if (!member && is_barred(ring, step.node))
             return done(fmt::format("{} was removed", node_name(step.node)));
         return verdict_of(force_remove(ring, step.node));
@@ -118,26 +118,26 @@ StepVerdict judge_coordination(const RingState& ring, const RingStep& step) {
 }  // namespace
 
 void WishMemory::note(const RingState& ring, const RingStep& step) {
-    if (step.kind == Kind::leave || step.kind == Kind::force_remove)
+    if (step.kind == StepKind::leave || step.kind == StepKind::force_remove)
         was_member = was_member || ring.member(step.node) != nullptr;
-    if ((step.kind == Kind::finish || step.kind == Kind::abort) && step.of_epoch == ring.epoch)
+    if ((step.kind == StepKind::finish || step.kind == StepKind::abort) && step.of_epoch == ring.epoch)
         move = ring.move;
 }
 
 StepVerdict judge_step(const RingState& ring, const RingStep& step, const WishMemory& memory) {
     switch (step.kind) {
-        case Kind::join:
-        case Kind::replace:
+        case StepKind::join:
+        case StepKind::replace:
             return judge_arrival(ring, step);
-        case Kind::leave:
-        case Kind::force_remove:
+        case StepKind::leave:
+        case StepKind::force_remove:
             return judge_departure(ring, step, memory);
-        case Kind::finish:
-        case Kind::abort:
+        case StepKind::finish:
+        case StepKind::abort:
             return judge_end(ring, step, memory);
-        case Kind::set_replication:
+        case StepKind::set_replication:
             return judge_replication(ring, step);
-        case Kind::set_coordination:
+        case StepKind::set_coordination:
             return judge_coordination(ring, step);
     }
     return refused("unknown step", true);

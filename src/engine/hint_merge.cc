@@ -54,7 +54,7 @@ bool same_key(const HintEntry& a, const HintEntry& b) {
     return a.hash == b.hash && a.hash2 == b.hash2 && a.slot == b.slot && a.db == b.db;
 }
 
-bool damaged(const HintEntry& entry) {
+bool is_damaged(const HintEntry& entry) {
     return (entry.flags & format::kHintDamagedValue) != 0;
 }
 
@@ -93,7 +93,7 @@ Result<void> merge_hints(std::vector<HintInput>& inputs, size_t buffer_bytes,
         const HintEntry& entry = *top.at;
         if (entry.slot == kNoSlot) break;  // all that follow, in every input, have no key
         if (have && same_key(newest, entry)) {
-            if (entry.lsn > newest.lsn || (entry.lsn == newest.lsn && damaged(newest))) {
+            if (entry.lsn > newest.lsn || (entry.lsn == newest.lsn && is_damaged(newest))) {
                 newest = entry;
                 newest_input = top.input;
             }

@@ -10,7 +10,7 @@ namespace torc {
 namespace {
 
 constexpr uint64_t kHeadBytes = 1024;         // read of a record that has no neighbours
-constexpr uint64_t kGapWorthReading = 8192;   // between two records: read along rather than skipped
+constexpr uint64_t kGapBetweenHeads = 8192;   // between two records: read along rather than skipped
 constexpr uint64_t kMostAtOnce = 1ULL << 20;  // bytes of one read
 
 /// The rest of a record whose head or cell didn't fit in what was read at first.
@@ -65,7 +65,7 @@ void LogSnapshot::read(std::span<const LogAddress> addresses, const Visit& visit
         const uint64_t begin = offset_of(i);
         uint64_t end = begin + kHeadBytes;
         size_t past = i + 1;
-        while (past < addresses.size() && offset_of(past) <= end + kGapWorthReading &&
+        while (past < addresses.size() && offset_of(past) <= end + kGapBetweenHeads &&
                offset_of(past) + kHeadBytes - begin <= kMostAtOnce && segment_of(addresses[past]) == segment)
             end = offset_of(past++) + kHeadBytes;
         bytes.resize(end - begin);

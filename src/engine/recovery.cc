@@ -14,7 +14,7 @@ namespace {
 using format::HintEntry;
 using format::RecordKind;
 
-constexpr size_t kBufferBytes = 16 << 20;  // for reading hint files, all together
+constexpr size_t kScanBufferBytes = 16 << 20;  // for reading hint files, all together
 constexpr size_t kVerifyBytes = 1 << 20;
 constexpr size_t kAllDatabases = 256;
 constexpr size_t kAllSpaces = 2 * kAllDatabases;  // with those of pages
@@ -44,7 +44,7 @@ Result<RecoveryReport> Recovery::run(const std::vector<uint64_t>& tail, const On
     Lsn applied = manifest_.databases_lsn;
     apply_swaps(report_.databases, applied, keyless_);
     uint64_t merged = 0;
-    const auto merge = merge_hints(inputs_, kBufferBytes, [&](const HintEntry& entry, size_t input) {
+    const auto merge = merge_hints(inputs_, kScanBufferBytes, [&](const HintEntry& entry, size_t input) {
         emit(entry, input, on_key);
         if ((++merged & 0xffff) == 0)
             progress(kShareOfReading + (1 - kShareOfReading) * static_cast<double>(merged) /

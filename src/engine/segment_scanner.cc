@@ -8,7 +8,7 @@ namespace torc {
 namespace {
 
 constexpr uint64_t kBlock = 1 << 20;
-constexpr uint64_t kHeader = sizeof(format::RecordHeader);
+constexpr uint64_t kRecordHeaderBytes = sizeof(format::RecordHeader);
 
 }  // namespace
 
@@ -46,11 +46,11 @@ std::string_view SegmentScanner::at(uint64_t offset, uint64_t size) const {
 }
 
 Result<bool> SegmentScanner::record_at(uint64_t offset, Step& step) {
-    auto there = need(offset, kHeader);
+    auto there = need(offset, kRecordHeaderBytes);
     if (!there || !*there) return there;
-    const uint64_t announced = announced_size(at(offset, kHeader).data());
+    const uint64_t announced = announced_size(at(offset, kRecordHeaderBytes).data());
     if (announced == 0) return false;
-    const uint64_t head = announced_head_size(at(offset, kHeader).data());
+    const uint64_t head = announced_head_size(at(offset, kRecordHeaderBytes).data());
     const uint64_t available = std::min(announced, end_ - offset);
     if (available < head) return false;
     if (available > kBlock) {  // the head alone decides whether a long value is worth reading

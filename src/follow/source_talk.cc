@@ -43,9 +43,8 @@ std::string SourceTalk::take_output() {
 }
 
 void SourceTalk::send(const std::vector<std::string_view>& words) {
-    fmt::format_to(std::back_inserter(output_), "*{}\r\n", words.size());
-    for (const std::string_view word : words)
-        fmt::format_to(std::back_inserter(output_), "${}\r\n{}\r\n", word.size(), word);
+    output_ += fmt::format("*{}\r\n", words.size());
+    for (const std::string_view word : words) output_ += fmt::format("${}\r\n{}\r\n", word.size(), word);
 }
 
 void SourceTalk::acknowledge() {

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <cmath>
-#include <iterator>
 
 #include "http/readable.h"
 
@@ -30,8 +29,7 @@ std::string number(double value) {
 void MetricText::begin(std::string_view name, Kind kind, std::string_view help) {
     constexpr std::string_view kKinds[] = {"counter", "gauge", "histogram"};
     name_ = name;
-    fmt::format_to(std::back_inserter(text_), "# HELP {} {}\n# TYPE {} {}\n", name, help, name,
-                   kKinds[static_cast<size_t>(kind)]);
+    text_ += fmt::format("# HELP {} {}\n# TYPE {} {}\n", name, help, name, kKinds[static_cast<size_t>(kind)]);
 }
 
 void MetricText::line(std::string_view suffix, const Labels& labels, double value) {
@@ -39,11 +37,11 @@ void MetricText::line(std::string_view suffix, const Labels& labels, double valu
     text_ += suffix;
     char before = '{';
     for (const auto& [name, of] : labels) {
-        fmt::format_to(std::back_inserter(text_), "{}{}=\"{}\"", before, name, escaped(of));
+        text_ += fmt::format("{}{}=\"{}\"", before, name, escaped(of));
         before = ',';
     }
     if (!labels.empty()) text_ += '}';
-    fmt::format_to(std::back_inserter(text_), " {}\n", number(value));
+    text_ += fmt::format(" {}\n", number(value));
 }
 
 void MetricText::histogram(const std::vector<std::pair<double, uint64_t>>& buckets, uint64_t count,

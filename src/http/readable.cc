@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <iterator>
 
 namespace torc {
 namespace {
@@ -47,9 +46,9 @@ std::string readable(std::string_view bytes) {
         if (next.size != 0 && !is_invisible(next.code))
             text += bytes.substr(0, size);
         else if (size == 1)
-            fmt::format_to(std::back_inserter(text), "\\x{:02x}", static_cast<uint8_t>(bytes[0]));
+            text += fmt::format("\\x{:02x}", static_cast<uint8_t>(bytes[0]));
         else
-            fmt::format_to(std::back_inserter(text), "\\u{{{:x}}}", next.code);
+            text += fmt::format("\\u{{{:x}}}", next.code);
         bytes.remove_prefix(size);
     }
     return text;

@@ -36,7 +36,7 @@ class TriedLock {
 /// What is kept of what was read, on all threads: a part of maxmemory within these bounds.
 constexpr int64_t kPartOfMemory = 16;
 constexpr int64_t kLeastBytes = 1 << 20;
-constexpr int64_t kMostBytes = 16 << 20;
+constexpr int64_t kMaxCopyBytes = 16 << 20;
 
 }  // namespace
 
@@ -57,7 +57,7 @@ const MerkleForest& CellCopy::forest() const {
 void CellCopy::age_cold(int64_t now_ms) {
     const int64_t maxmemory = worker_.node.config.live.maxmemory_bytes.load();
     const int64_t bytes =
-        maxmemory == 0 ? kMostBytes : std::clamp(maxmemory / kPartOfMemory, kLeastBytes, kMostBytes);
+        maxmemory == 0 ? kMaxCopyBytes : std::clamp(maxmemory / kPartOfMemory, kLeastBytes, kMaxCopyBytes);
     const auto each = static_cast<size_t>(bytes) / worker_.count / 2;
     records_.set_bound(each);
     listings_.set_bound(each);

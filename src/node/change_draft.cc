@@ -2,14 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <iterator>
-
 namespace torc {
 
 void append_command(std::string& to, std::span<const std::string_view> words) {
-    fmt::format_to(std::back_inserter(to), "*{}\r\n", words.size());
+    to += fmt::format("*{}\r\n", words.size());
     for (const std::string_view word : words) {
-        fmt::format_to(std::back_inserter(to), "${}\r\n", word.size());
+        to += fmt::format("${}\r\n", word.size());
         to += word;
         to += "\r\n";
     }

@@ -11,7 +11,7 @@ namespace torc {
 namespace {
 
 /// Between one look for somebody to ask and the next, while nobody is asked.
-constexpr int64_t kRetryMs = 30;
+constexpr int64_t kDigestRetryMs = 30;
 
 }  // namespace
 
@@ -140,7 +140,7 @@ bool DigestOp::on_tick(int64_t now_ms) {
     if (answered_) return true;
     Hedging& hedging = coordinator_.hedging();
     const bool hedges = waits();  // else who was asked is lost or suspected, and anybody will do
-    if (now_ms - asked_ms_ < (hedges ? hedging.after_ms() : kRetryMs)) return false;
+    if (now_ms - asked_ms_ < (hedges ? hedging.after_ms() : kDigestRetryMs)) return false;
     if (hedges && !hedging.may()) return false;
     asked_ms_ = now_ms;
     asked_.erase(std::remove_if(asked_.begin(), asked_.end(),

@@ -16,7 +16,7 @@ namespace torc {
 namespace {
 
 constexpr unsigned kShardsPerTick = 64;
-constexpr unsigned kMostAtOnce = 8;
+constexpr unsigned kMaxReapsAtOnce = 8;
 constexpr size_t kMostKeys = 256;
 constexpr size_t kLeastHalved = 32;
 constexpr int64_t kTimeoutMs = 10'000;
@@ -118,7 +118,7 @@ void Reaper::on_timer() {
     round_runner_.on_timer();
     std::erase_if(confirmed_, [this](const Confirmed& confirmed) { return end_wait(confirmed); });
     const bool early = confirmed_bytes_ < kMostConfirmedBytes && cluster_.rounds->begin_grace();
-    const unsigned most = early ? kMostEarlyAtOnce : kMostAtOnce;
+    const unsigned most = early ? kMostEarlyAtOnce : kMaxReapsAtOnce;
     for (unsigned n = 0; n < kShardsPerTick && running_ + reading_.size() < most; ++n) {
         if (n == 0 && !everybody_is_up()) return;
         const auto shard = static_cast<ShardId>(next_shard_);

@@ -53,7 +53,7 @@ bool met_another_type(WorkerCore& worker, const KeyWait& wait, std::string_view 
 /// What one attempt at a waiting command came to.
 enum class Attempt : uint8_t { replied, still_waits, key_is_gone, locked };
 
-Lsn run_row(WorkerCore& worker, KeyWait& wait, Args args, ClientState& stand_in) {
+Lsn run_woken(WorkerCore& worker, KeyWait& wait, Args args, ClientState& stand_in) {
     Buffer output;
     ReplyWriter reply(output, wait.protocol);
     StoreKeyspace& keys = *worker.keyspaces[wait.db];
@@ -135,7 +135,7 @@ Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     ClientState stand_in;
     stand_in.db = wait.db;
     const size_t ready_before = run.ready.size();
-    wait.lsn = run_row(worker, wait, args, stand_in);
+    wait.lsn = run_woken(worker, wait, args, stand_in);
     const bool waits = stand_in.block.kind != Block::Kind::none || met_another_type(worker, wait, key);
     if (waits) {
         wait.again_ms = again_ms(stand_in.block);

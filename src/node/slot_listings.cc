@@ -15,7 +15,7 @@ constexpr size_t kKeyBytes = sizeof(SlotListings::Keys::value_type) + 64;
 /// Who was told "later" comes back with the next tick. What isn't asked for for so long may make room, and
 /// for so long goes.
 constexpr int64_t kLeftMs = 500;
-constexpr int64_t kKeptMs = 2000;
+constexpr int64_t kListingKeptMs = 2000;
 
 }  // namespace
 
@@ -99,7 +99,7 @@ void SlotListings::age(int64_t now_ms) {
     now_ms_ = now_ms;
     read_on();
     for (auto at = listings_.begin(); at != listings_.end();) {
-        const bool left = now_ms - at->second.used_ms >= kKeptMs;
+        const bool left = now_ms - at->second.used_ms >= kListingKeptMs;
         if (left) resize(at->second, 0);
         at = left ? listings_.erase(at) : std::next(at);
     }

@@ -14,11 +14,11 @@ namespace torc {
 namespace {
 
 constexpr size_t kMostWanted = 256;
-constexpr size_t kMostAtOnce = 8;
+constexpr size_t kMaxTrimsAtOnce = 8;
 /// That many must have a chance to go.
 constexpr ptrdiff_t kWorthAsking = 2;
-constexpr int64_t kAgainMs = 2'000;
-constexpr int64_t kTimeoutMs = 10'000;
+constexpr int64_t kTrimAgainMs = 2'000;
+constexpr int64_t kTrimTimeoutMs = 10'000;
 /// What the members said is soon old.
 constexpr int64_t kRunWithinMs = 1'000;
 
@@ -84,13 +84,13 @@ Trimmer::Trimmer(Coordinator& coordinator, CellCopy& copy)
 
 void Trimmer::want(std::string key) {
     const auto asked = asked_ms_.find(key);
-    if (asked != asked_ms_.end() && coordinator_.now_ms() - asked->second < kAgainMs) return;
+    if (asked != asked_ms_.end() && coordinator_.now_ms() - asked->second < kTrimAgainMs) return;
     if (wanted_.size() < kMostWanted) wanted_.insert(std::move(key));
 }
 
 void Trimmer::on_timer() {
     const int64_t now = coordinator_.now_ms();
-    boost::unordered::erase_if(asked_ms_, [&](const auto& asked) { return now - asked.second >= kAgainMs; });
+    boost::unordered::erase_if(asked_ms_, [&](const auto& asked) { return now - asked.second >= kTrimAgainMs; });
     if (wanted_.empty()) return;
     WorkerCore& worker = coordinator_.worker();
     const int64_t horizon_ms = worker.node.config.live.tombstone_horizon_seconds.load() * 1000;
@@ -98,7 +98,7 @@ void Trimmer::on_timer() {
     if (!at_work || !coordinator_.topology().everybody_is_up(cluster_.self)) return wanted_.clear();
     const EndedBefore ended{std::move(*at_work), worker.now_ms - horizon_ms};
     worker.locks.release();
-    while (!wanted_.empty() && running_ < kMostAtOnce && asked_ms_.size() < kMostWanted) {
+    while (!wanted_.empty() && running_ < kMaxTrimsAtOnce && asked_ms_.size() < kMostWanted) {
         std::string key = *wanted_.begin();
         wanted_.erase(wanted_.begin());
         const bool asks = is_worth_asking(key, ended);
@@ -120,7 +120,7 @@ bool Trimmer::is_worth_asking(const std::string& key, const EndedBefore& ended) 
 void Trimmer::start(std::string key, const EndedBefore& ended) {
     ++running_;
     const uint64_t number =
-        coordinator_.add(std::make_unique<TrimOp>(*this, std::move(key), ended), kTimeoutMs).number;
+        coordinator_.add(std::make_unique<TrimOp>(*this, std::move(key), ended), kTrimTimeoutMs).number;
     coordinator_.step(number, [](BusOp& op) { return static_cast<TrimOp&>(op).start(); });
 }
 

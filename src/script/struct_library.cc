@@ -124,7 +124,7 @@ uint64_t integer_argument(lua_State* lua, int index) {
 }
 
 /// struct.pack(format, values...)
-int pack(lua_State* lua) {
+int pack_struct(lua_State* lua) {
     Format format(lua, luaL_checkstring(lua, 1));
     lua_pushnil(lua);  // the value that is missing
     luaL_Buffer out;
@@ -174,7 +174,7 @@ void push_number(lua_State* lua, char kind, uint64_t bits, size_t size) {
 }
 
 /// struct.unpack(format, bytes [, position]): the values, and where the rest begins.
-int unpack(lua_State* lua) {
+int unpack_struct(lua_State* lua) {
     Format format(lua, luaL_checkstring(lua, 1));
     size_t size = 0;
     const char* const bytes = luaL_checklstring(lua, 2, &size);
@@ -226,13 +226,13 @@ int size(lua_State* lua) {
     return 1;
 }
 
-constexpr luaL_Reg kFunctions[] = {{"pack", pack}, {"unpack", unpack}, {"size", size}, {nullptr, nullptr}};
+constexpr luaL_Reg kStructFunctions[] = {{"pack", pack_struct}, {"unpack", unpack_struct}, {"size", size}, {nullptr, nullptr}};
 
 }  // namespace
 
 void push_struct_library(lua_State* lua) {
     lua_newtable(lua);
-    luaL_register(lua, nullptr, kFunctions);
+    luaL_register(lua, nullptr, kStructFunctions);
 }
 
 }  // namespace torc

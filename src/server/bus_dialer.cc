@@ -16,7 +16,7 @@ constexpr int64_t kStableNs = 2'000'000'000;
 /// Addresses whose failures are remembered, so that they aren't said again.
 constexpr size_t kMaxSaid = 256;
 
-uint64_t random_seed() {
+uint64_t backoff_seed() {
     std::random_device device;
     return static_cast<uint64_t>(device()) << 32 | device();
 }
@@ -34,7 +34,7 @@ struct TcpBusDialer::Target {
         : peer(node),
           bus(endpoint),
           retry(context.get_executor()),
-          backoff(kFirstWait, kLongestWait, random_seed()) {}
+          backoff(kFirstWait, kLongestWait, backoff_seed()) {}
     ~Target() {
         if (greeting) greeting->cancel();
     }

@@ -17,8 +17,8 @@ using Stage = LiveImport::Stage;
 
 constexpr std::chrono::milliseconds kRest{1000};
 /// After the source has sent in vain: the next time costs it as much, and may end likewise.
-constexpr std::chrono::milliseconds kFirstWaitInVain{2000}, kLongestWaitInVain{300'000};
-constexpr std::chrono::hours kForever{24};
+constexpr std::chrono::milliseconds kFirstImportRetry{2000}, kLongestImportRetry{300'000};
+constexpr std::chrono::hours kUntilWoken{24};
 
 std::unexpected<Error> keeps_its_keys() {
     return fail(
@@ -68,14 +68,14 @@ void ClusterFollower::stop() {
 
 void ClusterFollower::run() {
     name_this_thread("torc-follow");
-    Backoff in_vain(kFirstWaitInVain, kLongestWaitInVain, static_cast<uint64_t>(system_clock().wall_us()));
+    Backoff in_vain(kFirstImportRetry, kLongestImportRetry, static_cast<uint64_t>(system_clock().wall_us()));
     for (take_wish(); !stopping_.load(); take_wish()) {
         const Result<void> followed = wish_.host.empty() ? Result<void>() : follow();
         if (is_outdated_.load() || attempt_.was_up) in_vain.reset();
         if (is_outdated_.load()) continue;
         if (!followed) warn(followed.error().message);
         if (followed || followed.error().kind == ErrorKind::exists) {
-            while (!is_outdated_.load()) alarm_.wait(kForever);
+            while (!is_outdated_.load()) alarm_.wait(kUntilWoken);
         } else {
             alarm_.wait(attempt_.was_served ? in_vain.next() : kRest);
         }

@@ -8,7 +8,7 @@ namespace torc {
 namespace {
 
 constexpr std::chrono::milliseconds kTick{25};
-constexpr unsigned kHandlersPerTurn = 64;
+constexpr unsigned kControlHandlersPerTurn = 64;
 
 }  // namespace
 
@@ -47,7 +47,7 @@ void ControlLoop::run() {
         in_turn_ = false;
         context_.run_one();  // sleeps; whatever it runs calls enter_turn()
         enter_turn();
-        for (unsigned n = 1; n < kHandlersPerTurn && context_.poll_one() != 0; ++n) {
+        for (unsigned n = 1; n < kControlHandlersPerTurn && context_.poll_one() != 0; ++n) {
         }
     }
     bus_.end_turn();

@@ -11,7 +11,7 @@
 namespace torc {
 namespace {
 
-constexpr int64_t kSayEveryNs = 5'000'000'000;
+constexpr int64_t kProgressEveryNs = 5'000'000'000;
 
 }  // namespace
 
@@ -28,7 +28,7 @@ Result<void> import_redis_data(Node& node, EventLoop& loop, const std::string& p
     if (auto sent = pipe.send({"FLUSHALL"}); !sent) return sent;
     const auto report = RedisImport(pipe, [&said_ns](double part) {
                             const int64_t now_ns = system_clock().monotonic_ns();
-                            if (now_ns - said_ns < kSayEveryNs) return;
+                            if (now_ns - said_ns < kProgressEveryNs) return;
                             said_ns = now_ns;
                             log_notice("{:.0f} % read", 100 * part);
                         }).run(path);

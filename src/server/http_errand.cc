@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <sys/socket.h>
 
-#include <iterator>
 #include <utility>
 
 #include "http/reply_json.h"
@@ -12,9 +11,8 @@ namespace torc {
 namespace {
 
 void append_command(std::string& out, const std::vector<std::string>& words) {
-    fmt::format_to(std::back_inserter(out), "*{}\r\n", words.size());
-    for (const std::string& word : words)
-        fmt::format_to(std::back_inserter(out), "${}\r\n{}\r\n", word.size(), word);
+    out += fmt::format("*{}\r\n", words.size());
+    for (const std::string& word : words) out += fmt::format("${}\r\n{}\r\n", word.size(), word);
 }
 
 }  // namespace

@@ -9,7 +9,7 @@ namespace torc {
 namespace {
 
 using Kind = HistoryOp::Kind;
-using Outcome = HistoryOp::Outcome;
+using OpOutcome = HistoryOp::Outcome;
 using Ops = std::vector<const HistoryOp*>;
 
 /// A DEL that took longer may have been sent again: the first one deleted the key, the second found nothing.
@@ -46,7 +46,7 @@ class KeyCheck {
     void counter() {
         int64_t low = 0, high = 0;
         for (const HistoryOp* op : ops_) {
-            if (op->kind != Kind::add || op->outcome == Outcome::refused) continue;
+            if (op->kind != Kind::add || op->outcome == OpOutcome::refused) continue;
             if (op->acknowledged() || op->amount < 0) low += op->amount;
             if (op->acknowledged() || op->amount > 0) high += op->amount;
         }
@@ -58,7 +58,7 @@ class KeyCheck {
     void elements() {
         std::map<std::string, const HistoryOp*> taken, put;
         for (const HistoryOp* op : ops_)
-            if (op->outcome != Outcome::refused) (op->kind == Kind::take ? taken : put)[op->value] = op;
+            if (op->outcome != OpOutcome::refused) (op->kind == Kind::take ? taken : put)[op->value] = op;
         std::set<std::string> there;
         for (const std::string& element : siblings_) {
             if (!there.insert(element).second) fail(fmt::format("'{}' is there twice", element));
@@ -91,7 +91,7 @@ class KeyCheck {
             const auto at = writer_.find(value);
             if (at == writer_.end())
                 return fail(fmt::format("{} shows '{}', which nobody wrote", where, value));
-            if (at->second->outcome == Outcome::refused)
+            if (at->second->outcome == OpOutcome::refused)
                 fail(fmt::format("{} shows '{}', but: {}", where, value, describe(*at->second)));
         };
         for (const std::string& value : siblings_) look(value, "the end");
@@ -104,7 +104,7 @@ class KeyCheck {
             if (!write->writes() || write->kind == Kind::del || !write->acknowledged()) continue;
             if (write->kind == Kind::set_expiring || is_final(write->value)) continue;
             const bool covered = std::ranges::any_of(ops_, [&](const HistoryOp* other) {
-                if (other == write || !other->writes() || other->outcome == Outcome::refused) return false;
+                if (other == write || !other->writes() || other->outcome == OpOutcome::refused) return false;
                 if (other->end_us < write->start_us) return false;
                 // A value that is gone itself covers nothing for good; what covered it did.
                 return other->kind == Kind::del || other->kind == Kind::set_expiring ||
@@ -152,7 +152,7 @@ class KeyCheck {
                 if (!write->acknowledged() || write->end_us >= read->start_us) continue;
                 const bool may_be_gone = std::ranges::any_of(ops_, [&](const HistoryOp* other) {
                     return other != read && (other->kind == Kind::del || other->kind == Kind::set_expiring) &&
-                           other->outcome != Outcome::refused && other->end_us > write->start_us &&
+                           other->outcome != OpOutcome::refused && other->end_us > write->start_us &&
                            other->start_us < read->end_us;
                 });
                 if (!may_be_gone) {
@@ -184,7 +184,7 @@ std::string describe(const HistoryOp& op) {
     text += fmt::format(" by client {} at machine {}, {:.6f}", op.client, op.machine, start);
     if (op.end_us != HistoryOp::kNever)
         text += fmt::format(" to {:.6f}", static_cast<double>(op.end_us) / 1e6);
-    if (op.outcome == Outcome::in_doubt && op.reply.empty()) return text + ", not answered yet";
+    if (op.outcome == OpOutcome::in_doubt && op.reply.empty()) return text + ", not answered yet";
     text += fmt::format(", {}", kOutcomes[static_cast<int>(op.outcome)]);
     if (op.calm != 0) text += fmt::format(", calm {}", op.calm);
     if (!op.acknowledged() || op.kind == Kind::del || op.kind == Kind::take || op.kind == Kind::mixed)

@@ -14,7 +14,7 @@
 namespace torc {
 namespace {
 
-constexpr int64_t kSecondUs = 1'000'000;
+constexpr int64_t kOneSecondUs = 1'000'000;
 
 struct Reads {
     std::string size, all;
@@ -110,7 +110,7 @@ std::vector<std::string> check_mixed_keys(SimCluster& cluster) {
         std::string fault = fault_of(cluster, std::string(key));
         // It may have expired, or been evicted, between two reads.
         for (int again = 0; again < 3 && !fault.empty(); ++again) {
-            cluster.run_for(kSecondUs);
+            cluster.run_for(kOneSecondUs);
             fault = fault_of(cluster, std::string(key));
         }
         if (!fault.empty()) wrong.push_back(std::move(fault));
@@ -127,7 +127,7 @@ std::vector<std::string> check_that_pages_go(SimCluster& cluster, std::vector<st
         return {"the collections can't be deleted: " + reply.text};
     std::vector<std::string> wrong;
     for (int looks = 0; looks == 0 || (!wrong.empty() && looks < 10 * kMostSeconds); ++looks) {
-        cluster.run_for(kSecondUs / 10);
+        cluster.run_for(kOneSecondUs / 10);
         wrong.clear();
         for (const unsigned at : running(cluster)) {
             const SimMachine& machine = cluster.machine(at);

@@ -6,11 +6,11 @@
 
 #include "control/control_plane.h"
 #include "node/node_core.h"
+#include "sim/sim_units.h"
 
 namespace torc {
 namespace {
 
-constexpr int64_t kMs = 1000, kSecond = 1'000'000;
 constexpr int64_t kDiskDelayUs = 100;
 
 std::string seed_of(unsigned machine) {

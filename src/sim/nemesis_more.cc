@@ -4,11 +4,11 @@
 #include <algorithm>
 
 #include "sim/nemesis.h"
+#include "sim/sim_units.h"
 
 namespace torc {
 namespace {
 
-constexpr int64_t kMs = 1000, kSecond = 1'000'000;
 constexpr int64_t kPauseLimitUs = 500 * kMs;  // CORRECTNESS 3
 
 }  // namespace

@@ -5,13 +5,9 @@
 #include "keyspace/reaping_rounds.h"
 #include "node/node_core.h"
 #include "sim/nemesis.h"
+#include "sim/sim_units.h"
 
 namespace torc {
-namespace {
-
-constexpr int64_t kSecond = 1'000'000;
-
-}  // namespace
 
 /// True: this was the step's fault.
 bool Nemesis::step_reaping() {

@@ -19,7 +19,7 @@ namespace {
 constexpr size_t kMostWrong = 20;
 constexpr int64_t kSettlingLookUs = 5'000;
 /// Shorter than any node waits for others before it decides without them.
-constexpr int64_t kPatienceUs = 500'000;
+constexpr int64_t kAskingUs = 500'000;
 constexpr int64_t kTurnUs = 1'000;
 /// Longer than any command takes from asking to deciding.
 constexpr int64_t kAskedUs = 5'000'000;
@@ -408,7 +408,7 @@ int64_t Observer::unasked_since(const Watched& key, const Dot& dot, unsigned mac
 void Observer::check_decision(const Watched& key, const Value& value, const HistoryOp& op) {
     // Whoever can't ask goes on with what it has, but not at once. Who turns up later, while the command
     // waits for the disk, needn't be asked.
-    if (value.unasked_us <= op.start_us && value.us - op.start_us < kPatienceUs)
+    if (value.unasked_us <= op.start_us && value.us - op.start_us < kAskingUs)
         fail("decided by a copy that wasn't to be trusted alone: " + describe(op));
     // TORC.SET covers what its context says.
     if (!only_deaths_ || op.kind == HistoryOp::Kind::resolve) return;

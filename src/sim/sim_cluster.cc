@@ -9,7 +9,7 @@
 namespace torc {
 namespace {
 
-constexpr int64_t kPauseLimitUs = 500'000;  // server/pause_watch.h
+constexpr int64_t kNoticedPauseUs = 500'000;  // server/pause_watch.h
 
 }  // namespace
 
@@ -176,7 +176,7 @@ void SimCluster::thaw(unsigned index, bool unnoticed) {
         machine.clock.jump_wall_us(us);  // the host tells the time
     } else {
         sync_clock(machine);
-        if (us > kPauseLimitUs) machine.process->stood_still();
+        if (us > kNoticedPauseUs) machine.process->stood_still();
     }
     const auto postponed = std::exchange(machine.postponed, {});
     for (const auto& what : postponed) run_on(machine, what);

@@ -10,7 +10,7 @@ namespace torc {
 namespace {
 
 constexpr int64_t kPatienceUs = 5'000'000;
-constexpr int64_t kLookUs = 50'000;
+constexpr int64_t kClientLookUs = 50'000;
 
 std::string as_command(const std::vector<std::string>& words) {
     std::string bytes = fmt::format("*{}\r\n", words.size());
@@ -299,14 +299,14 @@ void Workload::send(Caller& caller, const std::vector<std::string>& words) {
             caller.session.lock()->input(bytes);
         });
     });
-    cluster_.events.after(kLookUs, [this, &caller, command] { watch(caller, command); });
+    cluster_.events.after(kClientLookUs, [this, &caller, command] { watch(caller, command); });
 }
 
 void Workload::watch(Caller& caller, uint64_t command) {
     if (!caller.waiting || caller.command != command) return;
     if (caller.process.expired() || cluster_.events.now_us() - caller.sent_us > kPatienceUs)
         return lost(caller);
-    cluster_.events.after(kLookUs, [this, &caller, command] { watch(caller, command); });
+    cluster_.events.after(kClientLookUs, [this, &caller, command] { watch(caller, command); });
 }
 
 void Workload::lost(Caller& caller) {

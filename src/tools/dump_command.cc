@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t kShownBytes = 64;
 
-int failed(const Error& error) {
+int dump_failed(const Error& error) {
     fmt::print(stderr, "torc dump: {}\n", error.message);
     return kExitFailed;
 }
@@ -95,18 +95,18 @@ Result<bool> dump_segment(const DirectoryFiles& files, const DirectorySegment& s
 
 int run_dump(const std::vector<std::string>& arguments) {
     const auto parsed = parse_arguments(arguments, {"--full"});
-    if (!parsed) return failed(parsed.error());
+    if (!parsed) return dump_failed(parsed.error());
     const auto lock = lock_at_rest(parsed->directory);
-    if (!lock) return failed(lock.error());
+    if (!lock) return dump_failed(lock.error());
     const auto files = read_directory(posix_disk(), parsed->directory);
-    if (!files) return failed(files.error());
+    if (!files) return dump_failed(files.error());
     if (!files->manifest_problem.empty()) fmt::print("# DAMAGE {}\n", files->manifest_problem);
     fmt::print("# directory {:016x}, databases {}\n", files->manifest.directory_id,
                fmt::join(files->manifest.databases, " "));
     bool good = files->manifest_problem.empty();
     for (const auto& segment : files->segments) {
         const auto done = dump_segment(*files, segment, !parsed->options.empty());
-        if (!done) return failed(done.error());
+        if (!done) return dump_failed(done.error());
         good = good && *done;
     }
     return good ? 0 : kExitDamaged;

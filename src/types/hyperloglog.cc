@@ -10,16 +10,16 @@
 namespace torc::hll {
 namespace {
 
-constexpr size_t kHeaderBytes = 16;
+constexpr size_t kHllHeaderBytes = 16;
 constexpr size_t kEncodingAt = 4;
-constexpr size_t kCountAt = 8;
+constexpr size_t kCachedCountAt = 8;
 constexpr uint64_t kOutOfDate = 1ULL << 63;
 constexpr char kDense = 0, kSparse = 1;
 
 constexpr unsigned kIndexBits = 14;
 constexpr unsigned kRunBits = 64 - kIndexBits;
 constexpr unsigned kRegisterBits = 6;
-constexpr size_t kDenseBytes = kHeaderBytes + kRegisters * kRegisterBits / 8;
+constexpr size_t kDenseBytes = kHllHeaderBytes + kRegisters * kRegisterBits / 8;
 
 constexpr size_t kShortZerosMax = 64;
 constexpr size_t kValuesMax = 4;
@@ -76,7 +76,7 @@ void append_run(std::string& to, size_t length, uint8_t value) {
 template <class Visit>
 bool for_each_run(std::string_view hll, const Visit& visit) {
     size_t first = 0;
-    for (size_t at = kHeaderBytes; at < hll.size();) {
+    for (size_t at = kHllHeaderBytes; at < hll.size();) {
         const auto run = run_at(hll, at);
         if (!run || run->length > kRegisters - first) return false;
         if (!visit(first, *run, at)) return true;
@@ -88,7 +88,7 @@ bool for_each_run(std::string_view hll, const Visit& visit) {
 
 uint8_t dense_at(std::string_view hll, size_t index) {
     const size_t bit = index * kRegisterBits;
-    const char* const at = hll.data() + kHeaderBytes + bit / 8;
+    const char* const at = hll.data() + kHllHeaderBytes + bit / 8;
     const unsigned low = static_cast<unsigned char>(at[0]);
     // The last register ends with the last byte.
     const unsigned high = bit % 8 > 2 ? static_cast<unsigned char>(at[1]) : 0;
@@ -97,7 +97,7 @@ uint8_t dense_at(std::string_view hll, size_t index) {
 
 void set_dense(std::string& hll, size_t index, uint8_t value) {
     const size_t bit = index * kRegisterBits;
-    char* const at = hll.data() + kHeaderBytes + bit / 8;
+    char* const at = hll.data() + kHllHeaderBytes + bit / 8;
     const unsigned shift = bit % 8;
     const auto put = [](char& byte, unsigned mask, unsigned bits) {
         byte = static_cast<char>((static_cast<unsigned char>(byte) & ~mask) | bits);
@@ -115,7 +115,7 @@ std::string header(char encoding) {
 }
 
 void count_is_out_of_date(std::string& hll) {
-    hll[kHeaderBytes - 1] = static_cast<char>(static_cast<unsigned char>(hll[kHeaderBytes - 1]) | 0x80);
+    hll[kHllHeaderBytes - 1] = static_cast<char>(static_cast<unsigned char>(hll[kHllHeaderBytes - 1]) | 0x80);
 }
 
 /// Joins neighbours with the same value around a change, as redis-server does: from the run before it, over
@@ -139,7 +139,7 @@ void join_runs(std::string& hll, size_t at) {
 
 void make_dense(std::string& hll) {
     std::string dense = header(kDense);
-    dense.replace(kCountAt, 8, hll, kCountAt, 8);
+    dense.replace(kCachedCountAt, 8, hll, kCachedCountAt, 8);
     dense.resize(kDenseBytes, '\0');
     for_each_run(hll, [&](size_t first, const Run& run, size_t) {
         if (run.value != 0)
@@ -152,12 +152,12 @@ void make_dense(std::string& hll) {
 /// False when there isn't room: then it must become dense.
 bool raise_sparse(std::string& hll, Mark mark, size_t max_bytes) {
     if (mark.value > kSparseValueMax) return false;
-    size_t before = kHeaderBytes;  // the run before the one that changes, if any
-    size_t at = kHeaderBytes;
+    size_t before = kHllHeaderBytes;  // the run before the one that changes, if any
+    size_t at = kHllHeaderBytes;
     size_t first = 0;
     Run run{};
     for_each_run(hll, [&](size_t run_first, const Run& there, size_t offset) {
-        before = offset == kHeaderBytes ? offset : at;
+        before = offset == kHllHeaderBytes ? offset : at;
         at = offset;
         first = run_first;
         run = there;
@@ -215,7 +215,7 @@ Histogram dense_histogram(std::string_view hll) {
     // Four registers stand in three bytes. Counting each in a table of its own spares waiting for the one
     // before.
     std::array<Histogram, 4> counts{};
-    for (const char* at = hll.data() + kHeaderBytes; at != hll.data() + hll.size(); at += 3) {
+    for (const char* at = hll.data() + kHllHeaderBytes; at != hll.data() + hll.size(); at += 3) {
         const unsigned bits = load_le<uint16_t>(at) | static_cast<unsigned>(static_cast<unsigned char>(at[2]))
                                                           << 16;
         for (unsigned i = 0; i < 4; ++i) ++counts[i][bits >> (i * kRegisterBits) & 63];
@@ -228,7 +228,7 @@ Histogram dense_histogram(std::string_view hll) {
 }  // namespace
 
 bool is_hyperloglog(std::string_view bytes) {
-    if (bytes.size() < kHeaderBytes || !bytes.starts_with("HYLL")) return false;
+    if (bytes.size() < kHllHeaderBytes || !bytes.starts_with("HYLL")) return false;
     return bytes[kEncodingAt] == kSparse || (bytes[kEncodingAt] == kDense && bytes.size() == kDenseBytes);
 }
 
@@ -267,7 +267,7 @@ void raise(std::string& hll, Mark mark, size_t sparse_max_bytes) {
 }
 
 std::optional<uint64_t> count(std::string_view hll) {
-    const auto cached = load_le<uint64_t>(hll.data() + kCountAt);
+    const auto cached = load_le<uint64_t>(hll.data() + kCachedCountAt);
     if ((cached & kOutOfDate) == 0) return cached;
     if (is_dense(hll)) return estimate(dense_histogram(hll));
     Histogram counts{};

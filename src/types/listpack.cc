@@ -59,7 +59,7 @@ size_t string_head_bytes(size_t length) {
     return length < 4096 ? 2 : 5;
 }
 
-void append_string(std::string& to, std::string_view element) {
+void append_text_entry(std::string& to, std::string_view element) {
     const size_t length = element.size();
     if (length < 64) {
         to.push_back(static_cast<char>(0x80 | length));
@@ -94,7 +94,7 @@ void ListpackWriter::add(std::string_view element) {
     if (const auto number = parse_integer(element))
         append_number(bytes_, *number);
     else
-        append_string(bytes_, element);
+        append_text_entry(bytes_, element);
     append_backward_length(bytes_, bytes_.size() - before);
     ++count_;
 }

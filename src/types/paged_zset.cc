@@ -11,17 +11,17 @@ namespace torc {
 namespace {
 
 constexpr size_t kHashedAt = 13;
-constexpr size_t kNumbersAt = 25;
-constexpr size_t kTreeAt = 33;
+constexpr size_t kZsetNumbersAt = 25;
+constexpr size_t kZsetTreeAt = 33;
 
-std::string_view checked(std::string_view record) {
+std::string_view checked_zset(std::string_view record) {
     TORC_CHECK(record.size() == PagedZset::kRecordBytes);
     return record;
 }
 
-CountedTree::Top top_of(std::string_view record) {
-    return {{load_le<PageNumber>(record.data() + kTreeAt), load_le<uint64_t>(record.data() + kTreeAt + 4)},
-            static_cast<uint8_t>(record[kTreeAt + 12])};
+CountedTree::Top zset_top_of(std::string_view record) {
+    return {{load_le<PageNumber>(record.data() + kZsetTreeAt), load_le<uint64_t>(record.data() + kZsetTreeAt + 4)},
+            static_cast<uint8_t>(record[kZsetTreeAt + 12])};
 }
 
 }  // namespace
@@ -40,12 +40,12 @@ PagedZset::PagedZset(PageSet& pages, std::string_view record, const ZsetLimits& 
       by_hash_(pages, 0),
       in_order_(pages, 1),
       members_(by_hash_,
-               {load_le<PageNumber>(checked(record).data() + kHashedAt), top_of(record).child.count,
+               {load_le<PageNumber>(checked_zset(record).data() + kHashedAt), zset_top_of(record).child.count,
                 load_le<uint64_t>(record.data() + kHashedAt + 4)},
                limits.hashed_bytes),
-      numbers_(load_le<PageNumber>(record.data() + kNumbersAt),
-               load_le<PageNumber>(record.data() + kNumbersAt + 4)),
-      order_(in_order_, numbers_, top_of(record), limits.node_children) {}
+      numbers_(load_le<PageNumber>(record.data() + kZsetNumbersAt),
+               load_le<PageNumber>(record.data() + kZsetNumbersAt + 4)),
+      order_(in_order_, numbers_, zset_top_of(record), limits.node_children) {}
 
 std::string_view PagedZset::record(uint8_t flags) {
     const auto hashed = members_.state();
@@ -55,11 +55,11 @@ std::string_view PagedZset::record(uint8_t flags) {
     store_le(record + 9, std::max(hashed.pages, numbers_.bound()) * 2);
     store_le(record + kHashedAt, hashed.pages);
     store_le(record + kHashedAt + 4, hashed.weight);
-    store_le(record + kNumbersAt, numbers_.bound());
-    store_le(record + kNumbersAt + 4, numbers_.first_free());
-    store_le(record + kTreeAt, order_.top().child.page);
-    store_le(record + kTreeAt + 4, order_.top().child.count);
-    record[kTreeAt + 12] = static_cast<char>(order_.top().height);
+    store_le(record + kZsetNumbersAt, numbers_.bound());
+    store_le(record + kZsetNumbersAt + 4, numbers_.first_free());
+    store_le(record + kZsetTreeAt, order_.top().child.page);
+    store_le(record + kZsetTreeAt + 4, order_.top().child.count);
+    record[kZsetTreeAt + 12] = static_cast<char>(order_.top().height);
     return {record, record_.size()};
 }
 

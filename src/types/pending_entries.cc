@@ -8,10 +8,10 @@
 namespace torc {
 namespace {
 
-constexpr size_t kHead = 5;
+constexpr size_t kPendingHead = 5;
 constexpr size_t kLeafBytes = PendingEntries::kMostInLeaf * PendingEntries::kEntryBytes;
 
-StreamId id_at(const char* from) {
+StreamId pending_id_at(const char* from) {
     return {load_le<uint64_t>(from), load_le<uint64_t>(from + 8)};
 }
 
@@ -35,10 +35,10 @@ double low_of(StreamId id) {
 PendingEntries::PendingEntries(std::string_view bytes, StreamPages pages)
     : size_(load_le<uint32_t>(bytes.data())), pages_(pages) {
     if (bytes[4] == 0) {
-        view_ = bytes.substr(kHead, size_ * kEntryBytes);
+        view_ = bytes.substr(kPendingHead, size_ * kEntryBytes);
         return;
     }
-    const char* const top = bytes.data() + kHead;
+    const char* const top = bytes.data() + kPendingHead;
     top_ = {{load_le<PageNumber>(top), load_le<uint32_t>(top + 4)}, static_cast<uint8_t>(top[8])};
 }
 
@@ -69,7 +69,7 @@ CountedTree PendingEntries::tree() const {
 // ---- looking
 
 PendingEntry PendingEntries::entry_at(const char* from) {
-    return {id_at(from), load_le<int64_t>(from + 16), load_le<uint64_t>(from + 24),
+    return {pending_id_at(from), load_le<int64_t>(from + 16), load_le<uint64_t>(from + 24),
             load_le<uint32_t>(from + 32)};
 }
 
@@ -85,7 +85,7 @@ PendingEntries::Spot PendingEntries::spot_of(StreamId id) const {
         const double low = low_of(id);
         spot.place = tree.find_last([&](const CountedTree::Child& child, unsigned below) {
             if (child.low != low) return child.low < low;
-            return id_at(pages_.set->read(tree.first_leaf(child, below)).data()) <= id;
+            return pending_id_at(pages_.set->read(tree.first_leaf(child, below)).data()) <= id;
         });
         spot.run = pages_.set->read(spot.place.leaf.page);
     } else {
@@ -93,7 +93,7 @@ PendingEntries::Spot PendingEntries::spot_of(StreamId id) const {
     }
     for (size_t end = spot.run.size() / kEntryBytes; spot.index < end;) {
         const size_t middle = (spot.index + end) / 2;
-        if (id_at(spot.run.data() + middle * kEntryBytes) < id)
+        if (pending_id_at(spot.run.data() + middle * kEntryBytes) < id)
             spot.index = middle + 1;
         else
             end = middle;
@@ -103,7 +103,7 @@ PendingEntries::Spot PendingEntries::spot_of(StreamId id) const {
 
 std::optional<PendingEntry> PendingEntries::entry_of(const Spot& spot, StreamId id) {
     const size_t at = spot.index * kEntryBytes;
-    if (at == spot.run.size() || id_at(spot.run.data() + at) != id) return std::nullopt;
+    if (at == spot.run.size() || pending_id_at(spot.run.data() + at) != id) return std::nullopt;
     return entry_at(spot.run.data() + at);
 }
 
@@ -129,7 +129,7 @@ void PendingEntries::add_leaf(const Spot& after, std::string_view run) {
     const PageNumber page = pages_.numbers->take(*pages_.set);
     pages_.set->write(page, run);
     CountedTree tree = this->tree();
-    tree.insert_after(after.place, {page, 1, low_of(id_at(run.data()))});
+    tree.insert_after(after.place, {page, 1, low_of(pending_id_at(run.data()))});
     top_ = tree.top();
 }
 
@@ -201,7 +201,7 @@ void PendingEntries::move_to_pages(StreamPages pages) {
         const PageNumber page = pages_.numbers->take(*pages_.set);
         pages_.set->write(page, run);
         CountedTree tree = this->tree();
-        tree.push_back({page, 1, low_of(id_at(run.data()))});
+        tree.push_back({page, 1, low_of(pending_id_at(run.data()))});
         top_ = tree.top();
     }
 }

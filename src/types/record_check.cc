@@ -18,9 +18,9 @@ namespace torc {
 namespace {
 
 /// Never leaves its bytes. Once something didn't fit, ok() is false, and all that is read is zero.
-class Reader {
+class CheckedReader {
   public:
-    explicit Reader(std::string_view bytes) : rest_(bytes) {}
+    explicit CheckedReader(std::string_view bytes) : rest_(bytes) {}
 
     bool ok() const { return ok_; }
     bool at_end() const { return rest_.empty(); }
@@ -58,7 +58,7 @@ class Reader {
     bool ok_ = true;
 };
 
-constexpr unsigned kPaged = 1;
+constexpr unsigned kPagedBit = 1;
 
 /// Names of elements, to see whether one comes twice.
 class Names {
@@ -78,7 +78,7 @@ class Names {
 
 bool is_sound_hash(std::string_view record) {
     constexpr unsigned kExpiring = 4, kKnown = 2 | kExpiring;
-    Reader in(record);
+    CheckedReader in(record);
     const unsigned layout = in.number<uint8_t>();
     const uint64_t count = in.number<uint32_t>();
     const bool expires = (layout & kExpiring) != 0;
@@ -104,7 +104,7 @@ bool is_ascending(std::string_view bytes) {
 
 bool is_sound_set(std::string_view record) {
     constexpr unsigned kStrings = 4, kKnown = 2 | kStrings | 3 << 3;
-    Reader in(record);
+    CheckedReader in(record);
     const unsigned layout = in.number<uint8_t>();
     if (!in.ok() || (layout & ~kKnown) != 0) return false;
     if ((layout & kStrings) == 0) {
@@ -150,7 +150,7 @@ bool is_sound_zset(std::string_view record) {
 
 /// An element with its length on both sides, or a number (types/packed_list.h): that gives nothing, for it's
 /// read as its digits and not as these bytes.
-std::string_view take_packed(Reader& in) {
+std::string_view take_packed(CheckedReader& in) {
     constexpr uint8_t kLong = 254, kNumber = 255;
     constexpr std::array<uint64_t, 4> kNumberBytes = {3, 4, 5, 8};
     const auto first = in.number<uint8_t>();
@@ -173,7 +173,7 @@ std::string_view take_packed(Reader& in) {
 
 template <class Check>
 bool is_sound_list(std::string_view record, const Check& is_sound_element) {
-    Reader in(record);
+    CheckedReader in(record);
     const unsigned layout = in.number<uint8_t>();
     const uint64_t count = in.number<uint32_t>();
     uint64_t found = 0;
@@ -187,7 +187,7 @@ bool is_sound_list(std::string_view record, const Check& is_sound_element) {
 /// How many names each set has; nothing when malformed.
 std::optional<std::vector<uint64_t>> sets_of_names(std::string_view bytes) {
     std::vector<uint64_t> sets;
-    for (Reader in(bytes); !in.at_end();) {
+    for (CheckedReader in(bytes); !in.at_end();) {
         const uint64_t count = sets.emplace_back(in.length());
         for (uint64_t i = 0; i < count && in.ok(); ++i) in.take(in.length());
         if (!in.ok()) return std::nullopt;
@@ -197,14 +197,14 @@ std::optional<std::vector<uint64_t>> sets_of_names(std::string_view bytes) {
 
 using ReadId = std::pair<uint64_t, uint64_t>;
 
-ReadId take_id(Reader& in) {
+ReadId take_id(CheckedReader& in) {
     const auto ms = in.number<uint64_t>();
     return {ms, in.number<uint64_t>()};
 }
 
 /// Of one group, as types/stream_groups.h and pending_entries.h have it. Consumers are in order and have as
 /// much pending as they say, none of it before their oldest.
-bool is_sound_group(Reader in) {
+bool is_sound_group(CheckedReader in) {
     struct Consumer {
         uint32_t pending = 0;
         ReadId oldest;
@@ -239,12 +239,12 @@ bool is_sound_group(Reader in) {
 }
 
 bool is_sound_groups(std::string_view bytes) {
-    Reader in(bytes);
+    CheckedReader in(bytes);
     std::string_view before;
     for (bool is_first = true; in.ok() && !in.at_end(); is_first = false) {
         const std::string_view group = in.take(in.number<uint32_t>());
-        if (!in.ok() || !is_sound_group(Reader(group))) return false;
-        Reader named(group);
+        if (!in.ok() || !is_sound_group(CheckedReader(group))) return false;
+        CheckedReader named(group);
         const std::string_view name = named.take(named.number<uint32_t>());
         if (!is_first && name <= before) return false;
         before = name;
@@ -265,7 +265,7 @@ bool is_sound_stream(std::string_view record) {
     uint64_t last_ms = 0, last_sequence = 0;
     bool is_first = true;
     return is_sound_list(record.substr(0, entries), [&](std::string_view entry) {
-        Reader in(entry);
+        CheckedReader in(entry);
         const uint64_t ms = in.length(), sequence = in.length(), set = in.length();
         if (!is_first && (ms < last_ms || (ms == last_ms && sequence <= last_sequence))) return false;
         last_ms = ms;
@@ -282,7 +282,7 @@ bool is_sound_stream(std::string_view record) {
 }  // namespace
 
 bool is_sound_entry(ValueType type, std::string_view entry) {
-    Reader in(entry);
+    CheckedReader in(entry);
     if (type == ValueType::list) {
         take_packed(in);
     } else {
@@ -294,7 +294,7 @@ bool is_sound_entry(ValueType type, std::string_view entry) {
 }
 
 bool is_sound_record(ValueType type, std::string_view record) {
-    if (record.empty() || (static_cast<uint8_t>(record[0]) & kPaged) != 0) return false;
+    if (record.empty() || (static_cast<uint8_t>(record[0]) & kPagedBit) != 0) return false;
     switch (type) {
         case ValueType::hash:
             return is_sound_hash(record);

@@ -17,18 +17,18 @@ namespace torc {
 namespace {
 
 /// redis-server begins another listpack then (stream-node-max-bytes, stream-node-max-entries).
-constexpr size_t kNodeBytes = 4096, kNodeEntries = 100;
+constexpr size_t kStreamNodeBytes = 4096, kNodeEntries = 100;
 constexpr int64_t kDeleted = 1, kSameFields = 2;
 constexpr size_t kMostNameBytes = 512 << 20;
 
 using Words = std::vector<std::string_view>;
 
-struct Entry {
+struct PayloadEntry {
     StreamId id;
     Words words;  // names and values in turn
 
     size_t fields() const { return words.size() / 2; }
-    bool has_fields_of(const Entry& other) const {
+    bool has_fields_of(const PayloadEntry& other) const {
         if (words.size() != other.words.size()) return false;
         for (size_t i = 0; i < words.size(); i += 2)
             if (words[i] != other.words[i]) return false;
@@ -36,7 +36,7 @@ struct Entry {
     }
 };
 
-void append_id(std::string& out, StreamId id) {
+void append_payload_id(std::string& out, StreamId id) {
     append_length(out, id.ms);
     append_length(out, id.sequence);
 }
@@ -58,7 +58,7 @@ void add_number(ListpackWriter& to, int64_t number) {
     to.add({digits, format_integer(digits, number)});
 }
 
-void add_entry(ListpackWriter& to, const Entry& entry, const Entry& first) {
+void add_entry(ListpackWriter& to, const PayloadEntry& entry, const PayloadEntry& first) {
     const bool same = entry.has_fields_of(first);
     add_number(to, same ? kSameFields : 0);
     add_number(to, static_cast<int64_t>(entry.id.ms - first.id.ms));
@@ -70,19 +70,19 @@ void add_entry(ListpackWriter& to, const Entry& entry, const Entry& first) {
     add_number(to, static_cast<int64_t>(elements));
 }
 
-std::string node_of(std::span<const Entry> entries) {
-    const Entry& first = entries.front();
+std::string node_of(std::span<const PayloadEntry> entries) {
+    const PayloadEntry& first = entries.front();
     ListpackWriter node;
     add_number(node, static_cast<int64_t>(entries.size()));
     add_number(node, 0);
     add_number(node, static_cast<int64_t>(first.fields()));
     for (size_t i = 0; i < first.words.size(); i += 2) node.add(first.words[i]);
     add_number(node, 0);
-    for (const Entry& entry : entries) add_entry(node, entry, first);
+    for (const PayloadEntry& entry : entries) add_entry(node, entry, first);
     return node.finish();
 }
 
-size_t bytes_of(const Entry& entry) {
+size_t bytes_of(const PayloadEntry& entry) {
     size_t bytes = 0;
     for (const std::string_view word : entry.words) bytes += word.size();
     return bytes;
@@ -91,7 +91,7 @@ size_t bytes_of(const Entry& entry) {
 void append_entries(std::string& out, const StreamValue& stream, bool compress) {
     std::string nodes;
     size_t count = 0, bytes = 0;
-    std::vector<Entry> node;
+    std::vector<PayloadEntry> node;
     const auto end_node = [&] {
         if (node.empty()) return;
         append_string(nodes, raw_id(node.front().id), compress);
@@ -101,9 +101,9 @@ void append_entries(std::string& out, const StreamValue& stream, bool compress) 
         node.clear();
     };
     for (StreamCursor cursor = stream.first(); !cursor.at_end(); cursor.next()) {
-        Entry entry{cursor.id(), cursor.words()};
+        PayloadEntry entry{cursor.id(), cursor.words()};
         const size_t size = bytes_of(entry);
-        if (node.size() >= kNodeEntries || bytes + size >= kNodeBytes) end_node();
+        if (node.size() >= kNodeEntries || bytes + size >= kStreamNodeBytes) end_node();
         bytes += size;
         node.push_back(std::move(entry));
     }
@@ -114,7 +114,7 @@ void append_entries(std::string& out, const StreamValue& stream, bool compress) 
 
 void append_group(std::string& out, const StreamGroup& group, bool compress) {
     append_string(out, group.name(), compress);
-    append_id(out, group.last_id);
+    append_payload_id(out, group.last_id);
     append_length(out, static_cast<uint64_t>(group.entries_read));
     append_length(out, group.pending().size());
     std::map<uint32_t, std::string> of_consumers;
@@ -137,7 +137,7 @@ void append_group(std::string& out, const StreamGroup& group, bool compress) {
 
 // ---- reading
 
-StreamId read_id(PayloadReader& in) {
+StreamId read_payload_id(PayloadReader& in) {
     const uint64_t ms = in.length();
     return {ms, in.length()};
 }
@@ -228,7 +228,7 @@ bool read_pending(PayloadReader& in, Pending& pending) {
     return !in.failed();
 }
 
-using Names = std::forward_list<std::string>;
+using NameList = std::forward_list<std::string>;
 
 bool read_owned(PayloadReader& in, uint64_t count, uint32_t consumer, Pending& pending) {
     for (; count > 0 && !in.failed(); --count) {
@@ -240,7 +240,7 @@ bool read_owned(PayloadReader& in, uint64_t count, uint32_t consumer, Pending& p
 }
 
 /// Each pending entry belongs to one consumer; what was given back (XNACK) to one without a name.
-bool read_consumers(PayloadReader& in, PayloadType type, Pending& pending, StreamGroup& group, Names& names) {
+bool read_consumers(PayloadReader& in, PayloadType type, Pending& pending, StreamGroup& group, NameList& names) {
     for (uint64_t left = in.length(); left > 0 && !in.failed(); --left) {
         auto name = in.string();
         if (!name || name->size() > kMostNameBytes) return false;
@@ -261,12 +261,12 @@ bool read_consumers(PayloadReader& in, PayloadType type, Pending& pending, Strea
 
 bool read_stream_groups(PayloadReader& in, PayloadType type, StreamValue& stream) {
     for (uint64_t left = in.length(); left > 0 && !in.failed(); --left) {
-        Names names;  // the group views them
+        NameList names;  // the group views them
         Pending pending;
         const auto name = in.string();
         if (!name || stream.groups().contains(*name)) return false;
         StreamGroup group(*name);
-        group.last_id = read_id(in);
+        group.last_id = read_payload_id(in);
         if (type != PayloadType::stream_of_5_0) group.entries_read = static_cast<int64_t>(in.length());
         if (!read_pending(in, pending) || !read_consumers(in, type, pending, group, names)) return false;
         stream.groups().put(group);
@@ -280,9 +280,9 @@ std::string dump_stream(const StreamValue& stream, bool compress) {
     std::string out(1, static_cast<char>(PayloadType::stream_of_7_0));
     append_entries(out, stream, compress);
     append_length(out, stream.size());
-    append_id(out, stream.last_id());
-    append_id(out, stream.size() == 0 ? StreamId() : stream.first().id());
-    append_id(out, stream.highest_deleted_id());
+    append_payload_id(out, stream.last_id());
+    append_payload_id(out, stream.size() == 0 ? StreamId() : stream.first().id());
+    append_payload_id(out, stream.highest_deleted_id());
     append_length(out, stream.entries_added());
     append_length(out, stream.groups().size());
     for (const StreamGroup& group : stream.groups().all()) append_group(out, group, compress);
@@ -299,12 +299,12 @@ bool read_stream(PayloadReader& in, PayloadType type, StreamValue& stream) {
         if (!bytes || !read_node(read_raw_id(first), *bytes, stream)) return false;
     }
     if (in.length() != stream.size()) return false;
-    const StreamId last = read_id(in);
+    const StreamId last = read_payload_id(in);
     if (last < stream.last_id()) return false;
     stream.set_last_id(last);
     if (type != PayloadType::stream_of_5_0) {
-        read_id(in);  // the first, which is known
-        stream.set_highest_deleted_id(read_id(in));
+        read_payload_id(in);  // the first, which is known
+        stream.set_highest_deleted_id(read_payload_id(in));
         stream.set_entries_added(in.length());
     }
     if (in.failed() || !read_stream_groups(in, type, stream)) return false;
@@ -316,7 +316,7 @@ bool pass_producers(PayloadReader& in) {
     in.length(), in.length();
     for (uint64_t producers = in.length(); producers > 0 && !in.failed(); --producers) {
         in.pass_string();
-        for (uint64_t sent = in.length(); sent > 0 && !in.failed(); --sent) in.pass_string(), read_id(in);
+        for (uint64_t sent = in.length(); sent > 0 && !in.failed(); --sent) in.pass_string(), read_payload_id(in);
     }
     in.length(), in.length();
     return !in.failed();

@@ -16,7 +16,7 @@ using stream_names::kMostSizeBytes;
 constexpr size_t kCounters = 46;  // behind the groups
 constexpr std::string_view kEmptyList("\0\0\0\0\0", 5);
 
-StreamId id_at(const char* at) {
+StreamId entry_id_at(const char* at) {
     return {load_le<uint64_t>(at), load_le<uint64_t>(at + 8)};
 }
 
@@ -71,8 +71,8 @@ StreamValue::StreamValue(std::string_view record, PageSet* pages) {
     if (record.empty()) return;
     TORC_CHECK(record.size() > kCounters);
     const char* const counters = record.data() + record.size() - kCounters;
-    last_id_ = id_at(counters);
-    highest_deleted_id_ = id_at(counters + 16);
+    last_id_ = entry_id_at(counters);
+    highest_deleted_id_ = entry_id_at(counters + 16);
     entries_added_ = load_le<uint64_t>(counters + 32);
     const size_t groups_size = load_le<uint32_t>(counters + 40);
     const size_t names_size = load_le<uint16_t>(counters + 44);

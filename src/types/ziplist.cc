@@ -7,8 +7,8 @@
 namespace torc {
 namespace {
 
-constexpr unsigned char kEnd = 0xff;
-constexpr unsigned char kLong = 254;
+constexpr unsigned char kZiplistEnd = 0xff;
+constexpr unsigned char kLongPrevious = 254;
 
 /// An entry's bytes after the length of the one before.
 bool read_entry(PayloadReader& in, std::string& element) {
@@ -50,8 +50,8 @@ bool read_entry(PayloadReader& in, std::string& element) {
 /// A length of a zipmap; absent at its end.
 bool read_length(PayloadReader& in, uint64_t& length) {
     const unsigned char first = in.byte();
-    if (in.failed() || first == kEnd) return false;
-    length = first < kLong ? first : in.little<uint32_t>();
+    if (in.failed() || first == kZiplistEnd) return false;
+    length = first < kLongPrevious ? first : in.little<uint32_t>();
     return !in.failed();
 }
 
@@ -65,8 +65,8 @@ bool read_ziplist(std::string_view bytes, std::vector<std::string>& elements) {
     for (;;) {
         const unsigned char before = in.byte();
         if (in.failed()) return false;
-        if (before == kEnd) return in.at_end();
-        if (before == kLong) in.take(4);
+        if (before == kZiplistEnd) return in.at_end();
+        if (before == kLongPrevious) in.take(4);
         if (!read_entry(in, element)) return false;
         elements.push_back(element);
     }

@@ -8,8 +8,8 @@
 namespace torc {
 namespace {
 
-constexpr size_t kHead = 5;
-constexpr unsigned kPaged = 1, kWideEnds = 1 << 4;
+constexpr size_t kZsetHead = 5;
+constexpr unsigned kZsetPaged = 1, kHasWideEnds = 1 << 4;
 
 template <class Number>
 void turn(std::span<char> table, bool into_lengths) {
@@ -23,11 +23,11 @@ void turn(std::span<char> table, bool into_lengths) {
 }
 
 void turn(std::span<char> record, bool into_lengths) {
-    if (record.size() < kHead || (static_cast<unsigned char>(record[0]) & kPaged) != 0) return;
-    const bool wide = (static_cast<unsigned char>(record[0]) & kWideEnds) != 0;
+    if (record.size() < kZsetHead || (static_cast<unsigned char>(record[0]) & kZsetPaged) != 0) return;
+    const bool wide = (static_cast<unsigned char>(record[0]) & kHasWideEnds) != 0;
     const uint64_t count = load_le<uint32_t>(record.data() + 1), bytes = count * (wide ? 4 : 2);
-    if (count + bytes > record.size() - kHead) return;
-    const std::span<char> table = record.subspan(kHead + count, bytes);
+    if (count + bytes > record.size() - kZsetHead) return;
+    const std::span<char> table = record.subspan(kZsetHead + count, bytes);
     wide ? turn<uint32_t>(table, into_lengths) : turn<uint16_t>(table, into_lengths);
 }
 

@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace agreement_message_test {
 
 using Kind = AgreementMessage::Kind;
 
@@ -106,5 +107,6 @@ TEST(AgreementMessage, RefusesNumbersThatLeaveNoRoomToCount) {
     EXPECT_FALSE(decode_agreement_message(encode_agreement_message(message)));
 }
 
+}  // namespace agreement_message_test
 }  // namespace
 }  // namespace torc

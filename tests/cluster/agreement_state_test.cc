@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace agreement_state_test {
 
 std::vector<AgreementState> samples() {
     AgreementState full;
@@ -81,5 +82,6 @@ TEST(RingPosition, GoesByEpochThenByTheLaterForceThenByItsNode) {
     for (size_t i = 1; i < ascending.size(); ++i) EXPECT_LT(ascending[i - 1], ascending[i]) << i;
 }
 
+}  // namespace agreement_state_test
 }  // namespace
 }  // namespace torc

@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace bus_frame_test {
 
 using Status = BusFrame::Status;
 
@@ -106,5 +107,6 @@ TEST(BusFrame, RandomBytesAreNoFrames) {
     }
 }
 
+}  // namespace bus_frame_test
 }  // namespace
 }  // namespace torc

@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace failure_detector_test {
 
 using Kind = MembershipEvent::Kind;
 
@@ -95,5 +96,6 @@ TEST(FailureDetector, NobodyIsConfirmedInAnotherHourOfHeavyLossSixteenNodes) {
     no_false_confirmation(16, 22, 3'600'000);
 }
 
+}  // namespace failure_detector_test
 }  // namespace
 }  // namespace torc

@@ -9,6 +9,7 @@
 
 namespace torc {
 namespace {
+namespace member_table_test {
 
 using Merged = MemberTable::Merged;
 using Kind = MemberUpdate::Kind;
@@ -210,5 +211,6 @@ TEST_F(MemberTableTest, WhoWasForgottenIsHeardOfWhenItIsStartedAnew) {
     EXPECT_EQ(table.merge(says(Kind::facts, 2, 6), 3, kNow), Merged::greeted);
 }
 
+}  // namespace member_table_test
 }  // namespace
 }  // namespace torc

@@ -9,6 +9,7 @@
 
 namespace torc {
 namespace {
+namespace membership_message_test {
 
 using Kind = MembershipMessage::Kind;
 
@@ -161,5 +162,6 @@ TEST(MembershipMessage, HostileBytesDontStopTheCore) {
     }
 }
 
+}  // namespace membership_message_test
 }  // namespace
 }  // namespace torc

@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace membership_test {
 
 using Kind = MembershipEvent::Kind;
 
@@ -356,5 +357,6 @@ TEST(Membership, NothingIsSentToNobody) {
     EXPECT_TRUE(alone.take_outgoing().empty());
 }
 
+}  // namespace membership_test
 }  // namespace
 }  // namespace torc

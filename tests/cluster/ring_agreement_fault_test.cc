@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace ring_agreement_fault_test {
 
 using Kind = RingAgreement::Event::Kind;
 using Cluster = AgreementCluster;
@@ -267,5 +268,6 @@ TEST(RingAgreementFaults, NoTwoRingsShareAnEpochWhateverGoesWrong) {
     EXPECT_GT(proposed, kSeeds * 50);
 }
 
+}  // namespace ring_agreement_fault_test
 }  // namespace
 }  // namespace torc

@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace ring_agreement_test {
 
 using testing::HasSubstr;
 using Kind = RingAgreement::Event::Kind;
@@ -440,5 +441,6 @@ TEST(RingAgreement, DamagedMemoryIsAnError) {
     EXPECT_EQ(core.open().error().kind, ErrorKind::corrupt);
 }
 
+}  // namespace ring_agreement_test
 }  // namespace
 }  // namespace torc

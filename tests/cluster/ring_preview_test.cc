@@ -4,6 +4,7 @@
 
 namespace torc {
 namespace {
+namespace ring_preview_test {
 
 RingMember member(NodeId id) {
     return {id, "dc1", "rack" + std::to_string(id), 16};
@@ -47,5 +48,6 @@ TEST(RingPreview, AReplacementTakesOneNodesPlaceAndNothingElseMoves) {
     }
 }
 
+}  // namespace ring_preview_test
 }  // namespace
 }  // namespace torc

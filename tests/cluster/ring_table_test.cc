@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace ring_table_test {
 
 using testing::ElementsAreArray;
 
@@ -68,5 +69,6 @@ TEST(OneCoordinator, IsWrittenDownAndOtherRingsStayAsTheyWere) {
     EXPECT_EQ(encode_ring(one).substr(1), encode_ring(all).substr(1));
 }
 
+}  // namespace ring_table_test
 }  // namespace
 }  // namespace torc

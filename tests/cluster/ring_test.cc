@@ -13,6 +13,7 @@
 
 namespace torc {
 namespace {
+namespace ring_test {
 
 using testing::ElementsAre;
 using testing::HasSubstr;
@@ -480,5 +481,6 @@ TEST(RingBytes, ACountBeyondTheBytesAllocatesNothing) {
     EXPECT_FALSE(decode_ring(bytes).has_value());
 }
 
+}  // namespace ring_test
 }  // namespace
 }  // namespace torc

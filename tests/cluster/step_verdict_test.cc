@@ -7,6 +7,7 @@
 
 namespace torc {
 namespace {
+namespace step_verdict_test {
 
 using testing::ElementsAre;
 using Cluster = AgreementCluster;
@@ -156,5 +157,6 @@ TEST(JudgeStep, ALeaveThatOthersBroughtAboutIsDone) {
     EXPECT_EQ(judge(left, Cluster::leave(3)).kind, Kind::refused) << "never was a member since the wish";
 }
 
+}  // namespace step_verdict_test
 }  // namespace
 }  // namespace torc

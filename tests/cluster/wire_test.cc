@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace wire_test {
 
 constexpr uint64_t kMax = std::numeric_limits<uint64_t>::max();
 
@@ -176,5 +177,6 @@ TEST(Wire, RandomBytesInRandomOrder) {
     }
 }
 
+}  // namespace wire_test
 }  // namespace
 }  // namespace torc

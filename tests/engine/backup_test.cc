@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace backup_test {
 
 constexpr CompactionLimits kCompactAll{
     .segment_bytes = MiniStore::kSegmentBytes, .max_space_percent = 100, .slack_segments = 0};
@@ -159,5 +160,6 @@ TEST(Backup, DyingAnywhereLeavesACompleteBackupOrADraft) {
     }
 }
 
+}  // namespace backup_test
 }  // namespace
 }  // namespace torc

@@ -5,6 +5,7 @@
 
 namespace torc {
 namespace {
+namespace compaction_plan_test {
 
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
@@ -82,5 +83,6 @@ TEST(CompactionPlan, AnAbsurdPercentageIsTakenAsTheLeastThatCanWork) {
     EXPECT_EQ(space_bound(1000, {.segment_bytes = 0, .max_space_percent = 0}), 1050u);
 }
 
+}  // namespace compaction_plan_test
 }  // namespace
 }  // namespace torc

@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace log_batch_test {
 
 constexpr uint64_t kDirectory = 0x1234567;
 
@@ -173,5 +174,6 @@ TEST(LogBatch, IsUsedAgain) {
     EXPECT_EQ(f.contents().size(), 1u);
 }
 
+}  // namespace log_batch_test
 }  // namespace
 }  // namespace torc

@@ -9,6 +9,7 @@
 
 namespace torc {
 namespace {
+namespace cell_copy_test {
 
 class Copies : public ClusterFixture {
   protected:
@@ -241,5 +242,6 @@ TEST_F(Copies, WhileTheLogFailsNothingIsJoined) {
     EXPECT_TRUE(merge("k2", theirs));
 }
 
+}  // namespace cell_copy_test
 }  // namespace
 }  // namespace torc

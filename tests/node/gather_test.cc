@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace gather_test {
 
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
@@ -158,5 +159,6 @@ TEST(SplitArray, RandomBytesNeverBreakIt) {
     }
 }
 
+}  // namespace gather_test
 }  // namespace
 }  // namespace torc

@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace reply_queue_test {
 
 class WakePort final : public ClientPort {
   public:
@@ -147,5 +148,6 @@ TEST_F(Replies, WhatWaitsForALogThatFailsIsInDoubtOneByOne) {
     client_->boundaries = nullptr;
 }
 
+}  // namespace reply_queue_test
 }  // namespace
 }  // namespace torc

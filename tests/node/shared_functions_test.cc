@@ -7,6 +7,7 @@
 
 namespace torc {
 namespace {
+namespace shared_functions_test {
 
 using testing::HasSubstr;
 using testing::Not;
@@ -113,5 +114,6 @@ TEST_F(SharedFunctionsTest, WhatMakesNoSenseIsLeftOut) {
     EXPECT_THAT(connect()("FUNCTION LIST"), Not(HasSubstr("bad")));
 }
 
+}  // namespace shared_functions_test
 }  // namespace
 }  // namespace torc

@@ -9,6 +9,7 @@
 
 namespace torc {
 namespace {
+namespace byte_difference_test {
 
 constexpr auto kOne = ChangeShape::one_place;
 constexpr auto kMany = ChangeShape::many_places;
@@ -127,5 +128,6 @@ TEST(ByteDifference, MalformedStepsMakeNothing) {
     EXPECT_TRUE(refused('\1' + huge + '\0', before, 1)) << "the sum wraps around";
 }
 
+}  // namespace byte_difference_test
 }  // namespace
 }  // namespace torc

@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace cell_model_test {
 
 constexpr int kSteps = 90;
 
@@ -80,5 +81,6 @@ TEST(CellModel, MergingIsCommutativeAssociativeAndIdempotent) {
     }
 }
 
+}  // namespace cell_model_test
 }  // namespace
 }  // namespace torc

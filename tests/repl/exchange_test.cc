@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace exchange_test {
 
 using State = Exchange::State;
 
@@ -421,5 +422,6 @@ TEST(Exchange, KeysOfOneHashComeInPages) {
     EXPECT_EQ(a.forest().root(kShard), b.forest().root(kShard));
 }
 
+}  // namespace exchange_test
 }  // namespace
 }  // namespace torc

@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace merkle_test {
 
 void put(MerkleForest& forest, const std::string& key, uint64_t before, uint64_t after) {
     forest.update(key_slot(key), key, before == 0 ? 0 : entry_hash(key, before),
@@ -99,5 +100,6 @@ TEST(Merkle, HashesAreFixedForEver) {
     EXPECT_NE(entry_hash("", 0), 0u);
 }
 
+}  // namespace merkle_test
 }  // namespace
 }  // namespace torc

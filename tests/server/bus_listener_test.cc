@@ -6,6 +6,7 @@
 
 namespace torc {
 namespace {
+namespace bus_listener_test {
 
 using State = BusHandshake::State;
 
@@ -120,5 +121,6 @@ TEST(BusListener, ATakenPortIsAnErrorThatNamesTheDirective) {
     EXPECT_THAT(opened.error().message, testing::HasSubstr("`cluster-port`"));
 }
 
+}  // namespace bus_listener_test
 }  // namespace
 }  // namespace torc

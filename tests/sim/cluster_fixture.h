@@ -12,10 +12,11 @@
 #include "cluster/slots.h"
 #include "keyspace/cluster_core.h"
 #include "sim/sim_cluster.h"
+#include "sim/sim_units.h"
 
 namespace torc {
 
-inline constexpr int64_t kMs = 1000, kS = 1'000'000;
+inline constexpr int64_t kS = kSecond;
 
 class SimClusterFixture : public testing::Test {
   protected:

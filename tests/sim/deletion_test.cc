@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace deletion_test {
 
 constexpr unsigned kThreads = 3;
 
@@ -50,5 +51,6 @@ TEST_P(Deletions, NothingThatTheOthersWroteIsMissedByWhoIsBack) {
 }
 INSTANTIATE_TEST_SUITE_P(Seeds, Deletions, testing::Values(1, 2, 3));
 
+}  // namespace deletion_test
 }  // namespace
 }  // namespace torc

@@ -13,11 +13,11 @@
 #include "keyspace/cluster_core.h"
 #include "control/control_plane.h"
 #include "sim/workload.h"
+#include "sim/sim_units.h"
 
 namespace torc {
 namespace {
-
-constexpr int64_t kMs = 1000, kSecond = 1'000'000;
+namespace observer_test {
 
 /// Four machines, two in each datacenter: all own every key.
 class Observed : public testing::Test {
@@ -129,5 +129,6 @@ TEST_F(Observed, WhoIsThereWhenACommandComesMustBeAsked) {
     EXPECT_TRUE(said(decider, key, "v", there_us).contains(alone));
 }
 
+}  // namespace observer_test
 }  // namespace
 }  // namespace torc

@@ -9,11 +9,10 @@
 #include "node/former_self.h"
 #include "node/node_core.h"
 #include "sim/sim_reply.h"
+#include "sim/sim_units.h"
 
 namespace torc {
 namespace {
-
-constexpr int64_t kMs = 1000, kSecond = 1'000'000;
 
 class Stories : public testing::Test {
   protected:

@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace hashed_pages_test {
 
 using Pages = HashedPages<HashValue>;
 constexpr size_t kPageBytes = 40;
@@ -134,5 +135,6 @@ TEST(HashedPages, ChooseFairly) {
     EXPECT_LT(chi, 400);  // 299 degrees of freedom: beyond once in ten thousand
 }
 
+}  // namespace hashed_pages_test
 }  // namespace
 }  // namespace torc

@@ -6,6 +6,7 @@
 
 namespace torc::hll {
 namespace {
+namespace hyperloglog_test {
 
 constexpr size_t kSparseMax = 3000;
 
@@ -64,5 +65,6 @@ TEST(HyperLogLog, RefusesBrokenRegisters) {
     }
 }
 
+}  // namespace hyperloglog_test
 }  // namespace
 }  // namespace torc::hll

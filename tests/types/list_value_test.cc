@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace list_value_test {
 
 using Model = std::deque<std::string>;
 
@@ -164,5 +165,6 @@ TEST(ListValue, KnowsTheSizeOfItsListpack) {
     EXPECT_EQ(list.listpack_bytes(), 7u + 2u + 5u);
 }
 
+}  // namespace list_value_test
 }  // namespace
 }  // namespace torc

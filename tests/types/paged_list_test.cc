@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace paged_list_test {
 
 std::vector<std::string> elements_of(const PagedList& list) {
     std::vector<std::string> found;
@@ -128,5 +129,6 @@ TEST(PagedList, PushingLeavesFullPages) {
     EXPECT_LE(subject.pages.largest(), 200U);
 }
 
+}  // namespace paged_list_test
 }  // namespace
 }  // namespace torc

@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace paged_zset_test {
 
 constexpr ZsetLimits kTiny{.leaf_bytes = 60, .hashed_bytes = 50, .node_children = 4};
 
@@ -161,5 +162,6 @@ TEST(PagedZset, IsFilledAndScanned) {
     });
 }
 
+}  // namespace paged_zset_test
 }  // namespace
 }  // namespace torc

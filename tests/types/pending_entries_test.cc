@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace pending_entries_test {
 
 using Model = std::map<StreamId, uint64_t>;  // ids and how often they were given out
 
@@ -150,5 +151,6 @@ TEST(PendingEntries, ManyThatAreLeftOverHereAndThereShareLeaves) {
     EXPECT_LT(leaves, kCount / kStep / 4);
 }
 
+}  // namespace pending_entries_test
 }  // namespace
 }  // namespace torc

@@ -20,6 +20,7 @@
 
 namespace torc {
 namespace {
+namespace acl_cc {
 
 // ---- users
 
@@ -251,10 +252,11 @@ constexpr CommandSpec kCommands[] = {
     {"acl", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
 };
 
+}  // namespace acl_cc
 }  // namespace
 
 std::span<const CommandSpec> acl_commands() {
-    return kCommands;
+    return acl_cc::kCommands;
 }
 
 }  // namespace torc

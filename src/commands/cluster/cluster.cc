@@ -14,6 +14,7 @@
 
 namespace torc {
 namespace {
+namespace cluster_cc {
 
 void myid(Call& call, ClusterView& view) {
     call.reply.bulk(node_name(view.self()));
@@ -145,10 +146,11 @@ constexpr CommandSpec kCommands[] = {
     {"readwrite", 1, kLoading | kStale | kFast, kFastConnection, {}, clustered<readwrite>},
 };
 
+}  // namespace cluster_cc
 }  // namespace
 
 std::span<const CommandSpec> cluster_commands() {
-    return kCommands;
+    return cluster_cc::kCommands;
 }
 
 }  // namespace torc

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <iterator>
 #include <string>
 
 #include "base/config.h"
@@ -58,14 +57,13 @@ std::string node_line(const ClusterMap& map, const ClusterNode& node, const Clus
     line += master == nullptr ? "master" : "slave";
     if (node.liveness == Liveness::suspect) line += ",fail?";
     if (is_gone(node)) line += ",fail";
-    fmt::format_to(std::back_inserter(line), " {} {} {} {} {}",
-                   master == nullptr ? "-" : node_name(master->id), node.ping_sent_ms,
-                   is_self ? 0 : node.last_heard_ms, node.ring_epoch,
-                   is_self || node.link_up ? "connected" : "disconnected");
+    line += fmt::format(" {} {} {} {} {}", master == nullptr ? "-" : node_name(master->id), node.ping_sent_ms,
+                        is_self ? 0 : node.last_heard_ms, node.ring_epoch,
+                        is_self || node.link_up ? "connected" : "disconnected");
     if (master != nullptr) return line;
     for (const SlotRange& slots : map.slots_of(node.id)) {
-        fmt::format_to(std::back_inserter(line), " {}", slots.first);
-        if (slots.last != slots.first) fmt::format_to(std::back_inserter(line), "-{}", slots.last);
+        line += fmt::format(" {}", slots.first);
+        if (slots.last != slots.first) line += fmt::format("-{}", slots.last);
     }
     return line;
 }
@@ -93,9 +91,9 @@ std::string lines_of_replicas(const ClusterMap& map) {
     for (const ClusterNode* master : map.nodes())
         for (const ClusterNode* node : map.replicas_of(master->id)) {
             if (is_gone(*node)) continue;  // it would send reads there
-            fmt::format_to(std::back_inserter(text), "{} {}:{}@{} slave {} 0 {} {} connected\n",
-                           name_as_replica(*node, *master), node->client.host, node->client.port, node->bus.port,
-                           node_name(master->id), node->last_heard_ms, node->ring_epoch);
+            text += fmt::format("{} {}:{}@{} slave {} 0 {} {} connected\n", name_as_replica(*node, *master),
+                                node->client.host, node->client.port, node->bus.port, node_name(master->id),
+                                node->last_heard_ms, node->ring_epoch);
         }
     return text;
 }

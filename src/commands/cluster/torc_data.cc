@@ -9,6 +9,7 @@
 
 namespace torc {
 namespace {
+namespace torc_data_cc {
 
 /// False when the key holds no string: the error has been replied.
 bool is_string_or_absent(Call& call, std::string_view key) {
@@ -92,10 +93,11 @@ constexpr CommandSpec kCommands[] = {
      with_keys},
 };
 
+}  // namespace torc_data_cc
 }  // namespace
 
 std::span<const CommandSpec> torc_data_commands() {
-    return kCommands;
+    return torc_data_cc::kCommands;
 }
 
 }  // namespace torc

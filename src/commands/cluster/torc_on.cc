@@ -21,7 +21,7 @@ void on(Call& call, ClusterView&) {
     call.reply.error(prefix ? "ERR TORC.ON isn't allowed in a transaction or a script" : prefix.error());
 }
 
-constexpr CommandSpec kCommands[] = {
+constexpr CommandSpec kOnCommands[] = {
     {"torc.on", -3, kNoScript | kNoMulti | kStale, kCatAdmin | kCatSlow, {}, clustered<on>},
 };
 
@@ -43,7 +43,7 @@ std::expected<OnPrefix, std::string> parse_on(Args args) {
 }
 
 std::span<const CommandSpec> torc_on_commands() {
-    return kCommands;
+    return kOnCommands;
 }
 
 }  // namespace torc

@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace torc_plan_cc {
 
 constexpr uint32_t kUsualVnodes = 16;
 
@@ -98,10 +99,11 @@ constexpr CommandSpec kCommands[] = {
     {"torc.plan", -2, kStale, kCatSlow, {}, nullptr, kSubcommands},
 };
 
+}  // namespace torc_plan_cc
 }  // namespace
 
 std::span<const CommandSpec> torc_plan_commands() {
-    return kCommands;
+    return torc_plan_cc::kCommands;
 }
 
 }  // namespace torc

@@ -16,6 +16,7 @@
 
 namespace torc {
 namespace {
+namespace torc_ring_cc {
 
 struct Share {
     uint64_t first = 0;   // slots in whose preference list the node stands first
@@ -241,10 +242,11 @@ constexpr CommandSpec kCommands[] = {
     {"torc.ring", -1, kStale, kCatSlow, {}, clustered<ring>, kRingSubcommands},
 };
 
+}  // namespace torc_ring_cc
 }  // namespace
 
 std::span<const CommandSpec> torc_ring_commands() {
-    return kCommands;
+    return torc_ring_cc::kCommands;
 }
 
 }  // namespace torc

@@ -14,6 +14,7 @@
 
 namespace torc {
 namespace {
+namespace wait_cc {
 
 void wait_ended(Call& call, bool) {
     call.reply.integer(call.node.clients().writes_replicated(call.client));
@@ -73,10 +74,11 @@ constexpr CommandSpec kCommands[] = {
     {"waitaof", 4, kNoScript, kSlowConnection, {}, waitaof},
 };
 
+}  // namespace wait_cc
 }  // namespace
 
 std::span<const CommandSpec> wait_commands() {
-    return kCommands;
+    return wait_cc::kCommands;
 }
 
 }  // namespace torc

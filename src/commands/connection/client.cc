@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace client_cc {
 
 void id(Call& call) {
     call.reply.integer(static_cast<int64_t>(call.client.id));
@@ -152,10 +153,11 @@ constexpr CommandSpec kCommands[] = {
     {"client", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
 };
 
+}  // namespace client_cc
 }  // namespace
 
 std::span<const CommandSpec> client_commands() {
-    return kCommands;
+    return client_cc::kCommands;
 }
 
 }  // namespace torc

@@ -58,21 +58,20 @@ std::string client_line(ClientState& client, const Transactions& transactions, i
     }
     const uint64_t output = client.output_bytes;
     std::string line;
-    const auto to = std::back_inserter(line);
-    fmt::format_to(to,
-                   "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={}",
-                   client.id, client.address, client.local_address, client.fd, name,
-                   seconds_since(client.created_ms, now_ms), seconds_since(client.last_used_ms, now_ms),
-                   flags_of(client, transactions.spoiled(client)), client.db.load(), client.channels.load(),
-                   client.patterns.load(), client.shard_channels.load());
-    fmt::format_to(to,
-                   " multi={} qbuf={} qbuf-free={} argv-mem={} multi-mem=0 rbs=0 rbp=0 obl=0 oll={} omem={}",
-                   client.queued_commands.load(), client.input_bytes.load(), client.input_free.load(),
-                   client.arguments_bytes.load(), output == 0 ? 0 : 1, output);
-    fmt::format_to(to, " tot-mem={} events=r cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
-                   client.total_memory.load(), last_command(client), user,
-                   client.tracking.on ? static_cast<int64_t>(client.tracking.redirect.load()) : -1,
-                   client.protocol.load(), library_name, library_version);
+    line += fmt::format(
+        "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={}",
+        client.id, client.address, client.local_address, client.fd, name,
+        seconds_since(client.created_ms, now_ms), seconds_since(client.last_used_ms, now_ms),
+        flags_of(client, transactions.spoiled(client)), client.db.load(), client.channels.load(),
+        client.patterns.load(), client.shard_channels.load());
+    line +=
+        fmt::format(" multi={} qbuf={} qbuf-free={} argv-mem={} multi-mem=0 rbs=0 rbp=0 obl=0 oll={} omem={}",
+                    client.queued_commands.load(), client.input_bytes.load(), client.input_free.load(),
+                    client.arguments_bytes.load(), output == 0 ? 0 : 1, output);
+    line += fmt::format(" tot-mem={} events=r cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
+                        client.total_memory.load(), last_command(client), user,
+                        client.tracking.on ? static_cast<int64_t>(client.tracking.redirect.load()) : -1,
+                        client.protocol.load(), library_name, library_version);
     return line;
 }
 

@@ -19,6 +19,7 @@
 
 namespace torc {
 namespace {
+namespace connection_cc {
 
 constexpr std::string_view kServerName = "redis";  // what clients look for
 
@@ -191,10 +192,11 @@ constexpr CommandSpec kCommands[] = {
     {"select", 2, kLoading | kStale | kFast | kOtherDb, kFastConnection, {}, select},
 };
 
+}  // namespace connection_cc
 }  // namespace
 
 std::span<const CommandSpec> connection_commands() {
-    return kCommands;
+    return connection_cc::kCommands;
 }
 
 }  // namespace torc

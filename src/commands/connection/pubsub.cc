@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace pubsub_cc {
 
 struct Words {
     std::string_view listen, leave;
@@ -176,6 +177,7 @@ constexpr CommandSpec kCommands[] = {
     {"unsubscribe", -1, kListens, kSlowPubsub, {}, unsubscribe},
 };
 
+}  // namespace pubsub_cc
 }  // namespace
 
 void leave_all_channels(Call& call) {
@@ -188,7 +190,7 @@ void leave_all_channels(Call& call) {
 }
 
 std::span<const CommandSpec> pubsub_commands() {
-    return kCommands;
+    return pubsub_cc::kCommands;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_acl_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -78,10 +79,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_acl_cc
 }  // namespace
 
 std::span<const CommandDoc> acl_docs() {
-    return kDocs;
+    return docs_acl_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_bitmap_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -52,10 +53,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_bitmap_cc
 }  // namespace
 
 std::span<const CommandDoc> bitmap_docs() {
-    return kDocs;
+    return docs_bitmap_cc::kDocs;
 }
 
 }  // namespace torc

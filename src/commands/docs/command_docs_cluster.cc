@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_cluster_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -171,10 +172,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_cluster_cc
 }  // namespace
 
 std::span<const CommandDoc> cluster_docs() {
-    return kDocs;
+    return docs_cluster_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_connection_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -159,10 +160,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_connection_cc
 }  // namespace
 
 std::span<const CommandDoc> connection_docs() {
-    return kDocs;
+    return docs_connection_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_generic_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -227,10 +228,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_generic_cc
 }  // namespace
 
 std::span<const CommandDoc> generic_docs() {
-    return kDocs;
+    return docs_generic_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_geo_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -105,10 +106,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_geo_cc
 }  // namespace
 
 std::span<const CommandDoc> geo_docs() {
-    return kDocs;
+    return docs_geo_cc::kDocs;
 }
 
 }  // namespace torc

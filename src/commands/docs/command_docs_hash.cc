@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_hash_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -170,10 +171,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_hash_cc
 }  // namespace
 
 std::span<const CommandDoc> hash_docs() {
-    return kDocs;
+    return docs_hash_cc::kDocs;
 }
 
 }  // namespace torc

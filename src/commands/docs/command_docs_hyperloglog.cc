@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_hyperloglog_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -31,10 +32,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_hyperloglog_cc
 }  // namespace
 
 std::span<const CommandDoc> hyperloglog_docs() {
-    return kDocs;
+    return docs_hyperloglog_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_list_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -146,10 +147,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_list_cc
 }  // namespace
 
 std::span<const CommandDoc> list_docs() {
-    return kDocs;
+    return docs_list_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_pubsub_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -85,10 +86,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_pubsub_cc
 }  // namespace
 
 std::span<const CommandDoc> pubsub_docs() {
-    return kDocs;
+    return docs_pubsub_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_scripting_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -129,10 +130,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_scripting_cc
 }  // namespace
 
 std::span<const CommandDoc> scripting_docs() {
-    return kDocs;
+    return docs_scripting_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_server_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -316,10 +317,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_server_cc
 }  // namespace
 
 std::span<const CommandDoc> server_docs() {
-    return kDocs;
+    return docs_server_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_set_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -113,10 +114,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_set_cc
 }  // namespace
 
 std::span<const CommandDoc> set_docs() {
-    return kDocs;
+    return docs_set_cc::kDocs;
 }
 
 }  // namespace torc

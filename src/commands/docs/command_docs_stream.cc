@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_stream_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -183,10 +184,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_stream_cc
 }  // namespace
 
 std::span<const CommandDoc> stream_docs() {
-    return kDocs;
+    return docs_stream_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_string_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -163,10 +164,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_string_cc
 }  // namespace
 
 std::span<const CommandDoc> string_docs() {
-    return kDocs;
+    return docs_string_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_torc_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -93,10 +94,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_torc_cc
 }  // namespace
 
 std::span<const CommandDoc> torc_docs() {
-    return kDocs;
+    return docs_torc_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_transaction_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -30,10 +31,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_transaction_cc
 }  // namespace
 
 std::span<const CommandDoc> transaction_docs() {
-    return kDocs;
+    return docs_transaction_cc::kDocs;
 }
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 
 namespace torc {
 namespace {
+namespace docs_zset_cc {
 
 // clang-format off
 constexpr CommandDoc kDocs[] = {
@@ -251,10 +252,11 @@ constexpr CommandDoc kDocs[] = {
 };
 // clang-format on
 
+}  // namespace docs_zset_cc
 }  // namespace
 
 std::span<const CommandDoc> zset_docs() {
-    return kDocs;
+    return docs_zset_cc::kDocs;
 }
 
 }  // namespace torc

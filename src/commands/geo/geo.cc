@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace geo_cc {
 
 void geoadd(Call& call) {
     AddOptions options;
@@ -81,10 +82,11 @@ constexpr CommandSpec kCommands[] = {
     {"geopos", -2, kReadonly, kReadSlow, kReads, geopos},
 };
 
+}  // namespace geo_cc
 }  // namespace
 
 std::span<const CommandSpec> geo_commands() {
-    return kCommands;
+    return geo_cc::kCommands;
 }
 
 }  // namespace torc

@@ -15,6 +15,7 @@
 
 namespace torc {
 namespace {
+namespace geo_search_cc {
 
 enum class Order : uint8_t { none, nearest_first, farthest_first };
 
@@ -316,10 +317,11 @@ constexpr CommandSpec kCommands[] = {
     {"geosearchstore", -8, kStores, kWriteSlow, kTargetAndSource, geosearchstore},
 };
 
+}  // namespace geo_search_cc
 }  // namespace
 
 std::span<const CommandSpec> geo_search_commands() {
-    return kCommands;
+    return geo_search_cc::kCommands;
 }
 
 }  // namespace torc

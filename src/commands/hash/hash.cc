@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace hash_cc {
 
 bool put_pairs(Call& call, int64_t& added) {
     if (call.args.size() % 2 != 0) {
@@ -178,10 +179,11 @@ constexpr CommandSpec kCommands[] = {
     {"hvals", 2, kReadonly, kReadSlow, kReads, hvals},
 };
 
+}  // namespace hash_cc
 }  // namespace
 
 std::span<const CommandSpec> hash_commands() {
-    return kCommands;
+    return hash_cc::kCommands;
 }
 
 }  // namespace torc

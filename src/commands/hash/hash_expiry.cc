@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace hash_expiry_cc {
 
 constexpr int64_t kLatestExpiryMs = (1LL << 46) - 1;  // as in Redis: some 2,200 years after 1970
 
@@ -327,10 +328,11 @@ constexpr CommandSpec kCommands[] = {
     {"httl", -5, kReadonly | kFast, kReadFast, kReads, httl},
 };
 
+}  // namespace hash_expiry_cc
 }  // namespace
 
 std::span<const CommandSpec> hash_expiry_commands() {
-    return kCommands;
+    return hash_expiry_cc::kCommands;
 }
 
 }  // namespace torc

@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace hash_walk_cc {
 
 void reply_one_field(Call& call) {
     const auto found = find_hash(call, call.args[1]);
@@ -89,10 +90,11 @@ constexpr CommandSpec kCommands[] = {
     {"hscan", -3, kReadonly, kReadSlow, kReads, hscan},
 };
 
+}  // namespace hash_walk_cc
 }  // namespace
 
 std::span<const CommandSpec> hash_walk_commands() {
-    return kCommands;
+    return hash_walk_cc::kCommands;
 }
 
 }  // namespace torc

@@ -13,6 +13,7 @@
 
 namespace torc {
 namespace {
+namespace hyperloglog_cc {
 
 constexpr std::string_view kBroken = "INVALIDOBJ Corrupted HLL object detected";
 
@@ -120,10 +121,11 @@ constexpr CommandSpec kCommands[] = {
     {"pfselftest", 1, kAdmin, kCategory | kCatAdmin | kCatSlow | kCatDangerous, {}, pfselftest},
 };
 
+}  // namespace hyperloglog_cc
 }  // namespace
 
 std::span<const CommandSpec> hyperloglog_commands() {
-    return kCommands;
+    return hyperloglog_cc::kCommands;
 }
 
 }  // namespace torc

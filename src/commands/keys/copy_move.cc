@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace copy_move_cc {
 
 void copy(Call& call) {
     bool replace = false;
@@ -84,10 +85,11 @@ constexpr CommandSpec kCommands[] = {
                Spread::refused),
 };
 
+}  // namespace copy_move_cc
 }  // namespace
 
 std::span<const CommandSpec> copy_move_commands() {
-    return kCommands;
+    return copy_move_cc::kCommands;
 }
 
 }  // namespace torc

@@ -17,6 +17,7 @@
 
 namespace torc {
 namespace {
+namespace dump_restore_cc {
 
 void dump(Call& call) {
     const auto value = call.keys.find(call.args[1]);
@@ -109,10 +110,11 @@ constexpr CommandSpec kCommands[] = {
      kOverwrites, restore},
 };
 
+}  // namespace dump_restore_cc
 }  // namespace
 
 std::span<const CommandSpec> dump_restore_commands() {
-    return kCommands;
+    return dump_restore_cc::kCommands;
 }
 
 }  // namespace torc

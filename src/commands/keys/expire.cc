@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace expire_cc {
 
 
 struct Conditions {
@@ -150,10 +151,11 @@ constexpr CommandSpec kCommands[] = {
     {"ttl", 2, kReadonly | kFast, kReadFast, kReads, ttl},
 };
 
+}  // namespace expire_cc
 }  // namespace
 
 std::span<const CommandSpec> expire_commands() {
-    return kCommands;
+    return expire_cc::kCommands;
 }
 
 }  // namespace torc

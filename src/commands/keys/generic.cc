@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace generic_cc {
 
 void del(Call& call) {
     int64_t removed = 0;
@@ -83,10 +84,11 @@ constexpr CommandSpec kCommands[] = {
     on_cluster({"unlink", -2, kWrite | kFast, kWriteFast, kRemoves, del}, Spread::by_keys, GatherKind::sum),
 };
 
+}  // namespace generic_cc
 }  // namespace
 
 std::span<const CommandSpec> generic_commands() {
-    return kCommands;
+    return generic_cc::kCommands;
 }
 
 }  // namespace torc

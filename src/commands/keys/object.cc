@@ -17,6 +17,7 @@ std::string_view string_encoding(std::string_view bytes) {
 }
 
 namespace {
+namespace object_cc {
 
 constexpr std::string_view kNoFrequency =
     "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when "
@@ -85,10 +86,11 @@ constexpr CommandSpec kCommands[] = {
     {"object", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
 };
 
+}  // namespace object_cc
 }  // namespace
 
 std::span<const CommandSpec> object_commands() {
-    return kCommands;
+    return object_cc::kCommands;
 }
 
 }  // namespace torc

@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace scan_cc {
 
 constexpr uint64_t kStepsAhead = 100;
 constexpr uint64_t kKeysPerStep = 4;  // about
@@ -84,10 +85,11 @@ constexpr CommandSpec kCommands[] = {
     on_cluster({"scan", -2, kReadonly | kLocksScan, kReadSlow, {}, scan}, Spread::by_cursor),
 };
 
+}  // namespace scan_cc
 }  // namespace
 
 std::span<const CommandSpec> scan_commands() {
-    return kCommands;
+    return scan_cc::kCommands;
 }
 
 }  // namespace torc

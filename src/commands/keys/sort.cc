@@ -19,6 +19,7 @@
 
 namespace torc {
 namespace {
+namespace sort_cc {
 
 struct SortOptions {
     std::optional<std::string_view> by;
@@ -273,10 +274,11 @@ constexpr CommandSpec kCommands[] = {
      key_of_sort_ro},
 };
 
+}  // namespace sort_cc
 }  // namespace
 
 std::span<const CommandSpec> sort_commands() {
-    return kCommands;
+    return sort_cc::kCommands;
 }
 
 }  // namespace torc

@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace list_cc {
 
 std::optional<int64_t> integer(Call& call, size_t at) {
     const auto value = parse_integer(call.args[at]);
@@ -247,10 +248,11 @@ constexpr CommandSpec kCommands[] = {
     {"rpushx", -3, kWrite | kDenyOom | kFast, kWriteFast, kInserts, rpushx},
 };
 
+}  // namespace list_cc
 }  // namespace
 
 std::span<const CommandSpec> list_commands() {
-    return kCommands;
+    return list_cc::kCommands;
 }
 
 }  // namespace torc

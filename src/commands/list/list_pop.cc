@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace list_pop_cc {
 
 void reply_and_pop(Call& call, ListValue& list, ListEnd end, size_t count) {
     const bool left = end == ListEnd::left;
@@ -204,10 +205,11 @@ constexpr CommandSpec kCommands[] = {
     {"rpoplpush", 3, kWrite | kDenyOom, kWriteSlow, kMoves, rpoplpush},
 };
 
+}  // namespace list_pop_cc
 }  // namespace
 
 std::span<const CommandSpec> list_pop_commands() {
-    return kCommands;
+    return list_pop_cc::kCommands;
 }
 
 }  // namespace torc

@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace eval_cc {
 
 void run_source(Call& call, bool read_only) {
     Scripts::Request request{.source = call.args[1], .read_only = read_only};
@@ -46,10 +47,11 @@ constexpr CommandSpec kCommands[] = {
     {"evalsha_ro", -3, kRunsScript | kReadonly, kSlowScripting, kEvalshaRo, evalsha_ro},
 };
 
+}  // namespace eval_cc
 }  // namespace
 
 std::span<const CommandSpec> eval_commands() {
-    return kCommands;
+    return eval_cc::kCommands;
 }
 
 }  // namespace torc

@@ -15,6 +15,7 @@
 
 namespace torc {
 namespace {
+namespace function_cc {
 
 using Library = Functions::Library;
 
@@ -214,10 +215,11 @@ constexpr CommandSpec kCommands[] = {
     {"function", -2, 0, kCatSlow, {}, nullptr, kFunction},
 };
 
+}  // namespace function_cc
 }  // namespace
 
 std::span<const CommandSpec> function_commands() {
-    return kCommands;
+    return function_cc::kCommands;
 }
 
 }  // namespace torc

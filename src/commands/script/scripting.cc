@@ -9,6 +9,7 @@
 
 namespace torc {
 namespace {
+namespace scripting_cc {
 
 void exists(Call& call) {
     call.reply.array(call.args.size() - 2);
@@ -67,10 +68,11 @@ constexpr CommandSpec kCommands[] = {
     {"script", -2, 0, kCatSlow, {}, nullptr, kScript},
 };
 
+}  // namespace scripting_cc
 }  // namespace
 
 std::span<const CommandSpec> scripting_commands() {
-    return kCommands;
+    return scripting_cc::kCommands;
 }
 
 }  // namespace torc

@@ -17,6 +17,7 @@ void end_transaction(Transactions& transactions, ClientState& client) {
 }
 
 namespace {
+namespace transaction_cc {
 
 void multi(Call& call) {
     if (call.client.in_multi) return call.reply.error("ERR MULTI calls can not be nested");
@@ -65,10 +66,11 @@ constexpr CommandSpec kCommands[] = {
     {"watch", -2, kAlways | kFast | kAllowBusy | kControl, kFastTransaction, kWatches, watch},
 };
 
+}  // namespace transaction_cc
 }  // namespace
 
 std::span<const CommandSpec> transaction_commands() {
-    return kCommands;
+    return transaction_cc::kCommands;
 }
 
 }  // namespace torc

@@ -16,6 +16,7 @@
 
 namespace torc {
 namespace {
+namespace command_command_cc {
 
 /// A row with its full name: "get", "config|set".
 struct NamedSpec {
@@ -174,10 +175,11 @@ constexpr CommandSpec kCommands[] = {
     {"command", -1, kAlways, kConnectionSlow, {}, info_of_all, kSubcommands},
 };
 
+}  // namespace command_command_cc
 }  // namespace
 
 std::span<const CommandSpec> command_commands() {
-    return kCommands;
+    return command_command_cc::kCommands;
 }
 
 }  // namespace torc

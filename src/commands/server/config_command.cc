@@ -15,6 +15,7 @@
 
 namespace torc {
 namespace {
+namespace config_command_cc {
 
 void get(Call& call) {
     const auto found = call.node.config().get({call.args.begin() + 2, call.args.end()});
@@ -83,10 +84,11 @@ constexpr CommandSpec kCommands[] = {
     {"config", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
 };
 
+}  // namespace config_command_cc
 }  // namespace
 
 std::span<const CommandSpec> config_commands() {
-    return kCommands;
+    return config_command_cc::kCommands;
 }
 
 }  // namespace torc

@@ -20,6 +20,7 @@
 
 namespace torc {
 namespace {
+namespace debug_cc {
 
 void sleep(Call& call) {
     const double seconds = parse_double(call.args[2]).value_or(0);
@@ -231,10 +232,11 @@ constexpr CommandSpec kCommands[] = {
      object_key},
 };
 
+}  // namespace debug_cc
 }  // namespace
 
 std::span<const CommandSpec> debug_commands() {
-    return kCommands;
+    return debug_cc::kCommands;
 }
 
 }  // namespace torc

@@ -7,6 +7,7 @@
 
 namespace torc {
 namespace {
+namespace history_cc {
 
 void history(Call& call) {
     const std::vector<LoadSample> samples = call.node.load_history().samples();
@@ -27,10 +28,11 @@ constexpr CommandSpec kCommands[] = {
     {"torc.history", 1, kLoading | kStale, kCatSlow | kCatDangerous, {}, history},
 };
 
+}  // namespace history_cc
 }  // namespace
 
 std::span<const CommandSpec> history_commands() {
-    return kCommands;
+    return history_cc::kCommands;
 }
 
 }  // namespace torc

@@ -22,6 +22,7 @@
 
 namespace torc {
 namespace {
+namespace info_cc {
 
 /// What the sections are written from: facts are gathered once for all of them.
 struct InfoSource {
@@ -459,10 +460,11 @@ constexpr CommandSpec kCommands[] = {
     {"info", -1, kLoading | kStale, kCatSlow | kCatDangerous, {}, info},
 };
 
+}  // namespace info_cc
 }  // namespace
 
 std::span<const CommandSpec> info_commands() {
-    return kCommands;
+    return info_cc::kCommands;
 }
 
 }  // namespace torc

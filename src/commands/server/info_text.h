@@ -5,7 +5,6 @@
 
 #include <cstdint>
 #include <initializer_list>
-#include <iterator>
 #include <string>
 #include <string_view>
 
@@ -15,11 +14,11 @@ class InfoText {
   public:
     void section(std::string_view title) {
         if (!text_.empty()) text_ += "\r\n";
-        fmt::format_to(std::back_inserter(text_), "# {}\r\n", title);
+        text_ += fmt::format("# {}\r\n", title);
     }
     template <class T>
     void field(std::string_view name, const T& value) {
-        fmt::format_to(std::back_inserter(text_), "{}:{}\r\n", name, value);
+        text_ += fmt::format("{}:{}\r\n", name, value);
     }
     void field(std::string_view name, bool value) { field(name, value ? 1 : 0); }
     template <class... Args>

@@ -13,6 +13,7 @@
 
 namespace torc {
 namespace {
+namespace latency_cc {
 
 void latest(Call& call) {
     const auto events = call.node.latency().events();
@@ -227,10 +228,11 @@ constexpr CommandSpec kCommands[] = {
     {"latency", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
 };
 
+}  // namespace latency_cc
 }  // namespace
 
 std::span<const CommandSpec> latency_commands() {
-    return kCommands;
+    return latency_cc::kCommands;
 }
 
 }  // namespace torc

@@ -13,6 +13,7 @@
 
 namespace torc {
 namespace {
+namespace lolwut_cc {
 
 std::string draw_torc(int64_t rows) {
     constexpr std::string_view kStrands = "#%*+=-:. .:-=+*%";
@@ -65,10 +66,11 @@ constexpr CommandSpec kCommands[] = {
     {"lolwut", -1, kReadonly | kFast, kCatRead | kCatFast, {}, lolwut},
 };
 
+}  // namespace lolwut_cc
 }  // namespace
 
 std::span<const CommandSpec> lolwut_commands() {
-    return kCommands;
+    return lolwut_cc::kCommands;
 }
 
 }  // namespace torc

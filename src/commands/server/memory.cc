@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace memory_cc {
 
 void usage(Call& call) {
     for (size_t i = 3; i < call.args.size(); i += 2) {
@@ -176,10 +177,11 @@ constexpr CommandSpec kCommands[] = {
     {"memory", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
 };
 
+}  // namespace memory_cc
 }  // namespace
 
 std::span<const CommandSpec> memory_commands() {
-    return kCommands;
+    return memory_cc::kCommands;
 }
 
 }  // namespace torc

@@ -5,6 +5,7 @@
 
 namespace torc {
 namespace {
+namespace module_cc {
 
 void list(Call& call) {
     call.reply.array(0);
@@ -42,10 +43,11 @@ constexpr CommandSpec kCommands[] = {
     {"module", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
 };
 
+}  // namespace module_cc
 }  // namespace
 
 std::span<const CommandSpec> module_commands() {
-    return kCommands;
+    return module_cc::kCommands;
 }
 
 }  // namespace torc

@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace replication_cc {
 
 constexpr std::string_view kNoReplicas =
     "ERR a node of a Torc cluster has no Redis replicas: `torc export` writes the cluster's data as an RDB "
@@ -97,10 +98,11 @@ constexpr CommandSpec kCommands[] = {
     {"sync", 1, kOfReplicas, kAdminSlow, {}, sync},
 };
 
+}  // namespace replication_cc
 }  // namespace
 
 std::span<const CommandSpec> replication_commands() {
-    return kCommands;
+    return replication_cc::kCommands;
 }
 
 }  // namespace torc

@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace save_cc {
 
 constexpr std::string_view kAlreadyRunning = "ERR Background save already in progress";
 
@@ -98,10 +99,11 @@ constexpr CommandSpec kCommands[] = {
      shutdown},
 };
 
+}  // namespace save_cc
 }  // namespace
 
 std::span<const CommandSpec> save_commands() {
-    return kCommands;
+    return save_cc::kCommands;
 }
 
 }  // namespace torc

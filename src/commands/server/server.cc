@@ -17,6 +17,7 @@
 
 namespace torc {
 namespace {
+namespace server_cc {
 
 constexpr size_t kLongestHost = 255;
 
@@ -172,10 +173,11 @@ constexpr CommandSpec kCommands[] = {
     {"time", 1, kLoading | kStale | kFast, kCatFast, {}, time},
 };
 
+}  // namespace server_cc
 }  // namespace
 
 std::span<const CommandSpec> server_commands() {
-    return kCommands;
+    return server_cc::kCommands;
 }
 
 }  // namespace torc

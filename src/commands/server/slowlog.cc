@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace slowlog_cc {
 
 void get(Call& call) {
     if (call.args.size() > 3)
@@ -73,10 +74,11 @@ constexpr CommandSpec kCommands[] = {
     {"slowlog", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
 };
 
+}  // namespace slowlog_cc
 }  // namespace
 
 std::span<const CommandSpec> slowlog_commands() {
-    return kCommands;
+    return slowlog_cc::kCommands;
 }
 
 }  // namespace torc

@@ -5,6 +5,7 @@
 
 namespace torc {
 namespace {
+namespace set_cc {
 
 void sadd(Call& call) {
     auto found = find_set_to_change(call, call.args[1]);
@@ -128,10 +129,11 @@ constexpr CommandSpec kCommands[] = {
     {"sscan", -3, kReadonly, kReadSlow, kReads, sscan},
 };
 
+}  // namespace set_cc
 }  // namespace
 
 std::span<const CommandSpec> set_commands() {
-    return kCommands;
+    return set_cc::kCommands;
 }
 
 }  // namespace torc

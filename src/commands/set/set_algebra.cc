@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace set_algebra_cc {
 
 /// Null when one of the keys holds another type: the error has been replied.
 std::optional<std::vector<FoundSet>> find_sets(Call& call, Args keys) {
@@ -167,10 +168,11 @@ constexpr CommandSpec kCommands[] = {
     {"sunionstore", -3, kWrite | kDenyOom, kWriteSlow, kStores, sunionstore},
 };
 
+}  // namespace set_algebra_cc
 }  // namespace
 
 std::span<const CommandSpec> set_algebra_commands() {
-    return kCommands;
+    return set_algebra_cc::kCommands;
 }
 
 }  // namespace torc

@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace set_random_cc {
 
 void srandmember(Call& call) {
     if (call.args.size() > 3) return call.reply.error(errors::kSyntax);
@@ -82,10 +83,11 @@ constexpr CommandSpec kCommands[] = {
     {"srandmember", -2, kReadonly, kCatRead | kCatSet | kCatSlow, kReads, srandmember},
 };
 
+}  // namespace set_random_cc
 }  // namespace
 
 std::span<const CommandSpec> set_random_commands() {
-    return kCommands;
+    return set_random_cc::kCommands;
 }
 
 }  // namespace torc

@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace stream_cc {
 
 // ---- trimming
 
@@ -311,10 +312,11 @@ constexpr CommandSpec kCommands[] = {
     {"xtrim", -4, kWrite, kCatWrite | kCatStream | kCatSlow, kDeletes, xtrim},
 };
 
+}  // namespace stream_cc
 }  // namespace
 
 std::span<const CommandSpec> stream_commands() {
-    return kCommands;
+    return stream_cc::kCommands;
 }
 
 }  // namespace torc

@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace stream_claim_cc {
 
 // ---- XPENDING
 
@@ -255,10 +256,11 @@ constexpr CommandSpec kCommands[] = {
     {"xpending", -3, kReadonly, kCatRead | kCatStream | kCatSlow, kReads, xpending},
 };
 
+}  // namespace stream_claim_cc
 }  // namespace
 
 std::span<const CommandSpec> stream_claim_commands() {
-    return kCommands;
+    return stream_claim_cc::kCommands;
 }
 
 }  // namespace torc

@@ -21,6 +21,7 @@ std::optional<FoundGroup> find_group(Call& call, std::string_view key, std::stri
 }
 
 namespace {
+namespace stream_group_cc {
 
 constexpr std::string_view kNeedsKey =
     "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the "
@@ -199,10 +200,11 @@ constexpr CommandSpec kCommands[] = {
     {"xgroup", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
 };
 
+}  // namespace stream_group_cc
 }  // namespace
 
 std::span<const CommandSpec> stream_group_commands() {
-    return kCommands;
+    return stream_group_cc::kCommands;
 }
 
 }  // namespace torc

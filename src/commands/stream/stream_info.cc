@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace stream_info_cc {
 
 /// Entries in one node of redis-server's tree, which clients may look at to guess memory.
 constexpr size_t kEntriesPerNode = 100;
@@ -185,10 +186,11 @@ constexpr CommandSpec kCommands[] = {
     {"xinfo", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
 };
 
+}  // namespace stream_info_cc
 }  // namespace
 
 std::span<const CommandSpec> stream_info_commands() {
-    return kCommands;
+    return stream_info_cc::kCommands;
 }
 
 }  // namespace torc

@@ -13,6 +13,7 @@
 
 namespace torc {
 namespace {
+namespace stream_read_cc {
 
 struct ReadRequest {
     bool of_group = false;
@@ -329,10 +330,11 @@ constexpr CommandSpec kCommands[] = {
     {"xreadgroup", -7, kWrite | kBlocking | kMovableKeys, kCatWrite | kWaits, kReadsOfGroup, xreadgroup},
 };
 
+}  // namespace stream_read_cc
 }  // namespace
 
 std::span<const CommandSpec> stream_read_commands() {
-    return kCommands;
+    return stream_read_cc::kCommands;
 }
 
 }  // namespace torc

@@ -29,6 +29,7 @@ bool forget_references(std::span<StreamGroup> groups, StreamId id) {
 }
 
 namespace {
+namespace stream_references_cc {
 
 struct Removal {
     References references = References::keep;
@@ -120,10 +121,11 @@ constexpr CommandSpec kCommands[] = {
     {"xdelex", -5, kWrite | kFast, kWriteFast, kDeletes, xdelex},
 };
 
+}  // namespace stream_references_cc
 }  // namespace
 
 std::span<const CommandSpec> stream_reference_commands() {
-    return kCommands;
+    return stream_references_cc::kCommands;
 }
 
 }  // namespace torc

@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace bitfield_cc {
 
 using Wide = __int128;
 
@@ -261,10 +262,11 @@ constexpr CommandSpec kCommands[] = {
     {"bitfield_ro", -2, kReadonly | kFast, kCatRead | kCatBitmap | kCatFast, kReads, bitfield_ro},
 };
 
+}  // namespace bitfield_cc
 }  // namespace
 
 std::span<const CommandSpec> bitfield_commands() {
-    return kCommands;
+    return bitfield_cc::kCommands;
 }
 
 }  // namespace torc

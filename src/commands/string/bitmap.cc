@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace bitmap_cc {
 
 /// The byte with the bit; 0 behind the end.
 char byte_at(const LargeString& text, uint64_t at) {
@@ -339,10 +340,11 @@ constexpr CommandSpec kCommands[] = {
     {"setbit", 4, kWrite | kDenyOom, kWriteSlow, kReadsAndUpdates, setbit},
 };
 
+}  // namespace bitmap_cc
 }  // namespace
 
 std::span<const CommandSpec> bitmap_commands() {
-    return kCommands;
+    return bitmap_cc::kCommands;
 }
 
 }  // namespace torc

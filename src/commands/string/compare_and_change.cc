@@ -9,6 +9,7 @@
 
 namespace torc {
 namespace {
+namespace compare_and_change_cc {
 
 void digest(Call& call) {
     const auto value = find_string(call, call.args[1]);
@@ -107,10 +108,11 @@ constexpr CommandSpec kCommands[] = {
      msetex},
 };
 
+}  // namespace compare_and_change_cc
 }  // namespace
 
 std::span<const CommandSpec> compare_and_change_commands() {
-    return kCommands;
+    return compare_and_change_cc::kCommands;
 }
 
 }  // namespace torc

@@ -8,6 +8,7 @@
 
 namespace torc {
 namespace {
+namespace counter_cc {
 
 void add(Call& call, int64_t amount) {
     const std::string_view key = call.args[1];
@@ -78,10 +79,11 @@ constexpr CommandSpec kCommands[] = {
     {"incrbyfloat", 3, kFlags, kCategories, kUpdates, incrbyfloat},
 };
 
+}  // namespace counter_cc
 }  // namespace
 
 std::span<const CommandSpec> counter_commands() {
-    return kCommands;
+    return counter_cc::kCommands;
 }
 
 }  // namespace torc

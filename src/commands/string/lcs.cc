@@ -12,6 +12,7 @@
 
 namespace torc {
 namespace {
+namespace lcs_cc {
 
 // A table beyond this is refused as Redis does when it can't allocate it.
 constexpr uint64_t kMaxTableBytes = 2ULL << 30;
@@ -156,10 +157,11 @@ constexpr CommandSpec kCommands[] = {
     {"lcs", -3, kReadonly, kCatRead | kCatString | kCatSlow, kBoth, lcs},
 };
 
+}  // namespace lcs_cc
 }  // namespace
 
 std::span<const CommandSpec> lcs_commands() {
-    return kCommands;
+    return lcs_cc::kCommands;
 }
 
 }  // namespace torc

@@ -13,6 +13,7 @@
 
 namespace torc {
 namespace {
+namespace string_cc {
 
 /// What may follow `SET key value` and `GETEX key`.
 struct SetOptions {
@@ -335,10 +336,11 @@ constexpr CommandSpec kCommands[] = {
     {"substr", 4, kReadonly, kReadSlow, kReads, getrange},
 };
 
+}  // namespace string_cc
 }  // namespace
 
 std::span<const CommandSpec> string_commands() {
-    return kCommands;
+    return string_cc::kCommands;
 }
 
 }  // namespace torc

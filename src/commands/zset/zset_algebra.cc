@@ -15,6 +15,7 @@
 
 namespace torc {
 namespace {
+namespace zset_algebra_cc {
 
 enum class Operation : uint8_t { union_, inter, diff };
 enum class Aggregate : uint8_t { sum, min, max };
@@ -246,10 +247,11 @@ constexpr CommandSpec kCommands[] = {
     {"zunionstore", -4, kStores, kWriteSlow, kTargetAndSources, zunionstore},
 };
 
+}  // namespace zset_algebra_cc
 }  // namespace
 
 std::span<const CommandSpec> zset_algebra_commands() {
-    return kCommands;
+    return zset_algebra_cc::kCommands;
 }
 
 }  // namespace torc

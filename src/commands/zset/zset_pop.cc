@@ -10,6 +10,7 @@
 
 namespace torc {
 namespace {
+namespace zset_pop_cc {
 
 /// The ranks at one end.
 struct PoppedRanks {
@@ -168,10 +169,11 @@ constexpr CommandSpec kCommands[] = {
     {"zpopmin", -2, kWrite | kFast, kWriteFast, kPops, zpopmin},
 };
 
+}  // namespace zset_pop_cc
 }  // namespace
 
 std::span<const CommandSpec> zset_pop_commands() {
-    return kCommands;
+    return zset_pop_cc::kCommands;
 }
 
 }  // namespace torc

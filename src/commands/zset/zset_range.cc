@@ -11,6 +11,7 @@
 
 namespace torc {
 namespace {
+namespace zset_range_cc {
 
 enum class By : uint8_t { rank, score, lex };
 
@@ -247,10 +248,11 @@ constexpr CommandSpec kCommands[] = {
     {"zrevrangebyscore", -4, kReadonly, kReadSlow, kReads, zrevrangebyscore},
 };
 
+}  // namespace zset_range_cc
 }  // namespace
 
 std::span<const CommandSpec> zset_range_commands() {
-    return kCommands;
+    return zset_range_cc::kCommands;
 }
 
 }  // namespace torc

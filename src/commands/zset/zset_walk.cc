@@ -9,6 +9,7 @@
 
 namespace torc {
 namespace {
+namespace zset_walk_cc {
 
 void reply_one_member(Call& call) {
     const auto found = find_zset(call, call.args[1]);
@@ -94,10 +95,11 @@ constexpr CommandSpec kCommands[] = {
     {"zscan", -3, kReadonly, kReadSlow, kReads, zscan},
 };
 
+}  // namespace zset_walk_cc
 }  // namespace
 
 std::span<const CommandSpec> zset_walk_commands() {
-    return kCommands;
+    return zset_walk_cc::kCommands;
 }
 
 }  // namespace torc

@@ -6,6 +6,7 @@
 
 namespace torc::testing {
 namespace {
+namespace torc_with_test {
 
 std::expected<WithPrefix, std::string> parse(std::string_view line) {
     const std::vector<std::string> words = CommandRunner::split(line);
@@ -66,5 +67,6 @@ TEST(TorcWith, KeysAreThoseOfTheCommandWithin) {
         EXPECT_EQ(keys_of(bad), (std::vector<int>{-1})) << bad;
 }
 
+}  // namespace torc_with_test
 }  // namespace
 }  // namespace torc::testing

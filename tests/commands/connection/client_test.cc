@@ -6,6 +6,7 @@
 
 namespace torc::testing {
 namespace {
+namespace client_test {
 
 class ClientCommands : public ConnectedCommands {
   protected:
@@ -239,5 +240,6 @@ TEST_F(ClientCommands, HelpNamesEverySubcommand) {
     }
 }
 
+}  // namespace client_test
 }  // namespace
 }  // namespace torc::testing

@@ -6,6 +6,7 @@
 
 namespace torc::testing {
 namespace {
+namespace connection_test {
 
 class ConnectionCommands : public ConnectedCommands {
   protected:
@@ -122,5 +123,6 @@ TEST_F(ConnectionCommands, ResetMakesTheConnectionNew) {
     EXPECT_TRUE(client.authenticated);
 }
 
+}  // namespace connection_test
 }  // namespace
 }  // namespace torc::testing
