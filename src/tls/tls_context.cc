@@ -88,9 +88,14 @@ Result<void> load_certificate(SSL_CTX* context, const TlsSettings& settings) {
     const auto load = [&]() -> Result<void> {
         if (SSL_CTX_use_certificate_chain_file(context, settings.certificate.c_str()) != 1)
             return wrong("the certificate", settings.certificate);
-        // Fails, too, when it doesn't belong to the certificate.
+        const X509* const certificate = SSL_CTX_get0_certificate(context);
         if (SSL_CTX_use_PrivateKey_file(context, key.c_str(), SSL_FILETYPE_PEM) != 1)
             return wrong("the key", key);
+        // OpenSSL keeps a certificate for each type of key, and has compared this key with that of its own
+        // type.
+        if (X509_check_private_key(certificate, SSL_CTX_get0_privatekey(context)) != 1)
+            return wrong(fmt::format("the key {} doesn't belong to the certificate", key),
+                         settings.certificate);
         return {};
     };
     const Result<void> loaded = load();

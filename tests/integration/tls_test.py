@@ -229,6 +229,25 @@ class Tls(unittest.TestCase):
             self.assertNotEqual(done.returncode, 0)
             self.assertIn(why, done.stdout + done.stderr)
 
+    def test_a_key_of_another_type_than_its_certificate(self):
+        rsa = str(self.root / "rsa.key")  # the certificates have elliptic-curve keys
+        subprocess.run(["openssl", "genrsa", "-out", rsa, "2048"], check=True, capture_output=True)
+        mistakes = [("tls-key-file", rsa), ("tls-client-cert-file", self.client_files[0], "tls-client-key-file", rsa)]
+        why = "rsa.key doesn't belong to the certificate"
+        plain = self.start()
+        for mistake in mistakes:
+            with self.assertRaisesRegex(redis.exceptions.ResponseError, why):
+                plain.execute_command("CONFIG", "SET", *mistake)
+            self.assertEqual(self.cli("PING")[0], "PONG")
+            done = subprocess.run(
+                [TORC_SERVER, "--port", "0", "--tls-port", str(free_port()), "--bind", "127.0.0.1", "--dir",
+                 str(self.root / "other"), "--tls-cert-file", self.server_files[0], "--tls-key-file",
+                 self.server_files[1], "--tls-ca-cert-file", self.authority.certificate,
+                 *("--" + word if word.startswith("tls-") else word for word in mistake)],
+                capture_output=True, text=True, timeout=60, check=False)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn(why, done.stdout + done.stderr)
+
     def test_a_key_with_a_password(self):
         locked = str(self.root / "locked.key")
         subprocess.run(["openssl", "ec", "-in", self.server_files[1], "-aes256", "-passout", "pass:secret", "-out",
