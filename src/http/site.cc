@@ -69,6 +69,12 @@ bool HttpSite::knows(const HttpRequest& request, ClientState& client) const {
     return false;
 }
 
+/// Of a client that is signed in. A user without a password accepts any, so the header alone proves nothing.
+bool HttpSite::has_given_password(const ClientState& client) const {
+    const auto rules = node_.users().find(client.user);
+    return rules != nullptr && !rules->needs_no_password();
+}
+
 /// Nothing when the client may see what INFO tells.
 std::optional<HttpResponse> HttpSite::refuse(const HttpRequest& request, ClientState& client) const {
     const bool is_open = node_.users().find(kDefaultUser)->needs_no_password();
@@ -105,7 +111,7 @@ HttpOutcome HttpSite::answer(const HttpRequest& request, ClientState& client) {
     if (auto refusal = refuse(request, client)) return std::move(*refusal);
     if (path == "/metrics") return metrics();
     // Without a password nothing else would tell a stranger's page from a person.
-    if (request.authorization.empty() && !is_named_by_address(request.host))
+    if (!has_given_password(client) && !is_named_by_address(request.host))
         return plain_answer(403,
                             "While no password is set, the page is to be had by this machine's address or as "
                             "localhost only, not by a name");

@@ -42,6 +42,7 @@ class HttpSite {
   private:
     std::optional<HttpResponse> refuse(const HttpRequest& request, ClientState& client) const;
     bool knows(const HttpRequest& request, ClientState& client) const;
+    bool has_given_password(const ClientState& client) const;
     HttpResponse metrics() const;
     HttpResponse page_file(std::string_view text, std::string_view type) const;
 

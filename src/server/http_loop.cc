@@ -1,13 +1,13 @@
 #include "server/http_loop.h"
 
 #include <fmt/format.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <boost/beast/core/basic_stream.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/http.hpp>
+#include <map>
 #include <optional>
 #include <string_view>
 
@@ -64,12 +64,23 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
         : loop_(loop),
           stream_(StreamSocket(loop.context_.get_executor(), stream_protocol_of(fd), fd)),
           input_(kMostHeaderBytes + kMostBodyBytes),
-          client_(std::move(client)) {
-        ++loop_.open_;
+          client_(std::move(client)) {}
+    ~Visit() { stop_waiting(); }
+
+    /// The peer's address without the port.
+    std::string_view host() const {
+        return std::string_view(client_->address).substr(0, client_->address.rfind(':'));
     }
-    ~Visit() { --loop_.open_; }
+
+    /// Only while it waits for its peer.
+    void close() {
+        stop_waiting();
+        is_closed_ = true;
+        stream_.close();
+    }
 
     void read() {
+        wait_for_peer();
         parser_.emplace();
         parser_->header_limit(kMostHeaderBytes);
         parser_->body_limit(kMostBodyBytes);
@@ -80,7 +91,17 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
     }
 
   private:
+    void wait_for_peer() {
+        stop_waiting();
+        if (!is_closed_) place_ = loop_.waiting_.insert(loop_.waiting_.end(), this);
+    }
+    void stop_waiting() {
+        if (place_) loop_.waiting_.erase(*place_);
+        place_.reset();
+    }
+
     void on_request(const IoError& error) {
+        if (is_closed_) return;
         if (error) {
             keeps_alive_ = is_head_ = false;
             const unsigned status = status_of(error);
@@ -92,14 +113,24 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
         const HttpRequest request = plain_request(parser_->get());
         HttpOutcome outcome = loop_.site_.answer(request, *client_);
         if (auto* response = std::get_if<HttpResponse>(&outcome)) return send(std::move(*response));
-        std::make_shared<HttpErrandRun>(
-            loop_.context_,
-            [self = shared_from_this()](HttpResponse response) { self->send(std::move(response)); })
-            ->start(loop_.adopt_, *client_, HttpSite::sign_in(request),
-                    std::get<HttpErrand>(std::move(outcome)));
+        run_errand(request, std::get<HttpErrand>(std::move(outcome)));
+    }
+
+    void run_errand(const HttpRequest& request, HttpErrand errand) {
+        if (loop_.errands_ >= kMostErrands)
+            return send(plain_answer(503, "Too many requests are under way: try again"));
+        stop_waiting();
+        ++loop_.errands_;
+        const auto done = [self = shared_from_this()](HttpResponse response) {
+            --self->loop_.errands_;
+            self->send(std::move(response));
+        };
+        std::make_shared<HttpErrandRun>(loop_.context_, done)
+            ->start(loop_.adopt_, *client_, HttpSite::sign_in(request), std::move(errand));
     }
 
     void send(HttpResponse answer) {
+        wait_for_peer();
         output_ = {};
         output_.result(answer.status);
         output_.set(http::field::content_type, answer.type);
@@ -138,6 +169,8 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
     std::optional<http::request_parser<http::string_body>> parser_;
     http::response<http::string_body> output_;
     const std::unique_ptr<ClientState> client_;
+    std::optional<std::list<Visit*>::iterator> place_;  // in loop_.waiting_
+    bool is_closed_ = false;
     bool keeps_alive_ = false;
     bool is_head_ = false;
     char rest_[1024];
@@ -168,11 +201,17 @@ void HttpLoop::stop() {
 }
 
 void HttpLoop::accept(int fd, std::unique_ptr<ClientState> client) {
-    if (open_ < kMostConnections) return std::make_shared<Visit>(*this, fd, std::move(client))->read();
-    constexpr std::string_view kFull =
-        "HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 0\r\n\r\n";
-    (void)::send(fd, kFull.data(), kFull.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
-    ::close(fd);
+    if (waiting_.size() + errands_ >= kMostConnections) close_one_waiting();
+    std::make_shared<Visit>(*this, fd, std::move(client))->read();
+}
+
+/// Takes the longest wait of the host with the most connections: a flood from one host displaces only itself.
+void HttpLoop::close_one_waiting() {
+    std::map<std::string_view, size_t> per_host;
+    for (const Visit* visit : waiting_) ++per_host[visit->host()];
+    const auto first_of_most =
+        std::ranges::max_element(waiting_, {}, [&](const Visit* visit) { return per_host[visit->host()]; });
+    (*first_of_most)->close();
 }
 
 }  // namespace torc

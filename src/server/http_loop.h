@@ -2,11 +2,14 @@
 // itself (http_errand.h) and no command waits for it.
 //
 // Bounds: kMostConnections at once, a request of kMostHeaderBytes and kMostBodyBytes, and kPatience to send
-// it or to take the answer.
+// it or to take the answer. A connection beyond the bound takes the place of one that keeps the server
+// waiting, so idle and slow peers can't keep a probe out. At most kMostErrands requests run commands at once;
+// their connections stay.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
+#include <list>
 #include <memory>
 
 #include "base/result.h"
@@ -21,7 +24,9 @@ class Node;
 
 class HttpLoop {
   public:
-    static constexpr size_t kMostConnections = 64;
+    static constexpr size_t kMostConnections = 128;
+    static constexpr size_t kMostErrands = 64;
+    static_assert(kMostErrands < kMostConnections);
     static constexpr uint32_t kMostHeaderBytes = 16 << 10;
     static constexpr uint64_t kMostBodyBytes = 16 << 10;
     static constexpr std::chrono::seconds kPatience{20};
@@ -41,8 +46,11 @@ class HttpLoop {
     class Visit;
 
     void accept(int fd, std::unique_ptr<ClientState> client);
+    void close_one_waiting();
 
-    size_t open_ = 0;  // connections; they end with the context at the latest
+    // Connections end with the context at the latest, so these two outlive it.
+    std::list<Visit*> waiting_;  // for their peer to send or to read; the longest wait first
+    size_t errands_ = 0;         // the other connections, which wait for commands
     asio::io_context context_{1};
     HttpSite site_;
     HttpErrandRun::Adopt adopt_;

@@ -8,7 +8,6 @@ the rules below alone; both are said.
 """
 import argparse
 import base64
-import contextlib
 import http.client
 import os
 import re
@@ -20,13 +19,12 @@ import tempfile
 import unittest
 
 from browser import Browser, find_chromium
-from cluster_harness import PATIENT, Cluster, ErrorReply, Node, as_map, free_port, wait_for
+from cluster_harness import PATIENT, Cluster, ErrorReply, Node, as_map, free_port
 
 LABEL = r'[a-z]+="([^"\\\n]|\\.)*"'
 SAMPLE = re.compile(rf"[a-z_]+(\{{{LABEL}(,{LABEL})*\}})? [-+0-9.e]+")
 HOSTILE = ['<img src=x onerror="document.title=1">', '"><script>alert(1)</script>', "a\u202egnp.exe",
            "\x00\xff\r\nX: y", "{{token}}", "long " + "x" * 300]
-HEALTH = b"GET /health HTTP/1.1\r\nHost: x\r\n\r\n"
 server = None
 pictures = None
 
@@ -99,16 +97,6 @@ class Monitoring(unittest.TestCase):
         self.assertIn(" 400 ", raw(port, b"\x16\x03\x01 hello\r\n\r\n"))
         self.assertIn(" 431 ", raw(port, b"GET / HTTP/1.1\r\nX: " + b"x" * 20000 + b"\r\n\r\n"))
         self.assertIn(" 413 ", raw(port, b"POST /api/drain HTTP/1.1\r\nContent-Length: 100000\r\n\r\n"))
-        crowd = [socket.create_connection(("127.0.0.1", port)) for _ in range(64)]
-        # Earlier connections may have held places that the crowd then didn't get.
-        while " 503 " not in raw(port, HEALTH):
-            self.assertLess(len(crowd), 2 * 64)
-            crowd.append(socket.create_connection(("127.0.0.1", port)))
-        for one in crowd:
-            with one, contextlib.suppress(OSError):
-                one.shutdown(socket.SHUT_WR)
-                one.recv(1)  # until the server has let go of it, too
-        wait_for("there's room again", lambda: " 200 " in raw(port, HEALTH))
         # A password for clients is one for the page, too.
         node.call("CONFIG", "SET", "requirepass", "pw")
         self.assertEqual([get(port, path)[0] for path in ("/metrics", "/", "/api/node", "/health")],
