@@ -216,7 +216,7 @@ Result<void> Config::rewrite(const std::string& users) {
             return directive.name == "user" ? users : impl_->value(directive);
         },
         default_of);
-    const auto written = replace_settings_file(impl_->file_path, fresh);
+    const auto written = replace_settings_file(impl_->file_path, fresh, config_has_secrets(fresh));
     if (!written) return failed(written.error());
     return {};
 }

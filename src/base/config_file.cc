@@ -4,6 +4,7 @@
 #include <glob.h>
 #include <strings.h>
 
+#include <algorithm>
 #include <cctype>
 #include <cerrno>
 #include <cstring>
@@ -12,6 +13,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/directive.h"
 #include "base/plain_text.h"
 
 namespace torc {
@@ -73,6 +75,15 @@ bool read_quoted(std::string_view line, size_t& at, std::string& word) {
 
 bool is_include(const ConfigLine& line) {
     return ::strcasecmp(line.words[0].c_str(), "include") == 0;
+}
+
+/// If the line sets a secret directive, the part up to the end of its name. The line may be malformed.
+std::optional<std::string_view> secret_directive_in(std::string_view line) {
+    const size_t begin = std::min(line.find_first_not_of(" \t-"), line.size());
+    const size_t end = std::min(line.find_first_of(" \t=", begin), line.size());
+    const Directive* const directive = find_directive(line.substr(begin, end - begin));
+    if (directive == nullptr || !directive->is_secret || end == line.size()) return std::nullopt;
+    return line.substr(0, end);
 }
 
 Result<void> read_into(const std::string& path, int depth, std::vector<ConfigLine>& lines);
@@ -217,7 +228,19 @@ Result<std::vector<ConfigLine>> read_config_arguments(const std::vector<std::str
 Error config_error(const ConfigLine& line, std::string_view problem) {
     const std::string place =
         line.source.empty() ? "command line" : fmt::format("{}:{}", line.source, line.number);
-    return Error{ErrorKind::invalid, fmt::format("{}: '{}': {}", place, line.text, problem)};
+    const auto secret = secret_directive_in(line.text);
+    const std::string shown = secret ? fmt::format("{} (redacted)", *secret) : line.text;
+    return Error{ErrorKind::invalid, fmt::format("{}: '{}': {}", place, shown, problem)};
+}
+
+bool config_has_secrets(std::string_view text) {
+    std::istringstream lines{std::string(text)};
+    for (std::string line; std::getline(lines, line);) {
+        if (!secret_directive_in(line)) continue;
+        const auto words = split_config_words(line);
+        if (!words || (words->size() > 1 && !(*words)[1].empty())) return true;
+    }
+    return false;
 }
 
 }  // namespace torc

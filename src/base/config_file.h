@@ -40,4 +40,7 @@ Result<std::vector<ConfigLine>> read_config_arguments(const std::vector<std::str
 /// "torc.conf:12: 'maxmemory lots': " + problem
 Error config_error(const ConfigLine& line, std::string_view problem);
 
+/// Whether the text of a configuration file gives a secret directive a value. Included files don't count.
+bool config_has_secrets(std::string_view text);
+
 }  // namespace torc

@@ -58,6 +58,7 @@ struct Directive {
     bool is_protected = false;       // by CONFIG SET only as enable-protected-configs allows
     bool is_without_effect = false;  // accepted for compatibility, kept and shown
     bool is_hidden = false;          // CONFIG GET tells nothing of it: secret, or newer than redis_version
+    bool is_secret = false;          // its value stays out of SLOWLOG, MONITOR, the log and world-readable files
     bool is_reread = false;          // names a file: setting the same again asks for its new content
     bool is_clipped = false;         // a number out of bounds becomes the nearest in bounds
     LiveField live_field;
@@ -79,6 +80,9 @@ struct Directive {
     }
     constexpr Directive hide() const {
         return with([](Directive& d) { d.is_hidden = true; });
+    }
+    constexpr Directive secret() const {
+        return with([](Directive& d) { d.is_secret = true; });
     }
     constexpr Directive reread() const {
         return with([](Directive& d) { d.is_reread = true; });

@@ -25,12 +25,12 @@ Result<std::string> read_file(Disk& disk, const std::string& path) {
     return bytes;
 }
 
-Result<void> replace_file(Disk& disk, const std::string& path, std::string_view bytes) {
+Result<void> replace_file(Disk& disk, const std::string& path, std::string_view bytes, Readers readers) {
     const std::string draft = path + ".tmp";
     if (disk.exists(draft)) {
         if (auto removed = disk.remove(draft); !removed) return removed;
     }
-    auto file = disk.create(draft);
+    auto file = readers == Readers::owner ? disk.create_private(draft) : disk.create(draft);
     if (!file) return fail(file.error());
     if (auto written = (*file)->write_at(0, {&bytes, 1}); !written) return written;
     if (auto synced = (*file)->sync(); !synced) return synced;

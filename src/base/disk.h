@@ -41,11 +41,16 @@ class DirectoryLock {
     virtual ~DirectoryLock() = default;
 };
 
+/// Who may read a file.
+enum class Readers : uint8_t { all, owner };
+
 class Disk {
   public:
     virtual ~Disk() = default;
     /// Creates an empty file; ErrorKind::exists when there is one.
     virtual Result<std::unique_ptr<File>> create(const std::string& path) = 0;
+    /// The same for secrets: on a disk that has permissions, only the owner may read it.
+    virtual Result<std::unique_ptr<File>> create_private(const std::string& path) { return create(path); }
     virtual Result<std::unique_ptr<File>> open(const std::string& path, bool writable) = 0;
     /// A file, or an empty directory.
     virtual Result<void> remove(const std::string& path) = 0;
@@ -80,6 +85,7 @@ inline bool is_same_boot(std::string_view then, std::string_view now) {
 /// Reads a whole small file.
 Result<std::string> read_file(Disk& disk, const std::string& path);
 /// Writes `bytes` to path + ".tmp", syncs, renames over path, syncs the directory.
-Result<void> replace_file(Disk& disk, const std::string& path, std::string_view bytes);
+Result<void> replace_file(Disk& disk, const std::string& path, std::string_view bytes,
+                          Readers readers = Readers::all);
 
 }  // namespace torc

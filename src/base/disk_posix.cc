@@ -192,6 +192,10 @@ class PosixDisk : public Disk {
         return open_with(path, O_RDWR | O_CREAT | O_EXCL, "cannot create");
     }
 
+    Result<std::unique_ptr<File>> create_private(const std::string& path) override {
+        return open_with(path, O_RDWR | O_CREAT | O_EXCL, "cannot create", 0600);
+    }
+
     Result<std::unique_ptr<File>> open(const std::string& path, bool writable) override {
         return open_with(path, writable ? O_RDWR : O_RDONLY, "cannot open");
     }
@@ -294,8 +298,8 @@ class PosixDisk : public Disk {
     }
 
     static Result<std::unique_ptr<File>> open_with(const std::string& path, int flags,
-                                                   std::string_view what) {
-        Descriptor fd(repeat_when_interrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, 0644); }));
+                                                   std::string_view what, mode_t mode = 0644) {
+        Descriptor fd(repeat_when_interrupted([&] { return ::open(path.c_str(), flags | O_CLOEXEC, mode); }));
         if (fd.get() < 0) return system_error(errno, what, path);
         return std::make_unique<PosixFile>(std::move(fd), path);
     }

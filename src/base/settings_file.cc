@@ -15,11 +15,11 @@
 namespace torc {
 namespace {
 
-constexpr mode_t kUsualMode = 0644;
+constexpr mode_t kUsualMode = 0644, kOwnerMode = 0600;
 
 }  // namespace
 
-Result<void> replace_settings_file(const std::string& path, std::string_view bytes) {
+Result<void> replace_settings_file(const std::string& path, std::string_view bytes, bool has_secrets) {
     Disk& disk = posix_disk();
     const std::string draft = path + ".tmp";
     const auto give_up = [&](const Error& error) {
@@ -41,7 +41,9 @@ Result<void> replace_settings_file(const std::string& path, std::string_view byt
     if (const auto synced = (*file)->sync(); !synced) return give_up(synced.error());
     if (is_there && ::fchown(made.get(), old.st_uid, old.st_gid) != 0 && errno != EPERM)
         return failed("chown");
-    if (::fchmod(made.get(), is_there ? old.st_mode & 07777 : kUsualMode) != 0) return failed("chmod");
+    const mode_t kept_mode = old.st_mode & (has_secrets ? 07770 : 07777);
+    const mode_t new_mode = has_secrets ? kOwnerMode : kUsualMode;
+    if (::fchmod(made.get(), is_there ? kept_mode : new_mode) != 0) return failed("chmod");
     if (const auto renamed = disk.rename(draft, path); !renamed) return give_up(renamed.error());
     return disk.sync_directory(std::filesystem::absolute(path).parent_path());
 }

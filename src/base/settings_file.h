@@ -1,4 +1,4 @@
-// Replacing a file that belongs to somebody: its owner and permissions stay.
+// Replacing a file that belongs to somebody: its owner and permissions stay, unless they would expose secrets.
 #pragma once
 
 #include <string>
@@ -9,6 +9,7 @@
 namespace torc {
 
 /// As a whole, durable on return. After an error the old file or the new one is there, whole, and no draft.
-Result<void> replace_settings_file(const std::string& path, std::string_view bytes);
+/// `has_secrets`: others than its owner and group lose their access, and a new file is for its owner alone.
+Result<void> replace_settings_file(const std::string& path, std::string_view bytes, bool has_secrets);
 
 }  // namespace torc

@@ -56,12 +56,12 @@ Result<std::string> load_cluster_file(Disk& disk, const std::string& directory, 
 }
 
 Result<void> store_cluster_file(Disk& disk, const std::string& directory, std::string_view name,
-                                std::string_view bytes) {
+                                std::string_view bytes, Readers readers) {
     std::string file(kMagic, sizeof kMagic);
     append_le(file, kVersion);
     file += bytes;
     append_le(file, checksum(file, name));
-    return replace_file(disk, path_of(directory, name), file);
+    return replace_file(disk, path_of(directory, name), file, readers);
 }
 
 Result<std::string> RingFile::load() {

@@ -22,7 +22,7 @@ inline constexpr std::string_view kRingFileName = "cluster-ring";
 Result<std::string> load_cluster_file(Disk& disk, const std::string& directory, std::string_view name);
 /// Durable on return. After an error either the old bytes are there or the new ones.
 Result<void> store_cluster_file(Disk& disk, const std::string& directory, std::string_view name,
-                                std::string_view bytes);
+                                std::string_view bytes, Readers readers = Readers::all);
 /// What to tell an operator about a file of the two that is damaged or gone.
 Error cluster_file_lost(const std::string& directory, std::string_view name, std::string_view what);
 

@@ -132,6 +132,16 @@ enum class GatherKind : uint8_t {
     least,     // integers, or arrays of as many: the least of each (WAIT)
 };
 
+/// Which arguments of a command SLOWLOG and MONITOR must not show.
+enum class Secrets : uint8_t {
+    none,
+    all,                // AUTH, ACL SETUSER
+    user_and_password,  // of the option AUTH user password
+    auth_or_auth2,      // of the options AUTH password and AUTH2 user password
+    directive_values,   // in pairs of name and value, as the directives' rows say
+    inner_command,      // its arguments hold another command, whose row says
+};
+
 struct CommandSpec {
     std::string_view name;  // lower case; a subcommand's own word only
     int arity = 0;          // as in Redis: negative means at least
@@ -143,12 +153,21 @@ struct CommandSpec {
     GetKeysFn get_keys = nullptr;
     Spread spread = Spread::none;
     GatherKind gather = GatherKind::any;
+    Secrets secrets = Secrets::none;
+    uint8_t first_secret = 0;  // the position from which `secrets` applies
 };
 
 /// For a row of a table.
 constexpr CommandSpec on_cluster(CommandSpec row, Spread spread, GatherKind gather = GatherKind::any) {
     row.spread = spread;
     row.gather = gather;
+    return row;
+}
+
+/// For a row of a table.
+constexpr CommandSpec with_secrets(CommandSpec row, Secrets secrets, uint8_t first = 1) {
+    row.secrets = secrets;
+    row.first_secret = first;
     return row;
 }
 

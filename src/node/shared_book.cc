@@ -108,7 +108,7 @@ void SharedBook::store() {
         bytes = encode(book_);
         changes = changes_;
     }
-    const auto stored = store_cluster_file(disk_, directory_, file_, bytes);
+    const auto stored = store_cluster_file(disk_, directory_, file_, bytes, readers_);
     if (stored)
         trouble_.over(fmt::format("the {} are on the disk again", what_));
     else

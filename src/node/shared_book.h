@@ -49,8 +49,13 @@ class SharedBook {
 
     /// `what`: for messages. `file`: in the directory of the data. The rest outlives this.
     SharedBook(std::string_view what, std::string_view file, Disk& disk, const Clock& clock,
-               std::string directory)
-        : what_(what), file_(file), disk_(disk), clock_(clock), directory_(std::move(directory)) {}
+               std::string directory, Readers readers = Readers::all)
+        : what_(what),
+          file_(file),
+          disk_(disk),
+          clock_(clock),
+          directory_(std::move(directory)),
+          readers_(readers) {}
 
     // ---- with the mutex held
     /// Calls note() for what has been changed here since the last time.
@@ -80,6 +85,7 @@ class SharedBook {
     Disk& disk_;
     const Clock& clock_;
     const std::string directory_;
+    const Readers readers_;  // of the file
 
     Book book_, news_;  // news_: what peers haven't been told
     uint64_t latest_ = 0;

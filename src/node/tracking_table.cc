@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/buffer.h"
+#include "commands/acl/user_table.h"
 #include "commands/client_state.h"
 #include "commands/command_table.h"
 #include "node/client_core.h"
@@ -154,9 +155,19 @@ void TrackingTable::tell_listeners(std::span<const KeyChange> changes, uint64_t 
         for (const KeyChange& change : changes)
             if (change.what != KeyChange::What::missed && change.key.starts_with(prefix))
                 keys.insert(change.key);
-        const std::vector<std::string_view> list(keys.begin(), keys.end());
+        std::vector<std::string_view> list(keys.begin(), keys.end());
+        if (!list.empty()) keep_readable(client, list);
         if (!list.empty()) send(client, &list, by);
     }
+}
+
+void TrackingTable::keep_readable(uint64_t client, std::vector<std::string_view>& keys) {
+    UserTable::Rules rules;
+    clients_.visit(client, [&](ClientCore& core) {
+        const std::lock_guard guard(core.state->names_mutex);
+        rules = core.worker.node.users.find(core.state->user);
+    });
+    std::erase_if(keys, [&](std::string_view key) { return rules == nullptr || !rules->may_read(key); });
 }
 
 void TrackingTable::tell_all_flushed() {

@@ -70,6 +70,8 @@ class TrackingTable final : public Tracking {
     void forget_all();
     void tell_readers(std::string_view key, uint64_t by);
     void tell_listeners(std::span<const KeyChange> changes, uint64_t by);
+    /// Removes the keys that the connection's user may not read at this moment.
+    void keep_readable(uint64_t client, std::vector<std::string_view>& keys);
     /// `keys` null: all of them.
     void send(uint64_t client, const std::vector<std::string_view>* keys, uint64_t by);
 

@@ -2,30 +2,64 @@
 
 #include <algorithm>
 
+#include "base/directive.h"
+#include "commands/command_table.h"
+
 namespace torc {
 namespace {
 
-bool is_secret(std::string_view directive) {
-    return word_is(directive, "requirepass") || word_is(directive, "masterauth");
+/// An unknown name may be a misspelling of a secret one.
+bool may_have_secret_value(std::string_view name) {
+    const Directive* const directive = find_directive(name);
+    return directive == nullptr || directive->is_secret;
+}
+
+/// The row of the command that `words` begin with; null if they begin with none.
+const CommandSpec* row_at_start_of(Args words) {
+    const CommandSpec* const spec = CommandTable::instance().find(words[0]);
+    if (spec == nullptr || spec->subcommands.empty() || words.size() == 1) return spec;
+    return CommandTable::find_subcommand(*spec, words[1]);
 }
 
 }  // namespace
 
 ShownWords::ShownWords(const CommandSpec& spec, Args args) : args_(args) {
-    if (spec.name == "auth") {
-        hide(1, args.size() - 1);
-    } else if (spec.name == "hello") {
-        // HELLO 3 AUTH user password SETNAME name
-        for (size_t i = 2; i < args.size(); ++i)
-            if (word_is(args[i], "auth")) {
-                hide(i + 1, 2);
-                i += 2;
+    if (spec.secrets != Secrets::inner_command) {
+        hide_secrets(spec, 0);
+        return;
+    }
+    // The call may be malformed, so the inner command is looked for at every position.
+    for (size_t at = 1; at < args.size(); ++at) {
+        const CommandSpec* const inner = row_at_start_of(args.subspan(at));
+        if (inner == nullptr || inner->secrets == Secrets::none || inner->secrets == Secrets::inner_command)
+            continue;
+        hide_secrets(*inner, at);
+        return;
+    }
+}
+
+void ShownWords::hide_secrets(const CommandSpec& spec, size_t start) {
+    const size_t first = start + spec.first_secret;
+    switch (spec.secrets) {
+        case Secrets::all:
+            return hide(first, args_.size());
+        case Secrets::user_and_password:
+            for (size_t i = first; i < args_.size(); ++i)
+                if (word_is(args_[i], "auth")) hide(i + 1, 2);
+            return;
+        case Secrets::auth_or_auth2:
+            for (size_t i = first; i < args_.size(); ++i) {
+                if (word_is(args_[i], "auth")) hide(i + 1, 1);
+                if (word_is(args_[i], "auth2")) hide(i + 1, 2);
             }
-    } else if (spec.name == "set" && word_is(args[0], "config")) {
-        for (size_t i = 2; i < args.size(); i += 2)
-            if (is_secret(args[i])) hide(i + 1, 1);
-    } else if (spec.name == "setuser") {
-        hide(2, args.size() - 2);
+            return;
+        case Secrets::directive_values:
+            for (size_t i = first; i < args_.size(); i += 2)
+                if (may_have_secret_value(args_[i])) hide(i + 1, 1);
+            return;
+        case Secrets::none:
+        case Secrets::inner_command:
+            return;
     }
 }
 

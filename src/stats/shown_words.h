@@ -1,4 +1,4 @@
-// A command's words as MONITOR and SLOWLOG may show them: without passwords.
+// A command's words as MONITOR and SLOWLOG may show them: without what its row calls secret.
 #pragma once
 
 #include <string_view>
@@ -16,6 +16,8 @@ class ShownWords {
     operator Args() const { return copy_.empty() ? args_ : Args(copy_); }
 
   private:
+    /// `start`: where the name of that command stands.
+    void hide_secrets(const CommandSpec& spec, size_t start);
     void hide(size_t from, size_t count);
 
     Args args_;

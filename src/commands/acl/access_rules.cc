@@ -436,6 +436,11 @@ bool AccessRules::allows(const CommandSpec& spec, Args args) const {
     });
 }
 
+bool AccessRules::may_read(std::string_view key) const {
+    return std::ranges::any_of(
+        selectors_, [&](const AccessSelector& selector) { return selector.allows_key(key, kKeyAccess); });
+}
+
 Denial AccessRules::check(const CommandSpec& spec, std::string_view full_name, Args args) const {
     AccessSelector::Refusal worst;
     for (const AccessSelector& selector : selectors_) {

@@ -41,6 +41,8 @@ class AccessSelector {
         std::string_view object = {};
     };
     Refusal check(const CommandSpec& spec, std::string_view full_name, Args args) const;
+    /// `flags`: KeySpecFlag.
+    bool allows_key(std::string_view key, uint32_t flags) const;
     bool allows_channel(std::string_view channel, bool is_pattern) const;
     bool is_unrestricted() const {
         return all_keys_ && all_channels_ && all_commands_ && command_rules_.empty();
@@ -67,7 +69,6 @@ class AccessSelector {
     void allow_all(bool allow);
     bool allows(size_t command, Args args) const;
     Refusal check_keys(const CommandSpec& spec, Args args) const;
-    bool allows_key(std::string_view key, uint32_t flags) const;
 
     bool all_keys_ = false, all_channels_ = false, all_commands_ = false;
     std::vector<KeyPattern> keys_;
@@ -99,6 +100,8 @@ class AccessRules {
     bool allows(const CommandSpec& spec, Args args) const;
     /// The same for who wants to know why not.
     Denial check(const CommandSpec& spec, std::string_view full_name, Args args) const;
+    /// Whether the key patterns of some selector allow reading this key.
+    bool may_read(std::string_view key) const;
     bool is_unrestricted() const { return selectors_[0].is_unrestricted(); }
     /// "on nopass ~* &* +@all"
     std::string describe() const;

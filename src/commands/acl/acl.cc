@@ -235,7 +235,7 @@ constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 constexpr CommandSpec kSubcommands[] = {
     {"cat", -2, kAlways, kCatSlow, {}, cat},
     {"deluser", -3, kAdminAlways, kAdminSlow, {}, deluser},
-    {"dryrun", -4, kAdminAlways, kAdminSlow, {}, dryrun},
+    with_secrets({"dryrun", -4, kAdminAlways, kAdminSlow, {}, dryrun}, Secrets::inner_command),
     {"genpass", -2, kAlways, kCatSlow, {}, genpass},
     {"getuser", 3, kAdminAlways, kAdminSlow, {}, getuser},
     {"help", 2, kLoading | kStale, kCatSlow, {}, help},
@@ -243,7 +243,7 @@ constexpr CommandSpec kSubcommands[] = {
     {"load", 2, kAdminAlways, kAdminSlow, {}, load},
     {"log", -2, kAdminAlways, kAdminSlow, {}, log},
     {"save", 2, kAdminAlways, kAdminSlow, {}, save},
-    {"setuser", -3, kAdminAlways, kAdminSlow, {}, setuser},
+    with_secrets({"setuser", -3, kAdminAlways, kAdminSlow, {}, setuser}, Secrets::all, 2),
     {"users", 2, kAdminAlways, kAdminSlow, {}, users},
     {"whoami", 2, kAlways, kCatSlow, {}, whoami},
 };

@@ -7,6 +7,7 @@
 #include "base/config.h"
 #include "base/disk.h"
 #include "base/plain_text.h"
+#include "base/settings_file.h"
 #include "base/sha256.h"
 #include "commands/args.h"
 #include "commands/clients.h"
@@ -243,7 +244,7 @@ std::string UserTable::lines(std::string_view requirepass) const {
 Result<void> UserTable::save(const std::string& path) const {
     std::string text;
     for (const auto& [name, rules] : all()) text += fmt::format("user {} {}\n", name, rules->describe());
-    return replace_file(posix_disk(), path, text);
+    return replace_settings_file(path, text, /*has_secrets=*/true);
 }
 
 // ---- what was refused

@@ -83,14 +83,15 @@ constexpr CommandSpec kCommands[] = {
     {"torc.get", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kReads, get},
     {"torc.set", -5, kWrite | kDenyOom, kCatWrite | kCatString | kCatSlow, kUpdates, set},
     {"torc.siblings", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kCounts, siblings},
-    {"torc.with",
-     -2,
-     kNoScript | kLoading | kStale | kMovableKeys | kNoMandatoryKeys,
-     kCatSlow,
-     kUnknowable,
-     with,
-     {},
-     with_keys},
+    with_secrets({"torc.with",
+                  -2,
+                  kNoScript | kLoading | kStale | kMovableKeys | kNoMandatoryKeys,
+                  kCatSlow,
+                  kUnknowable,
+                  with,
+                  {},
+                  with_keys},
+                 Secrets::inner_command),
 };
 
 }  // namespace torc_data_cc

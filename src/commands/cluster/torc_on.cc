@@ -22,7 +22,8 @@ void on(Call& call, ClusterView&) {
 }
 
 constexpr CommandSpec kOnCommands[] = {
-    {"torc.on", -3, kNoScript | kNoMulti | kStale, kCatAdmin | kCatSlow, {}, clustered<on>},
+    with_secrets({"torc.on", -3, kNoScript | kNoMulti | kStale, kCatAdmin | kCatSlow, {}, clustered<on>},
+                 Secrets::inner_command),
 };
 
 }  // namespace

@@ -182,9 +182,9 @@ constexpr uint64_t kAnyTime = kNoScript | kLoading | kStale | kFast | kNoAuth | 
 constexpr uint64_t kFastConnection = kCatFast | kCatConnection;
 
 constexpr CommandSpec kCommands[] = {
-    {"auth", -2, kAnyTime, kFastConnection, {}, auth},
+    with_secrets({"auth", -2, kAnyTime, kFastConnection, {}, auth}, Secrets::all),
     {"echo", 2, kLoading | kStale | kFast, kFastConnection, {}, echo},
-    {"hello", -1, kAnyTime, kFastConnection, {}, hello},
+    with_secrets({"hello", -1, kAnyTime, kFastConnection, {}, hello}, Secrets::user_and_password),
     {"ping", -1, kFast | kWhileListening, kFastConnection, {}, ping},
     {"quit", -1, kAnyTime | kControl | kWhileListening, kFastConnection, {}, quit},
     {"reset", 1, kAnyTime | kControl | kWhileListening, kFastConnection, {}, reset},

@@ -164,8 +164,9 @@ constexpr uint64_t kConnectionSlow = kCatSlow | kCatConnection;
 constexpr CommandSpec kSubcommands[] = {
     {"count", 2, kAlways, kConnectionSlow, {}, count},
     {"docs", -2, kAlways, kConnectionSlow, {}, docs},
-    {"getkeys", -3, kAlways, kConnectionSlow, {}, getkeys},
-    {"getkeysandflags", -3, kAlways, kConnectionSlow, {}, getkeysandflags},
+    with_secrets({"getkeys", -3, kAlways, kConnectionSlow, {}, getkeys}, Secrets::inner_command),
+    with_secrets({"getkeysandflags", -3, kAlways, kConnectionSlow, {}, getkeysandflags},
+                 Secrets::inner_command),
     {"help", 2, kAlways, kConnectionSlow, {}, help},
     {"info", -2, kAlways, kConnectionSlow, {}, info},
     {"list", -2, kAlways, kConnectionSlow, {}, list},

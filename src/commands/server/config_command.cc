@@ -77,7 +77,7 @@ constexpr CommandSpec kSubcommands[] = {
     {"help", 2, kLoading | kStale, kCatSlow, {}, help},
     {"resetstat", 2, kAdminAlways, kAdminSlow, {}, reset_stats},
     {"rewrite", 2, kAdminAlways, kAdminSlow, {}, rewrite},
-    {"set", -4, kAdminAlways, kAdminSlow, {}, set},
+    with_secrets({"set", -4, kAdminAlways, kAdminSlow, {}, set}, Secrets::directive_values, 2),
 };
 
 constexpr CommandSpec kCommands[] = {

@@ -91,8 +91,9 @@ constexpr KeySpec kMigrated[] = {{.flags = kMoved, .begin_index = 3},
                                   .last_key = -1}};
 
 constexpr CommandSpec kCommands[] = {
-    {"migrate", -6, kWrite | kMovableKeys, kCatKeyspace | kCatWrite | kCatSlow | kCatDangerous, kMigrated,
-     migrate},
+    with_secrets({"migrate", -6, kWrite | kMovableKeys, kCatKeyspace | kCatWrite | kCatSlow | kCatDangerous,
+                  kMigrated, migrate},
+                 Secrets::auth_or_auth2, 4),
     {"psync", -3, kOfReplicas, kAdminSlow, {}, psync},
     {"replconf", -1, kAdmin | kNoScript | kLoading | kStale | kAllowBusy, kAdminSlow, {}, replconf},
     {"sync", 1, kOfReplicas, kAdminSlow, {}, sync},
