@@ -17,6 +17,7 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/bus_gate.h"
 #include "cluster/bus_hello.h"
 #include "cluster/node_id.h"
 
@@ -78,6 +79,7 @@ struct BusIdentity {
     NodeId id = 0;
     uint64_t cluster_id = 0;  // 0: none yet
     std::string secret;       // never sent
+    BusGate* gate = nullptr;  // null: the secret alone decides
 };
 /// Asked at each handshake, on the thread that makes it: any thread. The cluster id comes with joining.
 using BusIdentitySource = std::function<BusIdentity()>;
@@ -101,6 +103,11 @@ class BusControl {
     BusCounters& counters() { return counters_; }
     /// Any thread.
     virtual BusIdentity identity() = 0;
+    /// Any thread.
+    virtual BusMembers members() const { return {}; }
+    /// Who decides which peers get links. Set before any thread runs; it outlives them.
+    void set_gate(BusGate& gate) { gate_ = &gate; }
+    BusGate* gate() const { return gate_; }
     /// Gets the control lane's links.
     virtual BusUser& user() = 0;
     /// Once, on the control thread, before anything else there. `dialer` and `host` outlive every call.
@@ -110,6 +117,7 @@ class BusControl {
 
   private:
     BusCounters counters_;
+    BusGate* gate_ = nullptr;
 };
 
 }  // namespace torc

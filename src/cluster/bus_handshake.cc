@@ -2,14 +2,35 @@
 
 #include <openssl/crypto.h>
 
+#include <algorithm>
+
 #include "base/check.h"
 #include "cluster/bus_frame.h"
 
 namespace torc {
+namespace {
 
-BusHandshake::BusHandshake(BusRole role, const BusHello& self, std::string secret, NodeId expected)
-    : role_(role), self_(self), secret_(std::move(secret)), expected_(expected) {
+bool proofs_equal(const BusProof& a, const BusProof& b) {
+    return CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
+}
+
+/// These come from the gate, and releases without keys don't know them.
+bool is_about_admission(BusRefusal reason) {
+    return reason == BusRefusal::password || reason == BusRefusal::protected_mode;
+}
+
+}  // namespace
+
+BusHandshake::BusHandshake(BusRole role, const BusHello& self, std::string secret, NodeId expected,
+                           BusGate* gate, bool peer_is_local)
+    : role_(role),
+      self_(self),
+      secret_(std::move(secret)),
+      expected_(expected),
+      gate_(gate),
+      peer_is_local_(peer_is_local) {
     TORC_CHECK(self.node != 0 && self.version_min <= self.version_max);
+    if (gate_ != nullptr) self_.key = credentials_.emplace(gate_->credentials()).keys.public_key();
 }
 
 BusHandshake::State BusHandshake::step(Buffer& input, Buffer& output) {
@@ -21,7 +42,7 @@ BusHandshake::State BusHandshake::step(Buffer& input, Buffer& output) {
         }
     }
     while (state_ == State::talking) {
-        const BusFrame frame = first_bus_frame(input.view(), kMaxBusHello);
+        const BusFrame frame = first_bus_frame(input.view(), shared_ ? kMaxBusProofs : kMaxBusHello);
         if (frame.status == BusFrame::Status::incomplete) break;
         if (frame.status == BusFrame::Status::broken) {
             refuse(BusRefusal::malformed, output);
@@ -61,6 +82,10 @@ void BusHandshake::on_hello(std::string_view payload, Buffer& output) {
     const bool two_clusters =
         peer_.cluster_id != 0 && self_.cluster_id != 0 && peer_.cluster_id != self_.cluster_id;
     if (two_clusters && self_.lane != kControlLane) return refuse(BusRefusal::cluster, output);
+    if (credentials_ && peer_.key) {
+        shared_ = credentials_->keys.shared_secret(*peer_.key);
+        if (!shared_) return refuse(BusRefusal::malformed, output);
+    }
 
     if (role_ == BusRole::acceptor) {
         own_hello_ = encode_bus_hello(self_);
@@ -72,24 +97,59 @@ void BusHandshake::on_hello(std::string_view payload, Buffer& output) {
 }
 
 void BusHandshake::on_proof(std::string_view payload, Buffer& output) {
-    const auto given = decode_bus_proof(payload);
-    if (!given) return refuse(BusRefusal::malformed, output);
-    const BusProof right = proof_of(role_ == BusRole::dialler ? BusRole::acceptor : BusRole::dialler);
-    if (CRYPTO_memcmp(given->data(), right.data(), right.size()) != 0) {
-        return refuse(BusRefusal::secret, output);
-    }
+    BusApplicant peer{.node = peer_.node,
+                      .is_local = peer_is_local_,
+                      .is_seed = role_ == BusRole::dialler && expected_ == 0};
+    BusRefusal refusal = check_proof(payload, peer);
+    if (refusal == BusRefusal::none && gate_ != nullptr) refusal = gate_->admit(peer);
+    if (refusal != BusRefusal::none) return refuse(refusal, output);
     if (role_ == BusRole::acceptor) send_proof(output);
     awaiting_ = Awaiting::nothing;
     state_ = State::done;
 }
 
-void BusHandshake::send_proof(Buffer& output) const {
-    append_bus_frame(output, encode_bus_proof(proof_of(role_)));
+BusRefusal BusHandshake::check_proof(std::string_view payload, BusApplicant& peer) const {
+    const BusRole sender = role_ == BusRole::dialler ? BusRole::acceptor : BusRole::dialler;
+    if (!shared_) {
+        const auto given = decode_bus_proof(payload);
+        if (!given) return BusRefusal::malformed;
+        return proofs_equal(*given, proof_of(sender, secret_)) ? BusRefusal::none : BusRefusal::secret;
+    }
+    const auto given = decode_bus_proofs(payload);
+    if (!given) return BusRefusal::malformed;
+    if (!proofs_equal(given->secret, proof_of(sender, secret_))) return BusRefusal::secret;
+    if (!proofs_equal(given->key, proof_of(sender, *shared_))) return BusRefusal::malformed;
+    peer.key = peer_.key;
+    peer.knows_password = has_known_password(*given, sender);
+    peer.is_upgrading = given->is_upgrading;
+    return BusRefusal::none;
 }
 
-BusProof BusHandshake::proof_of(BusRole sender) const {
+bool BusHandshake::has_known_password(const BusProofs& given, BusRole sender) const {
+    if (!credentials_ || !shared_) return false;
+    for (const std::string& password : credentials_->passwords) {
+        const BusProof right = proof_of(sender, *shared_ + password);
+        if (std::ranges::any_of(given.passwords,
+                                [&](const BusProof& one) { return proofs_equal(one, right); }))
+            return true;
+    }
+    return false;
+}
+
+void BusHandshake::send_proof(Buffer& output) const {
+    if (!credentials_ || !shared_)
+        return append_bus_frame(output, encode_bus_proof(proof_of(role_, secret_)));
+    BusProofs proofs{credentials_->is_upgrading, proof_of(role_, secret_), proof_of(role_, *shared_)};
+    // The shared secret is part of the key so that an eavesdropper can't test guesses of the password.
+    for (const std::string& password : credentials_->passwords)
+        if (proofs.passwords.size() < kMostBusPasswords)
+            proofs.passwords.push_back(proof_of(role_, *shared_ + password));
+    append_bus_frame(output, encode_bus_proofs(proofs));
+}
+
+BusProof BusHandshake::proof_of(BusRole sender, std::string_view secret) const {
     const bool dialled = role_ == BusRole::dialler;
-    return prove_bus_link(secret_, sender, dialled ? own_hello_ : peer_hello_,
+    return prove_bus_link(secret, sender, dialled ? own_hello_ : peer_hello_,
                           dialled ? peer_hello_ : own_hello_);
 }
 
@@ -97,11 +157,15 @@ void BusHandshake::refuse(BusRefusal reason, Buffer& output) {
     state_ = State::failed;
     reason_ = reason;
     // Who didn't even greet properly gets no byte.
-    if (!peer_hello_.empty()) append_bus_frame(output, encode_bus_refusal(reason));
+    if (peer_hello_.empty()) return;
+    const bool is_unknown_to_peer = !peer_.key && is_about_admission(reason);
+    append_bus_frame(output, encode_bus_refusal(is_unknown_to_peer ? BusRefusal::secret : reason));
 }
 
 std::string BusHandshake::failure() const {
     std::string text(bus_refusal_text(reason_));
+    if (reason_ == BusRefusal::password && !refused_by_peer_ && !peer_.key)
+        return "it runs an earlier release, which can't prove the password. Upgrade it";
     if (reason_ == BusRefusal::version && !refused_by_peer_) {
         const auto range = [](const BusHello& hello) {
             return std::to_string(hello.version_min) + " to " + std::to_string(hello.version_max);

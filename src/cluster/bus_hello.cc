@@ -12,11 +12,12 @@
 namespace torc {
 namespace {
 
-enum class MessageType : uint8_t { hello = 1, proof = 2, refusal = 3 };
+enum class MessageType : uint8_t { hello = 1, proof = 2, refusal = 3, proofs = 4 };
 
 constexpr size_t kHelloBytes = 1 + 4 + 2 + 2 + 8 + 8 + 2 + 16;
 constexpr size_t kProofBytes = 1 + 32;
-static_assert(kHelloBytes <= kMaxBusHello);
+static_assert(kHelloBytes + sizeof(BusKey) <= kMaxBusHello);
+constexpr uint8_t kUpgradingFlag = 1;
 
 /// Keeps our use of the secret apart from any other.
 constexpr std::string_view kProofContext = "torc bus link proof 1";
@@ -43,6 +44,14 @@ std::string_view bus_refusal_text(BusRefusal reason) {
             return "another node than was dialled";
         case BusRefusal::cluster:
             return "the two nodes are in different clusters";
+        case BusRefusal::password:
+            return "the two nodes have no password in common. Give all nodes the same requirepass, or the "
+                   "same "
+                   "cluster-secret";
+        case BusRefusal::protected_mode:
+            return "protected mode admits only nodes on the same machine while no password is set. Give all "
+                   "nodes the same requirepass or cluster-secret, or, if the network is trusted, "
+                   "protected-mode no";
     }
     return "unknown reason";
 }
@@ -58,6 +67,7 @@ std::string encode_bus_hello(const BusHello& hello) {
     append_le(out, hello.cluster_id);
     append_le(out, hello.lane);
     out.append(reinterpret_cast<const char*>(hello.nonce.data()), hello.nonce.size());
+    if (hello.key) out.append(hello.key->begin(), hello.key->end());
     return out;
 }
 
@@ -73,6 +83,8 @@ std::optional<BusHello> decode_bus_hello(std::string_view payload) {
     hello.cluster_id = load_le<uint64_t>(at + 17);
     hello.lane = load_le<uint16_t>(at + 25);
     std::memcpy(hello.nonce.data(), at + 27, hello.nonce.size());
+    if (payload.size() >= kHelloBytes + sizeof(BusKey))
+        std::memcpy(hello.key.emplace().data(), at + kHelloBytes, sizeof(BusKey));
     if (hello.node == 0 || hello.version_min > hello.version_max) return std::nullopt;
     return hello;
 }
@@ -90,6 +102,30 @@ std::optional<BusProof> decode_bus_proof(std::string_view payload) {
     return proof;
 }
 
+std::string encode_bus_proofs(const BusProofs& proofs) {
+    TORC_CHECK(proofs.passwords.size() <= kMostBusPasswords);
+    std::string out = {static_cast<char>(MessageType::proofs),
+                       static_cast<char>(proofs.is_upgrading ? kUpgradingFlag : 0)};
+    out.append(proofs.secret.begin(), proofs.secret.end());
+    out.append(proofs.key.begin(), proofs.key.end());
+    for (const BusProof& proof : proofs.passwords) out.append(proof.begin(), proof.end());
+    return out;
+}
+
+std::optional<BusProofs> decode_bus_proofs(std::string_view payload) {
+    constexpr size_t kHead = 2, kEach = sizeof(BusProof);
+    if (!is_type(payload, MessageType::proofs) || payload.size() < kHead + 2 * kEach ||
+        payload.size() > kMaxBusProofs || (payload.size() - kHead) % kEach != 0)
+        return std::nullopt;
+    BusProofs proofs;
+    proofs.is_upgrading = (static_cast<uint8_t>(payload[1]) & kUpgradingFlag) != 0;
+    std::memcpy(proofs.secret.data(), payload.data() + kHead, kEach);
+    std::memcpy(proofs.key.data(), payload.data() + kHead + kEach, kEach);
+    for (size_t at = kHead + 2 * kEach; at < payload.size(); at += kEach)
+        std::memcpy(proofs.passwords.emplace_back().data(), payload.data() + at, kEach);
+    return proofs;
+}
+
 std::string encode_bus_refusal(BusRefusal reason) {
     return {static_cast<char>(MessageType::refusal), static_cast<char>(reason)};
 }
@@ -97,7 +133,8 @@ std::string encode_bus_refusal(BusRefusal reason) {
 std::optional<BusRefusal> decode_bus_refusal(std::string_view payload) {
     if (payload.size() != 2 || !is_type(payload, MessageType::refusal)) return std::nullopt;
     const auto reason = static_cast<uint8_t>(payload[1]);
-    if (reason == 0 || reason > static_cast<uint8_t>(BusRefusal::cluster)) return BusRefusal::malformed;
+    if (reason == 0 || reason > static_cast<uint8_t>(BusRefusal::protected_mode))
+        return BusRefusal::malformed;
     return static_cast<BusRefusal>(reason);
 }
 

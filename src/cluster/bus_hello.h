@@ -1,9 +1,13 @@
 // The messages that open a bus link, as values. Each is the payload of one bus frame (bus_frame.h):
 //
 //   hello    u8 1, u32 magic, u16 lowest and u16 highest protocol version, u64 node, u64 cluster,
-//            u16 lane, 16 bytes nonce; what a later version appends is ignored, but proven with the rest
+//            u16 lane, 16 bytes nonce, 32 bytes public key (earlier releases have none); what a later
+//            version appends is ignored, but proven with the rest
 //   proof    u8 2, 32 bytes: HMAC-SHA256(secret, role of the sender, dialler's hello, acceptor's hello)
 //   refusal  u8 3, u8 reason: the last message of a link that won't be
+//   proofs   u8 4, u8 flags, 32 bytes each: proof of the secret, of the key, of up to 32 passwords. It takes
+//   the
+//            place of `proof` when both hellos have a key
 //
 // Type, magic and versions of a hello keep their places for ever, so that any two versions can tell.
 #pragma once
@@ -14,7 +18,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "cluster/bus_key.h"
 #include "cluster/node_id.h"
 
 namespace torc {
@@ -24,7 +30,10 @@ inline constexpr uint16_t kBusVersionMin = 1;
 inline constexpr uint16_t kBusVersionMax = 8;
 /// Who speaks less can't read a ring that lets one node coordinate (RingState::one_coordinator).
 inline constexpr uint16_t kBusVersionOneCoordinator = 7;
-inline constexpr size_t kMaxBusHello = 256;  // payload bytes of any message before the link stands
+inline constexpr size_t kMaxBusHello =
+    256;  // payload bytes of any message before the link stands, but `proofs`
+inline constexpr size_t kMostBusPasswords = 32;
+inline constexpr size_t kMaxBusProofs = 2 + (2 + kMostBusPasswords) * 32;
 
 /// What a link carries: 0 is control, 1 + i is data of the dialler's I/O thread i.
 using BusLane = uint16_t;
@@ -42,18 +51,27 @@ struct BusHello {
     uint64_t cluster_id = 0;  // 0: none yet
     BusLane lane = kControlLane;
     BusNonce nonce{};
+    std::optional<BusKey> key = {};  // public
     friend bool operator==(const BusHello&, const BusHello&) = default;
+};
+
+struct BusProofs {
+    bool is_upgrading = false;  // as in BusCredentials
+    BusProof secret{}, key{};
+    std::vector<BusProof> passwords = {};  // at most kMostBusPasswords
 };
 
 /// Why a link doesn't come to be. The numbers are on the wire.
 enum class BusRefusal : uint8_t {
     none = 0,
-    malformed = 1,  // not our protocol, or nonsense in it
-    version = 2,    // no protocol version in common
-    secret = 3,     // the peer's cluster-secret isn't ours
-    myself = 4,     // both ends are the same node
-    stranger = 5,   // not the node we dialled
-    cluster = 6,    // a data link from or to another cluster
+    malformed = 1,       // not our protocol, or nonsense in it
+    version = 2,         // no protocol version in common
+    secret = 3,          // the peer's cluster-secret isn't ours
+    myself = 4,          // both ends are the same node
+    stranger = 5,        // not the node we dialled
+    cluster = 6,         // a data link from or to another cluster
+    password = 7,        // a new peer proved no password of ours
+    protected_mode = 8,  // there is no password, and a new peer is on another machine
 };
 /// For the operator.
 std::string_view bus_refusal_text(BusRefusal reason);
@@ -64,6 +82,9 @@ std::optional<BusHello> decode_bus_hello(std::string_view payload);
 
 std::string encode_bus_proof(const BusProof& proof);
 std::optional<BusProof> decode_bus_proof(std::string_view payload);
+
+std::string encode_bus_proofs(const BusProofs& proofs);
+std::optional<BusProofs> decode_bus_proofs(std::string_view payload);
 
 std::string encode_bus_refusal(BusRefusal reason);
 /// Nothing when it isn't one; reasons that we don't know read as malformed.

@@ -103,7 +103,19 @@ Result<void> ControlPlane::open() {
 }
 
 BusIdentity ControlPlane::identity() {
-    return {settings_.self.id, cluster_id_.load(), settings_.secret};
+    return {settings_.self.id, cluster_id_.load(), settings_.secret, gate()};
+}
+
+BusMembers ControlPlane::members() const {
+    const auto topology = cluster_.topology();
+    const RingState& ring = topology->ring->state();
+    BusMembers others{.has_ring = ring.cluster_id != 0};
+    for (const RingMember& member : ring.members)
+        if (member.id != settings_.self.id) others.in_ring.push_back(member.id);
+    others.known = others.in_ring;
+    for (const Peer& peer : topology->peers)
+        if (ring.member(peer.id) == nullptr) others.known.push_back(peer.id);
+    return others;
 }
 
 void ControlPlane::start(BusDialer& dialer, WorkerHost&) {

@@ -7,7 +7,7 @@
 // Control frames: u8 what, then the core's payload:
 //   1 membership   2 agreement   3 request: u8 kind (RequestKind), a ring member, u64 node   4 take over
 //
-// Thread rule: the control thread, except submit(), identity() and status().
+// Thread rule: the control thread, except submit(), identity(), members() and status().
 #pragma once
 
 #include <atomic>
@@ -62,6 +62,7 @@ class ControlPlane final : public BusControl, public BusUser {
 
     // ---- BusControl
     BusIdentity identity() override;
+    BusMembers members() const override;
     BusUser& user() override { return *this; }
     void start(BusDialer& dialer, WorkerHost& host) override;
     void on_tick() override;

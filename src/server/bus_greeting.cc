@@ -148,7 +148,8 @@ void BusGreeting::shake_hands() {
     self.cluster_id = identity.cluster_id;
     self.lane = lane_;
     self.nonce = fresh_nonce();
-    handshake_.emplace(role_, self, identity.secret, expected_);
+    handshake_.emplace(role_, self, identity.secret, expected_, identity.gate,
+                       peer_is_on_this_machine(socket_.native_handle()));
     const TlsContexts* const tls = loop_.bus_tls();
     if (tls == nullptr) return step();
     tls_ = std::make_unique<TlsChannel>(role_ == BusRole::dialler ? tls->for_connecting() : tls->for_accepting_peers());

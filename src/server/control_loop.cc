@@ -56,6 +56,7 @@ void ControlLoop::run() {
 
 void ControlLoop::tick() {
     control_.on_tick();
+    if (BusGate* const gate = control_.gate()) gate->on_tick();
     timer_.expires_after(kTick);
     timer_.async_wait([this](const IoError& error) {
         if (error) return;

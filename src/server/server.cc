@@ -15,13 +15,17 @@
 #include "base/config_remarks.h"
 #include "base/disk.h"
 #include "base/log.h"
+#include "base/secure_random.h"
+#include "commands/node_view.h"
 #include "base/time.h"
 #include "base/version.h"
 #include "node/node.h"
 #include "server/background.h"
+#include "server/bus_admission.h"
 #include "server/bus_greeting.h"
 #include "server/cluster_follower.h"
 #include "server/control_loop.h"
+#include "server/secret_files.h"
 #include "server/disk_pool.h"
 #include "server/event_loop.h"
 #include "server/first_import.h"
@@ -118,6 +122,7 @@ Result<void> Server::open() {
                                    allocator_use, [this] { leave(); }});
     if (auto opened = node_->open(); !opened) return opened;
     log_notice("Data directory {}", config_.text("dir"));
+    for (const std::string& warning : protect_secret_files(config_)) log_warning("{}", warning);
     if (auto made = tls_contexts_.renew(); !made) return made;
     const auto keepalive = [this] {
         return static_cast<int>(config_.live.tcp_keepalive_seconds.load(std::memory_order_relaxed));
@@ -186,6 +191,13 @@ Result<void> Server::open_bus() {
     if (control == nullptr) return {};
     const auto options = bus_options(config_);
     if (!options) return fail(options.error());
+    BusKey fresh_key;
+    fill_secure_random(std::as_writable_bytes(std::span(fresh_key)));
+    auto keys = MemberKeys::open(posix_disk(), config_.text("dir"), control->members(), fresh_key);
+    if (!keys) return fail(keys.error());
+    bus_admission_ = std::make_unique<BusAdmission>(config_, node_->view().users(), system_clock(),
+                                                    std::move(*keys), [control] { return control->members(); });
+    control->set_gate(*bus_admission_);
     control_loop_ =
         std::make_unique<ControlLoop>(*control, *disk_pool_, [this](unsigned lane, BusConnection connection) {
             loops_[lane % loops_.size()]->adopt_link(std::move(connection));

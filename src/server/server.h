@@ -28,6 +28,7 @@ namespace torc {
 
 class Background;
 class Config;
+class BusAdmission;
 class ControlLoop;
 class DiskPool;
 class EventLoop;
@@ -80,6 +81,7 @@ class Server {
     bool doors_open_ = false, is_loaded_ = false;
     std::unique_ptr<Node> node_;
     std::unique_ptr<DiskPool> disk_pool_;
+    std::unique_ptr<BusAdmission> bus_admission_;  // null without a cluster
     std::unique_ptr<ControlLoop> control_loop_;  // null without a cluster
     std::unique_ptr<HttpLoop> http_loop_;        // null without http-port
     std::thread http_thread_;

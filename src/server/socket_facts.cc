@@ -59,6 +59,15 @@ bool is_local(const sockaddr_storage& address) {
     return true;
 }
 
+bool peer_is_on_this_machine(int fd) {
+    sockaddr_storage own{}, peer{};
+    socklen_t own_size = sizeof own, peer_size = sizeof peer;
+    if (::getsockname(fd, reinterpret_cast<sockaddr*>(&own), &own_size) != 0 ||
+        ::getpeername(fd, reinterpret_cast<sockaddr*>(&peer), &peer_size) != 0)
+        return false;
+    return is_local(peer) || host_text(peer) == host_text(own);
+}
+
 void set_connection_options(int fd, int keepalive_seconds) {
     set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     if (keepalive_seconds <= 0) return;

@@ -35,14 +35,25 @@ class ErrorReply(Exception):
         return str(self).split(" ", 1)[0]
 
 
+def connect(address, timeout):
+    """`address`: (host, port), or the path of a unix socket."""
+    if not isinstance(address, str):
+        connection = socket.create_connection(address, timeout=timeout)
+        connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return connection
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(timeout)
+        connection.connect(address)
+        return connection.dup()
+
+
 class Client:
     """One connection, commands in order. RESP2, and RESP3 after HELLO 3: maps as dict, sets and pushes as list."""
 
     def __init__(self, address, timeout=8.0):
         self.address = address
         try:
-            self.socket = socket.create_connection(address, timeout=timeout)
-            self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            self.socket = connect(address, timeout)
         except OSError as error:
             raise Gone(error) from error
         self.input = self.socket.makefile("rb")
@@ -138,12 +149,18 @@ def as_map(reply):
 
 
 class Node:
-    def __init__(self, binary, root, name, options=(), host="127.0.0.1", port=None, prefix=()):
+    def __init__(self, binary, root, name, options=(), host="127.0.0.1", port=None, prefix=(), login=(),
+                 unix_socket=False):
+        """`login`: the arguments of each client's AUTH. `unix_socket`: clients use one, and so count as local."""
         self.binary = binary
         self.name = name
         self.directory = os.path.join(root, name)
         self.log = os.path.join(root, name + ".log")
         self.options = list(options)
+        self.login = tuple(login)
+        self.unix_path = os.path.join(root, name + ".sock") if unix_socket else None
+        if unix_socket:
+            self.options += ["--unixsocket", self.unix_path]
         self.host = host
         self.port = port or free_port()
         self.prefix = list(prefix)  # what runs the server somewhere else: nsenter
@@ -230,7 +247,14 @@ class Node:
         self.is_back()
 
     def client(self, timeout=8.0):
-        return Client(self.address, timeout)
+        client = Client(self.unix_path or self.address, timeout)
+        if self.login:
+            try:
+                client.call("AUTH", *self.login)
+            except (Gone, ErrorReply):
+                client.close()
+                raise
+        return client
 
     def call(self, *command, timeout=20.0):
         with self.client(timeout) as client:

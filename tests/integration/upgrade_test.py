@@ -1,14 +1,19 @@
 #!/usr/bin/python3
 """Three nodes of an earlier release become the present one, one after another, while clients write through all of them:
-nothing acknowledged may be lost. By hand, since it needs the earlier release's server.
+nothing acknowledged may be lost, and afterwards the bus admits no stranger. Needs the earlier release's server, and
+root for network namespaces.
 
-usage: upgrade_test.py OLD_SERVER NEW_SERVER
+usage: upgrade_test.py OLD_SERVER NEW_SERVER [SCENARIO ...]
 """
 import sys
 import threading
 import time
 
+from bus_admission_test import NO_PASSWORD, PROTECTED, check_refused, restart
 from cluster_harness import Cluster, ErrorReply, Gone, Workplace
+from cluster_net import Network
+
+OLD_REFUSAL = "a different cluster-secret"  # the closest reason that earlier releases know
 
 
 class Writers:
@@ -50,13 +55,13 @@ class Writers:
             thread.join()
 
 
-def refuses_collections(cluster):
-    """Whether each node that runs the new program names one that doesn't."""
+def refusal_of_collections(cluster):
+    """Empty if the first node takes one."""
     try:
-        cluster.nodes[0].call("SADD", "set", "member")
+        cluster.nodes[0].call("SADD", "early set", "member")
     except ErrorReply as error:
-        return "knows strings only" in str(error)
-    return False
+        return str(error)
+    return ""
 
 
 def check(cluster, writers):
@@ -70,31 +75,84 @@ def check(cluster, writers):
             assert least <= count <= least + sum(writers.in_doubt), f"{node.name}: counted to {count}, at least {least}"
 
 
-def main():
-    old, new = sys.argv[1:]
-    with Workplace("upgrade") as root:
-        cluster = Cluster(old, root).form(3)
-        writers = Writers(cluster.nodes)
-        try:
-            for node in cluster.nodes:
-                time.sleep(2)
-                node.is_away()
-                node.terminate()
-                node.binary = new
-                node.start().wait_ready()
-                cluster.wait_settled()
-                if node is not cluster.nodes[-1]:
-                    assert refuses_collections(cluster), "an old node would be sent a collection"
-                print(f"{node.name} runs the new program", flush=True)
+def upgrade(cluster, new, after_first=lambda: None):
+    cluster.wait_settled()
+    knows_strings_only = bool(refusal_of_collections(cluster))
+    old_nodes = list(cluster.nodes)
+    cluster.binary = new
+    writers = Writers(old_nodes)
+    try:
+        for node in old_nodes:
             time.sleep(2)
-        finally:
-            writers.stop()
-        cluster.wait_settled()
-        assert cluster.nodes[0].call("SADD", "set", "member") == 1
-        check(cluster, writers)
-        cluster.check_alive()
-        cluster.stop()
-        print(f"{sum(map(len, writers.kept))} keys and {sum(writers.counted)} increments are there on 3 nodes")
+            node.is_away()
+            node.binary = new
+            restart(cluster, node)
+            if knows_strings_only and node is not old_nodes[-1]:
+                assert "knows strings only" in refusal_of_collections(cluster), "an old node would be sent a collection"
+            print(f"{node.name} runs the new program", flush=True)
+            if node is old_nodes[0]:
+                after_first()
+        time.sleep(2)
+    finally:
+        writers.stop()
+    cluster.wait_settled()
+    assert cluster.nodes[0].call("SADD", "set", "member") == 1
+    check(cluster, writers)
+    cluster.check_alive()
+    print(f"{sum(map(len, writers.kept))} keys and {sum(writers.counted)} increments are on all nodes", flush=True)
+    for node in old_nodes:
+        cluster.wait_for(f"{node.name} ends its upgrade", lambda n=node: "have shown their keys" in n.log_end(10000))
+
+
+def with_a_password(cluster, old, new):
+    """One node has a password of its own, which earlier releases allowed."""
+    for password in ("pw", "pw", "another"):
+        cluster.add("--requirepass", password, login=[password])
+    upgrade(cluster, new)
+    restart(cluster, cluster.nodes[2])
+    check_refused(cluster, NO_PASSWORD)
+    check_refused(cluster, OLD_REFUSAL, binary=old)
+
+
+def on_several_hosts(cluster, old, new):
+    """Without a password, and in protected mode."""
+    with Network() as network:
+        def elsewhere():
+            place = network.place()
+            return {"host": place.host, "port": 6379, "prefix": place.prefix, "unix_socket": True}
+
+        for _ in range(3):
+            cluster.add(**elsewhere())
+        upgrade(cluster, new)
+        restart(cluster, cluster.nodes[0])
+        check_refused(cluster, PROTECTED, **elsewhere())
+        check_refused(cluster, OLD_REFUSAL, binary=old, **elsewhere())
+
+
+def with_nodes_joining(cluster, old, new):
+    """In the middle of the upgrade one new node joins through an upgraded seed, and one through an old seed."""
+    def join():
+        for seed in cluster.nodes[:2]:
+            cluster.add("--requirepass", "pw", "--cluster-seeds", seed.bus, login=["pw"])
+            cluster.wait_settled()
+
+    for _ in range(2):
+        cluster.add("--requirepass", "pw", login=["pw"])
+    upgrade(cluster, new, join)
+    check_refused(cluster, OLD_REFUSAL, binary=old)
+
+
+def main():
+    old, new, *chosen = sys.argv[1:]
+    scenarios = {one.__name__: one for one in (with_a_password, on_several_hosts, with_nodes_joining)}
+    for name in chosen or scenarios:
+        print(name, flush=True)
+        with Workplace("upgrade") as root:
+            cluster = Cluster(old, root)
+            try:
+                scenarios[name](cluster, old, new)
+            finally:
+                cluster.stop()
 
 
 if __name__ == "__main__":

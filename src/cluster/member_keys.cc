@@ -1,0 +1,123 @@
+#include "cluster/member_keys.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+#include "cluster/cluster_file.h"
+#include "cluster/wire.h"
+
+namespace torc {
+namespace {
+
+bool is_known_member(const BusMembers& members, NodeId node) {
+    return std::ranges::find(members.known, node) != members.known.end();
+}
+
+void write_bus_key(WireWriter& out, const BusKey& key) {
+    for (const uint8_t byte : key) out.u8(byte);
+}
+
+BusKey read_bus_key(WireReader& in) {
+    BusKey key;
+    for (uint8_t& byte : key) byte = in.u8();
+    return key;
+}
+
+}  // namespace
+
+MemberKeys::MemberKeys(Disk& disk, std::string directory, const BusKey& private_key)
+    : disk_(disk), directory_(std::move(directory)), own_(private_key) {}
+
+Result<std::unique_ptr<MemberKeys>> MemberKeys::open(Disk& disk, const std::string& directory,
+                                                     const BusMembers& members, const BusKey& fresh_key) {
+    std::unique_ptr<MemberKeys> keys(new MemberKeys(disk, directory, fresh_key));
+    const auto bytes = load_cluster_file(disk, directory, kKeysFileName);
+    if (bytes && keys->decode(*bytes)) return keys;
+    if (bytes || bytes.error().kind == ErrorKind::corrupt) {
+        log_warning("{}/{} is damaged and is replaced: this node and its peers must admit each other again",
+                    directory, kKeysFileName);
+    } else if (bytes.error().kind == ErrorKind::not_found) {
+        keys->is_upgrading_ = !(members.has_ring ? members.in_ring : members.known).empty();
+    } else {
+        return fail(bytes.error());
+    }
+    ++keys->changes_;
+    if (auto saved = keys->save(); !saved) return fail(saved.error());
+    return keys;
+}
+
+bool MemberKeys::is_upgrading() const {
+    const std::lock_guard guard(mutex_);
+    return is_upgrading_;
+}
+
+bool MemberKeys::recognizes(const BusApplicant& peer, const BusMembers& members) const {
+    // A new node that joins a cluster of an earlier release has only the operator's word for its seeds.
+    if (!peer.key && peer.is_seed && !members.has_ring) return true;
+    if (!is_known_member(members, peer.node)) return false;
+    const std::lock_guard guard(mutex_);
+    const auto kept = keys_.find(peer.node);
+    return kept == keys_.end() ? is_upgrading_ : kept->second == peer.key;
+}
+
+void MemberKeys::note_admitted(const BusApplicant& peer, const BusMembers& members) {
+    const std::lock_guard guard(mutex_);
+    const bool joins_upgrade = peer.key ? peer.is_upgrading && members.in_ring.empty() : !members.has_ring;
+    if (joins_upgrade && !std::exchange(is_upgrading_, true)) ++changes_;
+    if (!peer.key || !is_known_member(members, peer.node)) return;
+    if (std::exchange(keys_[peer.node], *peer.key) != *peer.key) ++changes_;
+}
+
+void MemberKeys::update(const BusMembers& members) {
+    const std::lock_guard guard(mutex_);
+    changes_ += std::erase_if(keys_, [&](const auto& kept) { return !is_known_member(members, kept.first); });
+    const auto has_key = [&](NodeId node) { return keys_.contains(node); };
+    if (!is_upgrading_ || members.in_ring.empty() || !std::ranges::all_of(members.in_ring, has_key)) return;
+    is_upgrading_ = false;
+    ++changes_;
+    log_notice("Bus: all members have shown their keys, and no node is admitted by its id alone any more");
+}
+
+Result<void> MemberKeys::save() {
+    std::unique_lock lock(mutex_);
+    const uint64_t changes = changes_;
+    if (changes == saved_changes_) return {};
+    const std::string bytes = encode();
+    lock.unlock();
+    if (auto stored = store_cluster_file(disk_, directory_, kKeysFileName, bytes, Readers::owner); !stored)
+        return stored;
+    lock.lock();
+    saved_changes_ = changes;
+    return {};
+}
+
+std::string MemberKeys::encode() const {
+    WireWriter out;
+    write_bus_key(out, own_.private_key());
+    out.u8(is_upgrading_ ? 1 : 0);
+    for (const auto& [node, key] : keys_) {
+        out.u64(node);
+        write_bus_key(out, key);
+    }
+    return out.take();
+}
+
+/// False: the bytes are malformed, and nothing has changed.
+bool MemberKeys::decode(std::string_view bytes) {
+    WireReader in(bytes);
+    const BusKey private_key = read_bus_key(in);
+    const bool is_upgrading = in.u8() != 0;
+    std::map<NodeId, BusKey> keys;
+    while (in.ok() && in.left() != 0) {
+        const NodeId node = in.u64();
+        keys[node] = read_bus_key(in);
+    }
+    if (!in.ok()) return false;
+    own_ = BusKeyPair(private_key);
+    is_upgrading_ = is_upgrading;
+    keys_ = std::move(keys);
+    return true;
+}
+
+}  // namespace torc

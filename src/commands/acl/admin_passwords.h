@@ -1,0 +1,23 @@
+// Which passwords give full control of a node. A peer on the cluster bus has that control, so these are the
+// passwords that it must prove.
+//
+// Thread rule: any thread.
+#pragma once
+
+#include <string>
+#include <vector>
+
+namespace torc {
+
+class UserTable;
+
+struct AdminPasswords {
+    bool is_open = false;             // clients need no password, and there is none to ask for
+    std::vector<std::string> hashes;  // SHA-256 in hexadecimal, each once, those of `default` first
+};
+
+/// The passwords of the enabled users that may run ACL SETUSER, and so can give themselves any right. With
+/// requirepass alone, that is the one. If no such user has a password, those of all enabled users.
+AdminPasswords admin_passwords(const UserTable& users);
+
+}  // namespace torc

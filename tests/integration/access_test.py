@@ -1,0 +1,167 @@
+#!/usr/bin/python3
+"""What a server keeps from people who may not have it: secrets in logs and files, key names, and HTTP's capacity.
+
+usage: access_test.py TORC_SERVER [TEST ...]
+"""
+import http.client
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+
+from cluster_harness import Node, free_port, wait_for
+
+SERVER = None
+SECRET = "hunter2"
+HTTP_CONNECTIONS = 128
+HEALTH = b"GET /health HTTP/1.1\r\nHost: x\r\n\r\n"
+
+
+def mode(path):
+    return oct(os.stat(path).st_mode & 0o777)
+
+
+class Access(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="torc-access-")))
+        self.addCleanup(os.umask, os.umask(0o022))
+
+    def start(self, *options, config=None):
+        # The configuration file has to be the first argument.
+        prefix = ["sh", "-c", 'file=$0 server=$1; shift; exec "$server" "$file" "$@"', config] if config else []
+        node = Node(SERVER, self.root, "node", options, prefix=prefix).start()
+        self.addCleanup(node.kill)
+        return node.wait_ready()
+
+    def test_slowlog_and_monitor_show_no_secret(self):
+        node = self.start("--slowlog-log-slower-than", "0", "--rename-command", "config", "settings")
+        migrate = ("MIGRATE", "127.0.0.1", node.port, "key", 0, 10)
+        commands = [
+            *(("SETTINGS", "SET", name, SECRET) for name in
+              ("tls-key-file-pass", "tls-client-key-file-pass", "cluster-secret", "masterauth")),
+            (*migrate, "AUTH", SECRET), (*migrate, "AUTH2", "user", SECRET),
+            ("COMMAND", "GETKEYS", *migrate, "AUTH", SECRET), ("ACL", "DRYRUN", "default", "AUTH", SECRET),
+            ("TORC.WITH", "W", "one", *migrate, "AUTH", SECRET), ("TORC.ON", "id", "AUTH", SECRET),
+            ("HELLO", 2, "SETNAME", "auth", "AUTH", "default", SECRET), ("ACL", "SETUSER", "bob", ">" + SECRET),
+            ("ECHO", "last")]
+        with node.client() as monitor, node.client() as client:
+            monitor.call("MONITOR")
+            client.pipeline(commands)
+            watched = b""
+            while b"last" not in watched:
+                watched += monitor.read()
+            logged = repr(client.call("SLOWLOG", "GET", 100))
+        for shown in (watched.decode(), logged):
+            self.assertIn("MIGRATE", shown)
+            self.assertNotIn(SECRET, shown)
+        self.assertIn("cluster-secret", logged)
+
+    def test_a_mistake_in_the_configuration_shows_no_secret(self):
+        config = self.root / "torc.conf"
+        config.write_text(f'masterauth "{SECRET}\n')
+        for arguments in ([config], ["--requirepass", SECRET, "and more"], [f"--cluster-secret={SECRET}", "x"]):
+            done = subprocess.run([SERVER, *arguments], capture_output=True, text=True, timeout=60, check=False)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn("(redacted)", done.stdout + done.stderr)
+            self.assertNotIn(SECRET, done.stdout + done.stderr)
+
+    def test_secret_files_in_the_data_directory_are_private(self):
+        data = self.root / "node"
+        data.mkdir()
+        (data / "users.acl").write_text("")
+        node = self.start("--cluster-enabled", "yes", "--aclfile", "users.acl")
+        node.call("ACL", "SETUSER", "bob", ">" + SECRET)
+        node.call("ACL", "SAVE")
+        wait_for("the users are stored", (data / "cluster-users").exists)
+        files = [data / name for name in ("cluster-users", "users.acl", "cluster-keys")]
+        self.assertEqual([mode(file) for file in files], ["0o600"] * 3)
+        node.terminate()
+        for file in files:
+            file.chmod(0o644)
+        node.start().wait_ready()
+        self.assertEqual([mode(file) for file in files], ["0o600"] * 3)
+
+    def test_a_configuration_file_is_closed_to_others_once_it_has_a_secret(self):
+        config = self.root / "torc.conf"
+        config.write_text('# requirepass example\nmasterauth ""\n')
+        node = self.start(config=config)
+        node.call("CONFIG", "REWRITE")
+        self.assertEqual(mode(config), "0o644")
+        self.assertNotIn("holds secrets", node.log_end(100))
+        node.call("CONFIG", "SET", "masterauth", SECRET)
+        node.call("CONFIG", "REWRITE")
+        self.assertEqual(mode(config), "0o640")
+        node.terminate()
+        config.chmod(0o644)
+        node.start().wait_ready()
+        self.assertIn(f"{config} holds secrets", node.log_end(100))
+
+    def test_bcast_names_only_keys_that_the_user_may_read(self):
+        for options in ((), ("--cluster-enabled", "yes")):
+            with self.subTest(options):
+                node = self.start(*options)
+                node.call("ACL", "SETUSER", "bob", "on", "nopass", "+@all", "~a:*", "%W~w:*", "(+get %R~r:*)")
+                with node.client() as bob:
+                    bob.call("HELLO", 3, "AUTH", "bob", "x")
+                    bob.call("CLIENT", "TRACKING", "ON", "BCAST")
+                    self.assertEqual(self.named(node, bob, "b:1", "w:1", "r:1", "a:1"), {b"r:1", b"a:1"})
+                    node.call("ACL", "SETUSER", "bob", "resetkeys", "~b:*")
+                    self.assertEqual(self.named(node, bob, "a:2", "b:2"), {b"b:2"})
+                node.terminate()
+
+    @staticmethod
+    def named(node, listener, *keys):
+        """Sets the keys in order. Returns those that the listener is told of until it hears of the last."""
+        for key in keys:
+            node.call("SET", key, 1)
+        named = set()
+        while keys[-1].encode() not in named:
+            named.update(listener.read()[1])
+        return named
+
+    def start_http(self):
+        port = free_port()
+        self.start("--http-port", str(port))
+        return port
+
+    def get(self, port, path, **headers):
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=10)
+        self.addCleanup(connection.close)
+        connection.request("GET", path, headers=headers)
+        answer = connection.getresponse()
+        answer.read()
+        return answer.status
+
+    def connect(self, port, source="127.0.0.1"):
+        return self.enterContext(socket.create_connection(("127.0.0.1", port), 10, (source, 0)))
+
+    def test_an_authorization_header_does_not_lift_the_host_check(self):
+        port = self.start_http()
+        for header in ("x", "Basic OnB3"):
+            self.assertEqual(self.get(port, "/api/node", Host="other.example", Authorization=header), 403)
+            self.assertEqual(self.get(port, "/api/node", Authorization=header), 200)
+
+    def test_idle_and_slow_http_connections_keep_no_probe_out(self):
+        port = self.start_http()
+        for sent in (b"", HEALTH[:20], b"POST /api/drain HTTP/1.1\r\nContent-Length: 9\r\n\r\nx", HEALTH):
+            with self.subTest(sent):
+                crowd = [self.connect(port) for _ in range(HTTP_CONNECTIONS)]
+                for one in crowd:
+                    one.sendall(sent)
+                self.assertEqual([self.get(port, path) for path in ("/health", "/api/node")], [200, 200])
+
+    def test_a_flood_of_http_connections_displaces_only_its_own(self):
+        port = self.start_http()
+        probe = self.connect(port)
+        flood = [self.connect(port, "127.0.0.2") for _ in range(2 * HTTP_CONNECTIONS)]
+        self.assertEqual(flood[HTTP_CONNECTIONS].recv(1), b"", "the number of connections is bounded")
+        probe.sendall(HEALTH)
+        self.assertIn(b" 200 ", probe.recv(100))
+
+
+if __name__ == "__main__":
+    SERVER = sys.argv.pop(1)
+    unittest.main()

@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+"""Which nodes a cluster admits: by password, by protected mode, and as members that it knows. Needs root, for
+network namespaces. The rolling upgrade is in upgrade_test.py.
+
+usage: bus_admission_test.py TORC_SERVER [TEST ...]
+"""
+import os
+import sys
+import unittest
+
+from cluster_harness import PATIENT, Cluster, Node, Workplace, wait_for
+from cluster_net import Network
+
+SERVER = None
+NO_PASSWORD = "no password in common. Give all nodes the same requirepass"
+PROTECTED = "protected mode admits only nodes on the same machine"
+
+
+def check_refused(cluster, reason, *options, binary=None, **where):
+    """Starts a node with the cluster as its seeds: each seed must turn it away, for the reason in its log."""
+    cluster.started += 1
+    seeds = ",".join(node.bus for node in cluster.nodes)
+    stranger = Node(binary or cluster.binary, cluster.root, f"stranger{cluster.started}",
+                    [*cluster.options, "--cluster-seeds", seeds, *options], **where).start()
+    try:
+        stranger.wait_ready()
+
+        def refused_by_all():
+            assert not stranger.ring()["members"], "the stranger was let in"
+            lines = stranger.log_end(1000).splitlines()
+            return all(any(node.bus in line and reason in line for line in lines) for node in cluster.nodes)
+
+        wait_for(f"the stranger's log says '{reason}'", refused_by_all)
+        for node in cluster.nodes:
+            assert len(node.members()) == len(cluster.nodes), f"{node.name} lists the stranger"
+    finally:
+        stranger.kill()
+
+
+def restart(cluster, node, *options):
+    node.terminate()
+    node.start(*options).wait_ready()
+    cluster.wait_settled()
+
+
+class BusAdmission(unittest.TestCase):
+    def cluster(self, *options):
+        cluster = Cluster(SERVER, self.enterContext(Workplace("admission")), [*PATIENT, *options])
+        self.addCleanup(cluster.stop)
+        return cluster
+
+    def test_a_new_node_must_prove_the_password(self):
+        cluster = self.cluster()
+        first = cluster.add("--requirepass", "pw", login=["pw"])
+        check_refused(cluster, NO_PASSWORD)
+        check_refused(cluster, NO_PASSWORD, "--requirepass", "guess", login=["guess"])
+        self.assertIn(NO_PASSWORD, first.log_end(100))
+        cluster.add("--requirepass", "pw", login=["pw"])
+        cluster.wait_settled()
+
+    def test_a_node_with_a_password_gives_its_data_to_no_cluster_without(self):
+        cluster = self.cluster().form(1)
+        check_refused(cluster, NO_PASSWORD, "--requirepass", "pw", login=["pw"])
+
+    def test_with_a_cluster_secret_the_passwords_may_differ(self):
+        cluster = self.cluster("--cluster-secret", "s3cret")
+        cluster.add("--requirepass", "pw", login=["pw"])
+        check_refused(cluster, "a different cluster-secret", "--cluster-secret", "", "--requirepass", "pw", login=["pw"])
+        cluster.add()
+
+    def test_an_acl_file_has_the_password(self):
+        cluster = self.cluster()
+        users = os.path.join(cluster.root, "users.acl")
+        with open(users, "w") as file:
+            file.write("user default off\nuser admin on >root ~* +@all\nuser app on >app ~app:* +@read\n")
+        cluster.add("--aclfile", users, login=["admin", "root"])
+        check_refused(cluster, NO_PASSWORD, "--requirepass", "app", login=["app"])
+        cluster.add("--aclfile", users, login=["admin", "root"])
+
+    def test_members_stay_together_while_the_password_changes(self):
+        cluster = self.cluster("--requirepass", "old")
+        first, second = cluster.add(login=["old"]), cluster.add(login=["old"])
+        cluster.wait_settled()
+        first.call("CONFIG", "SET", "requirepass", "new")
+        first.login = ["new"]
+        restart(cluster, second)
+        # A node that is down misses ACL SETUSER, and can learn of it only over the bus.
+        second.terminate()
+        first.call("ACL", "SETUSER", "default", "resetpass", ">newest")
+        first.login = second.login = ["newest"]
+        second.start().wait_ready()
+        cluster.wait_settled()
+        check_refused(cluster, NO_PASSWORD, login=["old"])
+
+    def test_protected_mode_admits_only_this_machine(self):
+        network = self.enterContext(Network())
+        here, there = network.place(), network.place()
+        cluster = self.cluster()
+        local = {"host": here.host, "prefix": here.prefix, "unix_socket": True}
+        remote = {"host": there.host, "prefix": there.prefix, "unix_socket": True, "port": 6379}
+        cluster.add(**local, port=6379)
+        cluster.add(**local, port=6380)  # by the machine's own address, which is no loopback address
+        cluster.wait_settled()
+        check_refused(cluster, PROTECTED, "--protected-mode", "no", **remote)
+        for node in cluster.nodes:
+            node.call("CONFIG", "SET", "protected-mode", "no")
+        cluster.add("--protected-mode", "no", **remote)
+        cluster.wait_settled()
+
+
+if __name__ == "__main__":
+    SERVER = sys.argv.pop(1)
+    unittest.main()
