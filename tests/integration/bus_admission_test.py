@@ -65,7 +65,8 @@ class BusAdmission(unittest.TestCase):
     def test_with_a_cluster_secret_the_passwords_may_differ(self):
         cluster = self.cluster("--cluster-secret", "s3cret")
         cluster.add("--requirepass", "pw", login=["pw"])
-        check_refused(cluster, "a different cluster-secret", "--cluster-secret", "", "--requirepass", "pw", login=["pw"])
+        check_refused(cluster, "a different cluster-secret", "--cluster-secret", "", "--requirepass", "pw",
+                      login=["pw"])
         cluster.add()
 
     def test_an_acl_file_has_the_password(self):
