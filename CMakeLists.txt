@@ -15,6 +15,10 @@ set(TORC_ALLOCATOR "jemalloc" CACHE STRING "jemalloc, mimalloc or system; saniti
 
 # Names and lines for stack traces; describing every variable as well takes a third of a compilation.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
+if(TORC_SANITIZE)
+  # These builds spend more time being compiled than running.
+  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g1 -DNDEBUG")
+endif()
 
 add_compile_options(-Wall -Wextra -Werror -fno-omit-frame-pointer)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

@@ -3,7 +3,6 @@ file(GLOB runner_sources CONFIGURE_DEPENDS runner/*.cc)
 list(FILTER runner_sources EXCLUDE REGEX "/main\\.cc$")
 add_library(redis_tests_runner STATIC ${runner_sources})
 target_include_directories(redis_tests_runner PUBLIC runner)
-set_target_properties(redis_tests_runner PROPERTIES UNITY_BUILD OFF)
 target_link_libraries(redis_tests_runner PUBLIC fmt::fmt)
 target_precompile_headers(redis_tests_runner PRIVATE <algorithm> <expected> <optional> <string> <string_view> <vector>
   <fmt/format.h>)
@@ -15,16 +14,13 @@ find_package(GTest REQUIRED)
 file(GLOB runner_test_sources CONFIGURE_DEPENDS runner_tests/*_test.cc)
 add_executable(redis_tests_runner_test ${runner_test_sources})
 target_link_libraries(redis_tests_runner_test PRIVATE redis_tests_runner GTest::gmock GTest::gtest_main)
-torc_test(NAME unit.redis-tests LABELS unit TIMEOUT 60 COMMAND redis_tests_runner_test)
+torc_test(FULL NAME unit.redis-tests LABELS unit TIMEOUT 60 COMMAND redis_tests_runner_test)
 
 set(cases ${CMAKE_CURRENT_SOURCE_DIR}/cases)
 set(differences ${CMAKE_CURRENT_SOURCE_DIR}/differences.txt)
 
 # The suite's own check: a server cannot differ from itself, or the case is wrong.
-if(TORC_TEST_BUILD STREQUAL "release")
-  add_test(NAME compat.reference-against-itself COMMAND redis-tests --server redis-server ${cases})
-  set_tests_properties(compat.reference-against-itself PROPERTIES LABELS "compat;release" TIMEOUT 300)
-endif()
+torc_test(FULL NAME compat.reference-against-itself LABELS compat COMMAND redis-tests --server redis-server ${cases})
 if(TARGET torc-server)
   torc_test(NAME compat.cases LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --differences ${differences} ${cases})

@@ -63,14 +63,22 @@ foreach(folder base tls resp types import export scaling follow script engine cl
   if(folder STREQUAL "server")
     target_link_options(server_test PRIVATE -Wl,--push-state,--no-as-needed -lstdc++ -Wl,--pop-state)
   endif()
-  torc_test(NAME unit.${folder} LABELS unit TIMEOUT 600 ALSO asan tsan COMMAND ${folder}_test ${left_out})
+  set(by_default asan)
+  if(folder MATCHES "^(base|engine)$")
+    list(APPEND by_default tsan)
+  endif()
+  torc_test(NAME unit.${folder} LABELS unit TIMEOUT 600 ALSO asan tsan BY_DEFAULT ${by_default}
+    COMMAND ${folder}_test ${left_out})
 endforeach()
 if(TARGET vopr)
   # Whole clusters under seeds, as many as there's time for.
-  torc_test(NAME vopr.seeds LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --seeds 1..1000 --for 30 --jobs 2)
+  torc_test(NAME vopr.seeds LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --seeds 1..1000 --for 30 --jobs 1)
+  torc_test(FULL NAME vopr.mutants LABELS sim TIMEOUT 5400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/mutants)
 endif()
 # Files that came after the first release. It takes all processors.
-torc_test(SERIAL NAME style.lint LABELS unit TIMEOUT 2400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint)
+torc_test(SERIAL NAME style.lint LABELS unit TIMEOUT 2400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint --recent)
+torc_test(SERIAL FULL NAME style.lint_all LABELS unit TIMEOUT 2400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/lint)
+torc_test(NAME unit.scripts LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/new_files_test.py)
 # What the benchmarks make of what they measure.
 torc_test(NAME unit.bench LABELS unit TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/bench/steady_load_test.py)
 if(TARGET torc-server)

@@ -22,7 +22,7 @@ bool is_aggregate(char type) {
 std::string to_text(const Reply& reply) {
     if (reply.type == Reply::kEvent) return "(" + reply.text + ")";
     if (reply.null) return std::string(1, reply.type) + "nil";
-    if (reply.type == '$' || reply.type == '=') return reply.type + quoted(reply.text);
+    if (reply.type == '$' || reply.type == '=') return reply.type + in_quotes(reply.text);
     if (!is_aggregate(reply.type)) return reply.type + escaped(reply.text);
 
     const bool pairs = reply.type == '%' || reply.type == '|';
@@ -43,7 +43,7 @@ std::optional<Reply> ReplyReader::next() {
         case Progress::incomplete:
             return std::nullopt;
         case Progress::malformed:
-            return Reply::event("garbage " + quoted(std::string_view(buffer_).substr(0, 60)));
+            return Reply::event("garbage " + in_quotes(std::string_view(buffer_).substr(0, 60)));
         case Progress::whole:
             break;
     }

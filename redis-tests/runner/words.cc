@@ -126,14 +126,14 @@ std::string escaped(std::string_view text) {
     return out;
 }
 
-std::string quoted(std::string_view text) {
+std::string in_quotes(std::string_view text) {
     return '"' + escaped(text) + '"';
 }
 
 std::string as_word(std::string_view text) {
     const bool plain = !text.empty() && text.find_first_of("<'@[#%") != 0 && escaped(text) == text &&
                        text.find(' ') == text.npos;
-    return plain ? std::string(text) : quoted(text);
+    return plain ? std::string(text) : in_quotes(text);
 }
 
 std::string encode_command(const std::vector<std::string>& words) {

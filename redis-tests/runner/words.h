@@ -17,7 +17,7 @@ std::expected<std::vector<std::string>, std::string> split_words(std::string_vie
 
 /// Printable text with escapes for everything else, without and with double quotes around it.
 std::string escaped(std::string_view text);
-std::string quoted(std::string_view text);
+std::string in_quotes(std::string_view text);
 
 /// A word as it can stand in a case line: quoted only if it must be.
 std::string as_word(std::string_view text);

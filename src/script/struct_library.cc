@@ -226,7 +226,8 @@ int size(lua_State* lua) {
     return 1;
 }
 
-constexpr luaL_Reg kStructFunctions[] = {{"pack", pack_struct}, {"unpack", unpack_struct}, {"size", size}, {nullptr, nullptr}};
+constexpr luaL_Reg kStructFunctions[] = {
+    {"pack", pack_struct}, {"unpack", unpack_struct}, {"size", size}, {nullptr, nullptr}};
 
 }  // namespace
 

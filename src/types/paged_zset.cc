@@ -20,7 +20,8 @@ std::string_view checked_zset(std::string_view record) {
 }
 
 CountedTree::Top zset_top_of(std::string_view record) {
-    return {{load_le<PageNumber>(record.data() + kZsetTreeAt), load_le<uint64_t>(record.data() + kZsetTreeAt + 4)},
+    return {{load_le<PageNumber>(record.data() + kZsetTreeAt),
+             load_le<uint64_t>(record.data() + kZsetTreeAt + 4)},
             static_cast<uint8_t>(record[kZsetTreeAt + 12])};
 }
 

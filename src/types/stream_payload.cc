@@ -240,7 +240,8 @@ bool read_owned(PayloadReader& in, uint64_t count, uint32_t consumer, Pending& p
 }
 
 /// Each pending entry belongs to one consumer; what was given back (XNACK) to one without a name.
-bool read_consumers(PayloadReader& in, PayloadType type, Pending& pending, StreamGroup& group, NameList& names) {
+bool read_consumers(PayloadReader& in, PayloadType type, Pending& pending, StreamGroup& group,
+                    NameList& names) {
     for (uint64_t left = in.length(); left > 0 && !in.failed(); --left) {
         auto name = in.string();
         if (!name || name->size() > kMostNameBytes) return false;
@@ -316,7 +317,8 @@ bool pass_producers(PayloadReader& in) {
     in.length(), in.length();
     for (uint64_t producers = in.length(); producers > 0 && !in.failed(); --producers) {
         in.pass_string();
-        for (uint64_t sent = in.length(); sent > 0 && !in.failed(); --sent) in.pass_string(), read_payload_id(in);
+        for (uint64_t sent = in.length(); sent > 0 && !in.failed(); --sent)
+            in.pass_string(), read_payload_id(in);
     }
     in.length(), in.length();
     return !in.failed();

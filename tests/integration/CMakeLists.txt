@@ -1,23 +1,24 @@
 # Tests of whole processes: each starts the torc-server it is given, in a directory and on a port of its own.
-# One line per test: torc_test() of ../CMakeLists.txt; ALSO names the sanitizer builds that run it too.
+# One line per test: cmake/torc_test.cmake explains the words.
 
 torc_test(NAME process.server LABELS process TIMEOUT 240 ALSO asan tsan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/server_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.monitoring LABELS process TIMEOUT 400 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.tls LABELS process TIMEOUT 240 ALSO asan tsan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/tls_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 # Of data that earlier releases have written.
 torc_test(NAME process.first_release LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/first_release_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.second_release LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/second_release_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.import LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/import_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.follow LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/follow_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.followers LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/follower_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.package LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/package_test.py ${CMAKE_BINARY_DIR})
 # Mounts a small tmpfs, and fails where it may not.
 torc_test(NAME process.full_disk LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/full_disk_test.py $<TARGET_FILE:torc-server>)
+set(crash_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/crash_test.py $<TARGET_FILE:torc-server> --source ${CMAKE_SOURCE_DIR} --seconds 1)
+torc_test(NAME process.crash LABELS process TIMEOUT 300 COMMAND ${crash_test} --points none --random 5)
 if(TORC_CRASH_POINTS)
-  set(crash_points all)
-else()
-  set(crash_points none)
+  torc_test(NAME process.some_crash_points LABELS process TIMEOUT 600 ALSO asan BY_DEFAULT asan COMMAND ${crash_test} --sample 5 --random 0)
+  torc_test(FULL NAME process.crash_points LABELS process TIMEOUT 1500 ALSO asan COMMAND ${crash_test} --random 5)
 endif()
-torc_test(NAME process.crash LABELS process TIMEOUT 900 ALSO asan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/crash_test.py $<TARGET_FILE:torc-server> --source ${CMAKE_SOURCE_DIR} --points ${crash_points} --random 5 --seconds 1)
 torc_test(NAME process.large_values LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/large_values_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 
 # Tests in C++ drive the server through hiredis or plain sockets and find it through TORC_SERVER.
@@ -43,10 +44,17 @@ torc_test(NAME compat.python_consumers LABELS compat TIMEOUT 300 COMMAND ${pytho
 torc_test(NAME compat.python_consumers_cluster LABELS compat TIMEOUT 300 COMMAND ${python_consumers} PythonConsumersOnACluster)
 # Clusters of real processes; partitions need root, network namespaces and nftables, small_disk a mount, and fail without.
 set(cluster_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py $<TARGET_FILE:torc-server>)
-torc_test(NAME process.cluster LABELS process TIMEOUT 900 COMMAND ${cluster_test}
-  three_nodes kill_one_of_five join_and_drain replace halves loss data_comes_along --seed 1)
-torc_test(NAME process.cluster_faults LABELS process TIMEOUT 900 COMMAND ${cluster_test}
-  five_nodes kill_and_restart all_at_once frozen cut_off both_sides small_disk --seed 1)
+foreach(scenario three_nodes kill_and_restart frozen halves join_and_drain)
+  torc_test(NAME process.cluster.${scenario} LABELS process TIMEOUT 400 COMMAND ${cluster_test} ${scenario} --seed 1)
+endforeach()
+foreach(scenario five_nodes kill_one_of_five all_at_once cut_off loss both_sides small_disk replace data_comes_along)
+  torc_test(FULL NAME process.cluster.${scenario} LABELS process TIMEOUT 400 COMMAND ${cluster_test} ${scenario} --seed 1)
+endforeach()
+# scripts/build-releases builds the earlier servers.
+foreach(commit 3237240 3a1253d)
+  torc_test(FULL NAME process.upgrade_from_${commit} LABELS process TIMEOUT 400 COMMAND /usr/bin/python3
+    ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/${commit}/torc-server $<TARGET_FILE:torc-server>)
+endforeach()
 torc_test(NAME process.cluster_types LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/cluster_types_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.heavy_collections LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
@@ -58,14 +66,14 @@ torc_test(NAME process.cluster_shared LABELS process TIMEOUT 300 COMMAND /usr/bi
 torc_test(NAME process.cluster_memory LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/cluster_memory_test.py $<TARGET_FILE:torc-server>)
 # Each without its option for more: a few types, the shortest load.
-torc_test(NAME process.capacity LABELS process TIMEOUT 400 COMMAND /usr/bin/python3
+torc_test(FULL NAME process.capacity LABELS process TIMEOUT 400 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/capacity_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc> --quick)
-torc_test(NAME process.scaling LABELS process TIMEOUT 700 COMMAND /usr/bin/python3
+torc_test(FULL NAME process.scaling LABELS process TIMEOUT 700 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/scaling_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 # The benchmark of a cluster, as small as it gets, so that it still runs on the day it is needed. No figure is judged.
 set(bench_cluster /usr/bin/python3 ${CMAKE_SOURCE_DIR}/bench/cluster --smoke --torc $<TARGET_FILE:torc-server> --loader $<TARGET_FILE:bench-load>)
-torc_test(NAME process.bench_cluster_cost LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections cpu,rebalance,memory,lasting)
-torc_test(NAME process.bench_cluster_faults LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections detection,failover,repair,start,queue --queues list,stream)
+torc_test(FULL NAME process.bench_cluster_cost LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections cpu,rebalance,memory,lasting)
+torc_test(FULL NAME process.bench_cluster_faults LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections detection,failover,repair,start,queue --queues list,stream)
 torc_test(NAME process.live_import LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/live_import_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.tls_cluster LABELS process TIMEOUT 240 COMMAND /usr/bin/python3

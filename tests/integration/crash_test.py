@@ -8,7 +8,7 @@ deleted back, no value invented, no half batch. A reader watches counters and ch
 read is never taken back. The data directory lives on from round to round, until it has grown so large (compaction
 falls behind in lives of a second) that starting would take most of the time: then an empty one takes its place.
 
-usage: crash_test.py SERVER --source DIR [--points all|none|PREFIX] [--random ROUNDS] [--seed N]
+usage: crash_test.py SERVER --source DIR [--points all|none|PREFIX] [--sample COUNT] [--random ROUNDS] [--seed N]
 """
 import argparse
 import os
@@ -489,11 +489,17 @@ def crash_points(source):
     return sorted(names)
 
 
+def commit_of(source):
+    """Empty in a copy without history."""
+    return subprocess.run("git rev-parse HEAD", shell=True, cwd=source, capture_output=True, text=True).stdout.strip()
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("server")
     parser.add_argument("--source", default=".")
     parser.add_argument("--points", default="all")
+    parser.add_argument("--sample", type=int, help="try only so many of the points; the source's commit chooses which")
     parser.add_argument("--random", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=2.0)
     parser.add_argument("--seed", type=int, default=int(time.time()))
@@ -509,6 +515,8 @@ def main():
         names = [] if arguments.points == "none" else crash_points(arguments.source)
         if arguments.points != "all":
             names = [name for name in names if name.startswith(arguments.points)]
+        if arguments.sample:
+            names = random.Random(commit_of(arguments.source) or arguments.seed).sample(names, arguments.sample)
         unreached = []
         for name in names:
             reached = False
@@ -518,7 +526,7 @@ def main():
                 if nth == 1 and not reached:
                     unreached.append(name)
                     break
-        if names and len(unreached) > len(names) // 2:
+        if names and len(unreached) > (len(names) - 1 if arguments.sample else len(names) // 2):
             raise AssertionError("most crash points were never reached; is the build without TORC_CRASH_POINTS?")
         if unreached:
             print("not reached by this workload: " + " ".join(unreached))
