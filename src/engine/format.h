@@ -102,6 +102,9 @@ struct HintEntry {
 static_assert(sizeof(HintEntry) == 48);
 inline constexpr uint8_t kHintDamagedValue = 0x80;  // the segment's scan found the value damaged
 inline constexpr uint8_t kHintPage = 0x40;          // as kIsPage
+// A hash whose record expires has one of these (key_ttl.h). Older hint files have neither.
+inline constexpr uint8_t kHintKeyHasTtl = 0x20;
+inline constexpr uint8_t kHintExpiresByFields = 0x10;
 inline uint16_t HintEntry::space() const {
     return static_cast<uint16_t>(db | ((flags & kHintPage) != 0 ? kPagesOf : 0));
 }

@@ -8,6 +8,7 @@
 
 #include "base/crash_point.h"
 #include "base/hash.h"
+#include "engine/key_ttl.h"
 
 namespace torc {
 namespace {
@@ -79,6 +80,10 @@ HintEntry hint_entry_for(const RecordView& record, uint64_t offset, uint64_t has
     entry.type = static_cast<uint8_t>(record.type);
     entry.flags = record.value_damaged ? format::kHintDamagedValue : 0;
     if (holds_pages(record.db)) entry.flags |= format::kHintPage;
+    if (record.type == ValueType::hash && record.expire_at_ms != kNoExpiry) {
+        const bool by_fields = expires_by_fields(record.type, record.value, record.expire_at_ms);
+        entry.flags |= by_fields ? format::kHintExpiresByFields : format::kHintKeyHasTtl;
+    }
     const bool keyless = record.kind == format::RecordKind::flush || record.kind == format::RecordKind::swap;
     entry.slot = keyless ? kNoSlot : record.slot;
     if (!keyless) {

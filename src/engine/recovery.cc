@@ -247,6 +247,10 @@ void Recovery::emit(const HintEntry& entry, size_t input, const OnKey& on_key) {
     key.hash = entry.hash;
     key.lsn = entry.lsn;
     key.expire_at_ms = entry.expire_at_ms;
+    if ((entry.flags & format::kHintExpiresByFields) != 0)
+        key.expiry = RecoveredKey::Expiry::fields;
+    else if (static_cast<ValueType>(entry.type) == ValueType::hash && (entry.flags & format::kHintKeyHasTtl) == 0)
+        key.expiry = RecoveredKey::Expiry::unknown;
     key.address = LogAddress::of(source.ticket.place, offset);
     key.padded_size = static_cast<uint32_t>(size);
     key.slot = entry.slot;

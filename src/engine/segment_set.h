@@ -50,6 +50,8 @@ struct RecoveredKey {
     SpaceId db;
     ValueType type;
     bool damaged;  // reads must fail; nothing older may show
+    /// Why the record expires, if it does (key_ttl.h). unknown: only the record itself tells.
+    enum class Expiry : uint8_t { key_ttl, fields, unknown } expiry;
 };
 
 struct SegmentInfo {

@@ -92,7 +92,8 @@ Result<RecoveryReport> Store::load() {
         const Impl::Where w = im.where(db, slot);
         im.change_index(w, [&](HashIndex::Context& context) { w.table.reserve(keys, context); });
     };
-    auto on_key = [&im](const RecoveredKey& key) {
+    std::vector<LogAddress> unclassified;
+    auto on_key = [&im, &unclassified](const RecoveredKey& key) {
         if (__builtin_expect(holds_pages(key.db) && key.type == kCondemnedType, 0))
             im.note_condemned({key.db, key.slot, key.hash, {}, 0});
         const Impl::Where w = im.where(key.db, key.slot);
@@ -102,11 +103,14 @@ Result<RecoveryReport> Store::load() {
         w.part.keys.add(1);
         if (key.expire_at_ms == kNoExpiry) return;
         w.part.expires.add(1);
+        if (key.expiry == RecoveredKey::Expiry::fields) w.part.expires_by_fields.add(1);
+        if (key.expiry == RecoveredKey::Expiry::unknown) unclassified.push_back(key.address);
         im.note_expiry(w.shard, key.db, key.slot, key.hash, key.expire_at_ms);
     };
     auto on_progress = [&im](double done) { im.progress.store(done, std::memory_order_relaxed); };
     auto report = im.segments->recover(expected, on_key, on_progress);
     if (!report) return fail(report.error());
+    im.count_expiring_by_fields(std::move(unclassified));
     for (size_t i = 0; i < report->databases.size() && i < im.physical.size(); ++i) {
         im.physical[i].store(report->databases[i], std::memory_order_relaxed);
         im.logged_physical[i] = report->databases[i];

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
+#include "engine/key_ttl.h"
 #include "engine/record_heads.h"
 #include "engine/store_impl.h"
 
@@ -27,6 +28,16 @@ void Store::Impl::note_expiry(Shard& shard, DbId db, SlotId slot, uint64_t hash,
     report(shard, static_cast<int64_t>(sizeof(ExpiryWheel::Ref)) *
                       (static_cast<int64_t>(shard.wheel->size()) - static_cast<int64_t>(before)));
     shard.next_due.store(shard.wheel->next_due_ms(), std::memory_order_relaxed);
+}
+
+/// At the start: reads the expiring hashes whose hint files don't say whether their keys have a TTL.
+void Store::Impl::count_expiring_by_fields(std::vector<LogAddress> hashes) {
+    if (hashes.empty()) return;
+    std::ranges::sort(hashes, {}, &LogAddress::units);
+    LogSnapshot(*segments).read(hashes, [&](size_t, const RecordHead* head) {
+        if (head != nullptr && expires_by_fields(head->type, head->value, head->expire_at_ms))
+            where(head->db, static_cast<SlotId>(head->slot % kSlots)).part.expires_by_fields.add(1);
+    });
 }
 
 void Store::Impl::sweep_wheel(Shard& shard) {
@@ -157,13 +168,19 @@ int64_t Store::average_ttl_ms(DbId db, int64_t now_ms) {
         const unsigned s = (first + i) % kShards;
         const Impl::DbSpace* const space = im.space(db);
         if (space == nullptr) return 0;
-        if (space->parts[s].expires.count() == 0 || !im.shards[s].lock.try_lock()) continue;
+        if (space->parts[s].keys_with_ttl() == 0 || !im.shards[s].lock.try_lock()) continue;
         ++asked;
         const ExpiryWheel* const wheel = im.shards[s].wheel.get();  // none while all times are beyond its reach
         for (unsigned k = 0; wheel != nullptr && k < kKeysAsked; ++k) {
             const ExpiryWheel::Ref* const ref = wheel->sample(rng.next());
             if (ref == nullptr || ref->db() != db || ref->at_ms() <= now_ms) continue;
-            sum += ref->at_ms() - now_ms;
+            const Impl::DueKey key = im.judge(*ref, INT64_MAX);
+            // Whether a record on disk expires by its key's TTL is known only where all records do.
+            const bool is_known = key.what == Impl::Due::cold && space->parts[s].expires_by_fields.get() == 0;
+            const int64_t at_ms =
+                key.record != nullptr ? key_ttl_at_ms(*key.record) : (is_known ? ref->at_ms() : kNoExpiry);
+            if (at_ms <= now_ms) continue;
+            sum += at_ms - now_ms;
             ++keys;
         }
         im.shards[s].lock.unlock();

@@ -10,6 +10,7 @@
 // times that: 1 MB, or 1/16 of maxmemory if that's less.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <memory>
@@ -47,9 +48,15 @@ class Counter {
 struct Store::Impl {
     struct alignas(64) Part {
         Counter keys, expires, resident, record_bytes, index_bytes;
+        Counter expires_by_fields;  // those of `expires` whose keys have no TTL (key_ttl.h)
 
+        /// Never negative, although a hash with a damaged value may have been counted as the other kind.
+        uint64_t keys_with_ttl() const {
+            const int64_t by_fields = std::max<int64_t>(expires_by_fields.get(), 0);
+            return static_cast<uint64_t>(std::max<int64_t>(expires.get() - by_fields, 0));
+        }
         void reset() {
-            for (Counter* counter : {&keys, &expires, &resident, &record_bytes, &index_bytes})
+            for (Counter* counter : {&keys, &expires, &expires_by_fields, &resident, &record_bytes, &index_bytes})
                 counter->add(-counter->get());
         }
     };
@@ -142,6 +149,7 @@ struct Store::Impl {
 
     // store_expiry.cc
     void note_expiry(Shard& shard, DbId db, SlotId slot, uint64_t hash, int64_t at_ms);
+    void count_expiring_by_fields(std::vector<LogAddress> hashes);
     void sweep_wheel(Shard& shard);
     enum class Due : uint8_t { stale, ahead, due, cold };
     struct DueKey {

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "engine/key_ttl.h"
 #include "engine/store_impl.h"
 
 namespace torc {
@@ -20,6 +21,8 @@ constexpr unsigned kFruitlessRounds = 64;
 constexpr unsigned kBucketsPerRound = 16;
 // One of so many rounds looks at pages: with the default of five samples that finds more than the rounds evict.
 constexpr unsigned kRoundsForPages = 3;
+// A round under a volatile-* policy takes at most so many times its usual number of samples.
+constexpr uint64_t kMostDilution = 128;
 
 uint64_t cheap_random() {
     static thread_local uint64_t state = 0x9e3779b97f4a7c15ULL ^ reinterpret_cast<uintptr_t>(&state);
@@ -164,7 +167,7 @@ bool Store::Impl::pick_part(const Pressure& pressure, SpaceId& db, ShardId& shar
             if (only_taken && !pressure.choice->may_take_of(s)) continue;
             for (const auto& [d, candidate] : among) {
                 const Part& part = candidate->parts[s];
-                if (part.resident.get() == 0 || (only_volatile && part.expires.get() == 0)) continue;
+                if (part.resident.get() == 0 || (only_volatile && part.keys_with_ttl() == 0)) continue;
                 db = d;
                 shard = s;
                 return true;
@@ -188,9 +191,10 @@ EvictionChoice::Verdict Store::Impl::judge(const Pressure& pressure, SlotId slot
     // For a moment only: by a command that was fetched for, or is being logged.
     if (record.pinned() || record.pending()) return {Fate::busy, false, kNoExpiry};
     if (pressure.policy == MaxmemoryPolicy::noeviction) return {Fate::unloads, false, record.expire_at_ms()};
-    if (pressure.choice == nullptr)
-        return {pressure.only_volatile() && !record.has_expiry() ? Fate::stays : Fate::goes, false,
-                record.expire_at_ms()};
+    if (pressure.choice == nullptr) {
+        const int64_t ttl_at_ms = key_ttl_at_ms(record);
+        return {pressure.only_volatile() && ttl_at_ms == kNoExpiry ? Fate::stays : Fate::goes, false, ttl_at_ms};
+    }
     const EvictionChoice::Verdict verdict = pressure.choice->judge(slot, record);
     return verdict.fate == Fate::unloads && !logging() ? EvictionChoice::Verdict{} : verdict;
 }
@@ -216,9 +220,13 @@ void Store::Impl::sample(SpaceId db, ShardId shard, Pressure& pressure) {
         pool.offer({score, hash64(record->key(), hash_seed), slot, db});
     };
     if (pressure.only_volatile()) {
-        // The wheel is a list of just the keys with a TTL.
+        // The wheel lists the keys with a TTL, and hashes that expire by their fields. The more of those there
+        // are, the more tries it takes to find a key that may be evicted.
         const ExpiryWheel* wheel = shards[shard].wheel.get();
-        for (unsigned i = 0; wheel != nullptr && i < 2 * wanted && seen < wanted; ++i) {
+        const Part& part = s->parts[shard];
+        const uint64_t dilution = part.expires.count() / std::max<uint64_t>(part.keys_with_ttl(), 1);
+        const uint64_t tries = 2 * uint64_t{wanted} * std::clamp<uint64_t>(dilution, 1, kMostDilution);
+        for (uint64_t i = 0; wheel != nullptr && i < tries && seen < wanted; ++i) {
             const ExpiryWheel::Ref* ref = wheel->sample(rng.next());
             if (ref == nullptr || space(ref->db()) != s) continue;
             s->tables[ref->slot()].match(ref->hash, [&](IndexEntry entry, HashIndex::Place) {

@@ -89,7 +89,7 @@ uint64_t Store::db_expires(DbId db) const {
     const Impl::DbSpace* space = impl_->space(db);
     uint64_t sum = 0;
     if (space != nullptr)
-        for (const Impl::Part& part : space->parts) sum += part.expires.count();
+        for (const Impl::Part& part : space->parts) sum += part.keys_with_ttl();
     return sum;
 }
 
@@ -132,7 +132,7 @@ StoreStats Store::stats() const {
         for (const Impl::Part& part : space->parts) {
             if (!pages) {
                 sum.keys += part.keys.count();
-                sum.keys_with_expiry += part.expires.count();
+                sum.keys_with_expiry += part.keys_with_ttl();
                 sum.resident_keys += part.resident.count();
             }
             sum.record_bytes += part.record_bytes.count();

@@ -1,6 +1,7 @@
 // Changes: index and RAM at once, the log when the batch is committed.
 #include <cstring>
 
+#include "engine/key_ttl.h"
 #include "engine/store_impl.h"
 
 namespace torc {
@@ -81,6 +82,8 @@ Record* Store::put(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* old
     }
     const bool expires = expire_at_ms != kNoExpiry;
     const int64_t old_expiry = old != nullptr ? old->expire_at_ms() : kNoExpiry;
+    if (expires && expires_by_fields(type, value, expire_at_ms)) w.part.expires_by_fields.add(1);
+    if (old_expiry != kNoExpiry && expires_by_fields(*old)) w.part.expires_by_fields.add(-1);
     Record* record = old;
     batch.touched_ = true;
     const bool again = old != nullptr && old->pending();
@@ -173,6 +176,7 @@ void Store::erase(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* reco
     im.log_tombstone(batch, db, key);
     im.remove_entry(w, key.hash, Impl::place_of(w.table, key.hash, record));
     if (record->has_expiry()) w.part.expires.add(-1);
+    if (expires_by_fields(*record)) w.part.expires_by_fields.add(-1);
     im.account_record(w, record, -1);
     if (why == Removal::expired) w.shard.expired.add(1);
     if (why == Removal::evicted) w.shard.evicted.add(1);
@@ -193,6 +197,7 @@ bool Store::erase_cold(WriteBatch& batch, SpaceId db, const KeyRef& key, LogAddr
     im.remove_entry(w, key.hash, place);
     im.segments->remove_live(address, stored.padded_size);
     if (stored.expire_at_ms != kNoExpiry) w.part.expires.add(-1);
+    if (expires_by_fields(stored.type, stored.value, stored.expire_at_ms)) w.part.expires_by_fields.add(-1);
     if (why == Removal::expired) w.shard.expired.add(1);
     return true;
 }

@@ -17,6 +17,7 @@ CellFacts cell_facts(std::string_view key, const CellView& cell) {
     CellFacts facts;
     facts.exists = cell.exists();
     facts.has_expiry = facts.exists && cell.expire_at_ms() != kNoExpiry;
+    facts.has_ttl = facts.exists && cell.key_expire_at_ms() != kNoExpiry;
     facts.has_siblings = cell.siblings() > 1;
     if (!facts.exists)
         facts.due_ms = stamp_ms(cell.newest());
@@ -70,8 +71,8 @@ void CellStore::account(const KeyRef& key, const CellFacts* before, const CellFa
     const bool lived = before != nullptr && before->exists, lives = after != nullptr && after->exists;
     add(cells.keys, one(after, lives) - one(before, lived));
     add(cells.tombstones, one(after, !lives) - one(before, !lived));
-    add(cells.with_expiry, one(after, after != nullptr && after->has_expiry) -
-                               one(before, before != nullptr && before->has_expiry));
+    add(cells.with_expiry, one(after, after != nullptr && after->has_ttl) -
+                               one(before, before != nullptr && before->has_ttl));
     add(cells.with_siblings, one(after, after != nullptr && after->has_siblings) -
                                  one(before, before != nullptr && before->has_siblings));
     const int64_t bytes = static_cast<int64_t>(after != nullptr ? after->bytes : 0) -

@@ -20,6 +20,7 @@ namespace torc {
 struct CellFacts {
     bool exists = false;
     bool has_expiry = false;
+    bool has_ttl = false;  // the key's own: a hash also expires with its last field
     bool has_siblings = false;
     int64_t due_ms = 0;  // when it was deleted, or when it expires
     uint64_t entry = 0;  // entry_hash() for the Merkle tree

@@ -51,7 +51,7 @@ EvictionChoice::Verdict Evictor::judge(SlotId slot, const Record& record) {
     const auto view = CellView::parse(record.value());
     if (!view) return {};
     if (!view->exists()) return {Fate::unloads, true, kNoExpiry};
-    const int64_t expire_at_ms = view->expire_at_ms();
+    const int64_t expire_at_ms = view->key_expire_at_ms();
     const bool spared = spares_what_stays() && expire_at_ms == kNoExpiry;
     if (spared || !may_take_of(shard_of(slot))) return {Fate::unloads, false, expire_at_ms};
     const KeyRef key = make_key_ref(record.key(), worker_.node.store->hash_seed());

@@ -1,0 +1,96 @@
+#!/usr/bin/python3
+"""A hash whose fields all expire has no TTL of its own: volatile-* policies spare it, and INFO doesn't count it.
+
+usage: field_ttl_test.py TORC_SERVER
+"""
+import sys
+import tempfile
+import unittest
+
+from cluster_harness import PATIENT, Cluster, Node, wait_for
+
+BINARY = None
+HASHES, WITH_TTL = 40, 10
+
+
+def fill(node):
+    """Hashes with expiring fields, the first of each kind in pages; those named ttl:* have a TTL, too."""
+    with node.client(30) as client:
+        for kind, count in (("fields", HASHES), ("ttl", WITH_TTL)):
+            for i in range(count):
+                names = [f"f{n}" for n in range(200 if i == 0 else 2)]
+                client.call("HSET", f"{kind}:{i}", *(word for name in names for word in (name, "v" * 100)))
+                client.call("HEXPIRE", f"{kind}:{i}", 3600, "FIELDS", len(names), *names)
+                if kind == "ttl":
+                    client.call("EXPIRE", f"ttl:{i}", 7200)
+
+
+def counts(node):
+    figures = dict(pair.split("=") for pair in node.info("keyspace")["db0"].split(","))
+    return int(figures["keys"]), int(figures["expires"])
+
+
+class FieldTtl(unittest.TestCase):
+    def setUp(self):
+        self.root = self.enterContext(tempfile.TemporaryDirectory(prefix="torc-field-ttl-"))
+
+    def start(self, name="node"):
+        node = Node(BINARY, self.root, name).start()
+        self.addCleanup(node.kill)
+        return node.wait_ready()
+
+    def check_eviction(self, nodes, policy):
+        def only_hashes_without_ttl_are_left():
+            for node in nodes:
+                with node.client() as client:
+                    client.pipeline([("SET", "pressure", "v", "EX", 1000), ("DEL", "pressure")])  # may get -OOM
+                    client.pipeline([("HLEN", f"ttl:{i}") for i in range(WITH_TTL)])  # only keys in RAM are evicted
+            return all(counts(node)[1] == 0 for node in nodes)
+
+        for node in nodes:
+            node.call("CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", 1)
+        wait_for("the keys with a TTL are evicted", only_hashes_without_ttl_are_left)
+        for node in nodes:
+            node.call("CONFIG", "SET", "maxmemory", 0)
+        self.assertEqual([counts(node) for node in nodes], [(HASHES, 0)] * len(nodes))
+        self.assertEqual([nodes[0].call("TTL", f"fields:{i}") for i in range(HASHES)], [-1] * HASHES)
+
+    def test_every_volatile_policy_spares_them(self):
+        for policy in ("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"):
+            with self.subTest(policy):
+                node = self.start(policy)
+                fill(node)
+                self.check_eviction([node], policy)
+
+    def test_info_follows_each_change(self):
+        node = self.start()
+        node.call("HSET", "h", "a", 1, "b", 2)
+        for command, expected in (("HEXPIRE h 100 FIELDS 2 a b", (1, 0)), ("EXPIRE h 50", (1, 1)),
+                                  ("EXPIRE h 500", (1, 1)), ("COPY h other", (2, 2)), ("PERSIST h", (2, 1)),
+                                  ("RENAME h other", (1, 0)), ("HSET other c 3", (1, 0)), ("HDEL other c", (1, 0)),
+                                  ("SET other v EX 100", (1, 1))):
+            node.call(*command.split())
+            self.assertEqual(counts(node), expected, command)
+
+    def test_after_a_restart(self):
+        node = self.start()
+        fill(node)
+        for stop in (node.kill, node.terminate):
+            stop()
+            node.start().wait_ready()
+            self.assertEqual(counts(node), (HASHES + WITH_TTL, WITH_TTL))
+        self.check_eviction([node], "volatile-lru")
+
+    def test_on_a_cluster(self):
+        cluster = Cluster(BINARY, self.root, PATIENT)
+        self.addCleanup(lambda: [node.kill() for node in cluster.nodes])
+        cluster.form(3)
+        fill(cluster.nodes[0])
+        wait_for("all copies are counted", lambda: all(counts(node)[0] == HASHES + WITH_TTL for node in cluster.nodes))
+        self.assertEqual(counts(cluster.nodes[0]), (HASHES + WITH_TTL, WITH_TTL))
+        self.check_eviction(cluster.nodes, "volatile-lru")
+
+
+if __name__ == "__main__":
+    BINARY = sys.argv.pop(1)
+    unittest.main(verbosity=2)
