@@ -25,6 +25,18 @@ def answers(client):
 
 
 class Package(unittest.TestCase):
+    def check_notices(self, notices):
+        """Of the libraries that are headers, and of each static one that the linker was given."""
+        commands = subprocess.run(["ninja", "-C", BUILD, "-t", "commands", "-s", "bin/torc-server", "bin/torc"],
+                                  check=True, text=True, stdout=subprocess.PIPE).stdout
+        archives = {word for word in commands.split() if word.startswith("/usr/") and word.endswith(".a")}
+        self.assertTrue(archives)
+        headers = [f"/usr/include/{name}" for name in ("boost/asio.hpp", "fmt/format.h", "spdlog/spdlog.h", "xxhash.h")]
+        for path in [*archives, *headers]:
+            owner = subprocess.run(["dpkg-query", "--search", path], check=True, text=True, stdout=subprocess.PIPE)
+            notice = pathlib.Path("/usr/share/doc", owner.stdout.split(":")[0], "copyright").read_bytes()
+            self.assertTrue(notice in notices, f"the notice of {path} is missing")
+
     def test_its_server_answers_with_its_configuration(self):
         with tempfile.TemporaryDirectory(prefix="torc-package-") as place:
             root = pathlib.Path(place)
@@ -35,6 +47,7 @@ class Package(unittest.TestCase):
             self.assertIn("/etc/torc/torc.conf",
                           subprocess.run(["dpkg-deb", "--info", str(package), "conffiles"], check=True, text=True,
                                          stdout=subprocess.PIPE).stdout)
+            self.check_notices((root / "usr/share/doc/torc/copyright").read_bytes())
             (root / "data").mkdir()
             client = redis.Redis(unix_socket_path=f"{place}/socket")
             server = subprocess.Popen([root / "usr/bin/torc-server", root / "etc/torc/torc.conf", "--port", "0",
