@@ -172,21 +172,6 @@ void reply_arguments(ReplyWriter& reply, const std::vector<ArgumentDoc>& argumen
     }
 }
 
-void reply_history(ReplyWriter& reply, std::string_view history) {
-    const size_t mark = reply.begin_deferred();
-    size_t lines = 0;
-    for (std::string_view rest = history; !rest.empty(); ++lines) {
-        const std::string_view line = rest.substr(0, rest.find('\n'));
-        rest.remove_prefix(std::min(line.size() + 1, rest.size()));
-        const size_t blank = line.find(' ');
-        TORC_CHECK(blank != std::string_view::npos);
-        reply.array(2);
-        reply.bulk(line.substr(0, blank));
-        reply.bulk(line.substr(blank + 1));
-    }
-    reply.end_deferred_set(mark, lines);
-}
-
 }  // namespace
 
 const CommandDoc* find_command_doc(std::string_view full_name) {
@@ -224,10 +209,6 @@ void reply_command_docs(ReplyWriter& reply, const CommandSpec& spec, std::string
         }
         out.text("deprecated_since", doc.deprecated_since);
         out.text("replaced_by", doc.replaced_by);
-        if (!doc.history.empty()) {
-            out.field("history");
-            reply_history(reply, doc.history);
-        }
         if (!doc.arguments.empty()) {
             out.field("arguments");
             reply_arguments(reply, parse_arguments(doc.arguments));

@@ -1,6 +1,7 @@
 // What COMMAND DOCS tells about each command: one row per command or subcommand, in a file per group
-// (command_docs_string.cc ...). Since, complexity, arguments and history are those of Redis; the summaries
-// are ours.
+// (command_docs_string.cc ...). Versions and arguments are Redis', since clients rely on them. The texts are
+// ours (tests/integration/own_words_test.py checks that). A complexity is that of Torc's data structures in
+// RAM; a collection of up to 4 KB is searched from end to end, which counts as constant.
 //
 // Arguments are written in a small notation, one item per argument:
 //
@@ -30,8 +31,7 @@ struct CommandDoc {
     std::string_view since = {};
     std::string_view complexity = {};
     std::string_view arguments = {};
-    std::string_view tips = {};     // of COMMAND INFO, split by spaces
-    std::string_view history = {};  // lines of "version text"
+    std::string_view tips = {};  // of COMMAND INFO, split by spaces
     std::string_view deprecated_since = {};
     std::string_view replaced_by = {};
     bool is_internal = false;  // Redis' doc flag syscmd

@@ -10,13 +10,12 @@ constexpr CommandDoc kDocs[] = {
     {.name = "auth",
      .summary = "Logs the connection in.",
      .since = "1.0.0",
-     .complexity = "O(N) where N is the number of passwords defined for the user",
-     .arguments = "username?+6.0.0 password",
-     .history = "6.0.0 Added ACL style (username and password)."},
+     .complexity = "O(p) for a user with p passwords",
+     .arguments = "username?+6.0.0 password"},
     {.name = "client",
      .summary = "Commands on connections.",
      .since = "2.4.0",
-     .complexity = "Depends on subcommand."},
+     .complexity = "See each subcommand"},
     {.name = "client|caching",
      .summary = "Says whether the next command's keys are to be tracked.",
      .since = "6.0.0",
@@ -46,31 +45,18 @@ constexpr CommandDoc kDocs[] = {
     {.name = "client|kill",
      .summary = "Closes connections, picked by address or other traits.",
      .since = "2.4.0",
-     .complexity = "O(N) where N is the number of client connections",
+     .complexity = "At most O(c) for c connected clients",
      .arguments = "filter:oneof('ip:port'~2.8.12 new-format:oneof*(client-id:integer=ID?+2.8.12 "
                   "normal_master_slave_pubsub:oneof=TYPE?+2.8.12(normal! master!+3.2.0 slave! "
                   "replica!+5.0.0 pubsub!) username=USER? 'ip:port'=ADDR? 'ip:port'=LADDR?+6.2.0 "
-                  "yes/no=SKIPME?))",
-     .history = "2.8.12 Added new filter format.\n"
-                "2.8.12 `ID` option.\n"
-                "3.2.0 Added `master` type in for `TYPE` option.\n"
-                "5.0.0 Replaced `slave` `TYPE` with `replica`. `slave` still supported for backward "
-                "compatibility.\n"
-                "6.2.0 `LADDR` option."},
+                  "yes/no=SKIPME?))"},
     {.name = "client|list",
      .summary = "Lists the connections.",
      .since = "2.4.0",
-     .complexity = "O(N) where N is the number of client connections",
+     .complexity = "At most O(c) for c connected clients",
      .arguments = "normal_master_replica_pubsub:oneof=TYPE?+5.0.0(normal! master! replica! pubsub!) "
                   "id:block=ID?+6.2.0(client-id:integer*)",
-     .tips = "nondeterministic_output",
-     .history = "2.8.12 Added unique client `id` field.\n"
-                "5.0.0 Added optional `TYPE` filter.\n"
-                "6.0.0 Added `user` field.\n"
-                "6.2.0 Added `argv-mem`, `tot-mem`, `laddr` and `redir` fields and the optional `ID` "
-                "filter.\n"
-                "7.0.0 Added `resp`, `multi-mem`, `rbs` and `rbp` fields.\n"
-                "7.0.3 Added `ssub` field."},
+     .tips = "nondeterministic_output"},
     {.name = "client|no-evict",
      .summary = "Spares the connection when client buffers take too much memory.",
      .since = "7.0.0",
@@ -85,8 +71,7 @@ constexpr CommandDoc kDocs[] = {
      .summary = "Holds back commands of all connections for a while.",
      .since = "2.9.50",
      .complexity = "O(1)",
-     .arguments = "timeout:integer mode:oneof?+6.2.0(write! all!)",
-     .history = "6.2.0 `CLIENT PAUSE WRITE` mode added along with the `mode` option."},
+     .arguments = "timeout:integer mode:oneof?+6.2.0(write! all!)"},
     {.name = "client|reply",
      .summary = "Switches the replies to the connection off or on.",
      .since = "3.2.0",
@@ -107,7 +92,7 @@ constexpr CommandDoc kDocs[] = {
     {.name = "client|tracking",
      .summary = "Switches the tracking of keys that the client caches on or off.",
      .since = "6.0.0",
-     .complexity = "O(1). Some options may introduce additional complexity.",
+     .complexity = "O(1), plus the work for each PREFIX",
      .arguments = "status:oneof(on! off!) client-id:integer=REDIRECT? prefix=PREFIX?** bcast!? "
                   "optin!? optout!? noloop!?"},
     {.name = "client|trackinginfo",
@@ -117,12 +102,12 @@ constexpr CommandDoc kDocs[] = {
     {.name = "client|unblock",
      .summary = "Ends the wait of another connection.",
      .since = "5.0.0",
-     .complexity = "O(log N) where N is the number of client connections",
+     .complexity = "At most O(c) for c connected clients",
      .arguments = "client-id:integer timeout_error:oneof?(timeout! error!)"},
     {.name = "client|unpause",
      .summary = "Lets commands go on that CLIENT PAUSE holds back.",
      .since = "6.2.0",
-     .complexity = "O(N) Where N is the number of paused clients"},
+     .complexity = "At most O(c) for c connected clients"},
     {.name = "echo",
      .summary = "Replies what it was given.",
      .since = "1.0.0",
@@ -133,9 +118,7 @@ constexpr CommandDoc kDocs[] = {
      .since = "6.0.0",
      .complexity = "O(1)",
      .arguments = "arguments:block?(protover:integer username_password:block=AUTH?(username "
-                  "password) clientname=SETNAME?)",
-     .history = "6.2.0 `protover` made optional; when called without arguments the command reports "
-                "the current connection's context."},
+                  "password) clientname=SETNAME?)"},
     {.name = "ping",
      .summary = "Asks whether the server is there; it replies PONG, or what it was given.",
      .since = "1.0.0",

@@ -10,99 +10,78 @@ constexpr CommandDoc kDocs[] = {
     {.name = "geoadd",
      .summary = "Puts places with their coordinates into a sorted set.",
      .since = "3.2.0",
-     .complexity = "O(log(N)) for each item added, where N is the number of elements in the sorted "
-                   "set.",
+     .complexity = "At most O(m log n) for m of n members",
      .arguments = "key:key@0 condition:oneof?+6.2.0(nx! xx!) change!CH?+6.2.0 "
-                  "longitude_latitude_member:block*(longitude:double latitude:double member)",
-     .history = "6.2.0 Added the `CH`, `NX` and `XX` options."},
+                  "longitude_latitude_member:block*(longitude:double latitude:double member)"},
     {.name = "geodist",
      .summary = "Tells how far two places are from each other.",
      .since = "3.2.0",
-     .complexity = "O(log(N))",
+     .complexity = "O(1)",
      .arguments = "key:key@0 member1 member2 unit:oneof?(m! km! ft! mi!)"},
     {.name = "geohash",
      .summary = "Tells places as standard geohash strings.",
      .since = "3.2.0",
-     .complexity = "O(log(N)) for each member requested, where N is the number of elements in the "
-                   "sorted set.",
+     .complexity = "O(m) for m members",
      .arguments = "key:key@0 member*"},
     {.name = "geopos",
      .summary = "Tells the coordinates of places.",
      .since = "3.2.0",
-     .complexity = "O(N) where N is the number of members requested.",
+     .complexity = "O(m) for m members",
      .arguments = "key:key@0 member*"},
     {.name = "georadius",
      .summary = "Finds the places around a point, and may keep them in a key.",
      .since = "3.2.0",
-     .complexity = "O(N+log(M)) where N is the number of elements inside the bounding box of the "
-                   "circular area delimited by center and radius and M is the number of items inside "
-                   "the index.",
+     .complexity = "O(log n + c) to check c of n members near the area, plus sorting the matches",
      .arguments = "key:key@0 longitude:double latitude:double radius:double unit:oneof(m! km! ft! "
                   "mi!) withcoord!? withdist!? withhash!? count:block?(count:integer=COUNT "
                   "any!?+6.2.0) order:oneof?(asc! desc!) key:key=STORE@1? key:key=STOREDIST@2?",
-     .history = "6.2.0 Added the `ANY` option for `COUNT`.\n"
-                "7.0.0 Added support for uppercase unit names.",
      .deprecated_since = "6.2.0",
-     .replaced_by = "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` argument"},
+     .replaced_by = "`GEOSEARCH[STORE] ... FROMLONLAT ... BYRADIUS`"},
     {.name = "georadius_ro",
      .summary = "Finds the places around a point.",
      .since = "3.2.10",
-     .complexity = "O(N+log(M)) where N is the number of elements inside the bounding box of the "
-                   "circular area delimited by center and radius and M is the number of items inside "
-                   "the index.",
+     .complexity = "O(log n + c) to check c of n members near the area, plus sorting the matches",
      .arguments = "key:key@0 longitude:double latitude:double radius:double unit:oneof(m! km! ft! "
                   "mi!) withcoord!? withdist!? withhash!? count:block?(count:integer=COUNT "
                   "any!?+6.2.0) order:oneof?(asc! desc!)",
-     .history = "6.2.0 Added the `ANY` option for `COUNT`.",
      .deprecated_since = "6.2.0",
-     .replaced_by = "`GEOSEARCH` with the `BYRADIUS` argument"},
+     .replaced_by = "`GEOSEARCH ... FROMLONLAT ... BYRADIUS`"},
     {.name = "georadiusbymember",
      .summary = "Finds the places around another one, and may keep them in a key.",
      .since = "3.2.0",
-     .complexity = "O(N+log(M)) where N is the number of elements inside the bounding box of the "
-                   "circular area delimited by center and radius and M is the number of items inside "
-                   "the index.",
+     .complexity = "O(log n + c) to check c of n members near the area, plus sorting the matches",
      .arguments = "key:key@0 member radius:double unit:oneof(m! km! ft! mi!) withcoord!? withdist!? "
                   "withhash!? count:block?(count:integer=COUNT any!?) order:oneof?(asc! desc!) "
                   "key:key=STORE@1? key:key=STOREDIST@2?",
-     .history = "7.0.0 Added support for uppercase unit names.",
      .deprecated_since = "6.2.0",
-     .replaced_by = "`GEOSEARCH` and `GEOSEARCHSTORE` with the `BYRADIUS` and `FROMMEMBER` arguments"},
+     .replaced_by = "`GEOSEARCH[STORE] ... FROMMEMBER ... BYRADIUS`"},
     {.name = "georadiusbymember_ro",
      .summary = "Finds the places around another one.",
      .since = "3.2.10",
-     .complexity = "O(N+log(M)) where N is the number of elements inside the bounding box of the "
-                   "circular area delimited by center and radius and M is the number of items inside "
-                   "the index.",
+     .complexity = "O(log n + c) to check c of n members near the area, plus sorting the matches",
      .arguments = "key:key@0 member radius:double unit:oneof(m! km! ft! mi!) withcoord!? withdist!? "
                   "withhash!? count:block?(count:integer=COUNT any!?) order:oneof?(asc! desc!)",
      .deprecated_since = "6.2.0",
-     .replaced_by = "`GEOSEARCH` with the `BYRADIUS` and `FROMMEMBER` arguments"},
+     .replaced_by = "`GEOSEARCH ... FROMMEMBER ... BYRADIUS`"},
     {.name = "geosearch",
      .summary = "Finds the places in a circle or a box.",
      .since = "6.2.0",
-     .complexity = "O(N+log(M)) where N is the number of elements in the grid-aligned bounding box "
-                   "area around the shape provided as the filter and M is the number of items inside "
-                   "the shape",
+     .complexity = "O(log n + c) to check c of n members near the area, plus sorting the matches",
      .arguments = "key:key@0 from:oneof(member=FROMMEMBER "
                   "longitude_latitude:block=FROMLONLAT(longitude:double latitude:double)) "
                   "by:oneof(circle:block(radius:double=BYRADIUS unit:oneof(m! km! ft! mi!)) "
                   "box:block(width:double=BYBOX height:double unit:oneof(m! km! ft! mi!))) "
                   "order:oneof?(asc! desc!) count:block?(count:integer=COUNT any!?) withcoord!? "
-                  "withdist!? withhash!?",
-     .history = "7.0.0 Added support for uppercase unit names."},
+                  "withdist!? withhash!?"},
     {.name = "geosearchstore",
      .summary = "Keeps in a key the places in a circle or a box.",
      .since = "6.2.0",
-     .complexity = "O(N+log(M)) where N is the number of elements in the grid-aligned bounding box "
-                   "area around the shape provided as the filter and M is the number of items inside "
-                   "the shape",
+     .complexity = "O(log n + c) to check c of n members near the area, plus sorting the matches",
      .arguments = "destination:key@0 source:key@1 from:oneof(member=FROMMEMBER "
                   "longitude_latitude:block=FROMLONLAT(longitude:double latitude:double)) "
                   "by:oneof(circle:block(radius:double=BYRADIUS unit:oneof(m! km! ft! mi!)) "
                   "box:block(width:double=BYBOX height:double unit:oneof(m! km! ft! mi!))) "
-                  "order:oneof?(asc! desc!) count:block?(count:integer=COUNT any!?) storedist!?",
-     .history = "7.0.0 Added support for uppercase unit names."},
+                  "order:oneof?(asc! desc!) count:block?(count:integer=COUNT any!?) storedist!?"},
 };
 // clang-format on
 

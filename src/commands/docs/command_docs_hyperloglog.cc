@@ -10,24 +10,22 @@ constexpr CommandDoc kDocs[] = {
     {.name = "pfadd",
      .summary = "Counts elements in a HyperLogLog, each once however often it comes.",
      .since = "2.8.9",
-     .complexity = "O(1) to add every element.",
+     .complexity = "O(m) for m elements",
      .arguments = "key:key@0 element?*"},
     {.name = "pfcount",
      .summary = "Estimates how many different elements went into one or several HyperLogLogs.",
      .since = "2.8.9",
-     .complexity = "O(1) with a very small average constant time when called with a single key. O(N) "
-                   "with N being the number of keys, and much bigger constant times, when called "
-                   "with multiple keys.",
+     .complexity = "O(k) for k keys, each with 16384 registers",
      .arguments = "key:key@0*"},
     {.name = "pfmerge",
      .summary = "Merges several HyperLogLogs into one.",
      .since = "2.8.9",
-     .complexity = "O(N) to merge N HyperLogLogs, but with high constant times.",
+     .complexity = "O(k) for k keys, each with 16384 registers",
      .arguments = "destkey:key@0 sourcekey:key@1*"},
     {.name = "pfselftest",
      .summary = "Checks how the server handles HyperLogLogs.",
      .since = "2.8.9",
-     .complexity = "N/A",
+     .complexity = "A fixed amount of work",
      .is_internal = true},
 };
 // clang-format on

@@ -10,11 +10,11 @@ constexpr CommandDoc kDocs[] = {
     {.name = "discard",
      .summary = "Gives a transaction up.",
      .since = "2.0.0",
-     .complexity = "O(N), when N is the number of queued commands"},
+     .complexity = "O(q) for q commands in the queue"},
     {.name = "exec",
      .summary = "Runs the commands of a transaction, all at once.",
      .since = "1.2.0",
-     .complexity = "Depends on commands in the transaction"},
+     .complexity = "The sum of the queued commands"},
     {.name = "multi",
      .summary = "Begins a transaction.",
      .since = "1.2.0",
@@ -26,7 +26,7 @@ constexpr CommandDoc kDocs[] = {
     {.name = "watch",
      .summary = "Watches keys: if one changes, the transaction to come doesn't run.",
      .since = "2.2.0",
-     .complexity = "O(1) for every key.",
+     .complexity = "O(k) for k keys",
      .arguments = "key:key@0*"},
 };
 // clang-format on

@@ -18,10 +18,8 @@ bool is_flush_mode(std::string_view word);
 /// SCRIPT KILL and FUNCTION KILL.
 void kill_script(Call& call, Scripts::Kind kind);
 
-constexpr std::string_view kWriteNotes =
-    "We cannot tell how the keys will be used so we assume the worst, RW and UPDATE";
-constexpr std::string_view kReadNotes =
-    "We cannot tell how the keys will be used so we assume the worst, RO and ACCESS";
+constexpr std::string_view kWriteNotes = "A script may read and write any key that it declares";
+constexpr std::string_view kReadNotes = "A read-only script may read any key that it declares";
 
 constexpr KeySpec keys_of_script(uint32_t flags, std::string_view notes) {
     return {.flags = flags,

@@ -293,7 +293,7 @@ void xsetid(Call& call) {
     call.reply.ok();
 }
 
-constexpr std::string_view kTrimNotes = "UPDATE instead of INSERT because of the optional trimming feature";
+constexpr std::string_view kTrimNotes = "May also remove entries, if MAXLEN or MINID is given";
 constexpr KeySpec kAdds[] = {{.flags = kKeyRW | kKeyUpdate, .notes = kTrimNotes}};
 constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
 constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};

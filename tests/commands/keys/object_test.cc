@@ -59,7 +59,7 @@ TEST_F(ObjectCommands, LooksCountButAreNoUse) {
 TEST_F(ObjectCommands, HelpEndsWithItself) {
     const std::string help = run("OBJECT HELP");
     EXPECT_TRUE(help.starts_with("*11\r\n+OBJECT <subcommand>"));
-    EXPECT_TRUE(help.ends_with("+HELP\r\n+    Prints this help.\r\n"));
+    EXPECT_TRUE(help.ends_with("+HELP\r\n+    Show this list.\r\n"));
 }
 
 }  // namespace

@@ -86,11 +86,10 @@ TEST_F(CommandCommandTest, DocsOfOneCommand) {
     EXPECT_EQ(run("COMMAND DOCS nosuch"), "%0\r\n");
 }
 
-TEST_F(CommandCommandTest, DocsOfSubcommandsAndHistory) {
+TEST_F(CommandCommandTest, DocsOfSubcommandsAndOptions) {
     use_resp3();
     EXPECT_THAT(run("COMMAND DOCS config"), HasSubstr("$11\r\nsubcommands\r\n%5\r\n$10\r\nconfig|get\r\n"));
     const std::string docs = run("COMMAND DOCS flushall");
-    EXPECT_THAT(docs, HasSubstr("$7\r\nhistory\r\n~2\r\n*2\r\n$5\r\n4.0.0\r\n"));
     EXPECT_THAT(docs, HasSubstr("$5\r\ntoken\r\n$5\r\nASYNC\r\n$5\r\nsince\r\n$5\r\n4.0.0\r\n"));
     EXPECT_THAT(docs, HasSubstr("$5\r\nflags\r\n~1\r\n+optional\r\n"));
 }
