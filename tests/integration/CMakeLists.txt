@@ -11,6 +11,8 @@ torc_test(NAME process.import LABELS process TIMEOUT 300 COMMAND /usr/bin/python
 torc_test(NAME process.follow LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/follow_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.followers LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/follower_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.package LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/package_test.py ${CMAKE_BINARY_DIR})
+torc_test(NAME process.maintainer_scripts LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/maintainer_scripts_test.py ${CMAKE_SOURCE_DIR}/packaging)
+torc_test(NAME process.field_ttl LABELS process TIMEOUT 180 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/field_ttl_test.py $<TARGET_FILE:torc-server>)
 # Mounts a small tmpfs, and fails where it may not.
 torc_test(NAME process.full_disk LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/full_disk_test.py $<TARGET_FILE:torc-server>)
 set(crash_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/crash_test.py $<TARGET_FILE:torc-server> --source ${CMAKE_SOURCE_DIR} --seconds 1)
