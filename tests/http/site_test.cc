@@ -145,6 +145,17 @@ TEST_F(HttpSiteTest, WithoutAPasswordThePageHasNoNameThatCouldBeAnotherSites) {
     EXPECT_EQ(get("/", "Basic OnB3").status, 200u);
 }
 
+TEST_F(HttpSiteTest, OnlyAPasswordThatWasCheckedLiftsTheHostCheck) {
+    request.host = "evil.example:9121";
+    ASSERT_FALSE(node.user_table.set("bob", {"on", "nopass", "+@all"}));
+    for (const char* header : {"x", "Bearer x", "Basic OnB3", "Basic Ym9iOng="})  // :pw and bob:x
+        EXPECT_EQ(get("/", header).status, 403u) << header;
+    node.user_table.set_default_password("pw");
+    EXPECT_EQ(get("/", "Basic Ym9iOng=").status, 403u) << "bob still takes any password";
+    ASSERT_FALSE(node.user_table.set("bob", {">x"}));
+    EXPECT_EQ(get("/", "Basic Ym9iOng=").status, 200u);
+}
+
 TEST_F(HttpSiteTest, ChangesAreForThePageItselfAndByPostOnly) {
     request.body = "node=ab%0d%0ac";
     EXPECT_EQ(get("/api/drain?node=ab").status, 405u);

@@ -45,6 +45,31 @@ TEST(ShownWordsTest, HelloKeepsItsOtherWords) {
     EXPECT_EQ(shown("HELLO 3"), "HELLO 3");
 }
 
+TEST(ShownWordsTest, AClientNamedAuthDoesNotUncoverThePassword) {
+    EXPECT_FALSE(shown("HELLO 3 SETNAME auth AUTH user secret").contains("secret"));
+}
+
+TEST(ShownWordsTest, SecretAndUnknownDirectivesAreHidden) {
+    for (const std::string name : {"tls-key-file-pass", "tls-client-key-file-pass", "cluster-secret",
+                                   "masterauth", "masteruser", "user", "rename-command", "requirepas"})
+        EXPECT_EQ(shown("CONFIG SET hz 10 " + name + " x"), "CONFIG SET hz 10 " + name + " (redacted)");
+}
+
+TEST(ShownWordsTest, MigrateKeepsAllButItsCredentials) {
+    EXPECT_EQ(shown("MIGRATE h 1 auth 0 9 COPY AUTH secret REPLACE"),
+              "MIGRATE h 1 auth 0 9 COPY AUTH (redacted) REPLACE");
+    EXPECT_EQ(shown("MIGRATE h 1 k 0 9 auth2 user secret KEYS a"),
+              "MIGRATE h 1 k 0 9 auth2 (redacted) (redacted) KEYS a");
+}
+
+TEST(ShownWordsTest, ACommandInsideAnotherHidesTheSame) {
+    EXPECT_EQ(shown("ACL DRYRUN bob AUTH secret"), "ACL DRYRUN bob AUTH (redacted)");
+    EXPECT_EQ(shown("TORC.ON id CONFIG SET requirepass x"), "TORC.ON id CONFIG SET requirepass (redacted)");
+    EXPECT_EQ(shown("TORC.WITH W all COMMAND GETKEYS MIGRATE h 1 k 0 9 AUTH secret"),
+              "TORC.WITH W all COMMAND GETKEYS MIGRATE h 1 k 0 9 AUTH (redacted)");
+    EXPECT_EQ(shown("COMMAND GETKEYS SET k v"), "COMMAND GETKEYS SET k v");
+}
+
 TEST(ShownWordsTest, EverythingElseIs) {
     EXPECT_EQ(shown("SET requirepass secret"), "SET requirepass secret");
     EXPECT_EQ(shown("CONFIG GET requirepass"), "CONFIG GET requirepass");
