@@ -31,7 +31,7 @@ void Coordinator::publish(const PublishMessage& message) {
 template <class Message>
 void Coordinator::share(SharedBook& book, bool greets) {
     const std::string news = book.news(greets);
-    if (greets && book.begin_store()) worker_.host.run_blocking([&book] { book.store(); });
+    if ((greets || !news.empty()) && book.begin_store()) worker_.host.run_blocking([&book] { book.store(); });
     if (!news.empty()) tell_all(Message{news});
 }
 

@@ -522,6 +522,8 @@ bool Node::warm_step() {
 }
 
 Result<void> Node::shutdown() {
+    if (core_->shared_users) core_->shared_users->store_last_changes();
+    if (core_->shared_functions) core_->shared_functions->store_last_changes();
     if (core_->store == nullptr || loading() || core_->leaves_unsaved.load()) return {};
     return core_->store->log().close();
 }
@@ -583,10 +585,8 @@ bool Node::may_connect(bool local, std::string& refusal) {
     if (!local && core_->config.live.protected_mode.load() && core_->users.find(kDefaultUser)->needs_no_password()) {
         refusal =
             "-DENIED Torc runs in protected mode and no password is set for the default user: only "
-            "connections from "
-            "this machine are accepted. Set a password (requirepass), or, if the network is trusted, turn "
-            "protected "
-            "mode off (protected-mode no).\r\n";
+            "connections from this machine are accepted. Set a password (requirepass), or, if the network is "
+            "trusted, turn protected mode off (protected-mode no).\r\n";
         count_rejected_connection();
         return false;
     }

@@ -118,6 +118,15 @@ void SharedBook::store() {
     if (stored) stored_changes_ = changes;
 }
 
+void SharedBook::store_last_changes() {
+    {
+        const std::lock_guard guard(mutex_);
+        gather();
+        is_storing_ = false;  // a store that was queued for a disk thread will never run
+    }
+    if (begin_store()) store();
+}
+
 Result<void> SharedBook::open() {
     if (disk_.exists(directory_ + "/" + std::string(file_))) {
         const auto book = load_cluster_file(disk_, directory_, file_);

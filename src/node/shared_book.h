@@ -37,6 +37,8 @@ class SharedBook {
     /// True when the book has to go to the disk: who is told so calls store(), on a thread that may block.
     bool begin_store();
     void store();
+    /// At a shutdown, once no other thread uses the book: writes what isn't on the disk yet.
+    void store_last_changes();
 
   protected:
     struct Entry {

@@ -84,6 +84,19 @@ class Access(unittest.TestCase):
         node.start().wait_ready()
         self.assertEqual([mode(file) for file in files], ["0o600"] * 3)
 
+    def test_a_clean_shutdown_keeps_the_last_changes_of_users_and_functions(self):
+        node = self.start("--cluster-enabled", "yes")
+        node.call("FUNCTION", "LOAD", "#!lua name=library\nredis.register_function('one', function() return 1 end)")
+        wait_for("the library is stored", (self.root / "node" / "cluster-functions").exists)
+        with node.client() as client:
+            client.send([("ACL", "SETUSER", "bob", "on"), ("FUNCTION", "DELETE", "library"), ("SHUTDOWN",)])
+            node.process.wait(60)
+        node.start().wait_ready()
+        self.assertIn(b"bob", node.call("ACL", "USERS"))
+        self.assertEqual(node.call("FUNCTION", "LIST"), [])
+        node.terminate()  # the libraries of the book may be loaded a moment after the start
+        self.assertNotIn(b"register_function", (self.root / "node" / "cluster-functions").read_bytes())
+
     def test_a_configuration_file_is_closed_to_others_once_it_has_a_secret(self):
         config = self.root / "torc.conf"
         config.write_text('# requirepass example\nmasterauth ""\n')
