@@ -1,4 +1,4 @@
-// Replacing a file that belongs to somebody: its owner and permissions stay, unless they would expose secrets.
+// Replacing a file that belongs to somebody: its owner and permissions stay, unless they expose secrets.
 #pragma once
 
 #include <string>

@@ -3,6 +3,8 @@
 
 torc_test(NAME process.server LABELS process TIMEOUT 240 ALSO asan tsan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/server_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.monitoring LABELS process TIMEOUT 400 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.access LABELS process TIMEOUT 120 ALSO asan tsan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/access_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.bus_admission LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/bus_admission_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.tls LABELS process TIMEOUT 240 ALSO asan tsan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/tls_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 # Of data that earlier releases have written.
 torc_test(NAME process.first_release LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/first_release_test.py $<TARGET_FILE:torc-server>)

@@ -80,7 +80,8 @@ export function add(cluster) {
   const host = element("input", { name: "host", required: true, autocomplete: "off", placeholder: "10.0.0.4" });
   const port = element("input", { name: "port", required: true, inputMode: "numeric", value: "6379", size: 6 });
   const before = [
-    element("p", {}, "Start torc-server on the new machine with cluster-enabled yes and the same cluster-secret, then " +
+    element("p", {}, "Start torc-server on the new machine with cluster-enabled yes and the same cluster-secret and " +
+      "requirepass, then " +
       "say where it is:"),
     element("label", {}, "Address", host), element("label", {}, "Port", port)];
   const after = element("p", { className: "hint" }, "Reckoned for a node with the rack and vnodes of the one that serves this page.");
