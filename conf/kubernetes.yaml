@@ -1,9 +1,14 @@
 # Three nodes of a cluster in Kubernetes, each with a disk of its own.
 #
-#     kubectl create secret generic torc --from-literal=password=... --from-literal=cluster-secret=...
+#     kubectl create secret generic torc --from-file=password --from-file=cluster-secret
 #     kubectl apply -f kubernetes.yaml
 #
-# The image is yours to make: Debian 12 with the torc package in it. To grow, raise `replicas`: a new node joins by itself.
+# The two files hold one line each, without a newline at the end. conf/Containerfile builds the image. No pod founds a
+# cluster by itself, so none is ready until you do that, once, when all three are running:
+#
+#     kubectl exec torc-0 -- redis-cli TORC.RING CREATE
+#
+# To grow, raise `replicas`: a new node joins by itself.
 # To shrink, drain the last one, lower them by one, and delete its disk, which would bring back a node that has left:
 #
 #     kubectl exec torc-3 -- torc drain && kubectl scale statefulset torc --replicas 3
@@ -54,8 +59,8 @@ metadata:
 spec:
   serviceName: torc-nodes
   replicas: 3
-  # One after the other: torc-0 founds the cluster while it's alone.
-  podManagementPolicy: OrderedReady
+  # A node needs its peers to become ready. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
   selector:
     matchLabels: {app: torc}
   template:
@@ -64,6 +69,12 @@ spec:
     spec:
       # For the data of a node that is being drained, and the end of the log.
       terminationGracePeriodSeconds: 3600
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 999
+        runAsGroup: 999
+        fsGroup: 999
+        fsGroupChangePolicy: OnRootMismatch
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -75,18 +86,21 @@ spec:
       containers:
         - name: torc
           image: torc:latest
-          # A node without seeds founds a cluster: only the first, with an empty disk, while there's no second one.
-          command: [/bin/sh, -c]
+          command: [/bin/bash, -ec]
           args:
             - |
-              seeds="torc-0.torc-nodes:16379,torc-1.torc-nodes:16379,torc-2.torc-nodes:16379"
-              if [ "$HOSTNAME" = torc-0 ] && [ ! -e /data/MANIFEST ] && ! getent hosts torc-1.torc-nodes >/dev/null; then
-                seeds=""
-              fi
+              # Every process on the machine can read a command line, so the secrets go through standard input. They
+              # are written as \xNN, since they may contain quotes or blanks.
+              escaped() { printf %s "$1" | od -An -v -tx1 | tr -d '\n' | sed 's/ /\\x/g'; }
+              : "${REDISCLI_AUTH:?is empty}" "${CLUSTER_SECRET:?is empty}"
               # For a cache or a job queue, add --early-reaping yes (docs/OPERATIONS.md, Early reaping).
-              exec torc-server --dir /data --maxmemory 3gb --requirepass "$REDISCLI_AUTH" --cluster-secret "$CLUSTER_SECRET" \
-                --cluster-enabled yes --cluster-seeds "$seeds" --cluster-announce-ip "$POD_IP" \
-                --cluster-announce-hostname "$HOSTNAME.torc-nodes" --http-port 9121 --http-bind "*"
+              exec torc-server --dir /data --maxmemory 3gb --io-threads 2 --cluster-enabled yes \
+                --cluster-seeds torc-0.torc-nodes:16379,torc-1.torc-nodes:16379,torc-2.torc-nodes:16379 \
+                --cluster-announce-ip "$POD_IP" --cluster-announce-hostname "$HOSTNAME.torc-nodes" \
+                --http-port 9121 --http-bind "*" - <<END
+              requirepass "$(escaped "$REDISCLI_AUTH")"
+              cluster-secret "$(escaped "$CLUSTER_SECRET")"
+              END
           env:
             - name: POD_IP
               valueFrom:
@@ -111,6 +125,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # Fails until a restarted node has caught up, so an update waits before it stops the next pod.
           readinessProbe:
             httpGet: {path: /ready, port: http}
             periodSeconds: 3

@@ -152,6 +152,9 @@ class ClusterView {
     virtual void publish(const ClientState& from, ChannelKind kind, std::string_view channel,
                          std::string_view message) = 0;
 
+    /// Founds a cluster on a node that waits for its seeds. Refused if this node or a peer has one, and without
+    /// `force` also while a seed is down.
+    virtual Result<void> create(bool force) = 0;
     /// Calls a node and joins its cluster, or lets it join ours.
     virtual Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) = 0;
     /// Takes a node out of the ring and the gossip. Refused while it owns shards and hasn't been drained.

@@ -54,6 +54,14 @@ std::vector<ClusterRange> ranges_of(const RingTable& ring) {
     return ranges;
 }
 
+std::string ClusterSnapshot::why_not_ready(bool has_gathered, bool can_store) const {
+    const ClusterNode* const self = picture.node(picture.self);
+    if (self == nullptr || !self->in_ring) return "not a member of the cluster";
+    if (self->joining) return "joining: its data is on the way";
+    if (!has_gathered) return "looking for the other nodes";
+    return catch_up.blocks_clients(can_store) ? "catching up with the other replicas" : "";
+}
+
 std::shared_ptr<const ClusterSnapshot> ControlPlane::snapshot() const {
     std::lock_guard guard(mutex_);
     return snapshot_;
@@ -131,6 +139,9 @@ void ControlPlane::refresh_snapshot() {
     picture.ranges = pictured_ring_ == topology->ring ? snapshot_->picture.ranges : ranges_of(ring);
     pictured_ring_ = topology->ring;
     if (state.move) picture.move = move_progress(ring);
+    next->catch_up = readiness_.judge(picture, cluster_.taken_shards());
+    next->obstacle_to_founding = obstacle_to_founding(false);
+    next->obstacle_to_forced_founding = obstacle_to_founding(true);
     for (const auto& [peer, links] : links_)
         for (const BusLink* link : {links.dialled, links.accepted}) {
             if (link == nullptr) continue;

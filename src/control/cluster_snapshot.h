@@ -3,15 +3,23 @@
 // changes.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "commands/cluster_view.h"
+#include "control/readiness.h"
 
 namespace torc {
 
 struct ClusterSnapshot {
     ClusterPicture picture;
     std::vector<ClusterLink> links;  // control links; a worker's are its own
+    CatchUpState catch_up;
+    /// Why TORC.RING CREATE would be refused, without and with FORCE; empty: it wouldn't.
+    std::string obstacle_to_founding, obstacle_to_forced_founding;
+
+    /// Why clients shouldn't be sent to this node; empty: they may. `has_gathered`: ClusterCore::gathered().
+    std::string why_not_ready(bool has_gathered, bool can_store) const;
 };
 
 /// Runs of shards with equal preference lists, in slot order. Empty without a ring.

@@ -124,14 +124,7 @@ void ControlPlane::start(BusDialer& dialer, WorkerHost&) {
 
 void ControlPlane::begin() {
     begun_ = true;
-    if (agreement_.ring().cluster_id == 0 && settings_.seeds.empty()) {
-        if (auto founded = agreement_.found(settings_.self, settings_.replication_factor, settings_.one_coordinator);
-            !founded)
-            log_warning("The ring can't be founded: {}", founded.error().message);
-        else
-            log_notice("Founded cluster {:016x} with replication factor {}", agreement_.ring().cluster_id,
-                       settings_.replication_factor);
-    }
+    if (agreement_.ring().cluster_id == 0 && settings_.seeds.empty()) found_cluster();
     on_ring_adopted();
     // Before anything is said: facts without unsettled shards would make others leave deciding to this node.
     refresh_facts();
@@ -219,6 +212,7 @@ void ControlPlane::on_tick() {
     if (cluster_.heard_doubt_of() >= membership_->self().incarnation) refute(cluster_.heard_doubt_of());
     membership_->on_tick(now());
     agreement_.on_tick(now().monotonic_ms);
+    readiness_.note_shards(cluster_.topology()->ring->owned(settings_.self.id), cluster_.taken_shards());
     take_over_.on_tick(now().monotonic_ms);
     refresh_facts();
     const int64_t ms = now().monotonic_ms;

@@ -28,6 +28,7 @@
 #include "cluster/ring_agreement.h"
 #include "bus/bus.h"
 #include "keyspace/cluster_core.h"
+#include "control/readiness.h"
 #include "control/take_over.h"
 #include "control/tombstone_limit.h"
 
@@ -77,6 +78,8 @@ class ControlPlane final : public BusControl, public BusUser {
 
     // ---- any thread: what operators and commands ask for; done at the next tick
     void meet(const Endpoint& bus);
+    /// Founds a cluster, unless one is known; without `force` only while all seeds are up.
+    void create(bool force);
     void drain();
     void forget(NodeId id);
     void force_remove(NodeId id);
@@ -123,8 +126,11 @@ class ControlPlane final : public BusControl, public BusUser {
     bool was_given_up(const RingState& ring) const;
     void on_member_event(const MembershipEvent& event);
     void begin();
+    void found_cluster();
+    std::string obstacle_to_founding(bool force) const;
     void learn_own_host(const BusLink& link);
     void refresh_facts();
+    void dial_seeds();
     void seek_ring();
     void tend_meetings();
     bool shares_ring(NodeId peer) const;
@@ -152,6 +158,7 @@ class ControlPlane final : public BusControl, public BusUser {
     RingAgreement agreement_;
     std::unique_ptr<Membership> membership_;
     TakeOver take_over_;
+    Readiness readiness_;
     TombstoneLimit tombstone_limit_{cluster_};
     RepeatedWarning tombstones_stay_{clock_};
     /// What others have to prove anew since the ring changed, of those that haven't spoken by that ring yet.
@@ -167,6 +174,7 @@ class ControlPlane final : public BusControl, public BusUser {
     uint64_t seen_incarnation_ = 0;
     bool changed_ = true;  // something the topology shows
     bool draining_ = false;
+    bool has_met_majority_ = false;  // of the ring's members, at some time since the start
     bool members_changed_ = false;
     std::string saved_places_;  // of the members, as the file has them
     uint64_t seeks_ = 0, seeks_in_vain_ = 0;

@@ -100,17 +100,28 @@ void ControlPlane::on_request(NodeId from, std::string_view payload) {
 
 // ---- being let in
 
-/// Without a ring: asks whoever has one to be let in.
-void ControlPlane::seek_ring() {
-    if (dialer_ == nullptr) return;
+/// After a start of all nodes on new addresses, only the seeds lead to the others. A link to one node isn't
+/// enough then: groups that have met each other first would stay apart.
+void ControlPlane::dial_seeds() {
     const RingState& ring = agreement_.ring();
+    const auto met = std::ranges::count_if(ring.members, [&](const RingMember& member) {
+        return member.id == settings_.self.id || links_.contains(member.id);
+    });
+    has_met_majority_ |= 2 * static_cast<size_t>(met) > ring.members.size();
+    if (ring.cluster_id != 0 && has_met_majority_ && !links_.empty()) return;
     for (const Endpoint& seed : settings_.seeds) {
         const bool known = std::ranges::any_of(membership_->members(), [&](const Member* member) {
             return member->facts.bus == seed && links_.contains(member->facts.id);
         });
-        if (!known && (ring.cluster_id == 0 || links_.empty())) dialer_->dial(seed);
+        if (!known) dialer_->dial(seed);
     }
-    if (ring.cluster_id != 0) return;
+}
+
+/// Without a ring: asks whoever has one to be let in.
+void ControlPlane::seek_ring() {
+    if (dialer_ == nullptr) return;
+    dial_seeds();
+    if (agreement_.ring().cluster_id != 0) return;
     // Whom we met while our own ring still stood, and who therefore wasn't listened to.
     for (const auto& [id, links] : links_)
         if (membership_->find(id) == nullptr) membership_->on_contact(id, now());
@@ -122,8 +133,8 @@ void ControlPlane::seek_ring() {
     if (asked.empty()) {
         if (!settings_.seeds.empty() && ++seeks_in_vain_ % kSeeksPerWarning == kSeeksBeforeWarning)
             log_warning(
-                "None of cluster-seeds has answered as a member of a cluster. The first node of a new one is "
-                "started without cluster-seeds");
+                "None of cluster-seeds has answered as a member of a cluster. To found a new one, send "
+                "TORC.RING CREATE to one node, or start one node without cluster-seeds");
         return;
     }
     // One after the other, so that they don't propose against each other; and not the same one for ever,

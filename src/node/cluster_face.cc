@@ -122,6 +122,15 @@ void ClusterFace::publish(const ClientState& from, ChannelKind kind, std::string
 
 // ---- what an operator may ask for
 
+Result<void> ClusterFace::create(bool force) {
+    const auto seen = node_.control->snapshot();
+    if (seen == nullptr) return fail(ErrorKind::refused, "ERR This node is still starting");
+    const std::string& obstacle = force ? seen->obstacle_to_forced_founding : seen->obstacle_to_founding;
+    if (!obstacle.empty()) return fail(ErrorKind::refused, "ERR " + obstacle);
+    node_.control->create(force);
+    return {};
+}
+
 Result<void> ClusterFace::meet(const std::string& host, uint16_t port, uint16_t bus_port) {
     if (bus_port == 0) bus_port = static_cast<uint16_t>(port + kBusPortDistance);
     node_.control->meet({host == "localhost" ? "127.0.0.1" : host, bus_port});

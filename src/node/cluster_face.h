@@ -23,6 +23,7 @@ class ClusterFace final : public ClusterView {
     void publish(const ClientState& from, ChannelKind kind, std::string_view channel,
                  std::string_view message) override;
 
+    Result<void> create(bool force) override;
     Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) override;
     Result<void> forget(NodeId node) override;
     Result<void> drain() override;

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/rng.h"
 #include "cluster/node_identity.h"
+#include "control/cluster_snapshot.h"
 #include "engine/compaction.h"
 #include "engine/manifest.h"
 #include "keyspace/cell_loader.h"
@@ -565,11 +566,8 @@ std::string Node::why_not_ready() const {
     if (core_->is_stopping.load()) return "stopping";
     if (loading() || core_->importing.load()) return "loading";
     if (core_->cluster == nullptr) return {};
-    const ClusterPicture picture = core_->faces->cluster()->picture();
-    const ClusterNode* const self = picture.node(picture.self);
-    if (self == nullptr || !self->in_ring) return "not a member of the cluster";
-    if (self->joining) return "joining: its data is on the way";
-    return core_->cluster->gathered() ? "" : "looking for the other nodes";
+    const auto seen = core_->control->snapshot();
+    return seen == nullptr ? "loading" : seen->why_not_ready(core_->cluster->gathered(), !core_->log_refuses_data());
 }
 
 NodeView& Node::view() {

@@ -46,12 +46,13 @@ Result<ReplyTree> ask(CommandPipe& pipe, std::initializer_list<std::string_view>
     return tree;
 }
 
-/// member, joining, leaving or outside.
+/// member, joining, leaving, outside (of a ring that it knows) or waiting (for a ring).
 Result<std::string> place_in_ring(CommandPipe& pipe) {
     const auto members = ask(pipe, {"TORC.MEMBERS"});
     if (!members) return fail(members.error());
     for (const ReplyTree& member : members->items)
-        if (member["self"].number() == 1) return member["ring"].text;
+        if (member["self"].number() == 1)
+            return member["epoch"].number() == 0 ? "waiting" : member["ring"].text;
     return fail(ErrorKind::refused, "it doesn't know itself yet; try again");
 }
 
@@ -65,7 +66,8 @@ Result<void> drain_node(const DrainWish& wish) {
     for (bool asked = wish.only_finish;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
         const auto place = place_in_ring(pipe);
         if (!place) return fail(place.error());
-        if (*place == "member" && wish.only_finish) return {};
+        const bool is_leaving = *place == "leaving" || *place == "outside";
+        if (wish.only_finish && !is_leaving) return {};
         if (*place == "member" && !asked) {
             if (const auto drained = ask(pipe, {"TORC.DRAIN"}); !drained) return fail(drained.error());
             asked = true;
@@ -73,13 +75,14 @@ Result<void> drain_node(const DrainWish& wish) {
         const auto info = ask(pipe, {"INFO", "cluster"});
         if (!info) return fail(info.error());
         const bool has_rest = !info->text.contains("\nhints_pending:0\r");
-        const std::string now = *place != "outside" ? "its data are on their way to the others"
-                                : has_rest          ? "it has left the ring, and hands over what it still has"
-                                                    : "the others have all of it: it can be stopped";
+        const bool is_out = *place == "outside" || *place == "waiting";
+        const std::string now = !is_out    ? "its data are on their way to the others"
+                                : has_rest ? "it has left the ring, and hands over what it still has"
+                                           : "the others have all of it: it can be stopped";
         if (now != told) fmt::print("{}: {}\n", wish.at, now);
         told = now;
         (void)std::fflush(stdout);
-        if (*place == "outside" && !has_rest) return {};
+        if (is_out && !has_rest) return {};
     }
 }
 

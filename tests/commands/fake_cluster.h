@@ -29,6 +29,7 @@ class FakeCluster final : public ClusterView {
     void publish(const ClientState&, ChannelKind, std::string_view channel, std::string_view message) override {
         asked.push_back(fmt::format("publish {} {}", channel, message));
     }
+    Result<void> create(bool force) override { return note(force ? "create by force" : "create"); }
     Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) override {
         return note(fmt::format("meet {} {} {}", host, port, bus_port));
     }

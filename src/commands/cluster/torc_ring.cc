@@ -90,6 +90,12 @@ void ring(Call& call, ClusterView& view) {
         reply.null();
 }
 
+void create_cluster(Call& call, ClusterView& view) {
+    const bool force = call.args.size() == 3 && word_is(call.args[2], "force");
+    if (call.args.size() > 2 && !force) return call.reply.error(errors::kSyntax);
+    reply_result(call, view.create(force));
+}
+
 void force_remove(Call& call, ClusterView& view) {
     const ClusterPicture picture = view.picture();
     const ClusterNode* const node = ClusterMap(picture).find(call.args[2]);
@@ -219,6 +225,9 @@ void ring_help(Call& call, ClusterView&) {
         "    ONE: a single node decides about all keys, so that commands, scripts and transactions may name",
         "    any of them; the next one does when it's gone. For rings in which every node holds every key.",
         "    ALL: each decides about its share.",
+        "CREATE [FORCE]",
+        "    Found a new cluster, which the nodes that wait for their seeds then join. Send it once, to one",
+        "    node. FORCE: although some of cluster-seeds are down.",
         "FORCE-REMOVE <node-id>",
         "    Take a dead node out at once, without asking the others, and bar its id for ever. Only where",
         "    no majority of the members is left: what the dead node alone knew is gone.",
@@ -231,6 +240,7 @@ constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 constexpr CommandSpec kRingSubcommands[] = {
     {"coordinators", 3, kSteering, kAdminSlow, {}, clustered<set_coordinators>},
+    {"create", -2, kSteering, kAdminSlow, {}, clustered<create_cluster>},
     {"force-remove", 3, kSteering, kAdminSlow, {}, clustered<force_remove>},
     {"help", 2, kLoading | kStale, kCatSlow, {}, clustered<ring_help>},
 };

@@ -84,6 +84,14 @@ TEST_F(TorcRing, MovesTellTheirProgress) {
     EXPECT_THAT(run("TORC.RING"), HasSubstr("$8\r\nreplaced\r\n$0\r\n\r\n"));
 }
 
+TEST_F(TorcRing, CreateTakesOnlyForce) {
+    EXPECT_EQ(run("TORC.RING CREATE now"), "-ERR syntax error\r\n");
+    EXPECT_EQ(run("TORC.RING CREATE FORCE now"), "-ERR syntax error\r\n");
+    EXPECT_EQ(run("TORC.RING CREATE"), kOk);
+    EXPECT_EQ(run("TORC.RING CREATE force"), kOk);
+    EXPECT_THAT(cluster.asked, ElementsAre("create", "create by force"));
+}
+
 TEST_F(TorcRing, OnlyTheDeadAreRemovedByForce) {
     const std::string line = "TORC.RING FORCE-REMOVE " + node_name(2);
     EXPECT_THAT(run(line), StartsWith("-ERR The node isn't down"));
