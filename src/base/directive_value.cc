@@ -10,11 +10,11 @@
 #include <filesystem>
 #include <limits>
 #include <optional>
-#include <thread>
 #include <vector>
 
 #include "base/config_file.h"
 #include "base/key_policy.h"
+#include "base/machine_limits.h"
 
 namespace torc {
 namespace {
@@ -365,9 +365,9 @@ void publish_value(const Directive& directive, std::string_view canonical, LiveS
         live.*(*number) = find_choice(directive, canonical)->number;
     if (const auto* number = std::get_if<std::atomic<int64_t> LiveSettings::*>(&directive.live_field))
         live.*(*number) = *parse_number(canonical);
-    // Zero threads stand for one per processor.
+    // Zero threads stand for one per processor that the process may use.
     if (directive.name == "io-threads" && live.io_threads == 0)
-        live.io_threads = std::clamp<int64_t>(std::thread::hardware_concurrency(), 1, directive.max);
+        live.io_threads = std::clamp<int64_t>(static_cast<int64_t>(usable_processors()), 1, directive.max);
 }
 
 }  // namespace torc

@@ -9,6 +9,7 @@
 #include <fstream>
 
 #include "base/allocator.h"
+#include "base/machine_limits.h"
 #include "node/client_core.h"
 #include "node/node_core.h"
 #include "node/worker_core.h"
@@ -251,8 +252,7 @@ NodeFacts NodeFaces::facts() const {
     facts.memory.allocator_allocated = facts.memory.used;
     facts.memory.allocator_active = use.active != 0 ? use.active : facts.memory.rss;
     facts.memory.allocator_resident = use.resident != 0 ? use.resident : facts.memory.rss;
-    facts.memory.machine_total =
-        static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
+    facts.memory.machine_total = usable_memory_bytes();
     facts.memory.allocator = allocator_name();
 
     std::lock_guard guard(mutex_);
