@@ -307,8 +307,8 @@ void hsetex(Call& call) {
 constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
 constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr KeySpec kTakes[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete}};
-constexpr KeySpec kExpires[] = {
-    {.flags = kKeyRW | kKeyAccess | kKeyUpdate, .notes = "Counts as a write, since an option may change the expiry"}};
+constexpr KeySpec kExpires[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate,
+                                 .notes = "Counts as a write, since an option may change the expiry"}};
 
 constexpr uint64_t kReadFast = kCatRead | kCatHash | kCatFast;
 constexpr uint64_t kWriteFast = kCatWrite | kCatHash | kCatFast;

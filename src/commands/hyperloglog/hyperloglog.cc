@@ -107,7 +107,7 @@ constexpr KeySpec kInserts[] = {{.flags = kKeyRW | kKeyInsert}};
 constexpr KeySpec kCounts[] = {
     {.flags = kKeyRW | kKeyAccess,
      .last_key = -1,
-     .notes = "RW because it may change the internal representation of the key, and propagate to replicas"}};
+     .notes = "Counts as a write, since the estimate may be cached in the value"}};
 constexpr KeySpec kTargetAndSources[] = {
     {.flags = kKeyRW | kKeyAccess | kKeyInsert},
     {.flags = kKeyRO | kKeyAccess, .begin_index = 2, .last_key = -1},

@@ -237,14 +237,8 @@ int key_of_sort_ro(Args, KeyPosition* out, int) {
     return 1;
 }
 
-constexpr std::string_view kPatternNotes =
-    "For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the content "
-    "of the "
-    "key we sort";
-constexpr std::string_view kStoreNotes =
-    "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the "
-    "argument "
-    "array";
+constexpr std::string_view kPatternNotes = "Keys that BY and GET patterns name; they depend on the elements";
+constexpr std::string_view kStoreNotes = "The destination after STORE, which has no fixed position";
 constexpr KeySpec unknown_keys(uint32_t flags, std::string_view notes) {
     return {.flags = flags, .begin = KeySpec::Begin::unknown, .find = KeySpec::Find::unknown, .notes = notes};
 }

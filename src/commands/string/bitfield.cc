@@ -248,7 +248,7 @@ int bitfield_keys(Args args, KeyPosition* out, int room) {
 constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr KeySpec kReadsAndUpdates[] = {
     {.flags = kKeyRW | kKeyAccess | kKeyUpdate | kKeyVariableFlags,
-     .notes = "This command allows both access and modification of the key"}};
+     .notes = "Reads or writes, depending on its operations"}};
 
 constexpr CommandSpec kCommands[] = {
     {"bitfield",

@@ -306,9 +306,9 @@ constexpr KeySpec kReadsAndDeletes[] = {{.flags = kKeyRW | kKeyAccess | kKeyDele
 constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
 constexpr KeySpec kAppends[] = {{.flags = kKeyRW | kKeyInsert}};
 constexpr KeySpec kSets[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate | kKeyVariableFlags,
-                              .notes = "RW and ACCESS due to the optional `GET` argument"}};
+                              .notes = "Reads the old value only if GET is given"}};
 constexpr KeySpec kExpires[] = {
-    {.flags = kKeyRW | kKeyAccess | kKeyUpdate, .notes = "RW and UPDATE because it changes the TTL"}};
+    {.flags = kKeyRW | kKeyAccess | kKeyUpdate, .notes = "Counts as a write, since an option may change the expiry"}};
 
 constexpr uint64_t kReadFast = kCatRead | kCatString | kCatFast;
 constexpr uint64_t kReadSlow = kCatRead | kCatString | kCatSlow;

@@ -45,7 +45,7 @@ TEST_F(ConfigCommandTest, RewriteWithoutAFile) {
 }
 
 TEST_F(ConfigCommandTest, Help) {
-    EXPECT_TRUE(run("CONFIG HELP").starts_with("*11\r\n+CONFIG <subcommand> [<arg> [value] [opt] ...]."));
+    EXPECT_TRUE(run("CONFIG HELP").starts_with("*11\r\n+CONFIG <subcommand> [<argument> ...],"));
 }
 
 }  // namespace
