@@ -17,7 +17,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} runs but isn't ready"
-          description: "/ready on the node says why: it loads, joins, or has left the ring."
+          description: "/ready on the node says why: it loads, joins, catches up, or has left the ring."
 
       - alert: TorcWritesRefused
         expr: torc_log_ok == 0

@@ -15,6 +15,13 @@ torc_test(NAME process.followers LABELS process TIMEOUT 120 COMMAND /usr/bin/pyt
 torc_test(NAME process.package LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/package_test.py ${CMAKE_BINARY_DIR})
 torc_test(NAME process.maintainer_scripts LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/maintainer_scripts_test.py ${CMAKE_SOURCE_DIR}/packaging)
 torc_test(NAME process.field_ttl LABELS process TIMEOUT 180 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/field_ttl_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.machine_limits LABELS process TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/machine_limits_test.py $<TARGET_FILE:torc-server>)
+set(kubernetes_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
+torc_test(NAME process.kubernetes LABELS process TIMEOUT 240 COMMAND ${kubernetes_test} -k volume -k caught_up)
+torc_test(FULL NAME process.kubernetes_all LABELS process TIMEOUT 400 COMMAND ${kubernetes_test})
+set(own_words_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/own_words_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME compat.own_words LABELS compat TIMEOUT 60 COMMAND ${own_words_test})
+torc_test(FULL NAME compat.own_words_newer LABELS compat TIMEOUT 60 COMMAND ${own_words_test} --newer)
 # Mounts a small tmpfs, and fails where it may not.
 torc_test(NAME process.full_disk LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/full_disk_test.py $<TARGET_FILE:torc-server>)
 set(crash_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/crash_test.py $<TARGET_FILE:torc-server> --source ${CMAKE_SOURCE_DIR} --seconds 1)

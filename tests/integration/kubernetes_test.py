@@ -4,7 +4,7 @@
 Each pod has a network namespace with a new address at each start, its names in a private /etc/hosts, and a temporary
 folder in the place of /data. Needs root.
 
-usage: kubernetes_test.py TORC_SERVER
+usage: kubernetes_test.py TORC_SERVER TORC
 """
 import http.client
 import os
@@ -22,7 +22,7 @@ import yaml
 from cluster_harness import Client, ErrorReply, Gone, as_map, die_with_parent, wait_for
 from cluster_net import Network
 
-BIN = None
+BIN = None  # the folders of the two programs, for PATH
 MANIFEST = pathlib.Path(__file__).resolve().parents[2] / "conf/kubernetes.yaml"
 SECRETS = {"password": "pass word \"'\\ $HOME `x`", "cluster-secret": "s3cret\nport 1"}
 WITH_HOSTS = 'mount --bind "$0" /etc/hosts && exec "$@"'
@@ -218,5 +218,5 @@ class Kubernetes(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    BIN = pathlib.Path(sys.argv.pop(1)).resolve().parent
+    BIN = ":".join(str(pathlib.Path(sys.argv.pop(1)).resolve().parent) for _ in range(2))
     unittest.main(verbosity=2)

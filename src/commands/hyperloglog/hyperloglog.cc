@@ -104,10 +104,9 @@ void pfselftest(Call& call) {
 }
 
 constexpr KeySpec kInserts[] = {{.flags = kKeyRW | kKeyInsert}};
-constexpr KeySpec kCounts[] = {
-    {.flags = kKeyRW | kKeyAccess,
-     .last_key = -1,
-     .notes = "Counts as a write, since the estimate may be cached in the value"}};
+constexpr KeySpec kCounts[] = {{.flags = kKeyRW | kKeyAccess,
+                                .last_key = -1,
+                                .notes = "Counts as a write, since the estimate may be cached in the value"}};
 constexpr KeySpec kTargetAndSources[] = {
     {.flags = kKeyRW | kKeyAccess | kKeyInsert},
     {.flags = kKeyRO | kKeyAccess, .begin_index = 2, .last_key = -1},
