@@ -42,7 +42,8 @@ struct LiveSettings {
     Live<int64_t> slowlog_log_slower_than_us{10000}, slowlog_max_len{128}, latency_monitor_threshold_ms{0};
     Live<bool> latency_tracking{true};
     Live<int64_t> proto_max_bulk_bytes{512LL << 20}, client_query_buffer_limit_bytes{1LL << 30};
-    Live<int64_t> max_entry_bytes{512LL << 20};
+    Live<int64_t> max_entry_bytes{512LL << 20}, max_reply_bytes{1LL << 30};
+    Live<int64_t> maxmemory_clients{0};  // bytes; negative: percent of maxmemory
     Live<int64_t> hz{10};
     Live<bool> replica_read_only{true}, replica_serves_stale{true};
     Live<bool> protected_mode{true};

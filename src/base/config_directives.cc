@@ -217,7 +217,7 @@ constexpr Directive kDirectives[] = {
     choice("maxmemory-policy", "noeviction", kMaxmemoryPolicies).live(&LiveSettings::maxmemory_policy),
     integer("maxmemory-samples", "5", 1, kMaxInt).live(&LiveSettings::maxmemory_samples),
     integer("maxmemory-eviction-tenacity", "10", 0, 100).no_effect(),
-    memory_or_percent("maxmemory-clients", "0", 0, kMax).no_effect(),
+    memory_or_percent("maxmemory-clients", "0", 0, kMax).live(&LiveSettings::maxmemory_clients),
     integer("lfu-log-factor", "10", 0, kMaxInt).live(&LiveSettings::lfu_log_factor),
     integer("lfu-decay-time", "1", 0, kMaxInt).live(&LiveSettings::lfu_decay_time_minutes),
     yes_no("lazyfree-lazy-eviction", "no").no_effect(),
@@ -234,6 +234,7 @@ constexpr Directive kDirectives[] = {
     integer("active-defrag-max-scan-fields", "1000", 1, kMax).no_effect(),
     yes_no("jemalloc-bg-thread", "yes").no_effect(),
     // ---- Clients and limits
+    memory("max-reply-size", "1073741824", 1 << 20, kMax).live(&LiveSettings::max_reply_bytes),
     output_limits("client-output-buffer-limit", "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60"),
     memory("client-query-buffer-limit", "1073741824", 1 << 20, kMax).live(&LiveSettings::client_query_buffer_limit_bytes),
     memory("proto-max-bulk-len", "536870912", 1 << 20, kMax).live(&LiveSettings::proto_max_bulk_bytes),

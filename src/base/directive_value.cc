@@ -364,7 +364,8 @@ void publish_value(const Directive& directive, std::string_view canonical, LiveS
     if (const auto* number = std::get_if<std::atomic<int> LiveSettings::*>(&directive.live_field))
         live.*(*number) = find_choice(directive, canonical)->number;
     if (const auto* number = std::get_if<std::atomic<int64_t> LiveSettings::*>(&directive.live_field))
-        live.*(*number) = *parse_number(canonical);
+        live.*(*number) = canonical.ends_with('%') ? -*parse_number(canonical.substr(0, canonical.size() - 1))
+                                                   : *parse_number(canonical);
     // Zero threads stand for one per processor that the process may use.
     if (directive.name == "io-threads" && live.io_threads == 0)
         live.io_threads = std::clamp<int64_t>(static_cast<int64_t>(usable_processors()), 1, directive.max);

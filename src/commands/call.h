@@ -29,6 +29,7 @@ struct Call {
     uint64_t least_sequence = 0;
     /// What had to go by this time has expired. 0 for what a followed server sends: that says itself what's gone.
     int64_t expiry_now_ms = now_ms;
+    int64_t max_entry_bytes = 512LL << 20;  // max-entry-size: commands/entry_limit.h
 };
 
 }  // namespace torc

@@ -53,6 +53,17 @@ struct QueuedCommand {
 
 enum class ReplyMode : uint8_t { on, off, skip, skip_next };
 
+/// The limit for which a connection is closed.
+enum class Excess : uint8_t {
+    none,
+    query_limit,      // client-query-buffer-limit
+    output_limit,     // client-output-buffer-limit
+    client_memory,    // maxmemory-clients
+    unsent_replies,   // the bound that holds where neither of those two is set (node/output_bounds.h)
+    unauthenticated,  // it writes without reading before AUTH
+};
+inline constexpr size_t kExcessKinds = 6;
+
 struct ClientState {
     // ---- fixed when the connection is made
     uint64_t id = 0;
@@ -80,6 +91,7 @@ struct ClientState {
     std::atomic<bool> paused{false};   // CLIENT PAUSE holds its next command
     std::atomic<bool> readonly{false};  // READONLY: reads from the nearest replica will do
     std::atomic<bool> close_asap{false};
+    std::atomic<Excess> closed_for{Excess::none};  // unless none, its unsent replies are dropped
     TrackingChoice tracking;
     std::atomic<int> unblock{0};  // CLIENT UNBLOCK: 1 as if timed out, 2 with an error
     std::mutex names_mutex;
@@ -98,6 +110,7 @@ struct ClientState {
     std::set<std::string, std::less<>> listens_to[kChannelKinds];
     std::vector<QueuedCommand> queue;  // MULTI
     uint64_t queued_bytes = 0;         // of its words, since it was empty
+    uint64_t channel_bytes = 0, watched_bytes = 0;  // of the names that it listens to, and watches
     bool in_multi = false;
     bool multi_failed = false;  // EXEC answers -EXECABORT
     Block block;

@@ -17,5 +17,11 @@ inline constexpr std::string_view kOutOfRange = "ERR index out of range";
 inline constexpr std::string_view kSameObject = "ERR source and destination objects are the same";
 inline constexpr std::string_view kDbIndex = "ERR DB index is out of range";
 inline constexpr std::string_view kInvalidDbIndex = "ERR invalid DB index";
+inline constexpr std::string_view kEntryTooLarge = "ERR entry is larger than max-entry-size";
+inline constexpr std::string_view kReplyTooLarge = "ERR reply is larger than max-reply-size";
+inline constexpr std::string_view kReplyOfWriteTooLarge =
+    "ERR the command was carried out, but its reply is larger than max-reply-size";
+inline constexpr std::string_view kReplyExceedsBus =
+    "ERR the command was carried out, but its reply is too large for the cluster's bus";
 
 }  // namespace torc::errors

@@ -29,12 +29,14 @@ inline std::optional<int64_t> random_count_argument(Call& call, std::string_view
 }
 
 /// Calls visit(places) until all that `count` asks for were chosen; for repeated ones in parts of bounded
-/// size.
+/// size, and no longer than `reply` has room. Each place makes at least one string of the reply.
 template <class Visit>
-void choose_places(Rng& rng, uint64_t size, int64_t count, const Visit& visit) {
+void choose_places(ReplyWriter& reply, Rng& rng, uint64_t size, int64_t count, const Visit& visit) {
     if (count >= 0) return visit(distinct_places(rng, size, std::min(static_cast<uint64_t>(count), size)));
+    constexpr uint64_t kShortestString = 6;  // $0, CR LF, CR LF
+    if (static_cast<uint64_t>(-count) > reply.room() / kShortestString) reply.overflow();
     const uint64_t most_at_once = std::max<uint64_t>(size, 1024);
-    for (auto left = static_cast<uint64_t>(-count); left != 0;) {
+    for (auto left = static_cast<uint64_t>(-count); left != 0 && !reply.overflowed();) {
         const uint64_t now = std::min(left, most_at_once);
         visit(random_places(rng, size, now));
         left -= now;

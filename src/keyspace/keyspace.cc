@@ -1,7 +1,7 @@
 #include "keyspace/keyspace.h"
 
 #include <algorithm>
-#include <deque>
+#include <set>
 
 #include "base/check.h"
 #include "base/hash.h"
@@ -24,10 +24,15 @@ int64_t key_expiry(const Record* record) {
     return record->expire_at_ms();
 }
 
-/// Strings in parts that the running command reads as wholes, until finish().
-thread_local std::deque<std::string> whole_strings;
+/// Strings in parts that the running command reads as wholes, until finish(). A set, because a command may name
+/// one key any number of times.
+thread_local std::set<std::string> whole_strings;
 
 }  // namespace
+
+void drop_whole_strings() {
+    if (!whole_strings.empty()) whole_strings.clear();
+}
 
 KeyRef make_key_ref(std::string_view key, uint64_t seed) {
     return {key, hash64(key, seed), key_slot(key)};
@@ -100,7 +105,7 @@ Value StoreKeyspace::shown_string(std::string_view key, const Value& in_parts, u
     const LargeString text(*pages(key, in_parts.bytes), in_parts.bytes);
     // Who only asks about the key needs no more than a part that tells the encoding.
     const uint64_t shown = traces == kCounted ? std::min<uint64_t>(text.size(), LargeString::kPageBytes) : text.size();
-    return {ValueType::string, whole_strings.emplace_back(text.copy(0, shown)), in_parts.expire_at_ms};
+    return {ValueType::string, *whole_strings.insert(text.copy(0, shown)).first, in_parts.expire_at_ms};
 }
 
 void StoreKeyspace::changed(const KeyRef& key) {
@@ -161,7 +166,7 @@ bool StoreKeyspace::is_edited(std::string_view key) {
 
 void StoreKeyspace::finish() {
     run_.pages.store();
-    if (!whole_strings.empty()) whole_strings.clear();
+    drop_whole_strings();
     for (const auto& [logical, name] : run_.edited) {
         const DbId db = run_.store.physical_db(logical);
         const KeyRef at = make_key_ref(name, run_.store.hash_seed());

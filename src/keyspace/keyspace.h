@@ -203,6 +203,10 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     std::string random_name_;
 };
 
+/// Frees this thread's copies of paged strings that were read whole. Between the commands of an EXEC or a
+/// script; finish() does it too.
+void drop_whole_strings();
+
 /// Hash and slot of a key.
 KeyRef make_key_ref(std::string_view key, uint64_t seed);
 /// Where the slot is known, and for pages, whose names don't tell it.

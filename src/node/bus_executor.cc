@@ -169,8 +169,7 @@ void BusExecutor::send() {
         sinks_.pop_front();
         if (marked_ != 0 && --marked_ == 0) mark_ = nullptr;
         sink(client_->output.view().substr(0, size - ClientCore::kReplyEnd));
-        client_->output.consume(size);
-        client_->output_begin += size;
+        client_->consume_output(size);
     }
 }
 

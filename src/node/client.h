@@ -7,7 +7,7 @@
 // A connection executes in order. When a command can't go on (a shard lock held elsewhere, a key only on
 // disk, no room in the log, WAIT, CLIENT PAUSE), the client is paused: input() keeps the bytes and paused()
 // is true, so the session stops reading; the node calls port.wake() (any thread) and the session then calls
-// resume() on the client's own thread.
+// resume() on the client's own thread. Only a client that waits_for_reader() may be given more input meanwhile.
 #pragma once
 
 #include <cstdint>
@@ -54,6 +54,10 @@ class Client {
     /// After port.wake(): tries again, delivers pushes, notices CLIENT KILL.
     void resume();
     bool paused() const;
+    /// It is paused because too many of its replies are unsent (output_bounds.h).
+    bool waits_for_reader() const;
+    /// Logs and counts that it has exceeded a limit, and has it closed.
+    void close_for(Excess excess);
     /// Bytes the session should offer to read at once: small for idle connections, more for busy ones.
     size_t read_size() const;
 

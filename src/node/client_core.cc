@@ -57,6 +57,7 @@ ClientCore::~ClientCore() {
     worker.node.tracking.end(*state);
     worker.node.followers.remove(*this);
     worker.node.clients.remove(*this);
+    worker.node.client_memory.remove(*this);
     worker.forget(*this);
 }
 
@@ -69,9 +70,19 @@ void ClientCore::set_dirty() {
 void ClientCore::on_input() {
     state->last_used_ms.store(worker.now_ms, std::memory_order_relaxed);
     set_dirty();
-    if (pause != Pause::none) return;
+    if (__builtin_expect(pause != Pause::none, 0)) {
+        if (pause != Pause::reader) return;
+        if (!state->authenticated && input.size() > bounds.held_input_bytes) return close_for(Excess::unauthenticated);
+        if (must_wait_for_reader()) return;
+        pause = Pause::none;
+    }
     while (run_batch()) {
     }
+}
+
+void ClientCore::consume_input(size_t bytes) {
+    input.consume(bytes);
+    input_left -= std::min(input_left, bytes);
 }
 
 bool ClientCore::parse_batch() {
@@ -105,11 +116,12 @@ bool ClientCore::parse_batch() {
 }
 
 bool ClientCore::run_batch() {
+    refresh_bounds();
     if (!retry.empty() && !run_retry()) return false;
     if (feeder != nullptr) return feeder->feed();
     if (input.empty()) return false;
     if (!parse_batch()) {
-        input.consume(unparsed_from);
+        consume_input(unparsed_from);
         if (parse_failed) protocol_error(parser.error());
         return false;
     }
@@ -123,13 +135,13 @@ bool ClientCore::run_batch() {
         if (__builtin_expect(run_one(command), 1)) continue;
         release_batch(worker);
         ahead = static_cast<size_t>(&command - worker.prepared.data()) + 1;
-        input.consume(command.end);
+        consume_input(command.end);
         if (unparsed_from != command.end) parser = RequestParser();
         return false;
     }
     release_batch(worker);
     ahead = std::min(2 * ahead, kBatch);
-    input.consume(unparsed_from);
+    consume_input(unparsed_from);
     if (parse_failed) {
         protocol_error(parser.error());
         return false;
@@ -166,6 +178,7 @@ bool ClientCore::run_retry() {
 bool ClientCore::run_one(const Prepared& command) {
     if (__builtin_expect(worker.coordinator == nullptr, 1))
         return after(dispatch(worker, *this, command), command);
+    if (feeder != nullptr) refresh_bounds();  // each of its commands may come from elsewhere
     const size_t mark = output.size();
     const bool behind = !replies->empty();
     const uint32_t unmarked_before = unmarked_replies;
@@ -204,12 +217,12 @@ bool ClientCore::after(Outcome outcome, const Prepared& command) {
     if (__builtin_expect(outcome == Outcome::done, 1)) {
         if (__builtin_expect(!state->close_after_reply && !state->close_asap.load(std::memory_order_relaxed),
                              1))
-            return true;
+            return __builtin_expect(output.size() < bounds.hold_bytes, 1) || pace_by_reader();
         if (state->close_after_reply && !replies->empty() && !state->close_asap) {
             pause = Pause::replies;  // resume() closes
             return false;
         }
-        start_closing(false);
+        start_closing(state->closed_for != Excess::none);
         return false;
     }
     if (outcome == Outcome::again) {
@@ -242,6 +255,7 @@ bool ClientCore::listens_without_leave() {
 }
 
 void ClientCore::resume() {
+    if (pause == Pause::closing && state->closed_for != Excess::none) return port.close(true);
     if (pause == Pause::closing || pause == Pause::script) return;
     set_dirty();
     std::string pushed = inbox->take();
@@ -255,6 +269,7 @@ void ClientCore::resume() {
             output.append(pushed);
             seen_lsn = std::max(seen_lsn, last);
         }
+        check_unsent();
     }
     const bool is_fed = follower == nullptr || worker.node.followers.feed(*this);
     if (!is_fed || inbox->overflowed() || state->close_asap) {
@@ -290,6 +305,10 @@ void ClientCore::resume() {
                 start_closing(false);
                 return;
             }
+            break;
+        case Pause::reader:
+            if (must_wait_for_reader()) return;
+            state->last_used_ms.store(worker.now_ms, std::memory_order_relaxed);
             break;
         case Pause::client_pause:  // perhaps not for this command: the dispatcher looks again
             break;
@@ -392,8 +411,7 @@ void ClientCore::mark_replies() {
     state->input_bytes.store(input.size(), std::memory_order_relaxed);
     state->input_free.store(input.capacity() - input.size(), std::memory_order_relaxed);
     state->output_bytes.store(output.size(), std::memory_order_relaxed);
-    state->total_memory.store(input.capacity() + output.capacity() + sizeof *this + sizeof *state,
-                              std::memory_order_relaxed);
+    worker.node.client_memory.update(*this);
     if (hold != nullptr) {
         if (hold->load(std::memory_order_acquire) != 0) return;  // the last worker wakes us
         hold = nullptr;
@@ -475,7 +493,10 @@ void ClientCore::protocol_error(std::string_view text) {
 }
 
 void ClientCore::shrink() {
-    if (output.empty() && output.capacity() > kLargeRead) output.release();
+    if (output.empty() && output.capacity() > kLargeRead) {
+        output.release();
+        worker.node.client_memory.update(*this);
+    }
     const bool quiet = worker.now_ms - state->last_used_ms.load(std::memory_order_relaxed) > 2000;
     if (quiet && read_size > kSmallRead) read_size = kSmallRead;
 }
@@ -499,8 +520,8 @@ void Client::on_input() {
     core_->state->input_bytes.store(core_->input.size(),
                                     std::memory_order_relaxed);  // for CLIENT LIST itself
     core_->state->input_free.store(core_->input.capacity() - core_->input.size(), std::memory_order_relaxed);
-    core_->on_input();
     core_->input_left = core_->input.size();
+    core_->on_input();
 }
 
 void Client::resume() {
@@ -508,6 +529,12 @@ void Client::resume() {
 }
 bool Client::paused() const {
     return core_->pause != Pause::none;
+}
+bool Client::waits_for_reader() const {
+    return core_->pause == Pause::reader;
+}
+void Client::close_for(Excess excess) {
+    core_->close_for(excess);
 }
 
 size_t Client::read_size() const {
@@ -537,8 +564,7 @@ bool Client::waits_elsewhere() const {
 void Client::sent(size_t bytes) {
     KeyspaceCounters::add(core_->worker.traffic.output_bytes, bytes);
     KeyspaceCounters::add(core_->worker.traffic.writes);
-    core_->output.consume(bytes);
-    core_->output_begin += bytes;
+    core_->consume_output(bytes);
     core_->state->output_bytes.store(core_->output.size(), std::memory_order_relaxed);
     const bool follows = core_->state->follows.load(std::memory_order_relaxed);
     if (__builtin_expect(follows, 0) && bytes != 0 && core_->output.empty()) core_->handle->wake();

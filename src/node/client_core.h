@@ -13,6 +13,7 @@
 #include "node/cluster_client.h"
 #include "keyspace/cold_fetch.h"
 #include "node/inbox.h"
+#include "node/output_bounds.h"
 #include "node/reply_queue.h"
 #include "node/wake_handle.h"
 #include "resp/parser.h"
@@ -35,6 +36,7 @@ enum class Pause : uint8_t {
     block,         // the last command's reply is still to come
     quorum,        // other nodes are asked for what the command needs
     replies,       // earlier replies have to come first
+    reader,        // too many replies are unsent (output_bounds.h)
     client_pause,  // CLIENT PAUSE
     script,        // its own script runs, and others are served in between
     closing,
@@ -70,7 +72,10 @@ struct ClientCore {
     ShardId parked_at = 0;
     bool locked_out = false;  // has waited for a shard for some time while a script takes long
     size_t read_size = kSmallRead;
-    size_t input_left = 0;  // unread bytes after the last run
+    size_t input_left = 0;  // bytes of the input that the traffic statistics have counted
+    OutputBounds bounds;    // as of its last batch, or its last command without keys
+    size_t reply_begin = 0;      // in the output: the reply of the running command, EXEC or script
+    uint64_t counted_bytes = 0;  // its part of ClientMemory's sum
     /// The words of the command that couldn't start, taken out of the input: parsing it again could cost as
     /// much as it did before, and inline commands are unquoted in place.
     std::vector<std::string> retry;
@@ -136,6 +141,14 @@ struct ClientCore {
     bool listens_without_leave();
     void set_dirty();
     void start_closing(bool now);
+    /// Any thread, while the connection lives: logs and counts that it has exceeded a limit, and has it closed
+    /// soon, without its unsent replies.
+    void close_for(Excess excess);
+    void refresh_bounds();
+    /// After replies or pushes were added: has the connection closed if it holds too many.
+    void check_unsent();
+    /// The first `bytes` of the output have left.
+    void consume_output(size_t bytes);
     size_t sendable() const {
         // Its script's command knows its reply by the place in the output.
         return pause != Pause::script && releasable > output_begin ? releasable - output_begin : 0;
@@ -158,6 +171,10 @@ struct ClientCore {
     bool run_batch();
     bool run_retry();
     bool parse_batch();
+    void consume_input(size_t bytes);
+    bool must_wait_for_reader() const;
+    /// After a command that left hold_bytes or more unsent. False when the connection can't go on.
+    bool pace_by_reader();
     size_t unparsed_from = 0;  // of the input, after parse_batch()
     bool parse_failed = false;
     /// Puts the reply, which begins at `mark`, behind those that are still to come.

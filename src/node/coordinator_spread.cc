@@ -25,6 +25,7 @@ std::shared_ptr<Gather> Coordinator::gather(ClientCore& client, GatherKind kind)
     client.reply_is_pending = true;
     auto gather = std::make_shared<Gather>(kind, client.reply.protocol() == 3, ticket);
     gather->seed(worker_.rng.next());
+    gather->bound(client.bounds.reply_bytes);
     return gather;
 }
 

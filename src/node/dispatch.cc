@@ -17,6 +17,7 @@
 #include "node/gates.h"
 #include "node/node_faces.h"
 #include "node/refusals.h"
+#include "node/reply_room.h"
 #include "node/serve_waits.h"
 #include "node/sibling_policy.h"
 #include "node/spec_cache.h"
@@ -131,8 +132,14 @@ bool is_shown_afterwards(const NodeCore& node, const CommandSpec& spec) {
     return &spec == node.exec_spec || &spec == node.select_spec;
 }
 
+/// Followers are told what some writes did from their replies (SPOP), so a client's own limit must not cut those.
+bool followers_need_reply(const WorkerCore& worker, const CommandSpec& spec) {
+    return (worker.node.news_wishes.load(std::memory_order_relaxed) & KeyNews::kFollowed) != 0 &&
+           (spec.flags & kWrite) != 0;
+}
+
 /// The row itself, under its locks; then the batch goes to the log.
-void run_row(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
+void run_row(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args, ReplyRoom room) {
     const unsigned db = client.state->db.load(std::memory_order_relaxed);
     StoreKeyspace& keys = *worker.keyspaces[db];
     keys.begin();
@@ -153,11 +160,19 @@ void run_row(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Ar
     Call call{spec, args, keys, *client.state, *worker.node.faces, client.reply, worker.now_ms, longest, largest,
               least_sequence};
     call.expiry_now_ms = worker.run.expiry_now_ms();
-    spec.run(call);
+    call.max_entry_bytes = worker.node.config.live.max_entry_bytes.load(std::memory_order_relaxed);
+    if (__builtin_expect((spec.flags & kInternal) != 0, 0)) room = {};
+    const bool is_followed = __builtin_expect(followers_need_reply(worker, spec), 0);
+    const bool is_whole = run_bounded(call, is_followed ? std::max(room.bytes, client.bounds.reply_bytes) : room.bytes);
     // A cell that was edited changes at the end.
     if (__builtin_expect(worker.run.cells != nullptr && worker.run.news.any_wish(), 0)) keys.finish();
     if (__builtin_expect(worker.run.news.any_wish(), 0))
         note_effects(worker, {spec, args, client.output.view().substr(mark), worker.now_ms, keys});
+    if (__builtin_expect(!is_whole, 0) && is_followed && worker.run.news.changes.size() > worker.run.news.settled)
+        worker.node.followers.break_off();
+    if (__builtin_expect(!is_whole, 0) || (is_followed && client.reply.position() - mark > room.bytes))
+        drop_large_reply(client, spec, mark, room);
+    if (__builtin_expect(spec.keys.empty(), 0)) client.refresh_bounds();  // AUTH, SUBSCRIBE, CONFIG SET ...
     if (__builtin_expect(!worker.run.news.changes.empty(), 0))
         name_events(spec, args, worker.now_ms, worker.run.news);
     if (__builtin_expect(client.state->tracking.on.load(std::memory_order_relaxed), 0))
@@ -230,9 +245,7 @@ void queue_command(WorkerCore& worker, ClientCore& client, const Prepared& comma
     const int64_t limit =
         worker.node.config.live.client_query_buffer_limit_bytes.load(std::memory_order_relaxed);
     if (state.queued_bytes > static_cast<uint64_t>(limit)) {
-        log_warning("Closing client {} ({}): its transaction exceeds client-query-buffer-limit ({} bytes)",
-                    state.id, state.address, limit);
-        state.close_asap = true;
+        client.close_for(Excess::query_limit);
         return;
     }
     QueuedCommand queued;
@@ -333,8 +346,9 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
         run.lock_missed = false;
     }
     if (!is_shown_afterwards(worker.node, spec)) show_to_monitors(worker, *client.state, spec, args);
+    client.reply_begin = mark;
     try {
-        run_row(worker, client, spec, args);
+        run_row(worker, client, spec, args, room_of_reply(client));
     } catch (const PageIsCold&) {
         run.news.take_back();
         client.reply.rewind(mark);
@@ -379,13 +393,20 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
     return Outcome::done;
 }
 
-/// While a script takes long on this thread: without locks and data, which are the script's.
+/// While a script takes long on this thread. The locks, the batch, the keyspace's cached look-up and the changes
+/// noted for events and followers are the script's, so this must not go through run_row().
 Outcome run_meanwhile(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
     const Timing timing{Stopwatch::ticks()};
     const size_t mark = client.reply.position();
     const uint64_t errors_before = client.reply.errors();
     show_to_monitors(worker, *client.state, spec, args);
-    run_row(worker, client, spec, args);
+    client.reply_begin = mark;
+    const ReplyRoom room = room_of_reply(client);
+    Call call{spec, args, *worker.keyspaces[client.state->db], *client.state, *worker.node.faces, client.reply,
+              worker.now_ms};
+    if (!run_bounded(call, room.bytes)) drop_large_reply(client, spec, mark, room);
+    client.refresh_bounds();
+    if (client.state->tracking.on) worker.node.tracking.ran(*client.state, spec, args, false);
     account(worker, client, spec, args, timing, mark, errors_before);
     apply_reply_mode(client, mark);
     return Outcome::done;
@@ -533,8 +554,12 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
     const bool read_in_place = std::exchange(pages.cold.read_in_place, true);
     pages.begin_step();
     pages.luck = 0;  // each draws anew
+    // What a script is told isn't sent, so the limits of its client's output don't apply.
+    const auto most_bytes = static_cast<size_t>(worker.node.config.live.max_reply_bytes.load());
+    const ReplyRoom room = source.empty() ? room_of_reply(client) : ReplyRoom{most_bytes};
+    const ReplyBound errors_fit(client.reply, SIZE_MAX);
     try {
-        run_row(worker, client, spec, args);
+        run_row(worker, client, spec, args, room);
     } catch (const PageIsDamaged&) {
         pages.undo_step();
         worker.run.news.take_back();
@@ -542,12 +567,14 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
         refuse_for_damaged_page(worker, client);
     }
     pages.cold.read_in_place = read_in_place;
+    drop_whole_strings();
     queue_is_running = was_running;
     account(worker, client, spec, args, timing, mark, errors_before);
 }
 
 void run_queued(WorkerCore& worker, ClientCore& client, const QueuedCommand& queued) {
     const std::vector<std::string_view> views(queued.words.begin(), queued.words.end());
+    const ReplyBound errors_fit(client.reply, SIZE_MAX);
     if (std::string why; !is_still_permitted({worker.node, worker, *client.state, *queued.spec, views}, why))
         return client.reply.error(why);
     run_inside(worker, client, *queued.spec, views, {});

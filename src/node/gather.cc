@@ -4,6 +4,8 @@
 #include <charconv>
 #include <unordered_set>
 
+#include "commands/errors.h"
+
 namespace torc {
 namespace {
 
@@ -53,7 +55,9 @@ void Gather::part(size_t number, std::string_view reply) {
     Part& part = parts_[number];
     if (part.here) return;
     part.here = true;
-    part.reply = reply;
+    const bool fits = reply.size() <= room_bytes_;
+    room_bytes_ -= fits ? reply.size() : 0;
+    part.reply = fits ? std::string(reply) : "-" + std::string(errors::kReplyTooLarge) + "\r\n";
     if (--missing_ == 0) ticket_.complete(combine());
 }
 

@@ -23,6 +23,8 @@ class Gather : public std::enable_shared_from_this<Gather> {
     /// part().
     size_t expect(std::vector<size_t> places = {});
     void seed(uint64_t random) { rng_ = Rng(random); }
+    /// The whole is an error when the parts' replies are larger than this together.
+    void bound(size_t most_bytes) { room_bytes_ = most_bytes; }
     /// Its parts write: `-NOREPLICAS` is the whole's error only where none of them may have been applied.
     void note_writes() { writes_ = true; }
     /// When the last is in, the ticket gets the whole. An error of any part is the whole's.
@@ -42,6 +44,7 @@ class Gather : public std::enable_shared_from_this<Gather> {
     const ReplyTicket ticket_;
     std::vector<Part> parts_;
     size_t missing_ = 0;
+    size_t room_bytes_ = SIZE_MAX;
     bool writes_ = false;
     mutable Rng rng_{1};
 };

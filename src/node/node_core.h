@@ -22,6 +22,7 @@
 #include "keyspace/cluster_core.h"
 #include "keyspace/watch.h"
 #include "node/channel_table.h"
+#include "node/client_memory.h"
 #include "node/client_pause.h"
 #include "node/client_registry.h"
 #include "node/follow_board.h"
@@ -56,6 +57,7 @@ struct NodeCore {
     std::unique_ptr<Store> store;
     WatchTable watches;
     ClientRegistry clients{*this};
+    ClientMemory client_memory{config.live, clients};
     ChannelTable channels{clients};
     std::atomic<unsigned> news_wishes{0};  // KeyNews::Wish
     TrackingTable tracking{clients, news_wishes};

@@ -273,6 +273,10 @@ NodeFacts NodeFaces::facts() const {
     traffic.expired_keys = now.totals.expired - baseline_.expired;
     traffic.evicted_keys = now.totals.evicted - baseline_.evicted;
     traffic.unloaded_keys = now.totals.unloaded - baseline_.unloaded;
+    const ClientMemory& limits = node_.client_memory;
+    traffic.evicted_clients = limits.closed(Excess::client_memory);
+    traffic.query_buffer_limit_disconnections = limits.closed(Excess::query_limit) + limits.closed(Excess::unauthenticated);
+    traffic.output_buffer_limit_disconnections = limits.closed(Excess::output_limit) + limits.closed(Excess::unsent_replies);
     traffic.reads = now.reads;
     traffic.writes = now.writes;
     traffic.error_replies = node_.error_stats.total();
@@ -322,6 +326,7 @@ std::vector<DatabaseFacts> NodeFaces::databases() const {
 
 void NodeFaces::reset_stats() {
     node_.users.reset_refusal_counts();
+    node_.client_memory.reset_counts();
     const Sums now = sums();
     std::lock_guard guard(mutex_);
     baseline_ = now.totals;

@@ -40,6 +40,7 @@ void ReplyQueue::complete(uint64_t number, std::string_view bytes) {
         bytes_ += bytes.size() - slot->bytes.size();
         slot->bytes.assign(bytes);
         slot->ready = true;
+        client_->check_unsent();  // thousands of forwarded commands may each bring a large reply
         drain();
     }
 }

@@ -23,6 +23,7 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
 
     bool empty() const { return slots_.empty(); }
     size_t size() const { return slots_.size(); }
+    size_t bytes() const { return bytes_; }
     /// So much is to come that the connection's next command waits.
     bool full() const { return slots_.size() >= kMost || bytes_ > kMostBytes; }
     static constexpr size_t kMost = 4096;

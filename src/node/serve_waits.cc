@@ -9,6 +9,7 @@
 #include "commands/blocking.h"
 #include "commands/call.h"
 #include "commands/command_table.h"
+#include "commands/errors.h"
 #include "keyspace/load_in_place.h"
 #include "keyspace/stored_pages.h"
 #include "node/client_core.h"
@@ -68,8 +69,14 @@ Lsn run_woken(WorkerCore& worker, KeyWait& wait, Args args, ClientState& stand_i
               worker.node.config.live.proto_max_bulk_bytes.load(std::memory_order_relaxed)};
     PageOverlay& pages = worker.run.pages;
     pages.cold.read_in_place = true;  // for the reason that load_keys() has
+    bool is_whole = true;
     try {
+        // A read may name a stream any number of times. A write hands out each element once.
+        const bool reads = (wait.spec->flags & kWrite) == 0;
+        const ReplyBound bound(
+            reply, reads ? static_cast<size_t>(worker.node.config.live.max_reply_bytes) : SIZE_MAX);
         wait.spec->run(call);
+        is_whole = !reply.overflowed();
         note_effects(worker, {*wait.spec, args, output.view(), worker.now_ms, keys});
         name_events(*wait.spec, args, worker.now_ms, worker.run.news);
     } catch (const PageIsDamaged&) {
@@ -77,6 +84,10 @@ Lsn run_woken(WorkerCore& worker, KeyWait& wait, Args args, ClientState& stand_i
         worker.run.news.take_back();
         output.clear();
         reply.error(kDamagedPage);
+    }
+    if (!is_whole) {
+        output.clear();
+        reply.error(errors::kReplyTooLarge);
     }
     pages.cold.read_in_place = false;
     if (!worker.run.edited.empty() || !pages.empty()) keys.finish();

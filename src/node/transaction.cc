@@ -57,6 +57,7 @@ void TransactionRunner::watch(Call& call, std::string_view key) {
     if (std::ranges::any_of(state.watch->keys, same)) return;
     const bool expired = is_expired(*node_.store, db, key, call.now_ms);
     state.watch->keys.push_back({db, std::string(key), expired});
+    state.watched_bytes += key.size() + sizeof(WatchState::Key);
     const ShardId shard = make_key_ref(key, node_.store->hash_seed()).shard();
     node_.watches.add(shard, db, key, expired, state.watch);
     state.watched_keys.store(static_cast<unsigned>(state.watch->keys.size()));
@@ -72,6 +73,7 @@ void TransactionRunner::unwatch_all(ClientState& client) {
     std::lock_guard guard(client.watch_mutex);
     client.watch = nullptr;
     client.watched_keys = 0;
+    client.watched_bytes = 0;
 }
 
 bool TransactionRunner::spoiled(const ClientState& client) const {

@@ -136,6 +136,7 @@ void WorkerCore::send_round() {
         client->mark_replies();
         held |= !client->marks.empty() || client->waits_for_sync;
     }
+    node.client_memory.evict_if_needed();
     Lsn durable = 0;
     if (held) {
         node.flush_log();

@@ -33,6 +33,7 @@ inline char* write_bytes(char* to, std::string_view bytes) {
 }  // namespace
 
 void ReplyWriter::header(char kind, int64_t number) {
+    if (!fits(kMaxHeader)) return;
     char* const start = out_.prepare(kMaxHeader);
     out_.commit(static_cast<size_t>(write_header(start, kind, number) - start));
 }
@@ -40,6 +41,7 @@ void ReplyWriter::header(char kind, int64_t number) {
 void ReplyWriter::insert_header(size_t mark, char kind, size_t count) {
     char bytes[kMaxHeader];
     const size_t length = static_cast<size_t>(write_header(bytes, kind, static_cast<int64_t>(count)) - bytes);
+    if (!fits(length)) return;
     const size_t body = out_.size() - mark;
     out_.prepare(length);
     char* const at = out_.data() + mark;
@@ -49,6 +51,7 @@ void ReplyWriter::insert_header(size_t mark, char kind, size_t count) {
 }
 
 void ReplyWriter::simple(std::string_view text) {
+    if (!fits(text.size() + 3)) return;
     char* const start = out_.prepare(text.size() + 3);
     char* to = start;
     *to++ = '+';
@@ -58,6 +61,7 @@ void ReplyWriter::simple(std::string_view text) {
 }
 
 void ReplyWriter::ok() {
+    if (!fits(5)) return;
     std::memcpy(out_.prepare(5), "+OK\r\n", 5);
     out_.commit(5);
 }
@@ -65,6 +69,7 @@ void ReplyWriter::ok() {
 void ReplyWriter::error(std::string_view text) {
     ++errors_;
     while (!text.empty() && (text.back() == '\r' || text.back() == '\n')) text.remove_suffix(1);
+    if (!fits(text.size() + 3)) return;
     char* const start = out_.prepare(text.size() + 3);
     char* to = start;
     *to++ = '-';
@@ -78,6 +83,7 @@ void ReplyWriter::integer(int64_t value) {
 }
 
 void ReplyWriter::bulk(std::string_view bytes) {
+    if (!fits(kMaxHeader + bytes.size() + 2)) return;
     char* const start = out_.prepare(kMaxHeader + bytes.size() + 2);
     char* to = write_header(start, '$', static_cast<int64_t>(bytes.size()));
     to = write_bytes(to, bytes);
@@ -92,10 +98,10 @@ void ReplyWriter::bulk_integer(int64_t value) {
 }
 
 void ReplyWriter::null() {
-    out_.append(resp3() ? "_\r\n" : "$-1\r\n");
+    raw(resp3() ? "_\r\n" : "$-1\r\n");
 }
 void ReplyWriter::null_array() {
-    out_.append(resp3() ? "_\r\n" : "*-1\r\n");
+    raw(resp3() ? "_\r\n" : "*-1\r\n");
 }
 void ReplyWriter::array(size_t count) {
     header('*', static_cast<int64_t>(count));
@@ -114,7 +120,7 @@ void ReplyWriter::push(size_t count) {
 
 void ReplyWriter::boolean(bool value) {
     if (resp3())
-        out_.append(value ? "#t\r\n" : "#f\r\n");
+        raw(value ? "#t\r\n" : "#f\r\n");
     else
         integer(value);
 }
@@ -123,6 +129,7 @@ void ReplyWriter::double_(double value) {
     char digits[kMaxDoubleChars];
     const std::string_view text(digits, format_double(digits, value));
     if (!resp3()) return bulk(text);
+    if (!fits(text.size() + 3)) return;
     out_.push_back(',');
     out_.append(text);
     out_.append("\r\n");
@@ -130,6 +137,7 @@ void ReplyWriter::double_(double value) {
 
 void ReplyWriter::big_number(std::string_view digits) {
     if (!resp3()) return bulk(digits);
+    if (!fits(digits.size() + 3)) return;
     out_.push_back('(');
     out_.append(digits);
     out_.append("\r\n");
@@ -138,6 +146,7 @@ void ReplyWriter::big_number(std::string_view digits) {
 void ReplyWriter::verbatim(std::string_view kind, std::string_view text) {
     if (!resp3()) return bulk(text);
     header('=', static_cast<int64_t>(text.size() + 4));
+    if (!fits(text.size() + 6)) return;
     out_.append(kind);
     out_.push_back(':');
     out_.append(text);

@@ -13,11 +13,7 @@ class OutputLimitWatch {
         int64_t hard_bytes = 0, soft_bytes = 0, soft_seconds = 0;
     };
 
-    /// What each connection may have waiting whatever the limits, as with redis-server: else a limit of a few bytes
-    /// would lock everybody out, whoever wants to raise it again included.
-    static constexpr size_t kUncounted = 16 * 1024;
-
-    /// True when a connection with `bytes` of unsent replies has to be closed now.
+    /// True when a connection with `bytes` of counted unsent replies has to be closed now.
     bool exceeded(size_t bytes, const Limits& limits, int64_t now_ms) {
         const auto used = static_cast<int64_t>(bytes);
         if (limits.hard_bytes > 0 && used >= limits.hard_bytes) return true;

@@ -11,14 +11,12 @@
 #include "base/log.h"
 #include "base/time.h"
 #include "node/node.h"
+#include "node/output_bounds.h"
 #include "server/event_loop.h"
 
 namespace torc {
 namespace {
 
-/// Unsent replies from which on a connection isn't read any more. Redis goes on reading, and a peer that only
-/// writes takes all memory there is.
-constexpr size_t kUnsentPause = 64 << 20;
 /// Sealed at once: a few records, and as much as a socket may take.
 constexpr size_t kSealedPiece = 64 << 10;
 /// What an idle connection's buffer of sealed bytes may keep.
@@ -37,6 +35,11 @@ void shrink_sealed(Buffer& sealed) {
 struct Session::ReadDone {
     Session* session;
     void operator()(const IoError& error, size_t bytes) const { session->on_read(error, bytes); }
+};
+
+struct Session::Readable {
+    Session* session;
+    void operator()(const IoError& error) const { session->on_readable(error); }
 };
 
 struct Session::Writable {
@@ -66,14 +69,38 @@ void Session::start() {
 }
 
 void Session::arm_read() {
-    if (reading_ || awaiting_turn_end_ || ended_ || closing_ || client_->paused()) return;
-    if (client_->output().size() >= kUnsentPause) return;  // write_some() comes back here
-    if (tls_ && tls_->state() == TlsChannel::State::ended) return on_end_of_input();
+    if (reading_ || awaiting_turn_end_ || ended_ || closing_) return;
+    const bool input_ended = peer_ended_ || (tls_ && tls_->state() == TlsChannel::State::ended);
+    if (client_->paused()) return input_ended ? void() : arm_read_ahead();
+    if (input_ended) return on_end_of_input();
     reading_ = true;
     if (Buffer& input = client_->input(); input.empty() && input.capacity() > kKeptInput) input.release();
     const size_t bytes = client_->read_size();
-    char* const into = (tls_ ? tls_->incoming() : client_->input()).prepare(bytes);
-    socket_.async_read_some(asio::buffer(into, bytes), ReadDone{this});
+    socket_.async_read_some(asio::buffer(prepare_input(bytes), bytes), ReadDone{this});
+}
+
+char* Session::prepare_input(size_t bytes) {
+    return (tls_ ? tls_->incoming() : client_->input()).prepare(bytes);
+}
+
+void Session::arm_read_ahead() {
+    if (!client_->waits_for_reader() || !awaiting_writable_ || reader_seen_ != 0) return;
+    reading_ = true;
+    socket_.async_wait(StreamSocket::wait_read, Readable{this});
+}
+
+void Session::on_readable(const IoError& error) {
+    reading_ = false;
+    loop_.enter_turn();
+    if (ended_) return retire_once();
+    if (error) return close(true);
+    if (closing_ || !client_->waits_for_reader()) return arm_read();
+    const size_t bytes = client_->read_size();
+    const ssize_t taken = ::recv(socket_.native_handle(), prepare_input(bytes), bytes, 0);
+    if (taken > 0) return on_read({}, static_cast<size_t>(taken));
+    if (taken < 0 && errno != EAGAIN && errno != EINTR) return close(true);
+    peer_ended_ = taken == 0;
+    arm_read();
 }
 
 /// False: that was the end of the connection.
@@ -104,8 +131,7 @@ void Session::on_read(const IoError& error, size_t bytes) {
     const auto limit =
         loop_.node().config().live.client_query_buffer_limit_bytes.load(std::memory_order_relaxed);
     if (client_->input().size() > static_cast<size_t>(limit)) {
-        log_warning("Closing client {} ({}): its query buffer exceeds client-query-buffer-limit ({} bytes)",
-                    client_->state().id, client_->state().address, limit);
+        client_->close_for(Excess::query_limit);
         return close(true);
     }
     client_->on_input();
@@ -154,9 +180,10 @@ void Session::run() {
 }
 
 void Session::send() {
-    if (ended_ || awaiting_writable_) return;
+    if (ended_) return;
     if (over_output_limit()) return close(true);
-    write_some();
+    // A pause may have ended without a wake, at a deadline or with the log's progress.
+    awaiting_writable_ ? arm_read() : write_some();
 }
 
 void Session::write_some() {
@@ -206,38 +233,37 @@ void Session::on_writable(const IoError& error) {
     loop_.enter_turn();
     if (ended_) return retire_once();
     if (error) return close(true);
+    if (client_->waits_for_reader()) reader_seen_ = 2;  // at least one whole second
     write_some();
 }
 
 bool Session::over_output_limit() {
-    const LiveSettings& settings = loop_.node().config().live;
-    const ClientState& client = client_->state();
-    const OutputLimit& live = client.follows            ? settings.output_replica
-                              : is_listening(client) ? settings.output_pubsub
-                                                     : settings.output_normal;
+    const OutputLimit& live = output_limit_of(loop_.node().config().live, client_->state());
     const OutputLimitWatch::Limits limits{live.hard_bytes.load(std::memory_order_relaxed),
                                           live.soft_bytes.load(std::memory_order_relaxed),
                                           live.soft_seconds.load(std::memory_order_relaxed)};
     if (limits.hard_bytes == 0 && limits.soft_bytes == 0) return false;
     const size_t unsent = client_->output().size();
-    const size_t bytes = unsent - std::min(unsent, OutputLimitWatch::kUncounted);
+    const size_t bytes = unsent - std::min(unsent, OutputBounds::kUncounted);
     const bool needs_time = limits.soft_bytes != 0 && std::cmp_greater_equal(bytes, limits.soft_bytes);
     const int64_t now_ms = needs_time ? system_clock().monotonic_ns() / 1'000'000 : 0;
     if (!output_watch_.exceeded(bytes, limits, now_ms)) return false;
-    log_warning("Closing client {} ({}): {} bytes of unsent replies exceed client-output-buffer-limit",
-                client_->state().id, client_->state().address, unsent);
+    client_->close_for(Excess::output_limit);
     return true;
 }
 
 void Session::check_limits() {
     if (ended_) return;
     if (over_output_limit()) return close(true);
+    if (reader_seen_ != 0 && --reader_seen_ == 0) arm_read();
+    if (ended_) return;
     const int64_t timeout = loop_.node().config().live.timeout_seconds.load(std::memory_order_relaxed);
     const ClientState& state = client_->state();
     if (timeout <= 0 || state.source_epoch != 0) return;  // the followed server has nothing to say
     const int64_t now_ms = system_clock().wall_ms();
     const bool listens = state.follows || state.monitor || state.channels + state.patterns + state.shard_channels != 0;
-    if (listens || client_->paused() || client_->waits_elsewhere()) waited_ms_ = now_ms;
+    const bool waits_for_us = client_->paused() && !client_->waits_for_reader();
+    if (listens || waits_for_us || client_->waits_elsewhere()) waited_ms_ = now_ms;
     const int64_t used_ms = std::max(waited_ms_, state.last_used_ms.load(std::memory_order_relaxed));
     if (now_ms - used_ms <= timeout * 1000) return;
     log_at(LogLevel::verbose, "Closing idle client {} ({})", client_->state().id, client_->state().address);

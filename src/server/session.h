@@ -5,9 +5,10 @@
 //             replies have been sent: Asio then tries a read() before it waits, and by that time a busy
 //             peer's next request is often there, where an attempt right after the last read would find
 //             nothing.
-//   paused    no read is under way while the client is paused, or while kUnsentPause bytes of replies wait
-//   for
-//             a peer that doesn't read: the kernel's window then slows the peer down.
+//   paused    no read is under way while the client is paused: the kernel's window then slows the peer down.
+//   ahead     except when the client waits for its peer to read, and the peer doesn't. The peer may be stuck
+//             writing a pipeline, so its commands are read ahead. The client can resume at any moment, so these
+//             reads wait for the socket to be readable and lend the kernel no buffer meanwhile.
 //   writing   Client::output() is sent from Worker::end_turn(), without waiting; what the socket doesn't take
 //             goes when it is writable again.
 //   TLS       the channel opens what was read and seals what is sent, in pieces: the rest waits as plain output, so
@@ -69,9 +70,13 @@ class Session final : public ClientPort, public LoopTask {
 
   private:
     struct ReadDone;
+    struct Readable;
     struct Writable;
 
     void arm_read();
+    char* prepare_input(size_t bytes);
+    void arm_read_ahead();
+    void on_readable(const IoError& error);
     void on_read(const IoError& error, size_t bytes);
     void on_end_of_input();
     bool open_sealed(size_t bytes);
@@ -92,7 +97,9 @@ class Session final : public ClientPort, public LoopTask {
     OutputLimitWatch output_watch_;
     size_t place_ = 0;
     int64_t waited_ms_ = 0;  // when it was last seen waiting for us, which isn't being idle
+    uint8_t reader_seen_ = 0;  // calls of check_limits() until a peer that took replies counts as not reading
     bool reading_ = false;
+    bool peer_ended_ = false;  // reading ahead has met the end of the input
     bool awaiting_turn_end_ = false;
     bool awaiting_writable_ = false;
     bool closing_ = false;  // no more reads; ends when the output is sent

@@ -87,6 +87,15 @@ class Tls(unittest.TestCase):
         self.assertEqual(self.cli("-x", "SET", "large", input=large)[0], "OK")
         self.assertEqual(self.cli("GET", "large")[0], large)
 
+    def test_a_pipeline_that_is_written_before_anything_is_read(self):
+        self.start().set("large", "x" * 1_000_000)
+        pipeline = self.client(socket_timeout=60).pipeline(transaction=False)
+        for _ in range(80):
+            pipeline.get("large")
+        for _ in range(200):
+            pipeline.echo("y" * 100_000)
+        self.assertEqual([len(reply) for reply in pipeline.execute()], [1_000_000] * 80 + [100_000] * 200)
+
     def test_whose_certificates_are_asked_for(self):
         plain = self.start()
         other = Authority(self.root, "other")

@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <limits>
+#include <vector>
 
 namespace torc {
 namespace {
@@ -24,6 +26,34 @@ class Replies : public ::testing::Test {
         expect(write, both, both);
     }
 };
+
+TEST_F(Replies, NoWritePassesABound) {
+    const std::string text(40, 'x');
+    const std::vector<std::function<void(ReplyWriter&)>> writes = {
+        [&](ReplyWriter& r) { r.simple(text); },     [&](ReplyWriter& r) { r.error(text); },
+        [&](ReplyWriter& r) { r.bulk(text); },       [&](ReplyWriter& r) { r.raw(text); },
+        [&](ReplyWriter& r) { r.big_number(text); }, [&](ReplyWriter& r) { r.verbatim("txt", text); },
+        [](ReplyWriter& r) { r.ok(); },              [](ReplyWriter& r) { r.integer(1); },
+        [](ReplyWriter& r) { r.null(); },            [](ReplyWriter& r) { r.null_array(); },
+        [](ReplyWriter& r) { r.boolean(true); },     [](ReplyWriter& r) { r.double_(0.5); },
+        [](ReplyWriter& r) { r.end_deferred_array(0, 1); }};
+    for (const auto& write : writes) {
+        Buffer out;
+        ReplyWriter reply(out, 3);
+        {
+            const ReplyBound bound(reply, 200);
+            for (int i = 0; i < 100; ++i) write(reply);
+            EXPECT_TRUE(reply.overflowed());
+            EXPECT_GT(out.size(), 100u);
+            EXPECT_LE(out.size(), 200u);
+            reply.rewind(0);
+            reply.ok();
+            EXPECT_TRUE(out.empty()) << "an overflow lasts as long as its bound";
+        }
+        reply.ok();
+        EXPECT_EQ(out.view(), "+OK\r\n");
+    }
+}
 
 TEST_F(Replies, Lines) {
     expect([](ReplyWriter& r) { r.ok(); }, "+OK\r\n");

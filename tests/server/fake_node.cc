@@ -45,6 +45,7 @@ struct ClientCore {
     size_t held = 0;
     std::string owed = {};
     bool paused = false;
+    bool waits_for_reader = false;
 
     void run();
     void answer(std::string_view line) {
@@ -110,6 +111,9 @@ void ClientCore::one(std::string_view verb, const std::string& rest) {
         answer("+" + rest);
     } else if (verb == "big") {
         answer(std::string(std::stoul(rest), 'x'));
+    } else if (verb == "flood") {
+        answer(std::string(std::stoul(rest), 'x'));
+        paused = waits_for_reader = true;
     } else if (verb == "pause") {
         paused = true;
     } else if (verb == "block") {
@@ -157,7 +161,7 @@ void Client::resume() {
     core_->held = 0;
     if (!core_->owed.empty()) core_->answer(std::exchange(core_->owed, ""));
     if (core_->paused) {
-        core_->paused = false;
+        core_->paused = core_->waits_for_reader = false;
         core_->state->blocked = false;
         core_->answer("+resumed");
     } else if (!core_->output.empty()) {
@@ -167,6 +171,12 @@ void Client::resume() {
 }
 bool Client::paused() const {
     return core_->paused;
+}
+bool Client::waits_for_reader() const {
+    return core_->waits_for_reader;
+}
+void Client::close_for(Excess excess) {
+    core_->state->closed_for = excess;
 }
 size_t Client::read_size() const {
     return 1024;
@@ -179,6 +189,7 @@ size_t Client::sendable() const {
 }
 void Client::sent(size_t bytes) {
     core_->output.consume(bytes);
+    if (core_->waits_for_reader && core_->output.empty()) core_->port.wake();
 }
 bool Client::waits_elsewhere() const {
     return false;

@@ -3,6 +3,7 @@
 //
 //   echo TEXT   +TEXT
 //   big N       N bytes and a newline
+//   flood N     as big; waits for its reader until all is sent, and then answers +resumed
 //   pause       pauses; the next wake resumes and answers +resumed
 //   block       as pause, but with ClientState::blocked, as a command that waits for other clients
 //   hold TEXT   +TEXT, which may not leave before the next wake

@@ -59,14 +59,15 @@ TEST_F(SessionTest, ABigReplyReachesASlowReaderWhole) {
     EXPECT_EQ(reply.substr(kBytes), "\r\n+end\r\n");
 }
 
-TEST_F(SessionTest, AClientThatNeverReadsIsNotReadEither) {
+TEST_F(SessionTest, AClientThatWaitsForItsReaderIsReadAhead) {
     auto peer = connect();
-    peer->send("big 80000000\necho unread\n");
-    ASSERT_TRUE(eventually([this] { return fake_.ended_turns > 3; }));
-    // The session holds 80 MB of replies; what comes now stays in the kernel until the peer reads.
-    peer->send("big 10\n");
-    const std::string reply = peer->receive(80'000'002 + 9 + 12);
-    EXPECT_EQ(reply.substr(80'000'002), "+unread\r\nxxxxxxxxxx\r\n");
+    constexpr size_t kBytes = 20'000'000;  // more than the kernel buffers, in both directions
+    const std::string text(kBytes, 'y');
+    peer->send("flood " + std::to_string(kBytes) + "\necho " + text + "\n");
+    const std::string expected = "\r\n+resumed\r\n+" + text + "\r\n";
+    const std::string reply = peer->receive(kBytes + expected.size());
+    ASSERT_EQ(reply.size(), kBytes + expected.size());
+    EXPECT_TRUE(reply.ends_with(expected));
 }
 
 TEST_F(SessionTest, TheHardOutputLimitCloses) {

@@ -36,7 +36,10 @@ void confirm(Call& call, ChannelKind kind, std::string_view word, const std::str
 void listen(Call& call, ChannelKind kind) {
     auto& names = call.client.listens_to[static_cast<size_t>(kind)];
     for (const std::string_view name : call.args.subspan(1)) {
-        if (names.emplace(name).second) call.node.channels().listen(call.client, kind, name);
+        if (names.emplace(name).second) {
+            call.node.channels().listen(call.client, kind, name);
+            call.client.channel_bytes += name.size() + sizeof(std::string);
+        }
         confirm(call, kind, kWords[static_cast<size_t>(kind)].listen, &name);
     }
     note_listening(call.client);
@@ -46,6 +49,7 @@ void leave_one(Call& call, ChannelKind kind, std::string_view name) {
     auto& names = call.client.listens_to[static_cast<size_t>(kind)];
     if (const auto found = names.find(name); found != names.end()) {
         call.node.channels().leave(call.client, kind, name);
+        call.client.channel_bytes -= name.size() + sizeof(std::string);
         names.erase(found);
     }
     confirm(call, kind, kWords[static_cast<size_t>(kind)].leave, &name);
@@ -186,6 +190,7 @@ void leave_all_channels(Call& call) {
             call.node.channels().leave(call.client, static_cast<ChannelKind>(kind), name);
         call.client.listens_to[kind].clear();
     }
+    call.client.channel_bytes = 0;
     note_listening(call.client);
 }
 

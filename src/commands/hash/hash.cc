@@ -5,6 +5,7 @@
 #include <cmath>
 #include <string>
 
+#include "commands/entry_limit.h"
 #include "commands/errors.h"
 #include "commands/hash/hash_access.h"
 #include "commands/hash/hash_commands.h"
@@ -146,6 +147,7 @@ void hincrbyfloat(Call& call) {
     }
     if (!std::isfinite(sum)) return call.reply.error("ERR increment would produce NaN or Infinity");
     const std::string text = format_long_double(sum);
+    if (!entry_fits(call, text.size())) return;
     put_field(call, found->fields, call.args[2], text, expire_at_ms);
     if (store_hash(call, call.args[1], found->fields, found->expire_at_ms, call.args[2]))
         call.reply.bulk(text);

@@ -38,7 +38,7 @@ void hrandfield(Call& call) {
         *count < 0 ? static_cast<uint64_t>(-*count) : std::min(static_cast<uint64_t>(*count), size);
     call.reply.array(with_values && !call.reply.resp3() ? chosen * 2 : chosen);
     Rng& rng = thread_rng();
-    choose_places(rng, size, *count, [&](const std::vector<uint64_t>& places) {
+    choose_places(call.reply, rng, size, *count, [&](const std::vector<uint64_t>& places) {
         for (const HashField& field : found->fields.fields_at(places)) {
             if (with_values && call.reply.resp3()) call.reply.array(2);
             call.reply.bulk(field.name);

@@ -46,6 +46,7 @@ void pfadd(Call& call) {
         if (max_bytes == 0) max_bytes = sparse_max_bytes(call);
         hll::raise(changed, mark, max_bytes);
     }
+    if (!entry_fits(call, changed.size(), value->bytes.size())) return;
     if (!changed.empty()) store_edited(call, key, changed, value->expire_at_ms);
     call.reply.integer(!changed.empty());
 }
@@ -70,15 +71,18 @@ void pfmerge(Call& call) {
     hll::Registers registers{};
     bool dense = false;
     int64_t expire_at_ms = kNoExpiry;
+    size_t old_size = 0;
     for (size_t i = 1; i < call.args.size(); ++i) {
         const auto value = find_hyperloglog(call, call.args[i], Keyspace::kUsed);
         if (!value) return;
         if (i == 1) expire_at_ms = value->expire_at_ms;
+        if (i == 1) old_size = value->bytes.size();
         if (!value->exists) continue;
         if (!hll::merge(registers, value->bytes)) return call.reply.error(kBroken);
         dense |= hll::is_dense(value->bytes);
     }
     const std::string merged = hll::pack(registers, dense, sparse_max_bytes(call));
+    if (!entry_fits(call, merged.size(), old_size)) return;
     store_edited(call, call.args[1], merged, expire_at_ms);
     call.reply.ok();
 }

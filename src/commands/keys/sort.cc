@@ -5,9 +5,11 @@
 #include <cmath>
 #include <optional>
 #include <string>
+#include <unordered_set>
 #include <vector>
 
 #include "commands/collection_limit.h"
+#include "commands/entry_limit.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/large_values.h"
@@ -131,17 +133,24 @@ std::optional<std::vector<std::string>> elements_of(const Value& value, PageSet*
 struct Weighed {
     std::string element;
     double number = 0;
-    std::optional<std::string> text;  // what it's sorted by, if that isn't itself
+    std::optional<std::string_view> text;  // what it's sorted by, if that isn't itself
 };
 
+/// Each text once: a list may hold one element, and so name one large value, any number of times.
+using SortTexts = std::unordered_set<std::string>;
+
 /// False when something isn't a number.
-bool weigh(Call& call, const SortOptions& options, Weighed& item) {
+bool weigh(Call& call, const SortOptions& options, SortTexts& texts, Weighed& item) {
+    std::optional<std::string> named;
     if (options.by) {
-        item.text = look_up(call, *options.by, item.element);
-        if (!item.text) return true;
+        named = look_up(call, *options.by, item.element);
+        if (!named) return true;
     }
-    if (options.alphabetic) return true;
-    const std::string& text = item.text ? *item.text : item.element;
+    if (options.alphabetic) {
+        if (named) item.text = *texts.insert(std::move(*named)).first;
+        return true;
+    }
+    const std::string& text = named ? *named : item.element;
     const auto number = text.empty() ? 0.0 : parse_double(text);
     if (!number || std::isnan(*number)) return false;
     item.number = *number;
@@ -161,15 +170,21 @@ void reply_or_store(Call& call, const SortOptions& options, const std::vector<st
         call.reply.array(elements.size() * get.size());
         for (const std::string_view element : elements)
             for (const std::string_view pattern : get) {
+                if (call.reply.overflowed()) return;
                 const auto value = look_up(call, pattern, element);
                 value ? call.reply.bulk(*value) : call.reply.null();
             }
         return;
     }
     FoundList result;
+    uint64_t bytes = 0;  // at least; patterns can make far more than the keys hold
     for (const std::string_view element : elements)
-        for (const std::string_view pattern : get)
-            result.list.push_back(look_up(call, pattern, element).value_or(""));
+        for (const std::string_view pattern : get) {
+            const std::string value = look_up(call, pattern, element).value_or("");
+            bytes += value.size() + 1;
+            if (!entry_fits(call, value.size()) || !collection_fits(call, bytes)) return;
+            result.list.push_back(value);
+        }
     if (!collection_fits(call, result.list.bytes().size())) return;
     store_list(call, *options.store, result, true);
     call.reply.integer(static_cast<int64_t>(result.list.size()));
@@ -192,10 +207,11 @@ void sort_key(Call& call, bool may_store) {
     if (!elements) return call.reply.error(errors::kWrongType);
     if (order.keeps_order()) return reply_or_store(call, *options, {elements->begin(), elements->end()});
 
+    SortTexts texts;
     std::vector<Weighed> items(elements->size());
     for (size_t i = 0; i < items.size(); ++i) {
         items[i].element = std::move((*elements)[i]);
-        if (!weigh(call, order, items[i]))
+        if (!weigh(call, order, texts, items[i]))
             return call.reply.error("ERR One or more scores can't be converted into double");
     }
     std::ranges::sort(items, [&](const Weighed& a, const Weighed& b) {

@@ -26,7 +26,7 @@ void srandmember(Call& call) {
         call.reply.array(*count < 0 ? static_cast<uint64_t>(-*count)
                                     : std::min(static_cast<uint64_t>(*count), size));
     Rng& rng = thread_rng();
-    choose_places(rng, size, *count, [&](const std::vector<uint64_t>& places) {
+    choose_places(call.reply, rng, size, *count, [&](const std::vector<uint64_t>& places) {
         found->members.walk_places(places, [&](std::string_view member) { call.reply.bulk(member); });
     });
 }

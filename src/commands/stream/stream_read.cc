@@ -137,7 +137,9 @@ bool read_after(Call& call, std::string_view key, const StreamValue& stream, Str
     begin_stream(call, key);
     const size_t mark = call.reply.begin_deferred();
     int64_t count = 0;
-    for (; !cursor.at_end() && (most == 0 || count < most); cursor.next(), ++count) reply_entry(call, cursor);
+    for (; !cursor.at_end() && (most == 0 || count < most) && !call.reply.overflowed();
+         cursor.next(), ++count)
+        reply_entry(call, cursor);
     call.reply.end_deferred_array(mark, static_cast<size_t>(count));
     return true;
 }

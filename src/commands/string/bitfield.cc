@@ -178,12 +178,15 @@ void read_fields(Call& call, const std::vector<Operation>& operations) {
 
 void change_fields(Call& call, const std::vector<Operation>& operations) {
     const std::string_view key = call.args[1];
-    if (auto large = find_in_parts(call, key, Keyspace::kUsed)) return run_in_parts(call, *large, operations);
-    const auto value = find_string_to_change(call, key);
-    if (!value) return;
     size_t needed = 0;
     for (const Operation& operation : operations)
         if (operation.kind != Operation::Kind::get) needed = std::max(needed, bytes_needed(operation));
+    if (auto large = find_in_parts(call, key, Keyspace::kUsed)) {
+        if (entry_fits(call, needed, large->text.size())) run_in_parts(call, *large, operations);
+        return;
+    }
+    const auto value = find_string_to_change(call, key);
+    if (!value || !entry_fits(call, needed, value->bytes.size())) return;
 
     std::string copy;
     std::span<char> bytes;

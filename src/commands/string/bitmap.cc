@@ -38,6 +38,7 @@ void visit_bits(const LargeString& text, uint64_t first, uint64_t last, const Vi
 }
 
 void setbit_in_parts(Call& call, StringInParts& large, uint64_t offset, uint64_t wanted) {
+    if (!entry_fits(call, (offset / 8) + 1, large.text.size())) return;
     char byte = byte_at(large.text, offset / 8);
     const uint64_t old = bits::read({&byte, 1}, offset % 8, 1);
     if (old != wanted || offset / 8 >= large.text.size()) {
@@ -63,6 +64,7 @@ void setbit(Call& call) {
 
     const uint64_t old = bits::read(value->bytes, *offset, 1);
     const size_t needed = *offset / 8 + 1;
+    if (!entry_fits(call, needed, value->bytes.size())) return;
     if (old != wanted || needed > value->bytes.size()) {
         char byte = needed > value->bytes.size() ? '\0' : value->bytes[needed - 1];
         bits::write({&byte, 1}, *offset % 8, 1, wanted);
@@ -318,6 +320,7 @@ void bitop(Call& call) {
         call.keys.erase(target);
         return call.reply.integer(0);
     }
+    if (!entry_fits(call, longest)) return;
     store_edited(call, target, outcome_of(*operation, sources, longest), kNoExpiry);
     call.reply.integer(static_cast<int64_t>(longest));
 }

@@ -61,6 +61,7 @@ void incrbyfloat(Call& call) {
     sum += *amount;
     if (!std::isfinite(sum)) return call.reply.error("ERR increment would produce NaN or Infinity");
     const std::string text = format_long_double(sum);
+    if (!entry_fits(call, text.size(), value->bytes.size())) return;
     call.keys.add_decimal(key, *amount, text, value->expire_at_ms);
     // Where increments are counted the sum is exact, and `text`, as in Redis, may not be.
     const auto shown = call.keys.look(key, 0);

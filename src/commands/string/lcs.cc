@@ -14,7 +14,8 @@ namespace torc {
 namespace {
 namespace lcs_cc {
 
-// A table beyond this is refused as Redis does when it can't allocate it.
+// A table beyond this is refused as Redis does when it can't allocate it. It bounds the time as well, so
+// it holds for LEN too.
 constexpr uint64_t kMaxTableBytes = 2ULL << 30;
 
 struct LcsOptions {
@@ -58,6 +59,7 @@ void next_row(char of_a, std::string_view b, const uint32_t* above, uint32_t* ro
 }
 
 uint32_t lcs_length(std::string_view a, std::string_view b) {
+    if (b.size() > a.size()) std::swap(a, b);
     std::vector<uint32_t> above(b.size() + 1, 0);
     std::vector<uint32_t> row(b.size() + 1, 0);
     for (const char c : a) {
@@ -136,12 +138,13 @@ void lcs(Call& call) {
     const auto options = parse_options(call);
     if (!options) return;
     const auto [a, b] = texts;
-    if (options->length) return call.reply.integer(lcs_length(a, b));
-
     const uint64_t width = b.size() + 1;
     const uint64_t cells = (a.size() + 1) * width;  // both are at most 2^29 bytes
+    const bool fits = cells <= kMaxTableBytes / sizeof(uint32_t);
+    if (fits && options->length) return call.reply.integer(lcs_length(a, b));
+
     std::unique_ptr<uint32_t[]> table;
-    if (cells <= kMaxTableBytes / sizeof(uint32_t)) table.reset(new (std::nothrow) uint32_t[cells]);
+    if (fits) table.reset(new (std::nothrow) uint32_t[cells]);
     if (table == nullptr)
         return call.reply.error("ERR Insufficient memory, failed allocating transient memory for LCS");
     std::fill_n(table.get(), width, 0);

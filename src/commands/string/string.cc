@@ -166,6 +166,7 @@ void getex(Call& call) {
 void mget(Call& call) {
     call.reply.array(call.args.size() - 1);
     for (const std::string_view key : call.args.subspan(1)) {
+        if (call.reply.overflowed()) return;
         const auto value = call.keys.find(key);
         if (value && value->type == ValueType::string)
             call.reply.bulk(value->bytes);
@@ -208,7 +209,7 @@ void strlen(Call& call) {
 /// APPEND and SETRANGE: replies the length.
 void write_large(Call& call, StringInParts& large, uint64_t at, std::string_view bytes) {
     if (!bytes.empty()) {
-        if (!may_grow(call, at, bytes.size())) return;
+        if (!may_grow(call, large.text.size(), at, bytes.size())) return;
         large.text.write(at, bytes);
         store_in_parts(call, call.args[1], large);
     }
@@ -222,8 +223,8 @@ void append(Call& call) {
         return write_large(call, *large, large->text.size(), tail);
     const auto value = find_string_to_change(call, key);
     if (!value) return;
-    if (value->exists && !may_grow(call, value->bytes.size(), tail.size())) return;
     const size_t old_size = value->bytes.size();
+    if (value->exists && !may_grow(call, old_size, old_size, tail.size())) return;
     if (write_in_parts(call, key, value->bytes, value->expire_at_ms, old_size, tail))
         return call.reply.integer(static_cast<int64_t>(old_size + tail.size()));
     std::string grown;
@@ -267,7 +268,7 @@ void setrange(Call& call) {
     const size_t old_size = value->bytes.size();
     if (bytes.empty()) return call.reply.integer(static_cast<int64_t>(old_size));
     const auto at = static_cast<uint64_t>(*offset);
-    if (!may_grow(call, at, bytes.size())) return;
+    if (!may_grow(call, old_size, at, bytes.size())) return;
     if (write_in_parts(call, key, value->bytes, value->expire_at_ms, at, bytes))
         return call.reply.integer(static_cast<int64_t>(std::max(old_size, at + bytes.size())));
 

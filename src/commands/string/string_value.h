@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "commands/call.h"
+#include "commands/entry_limit.h"
 #include "commands/errors.h"
 #include "commands/string/string_encoding.h"
 #include "resp/number.h"
@@ -59,10 +60,10 @@ inline std::optional<int64_t> integer_argument(Call& call, std::string_view word
     return value;
 }
 
-/// False, with the error replied, when a string of `size` bytes may not grow by `more`.
-inline bool may_grow(Call& call, uint64_t size, uint64_t more) {
+/// False, with the error replied, when `more` bytes may not be written from `at` on into a string of `size` bytes.
+inline bool may_grow(Call& call, uint64_t size, uint64_t at, uint64_t more) {
     const auto most = static_cast<uint64_t>(call.max_string_bytes);
-    if (more <= most && size <= most - more) return true;
+    if (more <= most && at <= most - more) return entry_fits(call, at + more, size);
     call.reply.error("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
     return false;
 }

@@ -41,7 +41,7 @@ void zrandmember(Call& call) {
     call.reply.array(with_scores && !pairs ? chosen * 2 : chosen);
     const auto luck = value.luck();
     Rng same_again(luck.value_or(0));
-    choose_places(luck ? same_again : thread_rng(), value.size(), *count,
+    choose_places(call.reply, luck ? same_again : thread_rng(), value.size(), *count,
                   [&](const std::vector<uint64_t>& ranks) {
                       for (const uint64_t rank : ranks) {
                           if (pairs) call.reply.array(2);
