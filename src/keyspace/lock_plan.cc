@@ -8,8 +8,11 @@ namespace torc {
 
 void LockPlan::settle() {
     if (all_) {
+        // A running script may hold no shard yet, and only this lock keeps a second one from starting.
+        const bool undeclared = std::ranges::find(shards_, Store::kUndeclaredKeys) != shards_.end();
         shards_.resize(kShards);
         for (unsigned i = 0; i < kShards; ++i) shards_[i] = static_cast<ShardId>(i);
+        if (undeclared) shards_.push_back(Store::kUndeclaredKeys);
         return;
     }
     std::sort(shards_.begin(), shards_.end());

@@ -8,6 +8,18 @@
 #include "node/worker_core.h"
 
 namespace torc {
+namespace {
+
+/// Counts `remaining` down when the worker is between two commands. A slow script runs tasks in its middle.
+void confirm_pause(WorkerCore& worker, std::shared_ptr<std::atomic<size_t>> remaining,
+                   std::shared_ptr<WakeHandle> asker) {
+    worker.host.post([&worker, remaining = std::move(remaining), asker = std::move(asker)] {
+        if (worker.scripting != nullptr) return confirm_pause(worker, remaining, asker);
+        if (remaining->fetch_sub(1) == 1) asker->wake();
+    });
+}
+
+}  // namespace
 
 void ClientRegistry::add(ClientCore& client) {
     std::lock_guard guard(mutex_);
@@ -79,10 +91,7 @@ void ClientRegistry::pause(ClientState& asker, Clients::Pause what, int64_t unti
     std::lock_guard guard(node_.workers_mutex);
     auto remaining = std::make_shared<std::atomic<size_t>>(node_.workers.size());
     client.hold = remaining;
-    for (WorkerCore* worker : node_.workers)
-        worker->host.post([remaining, handle = client.handle] {
-            if (remaining->fetch_sub(1) == 1) handle->wake();
-        });
+    for (WorkerCore* worker : node_.workers) confirm_pause(*worker, remaining, client.handle);
 }
 
 void ClientRegistry::unpause() {

@@ -287,6 +287,7 @@ bool aim_expiry(WorkerCore& worker, const ClientState& client) {
 Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
     const CommandSpec& spec = *command.spec;
     RunningCommand& run = worker.run;
+    TORC_CHECK(worker.scripting == nullptr);
     const Timing timing{Stopwatch::ticks()};
     run.known.clear();
     run.next_known = 0;
@@ -536,7 +537,7 @@ Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command
 }
 
 void release_batch(WorkerCore& worker) {
-    worker.locks.release();
+    if (__builtin_expect(worker.scripting == nullptr, 1)) worker.locks.release();
 }
 
 bool inside_exec() {

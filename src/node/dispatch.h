@@ -35,7 +35,7 @@ void prefetch_record(WorkerCore& worker, const ClientState& client, const Prepar
 void find_neighbours(std::span<Prepared> batch);
 
 /// Runs one command. The worker may keep a shard locked for the next command of the batch: release_batch()
-/// after the last.
+/// after the last. Between the instructions of a slow script it releases nothing: the locks are the script's.
 Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command);
 void release_batch(WorkerCore& worker);
 

@@ -36,8 +36,7 @@ Scripts::Kill RunningScript::kill(Scripts::Kind kind) {
     if (run_ == nullptr) return Scripts::Kill::nothing_runs;
     if (run_->has_written()) return Scripts::Kill::has_written;
     if (run_->terms().kind != kind) return Scripts::Kill::other_kind;
-    run_->kill();
-    return Scripts::Kill::done;
+    return run_->kill() ? Scripts::Kill::done : Scripts::Kill::has_written;
 }
 
 }  // namespace torc

@@ -124,7 +124,7 @@ void ScriptRun::run_command(std::span<const std::string_view> words, int protoco
     if (spec == nullptr) return writer.error("ERR Unknown Redis command called from script");
     if (const std::string why = refusal_of(*spec, words); !why.empty()) return writer.error(why);
     if ((spec->flags & kWrite) != 0) {
-        has_written_.store(true, std::memory_order_relaxed);
+        if (!settle(Fate::written)) return writer.error(kKilled);
         client_.worker.has_no_room = false;  // refusing a later write would leave half of its work
     }
     take_keys(*spec, words);
@@ -162,13 +162,13 @@ int64_t ScriptRun::duration_ms() const {
 }
 
 const char* ScriptRun::look_around() {
-    if (killed_.load(std::memory_order_relaxed)) return kKilled;
+    if (is_killed()) return kKilled;
     if (patience_ms_ < 0) patience_ms_ = std::stoll(node_.config.text("busy-reply-threshold"));
     if (duration_ms() < patience_ms_) return nullptr;
     if (!node_.running_script.takes_long()) begin_taking_long();
     if (client_.worker.coordinator != nullptr) return look_at_clock();
-    if (!client_.worker.serve_meanwhile(client_)) has_written() ? leave() : kill();
-    return killed_.load(std::memory_order_relaxed) ? kKilled : nullptr;
+    if (!client_.worker.serve_meanwhile(client_) && !kill()) leave();
+    return is_killed() ? kKilled : nullptr;
 }
 
 const char* ScriptRun::look_at_clock() {

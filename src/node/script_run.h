@@ -44,10 +44,20 @@ class ScriptRun final : public ScriptHost {
     // ---- any thread, while it's known to run
     const Terms& terms() const { return terms_; }
     int64_t duration_ms() const;
-    bool has_written() const { return has_written_.load(std::memory_order_relaxed); }
-    void kill() { killed_.store(true, std::memory_order_relaxed); }
+    bool has_written() const { return fate_.load(std::memory_order_relaxed) == Fate::written; }
+    /// False when it has written, and goes on.
+    bool kill() { return settle(Fate::killed); }
 
   private:
+    /// A kill from another thread races with the first write. Only one of them may happen.
+    enum class Fate : uint8_t { open, written, killed };
+    /// False when the other fate came first.
+    bool settle(Fate fate) {
+        Fate found = Fate::open;
+        return fate_.compare_exchange_strong(found, fate, std::memory_order_relaxed) || found == fate;
+    }
+    bool is_killed() const { return fate_.load(std::memory_order_relaxed) == Fate::killed; }
+
     /// The whole error when its flags forbid that it runs now.
     std::string refusal() const;
     /// The same of one of its commands.
@@ -66,7 +76,7 @@ class ScriptRun final : public ScriptHost {
     const Terms terms_;
     const int64_t began_ns_;
     int64_t patience_ms_ = -1;  // -1: not looked up
-    std::atomic<bool> killed_{false}, has_written_{false};
+    std::atomic<Fate> fate_{Fate::open};
 };
 
 /// redis.log
