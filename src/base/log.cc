@@ -13,6 +13,7 @@ namespace torc {
 namespace {
 
 constexpr size_t kQueuedLines = 8192;
+constexpr size_t kMaxLogLineBytes = 8192;  // so that the queue is bounded in bytes too
 
 std::shared_ptr<LogFileSink> file_sink;
 
@@ -58,6 +59,24 @@ std::unique_ptr<spdlog::formatter> line_format() {
     auto formatter = std::make_unique<spdlog::pattern_formatter>();
     formatter->add_flag<LevelMark>('*').set_pattern("%P:M %d %b %Y %H:%M:%S.%e %* %v");
     return formatter;
+}
+
+/// Messages quote what clients, scripts and peers have sent. A line break in that would forge a line, and an
+/// escape sequence would act on the reader's terminal.
+std::string as_one_log_line(std::string_view message) {
+    std::string line;
+    size_t taken = 0;
+    for (; taken < message.size() && line.size() < kMaxLogLineBytes; ++taken) {
+        const auto byte = static_cast<unsigned char>(message[taken]);
+        if (byte == '\n')
+            line += "\\n";
+        else if ((byte < 0x20 && byte != '\t') || byte == 0x7f)
+            line += fmt::format("\\x{:02x}", byte);
+        else
+            line += message[taken];
+    }
+    if (taken < message.size()) line += fmt::format("... ({} more bytes)", message.size() - taken);
+    return line;
 }
 
 }  // namespace
@@ -120,9 +139,10 @@ void set_log_level(LogLevel level) {
     spdlog::default_logger_raw()->set_level(spdlog_level(level));
 }
 void log_line(LogLevel level, std::string_view line) {
+    const std::string safe = as_one_log_line(line);
     try {
         spdlog::default_logger_raw()->log(spdlog_level(level),
-                                          spdlog::string_view_t(line.data(), line.size()));
+                                          spdlog::string_view_t(safe.data(), safe.size()));
     } catch (const spdlog::spdlog_ex&) {  // after drain_log()
     }
 }

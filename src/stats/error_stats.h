@@ -18,6 +18,8 @@ class ErrorStats final : public ErrorStatsView {
   public:
     /// At most this many codes are told apart: whoever can choose codes (DEBUG ERROR) can't fill the memory.
     static constexpr size_t kMaxCodes = 128;
+    /// An error whose first word is longer counts as ERR.
+    static constexpr size_t kMaxCodeBytes = 64;
 
     /// `text`: the reply without its '-': "WRONGTYPE Operation against ...". Any thread.
     void count(std::string_view text);

@@ -43,6 +43,21 @@ TEST_F(LogTest, LinesLookLikeRedisLines) {
                                                    head + "# w\n"));
 }
 
+TEST_F(LogTest, AMessageCannotForgeALineOrActOnATerminal) {
+    ASSERT_TRUE(open_log(path_, LogLevel::notice));
+    log_notice("script: {}", "a\r\n1:M 01 Jan 2030 00:00:00.000 # forged\x1b[2J\tgrün");
+    close_log();
+    EXPECT_THAT(text(path_), testing::EndsWith(
+                                 "* script: a\\x0d\\n1:M 01 Jan 2030 00:00:00.000 # forged\\x1b[2J\tgrün\n"));
+}
+
+TEST_F(LogTest, ALongMessageIsCut) {
+    ASSERT_TRUE(open_log(path_, LogLevel::notice));
+    log_notice("{}", std::string(8192 + 1000, 'x'));
+    close_log();
+    EXPECT_THAT(text(path_), testing::EndsWith("* " + std::string(8192, 'x') + "... (1000 more bytes)\n"));
+}
+
 TEST_F(LogTest, LowerLevelsAreDroppedAndCanBeAskedFor) {
     ASSERT_TRUE(open_log(path_, LogLevel::warning));
     EXPECT_FALSE(log_enabled(LogLevel::notice));

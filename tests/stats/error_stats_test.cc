@@ -20,6 +20,21 @@ TEST(ErrorStatsTest, CountsByCode) {
     EXPECT_EQ(stats.total(), 0u);
 }
 
+TEST(ErrorStatsTest, ALongFirstWordCountsAsErr) {
+    ErrorStats stats;
+    const std::string longest(ErrorStats::kMaxCodeBytes, 'A');
+    stats.count(longest + " text");
+    stats.count(longest + "A text");
+    stats.count(std::string(5'000'000, 'B'));
+    EXPECT_EQ(stats.counts(), (Counts{{longest, 1}, {"ERR", 2}}));
+}
+
+TEST(ErrorStatsTest, ACodeHasNoBytesThatBreakInfoOrMetrics) {
+    ErrorStats stats;
+    stats.count("A:count=9#\x1b\xff text");
+    EXPECT_EQ(stats.counts(), (Counts{{"A_count=9___", 1}}));
+}
+
 TEST(ErrorStatsTest, TellsOnlySoManyCodesApart) {
     ErrorStats stats;
     for (size_t i = 0; i < ErrorStats::kMaxCodes + 10; ++i) stats.count("C" + std::to_string(i) + " text");
