@@ -59,9 +59,8 @@ find_package(spdlog REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
 find_library(TORC_XXHASH xxhash REQUIRED)
 
-# Lua and two of the libraries that scripts have. Static, so that a script's errors cost no detour by a symbol table.
-find_library(TORC_LUA liblua5.1.a REQUIRED)
-find_library(TORC_LUA_CJSON liblua5.1-cjson.a REQUIRED)
+# Lua as C++, whose errors run destructors (src/script/lua.h). Static, so that its string hash can be replaced.
+find_library(TORC_LUA_CXX liblua5.1-c++.a REQUIRED)
 find_library(TORC_LUA_BIT liblua5.1-bitop.a REQUIRED)
 
 include_directories(src)
@@ -119,7 +118,8 @@ torc_library(bus DEPENDS torc_repl)
 torc_library(keyspace DEPENDS torc_bus torc_commands torc_repl)
 torc_library(export DEPENDS torc_keyspace)
 torc_library(control DEPENDS torc_keyspace)
-torc_library(script DEPENDS torc_resp ${TORC_LUA_CJSON} ${TORC_LUA_BIT} ${TORC_LUA} m ${CMAKE_DL_LIBS})
+torc_library(script DEPENDS torc_resp ${TORC_LUA_BIT} ${TORC_LUA_CXX} m ${CMAKE_DL_LIBS})
+target_link_options(torc_script INTERFACE "LINKER:--wrap=_Z12luaS_newlstrP9lua_StatePKcm")  # src/script/string_hash.h
 torc_library(node DEPENDS torc_control torc_export torc_stats torc_script)
 # Of the simulator only disk and clock are for the tests of all folders; the rest knows the node.
 add_library(torc_sim STATIC src/sim/sim_clock.cc src/sim/sim_disk.cc src/sim/sim_file.cc)

@@ -196,8 +196,10 @@ PersistenceFacts persistence_facts(const NodeCore& node, const BackupRunner& bac
 
 ScriptFacts NodeFaces::script_facts() const {
     ScriptFacts facts;
-    facts.scripts = scripts_.count();
-    facts.script_bytes = scripts_.source_bytes();
+    const ScriptCache::Stats cache = scripts_.cache_stats();
+    facts.scripts = cache.scripts;
+    facts.script_bytes = cache.bytes;
+    facts.evicted_scripts = cache.evicted;
     facts.script_memory = scripts_.memory_bytes();
     facts.function_memory = functions_.memory_bytes();
     for (const auto& library : functions_.libraries()) {
@@ -326,6 +328,7 @@ std::vector<DatabaseFacts> NodeFaces::databases() const {
 
 void NodeFaces::reset_stats() {
     node_.users.reset_refusal_counts();
+    scripts_.reset_stats();
     node_.client_memory.reset_counts();
     const Sums now = sums();
     std::lock_guard guard(mutex_);

@@ -53,6 +53,7 @@ void ScriptRun::run(NodeCore& node, Call& call, const Terms& terms,
     const unsigned db = call.client.db.load();
     Buffer result;
     ReplyWriter reply(result, call.reply.protocol());
+    const ReplyBound bound(reply, call.reply.room());
     node.running_script.begin(self);
     body(self, reply);
     // What came for the client meanwhile has waited: messages, or its end.
@@ -61,6 +62,7 @@ void ScriptRun::run(NodeCore& node, Call& call, const Terms& terms,
     call.client.db.store(db);
     call.client.in_multi = in_multi;
     has_no_room = had_no_room;
+    if (reply.overflowed()) return call.reply.overflow();
     // Through the reply's own writer, which counts errors.
     if (result.view().starts_with('-'))
         call.reply.error(result.view().substr(1, result.size() - 3));

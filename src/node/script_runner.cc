@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
+#include <utility>
 
-#include "base/script_flags.h"
 #include "base/sha1.h"
 #include "commands/call.h"
 #include "node/client_core.h"
@@ -53,101 +52,79 @@ size_t script_memory_limit(const NodeCore& node) {
     return std::stoull(node.config.text("script-memory-limit"));
 }
 
-std::optional<std::string> ScriptRunner::prepare(WorkerCore& worker, const std::string& name,
-                                                 std::optional<std::string_view> source) {
-    const uint64_t generation = generation_.load();
-    if (worker.interpreter == nullptr) {
-        worker.interpreter = std::make_unique<Interpreter>(script_memory_limit(node_));
-    } else if (worker.scripts_generation != generation) {
-        worker.interpreter->clear();
-    }
-    worker.scripts_generation = generation;
-    if (worker.interpreter->knows(name)) return std::nullopt;
-    std::string kept;
-    if (!source) {
-        const std::lock_guard guard(mutex_);
-        const auto found = sources_.find(name);
-        if (found == sources_.end()) return "NOSCRIPT No matching script. Please use EVAL.";
-        kept = found->second;
-        source = kept;
-    }
-    const auto head = read_script_head(*source);
-    if (!head) return head.error().message;
-    if (const auto why = worker.interpreter->load(name, head->code))
-        return fmt::format("ERR Error compiling script (new function): {}", *why);
-    keep(name, *source, head->flags);
-    return std::nullopt;
+ScriptRunner::ScriptRunner(NodeCore& node)
+    : node_(node), interpreters_(cache_, [&node] { return script_memory_limit(node); }) {}
+
+Result<ScriptRunner::Compiled> ScriptRunner::compile(Interpreter& interpreter, const std::string& name,
+                                                     std::optional<std::string_view> source) {
+    std::shared_ptr<const ScriptCache::Script> script = cache_.use(name);
+    if (script != nullptr && interpreter.knows(name)) return Compiled{std::move(script), true};
+    if (script == nullptr && !source)
+        return fail(ErrorKind::invalid, "NOSCRIPT No matching script. Please use EVAL.");
+    const auto head = read_script_head(script != nullptr ? script->source : *source);
+    if (!head) return fail(head.error());
+    if (const auto why = interpreter.load(name, head->code))
+        return fail(ErrorKind::invalid, fmt::format("ERR Error compiling script (new function): {}", *why));
+    if (script != nullptr) return Compiled{std::move(script), true};
+    return Compiled{
+        std::make_shared<ScriptCache::Script>(ScriptCache::Script{std::string(*source), head->flags}), false};
 }
 
-void ScriptRunner::keep(const std::string& name, std::string_view source, uint32_t flags) {
-    const std::lock_guard guard(mutex_);
-    sources_.try_emplace(name, source);
-    if (flags == kScriptSaysNothing) return;
-    flags_[name] = flags;
-    any_flags_ = true;
-}
-
-uint32_t ScriptRunner::flags_of(const std::string& name) const {
-    if (!any_flags_.load(std::memory_order_relaxed)) return kScriptSaysNothing;
-    const std::lock_guard guard(mutex_);
-    const auto found = flags_.find(name);
-    return found == flags_.end() ? uint32_t{kScriptSaysNothing} : found->second;
+void ScriptRunner::keep_evictable(const std::string& name, const Compiled& compiled) {
+    if (compiled.is_cached) return;
+    const auto maxmemory = static_cast<size_t>(node_.config.live.maxmemory_bytes.load());
+    const size_t byte_limit = ScriptCache::eval_byte_limit(maxmemory, script_memory_limit(node_));
+    cache_.add_evictable(name, compiled.script, byte_limit);
 }
 
 void ScriptRunner::run(Call& call, const Request& request) {
-    WorkerCore& worker = node_.clients.core_of(call.client).worker;
+    InterpreterPool::Lease lease(interpreters_, node_.clients.core_of(call.client).worker.index);
     const std::string name = lower_case(request.name);
-    const size_t before = worker.interpreter == nullptr ? 0 : worker.interpreter->used_bytes();
-    if (const auto why = prepare(worker, name, request.source)) return call.reply.error(*why);
-    const ScriptRun::Terms terms{Kind::script, name, call.args, flags_of(name), request.read_only};
+    const auto compiled = compile(lease.interpreter(), name, request.source);
+    if (!compiled) return call.reply.error(compiled.error().message);
+    // Redis 6 may replicate scripts instead of their effects, and never repeats one after NOSCRIPT.
+    if (call.client.source_epoch != 0)
+        cache_.add_permanent(name, compiled->script);
+    else
+        keep_evictable(name, *compiled);
+    const ScriptRun::Terms terms{Kind::script, name, call.args, compiled->script->flags, request.read_only};
     ScriptRun::run(node_, call, terms, [&](ScriptHost& host, ReplyWriter& reply) {
-        worker.interpreter->run(name, request.keys, request.arguments, host, reply);
+        lease.interpreter().run(name, request.keys, request.arguments, host, reply);
     });
-    memory_bytes_.fetch_add(worker.interpreter->used_bytes() - before, std::memory_order_relaxed);
 }
 
 void ScriptRunner::load(Call& call, std::string_view source) {
     const std::string name = sha1_hex(source);
     ClientCore& client = node_.clients.core_of(call.client);
-    if (const auto why = prepare(client.worker, name, source)) return call.reply.error(*why);
+    const auto compiled =
+        compile(InterpreterPool::Lease(interpreters_, client.worker.index).interpreter(), name, source);
+    if (!compiled) return call.reply.error(compiled.error().message);
+    cache_.add_permanent(name, compiled->script);
     const bool passes_on =
         client.worker.coordinator != nullptr && client.feeder == nullptr && !call.client.in_multi;
     if (!passes_on || !load_on_peers(client, source, name)) call.reply.bulk(name);
 }
 
 void ScriptRunner::remember(WorkerCore& worker, std::string_view source) {
-    (void)prepare(worker, sha1_hex(source), source);  // the node that runs it reports errors
+    const std::string name = sha1_hex(source);
+    if (cache_.use(name) != nullptr) return;
+    InterpreterPool::Lease lease(interpreters_, worker.index);
+    // The node that runs it reports errors.
+    if (const auto compiled = compile(lease.interpreter(), name, source)) keep_evictable(name, *compiled);
 }
 
 bool ScriptRunner::exists(std::string_view name) const {
-    const std::lock_guard guard(mutex_);
-    return sources_.contains(lower_case(name));
+    return cache_.contains(lower_case(name));
 }
 
 std::optional<std::string> ScriptRunner::source(std::string_view name) const {
-    const std::lock_guard guard(mutex_);
-    const auto found = sources_.find(lower_case(name));
-    return found == sources_.end() ? std::nullopt : std::optional(found->second);
-}
-
-size_t ScriptRunner::count() const {
-    const std::lock_guard guard(mutex_);
-    return sources_.size();
-}
-
-size_t ScriptRunner::source_bytes() const {
-    const std::lock_guard guard(mutex_);
-    size_t bytes = 0;
-    for (const auto& [name, source] : sources_) bytes += name.size() + source.size();
-    return bytes;
+    const auto script = cache_.use(lower_case(name));
+    return script == nullptr ? std::nullopt : std::optional(script->source);
 }
 
 void ScriptRunner::forget_all() {
-    const std::lock_guard guard(mutex_);
-    sources_.clear();
-    flags_.clear();
-    any_flags_ = false;
-    generation_.fetch_add(1);
+    cache_.clear();
+    interpreters_.clear();
 }
 
 std::optional<Scripts::Running> ScriptRunner::running() const {

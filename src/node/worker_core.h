@@ -23,7 +23,6 @@ namespace torc {
 struct ClientCore;
 class Coordinator;
 class Evictor;
-class Interpreter;
 class ShardSync;
 
 /// A parsed command, looked up and hashed, but not yet checked.
@@ -76,8 +75,6 @@ struct WorkerCore {
     std::atomic<bool> progress_posted{false};
     std::atomic<size_t> waiting_count{0};  // of `waiting`, and answers to peers that wait; for other threads
     bool replica_waits = false;            // somebody of `timed` WAITs for replicas
-    std::unique_ptr<Interpreter> interpreter;  // from the first script on
-    uint64_t scripts_generation = 0;           // of what it has loaded (ScriptRunner)
     ClientCore* scripting = nullptr;           // whose script takes long: others are served in between
     uint64_t users_generation = 0;         // as of which its listeners were woken to look at their rules
     size_t quiet_check = 0;                // next of `clients` to be looked at

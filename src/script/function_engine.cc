@@ -34,6 +34,7 @@ void FunctionEngine::run(const RegisteredFunction& function, std::span<const std
     machine_.push_words(keys);
     machine_.push_words(arguments);
     machine_.run(function.name, 2, host, reply);
+    if (machine_.has_much_garbage()) machine_.collect_garbage();
 }
 
 }  // namespace torc

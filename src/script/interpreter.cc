@@ -15,7 +15,25 @@ void Interpreter::clear() {
     lua_State* const lua = machine_.lua();
     lua_newtable(lua);
     lua_setfield(lua, LUA_REGISTRYINDEX, kScripts);
-    lua_gc(lua, LUA_GCCOLLECT, 0);
+    machine_.collect_garbage();
+}
+
+void Interpreter::forget(std::string_view name) {
+    lua_State* const lua = machine_.lua();
+    lua_getfield(lua, LUA_REGISTRYINDEX, kScripts);
+    push_string(lua, name);
+    lua_pushnil(lua);
+    lua_rawset(lua, -3);
+    lua_pop(lua, 1);
+}
+
+void Interpreter::limit_garbage() {
+    if (!machine_.has_much_garbage()) return;
+    for (const char* name : {"KEYS", "ARGV"}) {
+        lua_pushnil(machine_.lua());
+        set_script_global(machine_.lua(), name);
+    }
+    machine_.collect_garbage();
 }
 
 bool Interpreter::knows(std::string_view name) {
@@ -30,12 +48,16 @@ bool Interpreter::knows(std::string_view name) {
 
 std::optional<std::string> Interpreter::load(std::string_view name, std::string_view source) {
     lua_State* const lua = machine_.lua();
-    if (auto why = machine_.compile(source, "@user_script")) return why;
+    if (auto why = machine_.compile(source, "@user_script")) {
+        limit_garbage();
+        return why;
+    }
     lua_getfield(lua, LUA_REGISTRYINDEX, kScripts);
     push_string(lua, name);
     lua_pushvalue(lua, -3);
     lua_rawset(lua, -3);
     lua_pop(lua, 2);
+    limit_garbage();
     return std::nullopt;
 }
 
@@ -51,6 +73,7 @@ void Interpreter::run(std::string_view name, std::span<const std::string_view> k
     lua_rawget(lua, -2);
     lua_remove(lua, -2);
     machine_.run(name, 0, host, reply);
+    limit_garbage();
 }
 
 }  // namespace torc

@@ -1,7 +1,6 @@
 // Runs scripts: each is known by the SHA-1 of its source, and leaves nothing to the next.
 //
-// One interpreter belongs to one thread. Memory has a limit for all that its scripts hold; beyond it they
-// fail.
+// One thread at a time. Memory has a limit for all that its scripts hold; beyond it they fail.
 #pragma once
 
 #include <cstddef>
@@ -21,6 +20,7 @@ class Interpreter {
     /// `name`: sha1_hex of the source. The reason, as Redis words it, when it can't be compiled.
     std::optional<std::string> load(std::string_view name, std::string_view source);
     bool knows(std::string_view name);
+    void forget(std::string_view name);
     /// Forgets all scripts.
     void clear();
 
@@ -31,6 +31,8 @@ class Interpreter {
     size_t used_bytes() const { return machine_.used_bytes(); }
 
   private:
+    void limit_garbage();
+
     LuaMachine machine_;
 };
 

@@ -1,5 +1,5 @@
-// Lua 5.1 as Debian builds it: C, so an error jumps over C++ frames. Functions that scripts call therefore
-// let every object with a destructor end before they raise one.
+// Lua 5.1 as Debian builds it with a C++ compiler. An error is an exception, so raising one runs destructors.
+// But Lua's pcall swallows every other exception and leaves its stack corrupt: none may reach a frame of Lua.
 #pragma once
 
 extern "C" {

@@ -2,19 +2,21 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <cstdlib>
+#include <utility>
 
 #include "base/check.h"
 #include "base/secure_random.h"
+#include "script/interruption.h"
 #include "script/lua_values.h"
+#include "script/string_hash.h"
 
 namespace torc {
 namespace {
 
-constexpr const char* kHost = "torc.host";  // in the registry
-constexpr int kInstructionsBetweenLooks = 100'000;
 constexpr unsigned kCallsBetweenCollections = 50;
+/// Garbage that may wait for the incremental collector, beyond as much as is alive. It counts against
+/// maxmemory.
+constexpr size_t kToleratedGarbageBytes = 2 << 20;
 
 /// The text behind `name`, without asking a metatable; empty when there's none.
 std::string_view raw_field(lua_State* lua, int table, const char* name) {
@@ -54,31 +56,21 @@ int describe_error(lua_State* lua) {
 
 }  // namespace
 
-void* LuaMachine::Memory::allocate(void* self, void* old, size_t old_size, size_t size) {
-    auto& memory = *static_cast<Memory*>(self);
-    const size_t used = memory.used.load(std::memory_order_relaxed);
-    if (size == 0) {
-        std::free(old);
-        memory.used.store(used - old_size, std::memory_order_relaxed);
-        return nullptr;
-    }
-    if (memory.is_bounded && size > old_size && used + size - old_size > memory.most) return nullptr;
-    void* const block = std::realloc(old, size);
-    if (block != nullptr) memory.used.store(used + size - old_size, std::memory_order_relaxed);
-    return block;
-}
-
-LuaMachine::LuaMachine(size_t most_bytes, ScriptKind kind) {
-    memory_.most = most_bytes;
-    lua_ = lua_newstate(Memory::allocate, &memory_);
+LuaMachine::LuaMachine(size_t most_bytes, ScriptKind kind)
+    : memory_(most_bytes), lua_(lua_newstate(ScriptMemory::allocate, &memory_)) {
     TORC_CHECK(lua_ != nullptr);
-    state_.most_packed_mb =
-        static_cast<uint32_t>(std::clamp<size_t>(most_bytes >> 20, 1, state_.most_packed_mb));
+    check_string_hashing(lua_);
+    lua_atpanic(lua_, [](lua_State*) -> int { throw UnprotectedLuaError(); });
+    // Lua creates this text after its pcall has ended, where a refused allocation would not be caught.
+    lua_pushboolean(lua_, 1);
+    lua_setfield(lua_, LUA_REGISTRYINDEX, "error in error handling");
     fill_secure_random(std::as_writable_bytes(std::span(state_.random)));
     build_sandbox(lua_, state_, kind);
+    live_bytes_ = used_bytes();
 }
 
 LuaMachine::~LuaMachine() {
+    lua_gc(lua_, LUA_GCCOLLECT, 0);  // a script may have left the collector in mid-cycle (CVE-2024-46981)
     lua_close(lua_);
 }
 
@@ -87,7 +79,7 @@ std::optional<std::string> LuaMachine::compile(std::string_view source, const ch
     const std::string guarded =
         source.starts_with(LUA_SIGNATURE[0]) ? " " + std::string(source) : std::string();
     if (!guarded.empty()) source = guarded;
-    if (luaL_loadbuffer(lua_, source.data(), source.size(), chunk) == 0) return std::nullopt;
+    if (compile_source(lua_, source, chunk)) return std::nullopt;
     std::string why(string_at(lua_, -1));
     lua_pop(lua_, 1);
     return why;
@@ -101,30 +93,16 @@ void LuaMachine::push_words(std::span<const std::string_view> words) {
     }
 }
 
-/// Once a script is told to end it's asked at each line, so that it can't catch that and go on.
-void LuaMachine::look_around(lua_State* lua, lua_Debug*) {
-    lua_getfield(lua, LUA_REGISTRYINDEX, kHost);
-    auto* const host = static_cast<ScriptHost*>(lua_touserdata(lua, -1));
-    lua_pop(lua, 1);
-    const char* const why = host == nullptr ? nullptr : host->look_around();
-    if (why == nullptr) return;
-    lua_sethook(lua, look_around, LUA_MASKLINE, 0);
-    raise_error(lua, why);
-}
-
 std::optional<LuaMachine::Failure> LuaMachine::call(int arguments, int results, ScriptHost& host) {
     state_.host = &host;
     state_.protocol = 2;
-    lua_pushlightuserdata(lua_, &host);
-    lua_setfield(lua_, LUA_REGISTRYINDEX, kHost);
+    const HostPolling polling(lua_, host);
     const int function = lua_gettop(lua_) - arguments;
     lua_pushcfunction(lua_, describe_error);
     lua_insert(lua_, function);
-    lua_sethook(lua_, look_around, LUA_MASKCOUNT, kInstructionsBetweenLooks);
-    memory_.is_bounded = true;
+    memory_.enforce_limit(true);
     const bool failed = lua_pcall(lua_, arguments, results, function) != 0;
-    memory_.is_bounded = false;
-    lua_sethook(lua_, nullptr, 0, 0);
+    memory_.enforce_limit(false);
     state_.host = nullptr;
     lua_remove(lua_, function);
     std::optional<Failure> failure;
@@ -149,11 +127,30 @@ LuaMachine::Failure LuaMachine::take_failure() {
 }
 
 void LuaMachine::tidy(bool failed) {
+    if (std::exchange(state_.has_tuned_collector, false)) {
+        lua_gc(lua_, LUA_GCSETPAUSE, LUAI_GCPAUSE);
+        lua_gc(lua_, LUA_GCSETSTEPMUL, LUAI_GCMUL);
+        lua_gc(lua_, LUA_GCRESTART, 0);
+    }
     // What a script has left takes room from the next one.
-    if (failed && used_bytes() > memory_.most / 2)
-        lua_gc(lua_, LUA_GCCOLLECT, 0);
+    if (failed && used_bytes() > memory_.limit_bytes() / 2)
+        collect_garbage();
     else if (++calls_ % kCallsBetweenCollections == 0)
         lua_gc(lua_, LUA_GCSTEP, kCallsBetweenCollections);
+}
+
+bool LuaMachine::has_much_garbage() const {
+    return used_bytes() > 2 * live_bytes_ + kToleratedGarbageBytes;
+}
+
+void LuaMachine::collect_garbage() {
+    // A cycle only halves Lua's string table and its buffer for concatenation, so repeat while that pays.
+    size_t before = 0;
+    do {
+        before = used_bytes();
+        lua_gc(lua_, LUA_GCCOLLECT, 0);
+    } while (used_bytes() < before - before / 8);
+    live_bytes_ = used_bytes();
 }
 
 void LuaMachine::run(std::string_view name, int arguments, ScriptHost& host, ReplyWriter& reply) {
@@ -164,7 +161,7 @@ void LuaMachine::run(std::string_view name, int arguments, ScriptHost& host, Rep
                         : fmt::format("{} script: {}, on {}.", text, name, failure->place));
         return;
     }
-    reply_with_value(lua_, reply, state_.protocol == 3);
+    reply_with_value(lua_, reply, state_.protocol == 3, host);
 }
 
 }  // namespace torc

@@ -2,7 +2,6 @@
 // (function_engine.h) have in common. One thread at a time.
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <optional>
 #include <span>
@@ -13,6 +12,7 @@
 #include "script/lua.h"
 #include "script/sandbox.h"
 #include "script/script_host.h"
+#include "script/script_memory.h"
 
 namespace torc {
 
@@ -26,7 +26,7 @@ class LuaMachine {
     lua_State* lua() { return lua_; }
     ScriptState& state() { return state_; }
     /// Any thread.
-    size_t used_bytes() const { return memory_.used.load(std::memory_order_relaxed); }
+    size_t used_bytes() const { return memory_.used_bytes(); }
 
     /// Leaves the source's function on the stack; or the reason, as Redis words it, when it can't be
     /// compiled.
@@ -43,23 +43,20 @@ class LuaMachine {
     /// The same, and exactly one reply: what it returned, or the error with `name` and place.
     void run(std::string_view name, int arguments, ScriptHost& host, ReplyWriter& reply);
 
+    /// True if memory has grown far beyond what the last collect_garbage() left. Lua collects only while it
+    /// allocates, so an idle state would keep what a large script has left.
+    bool has_much_garbage() const;
+    void collect_garbage();
+
   private:
-    /// Every allocation, so that a script can't take all memory there is. The bound is for what scripts do
-    /// themselves: outside of them nobody could catch the error.
-    struct Memory {
-        size_t most = 0;
-        std::atomic<size_t> used{0};
-        bool is_bounded = false;
-        static void* allocate(void* self, void* old, size_t old_size, size_t size);
-    };
-    static void look_around(lua_State* lua, lua_Debug*);
     Failure take_failure();
     void tidy(bool failed);
 
-    Memory memory_;
+    ScriptMemory memory_;
     lua_State* lua_ = nullptr;
     ScriptState state_;
     unsigned calls_ = 0;
+    size_t live_bytes_ = 0;  // after the last collect_garbage()
 };
 
 }  // namespace torc

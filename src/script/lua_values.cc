@@ -4,6 +4,7 @@
 #include <string>
 
 #include "resp/number.h"
+#include "script/interruption.h"
 
 namespace torc {
 namespace {
@@ -116,13 +117,19 @@ class ReplyReader {
     std::string_view left_;
 };
 
-/// Writes values as replies.
+/// Writes values as replies. A small value can make a huge one, since tables may share their elements and
+/// contain themselves. So the writer stops at the reply's bound, and polls the host as a script does.
 class ValueWriter {
   public:
-    ValueWriter(lua_State* lua, ReplyWriter& reply, bool resp3) : lua_(lua), reply_(reply), resp3_(resp3) {}
+    ValueWriter(lua_State* lua, ReplyWriter& reply, bool resp3, ScriptHost& host)
+        : lua_(lua), reply_(reply), resp3_(resp3), host_(host) {}
+
+    /// The error with which the host has stopped the writer; null if it hasn't.
+    const char* stop_reason() const { return stop_reason_; }
 
     /// The top of the stack, which is popped.
     void write() {
+        count_steps(1);
         if (lua_checkstack(lua_, 8) == 0) {
             lua_pop(lua_, 1);
             return reply_.error("ERR reached lua stack limit");
@@ -147,6 +154,21 @@ class ValueWriter {
     }
 
   private:
+    bool has_stopped() const { return stop_reason_ != nullptr || reply_.overflowed(); }
+    /// A step is an element, or the time it takes to write one.
+    void count_steps(size_t steps) {
+        constexpr size_t kStepsBetweenPolls = 100'000;
+        steps_ += steps;
+        if (steps_ < kStepsBetweenPolls || has_stopped()) return;
+        steps_ = 0;
+        stop_reason_ = reason_to_stop(host_);
+    }
+    /// Counts the work of putting a header in front of all since `mark`. False if the writer has stopped.
+    bool may_insert_header(size_t mark) {
+        constexpr size_t kBytesMovedPerStep = 256;
+        if (!has_stopped()) count_steps((reply_.position() - mark) / kBytesMovedPerStep);
+        return !has_stopped();
+    }
     void write_boolean(bool value) {
         if (resp3_)
             reply_.boolean(value);
@@ -194,22 +216,24 @@ class ValueWriter {
         size_t count = 0;
         for (;; ++count) {
             lua_rawgeti(lua_, -1, static_cast<int>(count) + 1);
-            if (lua_isnil(lua_, -1)) break;
+            if (lua_isnil(lua_, -1) || has_stopped()) break;
             write();
         }
         lua_pop(lua_, 1);
-        reply_.end_deferred_array(mark, count);
+        if (may_insert_header(mark)) reply_.end_deferred_array(mark, count);
     }
     /// Of the table on top, which is popped.
     void write_pairs(bool with_values) {
         const size_t mark = reply_.begin_deferred();
         size_t count = 0;
         for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; ++count) {
+            if (has_stopped()) return lua_pop(lua_, 3);
             lua_pushvalue(lua_, -2);
             write();
             with_values ? write() : lua_pop(lua_, 1);
         }
         lua_pop(lua_, 1);
+        if (!may_insert_header(mark)) return;
         with_values ? reply_.end_deferred_map(mark, count) : reply_.end_deferred_set(mark, count);
     }
     void write_verbatim() {
@@ -224,6 +248,9 @@ class ValueWriter {
     lua_State* lua_;
     ReplyWriter& reply_;
     bool resp3_;
+    ScriptHost& host_;
+    size_t steps_ = 0;  // since the last poll
+    const char* stop_reason_ = nullptr;
 };
 
 }  // namespace
@@ -232,8 +259,13 @@ void push_reply(lua_State* lua, std::string_view bytes) {
     ReplyReader(lua, bytes).push();
 }
 
-void reply_with_value(lua_State* lua, ReplyWriter& reply, bool resp3) {
-    ValueWriter(lua, reply, resp3).write();
+void reply_with_value(lua_State* lua, ReplyWriter& reply, bool resp3, ScriptHost& host) {
+    const size_t start = reply.position();
+    ValueWriter writer(lua, reply, resp3, host);
+    writer.write();
+    if (writer.stop_reason() == nullptr) return;
+    reply.rewind(start);
+    reply.error(writer.stop_reason());
 }
 
 }  // namespace torc

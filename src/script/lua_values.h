@@ -12,6 +12,7 @@
 
 #include "resp/reply.h"
 #include "script/lua.h"
+#include "script/script_host.h"
 
 namespace torc {
 
@@ -19,6 +20,7 @@ namespace torc {
 void push_reply(lua_State* lua, std::string_view bytes);
 
 /// Replies what is on top of the stack, and pops it. `resp3`: the script has asked for the types of RESP3.
-void reply_with_value(lua_State* lua, ReplyWriter& reply, bool resp3);
+/// Stops when `reply` overflows, and replies the error of `host` if that stops the script meanwhile.
+void reply_with_value(lua_State* lua, ReplyWriter& reply, bool resp3, ScriptHost& host);
 
 }  // namespace torc

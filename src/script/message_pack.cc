@@ -4,27 +4,22 @@
 #include <cmath>
 #include <cstdint>
 #include <cstring>
-#include <string>
 
 #include "script/sandbox.h"
+#include "script/script_memory.h"
 
 namespace torc {
 namespace {
 
 constexpr int kMostNesting = 16;
-/// Of the buffer, after a large value.
-constexpr size_t kMostKeptBytes = 1 << 20;
 
-/// Packs into one string. Raises nothing, and nothing that it calls does.
+/// Packs into one buffer, and raises an error when that exceeds the script's memory.
 class Packer {
   public:
-    /// `most_bytes`: a table within a table may be the same one many times over.
-    Packer(lua_State* lua, std::string& out, size_t most_bytes)
-        : lua_(lua), out_(out), most_bytes_(most_bytes) {}
+    Packer(lua_State* lua, ScriptBuffer& out) : lua_(lua), out_(out) {}
 
     /// Lua's stack has room for that: see pack().
     static constexpr int kSlots = 4 * (kMostNesting + 1);
-    bool is_full() const { return out_.size() > most_bytes_; }
 
     void add(int index, int depth = 0) {
         switch (lua_type(lua_, index)) {
@@ -35,8 +30,7 @@ class Packer {
             case LUA_TSTRING: {
                 const std::string_view text = string_at(lua_, index);
                 add_size(kString, text.size());
-                out_ += text;
-                return;
+                return out_.append(text);
             }
             case LUA_TTABLE:
                 if (depth < kMostNesting) return add_table(index, depth);
@@ -116,7 +110,7 @@ class Packer {
         const Shape shape = shape_of(table);
         add_size(shape.is_array ? kArray : kMap, shape.fields);
         if (shape.is_array) {
-            for (size_t i = 1; i <= shape.fields && !is_full(); ++i) {
+            for (size_t i = 1; i <= shape.fields; ++i) {
                 lua_rawgeti(lua_, table, static_cast<int>(i));
                 add(lua_gettop(lua_), depth + 1);
                 lua_pop(lua_, 1);
@@ -124,15 +118,13 @@ class Packer {
             return;
         }
         for (lua_pushnil(lua_); lua_next(lua_, table) != 0; lua_pop(lua_, 1)) {
-            if (is_full()) continue;
             add(lua_gettop(lua_) - 1, depth + 1);
             add(lua_gettop(lua_), depth + 1);
         }
     }
 
     lua_State* lua_;
-    std::string& out_;
-    const size_t most_bytes_;
+    ScriptBuffer& out_;
 };
 
 /// cmsgpack.pack(values...)
@@ -140,15 +132,10 @@ int pack(lua_State* lua) {
     const int values = lua_gettop(lua);
     luaL_argcheck(lua, values != 0, 0, "MessagePack pack needs input.");
     luaL_checkstack(lua, Packer::kSlots, "in cmsgpack.pack");
-    ScriptState& state = state_of(lua);
-    std::string& packed = state.packed;
-    packed.clear();
-    Packer packer(lua, packed, size_t{state.most_packed_mb} << 20);
+    ScriptBuffer packed(lua);
+    Packer packer(lua, packed);
     for (int i = 1; i <= values; ++i) packer.add(i);
-    if (packer.is_full())
-        return luaL_error(lua, "cmsgpack.pack: more than %d MB", static_cast<int>(state.most_packed_mb));
-    push_string(lua, packed);
-    if (packed.capacity() > kMostKeptBytes) std::string().swap(packed);
+    packed.push_result();
     return 1;
 }
 
@@ -292,12 +279,11 @@ int unpack_limit(lua_State* lua) {
 
 }  // namespace
 
-void push_message_pack(lua_State* lua, ScriptState& state) {
+void push_message_pack(lua_State* lua) {
+    constexpr luaL_Reg kPackFunctions[] = {
+        {"pack", pack}, {"unpack", unpack}, {"unpack_one", unpack_one}, {"unpack_limit", unpack_limit}, {}};
     lua_newtable(lua);
-    set_function(lua, "pack", pack, state);
-    set_function(lua, "unpack", unpack, state);
-    set_function(lua, "unpack_one", unpack_one, state);
-    set_function(lua, "unpack_limit", unpack_limit, state);
+    luaL_register(lua, nullptr, kPackFunctions);
 }
 
 }  // namespace torc

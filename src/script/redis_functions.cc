@@ -10,6 +10,7 @@
 #include "resp/number.h"
 #include "script/lua_values.h"
 #include "script/sandbox.h"
+#include "script/script_memory.h"
 
 namespace torc {
 namespace {
@@ -27,41 +28,53 @@ std::string word_of_number(double number) {
     return {digits, format_double(digits, number)};
 }
 
-/// The call's arguments as words; false when one is neither text nor number.
-bool words_of_call(lua_State* lua, std::vector<std::string>& words) {
-    const int count = lua_gettop(lua);
-    words.reserve(static_cast<size_t>(count));
-    for (int i = 1; i <= count; ++i) {
-        if (lua_type(lua, i) == LUA_TNUMBER) {
-            words.push_back(word_of_number(lua_tonumber(lua, i)));
-        } else if (lua_isstring(lua, i) != 0) {
-            words.emplace_back(string_at(lua, i));
-        } else {
-            return false;
-        }
+/// The arguments of redis.call and its relatives. Strings stay on Lua's stack and are not copied.
+class CallWords {
+  public:
+    /// False if the arguments make no command; the error is then on the stack.
+    bool take(lua_State* lua) {
+        const char* const why = refusal(lua);
+        if (why != nullptr) push_error(lua, why);
+        return why == nullptr;
     }
-    return true;
+    std::span<const std::string_view> words() const { return words_; }
+
+  private:
+    const char* refusal(lua_State* lua) {
+        const int count = lua_gettop(lua);
+        if (count == 0) return "ERR Please specify at least one argument for this redis lib call";
+        words_.reserve(static_cast<size_t>(count));
+        size_t bytes = 0;
+        for (int i = 1; i <= count; ++i) {
+            if (lua_isstring(lua, i) == 0)
+                return "ERR Lua redis lib command arguments must be strings or integers";
+            const bool is_number = lua_type(lua, i) == LUA_TNUMBER;
+            if (is_number) numbers_.reserve(static_cast<size_t>(count));  // so that none moves later
+            words_.push_back(is_number ? numbers_.emplace_back(word_of_number(lua_tonumber(lua, i)))
+                                       : string_at(lua, i));
+            bytes += words_.back().size();
+        }
+        // Lua holds a string once however often it is passed, but the command would copy it each time.
+        if (bytes > ScriptMemory::of(lua).limit_bytes())
+            return "ERR the arguments of this command are larger than 'script-memory-limit'";
+        return nullptr;
+    }
+
+    std::vector<std::string_view> words_;
+    std::vector<std::string> numbers_;
+};
+
+/// Lua would swallow an exception (lua.h), so one ends the process.
+void run_at_host(const ScriptState& state, std::span<const std::string_view> words, Buffer& reply) noexcept {
+    state.host->run_command(words, state.protocol, reply);
 }
 
-/// The same, or an error on the stack.
-bool take_words(lua_State* lua, std::vector<std::string>& words) {
-    if (lua_gettop(lua) == 0)
-        push_error(lua, "ERR Please specify at least one argument for this redis lib call");
-    else if (!words_of_call(lua, words))
-        push_error(lua, "ERR Lua redis lib command arguments must be strings or integers");
-    else
-        return true;
-    return false;
-}
-
-/// Leaves the reply on the stack; true when it's an error. Raises nothing while it has objects of its own.
+/// Leaves the reply on the stack; true when it's an error.
 bool run_command(lua_State* lua) {
-    ScriptState& state = state_of(lua);
-    std::vector<std::string> words;
-    if (!take_words(lua, words)) return true;
-    const std::vector<std::string_view> views(words.begin(), words.end());
+    CallWords call;
+    if (!call.take(lua)) return true;
     Buffer reply;
-    state.host->run_command(views, state.protocol, reply);
+    run_at_host(state_of(lua), call.words(), reply);
     lua_settop(lua, 0);  // the arguments may have filled the stack
     push_reply(lua, reply.view());
     return reply.view().starts_with('-');
@@ -89,10 +102,9 @@ int redis_pcall(lua_State* lua) {
 
 /// Leaves the answer on the stack; true when it's an error.
 bool check_access(lua_State* lua) {
-    std::vector<std::string> words;
-    if (!take_words(lua, words)) return true;
-    const std::vector<std::string_view> views(words.begin(), words.end());
-    const std::optional<bool> may = state_of(lua).host->may_run(views);
+    CallWords call;
+    if (!call.take(lua)) return true;
+    const std::optional<bool> may = state_of(lua).host->may_run(call.words());
     if (may)
         lua_pushboolean(lua, *may ? 1 : 0);
     else
@@ -146,13 +158,13 @@ int log_text(lua_State* lua) {
     const auto level = static_cast<int>(lua_tointeger(lua, 1));
     if (level < 0 || level > 3) return raise_error(lua, "ERR Invalid debug level.");
     // What is no text is left out.
-    lua_pushliteral(lua, "");
+    ScriptBuffer text(lua);
     for (int i = 2; i <= count; ++i) {
         if (lua_isstring(lua, i) == 0) continue;
-        lua_pushstring(lua, i == 2 ? "" : " ");
-        lua_pushvalue(lua, i);
-        lua_concat(lua, 3);
+        if (i != 2) text.push_back(' ');
+        text.append(string_at(lua, i));
     }
+    text.push_result();
     state_of(lua).host->log(level, string_at(lua, -1));
     return 0;
 }

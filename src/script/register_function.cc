@@ -1,8 +1,5 @@
 // redis.register_function, which a library of functions calls while it loads: with a name and a callback, or
 // with one table {function_name=, callback=, flags=, description=}.
-//
-// Lua's errors jump over C++ frames: all is checked with Lua's own values first, and only then put into
-// objects.
 #include <algorithm>
 #include <cctype>
 

@@ -2,13 +2,14 @@
 
 extern "C" {
 #include <lua5.1/lua-bitop.h>
-#include <lua5.1/lua-cjson.h>
 }
 
 #include <algorithm>
 #include <cmath>
 #include <cstdlib>
 #include <cstring>
+
+#include "script/json.h"
 
 namespace torc {
 namespace {
@@ -45,14 +46,6 @@ void seal(lua_State* lua) {
     lua_setfield(lua, -2, "__metatable");
     lua_setmetatable(lua, -2);
     lua_remove(lua, -2);
-}
-
-bool is_sealed(lua_State* lua, int index) {
-    if (!lua_istable(lua, index) || lua_getmetatable(lua, index) == 0) return false;
-    lua_getfield(lua, -1, "__newindex");
-    const bool sealed = lua_tocfunction(lua, -1) == refuse_change;
-    lua_pop(lua, 2);
-    return sealed;
 }
 
 /// What is sealed shows what it has all the same: the value at `index` becomes the table behind it.
@@ -119,7 +112,7 @@ int compile(lua_State* lua, const char* bytes, size_t size, const char* name) {
         lua_pushliteral(lua, "compiled chunks are not allowed");
         return 2;
     }
-    if (luaL_loadbuffer(lua, bytes, size, name) == 0) return 1;
+    if (compile_source(lua, {bytes, size}, name)) return 1;
     lua_pushnil(lua);
     lua_insert(lua, -2);
     return 2;
@@ -191,68 +184,6 @@ int seed_random(lua_State* lua) {
     return 0;
 }
 
-// ---- arguments that the packaged libraries don't survive
-
-/// The library's own function, which guard() has put behind this one.
-int call_guarded(lua_State* lua) {
-    return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
-}
-
-/// Lua counts the results in an int, which may overflow.
-int checked_unpack(lua_State* lua) {
-    luaL_checktype(lua, 1, LUA_TTABLE);
-    const int64_t first = luaL_optint(lua, 2, 1);
-    const int64_t last = luaL_optint(lua, 3, static_cast<lua_Integer>(lua_objlen(lua, 1)));
-    if (last - first >= LUAI_MAXCSTACK) return luaL_error(lua, "too many results to unpack");
-    return call_guarded(lua);
-}
-
-/// The lowest number of digits has no opposite. There are never more than eight.
-int checked_tohex(lua_State* lua) {
-    if (lua_isnumber(lua, 2) != 0) {
-        lua_pushnumber(lua, std::fmax(-8.0, std::fmin(lua_tonumber(lua, 2), 8.0)));
-        lua_replace(lua, 2);
-    }
-    return call_guarded(lua);
-}
-
-/// Matching recurses for each repetition and capture of the pattern, without a bound of its own.
-int checked_match(lua_State* lua) {
-    constexpr ptrdiff_t kMostDepth = 5000;
-    const auto recurses = [](char c) { return std::string_view("?*+-()").contains(c); };
-    const std::string_view pattern = lua_type(lua, 2) == LUA_TSTRING ? string_at(lua, 2) : "";
-    if (std::ssize(pattern) > kMostDepth && std::ranges::count_if(pattern, recurses) > kMostDepth)
-        return luaL_error(lua, "pattern too complex");
-    return call_guarded(lua);
-}
-
-int checked_find(lua_State* lua) {
-    const bool is_plain = lua_toboolean(lua, 4) != 0;
-    return is_plain ? call_guarded(lua) : checked_match(lua);
-}
-
-/// It asks no metatable, and would leave something in a sealed table for other clients' scripts.
-int checked_insert(lua_State* lua) {
-    if (is_sealed(lua, 1)) return raise_error(lua, "ERR Attempt to modify a readonly table");
-    return call_guarded(lua);
-}
-
-void guard(lua_State* lua, const char* library, const char* name, lua_CFunction check) {
-    lua_getglobal(lua, library);
-    lua_getfield(lua, -1, name);
-    if (!lua_isnil(lua, -1)) lua_pushcclosure(lua, check, 1);
-    lua_setfield(lua, -2, name);
-    lua_pop(lua, 1);
-}
-
-void guard_libraries(lua_State* lua) {
-    guard(lua, "_G", "unpack", checked_unpack);
-    guard(lua, "bit", "tohex", checked_tohex);
-    guard(lua, "table", "insert", checked_insert);
-    guard(lua, "string", "find", checked_find);
-    for (const char* name : {"match", "gmatch", "gfind", "gsub"}) guard(lua, "string", name, checked_match);
-}
-
 // ---- the globals
 
 void open(lua_State* lua, lua_CFunction library, const char* name) {
@@ -268,10 +199,9 @@ void open_libraries(lua_State* lua, ScriptState& state, ScriptKind kind) {
     open(lua, luaopen_string, LUA_STRLIBNAME);
     open(lua, luaopen_math, LUA_MATHLIBNAME);
     open(lua, luaopen_bit, "bit");
-    lua_pushcfunction(lua, luaopen_cjson);
-    lua_call(lua, 0, 1);
+    push_json_library(lua);
     lua_setglobal(lua, "cjson");
-    push_message_pack(lua, state);
+    push_message_pack(lua);
     lua_setglobal(lua, "cmsgpack");
     push_struct_library(lua);
     lua_setglobal(lua, "struct");
@@ -328,6 +258,14 @@ void show_globals(lua_State* lua, const char* which) {
 
 }  // namespace
 
+bool is_sealed(lua_State* lua, int index) {
+    if (!lua_istable(lua, index) || lua_getmetatable(lua, index) == 0) return false;
+    lua_getfield(lua, -1, "__newindex");
+    const bool sealed = lua_tocfunction(lua, -1) == refuse_change;
+    lua_pop(lua, 2);
+    return sealed;
+}
+
 ScriptState& state_of(lua_State* lua) {
     return *static_cast<ScriptState*>(lua_touserdata(lua, lua_upvalueindex(1)));
 }
@@ -340,7 +278,7 @@ void set_function(lua_State* lua, const char* name, lua_CFunction function, Scri
 
 void build_sandbox(lua_State* lua, ScriptState& state, ScriptKind kind) {
     open_libraries(lua, state, kind);
-    guard_libraries(lua);
+    guard_libraries(lua, state);
     restrict_globals(lua);
     for (const char* name :
          {"table", "string", "math", "bit", "cjson", "cmsgpack", "struct", "redis", "coroutine"}) {

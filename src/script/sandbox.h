@@ -26,9 +26,8 @@ struct ScriptState {
     ScriptHost* host = nullptr;
     int protocol = 2;                                        // redis.setresp
     unsigned short random[3] = {};                           // of math.random
-    uint32_t most_packed_mb = 512;                           // that cmsgpack.pack may make at once
     std::vector<RegisteredFunction>* registering = nullptr;  // of the library that loads
-    std::string packed;  // cmsgpack's: an error that Lua raises frees nothing
+    bool has_tuned_collector = false;                        // by collectgarbage()
 };
 
 /// Ends the function with an error, as redis.call does with those of commands.
@@ -42,7 +41,16 @@ void set_function(lua_State* lua, const char* name, lua_CFunction function, Scri
 /// Opens the libraries and seals everything. `state` outlives the interpreter.
 void build_sandbox(lua_State* lua, ScriptState& state, ScriptKind kind);
 
-/// KEYS and ARGV: takes the table on top of the stack.
+/// Is the value at `index` one of the read-only tables that stand for the globals and the libraries?
+bool is_sealed(lua_State* lua, int index);
+
+/// Puts checks around the unsafe functions of Lua's libraries (library_guards.cc).
+void guard_libraries(lua_State* lua, ScriptState& state);
+/// Pushes the compiled function; or pushes the error text and returns false. The caller must have made sure
+/// that `source` is no bytecode.
+bool compile_source(lua_State* lua, std::string_view source, const char* chunk_name);
+
+/// KEYS and ARGV: takes the value on top of the stack.
 void set_script_global(lua_State* lua, const char* name);
 
 /// While a library of functions loads, all it finds is a `redis` table of its own.
@@ -55,7 +63,7 @@ void push_loading_table(lua_State* lua, ScriptState& state);
 /// What both of them have.
 void add_redis_basics(lua_State* lua, ScriptState& state);
 /// cmsgpack and struct.
-void push_message_pack(lua_State* lua, ScriptState& state);
+void push_message_pack(lua_State* lua);
 void push_struct_library(lua_State* lua);
 
 }  // namespace torc

@@ -4,6 +4,7 @@
 torc_test(NAME process.server LABELS process TIMEOUT 240 ALSO asan tsan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/server_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.slow_script LABELS process TIMEOUT 240 ALSO tsan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/slow_script_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.client_limits LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/client_limits_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.script_limits LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/script_limits_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.monitoring LABELS process TIMEOUT 400 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/monitoring_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.access LABELS process TIMEOUT 120 ALSO asan tsan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/access_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.bus_admission LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/bus_admission_test.py $<TARGET_FILE:torc-server>)

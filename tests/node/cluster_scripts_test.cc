@@ -1,6 +1,7 @@
 // Scripts on a cluster run where their keys are decided about.
 #include <gmock/gmock.h>
 
+#include "base/sha1.h"
 #include "tests/node/cluster_fixture.h"
 
 namespace torc {
@@ -56,6 +57,21 @@ TEST_F(ClusterScripts, OneGoesWhereItsKeysAreDecidedAboutWithItsText) {
     const std::string name = serve({"script", "load", set_}).substr(5, 40);
     EXPECT_EQ(client("EVALSHA " + name + " 1 " + there_ + " v"), "");
     EXPECT_THAT(forwarded(), ElementsAre("eval", set_, "1", there_, "v"));
+}
+
+TEST_F(ClusterScripts, ForwardingAScriptKeepsItFromEviction) {
+    const auto fill_most_of_the_cache = [&](const std::string& prefix) {
+        Connection& client = connect();
+        for (int i = 0; i < 400; ++i) client("EVAL \"return '" + prefix + std::to_string(i) + "'\" 0");
+    };
+    const std::string name = sha1_hex(set_);
+    connect()("EVAL \"" + set_ + "\" 1 " + there_ + " v");
+    fill_most_of_the_cache("a");
+    connect()("EVALSHA " + name + " 1 " + there_ + " v");
+    fill_most_of_the_cache("b");
+    EXPECT_EQ(connect()("SCRIPT EXISTS " + name), "*1\r\n:1\r\n");
+    fill_most_of_the_cache("c");
+    EXPECT_EQ(connect()("SCRIPT EXISTS " + name), "*1\r\n:0\r\n");
 }
 
 TEST_F(ClusterScripts, ItsCommandsMayDoWhatItsUserMay) {

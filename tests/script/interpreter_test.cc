@@ -5,50 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "base/sha1.h"
+#include "tests/script/interpreter_fixture.h"
 
 namespace torc {
 namespace {
-
-/// Records commands and answers each with the next reply.
-class FakeHost final : public ScriptHost {
-  public:
-    std::vector<std::string> commands, replies;
-    int looks_until_killed = -1;
-
-    void run_command(std::span<const std::string_view> words, int, Buffer& reply) override {
-        std::string line;
-        for (const std::string_view word : words) line += (line.empty() ? "" : " ") + std::string(word);
-        commands.push_back(line);
-        reply.append(replies.empty() ? "+OK\r\n" : replies.front());
-        if (!replies.empty()) replies.erase(replies.begin());
-    }
-    std::optional<bool> may_run(std::span<const std::string_view> words) override {
-        if (words[0] == "nosuch") return std::nullopt;
-        return words[0] != "forbidden";
-    }
-    const char* look_around() override {
-        if (looks_until_killed > 0) --looks_until_killed;
-        return looks_until_killed == 0 ? "ERR killed" : nullptr;
-    }
-    void log(int, std::string_view text) override { commands.push_back("log: " + std::string(text)); }
-};
-
-class InterpreterTest : public ::testing::Test {
-  protected:
-    std::string run(std::string_view source, std::vector<std::string_view> keys = {},
-                    std::vector<std::string_view> arguments = {}) {
-        const std::string name = sha1_hex(source);
-        if (const auto why = interpreter.load(name, source)) return "can't: " + *why;
-        Buffer out;
-        ReplyWriter reply(out);
-        interpreter.run(name, keys, arguments, host, reply);
-        return std::string(out.view());
-    }
-
-    FakeHost host;
-    Interpreter interpreter{4u << 20};
-};
 
 TEST_F(InterpreterTest, RunsCommandsWithNumbersAsText) {
     host.replies = {":5\r\n", "*2\r\n$1\r\na\r\n$-1\r\n"};
@@ -100,7 +60,7 @@ TEST_F(InterpreterTest, AsksWhatItsUserMayDo) {
 TEST_F(InterpreterTest, WhatIsPackedHasBounds) {
     // The same table 2^16 times: small as Lua has it.
     EXPECT_EQ(
-        run("local t = ('x'):rep(100) for i = 1, 15 do t = {t, t} end return #cmsgpack.pack(t) > 3000000"),
+        run("local t = ('x'):rep(50) for i = 1, 15 do t = {t, t} end return #cmsgpack.pack(t) > 1500000"),
         ":1\r\n");
     EXPECT_TRUE(run("local t = ('x'):rep(1000000) for i = 1, 15 do t = {t, t} end return #cmsgpack.pack(t)")
                     .starts_with("-ERR "));
@@ -145,6 +105,38 @@ TEST_F(InterpreterTest, KnowsItsScriptsUntilCleared) {
     EXPECT_TRUE(interpreter.knows(sha1_hex("return 1")));
     interpreter.clear();
     EXPECT_FALSE(interpreter.knows(sha1_hex("return 1")));
+}
+
+TEST_F(InterpreterTest, ForgetsOneScript) {
+    run("return 1");
+    run("return 2");
+    interpreter.forget(sha1_hex("return 1"));
+    EXPECT_FALSE(interpreter.knows(sha1_hex("return 1")));
+    EXPECT_TRUE(interpreter.knows(sha1_hex("return 2")));
+}
+
+// CVE-2022-24735, CVE-2022-24736, CVE-2025-46818, and Debian's CVE-2022-0543.
+TEST_F(InterpreterTest, NoScriptCanChangeWhatAnotherOneSees) {
+    for (const char* name : {"getfenv", "setfenv", "newproxy", "debug", "package", "require", "module", "io",
+                             "os", "dofile", "loadfile"})
+        EXPECT_THAT(run(std::string("return ") + name), testing::HasSubstr("nonexistent global")) << name;
+    for (const char* change :
+         {"cjson.encode = nil", "cmsgpack.pack = nil", "struct.pack = nil", "bit.bor = nil",
+          "coroutine.wrap = nil", "loadstring('pcall = nil')()", "rawset(cjson, 'null', 1)",
+          "coroutine.wrap(function() type = nil end)()", "setmetatable(redis, nil)"})
+        EXPECT_THAT(run(change), testing::HasSubstr("readonly table")) << change;
+    for (const char* value :
+         {"nil", "1", "true", "''", "type", "cjson.null", "coroutine.create(function() end)"})
+        EXPECT_EQ(run(std::string("return not getmetatable(") + value + ")"), ":1\r\n") << value;
+}
+
+// CVE-2025-67733
+TEST_F(InterpreterTest, AnErrorIsOneLine) {
+    for (const char* source : {R"(return redis.error_reply('A b\r\n+OK'))", R"(error('a\r\n+OK'))",
+                               R"(error({err = 'A\r\n+OK'}))", R"(loadstring('error(1)', 'a\r\n+OK')())"}) {
+        const std::string reply = run(source);
+        EXPECT_EQ(reply.find_first_of("\r\n"), reply.size() - 2) << reply;
+    }
 }
 
 TEST_F(InterpreterTest, SurvivesArgumentsThatTheLibrariesDoNotCheck) {

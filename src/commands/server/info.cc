@@ -220,7 +220,7 @@ void stats(const InfoSource& from, InfoText& out) {
     out.field("expire_cycle_cpu_milliseconds", traffic.expire_cycle_ms);
     out.field("evicted_keys", traffic.evicted_keys);
     out.field("evicted_clients", traffic.evicted_clients);
-    out.field("evicted_scripts", 0);
+    out.field("evicted_scripts", from.facts.scripts.evicted_scripts);
     out.field("total_eviction_exceeded_time", traffic.eviction_exceeded_ms);
     out.field("current_eviction_exceeded_time", traffic.eviction_exceeding_ms);
     out.field("keyspace_hits", traffic.hits);
