@@ -110,7 +110,7 @@ void pfselftest(Call& call) {
 constexpr KeySpec kInserts[] = {{.flags = kKeyRW | kKeyInsert}};
 constexpr KeySpec kCounts[] = {{.flags = kKeyRW | kKeyAccess,
                                 .last_key = -1,
-                                .notes = "Counts as a write, since the estimate may be cached in the value"}};
+                                .notes = "Flagged RW as in Redis, although Torc only reads the value"}};
 constexpr KeySpec kTargetAndSources[] = {
     {.flags = kKeyRW | kKeyAccess | kKeyInsert},
     {.flags = kKeyRO | kKeyAccess, .begin_index = 2, .last_key = -1},
