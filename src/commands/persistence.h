@@ -24,6 +24,11 @@ class Persistence {
     virtual int64_t last_backup_seconds() const = 0;
     /// LSN of the newest change; a Block of Kind::synced on it waits until all so far is on disk.
     virtual Lsn last_lsn() const = 0;
+    /// Up to here the log is on the disk.
+    virtual Lsn synced_lsn() const { return 0; }
+    /// BGREWRITEAOF: renames append-only files that Redis has left in the directory, so that no script takes
+    /// them for fresh ones. Unlike the rest, this waits for the disk. The error is a whole error reply.
+    virtual Result<void> retire_append_only_files() { return {}; }
 
     struct ShutdownWish {
         bool save = false;    // write a backup first

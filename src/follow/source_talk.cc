@@ -47,14 +47,32 @@ void SourceTalk::send(const std::vector<std::string_view>& words) {
     for (const std::string_view word : words) output_ += fmt::format("${}\r\n{}\r\n", word.size(), word);
 }
 
-void SourceTalk::acknowledge() {
-    send({"REPLCONF", "ACK", std::to_string(position_.offset)});
+void SourceTalk::acknowledge(std::optional<int64_t> synced_offset) {
+    const std::string applied = std::to_string(position_.offset);
+    if (!synced_offset) return send({"REPLCONF", "ACK", applied});
+    send({"REPLCONF", "ACK", applied, "FACK", std::to_string(*synced_offset)});
+}
+
+std::string_view SourceTalk::unfinished_step() const {
+    switch (stage_) {
+        case Stage::stream:
+        case Stage::over:
+            return {};
+        case Stage::snapshot_head:
+        case Stage::sized:
+        case Stage::marked:
+            return "the full synchronization failed before the source had sent its whole snapshot; the "
+                   "source's log says why";
+        default:
+            return "the handshake didn't finish";
+    }
 }
 
 void SourceTalk::introduce() {
     send({"REPLCONF", "listening-port", std::to_string(introduction_.port)});
     send({"REPLCONF", "capa", "eof", "capa", "psync2"});
-    answers_due_ = 2;
+    send({"REPLCONF", "version", kAnnouncedValkeyVersion});  // Redis refuses it, which does no harm
+    answers_due_ = 3;
     if (!introduction_.host.empty()) {
         send({"REPLCONF", "ip-address", introduction_.host});
         ++answers_due_;
@@ -222,15 +240,15 @@ SourceTalk::Step SourceTalk::read_command() {
         if (result.status == ParseStatus::error) return refuse("its stream is malformed: " + parser_.error());
         if (result.status == ParseStatus::incomplete) return Step::wait;
         const bool asks = words_.size() > 1 && word_is(words_[0], "replconf") && word_is(words_[1], "getack");
-        to_client_form(words_);
-        const bool is_shown = note_command();
+        const LoggedCommand form = to_client_form(words_);
+        const bool is_shown = note_command() && form != LoggedCommand::has_no_effect;
         if (!in_transaction_) {
             position_.offset = read_offset_;
             position_.db = stream_db_;
         }
         shown_ = result.consumed;
         if (asks) return Step::asks;
-        if (is_shown) return Step::command;
+        if (is_shown) return form == LoggedCommand::lacking_type ? Step::lacking_type : Step::command;
         at_ += std::exchange(shown_, 0);
     }
     return Step::wait;

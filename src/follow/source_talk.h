@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,10 @@
 #include "resp/parser.h"
 
 namespace torc {
+
+/// A Valkey primary sends hashes with expiring fields only to a replica that announces version 9 or
+/// later (REPLCONF version).
+inline constexpr const char* kAnnouncedValkeyVersion = "9.1.0";
 
 /// How far a node has followed: all of the history before `offset` is in its data.
 struct SourcePosition {
@@ -44,6 +49,8 @@ class SourceTalk {
         snapshot_ends,
         continues,  // nothing was missed since the position that was asked for
         command,    // words()
+        /// A command that is left out: it writes a type that Torc lacks to the key words()[1].
+        lacking_type,
         /// The source asks how far we are: acknowledge(), once all before has been applied.
         asks,
         refused,  // reason(): this talk is over
@@ -62,13 +69,16 @@ class SourceTalk {
     uint64_t snapshot_size() const { return snapshot_size_; }
     /// Behind what the steps so far have shown, but for a transaction whose end hasn't come.
     const SourcePosition& position() const { return position_; }
+    /// For the log, when the connection ends: what was going on. Empty once the stream runs.
+    std::string_view unfinished_step() const;
     /// Which database the stream goes on with, where a snapshot says so.
     void select(unsigned db) { position_.db = stream_db_ = db; }
 
     /// What has to be sent now; it's forgotten here.
     std::string take_output();
-    /// Tells the source that all before position() has been applied.
-    void acknowledge();
+    /// Tells the source that all before position() has been applied, and all before `synced_offset` is on
+    /// the disk (for its WAITAOF).
+    void acknowledge(std::optional<int64_t> synced_offset = std::nullopt);
     /// Tells it that we're alive, while a snapshot is read.
     void keep_alive() { output_ += '\n'; }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <cstring>
@@ -24,6 +25,21 @@ void append_count(std::string& to, char kind, size_t count) {
     to += kind;
     to.append(digits, static_cast<size_t>(end - digits));
     to += "\r\n";
+}
+
+/// Reads back what append_count() wrote.
+size_t take_count(std::string_view& from) {
+    size_t count = 0;
+    std::from_chars(from.data() + 1, from.data() + from.size(), count);
+    from.remove_prefix(from.find('\n') + 1);
+    return count;
+}
+
+std::string_view take_bulk(std::string_view& from) {
+    const size_t size = take_count(from);
+    const std::string_view word = from.substr(0, size);
+    from.remove_prefix(size + 2);
+    return word;
 }
 
 }  // namespace
@@ -60,6 +76,13 @@ Result<void> CommandPipe::write_out() {
         rest.remove_prefix(static_cast<size_t>(sent));
         timeouts = 0;
     }
+    if (written_.empty()) {
+        written_.swap(out_);
+        written_at_ = 0;
+        written_number_ = sent_ - unwritten_;
+    } else {
+        written_ += out_;
+    }
     out_.clear();
     unwritten_ = 0;
     return {};
@@ -94,13 +117,27 @@ size_t CommandPipe::end_of_reply(size_t at) const {
     return end;
 }
 
+/// Name and first argument of the command whose reply is being looked at.
+std::string CommandPipe::answered_command() {
+    constexpr size_t kMostShownBytes = 512;
+    std::string_view rest = std::string_view(written_).substr(written_at_);
+    for (; written_number_ < answered(); ++written_number_)
+        for (size_t words = take_count(rest); words > 0; --words) take_bulk(rest);
+    written_at_ = written_.size() - rest.size();
+    const size_t words = take_count(rest);
+    std::string name(take_bulk(rest).substr(0, kMostShownBytes));
+    std::ranges::replace_if(name, [](char c) { return c < ' '; }, '?');
+    return words == 1 ? name : fmt::format("{} {:?}", name, take_bulk(rest).substr(0, kMostShownBytes));
+}
+
 /// A whole reply.
 void CommandPipe::look_at(size_t at, size_t end) {
     if (in_[at] == '*')
         for (size_t next = in_.find("\r\n", at) + 2; next < end; next = end_of_reply(next))
             if (in_[next] == '-') look_at(next, end_of_reply(next));
     if (in_[at] != '-') return;
-    const std::string_view text = std::string_view(in_).substr(at + 1, end - at - 3);
+    const std::string text =
+        fmt::format("{} ({})", std::string_view(in_).substr(at + 1, end - at - 3), answered_command());
     if (++refused_ == 1) first_refusal_ = text;
     if (told_) told_(text);
 }
@@ -128,6 +165,7 @@ Result<void> CommandPipe::read_replies() {
         at = end;
     }
     in_.erase(0, at);
+    written_.clear();
     return {};
 }
 
@@ -139,6 +177,7 @@ Result<std::string> CommandPipe::ask(const std::string_view* words, size_t count
     while (in_.empty() || (end = end_of_reply(0)) == std::string::npos)
         if (auto read = read_more(); !read) return fail(read.error());
     --waiting_;
+    written_.clear();
     std::string reply = in_.substr(0, end);
     in_.erase(0, end);
     return reply;

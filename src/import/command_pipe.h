@@ -40,11 +40,11 @@ class CommandPipe {
     /// Within the functions below: how many were answered before the one that they are told of.
     uint64_t answered() const { return sent_ - waiting_; }
     uint64_t refused() const { return refused_; }
-    /// The first error reply.
+    /// The first error reply, followed by its command's name and first argument: `ERR no (SET "key")`.
     const std::string& first_refusal() const { return first_refusal_; }
     /// Called with each reply that flush() looks at, whole.
     void on_reply(std::function<void(std::string_view)> seen) { seen_ = std::move(seen); }
-    /// Called with each error reply, without its '-'; also with those inside of EXEC's.
+    /// Called with each error reply in that form, without its '-'; also with those inside of EXEC's.
     void on_refusal(std::function<void(std::string_view)> told) { told_ = std::move(told); }
     /// For a socket with timeouts: asked each time one is over, with how many in a row are. Without it, or
     /// when it says no, the connection counts as gone.
@@ -60,11 +60,15 @@ class CommandPipe {
     /// Where the reply that begins at `at` ends; npos: more has to come.
     size_t end_of_reply(size_t at) const;
     void look_at(size_t at, size_t end);
+    std::string answered_command();
 
     int fd_;
     std::string out_, in_;
-    size_t waiting_ = 0;    // replies
-    size_t unwritten_ = 0;  // of their commands: those in out_
+    std::string written_;          // commands that wait for their replies, to name those that are refused
+    size_t written_at_ = 0;        // where in it the command begins ...
+    uint64_t written_number_ = 0;  // ... that has this number, as answered() counts
+    size_t waiting_ = 0;           // replies
+    size_t unwritten_ = 0;         // of their commands: those in out_
     uint64_t sent_ = 0, refused_ = 0;
     std::string first_refusal_;
     std::vector<std::string>* asked_ = nullptr;  // takes the replies, within ask_together()

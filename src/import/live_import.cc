@@ -67,7 +67,9 @@ Result<void> LiveImport::follow_until_stopped() {
         owner_.show(report());
         // All others leave something undone, which the notes tell.
         if (followed || followed.error().kind != ErrorKind::io) return followed;
-        owner_.warn(fmt::format("{}: {}; connecting anew", wish_.from.name, followed.error().message));
+        const std::string_view step = talk_ ? talk_->unfinished_step() : "";
+        owner_.warn(fmt::format("{}: {}{}{}; connecting anew", wish_.from.name, followed.error().message,
+                                step.empty() ? "" : "; ", step));
         std::this_thread::sleep_for(kSourceRest);
     }
     return {};
@@ -120,6 +122,7 @@ Result<void> LiveImport::note_ahead_of(int64_t place) {
 // ---- the source's stream
 
 Result<void> LiveImport::follow() {
+    talk_.reset();
     auto made = wish_.from.connect();
     if (!made) return fail(ErrorKind::io, made.error().message);
     stream_.emplace(std::move(*made));
@@ -198,6 +201,9 @@ Result<void> LiveImport::take_step(SourceTalk::Step step) {
             return begin_stream();
         case SourceTalk::Step::command:
             return take_command();
+        case SourceTalk::Step::lacking_type:
+            leave_out(talk_->words()[1], talk_->words()[0]);
+            return {};
         case SourceTalk::Step::asks:
             if (auto settled = settle(); !settled) return settled;
             talk_->acknowledge();
@@ -235,6 +241,13 @@ Result<void> LiveImport::take_command() {
         if (auto taken = import_.take(std::move(each)); !taken) return taken;
     }
     return {};
+}
+
+void LiveImport::leave_out(std::string_view key, std::string_view what) {
+    import_.leave_out(key, "Torc lacks its type");
+    if (named_.size() >= LeftOutKeys::kMostNamed || named_.contains(key)) return;
+    named_.add(key, what);
+    owner_.warn(left_out_line(key, what));
 }
 
 /// All that has come is in the target.
@@ -292,8 +305,7 @@ Result<void> LiveImport::look_through_snapshot() {
         const auto entry = reader->next();
         if (!entry) return fail(entry.error());
         if (auto chosen = target_.choose(entry->db); !chosen) return chosen;
-        if (entry->kind == RdbReader::Entry::Kind::module_value)
-            import_.leave_out(entry->key, "a module's value");
+        if (entry->kind == RdbReader::Entry::Kind::lacking_type) leave_out(entry->key, entry->type_name);
         if (entry->expire_at_ms != kNoExpiry) import_.note_expiry(entry->db, entry->key, entry->expire_at_ms);
         if (entry->kind != RdbReader::Entry::Kind::end) continue;
         talk_->select(reader->stream_db());

@@ -17,6 +17,7 @@
 
 #include "base/disk.h"
 #include "follow/source_talk.h"
+#include "import/left_out_keys.h"
 #include "import/server_link.h"
 #include "import/stream_import.h"
 
@@ -80,6 +81,7 @@ class LiveImport {
     void keep_in_touch();
     Result<void> begin_stream();
     Result<void> take_command();
+    void leave_out(std::string_view key, std::string_view what);
     Result<void> settle();
     Report report() const;
 
@@ -88,6 +90,7 @@ class LiveImport {
     const std::atomic<bool>& stop_;
     ServerLink source_, target_;
     StreamImport import_;
+    LeftOutKeys named_;  // the owner has been told of these
     std::optional<ServerConnection> stream_;
     std::optional<SourceTalk> talk_;
     SourcePosition position_;  // all before it is in the target

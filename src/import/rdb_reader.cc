@@ -2,31 +2,43 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "base/coding.h"
 #include "base/crc64.h"
 #include "import/value_extent.h"
-#include "types/dump_payload.h"
+#include "types/module_data.h"
+#include "types/portable_payload.h"
 #include "types/rdb_mark.h"
 
 namespace torc {
 namespace {
 
-constexpr std::string_view kMagic = "REDIS";
 constexpr size_t kHeadBytes = 9;
 constexpr int kFirstWithChecksum = 5;
+
+/// A Valkey node's note on slots that it was importing: the job's name, and ranges of slots.
+bool pass_slot_import(PayloadReader& in) {
+    static_assert(rdb_mark::kSlotImport == rdb_mark::kKeyMetadata);
+    in.pass_string();
+    for (uint64_t ranges = in.length(); ranges > 0 && !in.failed(); --ranges) in.length(), in.length();
+    return !in.failed();
+}
 
 }  // namespace
 
 Result<RdbReader> RdbReader::open(std::string_view file) {
     RdbReader reader(file);
     const std::string_view head = reader.in_.take(kHeadBytes);
-    const std::string_view digits =
-        head.starts_with(kMagic) ? head.substr(kMagic.size()) : std::string_view();
+    if (head.starts_with(kValkeyRdbMagic)) reader.dialect_ = RdbDialect::valkey;
+    const size_t magic_bytes =
+        (reader.dialect_ == RdbDialect::valkey ? kValkeyRdbMagic : kRedisRdbMagic).size();
+    const std::string_view digits = begins_as_rdb(head) ? head.substr(magic_bytes) : std::string_view();
     const char* const end = digits.data() + digits.size();
     if (digits.empty() || std::from_chars(digits.data(), end, reader.version_).ptr != end)
-        return fail(ErrorKind::corrupt, "it's no RDB file: it doesn't begin with REDIS and four digits");
+        return fail(ErrorKind::corrupt,
+                    "it's no RDB file: it doesn't begin with REDIS or VALKEY and a version");
     return reader;
 }
 
@@ -39,10 +51,13 @@ void RdbReader::read_fact() {
     const auto value = in_.string();
     if (name == "repl-stream-db" && value)
         stream_db_ = static_cast<unsigned>(std::strtoul(value->c_str(), nullptr, 10));
+    if (name == "aof-base" || name == "aof-preamble") begins_append_only_file_ = value == "1";
 }
 
 bool RdbReader::read_mark(uint8_t mark, Entry& entry) {
     switch (mark) {
+        case rdb_mark::kKeyMetadata:
+            return dialect_ == RdbDialect::valkey ? pass_slot_import(in_) : pass_key_metadata(in_);
         case rdb_mark::kSlotFacts:
             for (int i = 0; i < 3; ++i) in_.length();
             return true;
@@ -82,8 +97,36 @@ Result<RdbReader::Entry> RdbReader::read_end() {
     const auto checksum = in_.little<uint64_t>();
     if (in_.failed()) return damaged("the file is cut off");
     // Zero: whoever wrote it was told to make none (rdbchecksum no).
-    if (checksum != 0 && checksum != crc64(checked)) return damaged("the checksum is wrong");
+    if (verifies_checksum_ && checksum != 0 && checksum != crc64(checked))
+        return damaged("the checksum is wrong");
     return Entry{};
+}
+
+Result<RdbReader::Entry> RdbReader::read_key(uint8_t type, Entry entry) {
+    auto key = in_.string();
+    if (!key) return damaged("a key's name is malformed");
+    if (!is_known_type(type, dialect_)) {
+        const bool is_newer =
+            version_ > (dialect_ == RdbDialect::valkey ? kValkeyRdbVersion : kNewestRedisRdbVersion);
+        const std::string what = fmt::format("the key {:?} has the unknown type {}", *key, type);
+        if (!is_newer) return damaged(what);
+        return fail(ErrorKind::corrupt, fmt::format("RDB version {} is newer than Torc's reader: {}, which "
+                                                    "can't be skipped",
+                                                    version_, what));
+    }
+    const size_t begin = position();
+    if (!pass_value(in_, type, dialect_))
+        return damaged(fmt::format("the value of the key {:?} (type {}) can't be read", *key, type));
+    entry.db = db_;
+    entry.key = std::move(*key);
+    // Commands take 0 for "never", and refuse times before 1970.
+    if (entry.expire_at_ms != kNoExpiry) entry.expire_at_ms = std::max<int64_t>(entry.expire_at_ms, 1);
+    entry.dialect = dialect_;
+    entry.type = type;
+    entry.value = file_.substr(begin, position() - begin);
+    entry.type_name = lacking_type_name(type, entry.value);
+    entry.kind = entry.type_name.empty() ? Entry::Kind::key : Entry::Kind::lacking_type;
+    return entry;
 }
 
 Result<RdbReader::Entry> RdbReader::next() {
@@ -99,25 +142,14 @@ Result<RdbReader::Entry> RdbReader::next() {
             entry.function = std::move(*source);
             return entry;
         }
-        if (read_mark(type, entry)) continue;
-        auto key = in_.string();
-        if (!key) return damaged("a key's name is malformed");
-        const size_t begin = position();
-        if (!pass_value(in_, type)) return damaged(fmt::format("the value of type {} can't be read", type));
-        entry.kind = type == kModuleType ? Entry::Kind::module_value : Entry::Kind::key;
-        entry.db = db_;
-        entry.key = std::move(*key);
-        entry.type = type;
-        entry.value = file_.substr(begin, position() - begin);
-        return entry;
+        if (!read_mark(type, entry)) return read_key(type, std::move(entry));
     }
 }
 
 std::string payload_of(const RdbReader::Entry& entry) {
     std::string payload(1, static_cast<char>(entry.type));
     payload += entry.value;
-    append_payload_footer(payload);
-    return payload;
+    return portable_payload(std::move(payload), entry.dialect);
 }
 
 }  // namespace torc

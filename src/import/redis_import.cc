@@ -11,8 +11,9 @@
 #include "base/config_file.h"
 #include "follow/client_form.h"
 #include "import/collection_commands.h"
+#include "import/logged_commands.h"
 #include "import/mapped_file.h"
-#include "resp/parser.h"
+#include "import/value_extent.h"
 #include "types/dump_payload.h"
 #include "types/payload_codec.h"
 #include "types/rdb_mark.h"
@@ -20,31 +21,56 @@
 namespace torc {
 namespace {
 
-constexpr std::string_view kSnapshotMagic = "REDIS";
 constexpr size_t kStepsPerShow = 1024;
 
 /// What SET can bring: a payload would be put together and checked to be taken apart again.
 std::optional<std::string> plain_string(const RdbReader::Entry& entry) {
-    const bool fits = entry.type == static_cast<uint8_t>(PayloadType::string) && entry.expire_at_ms != 0 &&
-                      !entry.idle_seconds && !entry.frequency;
+    const bool fits =
+        entry.type == static_cast<uint8_t>(PayloadType::string) && !entry.idle_seconds && !entry.frequency;
     return fits ? PayloadReader(entry.value).string() : std::nullopt;
+}
+
+/// Of a RESTORE whose payload has a type that Torc lacks; else empty.
+std::string restored_lacking_type(const std::vector<std::string_view>& words) {
+    if (words.size() < 4 || words[3].empty()) return {};
+    if (!word_is(words[0], "restore") && !word_is(words[0], "restore-asking")) return {};
+    return lacking_type_name(static_cast<uint8_t>(words[3].front()), words[3].substr(1));
+}
+
+/// Within one database.
+bool renames_or_copies(const std::vector<std::string_view>& words) {
+    if (words.size() < 3 || words.size() > 4) return false;
+    return word_is(words[0], "rename") || word_is(words[0], "renamenx") || word_is(words[0], "copy");
+}
+
+/// A manifest's line has pairs of a name and a value, in any order.
+std::string manifest_value(const std::vector<std::string>& words, std::string_view name) {
+    for (size_t at = 0; at + 1 < words.size(); at += 2)
+        if (word_is(words[at], name)) return words[at + 1];
+    return {};
 }
 
 }  // namespace
 
 bool is_bare_snapshot(const std::string& path) {
-    constexpr size_t kEndBytes = 9;  // the mark, and a checksum
     const auto file = MappedFile::open(path);
     const std::string_view bytes = file ? file->bytes() : std::string_view();
-    return bytes.starts_with(kSnapshotMagic) && bytes.size() > kEndBytes && !bytes.ends_with("\r\n") &&
+    auto reader = RdbReader::open(bytes);
+    if (!reader || bytes.ends_with("\r\n")) return false;
+    (void)reader->next();            // for the facts before it
+    constexpr size_t kEndBytes = 9;  // the mark, and a checksum
+    return !reader->begins_append_only_file() ||
            static_cast<uint8_t>(bytes[bytes.size() - kEndBytes]) == rdb_mark::kEnd;
 }
 
 Result<std::vector<std::string>> append_only_files(const std::string& directory) {
     std::error_code error;
     std::string manifest;
+    // One whose name begins with "temp-" is half written; a crash has left it.
     for (const auto& file : std::filesystem::directory_iterator(directory, error))
-        if (file.path().extension() == ".manifest") manifest = file.path().string();
+        if (file.path().extension() == ".manifest" &&
+            (manifest.empty() || !file.path().filename().string().starts_with("temp-")))
+            manifest = file.path().string();
     if (manifest.empty())
         return fail(ErrorKind::not_found,
                     fmt::format("{}: there's no manifest of append-only files in it", directory));
@@ -53,12 +79,13 @@ Result<std::vector<std::string>> append_only_files(const std::string& directory)
     for (std::string line; std::getline(lines, line);) {
         const auto words = split_config_words(line);
         if (!words || words->empty() || words->front().starts_with('#')) continue;
-        if (words->size() < 6 || (*words)[0] != "file" || (*words)[4] != "type")
+        const std::string name = manifest_value(*words, "file"), type = manifest_value(*words, "type");
+        if (name.empty() || type.empty())
             return fail(ErrorKind::corrupt, fmt::format("{}: malformed line: {}", manifest, line));
-        const std::string path = directory + "/" + (*words)[1];
+        const std::string path = fmt::format("{}/{}", directory, name);
         // h: history, which a later base has in it.
-        if ((*words)[5] == "b") files.insert(files.begin(), path);
-        if ((*words)[5] == "i") files.push_back(path);
+        if (type == "b") files.insert(files.begin(), path);
+        if (type == "i") files.push_back(path);
     }
     return files;
 }
@@ -78,6 +105,9 @@ Result<ImportReport> RedisImport::run(const std::string& path) {
     // Also of what came before a damaged place.
     const auto restored =
         deferred_ ? deferred_->restore(to_, report_.stopped ? undo_ : nullptr) : Result<void>();
+    // A wrong checksum names no key, but the server may have refused the damaged value.
+    if (!read && read.error().kind == ErrorKind::corrupt && to_.flush() && to_.refused() != 0)
+        read.error().message += "; before that the server refused: " + to_.first_refusal();
     if (!read) return fail(read.error());
     if (!restored) return fail(restored.error());
     if (auto done = to_.flush(); !done) return fail(done.error());
@@ -89,7 +119,7 @@ Result<void> RedisImport::read_file(const std::string& path) {
     if (!file) return fail(file.error());
     size_t begin = 0;
     // An append-only file may begin with a snapshot (aof-use-rdb-preamble).
-    if (file->bytes().starts_with(kSnapshotMagic)) {
+    if (begins_as_rdb(file->bytes())) {
         const auto end = read_snapshot(path, file->bytes());
         if (!end) return fail(end.error());
         begin = *end;
@@ -128,6 +158,7 @@ Result<void> RedisImport::send_key(const RdbReader::Entry& entry) {
         return to_.send({"SET", entry.key, *text, "PXAT", at_ms});
     }
     const std::string payload = payload_of(entry);
+    if (is_empty_collection(payload)) return {};  // Redis skips these too
     if (const auto value = large_collection_for(to_, payload))
         return send_collection([this](const auto& words) { return to_.send(words); }, entry.key, *value,
                                entry.expire_at_ms);
@@ -139,7 +170,7 @@ Result<void> RedisImport::send_key(const RdbReader::Entry& entry) {
     return to_.send(words);
 }
 
-/// Where it ends.
+/// Returns where commands begin.
 Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_view bytes) {
     const auto in_file = [&](const Error& error) {
         return error.kind == ErrorKind::corrupt
@@ -148,6 +179,7 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
     };
     auto reader = RdbReader::open(bytes);
     if (!reader) return fail(in_file(reader.error()));
+    if (ignores_checksums_) reader->ignore_checksum();
     for (size_t step = 0;; ++step) {
         if (step % kStepsPerShow == 0) show(reader->position());
         if (is_stopped()) return reader->position();
@@ -156,13 +188,13 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
         Result<void> sent;
         switch (entry->kind) {
             case RdbReader::Entry::Kind::end:
-                return reader->position();
+                return begin_of_commands(path, bytes, *reader);
             case RdbReader::Entry::Kind::function:
                 if (is_to_be_sent()) sent = to_.send({"FUNCTION", "LOAD", "REPLACE", entry->function});
                 ++report_.functions;
                 break;
-            case RdbReader::Entry::Kind::module_value:
-                if (++report_.module_values == 1) report_.first_module_value = entry->key;
+            case RdbReader::Entry::Kind::lacking_type:
+                report_.left_out.add(entry->key, entry->type_name);
                 break;
             case RdbReader::Entry::Kind::key:
                 if (deferred_) entry->expire_at_ms = deferred_->defer(entry->key, entry->expire_at_ms);
@@ -174,46 +206,65 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
     }
 }
 
+/// Like Redis, this ignores what follows a snapshot that begins no append-only file. `redis-cli --rdb -`
+/// leaves the 40 characters there that end a diskless transfer, and `--rdb FILE` may leave the rest of an
+/// older file.
+size_t RedisImport::begin_of_commands(const std::string& path, std::string_view bytes,
+                                      const RdbReader& at_end) {
+    constexpr size_t kTransferMarkBytes = 40;
+    const std::string_view rest = bytes.substr(at_end.position());
+    if (rest.empty() || at_end.begins_append_only_file() || begins_as_logged_command(rest))
+        return at_end.position();
+    if (rest.size() != kTransferMarkBytes)
+        report_.cut_off =
+            fmt::format("{}: {} bytes behind the end of the snapshot are ignored", path, rest.size());
+    return bytes.size();
+}
+
 Result<void> RedisImport::read_commands(const std::string& path, std::string_view bytes, size_t begin) {
-    RequestParser parser;
+    LoggedCommands commands(bytes, begin);
     std::vector<std::string_view> words;
-    for (size_t at = begin, step = 0; at < bytes.size(); ++step) {
-        if (step % kStepsPerShow == 0) show(at);
+    for (size_t step = 0;; ++step) {
+        if (step % kStepsPerShow == 0) show(commands.position());
         if (is_stopped()) return {};
-        // #TS:1700000000 (aof-timestamp-enabled)
-        if (bytes[at] == '#') {
-            at = std::min(bytes.find('\n', at), bytes.size() - 1) + 1;
-            continue;
-        }
-        if (bytes[at] != '*')
-            return fail(ErrorKind::corrupt,
-                        fmt::format("{}: damaged at byte {}: no command begins there", path, at));
-        words.clear();
-        // Nothing is changed in place but the quotes of inline commands.
-        const std::span<char> rest(const_cast<char*>(bytes.data()) + at, bytes.size() - at);
-        const ParseResult result = parser.parse(rest, {}, words);
-        if (result.status == ParseStatus::error)
-            return fail(ErrorKind::corrupt,
-                        fmt::format("{}: damaged at byte {}: {}", path, at, parser.error()));
-        if (result.status == ParseStatus::incomplete) {
-            report_.cut_off =
-                fmt::format("{} ends within the command at byte {}, which is left out", path, at);
-            return {};
-        }
-        at += result.consumed;
-        if (word_is(words[0], "multi") || word_is(words[0], "exec")) continue;  // nobody looks on
-        ++report_.commands;
-        if (word_is(words[0], "select") && words.size() == 2) {
-            db_ = UINT32_MAX;  // not known
-            if (auto chosen = ask_for(words[1]); !chosen) return chosen;
-            continue;
-        }
-        to_client_form(words);
-        if (deferred_) deferred_->defer(words);
-        if (!is_to_be_sent()) continue;
-        if (auto sent = to_.send(words); !sent) return sent;
+        const auto has_next = commands.next(words);
+        if (!has_next)
+            return fail(has_next.error().kind, fmt::format("{}: {}", path, has_next.error().message));
+        if (!*has_next) break;
+        if (auto taken = take_command(words); !taken) return taken;
     }
+    if (commands.is_cut_off())
+        report_.cut_off =
+            fmt::format("{} ends within the command or transaction at byte {}, which is left out", path,
+                        commands.position());
     return {};
+}
+
+Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
+    ++report_.commands;
+    if (word_is(words[0], "select") && words.size() == 2) {
+        db_ = UINT32_MAX;  // not known
+        return ask_for(words[1]);
+    }
+    const LoggedCommand form = to_client_form(words);
+    if (form == LoggedCommand::lacking_type) report_.left_out.add(words[1], words[0]);
+    if (const std::string type = restored_lacking_type(words); !type.empty()) {
+        report_.left_out.add(words[1], type);
+        words = {"DEL", words[1]};  // it may replace a value that Torc has
+    }
+    if (deferred_) deferred_->defer(words);
+    return is_to_be_sent() && form == LoggedCommand::runs ? send_command(words) : Result<void>();
+}
+
+/// Renaming or copying a key that was left out leaves out its new name, too.
+Result<void> RedisImport::send_command(const std::vector<std::string_view>& words) {
+    if (report_.left_out.size() == 0 || !renames_or_copies(words) || !report_.left_out.contains(words[1]))
+        return to_.send(words);
+    const auto exists = to_.ask({"EXISTS", words[1]});  // the name may have been used again
+    if (!exists) return fail(exists.error());
+    if (*exists != ":0\r\n") return to_.send(words);
+    report_.left_out.add(words[2], words[0]);
+    return to_.send({"DEL", words[2]});
 }
 
 }  // namespace torc

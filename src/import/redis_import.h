@@ -1,4 +1,4 @@
-// What a redis-server has saved, brought into a running server by commands: a snapshot (dump.rdb), an
+// What Redis or Valkey has saved, brought into a running server by commands: a snapshot (dump.rdb), an
 // append-only file, or the directory of one (appendonlydir).
 #pragma once
 
@@ -11,15 +11,15 @@
 #include "base/result.h"
 #include "import/command_pipe.h"
 #include "import/deferred_expiry.h"
+#include "import/left_out_keys.h"
 #include "import/rdb_reader.h"
 
 namespace torc {
 
 struct ImportReport {
     uint64_t keys = 0, commands = 0, functions = 0;
-    uint64_t module_values = 0;      // passed over: Torc has no modules
-    std::string first_module_value;  // its key
-    std::string cut_off;   // an append-only file that ends within a command, as after a crash; else empty
+    LeftOutKeys left_out;
+    std::string cut_off;   // tells of bytes at a file's end that were ignored, as after a crash; else empty
     uint64_t steps = 0;    // keys, libraries and commands that were taken, those of earlier runs too
     bool stopped = false;  // on the way; else all was taken
 };
@@ -32,6 +32,8 @@ class RedisImport {
 
     /// Before run(): so many steps are there already, from a run that was stopped.
     void go_on_after(uint64_t steps) { done_before_ = steps; }
+    /// Before run(): as Redis with `rdbchecksum no`.
+    void ignore_checksums() { ignores_checksums_ = true; }
     /// Before run(): asked at each step. What was sent by then is answered before run() ends.
     void stop_when(std::function<bool()> told) { told_to_stop_ = std::move(told); }
     /// Before run(), for append-only files and a server that lets keys expire meanwhile. `undo`: when it's
@@ -48,6 +50,9 @@ class RedisImport {
   private:
     Result<void> read_file(const std::string& path);
     Result<size_t> read_snapshot(const std::string& path, std::string_view bytes);
+    size_t begin_of_commands(const std::string& path, std::string_view bytes, const RdbReader& at_end);
+    Result<void> take_command(std::vector<std::string_view>& words);
+    Result<void> send_command(const std::vector<std::string_view>& words);
     Result<void> read_commands(const std::string& path, std::string_view bytes, size_t begin);
     Result<void> send_key(const RdbReader::Entry& entry);
     Result<void> choose(unsigned db);
@@ -65,6 +70,7 @@ class RedisImport {
     std::function<void(double)> progress_;
     std::function<bool()> told_to_stop_;
     uint64_t done_before_ = 0;
+    bool ignores_checksums_ = false;
     std::optional<DeferredExpiry> deferred_;
     DeferredExpiry::Undo undo_;
     ImportReport report_;

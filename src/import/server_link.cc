@@ -13,8 +13,9 @@ constexpr std::chrono::milliseconds kRest{200};
 /// Once it's told to stop: what is under way should still come to its end.
 constexpr std::chrono::seconds kLastTries{2};
 constexpr int kLastSilenceSeconds = 5;
-constexpr std::string_view kPassing[] = {"INDOUBT", "NOREPLICAS", "CLUSTERDOWN", "LOADING",   "MISCONF",
-                                         "OOM",     "TRYAGAIN",   "BUSY",        "MASTERDOWN"};
+constexpr std::string_view kPassing[] = {"INDOUBT",    "NOREPLICAS",  "CLUSTERDOWN", "LOADING",
+                                         "MISCONF",    "OOM",         "TRYAGAIN",    "BUSY",
+                                         "MASTERDOWN", "NOMASTERLINK"};
 
 }  // namespace
 

@@ -11,6 +11,7 @@
 #include "import/collection_commands.h"
 #include "import/reply_tree.h"
 #include "types/dump_payload.h"
+#include "types/portable_payload.h"
 
 namespace torc {
 namespace {
@@ -57,13 +58,6 @@ int64_t offset_in(const std::string& info) {
     constexpr std::string_view kName = "master_repl_offset:";
     const size_t at = info.find(kName);
     return at == std::string::npos ? 0 : std::atoll(info.c_str() + at + kName.size());
-}
-
-/// RESTORE refuses a newer server's version, also where the value is as it ever was.
-std::string with_own_footer(std::string payload) {
-    payload.resize(payload.size() - std::min(payload.size(), kPayloadFooterBytes));
-    append_payload_footer(payload);
-    return payload;
 }
 
 }  // namespace
@@ -251,7 +245,7 @@ Result<void> StreamImport::copy(const Key& key, int64_t end) {
     if (place < end)
         return fail(ErrorKind::refused, "the source is behind its own stream: has it been restarted?");
     if (auto told = before_copy_(place); !told) return told;
-    const std::string payload = with_own_footer(items[0].text);
+    const std::string payload = portable_payload(items[0].text);
     std::vector<std::string_view> words = {"RESTORE", name, at, payload, "REPLACE"};
     if (has_expiry_times_) words.push_back("ABSTTL");
     if (items[0].is_null) words = {"DEL", name};

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "types/module_data.h"
 #include "types/stream_payload.h"
 
 namespace torc {
@@ -52,35 +53,40 @@ bool pass_stream(PayloadReader& in, PayloadType type) {
     return has_groups && (type < PayloadType::stream_of_8_6 || pass_producers(in));
 }
 
-}  // namespace
-
-bool pass_module_data(PayloadReader& in) {
-    enum : uint64_t { kEnd = 0, kSigned = 1, kUnsigned = 2, kFloat = 3, kDouble = 4, kString = 5 };
-    while (!in.failed()) {
-        switch (in.length()) {
-            case kEnd:
-                return !in.failed();
-            case kSigned:
-            case kUnsigned:
-                in.length();
-                break;
-            case kFloat:
-                in.take(4);
-                break;
-            case kDouble:
-                in.take(8);
-                break;
-            case kString:
-                in.pass_string();
-                break;
-            default:
-                return false;
-        }
+/// A count, the insert position if there is one, and each element as its index, a tag and its value.
+bool pass_array(PayloadReader& in) {
+    enum : uint64_t { kString = 0, kInteger = 1, kDouble = 2, kShortString = 3 };
+    uint64_t left = in.length();
+    if (in.length() != 0) in.length();
+    for (; left > 0 && !in.failed(); --left) {
+        in.length();
+        const uint64_t tag = in.length();
+        if (tag == kString || tag == kShortString)
+            in.pass_string();
+        else if (tag == kInteger || tag == kDouble)
+            in.take(8);
+        else
+            return false;
     }
-    return false;
+    return !in.failed();
 }
 
-bool pass_value(PayloadReader& in, uint8_t type) {
+}  // namespace
+
+bool is_known_type(uint8_t type, RdbDialect dialect) {
+    constexpr uint8_t kEarlyModuleType = 6, kUnused = 8;
+    const uint8_t last = dialect == RdbDialect::valkey
+                             ? static_cast<uint8_t>(PayloadType::hash_with_absolute_expiry)
+                             : kArrayType;
+    return type <= last && type != kEarlyModuleType && type != kUnused;
+}
+
+std::string lacking_type_name(uint8_t type, std::string_view value) {
+    if (type == kModuleType) return module_type_name(PayloadReader(value).length());
+    return type == kArrayType ? "array" : "";
+}
+
+bool pass_value(PayloadReader& in, uint8_t type, RdbDialect dialect) {
     constexpr uint64_t kScore = 8, kTime = 8;
     switch (static_cast<PayloadType>(type)) {
         case PayloadType::string:
@@ -92,6 +98,7 @@ bool pass_value(PayloadReader& in, uint8_t type) {
         case PayloadType::hash_listpack:
         case PayloadType::sorted_set_listpack:
         case PayloadType::set_listpack:
+        case PayloadType::hash_listpack_with_absolute_expiry:
             in.pass_string();
             return !in.failed();
         case PayloadType::list:
@@ -112,6 +119,10 @@ bool pass_value(PayloadReader& in, uint8_t type) {
         case PayloadType::stream_of_8_6:
         case PayloadType::stream_of_8_8:
             return pass_stream(in, static_cast<PayloadType>(type));
+        case PayloadType::hash_with_absolute_expiry:
+            if (dialect == RdbDialect::valkey)
+                return pass_each(in, [&] { in.pass_string(), in.pass_string(), in.take(kTime); });
+            return pass_each(in, [&] { in.length(), in.pass_string(), in.pass_string(); });
         case PayloadType::hash_with_expiry:
             in.take(kTime);
             return pass_each(in, [&] { in.length(), in.pass_string(), in.pass_string(); });
@@ -120,6 +131,7 @@ bool pass_value(PayloadReader& in, uint8_t type) {
             in.pass_string();
             return !in.failed();
     }
+    if (type == kArrayType) return pass_array(in);
     if (type != kModuleType) return false;
     in.length();  // which module
     return pass_module_data(in);

@@ -133,8 +133,8 @@ void Follower::follow_once() {
     if (node_.following().wish().number != wish.number)
         return log_notice("{}:{} isn't followed any more", wish.host, wish.port);
     const std::string trouble = fmt::format("Following {}:{}: {}", wish.host, wish.port, why.message);
-    // Another one than before is news.
-    if (was_up_ || std::exchange(said_, trouble) != trouble) trouble_.emplace(system_clock());
+    // Another one than before is news, and so is each snapshot that was sent in vain.
+    if (was_up_ || was_in_vain_ || std::exchange(said_, trouble) != trouble) trouble_.emplace(system_clock());
     trouble_->say(trouble);
 }
 

@@ -9,6 +9,8 @@
 #include "base/disk.h"
 #include "base/log.h"
 #include "base/time.h"
+#include "commands/node_view.h"
+#include "commands/persistence.h"
 #include "import/mapped_file.h"
 #include "import/redis_import.h"
 #include "node/node.h"
@@ -79,7 +81,10 @@ Error SourceLink::run() {
     while (going && is_wanted()) going = hear();
     place_.node.following().report(wish_.number,
                                    [](FollowFacts& facts) { facts.stage = FollowFacts::Stage::connect; });
-    return going ? Error{ErrorKind::refused, "it isn't wanted any more"} : going.error();
+    if (going) return {ErrorKind::refused, "it isn't wanted any more"};
+    const std::string_view step = source_ && !step_failed_ ? talk_.unfinished_step() : "";
+    if (step.empty()) return going.error();
+    return {going.error().kind, fmt::format("{}; {}", going.error().message, step)};
 }
 
 /// One turn: what has to be said, what has come, and what follows from it.
@@ -96,13 +101,24 @@ Result<void> SourceLink::hear() {
     } else {
         heard_ms_ = now_ms();
         talk_.feed({buffer_.data(), *got});
-        if (auto taken = take_steps(); !taken) return taken;
+        if (auto taken = take_steps(); !taken) {
+            step_failed_ = true;
+            return taken;
+        }
     }
     if (was_up_ && now_ms() - told_ms_ >= kTellEveryMs) {
         told_ms_ = now_ms();
-        talk_.acknowledge();
+        acknowledge();
     }
     return {};
+}
+
+/// All that has come is applied. As in Redis, only a node with `appendonly yes` says what is on its disk.
+void SourceLink::acknowledge() {
+    if (!place_.node.config().live.appendonly.load()) return talk_.acknowledge();
+    const Persistence& log = place_.node.view().persistence();
+    synced_.note_applied(talk_.position().offset, log.last_lsn());
+    talk_.acknowledge(synced_.at(log.synced_lsn()));
 }
 
 Result<void> SourceLink::take_steps() {
@@ -130,9 +146,12 @@ Result<void> SourceLink::take_step(SourceTalk::Step step) {
             return go_on();
         case SourceTalk::Step::command:
             return apply(talk_.words());
+        case SourceTalk::Step::lacking_type:
+            leave_out(talk_.words()[1], talk_.words()[0]);
+            return {};
         case SourceTalk::Step::asks:
             if (auto settled = settle(); !settled) return settled;
-            talk_.acknowledge();
+            acknowledge();
             return source_->write(talk_.take_output());
     }
     return {};
@@ -144,7 +163,7 @@ Result<void> SourceLink::go_on() {
     if (auto sent = pipe_->send({"SELECT", db}); !sent) return sent;
     was_up_ = true;
     if (auto settled = settle(); !settled) return settled;
-    talk_.acknowledge();  // the source may wait for it before it goes on
+    acknowledge();  // the source may wait for it before it goes on
     place_.trouble.over(fmt::format("Following {}:{} goes well", wish_.host, wish_.port));
     return {};
 }
@@ -196,6 +215,13 @@ void SourceLink::on_refusal(std::string_view text) {
     place_.refusals.say(
         fmt::format("Something that {}:{} sent is left out here: {}", wish_.host, wish_.port, text));
     place_.node.following().report(wish_.number, [](FollowFacts& facts) { ++facts.refused; });
+}
+
+void SourceLink::leave_out(std::string_view key, std::string_view command) {
+    place_.node.following().report(wish_.number, [](FollowFacts& facts) { ++facts.refused; });
+    if (named_.size() >= LeftOutKeys::kMostNamed || named_.contains(key)) return;
+    named_.add(key, command);
+    log_warning("{}", left_out_line(key, command));
 }
 
 // ---- a full synchronisation
@@ -267,11 +293,9 @@ Result<void> SourceLink::read_snapshot() {
     if (!lost_.empty()) return fail(ErrorKind::refused, lost_);
     log_notice("{} keys and {} libraries of {}:{} are here", report->keys, report->functions, wish_.host,
                wish_.port);
-    if (report->module_values == 0) return {};
-    log_warning("{} values of modules are left out, such as {}", report->module_values,
-                report->first_module_value);
+    for (const std::string& line : report->left_out.lines()) log_warning("{}", line);
     place_.node.following().report(wish_.number,
-                                   [&](FollowFacts& facts) { facts.refused += report->module_values; });
+                                   [&](FollowFacts& facts) { facts.refused += report->left_out.size(); });
     return {};
 }
 

@@ -20,7 +20,9 @@
 
 #include "base/repeated_warning.h"
 #include "follow/source_talk.h"
+#include "follow/synced_offset.h"
 #include "import/command_pipe.h"
+#include "import/left_out_keys.h"
 #include "node/follow_board.h"
 #include "server/source_socket.h"
 
@@ -64,10 +66,12 @@ class SourceLink {
     Result<void> take_step(SourceTalk::Step step);
     Result<void> settle();
     Result<void> go_on();
+    void acknowledge();
     void keep_in_touch();
 
     Result<void> connect_inside();
     void on_refusal(std::string_view text);
+    void leave_out(std::string_view key, std::string_view command);
     Result<void> apply(const std::vector<std::string_view>& words);
 
     Result<void> begin_snapshot();
@@ -84,6 +88,9 @@ class SourceLink {
     std::vector<char> buffer_;
     int64_t heard_ms_ = 0, told_ms_ = 0;  // monotonic
     bool was_up_ = false, had_snapshot_ = false;
+    bool step_failed_ = false;  // the link ended over what had come, not because the connection did
+    SyncedOffset synced_;
+    LeftOutKeys named_;  // in the log, of the stream
 
     std::mutex inside_mutex_;  // for break_off()
     OwnedFd inside_;

@@ -87,7 +87,10 @@ Result<Contents> look_at(const std::string& path, RdbWriter* copy, FieldExpiry f
             continue;
         }
         ++outcome.keys;
-        if (copy == nullptr && entry->type != static_cast<uint8_t>(PayloadType::hash_with_expiry)) continue;
+        const auto type = static_cast<PayloadType>(entry->type);
+        const bool may_have_field_expiry =
+            type >= PayloadType::hash_with_absolute_expiry && type <= PayloadType::hash_listpack_with_expiry;
+        if (copy == nullptr && !may_have_field_expiry) continue;
         std::string payload = payload_of(*entry);
         if (has_field_expiry(payload) && outcome.with_field_expiry++ == 0)
             outcome.first_with_field_expiry = entry->key;

@@ -96,9 +96,7 @@ Result<int> import_file(const Wish& wish) {
     fmt::print("{} keys, {} commands, {} libraries of functions\n", report->keys, report->commands,
                report->functions);
     if (!report->cut_off.empty()) fmt::print("{}\n", report->cut_off);
-    if (report->module_values != 0)
-        fmt::print("{} values of modules left out, such as {}\n", report->module_values,
-                   report->first_module_value);
+    for (const std::string& line : report->left_out.lines()) fmt::print("{}\n", line);
     if (pipe.refused() == 0) return 0;
     fmt::print("{} refused by the server; the first time: {}\n", pipe.refused(), pipe.first_refusal());
     return kExitDamaged;

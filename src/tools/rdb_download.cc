@@ -8,6 +8,7 @@
 #include <cstring>
 #include <vector>
 
+#include "follow/source_talk.h"
 #include "import/command_pipe.h"
 #include "import/connect.h"
 #include "tools/command.h"
@@ -32,7 +33,8 @@ Result<void> introduce(CommandPipe& pipe, const std::string& user) {
     if (auto known = log_in(pipe, user); !known) return known;
     // Servers that don't know one of these send the same file all the same.
     for (const auto& words : {std::initializer_list<std::string_view>{"REPLCONF", "rdb-only", "1"},
-                              {"REPLCONF", "capa", "torc-field-expiry"}})
+                              {"REPLCONF", "capa", "torc-field-expiry"},
+                              {"REPLCONF", "version", kAnnouncedValkeyVersion}})
         if (const auto reply = pipe.ask(words); !reply) return fail(reply.error());
     return {};
 }

@@ -15,6 +15,7 @@
 
 #include "base/result.h"
 #include "base/types.h"
+#include "types/rdb_dialect.h"
 
 namespace torc {
 
@@ -36,8 +37,10 @@ std::string dump_of_nothing();
 void append_payload_footer(std::string& out);
 inline constexpr size_t kPayloadFooterBytes = 10;
 
-/// A whole, unharmed payload of a version we read?
+/// A whole, unharmed payload of a version we read (rdb_dialect.h)?
 bool payload_is_intact(std::string_view payload);
+/// By the version in its footer, which must be there.
+RdbDialect dialect_of_payload(std::string_view payload);
 
 struct RestoredValue {
     ValueType type = ValueType::string;
@@ -48,5 +51,7 @@ struct RestoredValue {
 };
 /// The value of an intact payload. An error when the format is broken or names an element twice.
 Result<RestoredValue> read_payload(std::string_view payload);
+/// A well-formed collection without elements. Old servers saved such keys; RESTORE refuses them.
+bool is_empty_collection(std::string_view payload);
 
 }  // namespace torc

@@ -43,6 +43,9 @@ enum class PayloadType : uint8_t {
     stream_of_7_0 = 19,
     set_listpack = 20,
     stream_of_7_2 = 21,
+    /// Valkey 9 and the release candidates of Redis 7.4 gave this number different layouts (rdb_dialect.h).
+    hash_with_absolute_expiry = 22,
+    hash_listpack_with_absolute_expiry = 23,  // only those release candidates
     hash_with_expiry = 24,
     hash_listpack_with_expiry = 25,
     stream_of_8_6 = 26,

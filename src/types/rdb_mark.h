@@ -5,6 +5,8 @@
 
 namespace torc::rdb_mark {
 
+inline constexpr uint8_t kKeyMetadata = 243;  // in Redis' files
+inline constexpr uint8_t kSlotImport = 243;   // in Valkey's
 inline constexpr uint8_t kSlotFacts = 244;
 inline constexpr uint8_t kFunction = 245;
 inline constexpr uint8_t kModuleFacts = 247;

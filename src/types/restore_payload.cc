@@ -1,4 +1,5 @@
 // The reading half of dump_payload.h: every encoding that a redis-server has ever written.
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <cstdint>
@@ -10,14 +11,15 @@
 #include "resp/number.h"
 #include "types/dump_payload.h"
 #include "types/listpack.h"
+#include "types/module_data.h"
 #include "types/payload_codec.h"
+#include "types/rdb_mark.h"
 #include "types/stream_payload.h"
 #include "types/ziplist.h"
 
 namespace torc {
 namespace {
 
-constexpr uint16_t kNewestVersion = 12;
 constexpr size_t kFooterSize = 10;
 
 bool read_listpack(std::string_view bytes, std::vector<std::string>& elements) {
@@ -110,8 +112,8 @@ bool split_scores(RestoredValue& value) {
     return true;
 }
 
-bool read_expiring_hash(PayloadReader& in, RestoredValue& value) {
-    const auto first = in.little<int64_t>();
+/// Each field has 0 for "never", or its expiry counted from 1 at the time `first`.
+bool read_expiring_hash(PayloadReader& in, RestoredValue& value, int64_t first) {
     const uint64_t count = in.length();
     for (uint64_t i = 0; i < count; ++i) {
         const uint64_t after = in.length();
@@ -127,9 +129,24 @@ bool read_expiring_hash(PayloadReader& in, RestoredValue& value) {
     return !in.failed();
 }
 
+/// Name, value and expiry of each field; -1: never.
+bool read_valkey_hash(PayloadReader& in, RestoredValue& value) {
+    constexpr int64_t kLatestMs =
+        (int64_t{1} << 46) - 1;  // of Redis and Torc, in the year 4199; Valkey has none
+    for (uint64_t left = in.length(); left > 0; --left) {
+        auto name = in.string();
+        auto field = name ? in.string() : std::nullopt;
+        const auto at_ms = in.little<int64_t>();
+        if (!field || at_ms < -1) return false;
+        value.fields_expire_at.push_back(at_ms == -1 ? kNoExpiry : std::clamp<int64_t>(at_ms, 1, kLatestMs));
+        value.elements.push_back(std::move(*name));
+        value.elements.push_back(std::move(*field));
+    }
+    return !in.failed();
+}
+
 /// Names, values and expiries in turn; 0: never.
 bool read_expiring_listpack(PayloadReader& in, RestoredValue& value) {
-    in.little<int64_t>();  // the first one
     RestoredValue packed;
     if (!read_packed(in, read_listpack, packed) || packed.elements.size() % 3 != 0) return false;
     for (size_t i = 0; i < packed.elements.size(); i += 3) {
@@ -142,8 +159,15 @@ bool read_expiring_listpack(PayloadReader& in, RestoredValue& value) {
     return true;
 }
 
-bool read_value(PayloadReader& in, RestoredValue& value) {
-    const auto type = static_cast<PayloadType>(in.byte());
+bool read_value(std::string_view payload, RestoredValue& value) {
+    if (payload.size() < kFooterSize) return false;
+    const RdbDialect dialect = dialect_of_payload(payload);
+    PayloadReader in(payload.substr(0, payload.size() - kFooterSize));
+    uint8_t first = in.byte();
+    if (first == rdb_mark::kKeyMetadata && dialect == RdbDialect::redis && pass_key_metadata(in))
+        first = in.byte();
+    const auto type = static_cast<PayloadType>(first);
+    if (dialect == RdbDialect::valkey && type > PayloadType::hash_with_absolute_expiry) return false;
     const auto is = [&](ValueType what) { value.type = what; };
     switch (type) {
         case PayloadType::string: {
@@ -191,9 +215,16 @@ bool read_value(PayloadReader& in, RestoredValue& value) {
             value.bytes = stream.bytes();
             return is(ValueType::stream), true;
         }
+        case PayloadType::hash_with_absolute_expiry:
+            is(ValueType::hash);
+            return dialect == RdbDialect::valkey ? read_valkey_hash(in, value)
+                                                 : read_expiring_hash(in, value, 1);
         case PayloadType::hash_with_expiry:
-            return is(ValueType::hash), read_expiring_hash(in, value);
+            return is(ValueType::hash), read_expiring_hash(in, value, in.little<int64_t>());
         case PayloadType::hash_listpack_with_expiry:
+            in.little<int64_t>();  // the earliest expiry
+            [[fallthrough]];
+        case PayloadType::hash_listpack_with_absolute_expiry:
             return is(ValueType::hash), read_expiring_listpack(in, value);
     }
     return false;
@@ -216,17 +247,31 @@ bool is_whole(const RestoredValue& value) {
 bool payload_is_intact(std::string_view payload) {
     if (payload.size() < kFooterSize) return false;
     const char* const footer = payload.data() + payload.size() - kFooterSize;
-    if (load_le<uint16_t>(footer) > kNewestVersion) return false;
-    return load_le<uint64_t>(footer + 2) == crc64(payload.substr(0, payload.size() - 8));
+    const auto version = load_le<uint16_t>(footer);
+    if (version > kNewestRedisRdbVersion && version != kValkeyRdbVersion) return false;
+    const auto checksum = load_le<uint64_t>(footer + 2);
+    // Redis 8 may leave it out, as when it migrates slots.
+    constexpr uint16_t kOfRedis8 = 12;
+    if (checksum == 0 && version >= kOfRedis8 && version != kValkeyRdbVersion) return true;
+    return checksum == crc64(payload.substr(0, payload.size() - 8));
+}
+
+RdbDialect dialect_of_payload(std::string_view payload) {
+    const auto version = load_le<uint16_t>(payload.data() + payload.size() - kFooterSize);
+    return version >= kValkeyRdbVersion ? RdbDialect::valkey : RdbDialect::redis;
 }
 
 Result<RestoredValue> read_payload(std::string_view payload) {
-    const auto bad = [] { return fail(ErrorKind::corrupt, "Bad data format"); };
-    if (payload.size() < kFooterSize) return bad();
-    PayloadReader in(payload.substr(0, payload.size() - kFooterSize));
     RestoredValue value;
-    if (!read_value(in, value) || !is_whole(value)) return bad();
+    if (!read_value(payload, value) || !is_whole(value)) return fail(ErrorKind::corrupt, "Bad data format");
     return value;
+}
+
+bool is_empty_collection(std::string_view payload) {
+    constexpr size_t kLongestEmptyBytes = 48;  // a list of two empty nodes fits
+    RestoredValue value;
+    return payload.size() <= kLongestEmptyBytes && read_value(payload, value) && value.elements.empty() &&
+           value.type != ValueType::string && value.type != ValueType::stream;
 }
 
 }  // namespace torc

@@ -45,6 +45,7 @@ Heard hear(SourceTalk& talk, std::string_view bytes, size_t piece) {
             if (step == Step::snapshot_ends) heard.steps.push_back("whole");
             if (step == Step::continues) heard.steps.push_back("continues");
             if (step == Step::asks) heard.steps.push_back(fmt::format("asks at {}", talk.position().offset));
+            if (step == Step::lacking_type) heard.steps.push_back(fmt::format("lacks {}", talk.words()[1]));
             if (step == Step::command) heard.steps.push_back(fmt::format("{}", fmt::join(talk.words(), " ")));
         }
     }
@@ -53,7 +54,7 @@ Heard hear(SourceTalk& talk, std::string_view bytes, size_t piece) {
     return heard;
 }
 
-constexpr std::string_view kGreeting = "+PONG\r\n+OK\r\n+OK\r\n";
+constexpr std::string_view kGreeting = "+PONG\r\n+OK\r\n+OK\r\n+OK\r\n";
 
 /// The same, however the bytes are cut.
 void expect_for_all_cuts(const std::string& bytes, const SourcePosition& from,
@@ -123,6 +124,17 @@ TEST(SourceTalk, IsAskedHowFarItIs) {
     EXPECT_EQ(talk.take_output(), command({"REPLCONF", "ACK", std::to_string(offset)}));
 }
 
+TEST(SourceTalk, CommandsThatAreLeftOutStillCountForTheOffset) {
+    SourceTalk talk({}, {kHistory, 41, 0});
+    const std::string stream =
+        command({"ARSET", "a", "0", "x"}) + command({"XCFGSET", "s", "IDMP-MAXSIZE", "9"});
+    const Heard heard = hear(talk, std::string(kGreeting) + "+CONTINUE\r\n" + stream, 7);
+    EXPECT_THAT(heard.steps, ElementsAre("continues", "lacks a"));
+    talk.acknowledge(41);
+    EXPECT_EQ(talk.take_output(),
+              command({"REPLCONF", "ACK", std::to_string(41 + stream.size()), "FACK", "41"}));
+}
+
 TEST(SourceTalk, IntroducesItself) {
     SourceTalk talk({"ann", "secret", 7000, "torc.example"}, {kHistory, 41, 0});
     EXPECT_EQ(talk.take_output(), command({"PING"}));
@@ -130,9 +142,10 @@ TEST(SourceTalk, IntroducesItself) {
               command({"AUTH", "ann", "secret"}));
     EXPECT_EQ(hear(talk, "+OK\r\n", 99).sent, command({"REPLCONF", "listening-port", "7000"}) +
                                                   command({"REPLCONF", "capa", "eof", "capa", "psync2"}) +
+                                                  command({"REPLCONF", "version", "9.1.0"}) +
                                                   command({"REPLCONF", "ip-address", "torc.example"}));
     // An old source doesn't know all of it.
-    EXPECT_EQ(hear(talk, "+OK\r\n-ERR Unrecognized REPLCONF option\r\n+OK\r\n", 99).sent,
+    EXPECT_EQ(hear(talk, "+OK\r\n-ERR Unrecognized REPLCONF option\r\n+OK\r\n+OK\r\n", 99).sent,
               command({"PSYNC", kHistory, "42"}));
     EXPECT_THAT(hear(talk, "+CONTINUE\r\n", 99).steps, ElementsAre("continues"));
 }
@@ -140,7 +153,8 @@ TEST(SourceTalk, IntroducesItself) {
 TEST(SourceTalk, AsksForEverythingWhenItHasNothing) {
     SourceTalk talk({"", "secret", 7000, ""}, {});
     EXPECT_EQ(hear(talk, "+PONG\r\n", 99).sent, command({"PING"}) + command({"AUTH", "secret"}));
-    EXPECT_THAT(hear(talk, "+OK\r\n+OK\r\n+OK\r\n", 99).sent, HasSubstr(command({"PSYNC", "?", "-1"})));
+    EXPECT_THAT(hear(talk, "+OK\r\n+OK\r\n+OK\r\n+OK\r\n", 99).sent,
+                HasSubstr(command({"PSYNC", "?", "-1"})));
 }
 
 TEST(SourceTalk, SaysWhyItWasRefused) {

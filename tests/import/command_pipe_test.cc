@@ -38,14 +38,32 @@ TEST_F(CommandPipeTest, AsksSeveralBehindWhatWasSent) {
 TEST_F(CommandPipeTest, CountsWhatIsRefused) {
     CommandPipe pipe(ours_.get());
     answer("+OK\r\n-ERR no\r\n*2\r\n$3\r\nabc\r\n*1\r\n:1\r\n-ERR never\r\n$-1\r\n");
-    for (int i = 0; i < 5; ++i) EXPECT_TRUE(pipe.send({"SET", "k", "v"}));
+    std::vector<std::string> refusals;
+    pipe.on_refusal([&](std::string_view text) { refusals.emplace_back(text); });
+    for (int i = 0; i < 5; ++i) EXPECT_TRUE(pipe.send({"SET", "k\n" + std::to_string(i), "v"}));
     EXPECT_TRUE(pipe.flush());
     EXPECT_EQ(pipe.sent(), 5u);
     EXPECT_EQ(pipe.refused(), 2u);
-    EXPECT_EQ(pipe.first_refusal(), "ERR no");
+    EXPECT_EQ(pipe.first_refusal(), R"(ERR no (SET "k\n1"))");
+    EXPECT_EQ(refusals.back(), R"(ERR never (SET "k\n3"))");
     char sent[13];
     EXPECT_EQ(::recv(theirs_.get(), sent, sizeof sent, 0), 13);
     EXPECT_EQ(std::string_view(sent, sizeof sent), "*3\r\n$3\r\nSET\r\n");
+}
+
+TEST_F(CommandPipeTest, NamesARefusedCommandOfAnyBatch) {
+    CommandPipe pipe(ours_.get());
+    std::vector<std::string> refusals, expected;
+    pipe.on_refusal([&](std::string_view text) { refusals.emplace_back(text); });
+    std::string replies;
+    for (int i = 0; i < 2500; ++i) {
+        replies += i % 333 == 0 ? "-ERR no\r\n" : ":1\r\n";
+        if (i % 333 == 0) expected.push_back("ERR no (DEL \"" + std::to_string(i) + "\")");
+    }
+    answer(replies);
+    for (int i = 0; i < 2500; ++i) ASSERT_TRUE(pipe.send({"DEL", std::to_string(i)}));
+    EXPECT_TRUE(pipe.flush());
+    EXPECT_EQ(refusals, expected);
 }
 
 TEST_F(CommandPipeTest, GoesOnWhileOneBatchIsUnanswered) {

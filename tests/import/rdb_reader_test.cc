@@ -82,6 +82,43 @@ TEST(RdbReader, ACutOrChangedFileIsNeverWhole) {
         }
 }
 
+/// With the checksum 0, which means that there's none.
+std::string rdb_file_of(std::string_view head, const std::string& entries) {
+    return std::string(head) + entries + "\xff" + std::string(8, '\0');
+}
+
+TEST(RdbReader, ReadsValkeysDialect) {
+    using namespace std::string_literals;
+    const std::string slot_import = "\xf3\x03job\x01\x05\x09",
+                      hash = "\x16\x01h\x01\x01k\x01v\x07\0\0\0\0\0\0\0"s;
+    const std::string file = rdb_file_of("VALKEY080", slot_import + hash);
+    EXPECT_EQ(trouble_with(file), "");
+    const std::string payload = payload_of(RdbReader::open(file)->next().value());
+    EXPECT_EQ(payload.front(), static_cast<char>(PayloadType::hash_with_expiry));
+    EXPECT_EQ(read_payload(payload)->fields_expire_at, std::vector<int64_t>{7});
+}
+
+TEST(RdbReader, SkipsMetadataAndTypesThatTorcLacks) {
+    using namespace std::string_literals;
+    const std::string metadata = "\xf3\x01meta\x02\x05\x00"s, array = "\x1c\x01r\x01\x01\x00\x00\x03\x01q"s;
+    const std::string of_module = "\x07\x01v\x81\xbd\xe7-\xa2\xbb\x1e\xb4\x00\x02\x02\x00"s;
+    const std::string file = rdb_file_of("REDIS0014", metadata + array + of_module);
+    EXPECT_EQ(trouble_with(file), "");
+    auto reader = RdbReader::open(file);
+    for (const char* name : {"array", "vectorset"}) {
+        const auto entry = reader->next();
+        EXPECT_EQ(entry->kind, Kind::lacking_type);
+        EXPECT_EQ(entry->type_name, name);
+    }
+}
+
+TEST(RdbReader, NamesTheKeyThatItCannotRead) {
+    EXPECT_NE(trouble_with("REDIS0010\x02\x03set\x09\x01x").find("the key \"set\""), std::string::npos);
+    const std::string newer = trouble_with(rdb_file_of("REDIS0099", "\x63\x03new"));
+    EXPECT_NE(newer.find("version 99 is newer"), std::string::npos);
+    EXPECT_NE(newer.find("the key \"new\""), std::string::npos);
+}
+
 TEST(RdbReader, OtherFilesAreToldApart) {
     EXPECT_NE(trouble_with("*1\r\n$4\r\nPING\r\n").find("no RDB file"), std::string::npos);
 }

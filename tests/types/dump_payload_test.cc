@@ -104,10 +104,29 @@ TEST(DumpPayload, DamageAnywhereIsNoticed) {
         EXPECT_FALSE(payload_is_intact(std::string_view(payload).substr(0, size))) << size;
 }
 
-TEST(DumpPayload, VersionsUpToTwelveAreRead) {
+TEST(DumpPayload, TheVersionsOfRedisAndValkeyAreRead) {
     EXPECT_TRUE(payload_is_intact(sealed("\x00\x01x"s, 1)));
-    EXPECT_TRUE(payload_is_intact(sealed("\x00\x01x"s, 12)));
-    EXPECT_FALSE(payload_is_intact(sealed("\x00\x01x"s, 13)));
+    for (const uint16_t version : {12, 13, 14, 80}) EXPECT_TRUE(payload_is_intact(sealed("\x00\x01x"s, version)));
+    for (const uint16_t version : {15, 79, 81}) EXPECT_FALSE(payload_is_intact(sealed("\x00\x01x"s, version)));
+}
+
+TEST(DumpPayload, OnlyRedis8MayLeaveTheChecksumOut) {
+    EXPECT_TRUE(payload_is_intact("\x00\x01x\x0e\x00"s + std::string(8, '\0')));
+    EXPECT_FALSE(payload_is_intact("\x00\x01x\x0a\x00"s + std::string(8, '\0')));
+}
+
+TEST(DumpPayload, TheVersionTellsWhatType22Is) {
+    const auto of_valkey = read_payload(sealed("\x16\x01\x01k\x01v\x07\0\0\0\0\0\0\0"s, 80));
+    const auto of_redis = read_payload(sealed("\x16\x01\x07\x01k\x01v"s, 12));
+    for (const auto& hash : {of_valkey, of_redis}) {
+        ASSERT_TRUE(hash);
+        EXPECT_EQ(hash->elements, (std::vector<std::string>{"k", "v"}));
+        EXPECT_EQ(hash->fields_expire_at, std::vector<int64_t>{7});
+    }
+}
+
+TEST(DumpPayload, MetadataOfModulesIsSkipped) {
+    EXPECT_EQ(restored(sealed("\xf3\x01meta\x02\x05\x00\x00\x01x"s, 13)), "x");
 }
 
 /// What was dumped comes back, in either encoding.

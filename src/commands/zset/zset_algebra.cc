@@ -18,7 +18,7 @@ namespace {
 namespace zset_algebra_cc {
 
 enum class Operation : uint8_t { union_, inter, diff };
-enum class Aggregate : uint8_t { sum, min, max };
+enum class Aggregate : uint8_t { sum, min, max, count };
 
 constexpr uint64_t kTriedForLimit = 1000;
 
@@ -35,7 +35,9 @@ struct AlgebraForm {
     bool counts = false;
 };
 
-double weighted(double score, double weight) {
+/// COUNT adds up the weights, whatever the scores are.
+double weighted(Aggregate how, double score, double weight) {
+    if (how == Aggregate::count) return weight;
     const double product = score * weight;
     return std::isnan(product) ? 0 : product;
 }
@@ -95,6 +97,8 @@ std::optional<AlgebraOptions> algebra_options(Call& call, size_t at, const Algeb
                 options.aggregate = Aggregate::min;
             else if (word_is(how, "max"))
                 options.aggregate = Aggregate::max;
+            else if (word_is(how, "count"))
+                options.aggregate = Aggregate::count;
             else
                 return refuse(errors::kSyntax);
         } else if (!form.stores && !form.counts && word_is(word, "withscores")) {
@@ -119,7 +123,7 @@ std::vector<ZsetElement> unite(std::vector<ScoredSource>& sources, Aggregate agg
     elements.reserve(most);
     for (ScoredSource& source : sources) {
         source.walk([&](std::string_view member, double score) {
-            score = weighted(score, source.weight);
+            score = weighted(aggregate, score, source.weight);
             const auto [number, is_new] = members.add(member);
             if (is_new)
                 elements.push_back({member, score});
@@ -141,11 +145,11 @@ std::vector<ZsetElement> intersect(std::vector<ScoredSource>& sources, Aggregate
     smallest.walk([&](std::string_view member, double first_score) {
         if (tried++ == unprepared)
             for (size_t i = 1; i < sources.size(); ++i) sources[i].expect_lookups(smallest.size());
-        double score = weighted(first_score, smallest.weight);
+        double score = weighted(aggregate, first_score, smallest.weight);
         for (size_t i = 1; i < sources.size(); ++i) {
             const auto other = sources[i].score(member);
             if (!other) return true;
-            score = aggregated(aggregate, score, weighted(*other, sources[i].weight));
+            score = aggregated(aggregate, score, weighted(aggregate, *other, sources[i].weight));
         }
         elements.push_back({member, score});
         return elements.size() != limit;
