@@ -47,6 +47,7 @@ struct Config::Impl {
     std::mutex change_mutex;
     mutable std::shared_mutex values_mutex;
     std::vector<std::string> values;  // by index in all_directives()
+    std::set<const Directive*> given;  // under values_mutex
     std::map<std::string, std::function<Result<void>()>, std::less<>> hooks;
     std::string file_path;
 
@@ -58,6 +59,10 @@ struct Config::Impl {
         publish_value(directive, value, live);
         std::unique_lock lock(values_mutex);
         values[index_of(directive)] = std::move(value);
+    }
+    void note_given(const Directive& directive) {
+        std::unique_lock lock(values_mutex);
+        given.insert(&directive);
     }
     /// One line of a source, of which `seen` are the directives so far.
     Result<void> take(const ConfigLine& line, std::set<const Directive*>& seen, LiveSettings& live) {
@@ -78,6 +83,7 @@ struct Config::Impl {
                                                directive->name, quote_config_word(directive->default_text))));
         }
         store(*directive, std::move(*accepted), live);
+        note_given(*directive);
         return {};
     }
 };
@@ -120,6 +126,11 @@ Result<void> Config::load(const std::vector<std::string>& argv) {
 std::string Config::text(std::string_view name) const {
     const Directive* directive = find_directive(name);
     return directive == nullptr ? std::string() : impl_->value(*directive);
+}
+
+bool Config::was_given(std::string_view name) const {
+    std::shared_lock lock(impl_->values_mutex);
+    return impl_->given.contains(find_directive(name));
 }
 
 std::vector<std::pair<std::string, std::string>> Config::get(const std::vector<std::string>& patterns) const {
@@ -190,6 +201,7 @@ Result<void> Config::set(const std::vector<std::pair<std::string, std::string>>&
         }
         return refuse(pairs[i].first, applied.error().message);
     }
+    for (const Directive* directive : directives) impl_->note_given(*directive);
     return {};
 }
 

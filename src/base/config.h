@@ -86,6 +86,8 @@ class Config {
 
     /// The current value as CONFIG GET shows it; "" for an unknown name. E.g. text("requirepass").
     std::string text(std::string_view name) const;
+    /// The file, the command line or CONFIG SET has named the directive, even if with its default.
+    bool was_given(std::string_view name) const;
     /// All pairs whose names match one of the glob patterns, each once, in the table's order. An alias counts
     /// as a name of its own.
     std::vector<std::pair<std::string, std::string>> get(const std::vector<std::string>& patterns) const;

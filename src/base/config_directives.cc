@@ -46,6 +46,7 @@ constexpr Choice kSyslogFacilities[] = {{"user"},   {"local0"}, {"local1"}, {"lo
                                         {"local4"}, {"local5"}, {"local6"}, {"local7"}};
 constexpr Choice kOomScoreAdjust[] = {{"no"}, {"yes"}, {"relative"}, {"absolute"}};
 constexpr Choice kShutdownOptions[] = {{"default"}, {"save"}, {"nosave"}, {"now"}, {"force"}};
+constexpr Choice kRdbOnSave[] = {{"auto"}, {"yes"}, {"no"}};
 constexpr Choice kAclPubsub[] = {{"allchannels"}, {"resetchannels"}};
 constexpr Choice kSanitize[] = {{"no"}, {"yes"}, {"clients"}};
 constexpr Choice kDisklessLoad[] = {{"disabled"}, {"on-empty-db"}, {"swapdb"}, {"flushdb"}};
@@ -263,8 +264,9 @@ constexpr Directive kDirectives[] = {
     // ---- Backups, Redis' files and replication
     save_points("save", "3600 1 300 100 60 10000"),
     text("dbfilename", "dump.rdb").protect(),
+    choice("rdb-on-save", "auto", kRdbOnSave),
     yes_no("rdbcompression", "yes"),
-    yes_no("rdbchecksum", "yes").fixed().no_effect(),
+    yes_no("rdbchecksum", "yes").fixed(),
     yes_no("rdb-del-sync-files", "no").no_effect(),
     yes_no("rdb-save-incremental-fsync", "yes").no_effect(),
     yes_no("stop-writes-on-bgsave-error", "yes").no_effect(),

@@ -30,8 +30,8 @@ class Followers {
 
     /// PSYNC: the stream and the offset that it has got to; SYNC: neither. All shards are locked.
     virtual void follow(Call& call, std::string_view stream, int64_t offset) = 0;
-    /// REPLCONF ACK.
-    virtual void acknowledge(ClientState& client, uint64_t offset) = 0;
+    /// REPLCONF ACK offset [FACK synced_offset]: how much it has applied, and has on its disk (0: nothing).
+    virtual void acknowledge(ClientState& client, uint64_t offset, uint64_t synced_offset) = 0;
 
     struct Fact {
         std::string address;

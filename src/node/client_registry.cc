@@ -105,7 +105,7 @@ int64_t ClientRegistry::writes_replicated(const ClientState& client) const {
 }
 
 int64_t ClientRegistry::replicas_synced(const ClientState& client) const {
-    if (node_.cluster == nullptr) return 0;
+    if (node_.cluster == nullptr) return node_.followers.count_synced_at(core_of(client).change_end);
     const auto& writes = core_of(client).cluster.writes;
     return writes == nullptr ? live_replicas() : writes->least_synced();
 }

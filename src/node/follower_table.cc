@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
+#include <utility>
 
 #include "base/log.h"
 #include "base/secure_random.h"
@@ -21,7 +23,7 @@ namespace {
 /// Of a connection's output: more is added when this has gone.
 constexpr size_t kMostUnsent = 1 << 20;
 constexpr size_t kPieceBytes = 512 * 1024;
-constexpr int64_t kCheckMs = 1000;
+constexpr int64_t kCheckMs = 1000, kOwnPauseMs = 3 * kCheckMs;
 constexpr double kSigns = 1000;  // of life, while the file is made
 
 std::string new_stream_id() {
@@ -77,11 +79,12 @@ void FollowerTable::remove(ClientCore& client) {
     std::erase(followers_, client.follower);
 }
 
-void FollowerTable::acknowledge(ClientState& client, uint64_t offset) {
+void FollowerTable::acknowledge(ClientState& client, uint64_t offset, uint64_t synced_offset) {
     const auto& follower = node_.clients.core_of(client).follower;
     if (follower == nullptr) return;
     const std::lock_guard guard(mutex_);
     follower->acknowledged = std::max(follower->acknowledged, offset);
+    follower->synced = synced_offset;
     follower->acknowledged_ms = node_.environment.clock.wall_ms();
 }
 
@@ -101,6 +104,9 @@ void FollowerTable::begin_stream() {
 }
 
 void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) {
+    // This node's data may be empty or outdated, and would replace the follower's.
+    if (node_.follow.epoch() != 0 && !node_.follow.is_linked())
+        return call.reply.error("NOMASTERLINK Can't SYNC while not connected with my master");
     const Introduction itself = introduction(call.client);
     if (itself.only_functions) return reply_with_functions(call, !stream.empty());
     introduce(call.client, itself);
@@ -109,7 +115,9 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
     const std::lock_guard guard(mutex_);
     if (follower.state != FollowerLink::State::introduces_itself) return;  // it does already
     const bool by_stream = !stream.empty();
-    follower.acknowledged_ms = alone_since_ms_ = call.now_ms;
+    follower.acknowledges = by_stream;
+    follower.connection = &call.client;
+    follower.progress_ms = follower.acknowledged_ms = alone_since_ms_ = call.now_ms;
     if (by_stream && continues(stream, offset)) {
         follower.sent = static_cast<uint64_t>(offset) - 1;
         follower.state = FollowerLink::State::follows;
@@ -202,15 +210,21 @@ bool FollowerTable::send_file(ClientCore& client, FollowerLink& follower) {
         case SnapshotJob::State::done:
             break;
     }
-    if (follower.read_failed) return false;
+    if (follower.read_failed) {
+        log_warning("The copy for {} can't be read back from the disk: it has to synchronize anew",
+                    follower.address);
+        return false;
+    }
     const uint64_t size = follower.file->bytes();
     if (follower.state == FollowerLink::State::waits_for_file) {
         const std::lock_guard guard(mutex_);
         follower.state = FollowerLink::State::is_sent_file;
+        follower.progress_ms = client.worker.now_ms;
         client.output.append(fmt::format("${}\r\n", size));
     }
     if (follower.reads && follower.piece_is_there.exchange(false)) {
         follower.reads = false;
+        follower.progress_ms = client.worker.now_ms;
         client.output.append(follower.piece);
         follower.file_sent += follower.piece.size();
     }
@@ -245,7 +259,8 @@ void FollowerTable::read_ahead(ClientCore& client, FollowerLink& follower) {
 bool FollowerTable::send_stream(ClientCore& client, FollowerLink& follower) {
     if (client.output.size() >= kMostUnsent) return true;
     const std::lock_guard guard(mutex_);
-    if (follower.sent < stream_.first()) return false;
+    // After break_off() it must get nothing more.
+    if (follower.sent < stream_.first() || client.state->close_asap) return false;
     follower.sent += stream_.read(follower.sent, kMostUnsent - client.output.size(), client.output);
     follower.is_idle = follower.sent == stream_.end();
     // Nobody is told what a crash here could undo.
@@ -257,7 +272,9 @@ void FollowerTable::break_off() {
     const std::lock_guard guard(mutex_);
     if (id_.empty()) return;
     id_ = new_stream_id();
-    for (const auto& follower : followers_) (void)node_.clients.kill(follower->client);
+    for (const auto& follower : followers_)
+        if (node_.clients.kill(follower->client))
+            log_notice("{} is disconnected, and has to synchronize anew", follower->address);
 }
 
 // ---- now and then
@@ -265,7 +282,9 @@ void FollowerTable::break_off() {
 void FollowerTable::on_timer(int64_t now_ms) {
     const std::lock_guard guard(mutex_);
     if (id_.empty() || (now_ms >= checked_ms_ && now_ms - checked_ms_ < kCheckMs)) return;
-    checked_ms_ = now_ms;
+    // After a pause of this process, or a jump of the clock, the silence isn't the followers' fault.
+    if (std::abs(now_ms - std::exchange(checked_ms_, now_ms)) > kOwnPauseMs)
+        for (const auto& follower : followers_) follower->progress_ms = now_ms;
     backlog_bytes_ = std::stoull(node_.config.text("repl-backlog-size"));
     for (const auto& follower : followers_) {
         if (follower->state != FollowerLink::State::waits_for_file) continue;
@@ -273,6 +292,7 @@ void FollowerTable::on_timer(int64_t now_ms) {
         follower->handle->wake();
     }
     drop_slow(now_ms);
+    drop_silent(now_ms);
     if (!followers_.empty()) {
         alone_since_ms_ = now_ms;
         ping(now_ms);
@@ -322,6 +342,28 @@ void FollowerTable::drop_slow(int64_t now_ms) {
             log_warning("{} follows too slowly: {} bytes behind, more than client-output-buffer-limit allows",
                         follower->address, behind);
     }
+}
+
+/// Any input counts as a sign of life: a replica that loads its snapshot sends empty lines.
+void FollowerTable::drop_silent(int64_t now_ms) {
+    const int64_t timeout_seconds = std::stoll(node_.config.text("repl-timeout"));
+    for (const auto& follower : followers_) {
+        const bool is_due = follower->state == FollowerLink::State::is_sent_file ||
+                            (follower->state == FollowerLink::State::follows && follower->acknowledges);
+        const int64_t alive_ms =
+            std::max(follower->progress_ms.load(), follower->connection->last_used_ms.load());
+        if (is_due && now_ms - alive_ms > timeout_seconds * 1000 && node_.clients.kill(follower->client))
+            log_warning("{} is disconnected: it has been silent for more than repl-timeout ({} seconds)",
+                        follower->address, timeout_seconds);
+    }
+}
+
+int64_t FollowerTable::count_synced_at(uint64_t offset) const {
+    const std::lock_guard guard(mutex_);
+    return std::ranges::count_if(followers_, [&](const auto& follower) {
+        return follower->state == FollowerLink::State::follows && follower->synced != 0 &&
+               follower->synced >= offset;
+    });
 }
 
 int64_t FollowerTable::count_at(uint64_t offset) const {

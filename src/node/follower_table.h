@@ -7,7 +7,7 @@
 // A commit is added with its keys' locks held, so that each key's changes are in their order. The stream
 // keeps what a follower hasn't been sent yet, within client-output-buffer-limit's class `replica`, and
 // repl-backlog-size besides. While nobody follows nothing is written; after repl-backlog-ttl without anybody
-// it's given up.
+// it's given up. A follower that is silent for repl-timeout is disconnected.
 #pragma once
 
 #include <atomic>
@@ -39,6 +39,10 @@ struct FollowerLink {
     State state = State::introduces_itself;
     uint64_t sent = 0;  // offset in the stream
     uint64_t acknowledged = 0;
+    uint64_t synced = 0;        // acknowledged as on its disk; 0: nothing is, or it keeps no log
+    bool acknowledges = false;  // it came by PSYNC; who comes by SYNC never does
+    const ClientState* connection = nullptr;  // valid while the link is in the table
+    std::atomic<int64_t> progress_ms{0};      // when it last took a piece of the file, or began to follow
     int64_t acknowledged_ms = 0;
     int64_t above_soft_limit_since_ms = 0;  // 0: it isn't
     std::atomic<bool> is_idle{false};       // has been sent all there is
@@ -61,7 +65,7 @@ class FollowerTable final : public Followers {
     void introduce(ClientState& client, const Introduction& itself) override;
     Introduction introduction(const ClientState& client) const override;
     void follow(Call& call, std::string_view stream, int64_t offset) override;
-    void acknowledge(ClientState& client, uint64_t offset) override;
+    void acknowledge(ClientState& client, uint64_t offset, uint64_t synced_offset) override;
     Facts facts() const override;
 
     /// The effects of one commit, with its keys' locks held. Returns the stream's end.
@@ -72,6 +76,8 @@ class FollowerTable final : public Followers {
     void break_off();
     /// How many have acknowledged the stream up to there.
     int64_t count_at(uint64_t offset) const;
+    /// How many have it on their disks up to there.
+    int64_t count_synced_at(uint64_t offset) const;
     /// Has them say how far they are.
     void ask_all();
 
@@ -92,6 +98,7 @@ class FollowerTable final : public Followers {
     void wake_idle();
     void ping(int64_t now_ms);
     void drop_slow(int64_t now_ms);
+    void drop_silent(int64_t now_ms);
     void trim();
     bool send_file(ClientCore& client, FollowerLink& follower);
     void read_ahead(ClientCore& client, FollowerLink& follower);

@@ -147,11 +147,12 @@ Result<void> Node::open() {
     if (!store) return fail(store.error());
     core_->store = std::move(*store);
     core_->disk_free_bytes = disk.free_bytes(options.directory).value_or(0);
-    core_->snapshot = std::make_unique<Snapshot>(*core_->store);
+    core_->snapshots = std::make_unique<Snapshots>(*core_);
     const bool on_cluster = live.cluster_enabled.load();
     if (!has_own_data && !on_cluster)
         core_->redis_data = torc::redis_data(disk, core_->config);
-    else if (const auto message = about_redis_files(redis_files(disk, core_->config), on_cluster); !message.empty())
+    else if (const auto message = about_redis_files(foreign_redis_files(disk, core_->config), on_cluster);
+             !message.empty())
         log_warning("{}", message);
     core_->importing = !core_->redis_data.empty() || is_half_replaced();
     core_->open_following();
@@ -454,68 +455,20 @@ bool NodeCore::free_pages() {
 
 int64_t Node::maintenance_step() {
     if (loading()) return kIdleWaitUs;
-    core_->faces->backups().run_if_wanted();
+    const bool saving = core_->faces->backups().run_if_wanted();
     if (core_->round_file != nullptr) core_->round_file->step();
-    const bool freeing = core_->free_pages();
-    if (!core_->store->log_enabled()) return freeing ? 0 : kIdleWaitUs;
+    const bool has_more = core_->free_pages() || saving;
+    if (!core_->store->log_enabled()) return has_more ? 0 : kIdleWaitUs;
     const bool sealing = core_->store->log().background_step();
     const CompactionLimits limits = core_->compaction_limits();
     const auto step = core_->compaction->step(core_->space_guard->limits(limits));
     core_->space_guard->look(limits, sealing || (step && !step->idle));
     if (!step) {
         core_->compaction_trouble.say("compaction: " + step.error().message);
-        return kErrorWaitUs;
+        return saving ? 0 : kErrorWaitUs;
     }
-    if (sealing || freeing) return 0;
+    if (sealing || has_more) return 0;
     return step->idle ? core_->scrub_step() : step->wait_us;
-}
-
-std::string Node::redis_data() const {
-    return core_->redis_data;
-}
-
-Result<void> NodeCore::mark_half_done(std::string_view name) {
-    Disk& disk = environment.disk;
-    const std::string mark = config.text("dir") + "/" + std::string(name);
-    if (disk.exists(mark)) return {};
-    if (auto made = disk.create(mark); !made) return fail(made.error());
-    return disk.sync_directory(config.text("dir"));
-}
-
-Result<void> NodeCore::mark_done(std::string_view name) {
-    const std::string directory = config.text("dir");
-    if (store->log_enabled())
-        if (auto synced = store->log().sync(); !synced) return synced;
-    if (auto removed = environment.disk.remove(directory + "/" + std::string(name)); !removed) return removed;
-    importing = false;
-    return environment.disk.sync_directory(directory);
-}
-
-Result<void> Node::begin_import(bool has_commands) {
-    core_->replays_commands = has_commands;
-    return core_->mark_half_done(kImportMarkName);
-}
-
-Result<void> Node::end_import() {
-    core_->replays_commands = false;
-    return core_->mark_done(kImportMarkName);
-}
-
-FollowBoard& Node::following() {
-    return core_->follow;
-}
-
-Result<void> Node::begin_replacing() {
-    core_->importing = true;
-    return core_->mark_half_done(kReplacementMarkName);
-}
-
-Result<void> Node::end_replacing() {
-    return core_->mark_done(kReplacementMarkName);
-}
-
-bool Node::is_half_replaced() const {
-    return core_->environment.disk.exists(core_->config.text("dir") + "/" + std::string(kReplacementMarkName));
 }
 
 bool Node::warm_step() {
@@ -526,6 +479,7 @@ Result<void> Node::shutdown() {
     if (core_->shared_users) core_->shared_users->store_last_changes();
     if (core_->shared_functions) core_->shared_functions->store_last_changes();
     if (core_->store == nullptr || loading() || core_->leaves_unsaved.load()) return {};
+    core_->faces->backups().save_rdb_at_exit();
     return core_->store->log().close();
 }
 

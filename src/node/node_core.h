@@ -33,6 +33,7 @@
 #include "node/notifier.h"
 #include "node/running_script.h"
 #include "node/shared_users.h"
+#include "node/snapshots.h"
 #include "node/tracking_table.h"
 #include "stats/command_stats.h"
 #include "stats/error_stats.h"
@@ -63,7 +64,7 @@ struct NodeCore {
     TrackingTable tracking{clients, news_wishes};
     Notifier notifier{channels, tracking, news_wishes};
     FollowerTable followers{*this};
-    std::unique_ptr<Snapshot> snapshot;  // after open()
+    std::unique_ptr<Snapshots> snapshots;  // after open()
     UserTable users;
     RenamedCommands renamed;
     KeyWaits key_waits;

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include "base/config.h"
+#include "node/rdb_file.h"
+#include "types/rdb_dialect.h"
 
 namespace torc {
 
@@ -14,6 +16,29 @@ std::vector<std::string> redis_files(Disk& disk, const Config& config) {
         if (const std::string path = config.text("dir") + "/" + name; !name.empty() && disk.exists(path))
             found.push_back(path);
     }
+    return found;
+}
+
+std::vector<std::string> foreign_redis_files(Disk& disk, const Config& config) {
+    std::vector<std::string> found = redis_files(disk, config);
+    if (is_own_rdb(disk, config)) std::erase(found, rdb_path(config));
+    return found;
+}
+
+/// By their content, since the directives may name anything.
+std::vector<std::string> redis_append_only_files(Disk& disk, const Config& config) {
+    const std::string name = config.text("appendfilename"), directory_name = config.text("appenddirname");
+    const std::string file = config.text("dir") + "/" + name,
+                      directory = config.text("dir") + "/" + directory_name;
+    std::vector<std::string> found;
+    const bool is_subdirectory =
+        directory_name.find_first_not_of('.') != std::string::npos && !directory_name.contains('/');
+    if (is_subdirectory && disk.exists(directory + "/" + name + ".manifest")) found.push_back(directory);
+    char head[8] = {};
+    const auto opened = disk.open(file, false);
+    if (opened && !name.contains('/') && file != rdb_path(config) && (*opened)->read_at(0, head) &&
+        (head[0] == '*' || begins_as_rdb({head, sizeof head})))
+        found.push_back(file);
     return found;
 }
 
@@ -31,7 +56,7 @@ std::string about_redis_files(const std::vector<std::string>& paths, bool on_clu
     return fmt::format(
         "Found data of redis-server: {}. It's left as it is, since {}. `torc import PATH --to HOST:PORT` "
         "brings it into a "
-        "running server; when it's moved away this message goes",
+        "running server. The next save renames a snapshot to NAME.stale",
         fmt::join(paths, ", "),
         on_cluster ? "a cluster's node doesn't read it by itself" : "this directory has data of Torc's own");
 }

@@ -20,6 +20,12 @@ inline constexpr std::string_view kReplacementMarkName = "REPLACING";
 /// Paths of the snapshot and of the append-only files, by the names that the configuration has for them.
 std::vector<std::string> redis_files(Disk& disk, const Config& config);
 
+/// The same without a snapshot that this node has written itself.
+std::vector<std::string> foreign_redis_files(Disk& disk, const Config& config);
+
+/// Only the append-only files: a directory with a manifest, or a single file of commands.
+std::vector<std::string> redis_append_only_files(Disk& disk, const Config& config);
+
 /// The one that redis-server would read; empty when there's none.
 std::string redis_data(Disk& disk, const Config& config);
 

@@ -6,7 +6,6 @@
 #include "base/log.h"
 #include "bus/worker_host.h"
 #include "node/node_core.h"
-#include "node/node_faces.h"
 
 namespace torc {
 namespace {
@@ -22,13 +21,7 @@ SnapshotJob::SnapshotJob(NodeCore& node, WorkerHost& host, bool field_expiry)
       out_([this](std::string_view piece) { return write(piece); }) {}
 
 void SnapshotJob::begin() {
-    const int64_t now_ms = node_.environment.clock.wall_ms();
-    out_.begin(now_ms);
-    for (const auto& library : node_.faces->functions().libraries()) out_.add_function(library->code);
-    const auto databases = static_cast<unsigned>(node_.config.live.databases.load());
-    const bool compress = node_.config.text("rdbcompression") != "no";
-    node_.snapshot->begin({&out_, databases, now_ms, compress, field_expiry_});
-    node_.news_wishes.fetch_or(KeyNews::kPast);
+    node_.snapshots->begin(node_.snapshots->for_followers, out_, field_expiry_);
     host_.run_blocking([self = shared_from_this()] { self->go_on(); });
 }
 
@@ -48,11 +41,11 @@ Result<void> SnapshotJob::write(std::string_view piece) {
 }
 
 double SnapshotJob::progress() const {
-    return node_.snapshot->progress();
+    return node_.snapshots->for_followers.progress();
 }
 
 void SnapshotJob::go_on() {
-    switch (node_.snapshot->step(kBucketsAtOnce)) {
+    switch (node_.snapshots->for_followers.step(kBucketsAtOnce)) {
         case Snapshot::State::goes_on:
             if (out_.failed()) break;
             return host_.run_blocking([self = shared_from_this()] { self->go_on(); });
@@ -63,12 +56,12 @@ void SnapshotJob::go_on() {
                 "A database was emptied or exchanged while a copy for followers was made: they begin anew");
             return finish(false);
     }
-    node_.snapshot->give_up();
+    node_.snapshots->for_followers.give_up();
     finish(false);
 }
 
 void SnapshotJob::finish(bool complete) {
-    node_.news_wishes.fetch_and(~static_cast<unsigned>(KeyNews::kPast));
+    node_.snapshots->note_end();
     if (const auto ended = out_.end(); !ended) {
         log_warning("The copy for followers can't be written: {}", ended.error().message);
         complete = false;

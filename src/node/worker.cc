@@ -53,7 +53,7 @@ WorkerCore::WorkerCore(NodeCore& node_core, WorkerHost& worker_host, unsigned wo
     }
     run.element_waits = &node.key_waits.count();
     run.news.wishes = &node.news_wishes;
-    run.past = node.snapshot.get();
+    run.past = node.snapshots.get();
     now_ms = node.environment.clock.wall_ms();
     std::lock_guard guard(node.workers_mutex);
     node.workers.push_back(this);
@@ -331,7 +331,7 @@ void WorkerCore::begin_block(ClientCore& client) {
     client.waits_for_sync = block.kind == Block::Kind::synced || (for_replicas && block.arguments[0] != 0);
     if (client.waits_for_sync) node.request_sync();
     replica_waits |= for_replicas || block.kind == Block::Kind::replicated;
-    if (block.kind == Block::Kind::replicated && coordinator == nullptr) node.followers.ask_all();
+    if ((for_replicas || block.kind == Block::Kind::replicated) && coordinator == nullptr) node.followers.ask_all();
     if (for_replicas) (void)has_what_it_waits_for(client);
 }
 

@@ -123,6 +123,59 @@ TEST_F(FollowedNode, WaitCountsWhoHasAcknowledged) {
     EXPECT_EQ(client.take(), ":1\r\n");
 }
 
+TEST_F(FollowedNode, WaitaofCountsWhoHasAcknowledgedAnFsync) {
+    start();
+    Connection& client = connect();
+    Connection& follower = follow();
+    client("SET a 1");
+    const size_t end = follower.take().size();
+    EXPECT_EQ(client("WAITAOF 0 1 0"), "");
+    const std::string applied = "REPLCONF ACK " + std::to_string(end);
+    for (const std::string& not_enough : {applied, applied + " FACK " + std::to_string(end - 1)}) {
+        follower(not_enough);
+        pass_ms(100);
+        EXPECT_EQ(client.take(), "");
+    }
+    follower(applied + " FACK " + std::to_string(end));
+    pass_ms(100);
+    EXPECT_THAT(client.take(), testing::EndsWith("\r\n:1\r\n"));
+}
+
+TEST_F(FollowedNode, DropsWhoIsSilentForReplTimeout) {
+    start({"--repl-timeout", "5"});
+    Connection& silent = follow();
+    Connection& acknowledging = follow();
+    Connection& loading = follow();
+    Connection& by_sync = connect();
+    by_sync("SYNC");
+    for (int second = 1; second <= 8; ++second) {
+        acknowledging("REPLCONF ACK 0");
+        loading.send_only("\n");
+        pass_ms(1000);
+        if (second <= 4) EXPECT_FALSE(silent.port.closed);
+    }
+    EXPECT_TRUE(silent.port.closed);
+    EXPECT_FALSE(acknowledging.port.closed);
+    EXPECT_FALSE(loading.port.closed);
+    EXPECT_FALSE(by_sync.port.closed);
+}
+
+TEST_F(FollowedNode, GivesNoDataWhileItsOwnSourceIsOutOfReach) {
+    start({"--replicaof", "127.0.0.1", "1"});
+    for (const char* command : {"PSYNC ? -1", "SYNC"})
+        EXPECT_THAT(connect()(command), testing::StartsWith("-NOMASTERLINK "));
+    connect()("REPLICAOF NO ONE");
+    follow();
+}
+
+TEST_F(FollowedNode, DropsItsFollowersBeforeItsDataAreReplaced) {
+    start();
+    Connection& follower = follow();
+    ASSERT_TRUE(node->begin_replacing());
+    settle();
+    EXPECT_TRUE(follower.port.closed);
+}
+
 TEST_F(FollowedNode, AFlushMeanwhileEndsTheConnection) {
     start();
     Connection& client = connect();

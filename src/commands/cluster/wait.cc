@@ -1,5 +1,5 @@
-// WAIT and WAITAOF: until others, or the disk, have what this connection wrote. A single node has no
-// replicas, so whoever asks for some waits until the deadline.
+// WAIT and WAITAOF: until others, or the disk, have what this connection wrote. On a single node the
+// replicas are the servers that follow it, and WAITAOF counts those that have acknowledged an fsync.
 //
 // On a cluster WAIT counts the replicas, besides the node that the last write ran on, that have acknowledged
 // it, and runs on that node; WAITAOF those of them that have it on their disks.

@@ -2,6 +2,8 @@
 // replicas do (commands/followers.h). A node of a cluster has all functions to give, but not all keys.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "commands/call.h"
 #include "commands/errors.h"
 #include "commands/families.h"
@@ -39,6 +41,16 @@ bool introduce(Call& call, std::string_view option, std::string_view value, Foll
     return true;
 }
 
+/// offset [FACK offset]
+void acknowledge(Call& call, Followers& all, Args words) {
+    const int64_t applied = parse_integer(words[0]).value_or(-1);
+    const int64_t synced =
+        words.size() >= 3 && word_is(words[1], "fack") ? parse_integer(words[2]).value_or(0) : 0;
+    if (applied >= 0)
+        all.acknowledge(call.client, static_cast<uint64_t>(applied),
+                        static_cast<uint64_t>(std::max<int64_t>(synced, 0)));
+}
+
 void replconf(Call& call) {
     Followers* const all = call.node.followers();
     if (all == nullptr) return call.reply.error(kNoReplicas);
@@ -47,11 +59,7 @@ void replconf(Call& call) {
     for (size_t i = 1; i < call.args.size(); i += 2) {
         const std::string_view option = call.args[i], value = call.args[i + 1];
         // These two come along the stream, and have no reply.
-        if (word_is(option, "ack")) {
-            if (const auto offset = parse_integer(value); offset && *offset >= 0)
-                all->acknowledge(call.client, static_cast<uint64_t>(*offset));
-            return;
-        }
+        if (word_is(option, "ack")) return acknowledge(call, *all, call.args.subspan(i + 1));
         if (word_is(option, "getack")) return;
         if (!introduce(call, option, value, itself)) return;
     }

@@ -1,5 +1,5 @@
 // Backups and the end of the process. Where there's a log it is the data, so none of this is needed for safety:
-// a backup is a directory of hard links, made in the background, and SAVE only waits for it.
+// a backup is a directory of hard links and possibly an RDB file, made in the background; SAVE only waits for it.
 #include "commands/call.h"
 #include "commands/errors.h"
 #include "commands/families.h"
@@ -80,6 +80,8 @@ void shutdown(Call& call) {
 
 /// Compaction goes on by itself wherever it pays (docs/STORAGE.md): who asks for it has it already.
 void bgrewriteaof(Call& call) {
+    if (const auto retired = call.node.persistence().retire_append_only_files(); !retired)
+        return call.reply.error(retired.error().message);
     call.reply.simple("Background append only file rewriting started");
 }
 
