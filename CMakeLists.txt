@@ -27,6 +27,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ 12 sees overruns in correct std::string code when it optimizes (GCC bug 105329 and its kin); clang and the address
   # sanitizer look after the real ones.
   add_compile_options(-Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
+  # Distributions build with -flto, under which g++ 12 reorders a store and the copy of its struct (docs/PERFORMANCE.md).
+  string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
+  if(CMAKE_INTERPROCEDURAL_OPTIMIZATION OR "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" MATCHES "-flto")
+    add_compile_options(-fno-strict-aliasing)
+  endif()
 else()
   # g++ 12's own std::stable_sort uses what C++20 has removed.
   add_compile_options(-Wno-deprecated-declarations)
