@@ -148,6 +148,7 @@ void Coordinator::refresh_topology() {
 }
 
 void Coordinator::end_turn() {
+    if (__builtin_expect(has_paced_replies_, 0)) wake_paced_replies();
     if (std::exchange(acked_, false)) worker_.end_replica_waits();
     // What is left for the end may leave more; a bounded number, then others have their turn.
     for (size_t n = deferred_.size(); n-- > 0 && !deferred_.empty();) {

@@ -98,6 +98,9 @@ class Coordinator final : public BusUser {
     /// Its command waits for elements. That is passed on to the node of the connection that sent it, which may then
     /// unblock it, or send it elsewhere when this node fails.
     void tell_blocked(const ClientCore& client);
+    /// False when a reply of `bytes` to the client's forward would crowd its link. The client is woken when
+    /// the link has drained.
+    bool link_has_room(const ClientCore& client, size_t bytes);
     /// This node's copy of a key of the command is damaged, and stays as it is until the others have been
     /// asked: the client is paused, and the command is routed anew with what they have in its place. To be
     /// called when it hasn't run, while may_ask_others().
@@ -331,6 +334,7 @@ class Coordinator final : public BusUser {
     BusStatus verdict(Link& link, uint64_t epoch, MergeReason reason) const;
     BusExecutor& executor_for(Link& link, ShardId shard);
     std::string* reply_frame(uint64_t link);
+    void wake_paced_replies();
 
     /// `asks_first`: a read's replicas are asked beforehand, not for digests afterwards.
     Route route_keys(ClientCore& client, const Prepared& command, Args args, SlotId slot, bool write,
@@ -428,6 +432,7 @@ class Coordinator final : public BusUser {
     boost::unordered_flat_map<BusLink*, std::unique_ptr<Link>> links_;
     boost::unordered_flat_map<NodeId, Link*> dialled_;
     boost::unordered_flat_map<uint64_t, Link*> links_by_number_;
+    bool has_paced_replies_ = false;  // in some Link::paced
     std::vector<NodeId> kept_;  // links asked for
     std::map<NodeId, uint16_t> peer_versions_;   // of the bus, as each one last spoke it
     std::map<NodeId, uint64_t> told_doubts_;  // the last incarnation of each that others were told about

@@ -38,6 +38,8 @@ struct Coordinator::Link {
     uint64_t doubts_seen = UINT64_MAX, topology_seen = 0;
     bool is_doubted = false;
     bool is_fenced = false;  // the frame that is being served (coordinator_fence.cc)
+    /// Executors whose next reply, of so many bytes, waits for the link to drain (coordinator_pacing.cc).
+    std::unordered_map<std::shared_ptr<WakeHandle>, size_t> paced;
     std::unique_ptr<BusExecutor> executors[kExecutorsPerLink];
     std::unordered_map<uint64_t, Session> sessions;  // of forwards, by the connection's number there
 };

@@ -158,6 +158,8 @@ class OnACluster(LimitsCase):
             client = self.small_buffers(self.connect())
             client.socket.sendall(GET * 80_000 + (b"ECHO " + value + b"\r\n") * 10_000)
             self.expect_replies(client, bulk(value), 90_000)
+            client.socket.sendall(b"GET k0\r\n" * 200)  # more than a link may have queued
+            self.expect_replies(client, bulk(b"v" * MB), 200)
         cluster.check_alive()
 
 
