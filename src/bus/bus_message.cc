@@ -10,9 +10,9 @@
 namespace torc {
 namespace {
 
-constexpr size_t kMessageHead = 5;
 constexpr size_t kForwardHead = 35;  // of the body, before its commands
 constexpr uint8_t kReadDigest = 0, kReadCells = 1, kReadExpected = 2, kReadMissing = 3, kReadFetch = 4;
+constexpr uint8_t kMergeHasSeen = 0x80;  // in the byte of the reason
 constexpr size_t kMostWords = 1u << 20;
 constexpr size_t kLongest = 1u << 30;
 
@@ -103,7 +103,13 @@ void append_patched_change(std::string& changes, std::string_view key, std::stri
 }
 
 void append_message(std::string& frame, const MergeMessage& message) {
-    append_simple(frame, BusKind::merge, message.op, static_cast<uint8_t>(message.reason), message.changes);
+    const auto reason = static_cast<uint8_t>(message.reason);
+    if (!message.seen) return append_simple(frame, BusKind::merge, message.op, reason, message.changes);
+    const MessageScope scope(frame, BusKind::merge);
+    append_le<uint64_t>(frame, message.op);
+    append_u8(frame, reason | kMergeHasSeen);
+    append_string(frame, *message.seen);
+    frame.append(message.changes);
 }
 
 void append_message(std::string& frame, const PatchMessage& message) {
@@ -227,10 +233,12 @@ void append_message(std::string& frame, const ForwardMessage& message) {
     store_le(head + 24, message.stamp);
     head[32] = static_cast<char>((message.resp3 ? 1 : 0) | (message.readonly ? 2 : 0) |
                                  (message.joined ? 4 : 0) | (message.transaction ? 8 : 0) |
-                                 (message.watches ? 16 : 0) | (message.relayed ? 32 : 0));
+                                 (message.watches ? 16 : 0) | (message.relayed ? 32 : 0) |
+                                 (message.local ? 64 : 0) | (message.user ? 128 : 0));
     head[33] = static_cast<char>(message.read_level);
     head[34] = static_cast<char>(message.write_level);
     frame.append(head, sizeof head);
+    if (message.user) append_string(frame, *message.user);
     if (message.packed != nullptr) {
         append_le<uint32_t>(frame, message.packed->count());
         frame.append(message.packed->bytes());
@@ -297,7 +305,11 @@ std::optional<MergeMessage> decode_merge(std::string_view body) {
     WireReader reader(body);
     MergeMessage message;
     message.op = reader.u64();
-    const uint8_t reason = reader.u8();
+    uint8_t reason = reader.u8();
+    if ((reason & kMergeHasSeen) != 0) {
+        reason ^= kMergeHasSeen;
+        message.seen = read_string(reader);
+    }
     if (!reader.ok() || reason > static_cast<uint8_t>(MergeReason::repair)) return std::nullopt;
     message.reason = static_cast<MergeReason>(reason);
     message.changes = reader.raw(reader.left());
@@ -317,9 +329,9 @@ std::optional<AckMessage> decode_ack(std::string_view body) {
     WireReader reader(body);
     AckMessage message;
     message.op = reader.u64();
-    message.status = read_status(reader, BusStatus::unlike);
+    message.status = read_status(reader, BusStatus::concurrent);
     if (message.status == BusStatus::done && reader.left() != 0) message.more = reader.u16();
-    if (!reader.ok() || message.status == BusStatus::called ||
+    if (!reader.ok() || message.status == BusStatus::called || message.status == BusStatus::blocked ||
         (message.status == BusStatus::partly) != (reader.left() != 0))
         return std::nullopt;
     message.refused = reader.raw(reader.left());
@@ -375,6 +387,8 @@ bool decode_forward_into(ForwardMessage& message, std::string_view body) {
     message.relayed = (flags & 32) != 0;
     message.read_level = read_level(reader);
     message.write_level = read_level(reader);
+    message.local = (flags & 64) != 0;
+    message.user = (flags & 128) != 0 ? std::optional(read_string(reader)) : std::nullopt;
     const uint32_t commands = reader.u32();
     // A transaction may be empty of commands: it asks only whether what it watches has changed.
     if (commands > kMostWords || (!message.transaction && commands != 1)) return false;
@@ -542,7 +556,9 @@ std::string_view probable_key(const BusFrameReader::Message& message) {
     switch (message.kind) {
         case BusKind::merge:
         case BusKind::patch: {
-            const size_t head = message.kind == BusKind::merge ? 9 : 8;
+            size_t head = message.kind == BusKind::merge ? 9 : 8;
+            if (head == 9 && body.size() > head && (static_cast<uint8_t>(body[8]) & kMergeHasSeen) != 0)
+                head += 4 + word_at(head).size();
             std::string_view changes = body.size() > head ? body.substr(head) : std::string_view();
             const auto first = next_change(changes);
             return first ? first->key : std::string_view();

@@ -62,7 +62,11 @@ enum class BusStatus : uint8_t {
     called = 7,     // a forward found nothing, and now there may be elements: try again if somebody still waits
     unlike = 8,     // a patch isn't of what is here: send the whole
     blocked = 9,    // a forward found nothing, and takes nothing unless it is sent again. Another reply follows
+    concurrent = 10,  // a write was joined, but isn't acknowledged: it was made without another coordinator's
 };
+
+/// Bytes of a message before its body.
+inline constexpr size_t kMessageHead = 5;
 
 struct BusFrameHead {
     uint64_t cluster_id = 0;
@@ -82,6 +86,10 @@ struct MergeMessage {
     uint64_t op = 0;
     MergeReason reason = MergeReason::write;
     std::string_view changes;  // see append_change()
+    /// Of a write with deltas: the dots of other actors that it has seen (repl/unseen_writes.h).
+    std::optional<std::string_view> seen = std::nullopt;
+    /// The version that has `seen` and BusStatus::concurrent.
+    static constexpr uint16_t kRacesSince = 9;
 };
 /// An owner's share of a write to large cells. As a merge, but for cells that the receiver should hold as they were
 /// before it there's a patch (repl/cell_patch.h). Version 8.
@@ -131,12 +139,16 @@ struct ForwardMessage {
     bool resp3 = false;
     bool readonly = false;
     bool joined = false;   // the answer must be of what a quorum has
-    bool relayed = false;  // by a node that has just ceded the shard to the receiver: it ends there
+    bool relayed = false;  // by a node that leaves the shard to the receiver: it ends there
     uint8_t read_level = kDefaultLevel;
     uint8_t write_level = kDefaultLevel;
     /// One command; several: the queue of a transaction, run by one EXEC.
     bool transaction = false;
     bool watches = false;  // the transaction's session must still watch what it was told to
+    bool local = false;    // the client is on the sender's machine
+    /// Of a transaction: the client's user, for ACL WHOAMI and the like. It grants nothing. Version 9.
+    std::optional<std::string_view> user = std::nullopt;
+    static constexpr uint16_t kUserSince = 9;
     std::vector<std::vector<std::string_view>> commands;
     /// When sending, in place of `commands`.
     const PackedCommands* packed = nullptr;

@@ -27,7 +27,7 @@ namespace torc {
 
 inline constexpr uint32_t kBusMagic = 0x43524f54;  // "TORC"
 inline constexpr uint16_t kBusVersionMin = 1;
-inline constexpr uint16_t kBusVersionMax = 8;
+inline constexpr uint16_t kBusVersionMax = 9;
 /// Who speaks less can't read a ring that lets one node coordinate (RingState::one_coordinator).
 inline constexpr uint16_t kBusVersionOneCoordinator = 7;
 inline constexpr size_t kMaxBusHello =

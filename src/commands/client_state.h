@@ -7,6 +7,7 @@
 #include <memory>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -97,6 +98,8 @@ struct ClientState {
     std::mutex names_mutex;
     std::string name, library_name, library_version,
         user = "default";  // written by its own thread under the mutex
+    /// Of a forwarded command: the user who sent it, while `user` says whose rules apply. Under the same mutex.
+    std::optional<std::string> origin_user;
 
     mutable std::mutex watch_mutex;  // guards the pointer `watch` for other threads
 

@@ -40,6 +40,11 @@ const CommandSpec* RenamedCommands::meaning(std::string_view name, const Command
     return usual == nullptr || hidden_.contains(usual) ? nullptr : usual;
 }
 
+bool RenamedCommands::is_removed(const CommandSpec& command) const {
+    return hidden_.contains(&command) &&
+           std::ranges::none_of(by_name_, [&command](const auto& named) { return named.second == &command; });
+}
+
 Args RenamedCommands::usual_words(const CommandSpec& command, Args args,
                                   std::vector<std::string_view>& words) const {
     if (__builtin_expect(by_name_.empty(), 1)) return args;

@@ -22,6 +22,8 @@ class RenamedCommands {
     bool any() const { return !hidden_.empty(); }
     /// `usual`: what the name would mean else; null: nothing.
     const CommandSpec* meaning(std::string_view name, const CommandSpec* usual) const;
+    /// Has it no name at all?
+    bool is_removed(const CommandSpec& command) const;
     /// A command as other nodes of a cluster know it. `words` keeps what differs.
     Args usual_words(const CommandSpec& command, Args args, std::vector<std::string_view>& words) const;
 

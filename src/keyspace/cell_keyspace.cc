@@ -313,7 +313,7 @@ std::string_view CellKeyspace::cell(std::string_view key) {
     return bytes_of(ref(key));
 }
 
-bool CellKeyspace::merge(const KeyRef& key, const CellView& incoming) {
+Merged CellKeyspace::merge(const KeyRef& key, const CellView& incoming) {
     ClusterCounters& counters = run_.cells->cluster().counters;
     size_t dropped = 0;
     std::string_view mine = bytes_of(key);
@@ -324,7 +324,7 @@ bool CellKeyspace::merge(const KeyRef& key, const CellView& incoming) {
         if (!merged) mine = whole_of(key);
     }
     if (!merged) merged = merge_cells(out_, mine, incoming.bytes(), run_.siblings.most(key.bytes), &dropped);
-    if (merged == Merged::unchanged) return false;
+    if (merged == Merged::unchanged) return *merged;
     if (dropped != 0) ClusterCounters::add(counters.siblings_dropped, dropped);
     const CellView view = merged == Merged::taken ? incoming : CellView::of_valid(out_);
     run_.cells->cluster().stamps.observe(view.newest(), run_.now_ms + StampClock::kObserveAheadMs);
@@ -337,7 +337,7 @@ bool CellKeyspace::merge(const KeyRef& key, const CellView& incoming) {
     cached_record_ = run_.cells->replace(run_.batch, key, record(key), out_, view);
     changed(key);
     if (view.type() != ValueType::string) note_ready(key.bytes);
-    return true;
+    return *merged;
 }
 
 bool CellKeyspace::expire(std::string_view key) {

@@ -70,9 +70,9 @@ class CellKeyspace final : public StoreKeyspace {
     std::string_view cell(std::string_view key);
     /// Joins another replica's cell. True when it brought something new.
     bool merge(std::string_view key, std::string_view incoming) {
-        return merge(ref(key), CellView::of_valid(incoming));
+        return merge(ref(key), CellView::of_valid(incoming)) != Merged::unchanged;
     }
-    bool merge(const KeyRef& key, const CellView& incoming);
+    Merged merge(const KeyRef& key, const CellView& incoming);
     /// `pairs`: keys, each with a sound cell, a well-formed delta, or nothing. False when a delta is of another
     /// cell than the one here; as a rule none of them is joined then.
     bool merge_all(std::span<const std::string_view> pairs);

@@ -14,6 +14,7 @@
 #include "keyspace/cell_keyspace.h"
 #include "repl/cell_trim.h"
 #include "repl/stamp_clock.h"
+#include "repl/unseen_writes.h"
 
 namespace torc {
 namespace {
@@ -39,7 +40,12 @@ void merge(Call& call) {
         return call.reply.error(refusal);
     if (&call.spec == &kHealCommand)
         for (size_t i = 1; i < call.args.size(); i += 2) (void)cells_of(call).sound_or_lost(call.args[i]);
-    if (!cells_of(call).merge_all(call.args.subspan(1))) call.reply.error("UNLIKE a delta of another cell");
+    if (!cells_of(call).merge_all(call.args.subspan(1))) return call.reply.error("UNLIKE a delta of another cell");
+    if (&call.spec != &kMergeCommand && &call.spec != &kMergeAnywayCommand) return;
+    std::string unseen;
+    for (size_t i = 1; i < call.args.size(); i += 2)
+        append_unseen_writes(unseen, cells_of(call).cell(call.args[i]), call.args[i + 1], 0);
+    if (!unseen.empty()) call.reply.raw("+" + unseen);
 }
 
 void patch(Call& call) {
@@ -52,8 +58,12 @@ void patch(Call& call) {
         if (const std::string_view refusal = cell_refusal(CellView::parse(change->cell), call.now_ms);
             !refusal.empty())
             return call.reply.error(refusal);
-    for (std::string_view rest = whole; const auto change = next_change(rest);)
+    std::string unseen;
+    for (std::string_view rest = whole; const auto change = next_change(rest);) {
         (void)cells_of(call).merge(change->key, change->cell);
+        append_unseen_writes(unseen, cells_of(call).cell(change->key), change->cell, 0);
+    }
+    if (!unseen.empty()) call.reply.raw("+" + unseen);
 }
 
 bool has_seen_all(std::string_view local, const CellView& incoming) {

@@ -15,7 +15,8 @@
 namespace torc {
 
 /// merge key cell [key cell ...]: joins cells into this node's; they take the place of a damaged one. Reply:
-/// nothing. Deltas (repl/cell_delta.h) may stand for cells; see is_unlike().
+/// nothing, or '+' and the writes here that they may not have seen (repl/unseen_writes.h). Deltas
+/// (repl/cell_delta.h) may stand for cells; see is_unlike().
 extern const CommandSpec kMergeCommand;
 /// The same, whatever memory there is.
 extern const CommandSpec kMergeAnywayCommand;
@@ -24,7 +25,8 @@ extern const CommandSpec kMergeAnywayCommand;
 extern const CommandSpec kPatchCommand;
 /// The same, whatever memory there is.
 extern const CommandSpec kPatchAnywayCommand;
-/// As merge, but -CORRUPT where this node's cell is damaged: what it joins isn't all that there was.
+/// As merge, without a reply, but -CORRUPT where this node's cell is damaged: what it joins isn't all that
+/// there was.
 extern const CommandSpec kJoinCommand;
 /// As merge, with what a quorum of the others has, so that this copy is as good as theirs afterwards. An
 /// empty cell: they have none, and a damaged one here just goes.

@@ -13,7 +13,6 @@ namespace {
 std::unique_ptr<ClientState> internal_state() {
     auto state = std::make_unique<ClientState>();
     state->address = "bus:0";
-    state->local = true;
     state->user = kPeerUser;
     return state;
 }
@@ -35,7 +34,7 @@ void BusExecutor::run(const CommandSpec* spec, const std::vector<std::string_vie
                       const Settings& settings, Sink sink) {
     if (__builtin_expect(words[0] == kRunAs, 0) && words.size() > 2) {
         Settings of_user = settings;
-        of_user.user = words[1];
+        of_user.origin_user = of_user.user = words[1];
         return run(spec, {words.begin() + 2, words.end()}, of_user, std::move(sink));
     }
     if (!has_work()) {
@@ -60,7 +59,7 @@ void BusExecutor::run_transaction(const std::vector<std::vector<std::string_view
     request.settings = settings;
     for (const auto& words : commands) {
         if (words[0] == kRunAs && words.size() == 2)
-            request.settings.user = words[1];
+            request.settings.origin_user = request.settings.user = words[1];
         else
             request.queue.emplace_back(words.begin(), words.end());
     }
@@ -95,11 +94,13 @@ bool BusExecutor::start(const CommandSpec* spec, const std::vector<std::string_v
     state.protocol.store(settings.resp3 ? 3 : 2, std::memory_order_relaxed);
     client_->reply.set_protocol(settings.resp3 ? 3 : 2);
     state.readonly.store(settings.readonly, std::memory_order_relaxed);
-    if (__builtin_expect(state.user != settings.user, 0)) {
+    if (__builtin_expect(state.user != settings.user || state.origin_user != settings.origin_user, 0)) {
         const std::lock_guard guard(state.names_mutex);
         state.user = settings.user;
+        state.origin_user = settings.origin_user;
         state.access_generation = 0;
     }
+    state.local = settings.local;
     client_->cluster.must_join = settings.must_join;
     client_->cluster.read_level = settings.read_level;
     client_->cluster.write_level = settings.write_level;
@@ -151,7 +152,10 @@ bool BusExecutor::feed() {
     queue_.pop_front();
     waiting_bytes_ -= bytes_of(request);
     sinks_.push_back(std::move(request.sink));
-    if (request.transaction) fill_queue(request.queue);
+    if (request.transaction) {
+        fill_queue(request.queue);
+        client_->state->multi_failed |= request.settings.aborts;
+    }
     const std::vector<std::string_view> words(request.words.begin(), request.words.end());
     return start(request.spec, words, request.settings);
 }

@@ -8,6 +8,7 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,7 +33,10 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
         bool relayed = false;     // ForwardMessage::relayed
         int64_t deadline_ms = 0;  // cluster time; what hasn't begun by then isn't run. 0: none
         ForwardSource source = {};
-        std::string user{kPeerUser};  // whose scripts' commands are looked at once more
+        std::string user{kPeerUser};  // whose rules are applied once more
+        std::optional<std::string> origin_user = std::nullopt;  // who sent it, if that's known
+        bool local = false;    // its client is on this machine
+        bool aborts = false;   // a transaction that has a command which may not run here
         std::shared_ptr<WriteAcks> writes =
             nullptr;  // where its writes are counted; null: this connection's own
     };

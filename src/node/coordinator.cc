@@ -312,6 +312,7 @@ void Coordinator::defer(Deferred task) {
 }
 
 void Coordinator::send_errand(Errand&& errand) {
+    if (__builtin_expect(errand.waits, 0) && !may_wait_again(errand)) return;
     if (errand.deadline_ms == 0) errand.deadline_ms = now_ms() + request_timeout_ms();
     NodeId target = errand.node;
     if (target == 0) {
@@ -329,6 +330,8 @@ void Coordinator::send_errand(Errand&& errand) {
         settings.read_level = errand.read_level;
         settings.write_level = errand.write_level;
         settings.writes = std::move(errand.writes);
+        settings.local = errand.local;
+        settings.origin_user = errand.user;
         if (ClientCore* origin = errand.origin == nullptr ? nullptr : errand.origin->client())
             origin->cluster.forwards_astray = true;
         const CommandSpec* const spec = errand.transaction ? nullptr : errand_command(errand.commands.name());

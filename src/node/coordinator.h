@@ -233,7 +233,9 @@ class Coordinator final : public BusUser {
         bool write = false;
         bool resendable = false;
         bool waits = false;     // perhaps for elements: what it would take, nobody else may have taken for it
-        bool relayed = false;  // see ForwardMessage
+        bool relayed = false;  // see ForwardMessage, as the next two
+        bool local = false;
+        std::optional<std::string> user;
         ShardId shard = 0;
         NodeId node = 0;  // only there
         uint64_t session = 0;
@@ -291,7 +293,26 @@ class Coordinator final : public BusUser {
     size_t take_deltas(Link& link, uint64_t epoch, std::span<const Arrived> messages);
     bool gather_pairs(ShardId shard, const KeyRef& ahead, std::string_view changes);
     bool join_pairs();
-    void acknowledge_merge(Link& link, uint64_t epoch, ShardId shard, const MergeMessage& message);
+    /// `raced`: see has_raced().
+    void acknowledge_merge(Link& link, uint64_t epoch, ShardId shard, const MergeMessage& message,
+                           bool raced = false);
+    // coordinator_races.cc
+    /// MergeMessage::seen of the running command's changes.
+    std::string seen_by_deltas(std::string_view changes) const;
+    /// Of that node's present run; 0: not known.
+    ActorId actor_of(NodeId node) const;
+    /// Must a write of `sender` have seen that actor's writes?
+    bool is_rival(NodeId sender, ActorId actor) const;
+    /// What a write has seen beyond the contexts of its cells. Nothing for a merge that isn't checked.
+    static std::optional<std::string_view> seen_of(const Link& link, const MergeMessage& message);
+    /// Was a write that has just been joined made without a rival's? `unseen`: of append_unseen_writes().
+    bool has_raced(const Link& link, std::string_view unseen, std::optional<std::string_view> seen) const;
+    bool have_pairs_raced(const Link& link, const MergeMessage& message);
+    /// Answers a merge that an executor carries out.
+    BusExecutor::Sink merge_sink(const Link& link, uint64_t epoch, const MergeMessage& message,
+                                 BusStatus on_error);
+    /// Answers a merge of one whole cell that another thread has carried out. `message.seen`: its context.
+    void answer_joined_aside(Link& link, uint64_t epoch, std::string_view key, const MergeMessage& message);
     /// What patches make of this node's cells, in `whole_`.
     enum class Patched : uint8_t { made, unlike, must_wait };
     Patched apply_directly(const KeyRef& first, std::string_view changes);
@@ -304,6 +325,7 @@ class Coordinator final : public BusUser {
     void send_ack(Link& link, uint64_t op);
     void serve_read(Link& link, const ReadMessage& message, const KeyRef& ahead);
     void serve_forward(Link& link, const ForwardMessage& message, const KeyRef& ahead);
+    std::string_view removed_command(const ForwardMessage& message) const;
     void serve_reap(Link& link, const ReapMessage& message);
     void serve_sync(Link& link, const SyncMessage& message);
     void serve_exchange(Link& link, const ExchangeMessage& message);
@@ -373,11 +395,13 @@ class Coordinator final : public BusUser {
                     Consistency wanted) const;
     /// True when the command has a script, and the client is paused until its shard is up to date (catch_up.h).
     bool catches_up_first(ClientCore& client, const CommandSpec& spec, ShardId shard);
-    static bool has_ceded(const ClientCore& client, const ShardPlan& at, int best);
+    static bool passes_on(const ClientCore& client, const ShardPlan& at);
+    bool may_wait_again(Errand& errand);
     bool others_can_decide() const;
     void expire_seen();
     Route route_whole_cluster(ClientCore& client, const Prepared& command, Args args, std::string& error);
     Route route_to_node(ClientCore& client, Args args, std::string& error);
+    void name_user(Errand& errand, const ClientCore& client, bool has_scripts);
     Route route_exec(ClientCore& client, const Prepared& command, std::string& error);
     Route fan_out(ClientCore& client, const Prepared& command, Args args);
     /// As another node can run it: a script by its text, and in its user's name.

@@ -54,12 +54,15 @@ size_t Coordinator::take_deltas(Link& link, uint64_t epoch, std::span<const Arri
     boost::container::small_vector<uint64_t, 64> taken;
     while (merge && gather_pairs(shard, messages[taken.size()].key, merge->changes)) {
         const size_t joined = taken.size();
+        const MergeMessage first = *merge;
         do {
             taken.push_back(merge->op);
             merge = taken.size() < messages.size() ? write_with_deltas(messages[taken.size()].message)
                                                    : std::nullopt;
-        } while (merge && add_of_same_key(pairs_, merge->changes, worker_.now_ms));
-        if (join_pairs()) continue;
+        } while (merge && merge->seen == first.seen &&
+                 add_of_same_key(pairs_, merge->changes, worker_.now_ms));
+        // A race is answered by an executor, as all else that is in the way.
+        if (join_pairs() && !have_pairs_raced(link, first)) continue;
         taken.resize(joined);
         break;
     }

@@ -11,6 +11,7 @@
 #include "node/node_core.h"
 #include "node/serve_waits.h"
 #include "node/worker_core.h"
+#include "repl/unseen_writes.h"
 
 namespace torc {
 
@@ -76,17 +77,24 @@ bool Coordinator::merge_directly(Link& link, uint64_t epoch, const KeyRef& first
     run.now_ms = worker_.now_ms;
     store.begin(worker_.batch, worker_.now_ms);
     keys.begin();
-    for (size_t i = 0; i < incoming_.size(); ++i) (void)keys.merge(run.known[i], incoming_[i]);
+    std::string unseen;
+    for (size_t i = 0; i < incoming_.size(); ++i) {
+        // A cell that is taken as it is has seen all that was here.
+        if (__builtin_expect(keys.merge(run.known[i], incoming_[i]) == Merged::taken, 1)) continue;
+        append_unseen_writes(unseen, keys.cell(run.known[i].bytes), incoming_[i].bytes(), actor_of(link.peer));
+    }
     keys.finish();
     store.commit(worker_.batch);
     if (__builtin_expect(!run.ready.empty(), 0)) serve_waits_later(worker_);
-    acknowledge_merge(link, epoch, shard, message);
+    acknowledge_merge(link, epoch, shard, message, !unseen.empty() && has_raced(link, unseen, seen_of(link, message)));
     return true;
 }
 
-void Coordinator::acknowledge_merge(Link& link, uint64_t epoch, ShardId shard, const MergeMessage& message) {
+void Coordinator::acknowledge_merge(Link& link, uint64_t epoch, ShardId shard, const MergeMessage& message,
+                                    bool raced) {
     if (message.op == 0) return;
-    const BusStatus status = verdict(link, epoch, message.reason);
+    BusStatus status = verdict(link, epoch, message.reason);
+    if (raced && status == BusStatus::done) status = BusStatus::concurrent;
     if (status == BusStatus::done)
         answer_when_logged(link, {.lsn = worker_.run.store.shard_lsn(shard), .link = link.number, .op = message.op});
     else

@@ -74,12 +74,7 @@ void Coordinator::patch_later(Link& link, const BusFrameHead& head, const PatchM
     }
     if (!rest.empty()) return answer(BusStatus::refused);
     executor.run(worker_.node.evicts() ? &kPatchAnywayCommand : &kPatchCommand, words, {},
-                 [this, answer, number = link.number, epoch = head.epoch](std::string_view reply) {
-                     const auto from = links_by_number_.find(number);
-                     if (from == links_by_number_.end()) return;
-                     answer(reply.starts_with('-') ? BusStatus::unlike
-                                                   : verdict(*from->second, epoch, MergeReason::write));
-                 });
+                 merge_sink(link, head.epoch, {message.op, MergeReason::write, {}}, BusStatus::unlike));
 }
 
 }  // namespace torc

@@ -101,19 +101,20 @@ void Coordinator::replicate(ClientCore& client, SlotId slot, size_t mark, Lsn ls
     const std::string& patched = worker_.run.patched_changes;
     const bool deltas = has_deltas(worker_.run.changes);
     if (deltas) ClusterCounters::add(cluster_.counters.patches_sent, at.replicas.size() - 1);
+    const auto seen = deltas ? std::optional(seen_by_deltas(worker_.run.changes)) : std::nullopt;
     const bool patches = !patched.empty() && !deltas && WriteGroup::takes_patches(*this, at);
     if (WriteGroup* const group = open_writes(at, terms, (patches ? patched : worker_.run.changes).size())) {
         const bool waits = !group->is_met_at_once();
         if (!waits) times_.count(true, terms.level, 0);
         const uint64_t reply = waits && replies ? hold_reply(client, mark, lsn, own) : 0;
         return patches ? group->add_patched(client, shard, patched, std::move(worker_.run.changes), reply)
-                       : group->add(client, shard, worker_.run.changes, reply);
+                       : group->add(client, shard, worker_.run.changes, seen, reply);
     }
     auto acks = std::make_shared<ReplicaAcks>();
     state.writes->add(acks);
     ReplyTicket ticket(client.replies, replies ? hold_reply(client, mark, lsn, own) : 0);
     add(std::make_unique<WriteOp>(*this, shard, terms, std::move(worker_.run.changes), std::move(acks),
-                                  std::move(ticket), WriteOp::Begun{now_ns(), pauses(), doubts()}),
+                                  std::move(ticket), WriteOp::Begun{now_ns(), pauses(), doubts(), seen}),
         request_timeout_ms())
         .start();
 }

@@ -246,7 +246,7 @@ Coordinator::Route Coordinator::route_keys(ClientCore& client, const Prepared& c
     const ShardPlan& kept = plan(shard, copies_of_keys(client, command, args));
     const int best = at.coordinator();
     // Left to another node meanwhile: it decides, of what was on its way through here, too.
-    const bool ceded = write && has_ceded(client, at, best);
+    const bool ceded = write && passes_on(client, at);
     if (state.joined && !ceded) return Route::here;  // asked for already
     state.joined = false;
 
@@ -323,10 +323,12 @@ bool Coordinator::reads_here(const ClientCore& client, const CommandSpec& spec, 
            level(client, true) != Consistency::one && now_ms() >= differs_until_ms_[shard];
 }
 
-/// Is the command for `best` to decide although it came here, since this node has just left it the shard?
-bool Coordinator::has_ceded(const ClientCore& client, const ShardPlan& at, int best) {
-    return best >= 0 && best != at.self && at.replicas[static_cast<size_t>(best)].ceded &&
-           !client.cluster.relayed;
+/// Is a write that came here for another node to decide? Its sender may not know yet that this node has just ceded
+/// the shard, or has lost it by a pause or a suspicion. To run it here would race with the other node's writes.
+bool Coordinator::passes_on(const ClientCore& client, const ShardPlan& at) {
+    if (at.best < 0 || at.best == at.self || client.cluster.relayed) return false;
+    const Replica& best = at.replicas[static_cast<size_t>(at.best)];
+    return best.ceded || (at.self_owns() && !at.taken && best.alive && best.settled);
 }
 
 Coordinator::Route Coordinator::join_first(ClientCore& client, const Prepared& command, Args args,
@@ -377,7 +379,14 @@ Coordinator::Route Coordinator::forward(ClientCore& client, Errand&& errand) {
     errand.readonly = client.state->readonly.load(std::memory_order_relaxed);
     errand.read_level = state.read_level;
     errand.write_level = state.write_level;
-    errand.relayed = client.feeder != nullptr;
+    const ShardPlan& at = plan(errand.shard);
+    // A later owner may have ceded the shard to this node already, and then has to send the write back. It never
+    // goes in circles: each step that isn't the last leads to a later owner.
+    errand.relayed = client.feeder != nullptr &&
+                     (at.best <= at.self || at.replicas[static_cast<size_t>(at.best)].ceded);
+    if (client.feeder != nullptr && state.deadline_ms != 0 && !errand.waits)
+        errand.deadline_ms = now_ms() + std::max<int64_t>(state.deadline_ms - worker_.now_ms, 1);
+    errand.local = client.state->local;
     const size_t bytes = errand.commands.bytes().size() + errand.commands.words() * sizeof(std::string);
     ReplyTicket ticket(client.replies, client.replies->push_pending({}, 0, 0, client.reply_is_muted));
     client.reply_is_pending = true;
@@ -387,7 +396,6 @@ Coordinator::Route Coordinator::forward(ClientCore& client, Errand&& errand) {
     errand.origin = client.replies;
     errand.order = state.next_order++;
     NodeId target = errand.node;
-    const ShardPlan& at = plan(errand.shard);
     if (const int best = at.coordinator(); target == 0 && best >= 0)
         target = at.replicas[static_cast<size_t>(best)].id;
     if (errand.write && client.feeder != nullptr) {
@@ -455,7 +463,7 @@ Coordinator::Route Coordinator::route_exec(ClientCore& client, const Prepared& c
     const ShardPlan& at = plan(shard_of(slot));
     const int best = at.coordinator();
     const bool write = is_write(client, *command.spec);
-    const bool ceded = write && has_ceded(client, at, best);
+    const bool ceded = write && passes_on(client, at);
     const bool here = (client.feeder != nullptr && !ceded) || best < 0 || best == at.self;
     const NodeId target = here ? 0 : at.replicas[static_cast<size_t>(best)].id;
     ClusterClient& cluster = client.cluster;
@@ -474,7 +482,7 @@ Coordinator::Route Coordinator::route_exec(ClientCore& client, const Prepared& c
     if (here) return route_keys(client, command, {}, slot, write, error, asks_first);
     if (write && !cluster.reads.empty()) return wait_for_replies(client);
     Errand errand;
-    if (has_scripts && !state.access->is_unrestricted()) errand.commands.add({kRunAs, state.user});
+    name_user(errand, client, has_scripts);
     for (const QueuedCommand& queued : state.queue) {
         const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
         pack(errand.commands, client, *queued.spec, words);

@@ -1,5 +1,7 @@
 // What peers ask of this node: joining cells, reading them, running commands for their clients, comparing
 // shards. Requests run through executors, so that locks, cold keys and the log are dealt with as for clients.
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "base/coding.h"
@@ -20,16 +22,13 @@
 #include "node/whole_cell_ops.h"
 #include "node/worker_core.h"
 #include "repl/paged_cell.h"
+#include "repl/unseen_writes.h"
 
 namespace torc {
 namespace {
 
 /// Damaged keys that peers asked for, at once.
 constexpr size_t kMostRestoring = 16;
-
-bool is_error(std::string_view reply) {
-    return !reply.empty() && reply.front() == '-';
-}
 
 uint64_t bytes_of(const ForwardMessage& message) {
     uint64_t bytes = 0;
@@ -43,6 +42,10 @@ bool changes_data(const ForwardMessage& message) {
         const CommandSpec* const spec = CommandTable::instance().find(words.front());
         return spec != nullptr && may_change_data(*spec);
     });
+}
+
+bool is_loopback_host(std::string_view host) {
+    return host.starts_with("127.") || host.starts_with("::ffff:127.") || host == "::1";
 }
 
 /// Of what is to be run, one key; empty when there's none to be seen.
@@ -129,14 +132,8 @@ void Coordinator::serve_merge(Link& link, const BusFrameHead& head, const MergeM
     if (offered)
         return executor.run(limited ? &kOfferCommand : &kOfferAnywayCommand, words, {},
                             offer_sink(link.number, message.op));
-    executor.run(
-        limited ? &kMergeCommand : &kMergeAnywayCommand, words, {},
-        [this, answer, number = link.number, epoch = head.epoch, reason = message.reason](std::string_view reply) {
-            const auto from = links_by_number_.find(number);
-            if (from == links_by_number_.end()) return;
-            if (is_unlike(reply)) return answer(BusStatus::unlike);
-            answer(is_error(reply) ? BusStatus::refused : verdict(*from->second, epoch, reason));
-        });
+    executor.run(limited ? &kMergeCommand : &kMergeAnywayCommand, words, {},
+                 merge_sink(link, head.epoch, message, BusStatus::refused));
 }
 
 /// Would the collection keep this thread for too long? What may be refused for want of memory goes the way that asks.
@@ -151,13 +148,15 @@ bool Coordinator::is_joined_aside(std::string_view cell, MergeReason reason) con
 }
 
 void Coordinator::join_aside(const Link& link, uint64_t epoch, const Change& change, const MergeMessage& message) {
+    std::string seen;
+    if (message.reason == MergeReason::write) append_seen_writes(seen, change.cell, 0);
     join_whole_aside(*this, link.peer, change,
-                     [this, number = link.number, epoch, shard = shard_of(key_slot(change.key)),
-                      asked = MergeMessage{message.op, message.reason, {}}](bool joined) {
+                     [this, number = link.number, epoch, key = std::string(change.key), seen = std::move(seen),
+                      op = message.op, reason = message.reason](bool joined) {
                          const auto from = links_by_number_.find(number);
-                         if (from == links_by_number_.end() || asked.op == 0) return;
-                         if (joined) return acknowledge_merge(*from->second, epoch, shard, asked);
-                         append_message(*frame_of(*from->second), AckMessage{asked.op, BusStatus::refused});
+                         if (from == links_by_number_.end() || op == 0) return;
+                         if (joined) return answer_joined_aside(*from->second, epoch, key, {op, reason, {}, seen});
+                         append_message(*frame_of(*from->second), AckMessage{op, BusStatus::refused});
                      });
 }
 
@@ -275,6 +274,16 @@ void Coordinator::serve_forward(Link& link, const ForwardMessage& message, const
     settings.must_watch = message.watches;
     settings.relayed = message.relayed;
     settings.deadline_ms = message.deadline_ms;
+    if (__builtin_expect(message.transaction, 0)) {
+        settings.local = message.local && is_loopback_host(link.link->peer_host());
+        settings.origin_user = message.user;
+    }
+    if (__builtin_expect(worker_.node.renamed.any(), 0)) {
+        const std::string_view removed = removed_command(message);
+        if (!removed.empty() && !message.transaction)
+            return answer(BusStatus::done, fmt::format("-ERR unknown command '{}' on that node\r\n", removed));
+        settings.aborts = !removed.empty();
+    }
     settings.source = {link.number, message.op};
     if (link.sessions.size() >= kMostSessions && !link.sessions.contains(message.session))
         return answer(BusStatus::later, {});

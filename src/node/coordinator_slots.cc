@@ -116,13 +116,15 @@ Coordinator::Route Coordinator::join_others(ClientCore& client, const Prepared& 
 /// What a script touches without having been given it as KEYS is with whoever decides about all keys.
 Coordinator::Route Coordinator::route_keyless_script(ClientCore& client, const Prepared& command, Args args) {
     const ShardPlan& at = plan(0);
-    if (client.feeder != nullptr || at.coordinator() < 0 || at.coordinator() == at.self) {
+    const bool write = is_write(client, *command.spec);
+    const bool stays = client.feeder != nullptr && !(write && passes_on(client, at));
+    if (stays || at.coordinator() < 0 || at.coordinator() == at.self) {
         if (!client.replies->empty()) return wait_for_replies(client);
         return catches_up_first(client, *command.spec, 0) ? Route::wait : Route::here;
     }
     Errand errand;
     pack(errand.commands, client, *command.spec, args);
-    errand.write = is_write(client, *command.spec);
+    errand.write = write;
     return forward(client, std::move(errand));
 }
 

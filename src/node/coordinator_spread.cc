@@ -16,6 +16,7 @@
 #include "node/gates.h"
 #include "node/gather.h"
 #include "node/node_core.h"
+#include "node/refusals.h"
 #include "node/worker_core.h"
 
 namespace torc {
@@ -158,8 +159,21 @@ Coordinator::Route Coordinator::route_whole_cluster(ClientCore& client, const Pr
 
 /// TORC.ON: the command is permitted here, as all that peers are sent.
 Coordinator::Route Coordinator::route_to_node(ClientCore& client, Args args, std::string& error) {
-    const auto prefix = parse_on(args);
-    if (!prefix || client.feeder != nullptr) return Route::here;  // refused there
+    if (client.feeder != nullptr) return Route::here;  // refused there
+    std::vector<std::string_view> words(args.begin(), args.end());
+    const CommandSpec* const usual = CommandTable::instance().find(words[2]);
+    if (const CommandSpec* const meant = worker_.node.renamed.meaning(words[2], usual); meant != usual) {
+        if (meant == nullptr) {
+            error = unknown_command(args.subspan(2));
+            return Route::refused;
+        }
+        words[2] = meant->name;
+    }
+    const auto prefix = parse_on(words);
+    if (!prefix) {
+        error = prefix.error();
+        return Route::refused;
+    }
     if (!topology_->ring->is_member(prefix->node) && topology_->peer(prefix->node) == nullptr &&
         prefix->node != cluster_.self) {
         error = fmt::format("ERR Unknown node {}", args[1]);

@@ -13,7 +13,7 @@ void prepare(WorkerCore& worker, const ClientState& client, Prepared& command) {
     const Args args = words_of(worker, command);
     const SpecCache::Entry& entry = SpecCache::of_this_thread().find(args[0]);
     const CommandSpec* spec = entry.spec;
-    if (__builtin_expect(worker.node.renamed.any(), 0) && client.user != kPeerUser)
+    if (__builtin_expect(worker.node.renamed.any(), 0) && client.user != kPeerUser && !client.origin_user)
         spec = worker.node.renamed.meaning(args[0], spec);
     command.container = command.spec = spec;
     command.one_key = false;

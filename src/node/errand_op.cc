@@ -36,6 +36,9 @@ bool ErrandOp::start() {
     message.transaction = errand_.transaction;
     message.watches = errand_.watches;
     message.relayed = errand_.relayed;
+    message.local = errand_.local;
+    if (errand_.user && coordinator_.link_version(target_) >= ForwardMessage::kUserSince)
+        message.user = *errand_.user;
     message.packed = &errand_.commands;
     ClusterCounters::add(cluster.counters.forwards_sent);
     return coordinator_.send(target_, message);
@@ -67,6 +70,7 @@ bool ErrandOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
         case BusStatus::partly:
         case BusStatus::doubted:  // of merges alone
         case BusStatus::unlike:   // the same
+        case BusStatus::concurrent:
             break;
     }
     if (errand_.maybe_applied) return on_deadline();

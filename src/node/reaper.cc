@@ -20,6 +20,7 @@ constexpr unsigned kMaxReapsAtOnce = 8;
 constexpr size_t kMostKeys = 256;
 constexpr size_t kLeastHalved = 32;
 constexpr int64_t kTimeoutMs = 10'000;
+constexpr int64_t kForgetMs = 1'000;
 /// What the others don't agree on is tried again after this part of the horizon.
 constexpr int64_t kAgainPart = 16;
 constexpr int64_t kLeastAgainMs = 1'000;
@@ -95,6 +96,37 @@ class Reaper::ReapOp final : public BusOp {
     const ShardId shard_;
     std::vector<Key> keys_;
     std::optional<ReapingRounds::Grace> grace_;
+    std::vector<NodeId> waiting_;
+};
+
+/// Tells the members to drop tombstones, and drops this node's last. A write made without the tombstone would
+/// look like a race to the replicas that still have it.
+class Reaper::ForgetOp final : public BusOp {
+  public:
+    ForgetOp(Coordinator& coordinator, std::vector<std::string> words)
+        : coordinator_(coordinator), words_(std::move(words)) {}
+
+    bool start(ReapMessage message) {
+        message.op = number;
+        for (const RingMember& member : coordinator_.topology().ring->state().members)
+            if (member.id != coordinator_.cluster().self && coordinator_.send(member.id, message))
+                waiting_.push_back(member.id);
+        return waiting_.empty() && on_deadline();
+    }
+    bool on_ack(NodeId from, const AckMessage&) override { return on_peer_lost(from); }
+    bool on_peer_lost(NodeId peer) override {
+        std::erase(waiting_, peer);
+        return waiting_.empty() && on_deadline();
+    }
+    bool on_deadline() override {
+        coordinator_.run_here(&kForgetCommand, words_, {}, [](std::string_view) {});
+        return true;
+    }
+    bool may_hold_cells() const override { return false; }
+
+  private:
+    Coordinator& coordinator_;
+    const std::vector<std::string> words_;  // of the command that drops them here
     std::vector<NodeId> waiting_;
 };
 
@@ -224,10 +256,9 @@ void Reaper::reap(const std::vector<Key>& keys) {
         words.push_back(key.name);
         words.emplace_back(digest, sizeof digest);
     }
-    for (const RingMember& member : coordinator_.topology().ring->state().members)
-        if (member.id != cluster_.self) (void)coordinator_.send(member.id, message);
     ClusterCounters::add(cluster_.counters.tombstones_reaped, keys.size());
-    coordinator_.run_here(&kForgetCommand, std::move(words), {}, [](std::string_view) {});
+    ForgetOp& op = coordinator_.add(std::make_unique<ForgetOp>(coordinator_, std::move(words)), kForgetMs);
+    if (op.start(std::move(message))) coordinator_.remove(op.number);
 }
 
 }  // namespace torc

@@ -34,6 +34,7 @@ class Reaper {
 
   private:
     class ReapOp;
+    class ForgetOp;
     struct Key {
         std::string name;
         uint64_t digest = 0;

@@ -44,8 +44,13 @@ bool WriteGroup::takes_patches(const Coordinator& coordinator, const ShardPlan& 
     });
 }
 
-void WriteGroup::add(ClientCore& client, ShardId shard, std::string_view changes, uint64_t reply) {
-    append_message(messages_, MergeMessage{next_number(), MergeReason::write, changes});
+void WriteGroup::add(ClientCore& client, ShardId shard, std::string_view changes,
+                     std::optional<std::string_view> seen, uint64_t reply) {
+    const auto is_older = [this](const Target& target) {
+        return coordinator_.link_version(target.node) < MergeMessage::kRacesSince;
+    };
+    if (seen && std::ranges::any_of(targets_, is_older)) seen.reset();
+    append_message(messages_, MergeMessage{next_number(), MergeReason::write, changes, seen});
     add_write(client, shard, changes.size(), reply);
 }
 
@@ -113,6 +118,13 @@ std::string WriteGroup::changes_of(const Write& write) {
     return messages_.substr(write.begin, write.end - write.begin);
 }
 
+/// From its message, which begins where that of the write before ends.
+std::optional<std::string> WriteGroup::seen_of(const Write& write) const {
+    if (write.kept != 0) return std::nullopt;
+    const size_t body = (&write == writes_.data() ? 0 : (&write - 1)->end) + kMessageHead;
+    return std::optional<std::string>(decode_merge(std::string_view(messages_).substr(body, write.end - body))->seen);
+}
+
 template <class What>
 void WriteGroup::go_alone(Write& write, What what) {
     From& from = clients_[write.client];
@@ -129,7 +141,7 @@ void WriteGroup::go_alone(Write& write, What what) {
     from.writes->add(acks);
     auto op = std::make_unique<WriteOp>(
         coordinator_, write.shard, terms_, changes_of(write), std::move(acks),
-        ReplyTicket(from.replies, write.reply), WriteOp::Begun{born_ns_, pauses_, doubts_});
+        ReplyTicket(from.replies, write.reply), WriteOp::Begun{born_ns_, pauses_, doubts_, seen_of(write)});
     WriteOp& alone =
         coordinator_.add(std::move(op), std::max<int64_t>(deadline_ms - coordinator_.now_ms(), 1));
     alone.go_on(epoch_, write.answered, sent);

@@ -13,6 +13,7 @@
 #include <boost/container/small_vector.hpp>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,8 +41,10 @@ class WriteGroup final : public BusOp {
     static bool takes_patches(const Coordinator& coordinator, const ShardPlan& plan);
     /// Is this node's own copy enough for the level? Then nobody waits for an answer.
     bool is_met_at_once() const { return quorum_.met(); }
-    /// The next write. `reply`: its place in the client's queue, unless the level is met at once.
-    void add(ClientCore& client, ShardId shard, std::string_view changes, uint64_t reply);
+    /// The next write. `reply`: its place in the client's queue, unless the level is met at once. `seen`: see
+    /// MergeMessage.
+    void add(ClientCore& client, ShardId shard, std::string_view changes, std::optional<std::string_view> seen,
+             uint64_t reply);
     /// The same with patches in place of large cells. `whole`: kept for who can't use them.
     void add_patched(ClientCore& client, ShardId shard, std::string_view patched, std::string whole,
                      uint64_t reply);
@@ -87,6 +90,7 @@ class WriteGroup final : public BusOp {
     /// Its message is the last of messages_.
     void add_write(ClientCore& client, ShardId shard, size_t bytes, uint64_t reply);
     std::string changes_of(const Write& write);
+    std::optional<std::string> seen_of(const Write& write) const;
     uint64_t next_number() const { return number + writes_.size(); }
     bool is_met_by(uint8_t acked) const;
     bool is_of_older_ring() const;

@@ -20,7 +20,7 @@ WriteOp::WriteOp(Coordinator& coordinator, ShardId shard, Terms terms, std::stri
       acks_(std::move(acks)),
       ticket_(std::move(ticket)),
       changes_(std::move(changes)),
-      begun_(begun) {}
+      begun_(std::move(begun)) {}
 
 bool WriteOp::possible(const ShardPlan& plan, Consistency level, bool sloppy, unsigned& have,
                        unsigned& need) {
@@ -43,11 +43,11 @@ bool WriteOp::possible(const ShardPlan& plan, Consistency level, bool sloppy, un
 void WriteOp::start() {
     plan_ = coordinator_.shared_plan(shard_, coordinator_.copies_of(changes_));
     epoch_ = coordinator_.topology().ring->epoch();
-    quorum_ = Quorum(*plan_, terms_.level, true);
+    quorum_ = owners_ = Quorum(*plan_, terms_.level, true);
     started_ms_ = coordinator_.now_ms();
     targets_.clear();
     bool counted = plan_->self >= 0;
-    if (counted) quorum_.count(static_cast<size_t>(plan_->self));
+    if (counted) count(static_cast<size_t>(plan_->self), false);
     for (size_t i = 0; i < plan_->replicas.size(); ++i) {
         const Replica& replica = plan_->replicas[i];
         if (replica.self) continue;
@@ -56,7 +56,7 @@ void WriteOp::start() {
         } else if (!counted && terms_.sloppy) {
             // We are no replica ourselves: we stand in for the first that's down.
             counted = true;
-            quorum_.count(i);
+            count(i, true);
         } else {
             find_stand_in(i);
         }
@@ -67,24 +67,29 @@ void WriteOp::start() {
 void WriteOp::go_on(uint64_t epoch, bool answered, std::span<const Sent> sent) {
     plan_ = coordinator_.shared_plan(shard_, coordinator_.copies_of(changes_));
     epoch_ = epoch;
-    quorum_ = Quorum(*plan_, terms_.level, true);
+    quorum_ = owners_ = Quorum(*plan_, terms_.level, true);
     started_ms_ = begun_.ns / 1'000'000;
     answered_ = answered;
-    if (plan_->self >= 0) quorum_.count(static_cast<size_t>(plan_->self));
+    if (plan_->self >= 0) count(static_cast<size_t>(plan_->self), false);
     for (const Sent& to : sent) {
         const auto replica = std::ranges::find(plan_->replicas, to.node, &Replica::id);
         if (replica == plan_->replicas.end()) continue;  // the ring is another: it's about to start anew
         const auto place = static_cast<size_t>(replica - plan_->replicas.begin());
         targets_.push_back({to.node, place, false, to.waiting});
-        if (!to.waiting) quorum_.count(place);
+        if (!to.waiting) count(place, false);
     }
 }
 
+bool WriteOp::send_changes(NodeId node, MergeReason reason) {
+    MergeMessage message{number, reason, changes_};
+    if (begun_.seen && coordinator_.link_version(node) >= MergeMessage::kRacesSince) message.seen = *begun_.seen;
+    return coordinator_.send(node, message);
+}
+
 void WriteOp::send_to(NodeId node, size_t place, bool stand_in) {
-    const MergeMessage message{number, stand_in ? MergeReason::stand_in : MergeReason::write, changes_};
-    const bool sent = coordinator_.send(node, message);
+    const bool sent = send_changes(node, stand_in ? MergeReason::stand_in : MergeReason::write);
     targets_.push_back({node, place, stand_in, sent});
-    if (mutant("ack-counted-when-sent")) quorum_.count(place);
+    if (mutant("ack-counted-when-sent")) count(place, stand_in);
     if (!sent) find_stand_in(place);  // each is asked once
 }
 
@@ -98,8 +103,24 @@ void WriteOp::find_stand_in(size_t place) {
     }
 }
 
+void WriteOp::count(size_t place, bool stand_in) {
+    quorum_.count(place);
+    if (!stand_in) owners_.count(place);
+}
+
+/// Only owners can tell that another coordinator has written the key. So stand-ins count once the owners can't
+/// meet the level or have been silent, and never after one of them has reported a race.
+bool WriteOp::is_met() const {
+    if (owners_.met()) return true;
+    if (!quorum_.met() || std::ranges::any_of(targets_, &Target::raced)) return false;
+    Quorum expected = owners_;
+    for (const Target& target : targets_)
+        if (target.waiting && !target.stand_in) expected.count(target.place);
+    return (hedged_ || !expected.met()) && begun_.doubts == coordinator_.doubts() && !is_of_older_ring();
+}
+
 void WriteOp::settle_if_met() {
-    if (answered_ || !quorum_.met()) return;
+    if (answered_ || !is_met()) return;
     answered_ = true;
     coordinator_.times().count(true, terms_.level, coordinator_.now_ns() - begun_.ns);
     ticket_.complete();
@@ -117,15 +138,14 @@ bool WriteOp::over() {
 void WriteOp::send_again() {
     if (answered_ || begun_.pauses != coordinator_.pauses()) return;
     for (Target& target : targets_)
-        if (!target.waiting && !target.stand_in && !quorum_.counted(target.place))
-            target.waiting =
-                coordinator_.send(target.node, MergeMessage{number, MergeReason::write, changes_});
+        if (!target.waiting && !target.stand_in && !target.raced && !quorum_.counted(target.place))
+            target.waiting = send_changes(target.node, MergeReason::write);
 }
 
 /// Its copy wasn't the one that a patch or a delta was made of. Not after a pause, as send_again().
 void WriteOp::send_whole(Target& target) {
     if (!answered_ && begun_.pauses != coordinator_.pauses()) return;
-    target.waiting = coordinator_.send(target.node, MergeMessage{number, MergeReason::write, changes_});
+    target.waiting = send_changes(target.node, MergeReason::write);
     if (!target.waiting) find_stand_in(target.place);
 }
 
@@ -156,6 +176,22 @@ bool WriteOp::on_reconciled(NodeId node, bool good) {
     return over();
 }
 
+/// This node fetches what it has missed, or its next writes of these keys would race as well. The client is told
+/// as soon as the other owners are too few for the level.
+void WriteOp::on_race(Target& target) {
+    constexpr size_t kMostFetched = 64;
+    target.raced = true;
+    std::string_view rest = changes_;
+    for (size_t n = 0; n < kMostFetched; ++n)
+        if (const auto change = next_change(rest)) coordinator_.reconciler().want(target.node, change->key);
+    Quorum possible(*plan_, terms_.level, true);
+    for (size_t place = 0; place < plan_->replicas.size(); ++place) {
+        const auto has_raced = [place](const Target& each) { return each.place == place && each.raced; };
+        if (plan_->replicas[place].usable && std::ranges::none_of(targets_, has_raced)) possible.count(place);
+    }
+    if (!possible.met()) give_up();
+}
+
 bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
     const auto target = std::ranges::find(targets_, from, &Target::node);
     if (target == targets_.end() || !target->waiting) return false;
@@ -169,10 +205,12 @@ bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
     // Decided by a node that was held for down: others may have decided otherwise.
     if (!answered_ && begun_.doubts != coordinator_.doubts()) return false;
     if (ack.status == BusStatus::done) {
-        quorum_.count(place);
+        count(place, stand_in);
         if (!stand_in && acks_ != nullptr)
             acks_->replicas.push_back({.node = from, .link = coordinator_.answering_link()});
         settle_if_met();
+    } else if (ack.status == BusStatus::concurrent) {
+        on_race(*target);
     } else if (ack.status == BusStatus::elsewhere) {
         ring_is_old_ = true;
     } else if (ack.status == BusStatus::unlike && has_deltas(changes_)) {
@@ -217,17 +255,23 @@ bool WriteOp::on_tick(int64_t now_ms) {
     if (!ring_is_old_) send_again();
     if (hedged_ || now_ms - started_ms_ < kSilenceMs) return false;
     hedged_ = true;
+    settle_if_met();
     for (size_t i = 0, n = targets_.size(); i < n; ++i)
         if (targets_[i].waiting && !targets_[i].stand_in && !answered_) find_stand_in(targets_[i].place);
     return false;
 }
 
-bool WriteOp::on_deadline() {
-    if (answered_) return true;
-    answered_ = true;
+void WriteOp::give_up() {
+    if (std::exchange(answered_, true)) return;
     ClusterCounters::add(coordinator_.cluster().counters.in_doubt);
-    ticket_.fail(
-        fmt::format("INDOUBT write may have been applied (acks {}/{})", quorum_.have(), quorum_.need()));
+    const bool raced = std::ranges::any_of(targets_, &Target::raced);
+    const Quorum& counted = quorum_.met() ? owners_ : quorum_;
+    ticket_.fail(fmt::format("INDOUBT write may have been applied (acks {}/{}{})", counted.have(), counted.need(),
+                             raced ? "; another node wrote the key at the same time" : ""));
+}
+
+bool WriteOp::on_deadline() {
+    give_up();
     return true;
 }
 

@@ -5,6 +5,7 @@
 #include <boost/container/small_vector.hpp>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -30,6 +31,7 @@ class WriteOp final : public BusOp {
         int64_t ns = 0;       // Coordinator::now_ns()
         uint64_t pauses = 0;  // Coordinator::pauses()
         uint64_t doubts = 0;  // Coordinator::doubts()
+        std::optional<std::string> seen;  // see MergeMessage
     };
     WriteOp(Coordinator& coordinator, ShardId shard, Terms terms, std::string changes,
             std::shared_ptr<ReplicaAcks> acks, ReplyTicket ticket, Begun begun);
@@ -61,14 +63,20 @@ class WriteOp final : public BusOp {
         bool stand_in = false;
         bool waiting = false;
         uint8_t reconciled = 0;  // so often
+        bool raced = false;      // it has answered `concurrent`, and will never acknowledge this write
     };
+    bool send_changes(NodeId node, MergeReason reason);
     void send_to(NodeId node, size_t place, bool stand_in);
     void find_stand_in(size_t place);
     void send_again();
     void send_whole(Target& target);
     void reconcile(Target& target);
     bool on_reconciled(NodeId node, bool good);
+    void count(size_t place, bool stand_in);
+    bool is_met() const;
     void settle_if_met();
+    void on_race(Target& target);
+    void give_up();
     bool over();
     /// Since it was sent the ring has changed: acknowledgements have to be counted by the present one.
     bool is_of_older_ring() const;
@@ -82,7 +90,8 @@ class WriteOp final : public BusOp {
     bool hedged_ = false;
     bool ring_is_old_ = false;  // a replica said so: sent again as soon as ours is newer
     uint64_t epoch_ = 0;        // of the ring that plan_ is by
-    Quorum quorum_;
+    Quorum quorum_;  // stand-ins count
+    Quorum owners_;  // they don't
     boost::container::small_vector<Target, 3> targets_;
     const std::shared_ptr<ReplicaAcks> acks_;
     const ReplyTicket ticket_;

@@ -7,6 +7,7 @@
 
 #include "node/node_core.h"
 #include "sim/checkers.h"
+#include "sim/freeze_race.h"
 #include "sim/mixed_checks.h"
 #include "sim/nemesis.h"
 #include "sim/observer.h"
@@ -122,6 +123,7 @@ class Trial {
             extras_.one_coordinator ? ", one coordinator" : "",
             extras_.threads == 1 ? "" : fmt::format(", {} threads", extras_.threads)));
         if (form()) work();
+        if (report_.wrong.empty() && has_freeze_races()) freeze_races();
         observer_.judge(workload_.history());
         report_.wrong.insert(report_.wrong.begin(), observer_.wrong().begin(), observer_.wrong().end());
         report_.log = cluster_.log;
@@ -211,6 +213,27 @@ class Trial {
             nemesis_.tend();
         }
         nemesis_.heal();
+    }
+
+    /// With two datacenters a key has two coordinators by design.
+    bool has_freeze_races() const {
+        return options_.faults && !options_.plain && options_.seed % 3 == 1 && extras_.datacenters == 1;
+    }
+
+    /// After all else has been judged, so that a seed's history doesn't depend on them.
+    void freeze_races() {
+        observer_.expect_any_fault();
+        for (int n = 0; n < 2 && wait_for_quiet(kHealUs, "before a freeze race"); ++n) {
+            const auto drawn_us = [this](uint64_t from_ms, uint64_t to_ms) {
+                return static_cast<int64_t>(from_ms * 1000 + rng_.below((to_ms - from_ms) * 1000));
+            };
+            const FreezeRace race{.freeze_us = drawn_us(400, 700),
+                                  .unnoticed = rng_.one_in(3),
+                                  .second_freeze_us = n == 0 ? 0 : drawn_us(400, 600),
+                                  .most_delay_us = drawn_us(0, 10)};
+            for (std::string& text : run_freeze_race(cluster_, fmt::format("race{}", n), race).wrong)
+                wrong(std::move(text));
+        }
     }
 
     /// A quarter of what each machine has in memory beside its index has to go.

@@ -355,6 +355,27 @@ TEST(BusMessage, TheKeyToPrefetchIsFoundWhereThereIsOne) {
     }
 }
 
+TEST(BusMessage, WhatAWriteHasSeenAndATransactionsUserComeBack) {
+    const std::string changes = some_changes();
+    for (const std::string& seen : {std::string(), std::string(24, 'd')}) {
+        const std::string body = body_of(MergeMessage{1, MergeReason::write, changes, seen});
+        const auto merge = decode_merge(body);
+        ASSERT_TRUE(merge);
+        EXPECT_EQ(merge->reason, MergeReason::write);
+        EXPECT_EQ(merge->seen, seen);
+        EXPECT_EQ(merge->changes, changes);
+        EXPECT_EQ(probable_key({BusKind::merge, body}), "key");
+        EXPECT_FALSE(decode_merge(std::string_view(body).substr(0, 12 + seen.size())));
+    }
+    ForwardMessage forward = a_forward();
+    forward.user = "bob";
+    const std::string body = body_of(forward);
+    ASSERT_TRUE(decode_forward_into(forward, body));
+    EXPECT_EQ(forward.user, "bob");
+    ASSERT_TRUE(decode_forward_into(forward, body_of(a_forward())));
+    EXPECT_FALSE(forward.user) << "the message is used again";
+}
+
 TEST(BusMessage, ValuesOutOfRangeAreRefused) {
     std::string ack = body_of(AckMessage{1, BusStatus::later});
     for (const char status : {5, 7, 9}) {

@@ -85,7 +85,9 @@ TEST_F(Serving, AWriteForWhichTheDiskHasFilledUpWhileItWaitedGoesElsewhere) {
     begin();
     Connection& admin = connect();
     EXPECT_EQ(admin("CLIENT PAUSE 100 WRITE"), "+OK\r\n");
-    EXPECT_EQ(run(forward({"SET", key_, "v"})), "");
+    ForwardMessage message = forward({"SET", key_, "v"});
+    message.relayed = true;  // any other is passed on from here
+    EXPECT_EQ(run(message), "");
     node->core().store->log().limit_growth({.by_disk = 0});
     pass_ms(200);
     const std::vector<Sent> sent = sent_to(kB, false);

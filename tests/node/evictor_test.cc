@@ -276,17 +276,19 @@ TEST_F(Evictions, MergesAreRefusedForMemoryOnlyWhereNothingIsEvicted) {
     const std::string key = keys_first_at(kB, 1).front();
     write({key});
     want_all();
+    const std::string written = cell_of(kValue, 99, stamp_now());
+    std::string overwritten, deletion;
+    write_value(overwritten, written, {98, stamp_now()}, kValue, kNoExpiry);
+    write_delete(deletion, overwritten, {96, stamp_now(1)});
     const auto status_of = [&](const std::string& cell) {
         feed(*link_of(kB, false), frame_of(MergeMessage{7, MergeReason::write, change_of(key, cell)}));
         const std::vector<Sent> acks = sent_to(kB, BusKind::ack, false);
         EXPECT_EQ(acks.size(), 1u);
         return decode_ack(acks.at(0).body)->status;
     };
-    EXPECT_EQ(status_of(cell_of(kValue, 98, stamp_now())), BusStatus::done);
+    EXPECT_EQ(status_of(overwritten), BusStatus::done);
     ASSERT_TRUE(config->set({{"maxmemory-policy", "noeviction"}}));
     EXPECT_EQ(status_of(cell_of(kValue, 97, stamp_now())), BusStatus::refused);
-    std::string deletion;
-    write_delete(deletion, cell_of(kValue, 98, stamp_now()), {96, stamp_now(1)});
     EXPECT_EQ(status_of(deletion), BusStatus::done);
 }
 

@@ -25,7 +25,7 @@ namespace acl_cc {
 // ---- users
 
 void whoami(Call& call) {
-    call.reply.bulk(call.client.user);
+    call.reply.bulk(call.client.origin_user.value_or(call.client.user));
 }
 
 void users(Call& call) {

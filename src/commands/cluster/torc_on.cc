@@ -11,7 +11,7 @@
 namespace torc {
 namespace {
 
-/// None of them asks whether its client is on the same machine: a peer's always counts as such.
+/// None of them asks whether its client is on the same machine.
 constexpr std::string_view kMayAsk[] = {"cluster",    "info",         "latency",     "slowlog",
                                         "torc.drain", "torc.history", "torc.members"};
 

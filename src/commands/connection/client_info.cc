@@ -54,7 +54,7 @@ std::string client_line(ClientState& client, const Transactions& transactions, i
         name = client.name;
         library_name = client.library_name;
         library_version = client.library_version;
-        user = client.user;
+        user = client.origin_user.value_or(client.user);
     }
     const uint64_t output = client.output_bytes;
     std::string line;
