@@ -246,6 +246,7 @@ Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
         db_ = UINT32_MAX;  // not known
         return ask_for(words[1]);
     }
+    scripts_.expand(words);
     const LoggedCommand form = to_client_form(words);
     if (form == LoggedCommand::lacking_type) report_.left_out.add(words[1], words[0]);
     if (const std::string type = restored_lacking_type(words); !type.empty()) {

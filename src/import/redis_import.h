@@ -12,6 +12,7 @@
 #include "import/command_pipe.h"
 #include "import/deferred_expiry.h"
 #include "import/left_out_keys.h"
+#include "import/logged_scripts.h"
 #include "import/rdb_reader.h"
 
 namespace torc {
@@ -73,6 +74,7 @@ class RedisImport {
     bool ignores_checksums_ = false;
     std::optional<DeferredExpiry> deferred_;
     DeferredExpiry::Undo undo_;
+    LoggedScripts scripts_;
     ImportReport report_;
     unsigned db_ = 0;
     uint64_t all_bytes_ = 0, bytes_before_ = 0;  // of all files; of those that are done
