@@ -10,27 +10,10 @@
 #include <deque>
 
 #include "base/hash.h"
+#include "engine/all_shards_locked.h"
 #include "engine/store_impl.h"
 
 namespace torc {
-namespace {
-
-class AllLocked {
-  public:
-    explicit AllLocked(Store& store) : store_(store) {
-        for (unsigned shard = 0; shard < kShards; ++shard)
-            store_.shard_lock(static_cast<ShardId>(shard)).lock();
-    }
-    ~AllLocked() {
-        for (unsigned shard = 0; shard < kShards; ++shard)
-            store_.shard_lock(static_cast<ShardId>(shard)).unlock();
-    }
-
-  private:
-    Store& store_;
-};
-
-}  // namespace
 
 struct Store::Impl::Base {
     Store& store;
@@ -120,13 +103,13 @@ Result<void> Store::set_log_enabled(bool on) {
     std::lock_guard switching(im.switch_mutex);
     if (on == im.logging()) return {};
     if (!on) {
-        AllLocked locked(*this);
+        AllShardsLocked locked(*this);
         im.log_on.store(false, std::memory_order_relaxed);
         return {};
     }
     Impl::Base base{*this, im, false, {}, {}};
     {
-        AllLocked locked(*this);
+        AllShardsLocked locked(*this);
         base.everything = im.unlogged_changes.exchange(false, std::memory_order_relaxed);
         base.begin();
     }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/log.h"
+#include "engine/all_shards_locked.h"
 #include "node/node_core.h"
 #include "node/rdb_file.h"
 
@@ -12,26 +13,6 @@ namespace {
 constexpr unsigned kRdbBucketsPerStep = 512;  // then compaction has its turn
 /// One large sync at the end would hold up the log's syncs.
 constexpr uint64_t kMostUnsyncedRdbBytes = 32 << 20;
-
-/// All shards, for a thread that may wait. The scripts' lock comes first: a script waits for further shards
-/// while it holds some.
-class AllShardsLocked {
-  public:
-    explicit AllShardsLocked(Store& store) : store_(store) {
-        store_.shard_lock(Store::kUndeclaredKeys).lock();
-        for (unsigned shard = 0; shard < kShards; ++shard)
-            store_.shard_lock(static_cast<ShardId>(shard)).lock();
-    }
-    ~AllShardsLocked() {
-        for (unsigned shard = kShards; shard-- > 0;) store_.shard_lock(static_cast<ShardId>(shard)).unlock();
-        store_.shard_lock(Store::kUndeclaredKeys).unlock();
-    }
-    AllShardsLocked(const AllShardsLocked&) = delete;
-    AllShardsLocked& operator=(const AllShardsLocked&) = delete;
-
-  private:
-    Store& store_;
-};
 
 }  // namespace
 

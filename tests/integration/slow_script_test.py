@@ -7,6 +7,7 @@ import collections
 import concurrent.futures
 import os
 import random
+import select
 import sys
 import time
 import unittest
@@ -96,6 +97,17 @@ class SlowScript(SingleServerCase):
             self.assertIn(code(replies[-1]), IS_BUSY)
         self.assertEqual(ask(others[0], "FUNCTION", "KILL"), b"OK")
         self.assertIn("killed", str(first.read()))
+
+    def test_switching_the_log_waits_for_a_script_that_takes_more_locks(self):
+        first, others = self.start_with_four()
+        first.call("CONFIG", "SET", "busy-reply-threshold", 60_000, "save", "")  # save points keep the log on
+        for count, other in enumerate(others, start=1):
+            # "a" lies in a higher slot than "b", so the script comes to its two locks in descending order.
+            first.send([["EVAL", SPIN + "spin(5e7) return redis.call('INCR', 'b')", 1, "a"]])
+            while not select.select([first.socket], [], [], 0)[0]:
+                for setting in ("no", "yes"):
+                    self.assertEqual(ask(other, "CONFIG", "SET", "appendonly", setting), b"OK")
+            self.assertEqual(first.read(), count)
 
     def test_random_scripts_beside_other_clients(self):
         seed = int(os.environ.get("SEED", 1))
