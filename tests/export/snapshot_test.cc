@@ -14,10 +14,10 @@ class SnapshotTest : public NodeFixture {
     void begin() {
         NodeCore& core = node->core();
         out.begin(clock.wall_ms());
-        core.snapshot->begin({&out, 16, clock.wall_ms(), false, false});
+        core.snapshots->for_followers.begin({&out, 16, clock.wall_ms(), false, false});
         core.news_wishes |= KeyNews::kPast;
     }
-    Snapshot::State step(unsigned buckets) { return node->core().snapshot->step(buckets); }
+    Snapshot::State step(unsigned buckets) { return node->core().snapshots->for_followers.step(buckets); }
 
     /// By database and name, as DUMP gives them.
     std::map<std::string, std::string> written() {
@@ -126,7 +126,7 @@ TEST_F(SnapshotTest, ReadsWhatIsOnlyOnDisk) {
     }
     EXPECT_EQ(node->core().store->stats().resident_keys, 0u);
     EXPECT_EQ(written(), dumped(connect(), names));
-    EXPECT_EQ(node->core().snapshot->unreadable(), 0u);
+    EXPECT_EQ(node->core().snapshots->for_followers.unreadable(), 0u);
 }
 
 TEST_F(SnapshotTest, AFlushSpoilsIt) {

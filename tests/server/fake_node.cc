@@ -234,6 +234,9 @@ FollowBoard& Node::following() {
     TORC_CHECK(!"the fake follows nobody");
     return *static_cast<FollowBoard*>(nullptr);
 }
+NodeView& Node::view() {
+    check_failed("the fake has no view", __FILE__, __LINE__);
+}
 Result<void> Node::begin_replacing() {
     return {};
 }
