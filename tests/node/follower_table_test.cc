@@ -152,7 +152,9 @@ TEST_F(FollowedNode, DropsWhoIsSilentForReplTimeout) {
         acknowledging("REPLCONF ACK 0");
         loading.send_only("\n");
         pass_ms(1000);
-        if (second <= 4) EXPECT_FALSE(silent.port.closed);
+        if (second <= 4) {
+            EXPECT_FALSE(silent.port.closed);
+        }
     }
     EXPECT_TRUE(silent.port.closed);
     EXPECT_FALSE(acknowledging.port.closed);
