@@ -20,10 +20,16 @@ if(TORC_TEST_BUILD STREQUAL "tsan")
   list(APPEND left_out HashIndex.AWalk* HashIndex.OneTable* HashIndex.*AgainstAModel SpaceGuard.NoFailing*
        StoreTest.*AgainstAModel*)
 endif()
-if(left_out)
-  list(JOIN left_out ":" left_out)
-  set(left_out --gtest_filter=-${left_out})
-endif()
+list(JOIN left_out ":" left_out)
+
+# Under ASan each of these takes five seconds or more, so only `scripts/test --full` runs them.
+set(slow_script JsonLibraryTest.DecodesWhatItEncodes)
+set(slow_types SetValueTest.AgreesWithAModel* PagedZset.DoesWhatAModelDoes LargeString.DoesWhatAStringDoes)
+set(slow_engine SpaceGuard.NoFailing* HashIndex.AWalkMissesNothing*)
+set(slow_cluster RingAgreementFaults.AnySaveMayFail RingBytes.FlippedBits* RingAgreement.TwoOperatorsWhoForce*)
+set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.CostsInProportion* Exchange.WaitsFor*
+    Exchange.AHugeSlot* CellModel.MergingIs* */SingleEdits.ASpoiledCell*)
+set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*)
 
 # The precompiled header that all test binaries share.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/test_pch.cc "")
@@ -67,8 +73,13 @@ foreach(folder base tls resp types import export scaling follow script engine cl
   if(folder MATCHES "^(base|engine)$")
     list(APPEND by_default tsan)
   endif()
+  set(slow "")
+  if(DEFINED slow_${folder} AND TORC_TEST_BUILD STREQUAL "asan")
+    list(JOIN slow_${folder} ":" slow)
+    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 600 ALSO asan COMMAND ${folder}_test --gtest_filter=${slow})
+  endif()
   torc_test(NAME unit.${folder} LABELS unit TIMEOUT 600 ALSO asan tsan BY_DEFAULT ${by_default}
-    COMMAND ${folder}_test ${left_out})
+    COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
 if(TARGET vopr)
   # Whole clusters under seeds, as many as there's time for.
