@@ -77,11 +77,11 @@ TEST_F(ReplyRoomTest, FollowersHearOfAWriteWhoseClientIsClosedForItsReply) {
     c("SADD s a" + kText);
     c("SADD s b" + kText);
     Connection& follower = follow();
-    const std::string kept_one = c("SPOP s") + connect()("SISMEMBER s a" + kText);
+    c("SPOP s");
+    const bool kept_a = connect()("SISMEMBER s a" + kText) == ":1\r\n";
     EXPECT_TRUE(c.port.closed_now);
     EXPECT_FALSE(follower.port.closed);
-    EXPECT_TRUE(commands_of(follower.take()).back() ==
-                (kept_one.ends_with(":1\r\n") ? "SREM s b" : "SREM s a") + kText);
+    EXPECT_TRUE(commands_of(follower.take()).back() == (kept_a ? "SREM s b" : "SREM s a") + kText);
 }
 
 }  // namespace reply_room_test_cc
