@@ -2,6 +2,7 @@
 // clients that cache.
 #include "commands/cluster_view.h"
 #include "node/coordinator.h"
+#include "node/coordinator_link.h"
 #include "node/node_core.h"
 #include "node/shared_functions.h"
 #include "node/worker_core.h"
