@@ -2,21 +2,17 @@
 
 #include <algorithm>
 
+#include "base/ascii.h"
+
 namespace torc {
 namespace {
 
 constexpr std::array<int, kConsistencyNames.size()> kStrength = {0, 2, 4, 1, 3};
 
-bool is_lowered(std::string_view lower, std::string_view word) {
-    return std::ranges::equal(lower, word, [](char a, char b) {
-        return a == (b >= 'A' && b <= 'Z' ? static_cast<char>(b - 'A' + 'a') : b);
-    });
-}
-
 template <class Named, size_t kCount>
 std::optional<Named> named(const std::array<std::string_view, kCount>& names, std::string_view word) {
     for (size_t i = 0; i < kCount; ++i)
-        if (is_lowered(names[i], word)) return static_cast<Named>(i);
+        if (word_is(names[i], word)) return static_cast<Named>(i);
     return std::nullopt;
 }
 

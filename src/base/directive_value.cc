@@ -12,6 +12,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/config_file.h"
 #include "base/key_policy.h"
 #include "base/machine_limits.h"
@@ -24,11 +25,6 @@ using Words = std::span<const std::string>;
 
 std::unexpected<Error> invalid(std::string text) {
     return fail(ErrorKind::invalid, std::move(text));
-}
-
-bool same_but_for_case(std::string_view a, std::string_view b) {
-    return std::ranges::equal(
-        a, b, [](unsigned char x, unsigned char y) { return std::tolower(x) == std::tolower(y); });
 }
 
 // Strict, as Redis: no sign but '-', no leading zeros, no spaces.
@@ -106,7 +102,7 @@ Result<std::string> accept_octal(const Directive& directive, const std::string& 
 
 const Choice* find_choice(const Directive& directive, std::string_view word) {
     const auto found = std::ranges::find_if(
-        directive.allowed, [word](const Choice& choice) { return same_but_for_case(choice.word, word); });
+        directive.allowed, [word](const Choice& choice) { return word_is(choice.word, word); });
     return found == directive.allowed.end() ? nullptr : &*found;
 }
 
@@ -114,7 +110,7 @@ Result<std::string> accept_choices(const Directive& directive, Words words) {
     // In the order of the table, each once, however they were written.
     std::string canonical;
     for (const Choice& choice : directive.allowed) {
-        if (std::ranges::none_of(words, [&](const auto& word) { return same_but_for_case(word, choice.word); }))
+        if (std::ranges::none_of(words, [&](const auto& word) { return word_is(word, choice.word); }))
             continue;
         if (!canonical.empty()) canonical += ' ';
         canonical += choice.word;
@@ -161,9 +157,9 @@ Result<std::string> accept_output_limits(Words words, std::string_view current) 
         return invalid("Wrong number of arguments in buffer limit configuration.");
     std::vector<std::string> limits = split_spaces(current);
     for (size_t i = 0; i < words.size(); i += 4) {
-        const std::string_view name = same_but_for_case(words[i], "replica") ? "slave" : std::string_view(words[i]);
+        const std::string_view name = word_is(words[i], "replica") ? "slave" : std::string_view(words[i]);
         const auto found = std::ranges::find_if(
-            kClientClasses, [name](std::string_view known) { return same_but_for_case(name, known); });
+            kClientClasses, [name](std::string_view known) { return word_is(name, known); });
         if (found == kClientClasses.end())
             return invalid("Invalid client class specified in buffer limit configuration.");
         const auto hard = parse_size(words[i + 1]);
@@ -252,7 +248,7 @@ std::string with_line(std::string_view lines, Words words) {
 
 Result<std::string> accept_source(Words words) {
     const std::string source = join(words);
-    if (source.empty() || same_but_for_case(source, "no one")) return std::string();
+    if (source.empty() || word_is(source, "no one")) return std::string();
     const auto port = words.size() == 2 ? parse_loose_number(words[1]) : std::nullopt;
     if (!port || *port < 0 || *port > 65535) return invalid("argument must be a host and a port, or 'no one'");
     return fmt::format("{} {}", words[0], *port);
@@ -291,7 +287,7 @@ bool parse_memory(std::string_view text, int64_t& bytes) {
     if (digits == 0) return false;
     if (std::from_chars(text.data(), text.data() + digits, value).ec != std::errc{}) return false;
     for (const Unit& unit : kUnits)
-        if (same_but_for_case(text.substr(digits), unit.word))
+        if (word_is(text.substr(digits), unit.word))
             return !__builtin_mul_overflow(value, unit.factor, &bytes);
     return false;
 }
@@ -318,8 +314,8 @@ Result<std::string> accept_value(const Directive& directive, Words words, std::s
     if (!takes_many_words(directive) && words.size() != 1) return invalid("wrong number of arguments");
     switch (directive.kind) {
         case Kind::yes_no:
-            if (same_but_for_case(words[0], "yes")) return std::string("yes");
-            if (same_but_for_case(words[0], "no")) return std::string("no");
+            if (word_is(words[0], "yes")) return std::string("yes");
+            if (word_is(words[0], "no")) return std::string("no");
             return invalid("argument must be 'yes' or 'no'");
         case Kind::integer:
             return accept_number(directive, words[0]);
