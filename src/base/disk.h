@@ -41,7 +41,7 @@ class DirectoryLock {
     virtual ~DirectoryLock() = default;
 };
 
-/// Who may read a file.
+/// The users that may read a file.
 enum class Readers : uint8_t { all, owner };
 
 class Disk {
@@ -49,7 +49,7 @@ class Disk {
     virtual ~Disk() = default;
     /// Creates an empty file; ErrorKind::exists when there is one.
     virtual Result<std::unique_ptr<File>> create(const std::string& path) = 0;
-    /// The same for secrets: on a disk that has permissions, only the owner may read it.
+    /// For a file with secrets: on a disk that has permissions, only its owner may read it.
     virtual Result<std::unique_ptr<File>> create_private(const std::string& path) { return create(path); }
     virtual Result<std::unique_ptr<File>> open(const std::string& path, bool writable) = 0;
     /// A file, or an empty directory.

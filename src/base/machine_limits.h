@@ -16,7 +16,7 @@ class CgroupLimits {
     /// Finds the process' groups. `proc_self`: the folder that has its files `cgroup` and `mountinfo`.
     explicit CgroupLimits(const std::string& proc_self);
 
-    /// The CPU quota in processors, rounded up. Both calls read the limits anew; nothing: there is none.
+    /// The CPU quota in processors, rounded up. Each call reads the files; empty means no limit.
     std::optional<uint64_t> processors() const;
     std::optional<uint64_t> memory_bytes() const;
 

@@ -105,7 +105,7 @@ class BusControl {
     virtual BusIdentity identity() = 0;
     /// Any thread.
     virtual BusMembers members() const { return {}; }
-    /// Who decides which peers get links. Set before any thread runs; it outlives them.
+    /// The gate decides which peers get links. It is set before any thread runs, and outlives them.
     void set_gate(BusGate& gate) { gate_ = &gate; }
     BusGate* gate() const { return gate_; }
     /// Gets the control lane's links.

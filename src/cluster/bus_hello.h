@@ -6,8 +6,7 @@
 //   proof    u8 2, 32 bytes: HMAC-SHA256(secret, role of the sender, dialler's hello, acceptor's hello)
 //   refusal  u8 3, u8 reason: the last message of a link that won't be
 //   proofs   u8 4, u8 flags, 32 bytes each: proof of the secret, of the key, of up to 32 passwords. It takes
-//   the
-//            place of `proof` when both hellos have a key
+//            the place of `proof` when both hellos have a key
 //
 // Type, magic and versions of a hello keep their places for ever, so that any two versions can tell.
 #pragma once
@@ -30,8 +29,8 @@ inline constexpr uint16_t kBusVersionMin = 1;
 inline constexpr uint16_t kBusVersionMax = 9;
 /// Who speaks less can't read a ring that lets one node coordinate (RingState::one_coordinator).
 inline constexpr uint16_t kBusVersionOneCoordinator = 7;
-inline constexpr size_t kMaxBusHello =
-    256;  // payload bytes of any message before the link stands, but `proofs`
+/// Payload bytes of any message before the link stands, except `proofs`.
+inline constexpr size_t kMaxBusHello = 256;
 inline constexpr size_t kMostBusPasswords = 32;
 inline constexpr size_t kMaxBusProofs = 2 + (2 + kMostBusPasswords) * 32;
 

@@ -18,7 +18,7 @@ class LoggedCommands {
 
     /// False at the end. corrupt: the error names the place.
     Result<bool> next(std::vector<std::string_view>& words);
-    /// Of the next command; at the end, of what is left out.
+    /// The offset of the next command; at the end, the offset of the bytes that are left out.
     size_t position() const { return at_; }
     /// At the end: the file goes on with an incomplete command or transaction.
     bool is_cut_off() const { return at_ < file_.size(); }

@@ -30,7 +30,7 @@ std::optional<std::string> plain_string(const RdbReader::Entry& entry) {
     return fits ? PayloadReader(entry.value).string() : std::nullopt;
 }
 
-/// Of a RESTORE whose payload has a type that Torc lacks; else empty.
+/// Names the type of a RESTORE's payload if Torc lacks it; else empty.
 std::string restored_lacking_type(const std::vector<std::string_view>& words) {
     if (words.size() < 4 || words[3].empty()) return {};
     if (!word_is(words[0], "restore") && !word_is(words[0], "restore-asking")) return {};

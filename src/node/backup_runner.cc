@@ -142,7 +142,7 @@ void BackupRunner::end_save(const Result<void>& saved) {
         log_warning("backup failed: {} is NOT current: {}", rdb_path(node_.config), saved.error().message);
     else if (!saved)
         log_warning("backup failed: {}", saved.error().message);
-    // Who has just asked for a backup must not take an older save point's end for its end.
+    // A client that has just asked for a backup must not take an older save point's end for its end.
     if (saved && (is_backup_ || !running_.load())) note_saved(changes_at_begin_);
     last_save_ok_ = saved.has_value();
     point_wanted_ = false;

@@ -31,7 +31,7 @@ class ClientMemory {
         return bytes == 0 ? 0 : std::max(static_cast<size_t>(bytes), kLeastLimit);
     }
 
-    /// Measures the connection anew. Its own thread, as the next.
+    /// Measures the connection again. This call and the next run on the connection's thread.
     void update(ClientCore& client);
     void remove(ClientCore& client);
 

@@ -299,7 +299,7 @@ class Coordinator final : public BusUser {
     // coordinator_races.cc
     /// MergeMessage::seen of the running command's changes.
     std::string seen_by_deltas(std::string_view changes) const;
-    /// Of that node's present run; 0: not known.
+    /// The actor of that node's present run; 0: not known.
     ActorId actor_of(NodeId node) const;
     /// Must a write of `sender` have seen that actor's writes?
     bool is_rival(NodeId sender, ActorId actor) const;

@@ -13,7 +13,7 @@ std::string address_text(const sockaddr_storage& address, const std::string& pat
 std::string host_text(const sockaddr_storage& address);
 /// Loopback or unix: what protected-mode and `enable-debug-command local` call local.
 bool is_local(const sockaddr_storage& address);
-/// Of a connected socket: its peer has a loopback address, or the same address as this end.
+/// True if a connected socket's peer has a loopback address, or the same address as this end.
 bool peer_is_on_this_machine(int fd);
 
 /// TCP_NODELAY, and keepalive probes after `keepalive_seconds` (0: none). Errors are ignored: a connection
