@@ -22,6 +22,7 @@
 #include "node/dispatch/script_retry.h"
 #include "node/dispatch/serve_waits.h"
 #include "node/dispatch/sibling_policy.h"
+#include "node/dispatch/transaction.h"
 #include "node/core/spec_cache.h"
 #include "node/pubsub/event_names.h"
 
@@ -121,22 +122,6 @@ Lsn seen_lsn(const WorkerCore& worker, const Prepared& command) {
     return highest;
 }
 
-/// SUBSCRIBE and its kin, which CLIENT REPLY doesn't silence.
-bool answers_by_pushes(const CommandSpec& spec) {
-    return (spec.flags & (kPubsub | kWhileListening)) == (kPubsub | kWhileListening);
-}
-
-/// CLIENT REPLY: takes back what wasn't asked for.
-void apply_reply_mode(ClientCore& client, size_t mark) {
-    ReplyMode& mode = client.state->reply_mode;
-    if (__builtin_expect(mode == ReplyMode::on, 1)) return;
-    if (!client.reply_is_pending) client.reply.rewind(mark);  // a pending one knows it
-    if (mode == ReplyMode::skip_next)
-        mode = ReplyMode::skip;
-    else if (mode == ReplyMode::skip)
-        mode = ReplyMode::on;
-}
-
 /// Somebody else holds a shard: the command waits for it. For a script that takes long it doesn't, as in Redis.
 Outcome park(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     worker.run.pages.cold.fetch = nullptr;
@@ -153,25 +138,6 @@ Outcome park(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     // When the lock came free meanwhile, come back by way of the loop all the same: others have their turn.
     if (!client.handle->park(worker.run.store.shard_lock(shard))) client.handle->wake();
     return Outcome::again;
-}
-
-/// The queue counts like a query buffer: it's all bytes that a client made us keep.
-void queue_command(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
-    ClientState& state = *client.state;
-    if (state.queue.empty()) state.queued_bytes = 0;
-    for (const std::string_view word : args) state.queued_bytes += word.size() + sizeof(std::string);
-    const int64_t limit =
-        worker.node.config.live.client_query_buffer_limit_bytes.load(std::memory_order_relaxed);
-    if (state.queued_bytes > static_cast<uint64_t>(limit)) {
-        client.close_for(Excess::query_limit);
-        return;
-    }
-    QueuedCommand queued;
-    queued.spec = command.spec;
-    queued.words.assign(args.begin(), args.end());
-    state.queue.push_back(std::move(queued));
-    state.queued_commands.store(static_cast<int>(state.queue.size()), std::memory_order_relaxed);
-    client.reply.simple("QUEUED");
 }
 
 bool log_has_room(const WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args) {
@@ -304,16 +270,6 @@ Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& com
     client.pause = Pause::quorum;
     client.handle->wake();
     return Outcome::again;
-}
-
-/// One worker sends all keyspace events to other nodes, so that those of a key stay in order.
-void relay_events(NodeCore& node, const std::vector<KeyEvent>& events) {
-    const std::lock_guard guard(node.workers_mutex);
-    if (events.empty() || node.workers.empty()) return;
-    WorkerCore* const sender = node.workers.front();
-    sender->host.post([sender, events] {
-        if (sender->coordinator != nullptr) sender->coordinator->relay_events(events);
-    });
 }
 
 /// Passes the committed changes on to replicas and listeners, and registers a client that blocks. `appended`

@@ -1,6 +1,7 @@
 #include "node/dispatch/effects.h"
 
 #include <algorithm>
+#include <mutex>
 #include <set>
 #include <utility>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "commands/large_values.h"
 #include "export/field_expiry.h"
 #include "keyspace/key_news.h"
+#include "node/core/node_core.h"
 #include "node/core/worker_core.h"
 
 namespace torc {
@@ -118,6 +120,15 @@ uint64_t publish_effects(WorkerCore& worker) {
     if ((worker.node.news_wishes.load(std::memory_order_relaxed) & KeyNews::kFollowed) == 0) return 0;
     add_expired(worker.run.news, worker.effects);
     return worker.effects.empty() ? 0 : worker.node.followers.publish(worker.effects);
+}
+
+void relay_events(NodeCore& node, const std::vector<KeyEvent>& events) {
+    const std::lock_guard guard(node.workers_mutex);
+    if (events.empty() || node.workers.empty()) return;
+    WorkerCore* const sender = node.workers.front();
+    sender->host.post([sender, events] {
+        if (sender->coordinator != nullptr) sender->coordinator->relay_events(events);
+    });
 }
 
 }  // namespace torc

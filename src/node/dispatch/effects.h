@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <vector>
 
 #include "commands/effects/replica_feed.h"
 #include "node/psync/change_draft.h"
@@ -12,7 +13,9 @@
 namespace torc {
 
 class Config;
+struct KeyEvent;
 struct KeyNews;
+struct NodeCore;
 struct WorkerCore;
 
 /// Takes the changes that aren't settled yet. Pages of what it has to look at are in RAM, or are read at once
@@ -27,5 +30,8 @@ void note_effects(WorkerCore& worker, const CommandThatRan& ran);
 /// After the commit, with the locks still held. Returns the end of the followers' stream; 0: there was
 /// nothing.
 uint64_t publish_effects(WorkerCore& worker);
+
+/// Sends keyspace events to the other nodes. One worker sends them all, so that those of a key stay in order.
+void relay_events(NodeCore& node, const std::vector<KeyEvent>& events);
 
 }  // namespace torc

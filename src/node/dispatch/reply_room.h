@@ -1,6 +1,8 @@
 // How large the reply of the running command may become, and what happens to one that is larger. The reply is
 // bounded while it is built (ReplyBound of resp/reply.h), and the command always runs to its end, so a write
-// is never left half done. The connection's thread.
+// is never left half done. Replies that CLIENT REPLY has turned off are dropped here too.
+//
+// Thread rule: the connection's thread.
 #pragma once
 
 #include <algorithm>
@@ -37,5 +39,21 @@ inline bool run_bounded(Call& call, size_t most_bytes) {
 /// Replaces the reply at `mark`, which exceeded `room`, with an error, and closes the connection if `room`
 /// says so.
 void drop_large_reply(ClientCore& client, const CommandSpec& spec, size_t mark, const ReplyRoom& room);
+
+/// SUBSCRIBE and its kin, which CLIENT REPLY doesn't silence.
+inline bool answers_by_pushes(const CommandSpec& spec) {
+    return (spec.flags & (kPubsub | kWhileListening)) == (kPubsub | kWhileListening);
+}
+
+/// CLIENT REPLY: takes back what wasn't asked for.
+inline void apply_reply_mode(ClientCore& client, size_t mark) {
+    ReplyMode& mode = client.state->reply_mode;
+    if (__builtin_expect(mode == ReplyMode::on, 1)) return;
+    if (!client.reply_is_pending) client.reply.rewind(mark);  // a pending one knows it
+    if (mode == ReplyMode::skip_next)
+        mode = ReplyMode::skip;
+    else if (mode == ReplyMode::skip)
+        mode = ReplyMode::on;
+}
 
 }  // namespace torc

@@ -28,6 +28,24 @@ bool is_expired(const NodeCore& node, DbId db, std::string_view key, int64_t now
 
 }  // namespace
 
+void queue_command(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
+    ClientState& state = *client.state;
+    if (state.queue.empty()) state.queued_bytes = 0;
+    for (const std::string_view word : args) state.queued_bytes += word.size() + sizeof(std::string);
+    const int64_t limit =
+        worker.node.config.live.client_query_buffer_limit_bytes.load(std::memory_order_relaxed);
+    if (state.queued_bytes > static_cast<uint64_t>(limit)) {
+        client.close_for(Excess::query_limit);
+        return;
+    }
+    QueuedCommand queued;
+    queued.spec = command.spec;
+    queued.words.assign(args.begin(), args.end());
+    state.queue.push_back(std::move(queued));
+    state.queued_commands.store(static_cast<int>(state.queue.size()), std::memory_order_relaxed);
+    client.reply.simple("QUEUED");
+}
+
 bool TransactionRunner::expired_since(const ClientState& client, int64_t now_ms) const {
     return std::ranges::any_of(client.watch->keys, [&](const WatchState::Key& key) {
         return !key.expired && is_expired(node_, key.db, key.name, now_ms);

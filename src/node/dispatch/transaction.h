@@ -3,11 +3,19 @@
 // crash.
 #pragma once
 
+#include "commands/args.h"
 #include "commands/transactions.h"
 
 namespace torc {
 
+struct ClientCore;
 struct NodeCore;
+struct Prepared;
+struct WorkerCore;
+
+/// Adds a command to the client's open transaction. The queue counts against client-query-buffer-limit, and a
+/// client that exceeds it is closed.
+void queue_command(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args);
 
 class TransactionRunner final : public Transactions {
   public:
