@@ -65,7 +65,7 @@ torc_test(NAME compat.node_consumers_cluster LABELS compat TIMEOUT 400 COMMAND $
 torc_test(FULL NAME compat.node_consumers_rolling LABELS compat TIMEOUT 400 COMMAND ${cluster_consumers} -k rolling)
 set(applications /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/applications_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME compat.applications LABELS compat TIMEOUT 300 COMMAND ${applications})
-torc_test(FULL NAME compat.applications_longer LABELS compat TIMEOUT 900 COMMAND ${applications} --rounds 4 --own-node)
+torc_test(FULL NAME compat.applications_longer LABELS compat TIMEOUT 900 COMMAND ${applications} --rounds 4)
 # Clusters of real processes; partitions need root, network namespaces and nftables, small_disk a mount, and fail without.
 set(cluster_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/cluster_test.py $<TARGET_FILE:torc-server>)
 foreach(scenario three_nodes kill_and_restart frozen halves join_and_drain)

@@ -1,12 +1,13 @@
 #!/usr/bin/python3
 """Sidekiq, Laravel's queue and cache, and django-redis with Channels, as Debian has them, on three nodes with default
 settings. Each application knows one node's address and nothing of clusters. All three run at once, while the other
-nodes are restarted in turn, and while the coordinator is killed. --own-node then restarts their own node too.
+nodes are restarted in turn, while the coordinator is killed, and after their own node has restarted.
 
-usage: applications_test.py SERVER [--rounds N] [--own-node]
+usage: applications_test.py SERVER [--rounds N]
 """
 import argparse
 import collections
+import concurrent.futures
 import os
 import pathlib
 import subprocess
@@ -18,6 +19,8 @@ from cluster_harness import Workplace, default_cluster, die_with_parent, wait_fo
 
 APPS = pathlib.Path(__file__).resolve().parent / "applications"
 SIDEKIQ_THREADS = 4
+# die_with_parent() kills a process when the thread that started it ends, so one lasting thread starts them all.
+STARTER = concurrent.futures.ThreadPoolExecutor(max_workers=1)
 # name: (producer, worker, the jobs that it may lose when a node dies with the reply to a pop, as after a failover of
 # Redis). Laravel reserves a job until it is done.
 PROGRAMS = {
@@ -46,8 +49,8 @@ class Application:
         self.supervise()
 
     def start(self, command, **pipes):
-        return subprocess.Popen(command, env=self.environment, stderr=self.log, text=True, preexec_fn=die_with_parent,
-                                **pipes)
+        return STARTER.submit(subprocess.Popen, command, env=self.environment, stderr=self.log, text=True,
+                              preexec_fn=die_with_parent, **pipes).result()
 
     def supervise(self):
         """Starts the processes that aren't running, as a service manager would."""
@@ -106,6 +109,7 @@ def check(what, apps, undisturbed):
     """If the clients were to be undisturbed, they saw no error and each job ran exactly once."""
     for app in apps:
         def missing():
+            assert (app.worker.poll() or 0) >= 0, f"{name}: the worker got signal {-app.worker.returncode}"
             app.supervise()
             return app.accepted - app.runs().keys()
 
@@ -120,7 +124,7 @@ def check(what, apps, undisturbed):
               f"{len(app.errors)} errors", flush=True)
 
 
-def play(cluster, others, apps, rounds):
+def play(cluster, own, others, apps, rounds):
     under_load(apps, lambda: None)
     check("first jobs", apps, undisturbed=True)
     assert cluster.coordinator() in others, "the applications' own node coordinates, so nothing is forwarded"
@@ -129,9 +133,6 @@ def play(cluster, others, apps, rounds):
         check("rolling restart", apps, undisturbed=True)
         under_load(apps, lambda: cluster.restart([cluster.coordinator()], kill=True))
         check("coordinator killed", apps, undisturbed=False)
-
-
-def restart_own_node(cluster, own, apps):
     cluster.restart([own])
     under_load(apps, lambda: time.sleep(1))
     check("own node restarted", apps, undisturbed=False)
@@ -141,16 +142,13 @@ def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("server")
     parser.add_argument("--rounds", type=int, default=1)
-    parser.add_argument("--own-node", action="store_true")
     arguments = parser.parse_args()
     with Workplace("applications") as root:
         cluster, own, others = default_cluster(os.path.abspath(arguments.server), root)
         apps = []
         try:
             apps += [Application(name, root, own.port) for name in PROGRAMS]
-            play(cluster, others, apps, arguments.rounds)
-            if arguments.own_node:
-                restart_own_node(cluster, own, apps)
+            play(cluster, own, others, apps, arguments.rounds)
             cluster.check_alive()
         finally:
             for app in apps:
