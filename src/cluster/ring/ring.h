@@ -25,6 +25,7 @@
 
 #include "base/result.h"
 #include "base/types.h"
+#include "cluster/ring/linearizable_keys.h"
 #include "cluster/wire/node_id.h"
 #include "cluster/wire/shard_set.h"
 
@@ -63,6 +64,8 @@ struct RingMove {
     NodeId subject = 0;         // who joins or leaves
     NodeId replaced = 0;        // replace: whose tokens `subject` takes over
     std::vector<Token> tokens;  // once finished; in the order of token_before()
+    /// Linearizable keys need a majority of the present owners and one of the next owners.
+    bool is_joint = false;
     friend bool operator==(const RingMove&, const RingMove&) = default;
 };
 
@@ -73,6 +76,13 @@ enum class Coordinators : uint8_t {
     /// coordinates all keys, so a command may name any of them.
     one = 1,
     all = 2,  // each node coordinates its share
+};
+
+/// The first of the two steps that change which keys are linearizable, or how they are grouped.
+struct LevelSwitch {
+    LinearizableKeys keys;  // after the second step, as the next
+    Coordinators coordinators = Coordinators::automatic;
+    friend bool operator==(const LevelSwitch&, const LevelSwitch&) = default;
 };
 
 /// For operators of a ring with spares.
@@ -90,6 +100,10 @@ struct RingState {
     std::vector<Token> tokens;        // in the order of token_before(); present owners
     std::optional<RingMove> move;
     std::vector<NodeId> barred;  // sorted; removed by force: may never come back under this id
+    LinearizableKeys linearizable;
+    std::optional<LevelSwitch> level_switch;
+    bool has_one_group = false;  // all linearizable keys form one consensus group; else each shard's do
+    uint64_t groups_since = 0;   // the epoch at which the present groups began, with equal copies
 
     const RingMember* member(NodeId id) const;
     /// True for a member that has no tokens and isn't being given any.
@@ -144,6 +158,10 @@ class RingTable {
     bool decides_as_one() const { return decides_as_one_; }
     /// RingState::may_switch(), computed once.
     bool may_switch() const { return may_switch_; }
+    /// False if all keys are leaderless, and no switch is under way.
+    bool has_levels() const { return !state_.linearizable.empty() || state_.level_switch.has_value(); }
+    /// `key` as clients name it, without its database.
+    KeyLevel level_of(std::string_view key) const;
     bool owns(NodeId id, ShardId shard) const;      // now
     bool will_own(NodeId id, ShardId shard) const;  // once the move is finished
     /// How many of its own datacenter come before `id` in this list; kAllOwners when it isn't there.

@@ -76,6 +76,15 @@ NodeId RingTable::first_owner(ShardId shard, std::string_view datacenter) const 
     return local != all.end() ? *local : all.empty() ? 0 : all.front();
 }
 
+KeyLevel RingTable::level_of(std::string_view key) const {
+    const bool is_linearizable = state_.linearizable.covers(key);
+    if (const auto& next = state_.level_switch) {
+        const bool regroups = is_linearizable && next->coordinators != state_.coordinators;
+        if (regroups || next->keys.covers(key) != is_linearizable) return KeyLevel::switching;
+    }
+    return is_linearizable ? KeyLevel::linearizable : KeyLevel::leaderless;
+}
+
 bool RingTable::owns(NodeId id, ShardId shard) const {
     return std::ranges::find(owners(shard), id) != owners(shard).end();
 }
