@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/ring/cell_levels.h"
 #include "control/cluster_snapshot.h"
 #include "control/control_plane.h"
 #include "control/primary_choice.h"
@@ -85,6 +86,7 @@ void ClusterFace::count_cells(ClusterFigures& figures) const {
         figures.keys_with_siblings += count_of(cells.with_siblings);
         figures.tombstones += count_of(cells.tombstones);
         figures.tombstone_bytes += count_of(cells.tombstone_bytes);
+        if (has_only_linearizable_cells(*topology->ring)) continue;  // such keys are no hints
         const ClusterCore::Foreign foreign = node_.cluster->foreign(*topology->ring, shard);
         figures.hints_pending += static_cast<uint64_t>(std::max<int64_t>(foreign.cells, 0));
         figures.hints_bytes += static_cast<uint64_t>(std::max<int64_t>(foreign.bytes, 0));

@@ -29,6 +29,8 @@
 
 namespace torc {
 
+class MergeGuard;
+
 /// Is this node the first usable owner of the shard?
 bool answers_for(const Topology& topology, NodeId self, ShardId shard);
 
@@ -84,6 +86,8 @@ class CellKeyspace final : public StoreKeyspace {
     // ---- what only a cluster's node does
     /// The key's cell, or its head; empty when there's none.
     std::string_view cell(std::string_view key);
+    /// The callers of merge() and merge_all() ask it first.
+    MergeGuard merge_guard() const;
     /// Joins another replica's cell. True when it brought something new.
     bool merge(std::string_view key, std::string_view incoming) {
         return merge(ref(key), CellView::of_valid(incoming)) != Merged::unchanged;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/wire/slots.h"
+#include "keyspace/cells/merge_guard.h"
 #include "keyspace/load_in_place.h"
 #include "keyspace/page_snapshots.h"
 
@@ -91,6 +92,7 @@ CollectionFetch::CollectionFetch(CellStore cells, WatchTable& watches, std::stri
 Result<std::string> CollectionFetch::step(std::optional<std::string_view> answer, int64_t now_ms) {
     return unless_damaged([&]() -> Result<std::string> {
         LockedCell mine(cells_, key_, now_ms);
+        if (MergeGuard(cells_.cluster()).refuses(key_)) return refuse_fetch();
         std::string unused;
         if (!mine.bytes().empty() &&
             merge_by_contexts(unused, mine.bytes(), CellView::of_valid(wanted_)) == Merged::unchanged)

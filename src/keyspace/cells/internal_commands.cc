@@ -13,6 +13,7 @@
 #include "commands/client_state.h"
 #include "commands/node_view.h"
 #include "keyspace/cells/cell_keyspace.h"
+#include "keyspace/cells/merge_guard.h"
 #include "repl/cell/cell_trim.h"
 #include "repl/cell/unseen_writes.h"
 #include "repl/versions/stamp_clock.h"
@@ -22,6 +23,14 @@ namespace {
 
 CellKeyspace& cells_of(Call& call) {
     return static_cast<CellKeyspace&>(call.keys);
+}
+
+/// True if a key among the pairs of a key and a cell is linearizable.
+bool names_linearizable_key(Call& call) {
+    const MergeGuard guard = cells_of(call).merge_guard();
+    for (size_t i = 1; i < call.args.size(); i += 2)
+        if (guard.refuses(call.args[i])) return true;
+    return false;
 }
 
 /// Why the pairs of a key and a cell can't be joined; empty when they can. `gaps`: some cells may be empty.
@@ -39,6 +48,7 @@ void merge(Call& call) {
     const bool has_gaps = (call.spec.flags & kHeals) != 0;
     if (const std::string_view refusal = refusal_of(call, has_gaps); !refusal.empty())
         return call.reply.error(refusal);
+    if (names_linearizable_key(call)) return call.reply.error(kLinearizableIsNotMerged);
     if (has_gaps)
         for (size_t i = 1; i < call.args.size(); i += 2) (void)cells_of(call).sound_or_lost(call.args[i]);
     if (!cells_of(call).merge_all(call.args.subspan(1))) return call.reply.error("UNLIKE a delta of another cell");
@@ -50,6 +60,7 @@ void merge(Call& call) {
 }
 
 void patch(Call& call) {
+    if (names_linearizable_key(call)) return call.reply.error(kLinearizableIsNotMerged);
     std::string patched, whole;
     for (size_t i = 1; i + 1 < call.args.size(); i += 2)
         append_patched_change(patched, call.args[i], call.args[i + 1]);
@@ -95,9 +106,11 @@ void offer(Call& call) {
     const size_t pairs = call.args.size() / 2;
     std::string reply(1 + (pairs + 7) / 8, '\0');
     reply[0] = '+';
+    const MergeGuard guard = cells_of(call).merge_guard();
     for (size_t n = 0; n < pairs; ++n) {
         const std::string_view key = call.args[1 + 2 * n], cell = call.args[2 + 2 * n];
-        if (may_be_deleted(call, key, cell) || hides_live_parts(cells_of(call).cell(key), cell))
+        if (guard.refuses(key) || may_be_deleted(call, key, cell) ||
+            hides_live_parts(cells_of(call).cell(key), cell))
             reply[1 + n / 8] = static_cast<char>(reply[1 + n / 8] | 1 << n % 8);
         else
             (void)cells_of(call).merge(key, cell);
@@ -160,9 +173,10 @@ void trim(Call& call) {
 }
 
 void forget(Call& call) {
+    const MergeGuard guard = cells_of(call).merge_guard();
     for (size_t i = 1; i + 1 < call.args.size(); i += 2) {
         const std::string_view cell = cells_of(call).cell(call.args[i]);
-        if (!cell.empty() && call.args[i + 1].size() == 8 &&
+        if (!cell.empty() && !guard.keeps(call.args[i], cell) && call.args[i + 1].size() == 8 &&
             cell_digest(cell) == load_le<uint64_t>(call.args[i + 1].data()))
             cells_of(call).forget(call.args[i]);
     }

@@ -16,7 +16,8 @@ namespace torc {
 
 /// merge key cell [key cell ...]: joins cells into this node's; they take the place of a damaged one. Reply:
 /// nothing, or '+' and the writes here that they may not have seen (repl/cell/unseen_writes.h). Deltas
-/// (repl/cell/cell_delta.h) may stand for cells; see is_unlike().
+/// (repl/cell/cell_delta.h) may stand for cells; see is_unlike(). If a key is linearizable, the reply is an
+/// error and nothing is joined.
 extern const CommandSpec kMergeCommand;
 /// The same, whatever memory there is.
 extern const CommandSpec kMergeAnywayCommand;
@@ -59,7 +60,7 @@ extern const CommandSpec kEvictCommand;
 extern const CommandSpec kTrimCommand;
 std::string pack_ended(const EndedBefore& ended);
 /// forget key digest [key digest ...]: this node's copies go, where they still are what was handed over
-/// (8 bytes each). Reply: nothing.
+/// (8 bytes each). An owner keeps its live linearizable keys. Reply: nothing.
 extern const CommandSpec kForgetCommand;
 
 /// relog key [key ...]: this node's copies go to the log once more, since what's there has rotted. A copy

@@ -5,6 +5,7 @@
 #include "bus/bus_message.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cells/locked_cell.h"
+#include "keyspace/cells/merge_guard.h"
 #include "keyspace/load_in_place.h"
 #include "repl/paged/paged_cell.h"
 
@@ -84,6 +85,8 @@ Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& i
     cells.page_later = [&](std::string_view) { is_left_whole = true; };
     return unless_damaged([&]() -> Result<void> {
         LockedCell locked(cells, incoming.key, incoming.now_ms);
+        if (MergeGuard(cells.cluster()).refuses(incoming.key))
+            return fail(ErrorKind::refused, std::string(kLinearizableIsNotMerged));
         if (const auto joined = joined_with(cells, locked, incoming)) locked.store(*joined, watches);
         if (!is_left_whole) return {};
         locked.commit();

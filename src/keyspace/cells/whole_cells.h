@@ -32,8 +32,8 @@ struct WholeCell {
     int64_t now_ms = 0;
 };
 /// The shard is locked throughout, or a busy key would never be done. A very large result is logged whole
-/// first, and `on_stored` called before it goes into pages. `refused`: the cell isn't sound. `corrupt`: this
-/// copy can't be read.
+/// first, and `on_stored` called before it goes into pages. `refused`: the cell isn't sound, or the key is
+/// linearizable. `corrupt`: this copy can't be read.
 Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& incoming,
                         const std::function<void()>& on_stored);
 

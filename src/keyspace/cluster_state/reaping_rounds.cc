@@ -55,6 +55,12 @@ void ReapingRounds::adopt(const RingState& ring, bool is_empty) {
     if (continues ? enters && is_empty : is_member) reached_ = std::max(reached(), round_zero(ring.epoch));
     cluster_id_ = continues || is_member ? ring.cluster_id : 0;
     barred_ = ring.barred;
+    pass_fence_if_nothing_merges();
+}
+
+/// An older copy of a directory can't bring back a linearizable key, since its group overwrites the copy.
+void ReapingRounds::pass_fence_if_nothing_merges() {
+    if (ring_.linearizable.covers_all() && !ring_.level_switch) reached_ = std::max(reached(), fence());
 }
 
 void ReapingRounds::take_part(bool takes_part) {
@@ -80,6 +86,7 @@ void ReapingRounds::hear_fence(NodeId from, Round heard) {
     const std::lock_guard guard(mutex_);
     if (ring_.member(from) == nullptr || epoch_of_round(heard) > ring_.epoch) return;
     fence_ = std::max(fence(), heard);
+    pass_fence_if_nothing_merges();
     in_use_ = true;
 }
 

@@ -109,6 +109,7 @@ class ReapingRounds {
 
   private:
     void adopt(const RingState& ring, bool is_empty);
+    void pass_fence_if_nothing_merges();
     bool all_take_part() const;
     Round reached_by_all() const;
     void note_held(const ShardSet& shards, Round round);

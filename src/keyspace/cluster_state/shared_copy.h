@@ -2,12 +2,15 @@
 // keys with a certain number of copies or more (key_placement.h). Who asks says the number: by another ring
 // the other one might come to another, and trees of different keys would prove nothing.
 //
+// Linearizable keys are in the trees too, but they are never listed, so an exchange leaves them alone.
+//
 // Thread rule: as the copy behind it.
 #pragma once
 
 #include <algorithm>
 #include <vector>
 
+#include "cluster/ring/cell_levels.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "repl/merkle/exchange.h"
 
@@ -21,7 +24,7 @@ inline Copies least_shared(const RingTable& ring, ShardId shard, NodeId one, Nod
 class SharedCopy final : public ExchangeCopy {
   public:
     SharedCopy(ExchangeCopy& copy, const ClusterCore& cluster, Copies least)
-        : copy_(copy), placement_(cluster.placement), least_(least) {}
+        : copy_(copy), cluster_(cluster), placement_(cluster.placement), least_(least) {}
 
     const MerkleForest& forest() const override { return copy_.forest(); }
     uint64_t root(ShardId shard) const override {
@@ -46,6 +49,8 @@ class SharedCopy final : public ExchangeCopy {
         if (!copy_.list(slot, leaf, out)) return false;
         if (!placement_.is_plain())
             std::erase_if(out, [&](const KeyDigest& key) { return placement_.copies(key.key) < least_; });
+        if (const auto topology = cluster_.topology(); has_linearizable_cells(*topology->ring))
+            std::erase_if(out, [&](const KeyDigest& key) { return is_linearizable_cell(*topology->ring, key.key); });
         return true;
     }
     Read read(std::string_view key, std::string& cell) override { return copy_.read(key, cell); }
@@ -61,6 +66,7 @@ class SharedCopy final : public ExchangeCopy {
     }
 
     ExchangeCopy& copy_;
+    const ClusterCore& cluster_;
     const KeyPlacement& placement_;
     const Copies least_;
 };

@@ -7,6 +7,7 @@
 #include "base/coding.h"
 #include "base/config/config.h"
 #include "base/mutant.h"
+#include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/core/node_core.h"
@@ -137,6 +138,10 @@ bool Reaper::everybody_is_up() const {
     return mutant("tombstone-reaped-early") || peers_.plans.topology().everybody_is_up(cluster_.self);
 }
 
+bool Reaper::purges_for_all(ShardId shard) const {
+    return answers_for(peers_.plans.topology(), cluster_.self, shard);
+}
+
 int64_t Reaper::horizon_ms() const {
     return peers_.local.settings().tombstone_horizon_seconds.load() * 1000;
 }
@@ -152,10 +157,10 @@ void Reaper::on_timer() {
     const bool early = confirmed_bytes_ < kMostConfirmedBytes && cluster_.rounds->begin_grace();
     const unsigned most = early ? kMostEarlyAtOnce : kMaxReapsAtOnce;
     for (unsigned n = 0; n < kShardsPerTick && running_ + reading_.size() < most; ++n) {
-        if (n == 0 && !everybody_is_up()) return;
+        if (n == 0 && (!everybody_is_up() || peers_.plans.ring().state().level_switch)) return;
         const auto shard = static_cast<ShardId>(next_shard_);
         const bool has_more = shard % workers == peers_.local.thread() && cluster_.settled(shard) &&
-                              answers_for(peers_.plans.topology(), cluster_.self, shard) &&
+                              (has_linearizable_cells(peers_.plans.ring()) || purges_for_all(shard)) &&
                               take_due(shard, early);
         // All keys of a queue lie in one shard.
         if (early && has_more && ++batches_of_shard_ < kMostBatchesOfShard) continue;
@@ -204,6 +209,10 @@ bool Reaper::read_on(Batch& batch) {
                     });
     // What the disk refuses comes again.
     if (!batch.refs.empty() && peers_.clock.now_ms() - batch.begun_ms < kTimeoutMs) return false;
+    if (has_linearizable_cells(peers_.plans.ring())) {
+        purge_linearizable(batch.keys);
+        if (!purges_for_all(batch.shard)) return true;
+    }
     const auto kind_of = [this](const Key& key) { return std::pair(cluster_.placement.copies(key.name), key.is_early); };
     while (!batch.keys.empty()) {
         // One operation's keys have the same number of copies, and wait for the same.
@@ -215,6 +224,21 @@ bool Reaper::read_on(Batch& batch) {
         ask(batch.shard, std::move(keys));
     }
     return true;
+}
+
+/// Takes the tombstones of linearizable keys out of `keys`, and drops them on this node. No older value can be
+/// merged into such a key, so no other member is asked.
+void Reaper::purge_linearizable(std::vector<Key>& keys) {
+    std::vector<std::string> words = {"forget"};
+    const size_t purged = std::erase_if(keys, [&](const Key& key) {
+        if (!is_linearizable_cell(peers_.plans.ring(), key.name)) return false;
+        words.push_back(key.name);
+        append_le<uint64_t>(words.emplace_back(), key.digest);
+        return true;
+    });
+    if (purged == 0) return;
+    ClusterCounters::add(cluster_.counters.tombstones_reaped, purged);
+    peers_.runner.run(&kForgetCommand, words, {}, [](std::string_view) {});
 }
 
 void Reaper::ask(ShardId shard, std::vector<Key> keys) {

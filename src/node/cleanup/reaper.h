@@ -7,6 +7,9 @@
 // With `early-reaping` the members are asked after a second, and what they confirm waits for a few rounds in
 // place of the horizon (keyspace/cluster_state/reaping_rounds.h).
 //
+// A linearizable key has a tombstone only if it was deleted before its prefix was switched. Each owner drops
+// its own copy of that, at the same age.
+//
 // Which tombstones are old enough, an index tells (keyspace/cluster_state/due_index.h): each is read when its time has
 // come, and nothing else is. Until then all that it takes in memory is its place in the indexes: the cells of
 // those that are a second old, or many, are left to the log.
@@ -55,10 +58,12 @@ class Reaper {
         std::vector<Key> keys;
     };
     bool everybody_is_up() const;
+    bool purges_for_all(ShardId shard) const;
     int64_t horizon_ms() const;
     void unload_fresh();
     bool take_due(ShardId shard, bool early);
     bool read_on(Batch& batch);
+    void purge_linearizable(std::vector<Key>& keys);
     void ask(ShardId shard, std::vector<Key> keys);
     void await_rounds(ShardId shard, std::vector<Key> keys, ReapingRounds::Grace grace);
     bool end_wait(const Confirmed& confirmed);

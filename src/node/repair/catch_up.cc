@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "cluster/ring/cell_levels.h"
 #include "node/clients/client_core.h"
 #include "node/peers/peer_layer.h"
 
@@ -12,6 +13,7 @@ namespace torc {
 CatchUp::CatchUp(PeerLayer& peers, Compare compare) : peers_(peers), compare_(std::move(compare)) {}
 
 bool CatchUp::holds(ClientCore& client, ShardId shard) {
+    if (has_only_linearizable_cells(peers_.plans.ring())) return false;
     const bool needs_all = peers_.plans.topology().ring->decides_as_one();
     if (client.cluster.caught_up || (!needs_all && peers_.plans.trusts_own_copy(shard))) return false;
     const ClusterCore& cluster = peers_.cluster;

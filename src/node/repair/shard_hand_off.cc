@@ -6,6 +6,7 @@
 #include "base/coding.h"
 #include "base/log.h"
 #include "base/mutant.h"
+#include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
 #include "node/repair/shard_sync.h"
@@ -262,7 +263,7 @@ void ShardSync::hand_off(ShardId shard, ShardState& state) {
     std::vector<HandOffOp::Key> keys;
     std::vector<NodeId> owners;
     const int64_t bytes = cluster_.cells[shard].bytes.load(std::memory_order_relaxed);
-    bool seen = true, later = false;
+    bool seen = true, later = false, has_linearizable = false;
     local_.release_locks();
     for (const Copies copies : kinds) {
         owners = keepers(shard, copies);
@@ -275,7 +276,10 @@ void ShardSync::hand_off(ShardId shard, ShardState& state) {
             later |= !copy_.walk(static_cast<SlotId>(slot), [&](std::string_view key, uint64_t digest) {
                 if (keys.size() >= kHandOffKeys || cluster_.placement.copies(key) != copies) return;
                 if (!state.kept.empty() && state.kept.contains(entry_hash(key, digest))) return;
-                keys.push_back({std::string(key), digest});
+                if (is_linearizable_cell(ring, key))
+                    has_linearizable = true;  // the state transfer's code drops it
+                else
+                    keys.push_back({std::string(key), digest});
             });
             if (keys.size() >= kHandOffKeys) break;
         }
@@ -284,7 +288,7 @@ void ShardSync::hand_off(ShardId shard, ShardState& state) {
     }
     if (keys.empty()) {
         if (later) state.retry_ms = 0;  // with the next tick
-        if (rank == kAllOwners && seen && !forget_damaged(shard) && !state.kept.empty())
+        if (rank == kAllOwners && seen && !forget_damaged(shard) && (has_linearizable || !state.kept.empty()))
             state.kept_bytes = bytes;
         return;
     }

@@ -4,6 +4,7 @@
 
 #include "base/config/config.h"
 #include "base/mutant.h"
+#include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/core/node_core.h"
@@ -90,8 +91,9 @@ class ShardSync::ExchangeOp final : public BusOp {
         ClusterCounters::add(counters.exchanges);
         ClusterCounters::add(counters.repaired_in, stats.pulled);
         ClusterCounters::add(counters.repaired_out, stats.pushed);
-        // The trees differ and no key does: one of them is wrong.
-        if (good && !exchange_.was_equal() && stats.keys_differing == 0)
+        // The trees differ and no key does: one of them is wrong, unless they count linearizable keys.
+        if (good && !exchange_.was_equal() && stats.keys_differing == 0 &&
+            !has_linearizable_cells(sync_.peers_.plans.ring()))
             for (unsigned slot = shard_ * kSlotsPerShard; slot < (shard_ + 1u) * kSlotsPerShard; ++slot)
                 (void)sync_.copy_.correct_leaves(static_cast<SlotId>(slot));
         done_(good, exchange_);
@@ -178,6 +180,7 @@ void ShardSync::watch_comparisons() {
     int64_t oldest_ms = 0;
     for (unsigned s = local_.thread(); s < kShards; s += local_.threads()) {
         if (!owned[s] || ring.owners(static_cast<ShardId>(s)).size() < 2) continue;
+        if (has_only_linearizable_cells(ring)) break;
         const ShardState& state = shards_[s];
         divergent += state.equal ? 0 : 1;
         const int64_t ms = state.last_ms != 0 ? state.last_ms : born_ms_;
@@ -212,6 +215,7 @@ void ShardSync::start_more() {
     const int64_t now = peers_.clock.now_ms();
     const RingTable& ring = *peers_.plans.topology().ring;
     const ShardSet ours = ring.owned(cluster_.self) | ring.next_owned(cluster_.self);
+    if (has_only_linearizable_cells(ring)) return settle_without_comparing(ours);
     for (unsigned n = 0; n < kShards / local_.threads() && running_ < kMostAtOnce; ++n) {
         const auto shard = static_cast<ShardId>(next_shard_);
         next_shard_ += local_.threads();
@@ -220,6 +224,19 @@ void ShardSync::start_more() {
         offer_again(state, ring.epoch());
         if (wants(shard, ours[shard], state, now)) (void)start_one(shard, state, now);
     }
+}
+
+/// The groups keep all copies equal, so there is nothing to compare or to hand off.
+void ShardSync::settle_without_comparing(const ShardSet& ours) {
+    const int64_t now = peers_.clock.now_ms();
+    for (unsigned s = local_.thread(); s < kShards; s += local_.threads()) {
+        const auto shard = static_cast<ShardId>(s);
+        shards_[shard].last_ms = now;
+        shards_[shard].equal = true;
+        offer_again(shards_[shard], peers_.plans.ring().epoch());
+        if (ours[shard] && !cluster_.settled(shard)) cluster_.settle(shard);
+    }
+    while (!repairs_.empty()) end_repair(repairs_.begin()->first, ours[repairs_.begin()->first]);
 }
 
 /// Does a comparison with that owner, begun now, prove anything for long? What a thread of it writes before it
@@ -272,7 +289,10 @@ bool ShardSync::start_one(ShardId shard, ShardState& state, int64_t now) {
     ++running_;
     const uint64_t proves_for = would_prove(shard, state, best) ? unsettles : kProvesNothing;
     compare(shard, best, [this, shard, best, proves_for](bool good, const Exchange& exchange) {
-        ended(shard, best, good, exchange.was_equal(), proves_for, exchange.stats());
+        // The trees also differ by linearizable keys whose entries are on their way.
+        const bool is_equal = exchange.was_equal() || (has_linearizable_cells(peers_.plans.ring()) &&
+                                                       exchange.stats().keys_differing == 0);
+        ended(shard, best, good, is_equal, proves_for, exchange.stats());
     });
     return true;
 }

@@ -11,6 +11,8 @@
 //                stays
 //   expiry       keys whose time has passed are deleted, by the node that coordinates them
 //
+// Comparisons and hand-off skip linearizable keys (docs/internals/linearizable.md).
+//
 // On its worker's thread.
 #pragma once
 
@@ -95,6 +97,7 @@ class ShardSync {
     using Compared = std::function<void(bool good, const Exchange& exchange)>;
     void compare(ShardId shard, NodeId peer, Compared done);
     void start_more();
+    void settle_without_comparing(const ShardSet& ours);
     bool would_prove(ShardId shard, const ShardState& state, NodeId owner) const;
     bool start_one(ShardId shard, ShardState& state, int64_t now);
     void ended(ShardId shard, NodeId peer, bool good, bool equal, uint64_t unsettles,

@@ -5,6 +5,7 @@
 
 #include "base/prefetch.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/cells/merge_guard.h"
 #include "repl/cell/unseen_writes.h"
 #include "repl/paged/delta_replay.h"
 
@@ -25,12 +26,13 @@ inline bool DirectMerger::look_up_cells(const KeyRef& first, std::string_view ch
     run.known.clear();
     run.next_known = 0;
     cells_.clear();
+    const MergeGuard guard(peers_.cluster, *run.topology);
     while (const auto change = next_change(changes)) {
         const KeyRef key = hash_key(run.store, change->key, first);
         if (key.shard() != first.shard() || run.look_up(0, key).state == Lookup::State::cold) return false;
         const std::string_view local =
             run.found.record == nullptr ? std::string_view() : run.found.record->value();
-        if (is_paged_cell(local)) return false;
+        if (is_paged_cell(local) || guard.refuses(key.bytes)) return false;
         prefetch_rest(local);
         const auto cell = CellView::parse(change->cell);
         if (!cell || !cell_refusal(cell, peers_.local.wall_ms(), local).empty()) return false;
@@ -103,9 +105,11 @@ bool DirectMerger::collect_deltas(ShardId shard, const KeyRef& hashed, std::stri
     RunningCommand& run = peers_.local.run();
     run.known.clear();
     deltas_.clear();
+    const MergeGuard guard(peers_.cluster, *run.topology);
     while (const auto change = next_change(changes)) {
         const KeyRef key = hash_key(run.store, change->key, hashed);
-        if (key.shard() != shard || !change_refusal(change->cell, run.now_ms).empty() ||
+        if (key.shard() != shard || guard.refuses(key.bytes) ||
+            !change_refusal(change->cell, run.now_ms).empty() ||
             run.look_up(0, key).state == Lookup::State::cold)
             return false;
         run.known.push_back(key);

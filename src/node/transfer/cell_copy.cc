@@ -8,6 +8,7 @@
 #include "base/config/config.h"
 #include "base/hash.h"
 #include "base/scratch.h"
+#include "keyspace/cells/merge_guard.h"
 #include "keyspace/page_snapshots.h"
 #include "node/peers/peer_layer.h"
 #include "node/core/node_core.h"
@@ -273,6 +274,7 @@ bool CellCopy::merge(std::string_view name, std::string_view cell) {
     const KeyRef key = make_key_ref(name, store.hash_seed());
     const TriedLock lock(store.shard_lock(key.shard()));
     if (!lock) return false;
+    if (MergeGuard(peers_.cluster, peers_.plans.topology()).refuses(name)) return true;
     std::vector<LogAddress> not_these;
     Record* old = nullptr;
     const StoredRecord* damaged = nullptr;

@@ -3,6 +3,7 @@
 #include <memory>
 #include <vector>
 
+#include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/peers/peer_layer.h"
@@ -175,6 +176,7 @@ class Reconciler::Op final : public BusOp {
 
 Reconciler::Op* Reconciler::op_for(NodeId peer, std::string_view key) {
     if (peers_.links.version_of(peer) < ReadMessage::kMissingSince) return nullptr;
+    if (is_linearizable_cell(peers_.plans.ring(), key)) return nullptr;
     Op*& op = running_[{peer, std::string(key)}];
     if (op == nullptr) {
         op = &peers_.ops.add(std::make_unique<Op>(*this, peer, key), kReconcileMs);

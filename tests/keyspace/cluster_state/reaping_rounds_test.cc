@@ -68,6 +68,18 @@ TEST_F(Rounds, ATombstoneWaitsForFourAndThenAllRest) {
     EXPECT_FALSE(b.to_save());
 }
 
+TEST_F(Rounds, AnOlderCopyIsNotBehindWhereAllKeysAreLinearizable) {
+    reap();
+    for (const std::string prefix : {"lock:", ""}) {
+        RingState switched = ring;
+        switched.linearizable.prefixes = {prefix};
+        ReapingRounds older(kB, 33);
+        older.open(RoundNotes{ring.cluster_id, round_zero(ring.epoch), 0}, switched, false);
+        older.hear_fence(kA, a.fence());
+        EXPECT_EQ(older.is_behind(), !prefix.empty());
+    }
+}
+
 TEST_F(Rounds, OneThreadHoldsUpAllMembers) {
     confirm();
     work(b, 1);

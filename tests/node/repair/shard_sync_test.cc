@@ -133,6 +133,57 @@ TEST_F(Sync, AShardIsSettledByComparingWithEnoughOthers) {
     expect_recount(*node->core().store, core());
 }
 
+TEST_F(Sync, AntiEntropyLeavesLinearizableKeysAlone) {
+    start_cluster({kB, kC});
+    const std::string cell = cell_of("v", 99, stamp_now());
+    feed(*link_of(kB, false), frame_of(MergeMessage{1, MergeReason::repair, change_of("lock:{a}mine", cell)}));
+    for (const char* key : {"lock:{a}theirs", "plain:{a}"})
+        for (const NodeId id : {kB, kC}) copies_[id].merge(key, cell);
+    ring.linearizable.prefixes = {"lock:"};
+    publish();
+    core().unsettle_all();
+    for (int i = 0; i < 600 && settled() < kShards; ++i) run_ms(100);
+    run_ms(1000);
+    EXPECT_EQ(settled(), kShards);
+    const auto entries = recount(*node->core().store).entries;
+    EXPECT_TRUE(entries.contains("plain:{a}"));
+    EXPECT_TRUE(entries.contains("lock:{a}mine"));
+    EXPECT_FALSE(entries.contains("lock:{a}theirs"));
+    EXPECT_FALSE(copies_[kB].cells.contains("lock:{a}mine"));
+}
+
+TEST_F(Sync, NothingIsComparedWhereAllKeysAreLinearizable) {
+    start_cluster({kB, kC}, {"--anti-entropy-interval", "1"});
+    ring.linearizable.prefixes = {""};
+    publish();
+    core().unsettle_all();
+    bool is_repaired = false;
+    coordinator().sync().want_repair(7, [&](const ShardSync::Repaired& result) { is_repaired = result.complete; });
+    run_ms(3000);
+    EXPECT_EQ(settled(), kShards);
+    EXPECT_TRUE(is_repaired);
+    EXPECT_EQ(core().counters.exchanges.load(), 0u);
+    EXPECT_EQ(coordinator().sync().oldest_comparison_ms(), 0);
+}
+
+TEST_F(Sync, LinearizableKeysAreNotHandedOff) {
+    start_cluster({kB, kC, kD});
+    std::string tag = "0";
+    for (int i = 1; std::ranges::count(owners_of(tag), self) != 0; ++i) tag = std::to_string(i);
+    const std::string lock = "lock:{" + tag + "}", plain = "plain:{" + tag + "}";
+    const std::string cell = cell_of("v", 99, stamp_now());
+    feed(*link_of(kB, false),
+         frame_of(MergeMessage{1, MergeReason::stand_in, change_of(lock, cell) + change_of(plain, cell)}));
+    ASSERT_TRUE(recount(*node->core().store).entries.contains(lock));
+    ring.linearizable.prefixes = {"lock:"};
+    publish();
+    run_ms(5000);
+    for (const NodeId id : {kB, kC, kD}) {
+        EXPECT_TRUE(copies_[id].cells.contains(plain));
+        EXPECT_FALSE(copies_[id].cells.contains(lock));
+    }
+}
+
 // One thread of B has a link to this node; the other one waits before it dials again, and acknowledges deletions
 // with C meanwhile.
 TEST_F(Sync, NothingIsSettledBeforeAllThreadsOfAllOwnersSendTheirWrites) {
