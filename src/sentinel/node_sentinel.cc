@@ -21,7 +21,7 @@ SentinelNode sentinel_node_of(const ClusterNode& node, NodeId self, int64_t now_
             .sentinel_port = node.sentinel_port,
             .is_self = node.id == self,
             .is_down = is_gone(node),
-            .is_linked = node.link_up,
+            .is_linked = node.link_up && node.liveness != Liveness::suspect,
             .silent_ms = node.last_heard_ms == 0 ? 0 : std::max<int64_t>(now_ms - node.last_heard_ms, 0)};
 }
 

@@ -20,8 +20,8 @@ struct SentinelNode {
     uint16_t sentinel_port = 0;  // 0: it has none, or hasn't said so
     bool is_self = false;
     bool is_down = false;
-    bool is_linked =
-        true;  // this node has a bus link to it; false before it is declared down, if it was killed
+    /// False as soon as its bus link breaks or it is suspected, which is seconds before it is declared down.
+    bool is_linked = true;
     int64_t silent_ms = 0;
 };
 

@@ -124,6 +124,8 @@ torc_test(NAME process.min_replicas LABELS process TIMEOUT 240 COMMAND /usr/bin/
   ${CMAKE_CURRENT_SOURCE_DIR}/min_replicas_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.sentinel LABELS process TIMEOUT 300 ALSO asan tsan COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/sentinel_test.py $<TARGET_FILE:torc-server>)
+torc_test(FULL NAME process.real_sentinel LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/real_sentinel_test.py $<TARGET_FILE:torc-server>)
 set(sentinel_clients /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/sentinel_clients_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME compat.sentinel_clients LABELS compat TIMEOUT 300 COMMAND ${sentinel_clients} -k killed)
 torc_test(FULL NAME compat.sentinel_clients_all LABELS compat TIMEOUT 900 COMMAND ${sentinel_clients})

@@ -40,9 +40,9 @@ class Place:
     def inside(self, *command, stdin=None):
         return run(*self.prefix, *command, stdin=stdin)
 
-    def rule(self, others, verdict):
+    def rule(self, others, verdict, clients_too=False):
         """What comes from these places meets this verdict."""
-        hosts = ", ".join(place.host for place in others)
+        hosts = ", ".join([place.host for place in others] + [HUB] * clients_too)
         self.inside("nft", "-f", "-", stdin=(
             "table inet cut {}\nflush table inet cut\n"
             "table inet cut {\nchain input {\ntype filter hook input priority 0; policy accept;\n"
@@ -95,6 +95,11 @@ class Network:
         for one, other in ((side, rest), (rest, side)):
             for place in one:
                 place.rule(other, "drop")
+
+    def unplug(self, place):
+        """The place falls silent for clients too, like a machine that has lost its power."""
+        self.cut([place])
+        place.rule([other for other in self.places if other is not place], "drop", clients_too=True)
 
     def cut_one_way(self, source, targets):
         """What `source` sends doesn't reach the targets; the other way all is well."""

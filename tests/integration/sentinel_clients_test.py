@@ -5,7 +5,8 @@
 
 All clients run at once. Each adds numbers to a set of its own, and prints those that were acknowledged. Each must
 carry on after the fault, and again when the node is back, and no acknowledged number may be missing. The failing node
-is the first in every client's list of Sentinels. `cut_off` needs root and network namespaces.
+is the first in every client's list of Sentinels, except in `unplugged`. That test and `cut_off` need root and network
+namespaces.
 """
 import contextlib
 import json
@@ -30,7 +31,7 @@ class Writers:
         settings = json.dumps({"sentinels": [{"host": host, "port": port} for host, port in sentinels],
                                "password": PASSWORD, "sentinelPassword": SENTINEL_PASSWORD})
         commands = {name: ["node", HERE / "node" / "sentinel_writer.mjs", name, settings]
-                    for name in ("ioredis", "ioredis-replica", "node-redis")}
+                    for name in ("ioredis", "ioredis-replica", "node-redis", "node-redis-default")}
         commands["redis-py"] = ["/usr/bin/python3", HERE / "sentinel_clients" / "redis_py.py", settings]
         commands["sidekiq"] = ["sidekiq", "-c", "2", "-r", HERE / "sentinel_clients" / "sidekiq_jobs.rb"]
         self.root = pathlib.Path(root)
@@ -72,7 +73,7 @@ class SentinelClients(unittest.TestCase):
         subprocess.run([HERE / "install_node_packages", HERE / "node"], check=True)
 
     @contextlib.contextmanager
-    def writing(self, network=None):
+    def writing(self, network=None, primary_last=False):
         """Yields the primary of a new cluster while all clients write, and checks their numbers afterwards."""
         with Workplace("sentinel") as root, contextlib.ExitStack() as stack:
             self.cluster = SentinelCluster(SERVER, root, ["--requirepass", PASSWORD], SENTINEL_PASSWORD)
@@ -83,7 +84,7 @@ class SentinelClients(unittest.TestCase):
                 self.cluster.add(login=[PASSWORD], **where).place = place
             self.cluster.wait_settled()
             primary = self.cluster.agreed_primary()
-            nodes = sorted(self.cluster.nodes, key=lambda node: node is not primary)
+            nodes = sorted(self.cluster.nodes, key=lambda node: node is not primary, reverse=primary_last)
             self.writers = Writers(root, [node.sentinel for node in nodes], stack)
             self.writers.wait_for_progress("at the start")
             yield self.cluster.agreed_primary()
@@ -112,6 +113,14 @@ class SentinelClients(unittest.TestCase):
             network.cut([primary.place])
             self.writers.wait_for_progress("during the partition")
             self.assertIsNone(self.cluster.named_by(primary))
+            network.heal()
+
+    def test_unplugged(self):
+        """No connection to the node is reset, and no new one is refused. The clients ask another node, which
+        answers before it has declared the primary down."""
+        with Network() as network, self.writing(network, primary_last=True) as primary:
+            network.unplug(primary.place)
+            self.writers.wait_for_progress("while the node is unplugged")
             network.heal()
 
     def test_stopped(self):

@@ -49,13 +49,15 @@ class SentinelCluster(Cluster):
         return named.pop()
 
 
-def start_redis_sentinel(root, name, primary, stack, password=""):
-    """A redis-sentinel that watches the Node `primary` as mymaster until `stack` is closed. Returns its address."""
+def start_redis_sentinel(root, name, primary, stack, password="", replicas=()):
+    """A redis-sentinel that watches the Node `primary` as mymaster until `stack` is closed. Returns its address.
+    It remembers the Nodes `replicas` as replicas of that primary."""
     node = Node("redis-server", root, name)
     path = os.path.join(node.directory, "sentinel.conf")
     with open(path, "w") as conf:
         conf.write(f"bind 127.0.0.1\nport {node.port}\ndir {node.directory}\nlogfile {node.log}\n"
                    f"sentinel monitor mymaster {primary.host} {primary.port} 1\n")
+        conf.writelines(f"sentinel known-replica mymaster {one.host} {one.port}\n" for one in replicas)
         if password:
             conf.write(f"requirepass {password}\nsentinel auth-pass mymaster {password}\n")
     process = subprocess.Popen(["redis-server", path, "--sentinel"], preexec_fn=die_with_parent)

@@ -56,6 +56,14 @@ TEST_F(NodeSentinelTest, ThePrimaryIsNamedWhileMostSlotsHaveAQuorum) {
     EXPECT_TRUE(view().primary.is_self && view().primary.is_down && view().replicas.empty());
 }
 
+TEST_F(NodeSentinelTest, ASuspectedPrimaryCountsAsDisconnected) {
+    node(2).link_up = true;
+    EXPECT_TRUE(view().primary.is_linked);
+    node(2).liveness = Liveness::suspect;
+    EXPECT_EQ(view().primary.id, node_name(2));
+    EXPECT_FALSE(view().primary.is_linked || view().primary.is_down);
+}
+
 TEST_F(NodeSentinelTest, WeakerLevelsNeedFewerNodes) {
     node(2).liveness = node(3).liveness = Liveness::down;
     picture_.primary = 1;

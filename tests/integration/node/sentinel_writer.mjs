@@ -19,8 +19,7 @@ function ioredis(role) {
   return (number) => client.sadd(library, number);
 }
 
-async function nodeRedis() {
-  const socket = { socketTimeout: 2000, reconnectStrategy: false };
+async function nodeRedis(socket) {
   const client = createSentinel({
     name: "mymaster", sentinelRootNodes: sentinels,
     nodeClientOptions: { password, socket },
@@ -33,7 +32,10 @@ async function nodeRedis() {
 const add = await {
   ioredis: () => ioredis("master"),
   "ioredis-replica": () => ioredis("slave"),
-  "node-redis": nodeRedis,
+  "node-redis": () => nodeRedis({ socketTimeout: 2000, reconnectStrategy: false }),
+  // The default strategy dials the primary that it was given for ever. This timeout makes the client ask for one
+  // before a silent primary is declared down.
+  "node-redis-default": () => nodeRedis({ socketTimeout: 800 }),
 }[library]();
 for (let number = 0; ; ++number) {
   await add(number).then(() => print(number), complain);
