@@ -482,6 +482,7 @@ void ControlPlane::publish() {
         peer.unsettled = shard_set_of(member->facts.unsettled);
         if (doubted != doubted_.end()) peer.unsettled |= doubted->second;
         peer.unsettled &= ~peer.ceded;
+        peer.is_leaving = step_down_.is_leaving(peer.id, peer.actor);
         peer.stepped_down = step_down_.has_stepped_down(peer.id, peer.actor);
         if (peer.stepped_down) {
             peer.unsettled.set();
@@ -524,7 +525,7 @@ void ControlPlane::submit(std::function<void()> task) {
 void ControlPlane::leave(int64_t timeout_ms, std::function<void()> stop) {
     if (!ready_) return stop();  // no peer has heard of this run
     submit([this, timeout_ms, stop = std::move(stop)] {
-        step_down_.leave(now().monotonic_ms + timeout_ms, stop);
+        step_down_.leave(now().monotonic_ms, timeout_ms, stop);
     });
 }
 

@@ -95,6 +95,8 @@ void Coordinator::on_timer() {
     const std::vector<uint64_t> due = peers_.ops.tick(peers_.fencing.pauses());
     peers_.links.release_buffers();
     server_.sessions().on_timer();
+    const int64_t due_soon_ms = peers_.local.wall_ms() + peers_.clock.request_timeout_ms() * 3 / 4;
+    if (server_.sessions().has_moving_backlog(due_soon_ms)) peers_.cluster.loops.note_backlog();
     peers_.runner.on_timer();
     peers_.ops.expire(due);
     sync_.on_timer();

@@ -18,6 +18,7 @@ from freeze_test import tag_of
 SERVER = sys.argv.pop(1)
 CONSUMERS = 12
 QUEUES = [f"jobs:{n}" for n in range(6)]
+LONG_PIPELINE = 1000
 COUNTERS = [f"count:{n}" for n in range(6)]
 INCR_SCRIPT = "return redis.call('INCR', KEYS[1])"
 
@@ -39,13 +40,14 @@ class Load:
         self.pushed, self.popped, self.counted, self.errors = [], [], [], []
         self.producing, self.consuming = True, True
         self.producers = [self.start(work, node) for node in staying for work in (self.produce, self.count)]
+        self.producers += [self.start(self.count, node, LONG_PIPELINE) for node in staying]
         self.consumers = [self.start(self.consume, staying[n % 2], QUEUES[n // 2]) for n in range(CONSUMERS)]
         self.consumers += [self.start(self.consume, stopping, queue, may_close=True) for queue in QUEUES[:3]]
 
     def start(self, work, node, *arguments, may_close=False):
         def run():
             try:
-                with node.client(timeout=30) as client:
+                with node.client(timeout=60) as client:
                     work(client, *arguments)
             except (Gone, ErrorReply) as error:
                 if not (may_close and isinstance(error, Gone)):
@@ -66,11 +68,11 @@ class Load:
             if reply := client.call("BRPOP", queue, 0.5):
                 self.popped.append(reply[1])
 
-    def count(self, client):
+    def count(self, client, length=30):
         for counter in itertools.cycle(COUNTERS):
             if not self.producing:
                 return
-            replies = run_pipeline(client, [("INCR", counter)] * 30 + [("EVAL", INCR_SCRIPT, 1, counter)])
+            replies = run_pipeline(client, [("INCR", counter)] * length + [("EVAL", INCR_SCRIPT, 1, counter)])
             if replies != sorted(replies):
                 self.errors.append(f"a pipeline ran out of order: {replies}")
             self.counted += [(counter, reply) for reply in replies]

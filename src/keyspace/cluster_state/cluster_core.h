@@ -55,6 +55,7 @@ struct Peer {
     std::string rack;
     ShardSet unsettled;
     ShardSet ceded;  // left to it by this node a moment ago (take_over.h): not all know yet
+    bool is_leaving = false;    // it has announced a planned stop
     bool stepped_down = false;  // it has handed its shards over (step_down.h)
     int64_t ping_ms = 0;
 

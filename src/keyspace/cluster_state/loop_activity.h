@@ -33,8 +33,16 @@ class LoopActivity {
 
     /// The loop is watched for as long as the result lives.
     std::shared_ptr<Counter> add_loop();
+    /// For work on another thread that commands wait for. It counts as one iteration that lasts as long as
+    /// the result lives.
+    std::shared_ptr<void> add_task() { return add_loop(); }
     /// Every 25 ms. Returns for how many calls in a row the least active loop has begun no iteration.
     unsigned look();
+
+    /// A loop reports that it is working through forwarded commands that are getting near their deadlines.
+    void note_backlog() { has_backlog_.store(true, std::memory_order_relaxed); }
+    /// True if a loop has done so since the last call.
+    bool take_backlog() { return has_backlog_.exchange(false, std::memory_order_relaxed); }
 
   private:
     struct Loop {
@@ -43,6 +51,7 @@ class LoopActivity {
         unsigned looks_unchanged = 0;
     };
 
+    std::atomic<bool> has_backlog_{false};
     std::mutex mutex_;
     std::vector<Loop> loops_;
 };

@@ -10,6 +10,8 @@ constexpr size_t kMaxSessionsPerLink = 65'536;
 constexpr size_t kMaxPacedBytes = size_t{32} << 20;
 /// A link with no more than this unsent takes a reply of any size.
 constexpr size_t kDrainedBytes = size_t{512} << 10;
+/// A queue counts as moving when it has advanced at so many timer ticks in a row.
+constexpr unsigned kMovingTicks = 2;
 
 /// A reply for a link that is gone is dropped, so it needn't wait.
 bool link_takes(const PeerLink* link, size_t reply_bytes) {
@@ -64,6 +66,20 @@ bool PeerSessions::is_over(const Session& session) const {
 void PeerSessions::on_timer() {
     for (const auto& [link, of_link] : by_link_)
         std::erase_if(of_link->sessions, [this](const auto& entry) { return is_over(entry.second); });
+}
+
+bool PeerSessions::has_moving_backlog(int64_t due_before_ms) {
+    bool found = false;
+    for (const auto& [link, of_link] : by_link_) {
+        for (auto& [id, session] : of_link->sessions) {
+            const ClusterClient& running = session.executor->client().cluster;
+            const bool has_moved = std::exchange(session.op_at_tick, running.source.op) != running.source.op;
+            const bool has_queue = session.executor->waiting_bytes() != 0;
+            session.moving_ticks = has_moved && has_queue ? session.moving_ticks + 1 : 0;
+            found |= session.moving_ticks >= kMovingTicks && running.deadline_ms < due_before_ms;
+        }
+    }
+    return found;
 }
 
 bool PeerSessions::has_room(const ClientCore& client, size_t reply_bytes) {

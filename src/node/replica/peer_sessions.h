@@ -32,6 +32,10 @@ class PeerSessions {
     void end(const PeerLink& link, uint64_t session);
     /// Drops the sessions that have ended, and those that were idle for kIdleMs and watch nothing.
     void on_timer();
+    /// Once per timer tick. True if a session's queue keeps moving, but has got to a command whose deadline
+    /// is before `due_before_ms` (cluster time). A queue that waits for one timeout after another doesn't
+    /// count.
+    bool has_moving_backlog(int64_t due_before_ms);
     /// Wakes the executors whose link has drained.
     void wake_paced() {
         if (__builtin_expect(has_paced_, 0)) wake_those_with_room();
@@ -43,7 +47,9 @@ class PeerSessions {
     struct Session {
         std::unique_ptr<BusExecutor> executor;
         bool is_ending = false;
-        int64_t used_ms = 0;  // monotonic
+        int64_t used_ms = 0;        // monotonic
+        uint64_t op_at_tick = 0;    // the command that had begun last, at the previous tick
+        unsigned moving_ticks = 0;  // in a row, at which a further command had begun and more were queued
     };
     struct OfLink {
         /// The executors that wait for the link to drain, with the bytes of their next reply.

@@ -188,8 +188,12 @@ bool ForwardOp::is_handing_over() const {
     return peer != nullptr && peer->stepped_down && (request_.node != 0 || has_other_coordinator());
 }
 
-bool ForwardOp::delays_handover(int64_t) const {
-    return is_handing_over();
+bool ForwardOp::delays_handover(int64_t since_ns) const {
+    if (is_handing_over()) return true;
+    // A node that has announced its stop runs the pipelines that it already has, before it steps down.
+    const Peer* const peer = peers_.plans.topology().peer(target_);
+    return peer != nullptr && peer->is_leaving && !request_.waits && request_.node == 0 &&
+           sent_ms_ <= since_ns / 1'000'000;
 }
 
 bool ForwardOp::has_other_coordinator() const {
