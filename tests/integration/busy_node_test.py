@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""A script that runs for longer than cluster-request-timeout succeeds, and so do the commands that wait behind it.
+"""A script or a large command that takes longer than cluster-request-timeout succeeds, and so do the commands that
+wait behind it.
 
 usage: busy_node_test.py SERVER [unittest arguments]
 """
@@ -23,10 +24,11 @@ SECONDS = 3
 
 
 class BusyNode(unittest.TestCase):
-    def form(self, threads):
+    def form(self, threads, *options):
         root = tempfile.TemporaryDirectory(prefix="torc-busy-")
         self.addCleanup(root.cleanup)
-        self.cluster = Cluster(SERVER, root.name, ["--io-threads", str(threads), "--cluster-coordinators", "all"])
+        self.cluster = Cluster(SERVER, root.name,
+                               ["--io-threads", str(threads), "--cluster-coordinators", "all", *options])
         self.addCleanup(self.cluster.stop)
         self.nodes = self.cluster.form(3).nodes
         self.tags = [tag_of(node, "busy") for node in self.nodes]
@@ -75,6 +77,24 @@ class BusyNode(unittest.TestCase):
 
     def test_commands_wait_for_the_lock_of_another_thread(self):
         self.check_scripts(threads=2)
+
+    def test_large_commands_wait_for_work_in_the_background(self):
+        """Replicas merge a large new collection on a background thread, and all nodes move it into pages there."""
+        self.form(2, "--cluster-request-timeout", "1000")
+        with self.nodes[1].client(timeout=120) as client:
+            # The sizes grow until the commands are slow on this machine and in this build.
+            for size in (30_000, 100_000, 300_000, 1_000_000):
+                key = f"{self.tags[0]}large:{size}"
+                client.send([("SADD", key, *(f"m{number}" for number in range(size)))])
+                began = time.monotonic()
+                self.assertEqual(client.read(), size)
+                self.assertEqual(client.call("SORT", key, "ALPHA", "LIMIT", 0, size // 4, "STORE", key + ":list"),
+                                 size // 4)
+                self.assertEqual(client.call("SCARD", key), size)
+                seconds = time.monotonic() - began
+                print(f"{size} members: {seconds:.1f} s", flush=True)
+                if seconds > 2 * SECONDS:
+                    break
 
 
 if __name__ == "__main__":

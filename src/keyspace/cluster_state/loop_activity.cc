@@ -15,6 +15,7 @@ std::shared_ptr<LoopActivity::Counter> LoopActivity::add_loop() {
 unsigned LoopActivity::look() {
     constexpr unsigned kOverdueAfterLooks = 5;
     const std::lock_guard guard(mutex_);
+    std::erase_if(loops_, [](const Loop& loop) { return loop.counter.expired(); });
     unsigned most = 0;
     for (Loop& loop : loops_) {
         const auto counter = loop.counter.lock();

@@ -34,16 +34,17 @@ void join_whole_aside(PeerLayer& peers, NodeId peer, const Change& change,
         return tell(fail(ErrorKind::refused, "this node is not accepting writes now"));
     WholeCell incoming{std::string(change.key), std::string(change.cell),
                        local.run().siblings.most(change.key), local.wall_ms()};
-    local.host().run_blocking(
-        [tell, cells = cell_store_of(peers), &watches = local.watches(), incoming = std::move(incoming)] {
-            tell(join_whole(cells, watches, incoming, [&] { tell({}); }));
-        });
+    local.host().run_blocking([tell, cells = cell_store_of(peers), &watches = local.watches(),
+                               incoming = std::move(incoming), busy = peers.cluster.loops.add_task()] {
+        tell(join_whole(cells, watches, incoming, [&] { tell({}); }));
+    });
 }
 
 void page_whole_aside(PeerLayer& peers, std::string_view key) {
     const LocalReplica& local = peers.local;
     local.host().run_blocking([cells = cell_store_of(peers), name = std::string(key),
-                               now_ms = local.wall_ms()] { page_whole(cells, name, now_ms); });
+                               now_ms = local.wall_ms(),
+                               busy = peers.cluster.loops.add_task()] { page_whole(cells, name, now_ms); });
 }
 
 }  // namespace torc

@@ -1,5 +1,6 @@
 // What keyspace/cells/whole_cells.h does, as operations of a worker: it's done on a thread that may block,
-// and the worker is told afterwards.
+// and the worker is told afterwards. Joining and paging hold the shard's lock, so the node counts as busy
+// while they take long (docs/internals/busy-nodes.md).
 //
 // Thread rule: the coordinator's. `done` is called there, later, unless the coordinator has stopped.
 #pragma once
