@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <sstream>
 #include <string>
 
 #include "tests/consensus/fake_cluster.h"
@@ -35,7 +36,7 @@ class RandomHistory {
             cluster_.step();
         }
         const bool has_settled = cluster_.violation().empty() && settle();
-        return has_settled || !cluster_.violation().empty() ? cluster_.violation() : "no progress";
+        return has_settled || !cluster_.violation().empty() ? cluster_.violation() : describe_stall();
     }
 
   private:
@@ -156,6 +157,22 @@ class RandomHistory {
         return led.term.epoch == members.epoch;
     }
 
+    std::string describe_stall() {
+        std::ostringstream text;
+        text << "no progress at epoch " << cluster_.members().epoch << " with owners "
+             << testing::PrintToString(cluster_.members().owners) << ", next "
+             << testing::PrintToString(cluster_.members().next_owners);
+        for (NodeId node = 1; node <= kNodes; ++node) {
+            const GroupStatus status = cluster_.group(node).status();
+            text << "\n  node " << node << ": role " << static_cast<int>(status.role) << ", leader "
+                 << status.term.node << ", last " << status.last.term.epoch << '.' << status.last.term.round
+                 << '.' << status.last.number << ", committed " << status.committed
+                 << (status.is_amnesiac ? ", amnesiac" : "")
+                 << (status.is_transferring ? ", transferring" : "");
+        }
+        return text.str();
+    }
+
     bool settle() {
         cluster_.faults = {};
         mend_network();
@@ -182,7 +199,8 @@ TEST(GroupModel, RandomHistoriesAreSafeAndEndSettled) {
     uint64_t commits = 0, reads = 0, transfers = 0, ring_steps = 0;
     for (uint64_t seed = first; seed <= last; ++seed) {
         RandomHistory history(seed);
-        EXPECT_EQ(history.play(), "") << "TORC_MODEL_SEEDS=" << seed;
+        const std::string failure = history.play();
+        EXPECT_TRUE(failure.empty()) << "TORC_MODEL_SEEDS=" << seed << ": " << failure;
         FakeCluster& cluster = history.cluster();
         commits += cluster.committed();
         reads += cluster.reads_served;

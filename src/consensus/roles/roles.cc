@@ -159,7 +159,10 @@ void Roles::handle(NodeId, const RecoveryTarget& target, const Outlet&) {
 
 void Roles::handle(NodeId from, const Inquiry& inquiry, const Outlet& out) {
     deny_leading(from, inquiry.term, out);
-    if (leader_ && (inquiry.term != leader_->term() || inquiry.committed != state_.committed)) {
+    if (!leader_) return;
+    // The preferred owner's Report that it may lead, or no longer may, can have been lost.
+    const bool is_preferred = from == state_.quorum.voters().front();
+    if (is_preferred || inquiry.term != leader_->term() || inquiry.committed != state_.committed) {
         leader_->inform(from);
     }
 }
