@@ -19,8 +19,8 @@ std::string seed_of(unsigned machine) {
 
 }  // namespace
 
-Nemesis::Nemesis(SimCluster& cluster, Workload& workload, const Options& options, uint64_t seed)
-    : cluster_(cluster), workload_(workload), options_(options), rng_(seed) {}
+Nemesis::Nemesis(SimCluster& cluster, uint64_t& calm, const Options& options, uint64_t seed)
+    : cluster_(cluster), calm_(calm), options_(options), rng_(seed) {}
 
 void Nemesis::step() {
     if (options_.more) step_more();
@@ -56,13 +56,13 @@ void Nemesis::tend() {
         return machine.serves() && machine.process->cluster().topology()->ring->may_switch();
     };
     if (options_.changes_coordinators && std::ranges::any_of(members(), may_switch))
-        workload_.calm = 0;  // a client may start the switch at any moment
+        calm_ = 0;  // a client may start the switch at any moment
     else if (options_.only_deaths && options_.datacenters == 1)
-        workload_.calm = 1;
+        calm_ = 1;
     else if (!quiet_ || options_.datacenters != 1)
-        workload_.calm = 0;
-    else if (workload_.calm == 0)
-        workload_.calm = ++calms_;
+        calm_ = 0;
+    else if (calm_ == 0)
+        calm_ = ++calms_;
 }
 
 void Nemesis::heal() {
@@ -79,7 +79,7 @@ void Nemesis::heal() {
 
 void Nemesis::lasting(int64_t least_us, int64_t most_us, std::function<void()> end) {
     faults_.push_back({cluster_.events.now_us() + between_us(least_us, most_us), std::move(end)});
-    if (!options_.only_deaths) workload_.calm = 0;
+    if (!options_.only_deaths) calm_ = 0;
 }
 
 bool Nemesis::pick_running(unsigned& machine) {
@@ -324,7 +324,7 @@ void Nemesis::join() {
             if (!is_leaving(other)) second = other;
     cluster_.machine(at).seeds = {seed_of(seed), seed_of(second)};
     restart(at);
-    workload_.calm = 0;
+    calm_ = 0;
 }
 
 void Nemesis::drain() {
@@ -336,7 +336,7 @@ void Nemesis::drain() {
     cluster_.machine(at).process->control().drain();
     count(FaultClass::drain);
     draining_.push_back(at);
-    workload_.calm = 0;
+    calm_ = 0;
 }
 
 void Nemesis::change_coordinators() {
@@ -353,7 +353,7 @@ void Nemesis::change_coordinators() {
             cluster_.machine(at).process->cluster().topology()->ring->state().coordinators == Coordinators::one;
         cluster_.say(one ? "switching to all coordinators" : "switching to one coordinator");
         cluster_.machine(at).process->control().set_coordinators(one ? Coordinators::automatic : Coordinators::one);
-        workload_.calm = 0;
+        calm_ = 0;
         return;
     }
 }

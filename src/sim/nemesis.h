@@ -20,7 +20,6 @@
 #include "base/rng.h"
 #include "sim/fault_class.h"
 #include "sim/sim_cluster.h"
-#include "sim/workload.h"
 
 namespace torc {
 
@@ -36,7 +35,8 @@ class Nemesis {
         bool changes_coordinators = false;  // from one to all, and back
         bool early_reaping = false;         // the faults of nemesis_reaping.cc too
     };
-    Nemesis(SimCluster& cluster, Workload& workload, const Options& options, uint64_t seed);
+    /// `calm` is kept at the number of the current period without faults, or at 0 during faults.
+    Nemesis(SimCluster& cluster, uint64_t& calm, const Options& options, uint64_t seed);
 
     /// Ten times a second: perhaps something breaks.
     void step();
@@ -122,7 +122,7 @@ class Nemesis {
     }
 
     SimCluster& cluster_;
-    Workload& workload_;
+    uint64_t& calm_;
     Options options_;
     Rng rng_;
     std::vector<Fault> faults_;

@@ -35,7 +35,7 @@ void Nemesis::begin_finale() {
     options_.only_deaths = false;
     options_.more = true;
     most_machines_ = cluster_.size() + 2;
-    workload_.calm = 0;
+    calm_ = 0;
 }
 
 void Nemesis::begin_moves() {
@@ -53,7 +53,7 @@ void Nemesis::begin_storm() {
         return join();
     }
     stage_ = Stage::storm;
-    workload_.calm = 0;
+    calm_ = 0;
     drain();
     destroy_data();
     due_ = {{FaultClass::crash, &Nemesis::crash},

@@ -104,6 +104,9 @@ Result<void> SimCluster::start(unsigned index) {
     if (options_.one_coordinator) directives.insert(directives.end(), {"--cluster-coordinators", "one"});
     if (options_.early_reaping) directives.insert(directives.end(), {"--early-reaping", "yes"});
     if (options_.evicts) directives.insert(directives.end(), {"--maxmemory-policy", "volatile-lru"});
+    directives.insert(directives.end(), options_.directives.begin(), options_.directives.end());
+    if (index == 0)
+        directives.insert(directives.end(), options_.founder_directives.begin(), options_.founder_directives.end());
     SimProcess::Setting setting{
         .net = net,
         .disk = *machine.disk,

@@ -7,6 +7,7 @@
 
 #include "node/core/node_core.h"
 #include "sim/checkers.h"
+#include "sim/cluster_probes.h"
 #include "sim/freeze_race.h"
 #include "sim/mixed_checks.h"
 #include "sim/nemesis.h"
@@ -63,28 +64,6 @@ class Extras {
     Rng rng_;
 };
 
-/// Who keeps the keys of one shard that so many copies are of, and doesn't hold the same as the others.
-std::string unequal_shards(SimCluster& cluster, Copies copies) {
-    for (unsigned s = 0; s < kShards; ++s) {
-        const auto shard = static_cast<ShardId>(s);
-        bool first = true;
-        uint64_t root = 0;
-        for (unsigned i = 0; i < cluster.size(); ++i) {
-            SimMachine& machine = cluster.machine(i);
-            if (machine.process == nullptr || machine.gone) continue;
-            ClusterCore& core = machine.process->cluster();
-            if (core.topology()->ring->rank(machine.id, shard) >= copies) continue;
-            const uint64_t here = core.forest_of(copies).root(shard);
-            if (!first && here != root)
-                return fmt::format("shard {} differs: machine {} has {:016x}, another {:016x}", s, i, here,
-                                   root);
-            root = here;
-            first = false;
-        }
-    }
-    return {};
-}
-
 class Trial {
   public:
     explicit Trial(const TrialOptions& options)
@@ -98,7 +77,7 @@ class Trial {
                     extras_.datacenters, extras_.sloppy_quorum, extras_.little_memory, extras_.fewer_copies, 4,
                     extras_.threads, extras_.one_coordinator, extras_.early_reaping}),
           workload_(cluster_, extras_.workload, rng_.next()),
-          nemesis_(cluster_, workload_,
+          nemesis_(cluster_, workload_.calm,
                    {.always_sync = always_sync_,
                     .only_deaths = only_deaths_,
                     .old_copies = !short_horizon_,
@@ -183,7 +162,7 @@ class Trial {
         const int64_t by_chance_us = options_.seconds * kSecondUs * (has_finale ? 3 : 4) / 4;
         for (int64_t end = cluster_.events.now_us() + by_chance_us; cluster_.events.now_us() < end;) {
             cluster_.run_for(kLookUs);
-            if (extras_.little_memory) press_memory();
+            if (extras_.little_memory) press_memory(cluster_);
             if (options_.faults) nemesis_.step();
             nemesis_.tend();
         }
@@ -216,7 +195,7 @@ class Trial {
         observer_.expect_any_fault();
         while (nemesis_.step_finale()) {
             cluster_.run_for(kLookUs);
-            if (extras_.little_memory) press_memory();
+            if (extras_.little_memory) press_memory(cluster_);
             nemesis_.tend();
         }
         nemesis_.heal();
@@ -240,19 +219,6 @@ class Trial {
                                   .most_delay_us = drawn_us(0, 10)};
             for (std::string& text : run_freeze_race(cluster_, fmt::format("race{}", n), race).wrong)
                 wrong(std::move(text));
-        }
-    }
-
-    /// A quarter of what each machine has in memory beside its index has to go.
-    void press_memory() {
-        for (unsigned i = 0; i < cluster_.size(); ++i) {
-            if (!cluster_.machine(i).serves()) continue;
-            Node& node = cluster_.machine(i).process->node();
-            if (node.loading()) continue;
-            const Store& store = *node.core().store;
-            const uint64_t used = store.used_bytes();
-            const uint64_t most = used - std::min(used, store.stats().record_bytes / 4);
-            (void)node.config().set({{"maxmemory", std::to_string(std::max<uint64_t>(most, 1))}});
         }
     }
 

@@ -1,13 +1,20 @@
 // One seed: a cluster is formed, clients work, faults strike, everything heals, and the checkers judge.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "sim/fault_class.h"
 
 namespace torc {
+
+/// The errors that faults may cause for the clients of sim/linearizable_trial.h.
+inline constexpr auto kExpectedErrors = std::to_array<std::string_view>(
+    {"INDOUBT", "NOREPLICAS", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "MISCONF", "CORRUPT", "OOM", "connection lost",
+     "gave up early", "timeout"});
 
 struct TrialOptions {
     uint64_t seed = 1;
@@ -26,6 +33,12 @@ struct TrialReport {
     uint64_t events = 0, frames = 0;
     int64_t simulated_us = 0;
     FaultCounts faults{};
+
+    // ---- only from sim/linearizable_trial.h
+    uint64_t histories = 0, violations = 0, undecided = 0;
+    std::array<uint64_t, kExpectedErrors.size()> errors{};
+    /// At healthy nodes: after a kill or planned stop, and after a freeze, partition or power loss.
+    std::array<int64_t, 2> longest_pauses_us{};
 };
 
 TrialReport run_trial(const TrialOptions& options);

@@ -4,6 +4,7 @@
 //   vopr --seeds A..B [--jobs 2] [--first] [--for 60]
 //                                               --first: ends with the first bad seed
 //                                               --for: begins none after so many seconds
+//   ... --linearizable | --strict               checks histories for linearizability, at that level
 //   ... --mutant NAME                           in builds with TORC_MUTANTS: with a planted fault
 //
 // Exit code 0: every seed was good. A seed that wasn't is printed with the line that replays it.
@@ -14,9 +15,11 @@
 
 #include <atomic>
 #include <chrono>
+#include <climits>
 #include <cstdlib>
 #include <cstring>
 #include <new>
+#include <optional>
 #include <sstream>
 #include <string>
 #include <vector>
@@ -25,6 +28,7 @@
 #include "base/command_line.h"
 #include "base/log.h"
 #include "base/mutant.h"
+#include "sim/linearizable_trial.h"
 #include "sim/trial.h"
 
 namespace torc {
@@ -36,6 +40,7 @@ struct Arguments {
     uint64_t first = 1, last = 1;
     unsigned jobs = 1;
     TrialOptions trial;
+    std::optional<CheckedLevel> level;  // none: the trial of the leaderless levels
     std::string mutant;
     bool log = false;
     bool stop_at_first = false;
@@ -46,6 +51,27 @@ struct Arguments {
 struct Totals {
     std::atomic<uint64_t> played{0};
     std::array<std::atomic<uint64_t>, kFaultNames.size()> faults{};
+    std::atomic<uint64_t> acknowledged{0}, refused{0}, in_doubt{0};
+    std::atomic<uint64_t> histories{0}, violations{0}, undecided{0};
+    std::array<std::atomic<uint64_t>, kExpectedErrors.size()> errors{};
+    std::array<std::atomic<int64_t>, 2> longest_pauses_us{};
+
+    void add(const TrialReport& report) {
+        for (size_t i = 0; i < faults.size(); ++i) faults[i] += report.faults[i];
+        for (size_t i = 0; i < errors.size(); ++i) errors[i] += report.errors[i];
+        acknowledged += report.acknowledged;
+        refused += report.refused;
+        in_doubt += report.in_doubt;
+        histories += report.histories;
+        violations += report.violations;
+        undecided += report.undecided;
+        for (size_t i = 0; i < longest_pauses_us.size(); ++i) {
+            int64_t known = longest_pauses_us[i];
+            while (known < report.longest_pauses_us[i] &&
+                   !longest_pauses_us[i].compare_exchange_weak(known, report.longest_pauses_us[i])) {
+            }
+        }
+    }
 };
 
 template <class Number>
@@ -63,10 +89,13 @@ bool parse(int argc, char** argv, Arguments& arguments) {
     line.flag("--plain", arguments.trial.plain);
     line.flag("--no-finale", arguments.trial.finale, false);
     line.flag("--early-reaping", arguments.trial.early_reaping);
+    line.flag("--linearizable", [&] { arguments.level = CheckedLevel::linearizable; });
+    line.flag("--strict", [&] { arguments.level = CheckedLevel::strict; });
     line.flag("--first", arguments.stop_at_first);
     line.flag("--log", arguments.log);
     line.option("--jobs", number_into(arguments.jobs));
-    line.option("--seconds", number_into(arguments.trial.seconds));
+    unsigned seconds = UINT_MAX;
+    line.option("--seconds", number_into(seconds));
     line.option("--for", number_into(arguments.most_seconds));
     line.option("--seed", [&](const std::string& value) {
         arguments.first = arguments.last = std::strtoull(value.c_str(), nullptr, 10);
@@ -85,8 +114,11 @@ bool parse(int argc, char** argv, Arguments& arguments) {
         return Result<void>();
     });
 #endif
-    return line.parse(std::vector<std::string>(argv + 1, argv + argc), 0) && arguments.jobs >= 1 &&
-           arguments.first <= arguments.last;
+    if (!line.parse(std::vector<std::string>(argv + 1, argv + argc), 0)) return false;
+    if (arguments.level) arguments.trial.seconds = kLinearizableTrialSeconds;
+    if (seconds != UINT_MAX) arguments.trial.seconds = seconds;
+    if (arguments.level && (arguments.trial.plain || arguments.trial.early_reaping)) return false;
+    return arguments.jobs >= 1 && arguments.first <= arguments.last;
 }
 
 double seconds_since(std::chrono::steady_clock::time_point begin) {
@@ -97,7 +129,10 @@ void print_failure(const Arguments& arguments, uint64_t seed, const std::vector<
     const TrialOptions& options = arguments.trial;
     std::string text = fmt::format("seed {} FAILED\n", seed);
     for (size_t i = 0; i < wrong.size() && i < 20; ++i) text += "  " + wrong[i] + "\n";
-    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{} --verbose\n", seed, options.seconds,
+    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{}{} --verbose\n", seed, options.seconds,
+                        !arguments.level                           ? ""
+                        : arguments.level == CheckedLevel::strict ? " --strict"
+                                                                   : " --linearizable",
                         options.faults ? "" : " --no-faults", options.plain ? " --plain" : "",
                         options.finale ? "" : " --no-finale", options.early_reaping ? " --early-reaping" : "",
                         arguments.mutant.empty() ? "" : " --mutant " + arguments.mutant);
@@ -109,8 +144,9 @@ bool run_seed(const Arguments& arguments, uint64_t seed, Totals& totals) {
     TrialOptions options = arguments.trial;
     options.seed = seed;
     const auto begin = std::chrono::steady_clock::now();
-    const TrialReport report = run_trial(options);
-    for (size_t i = 0; i < report.faults.size(); ++i) totals.faults[i] += report.faults[i];
+    const TrialReport report =
+        arguments.level ? run_linearizable_trial(options, *arguments.level) : run_trial(options);
+    totals.add(report);
     const double took = seconds_since(begin), simulated = static_cast<double>(report.simulated_us) / 1e6;
     if (options.verbose)
         fmt::print(
@@ -168,12 +204,28 @@ void print_faults(const Totals& totals) {
     fmt::print("faults per seed{}\n", text);
 }
 
+void print_checked_histories(const Totals& totals) {
+    uint64_t faults = 0;
+    for (const auto& count : totals.faults) faults += count;
+    fmt::print("{} faults; {} operations acknowledged, {} refused, {} with an unknown outcome\n", faults,
+               totals.acknowledged.load(), totals.refused.load(), totals.in_doubt.load());
+    std::vector<std::string> errors;
+    for (size_t i = 0; i < kExpectedErrors.size(); ++i)
+        if (totals.errors[i] != 0) errors.push_back(fmt::format("{} {}", kExpectedErrors[i], totals.errors[i].load()));
+    if (!errors.empty()) fmt::print("errors: {}\n", fmt::join(errors, ", "));
+    fmt::print("longest pause at a healthy node: {} ms after a kill or stop, {} ms after a silent fault\n",
+               totals.longest_pauses_us[0] / 1000, totals.longest_pauses_us[1] / 1000);
+    fmt::print("{} histories: {} violations, {} undecided\n", totals.histories.load(), totals.violations.load(),
+               totals.undecided.load());
+}
+
 int run(int argc, char** argv) {
     Arguments arguments;
     if (!parse(argc, argv, arguments)) {
         fmt::print(stderr,
                    "usage: vopr --seed N | --seeds A..B [--jobs J] [--seconds S] [--for S] [--verbose] [--log] "
-                   "[--no-faults] [--plain] [--no-finale] [--early-reaping]\n");
+                   "[--no-faults] [--no-finale]\n"
+                   "            [--plain] [--early-reaping], or [--linearizable | --strict]\n");
         return 2;
     }
     set_log_level(arguments.log ? LogLevel::debug : LogLevel::nothing);
@@ -196,6 +248,7 @@ int run(int argc, char** argv) {
         }
     }
     if (totals.played > 1 || arguments.trial.verbose) print_faults(totals);
+    if (arguments.level) print_checked_histories(totals);
     if (arguments.first != arguments.last)
         fmt::print("{}seeds {} to {}: {}, {:.1f} s\n",
                    arguments.most_seconds == 0 ? "" : fmt::format("{} of the ", totals.played.load()), arguments.first,

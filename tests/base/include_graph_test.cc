@@ -43,9 +43,10 @@ const std::map<std::string, Folders> kMayInclude = {
     {"control", {"base", "cluster", "consensus", "commands", "repl", "bus", "keyspace"}},
     {"script", {"base", "resp"}},
     {"node", {"base", "script", "resp", "types", "rdb", "cluster", "consensus", "commands", "engine", "repl", "stats", "bus", "keyspace", "export", "control"}},
-    {"sim", {"base", "resp", "cluster", "consensus", "commands", "engine", "repl", "bus", "keyspace", "control", "node"}},
+    {"verify", {"base", "resp"}},
+    {"sim", {"base", "resp", "verify", "cluster", "consensus", "commands", "engine", "repl", "bus", "keyspace", "control", "node"}},
     {"server", {"base", "resp", "cluster", "commands", "http", "sentinel", "bus", "node", "rdb", "import", "tls"}},
-    {"tools", {"base", "resp", "tls", "engine", "rdb", "import", "export", "scaling"}},
+    {"tools", {"base", "resp", "tls", "engine", "rdb", "import", "export", "scaling", "verify"}},
     {"main", {"base", "server"}},
 };
 
@@ -57,6 +58,7 @@ const std::map<std::string, std::vector<std::string>> kLayers = {
     {"import", {"client", ""}},
     {"engine", {"format", "log", "index", "maintenance", "check", ""}},
     {"cluster", {"wire", "ring", "gossip", "paxos", ""}},
+    {"consensus", {"", "state", "election", "replication", "roles"}},
     {"repl", {"versions", "collection", "cell", "paged", "merkle"}},
     {"keyspace", {"", "cluster_state", "cells", "entries"}},
     {"node",

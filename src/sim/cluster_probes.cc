@@ -1,0 +1,120 @@
+#include "sim/cluster_probes.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <span>
+
+#include "node/core/node_core.h"
+#include "sim/sim_connection.h"
+#include "sim/sim_units.h"
+#include "verify/reply_meaning.h"
+#include "verify/request_text.h"
+
+namespace torc {
+namespace {
+
+constexpr int64_t kProbeWaitUs = 15 * kSecond;
+constexpr size_t kProbeKeys = 128;
+
+std::vector<unsigned> running_machines(SimCluster& cluster) {
+    std::vector<unsigned> running;
+    for (unsigned i = 0; i < cluster.size(); ++i)
+        if (cluster.machine(i).process != nullptr && !cluster.machine(i).gone) running.push_back(i);
+    return running;
+}
+
+/// Returns a reply for each command. An error stands in for a reply that didn't come.
+std::vector<ReplyTree> ask_in_pipeline(SimCluster& cluster, unsigned machine,
+                                       const std::vector<verify::CommandWords>& commands) {
+    std::string bytes, received;
+    for (const verify::CommandWords& words : commands) verify::append_command(bytes, words);
+    std::vector<ReplyTree> replies;
+    SimConnection connection(cluster, machine, 1, [&](const std::string& more) {
+        received += more;
+        for (ReplyTree reply; const size_t size = parse_reply(received, reply);) {
+            replies.push_back(reply);
+            received.erase(0, size);
+        }
+    });
+    connection.send(std::move(bytes));
+    for (int64_t us = 0; us < kProbeWaitUs && replies.size() < commands.size(); us += kMs)
+        cluster.run_for(kMs);
+    replies.resize(commands.size(), {.kind = '-', .text = "no reply", .items = {}});
+    return replies;
+}
+
+}  // namespace
+
+std::string unequal_shards(SimCluster& cluster, Copies copies) {
+    for (unsigned s = 0; s < kShards; ++s) {
+        const auto shard = static_cast<ShardId>(s);
+        bool first = true;
+        uint64_t root = 0;
+        for (unsigned i = 0; i < cluster.size(); ++i) {
+            SimMachine& machine = cluster.machine(i);
+            if (machine.process == nullptr || machine.gone) continue;
+            ClusterCore& core = machine.process->cluster();
+            if (core.topology()->ring->rank(machine.id, shard) >= copies) continue;
+            const uint64_t here = core.forest_of(copies).root(shard);
+            if (!first && here != root)
+                return fmt::format("shard {} differs: machine {} has {:016x}, another {:016x}", s, i, here,
+                                   root);
+            root = here;
+            first = false;
+        }
+    }
+    return {};
+}
+
+std::string unequal_values(SimCluster& cluster, const std::vector<const verify::KeyHistory*>& keys) {
+    std::vector<verify::CommandWords> commands = {{"READONLY"}};
+    for (const verify::KeyHistory* each : keys)
+        commands.push_back(verify::commands_of(*each, {.kind = each->model().find("read-all")}).front());
+    std::vector<verify::Numbers> first_values;
+    for (const unsigned machine : running_machines(cluster)) {
+        const std::vector<ReplyTree> replies = ask_in_pipeline(cluster, machine, commands);
+        for (size_t i = 0; i < keys.size(); ++i) {
+            const verify::RequestResult result = verify::interpret_replies(
+                *keys[i]->model().find("read-all"), std::span(replies).subspan(i + 1, 1));
+            if (result.effect != verify::Effect::applied)
+                return fmt::format("machine {} can't read {}: {}", machine, keys[i]->name(), result.error);
+            if (first_values.size() == i) first_values.push_back(result.reply);
+            if (result.reply != first_values[i])
+                return fmt::format("{} is {} on machine {}, but {} on another", keys[i]->name(),
+                                   verify::describe_numbers(result.reply), machine,
+                                   verify::describe_numbers(first_values[i]));
+        }
+    }
+    return {};
+}
+
+std::string unserved_shards(SimCluster& cluster, const std::string& prefix) {
+    const std::vector<unsigned> machines = running_machines(cluster);
+    std::vector<std::vector<verify::CommandWords>> commands(machines.size());
+    for (size_t n = 0; n < kProbeKeys; ++n)
+        commands[n % machines.size()].push_back(
+            {"SET", fmt::format("{}probe:{}", prefix, cluster.rng.next()), "1"});
+    for (size_t i = 0; i < machines.size(); ++i) {
+        const std::vector<ReplyTree> replies = ask_in_pipeline(cluster, machines[i], commands[i]);
+        for (size_t n = 0; n < replies.size(); ++n)
+            if (replies[n].text != "OK")
+                return fmt::format("SET {} at machine {}: {}", commands[i][n][1], machines[i],
+                                   replies[n].text);
+    }
+    return {};
+}
+
+void press_memory(SimCluster& cluster) {
+    for (unsigned i = 0; i < cluster.size(); ++i) {
+        if (!cluster.machine(i).serves()) continue;
+        Node& node = cluster.machine(i).process->node();
+        if (node.loading()) continue;
+        const Store& store = *node.core().store;
+        const uint64_t used = store.used_bytes();
+        const uint64_t most = used - std::min(used, store.stats().record_bytes / 4);
+        (void)node.config().set({{"maxmemory", std::to_string(std::max<uint64_t>(most, 1))}});
+    }
+}
+
+}  // namespace torc

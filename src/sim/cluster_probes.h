@@ -1,0 +1,28 @@
+// Checks and settings that trials apply to all machines of a simulated cluster.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "keyspace/cluster_state/cluster_core.h"
+#include "sim/sim_cluster.h"
+#include "verify/key_history.h"
+
+namespace torc {
+
+/// Compares the Merkle trees of the keys that have this many copies. Describes the first shard whose owners
+/// differ, or returns "".
+std::string unequal_shards(SimCluster& cluster, Copies copies);
+
+/// Reads these keys from each machine's own copy. Describes the first difference or error, or returns "".
+/// Simulated time passes.
+std::string unequal_values(SimCluster& cluster, const std::vector<const verify::KeyHistory*>& keys);
+
+/// Writes random keys, some through each machine. Describes the first failure, or returns
+/// "". Simulated time passes.
+std::string unserved_shards(SimCluster& cluster, const std::string& prefix);
+
+/// Lowers each machine's maxmemory, so that a quarter of the values in its memory has to go.
+void press_memory(SimCluster& cluster);
+
+}  // namespace torc

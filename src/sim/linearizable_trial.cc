@@ -1,0 +1,276 @@
+#include "sim/linearizable_trial.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+
+#include "sim/availability_check.h"
+#include "sim/cluster_probes.h"
+#include "sim/nemesis.h"
+#include "sim/single_faults.h"
+#include "sim/verifying_clients.h"
+#include "verify/counterexample.h"
+#include "verify/verify_tally.h"
+
+namespace torc {
+namespace {
+namespace linearizable_trial_cc {
+
+constexpr const char* kPrefix = "v:";
+constexpr unsigned kClients = 9;
+constexpr int64_t kRecoveryUs = 120 * kSecond;
+
+/// The configuration of a seed.
+struct Setup {
+    Setup(const TrialOptions& options, Rng& rng) {
+        has_single_faults = options.seed % 3 == 0;
+        is_sharded = options.seed % 2 == 0;
+        machines = rng.one_in(3) ? 5 : 3;
+        replicas = machines == 5 && rng.one_in(2) ? 5 : 3;
+        datacenters = machines == 5 && replicas == 3 && !has_single_faults && rng.one_in(3) ? 2 : 1;
+        threads = rng.one_in(2) ? 1 : 2 + static_cast<unsigned>(rng.below(2));
+        always_sync = rng.one_in(2);
+        has_little_memory = rng.one_in(4);
+        has_finale = rng.one_in(6) && options.finale && options.faults && !has_single_faults;
+    }
+
+    SimCluster::Options cluster_options(const TrialOptions& options, CheckedLevel level) const {
+        SimCluster::Options result{.seed = options.seed,
+                                   .always_sync = always_sync,
+                                   .verbose = options.verbose,
+                                   .datacenters = datacenters,
+                                   .evicts = has_little_memory,
+                                   .threads = threads};
+        result.directives = {"--cluster-coordinators", is_sharded ? "all" : "one", "--replication-factor",
+                             std::to_string(replicas)};
+        if (level == CheckedLevel::strict)
+            result.directives.insert(result.directives.end(), {"--key-policy", kPrefix, "strict=yes"});
+        else
+            result.founder_directives = {"--cluster-linearizable", "yes"};
+        return result;
+    }
+
+    std::string describe() const {
+        return fmt::format(
+            "{} machines, {} replicas, {}, appendfsync {}, {} threads, {}{}{}", machines, replicas,
+            is_sharded ? "sharded" : "one coordinator", always_sync ? "always" : "everysec", threads,
+            has_single_faults ? "one fault at a time" : "overlapping faults",
+            datacenters == 1 ? "" : ", two datacenters", has_little_memory ? ", little memory" : "");
+    }
+
+    unsigned machines = 3, replicas = 3, datacenters = 1, threads = 1;
+    bool has_single_faults = false, is_sharded = false, always_sync = false;
+    bool has_little_memory = false, has_finale = false;
+};
+
+class LinearizableTrial {
+  public:
+    LinearizableTrial(const TrialOptions& options, CheckedLevel level)
+        : options_(options),
+          level_(level),
+          rng_(options.seed * 6151 + 11),
+          setup_(options, rng_),
+          cluster_(setup_.cluster_options(options, level)),
+          rotation_({.prefix = kPrefix, .hash_tags = setup_.is_sharded, .operations_per_set = 60},
+                    rng_.next()),
+          clients_(cluster_, rotation_, rng_.next(),
+                   [this](const auto& operation) { on_operation(operation); }),
+          nemesis_(cluster_, calm_,
+                   {.always_sync = setup_.always_sync,
+                    .old_copies = false,
+                    .more = true,
+                    .datacenters = setup_.datacenters,
+                    .guests = true},
+                   rng_.next()),
+          single_faults_(cluster_, rng_.next()),
+          availability_(setup_.has_little_memory) {}
+
+    TrialReport run() {
+        cluster_.say(setup_.describe());
+        if (form()) {
+            work();
+            if (recover() && level_ == CheckedLevel::linearizable) check_replicas();
+            read_and_delete_keys();
+        }
+        return make_report();
+    }
+
+  private:
+    void on_operation(const verify::RecordedOperation& operation) {
+        tally_.count(operation);
+        availability_.check(operation);
+        if (options_.verbose && verify::has_failed(operation))
+            cluster_.say(
+                fmt::format("client {} at machine {}: {}, sent at {:.4f}: {}", operation.source.client,
+                            operation.source.node, operation.request.kind->name,
+                            static_cast<double>(operation.invoked_us) / 1e6, operation.result.error));
+    }
+
+    /// Runs to the next tick, calls `strike`, and ends the faults whose time is up.
+    void tick(const std::function<void()>& strike = nullptr) {
+        cluster_.run_for(kFaultTickUs - cluster_.events.now_us() % kFaultTickUs);
+        clients_.tick();
+        if (strike) strike();
+        nemesis_.tend();
+        single_faults_.step(strike && setup_.has_single_faults && options_.faults);
+        const int64_t until_us = cluster_.events.now_us() + kFaultTickUs;
+        if (const auto& fault = single_faults_.current()) {
+            availability_.excuse(fault->machine, until_us);
+            if (fault->is_silent) availability_.note_silent_fault(until_us);
+        } else if (calm_ == 0 && !setup_.has_single_faults) {
+            for (unsigned i = 0; i < cluster_.size(); ++i) availability_.excuse(i, until_us);
+        }
+    }
+
+    /// `obstacle` returns "" once the wait is over.
+    bool wait_for(std::string_view goal, const std::function<std::string()>& obstacle) {
+        const int64_t end_us = cluster_.events.now_us() + kRecoveryUs;
+        std::string why;
+        while (!(why = obstacle()).empty() && cluster_.events.now_us() < end_us) tick();
+        if (!why.empty())
+            wrong_.push_back(fmt::format("{} after {} s: {}", goal, kRecoveryUs / kSecond, why));
+        return why.empty();
+    }
+
+    std::string unrest() {
+        std::string why = single_faults_.current() ? "a fault has not ended" : "";
+        cluster_.is_quiet(&why);
+        return why;
+    }
+
+    bool form() {
+        for (unsigned i = 0; i < setup_.machines; ++i) {
+            cluster_.add_machine();
+            if (i != 0)
+                cluster_.machine(i).seeds = {fmt::format("{}:{}", SimNet::host_of(0), SimNet::kBusPort)};
+            if (const auto started = cluster_.start(i); !started) {
+                wrong_.push_back(started.error().message);
+                return false;
+            }
+        }
+        if (!wait_for("the cluster has not formed", [this] { return unrest(); })) return false;
+        cluster_.say("the cluster is up");
+        return true;
+    }
+
+    void work() {
+        clients_.start(kClients);
+        for (int i = 0; i < 3; ++i) tick();
+        const bool has_nemesis = options_.faults && !setup_.has_single_faults;
+        const auto limit_memory = [this] {
+            if (setup_.has_little_memory) press_memory(cluster_);
+        };
+        for (int64_t us = 0; us < options_.seconds * kSecond; us += kFaultTickUs)
+            tick([&] {
+                limit_memory();
+                if (has_nemesis) nemesis_.step();
+            });
+        if (!has_nemesis) return;
+        nemesis_.heal();
+        if (!setup_.has_finale) return;
+        cluster_.say("finale");
+        for (bool goes_on = true; goes_on;)
+            tick([&] {
+                limit_memory();
+                goes_on = nemesis_.step_finale();
+            });
+        nemesis_.heal();
+    }
+
+    bool recover() {
+        cluster_.say("no further faults");
+        for (int i = 0; i < 3; ++i) tick();
+        clients_.set_paused(true);
+        return wait_for("the cluster has not recovered", [this] { return unrest(); }) &&
+               wait_for("the clients are not idle", [this] { return clients_.are_idle() ? "" : "no reply"; });
+    }
+
+    void check_replicas() {
+        if (const std::string why = unserved_shards(cluster_, kPrefix); !why.empty())
+            wrong_.push_back("the cluster doesn't serve after it has recovered: " + why);
+        wait_for("the replicas differ", [this] {
+            const std::string why = unequal_shards(cluster_, kAllOwners);
+            return why.empty() ? unequal_values(cluster_, rotation_.open_histories()) : why;
+        });
+    }
+
+    void read_and_delete_keys() {
+        rotation_.wind_down(cluster_.events.now_us());
+        clients_.set_paused(false);
+        clients_.hurry();
+        if (wrong_.empty())
+            wait_for("the keys can't be read and deleted", [this] {
+                return rotation_.unfinished() == 0 ? ""
+                                                   : fmt::format("{} sets are left", rotation_.unfinished());
+            });
+        clients_.disconnect_all();
+        rotation_.abandon();
+    }
+
+    TrialReport make_report() {
+        for (const verify::KeyHistory& history : rotation_.take_finished()) {
+            verify::HistoryVerdict verdict = verify::check_linearizable(history);
+            if (options_.verbose && verdict.verdict != verify::Verdict::linearizable) print_history(history);
+            tally_.count(std::move(verdict));
+        }
+        TrialReport report;
+        report.wrong = tally_.explanations;
+        report.wrong.insert(report.wrong.end(), wrong_.begin(), wrong_.end());
+        if (report.wrong.empty() && tally_.acknowledged_writes == 0)
+            report.wrong.emplace_back("no write was acknowledged");
+        if (level_ == CheckedLevel::linearizable)
+            report.wrong.insert(report.wrong.end(), availability_.wrong().begin(),
+                                availability_.wrong().end());
+        add_counts(report);
+        return report;
+    }
+
+    static void print_history(const verify::KeyHistory& history) {
+        fmt::print("the history of {}:\n", history.name());
+        for (const verify::RecordedOperation& operation : history.operations())
+            fmt::print("  {}\n", verify::describe_operation(history.model(), operation));
+    }
+
+    void add_counts(TrialReport& report) {
+        report.log = cluster_.log;
+        report.commands = tally_.operations();
+        report.acknowledged = tally_.acknowledged;
+        report.in_doubt = tally_.unknown;
+        report.refused = tally_.refused;
+        report.histories = tally_.histories;
+        report.violations = tally_.violations;
+        report.undecided = tally_.undecided;
+        for (size_t i = 0; i < kExpectedErrors.size(); ++i)
+            report.errors[i] = tally_.errors[std::string(kExpectedErrors[i])];
+        report.longest_pauses_us = {availability_.longest_pause_us(false),
+                                    availability_.longest_pause_us(true)};
+        report.faults = setup_.has_single_faults ? single_faults_.counts() : nemesis_.counts();
+        report.events = cluster_.events.count();
+        report.frames = cluster_.net.frames();
+        report.simulated_us = cluster_.events.now_us();
+    }
+
+    const TrialOptions options_;
+    const CheckedLevel level_;
+    Rng rng_;
+    const Setup setup_;
+    SimCluster cluster_;
+    verify::KeyRotation rotation_;
+    VerifyingClients clients_;
+    uint64_t calm_ = 0;
+    Nemesis nemesis_;
+    SingleFaults single_faults_;
+    AvailabilityCheck availability_;
+    verify::VerifyTally tally_;
+    std::vector<std::string> wrong_;
+};
+
+}  // namespace linearizable_trial_cc
+}  // namespace
+
+TrialReport run_linearizable_trial(const TrialOptions& options, CheckedLevel level) {
+    return linearizable_trial_cc::LinearizableTrial(options, level).run();
+}
+
+}  // namespace torc

@@ -1,0 +1,159 @@
+#include "verify/model.h"
+
+#include <gtest/gtest.h>
+
+#include <numeric>
+
+#include "tests/verify/history_builder.h"
+
+namespace torc::verify {
+namespace {
+
+Numbers consecutive(int64_t first, int64_t last) {
+    Numbers numbers(static_cast<size_t>(last - first + 1));
+    std::iota(numbers.begin(), numbers.end(), first);
+    return numbers;
+}
+
+TEST(Models, AllCanBeReadAndDeleted) {
+    for (const DataModel* model : all_models()) {
+        ASSERT_NE(model->find("read-all"), nullptr) << model->name;
+        ASSERT_NE(model->find("delete"), nullptr) << model->name;
+        for (const RequestKind& kind : model->kinds) {
+            Numbers state;
+            kind.apply({.kind = &kind, .value = 7}, state);
+            EXPECT_TRUE(kind.writes || state.empty()) << kind.name;
+            model->find("delete")->apply({}, state);
+            EXPECT_TRUE(state.empty()) << kind.name;
+        }
+    }
+}
+
+TEST(RegisterModel, AReadSeesTheLastWrite) {
+    HistoryBuilder h(register_model());
+    h.call("set", 1, {kOk});
+    h.call("swap", 2, {1});
+    EXPECT_TRUE(h.allows("read-all", 0, {2}));
+    EXPECT_FALSE(h.allows("read-all", 0, {1}));
+    EXPECT_FALSE(h.allows("read-all", 0, {kNil}));
+}
+
+TEST(RegisterModel, ADeletedValueStaysGone) {
+    HistoryBuilder h(register_model());
+    h.call("set", 1, {kOk});
+    EXPECT_FALSE(h.allows("delete", 0, {0}));
+    h.call("delete", 0, {1});
+    EXPECT_TRUE(h.allows("read-all", 0, {kNil}));
+    EXPECT_FALSE(h.allows("read-all", 0, {1}));
+}
+
+TEST(RegisterModel, OnlyOneCompareAndSetWins) {
+    HistoryBuilder h(register_model());
+    h.call("set", 1, {kOk});
+    h.call("compare-and-set", 2, {1}, {1});
+    EXPECT_TRUE(h.allows("compare-and-set", 3, {0}, {1}));
+    EXPECT_FALSE(h.allows("compare-and-set", 3, {1}, {1}));
+}
+
+TEST(LockModel, ALockHasOneHolder) {
+    HistoryBuilder h(lock_model());
+    h.call("acquire", 1, {kOk});
+    EXPECT_TRUE(h.allows("acquire", 2, {kNil}));
+    EXPECT_FALSE(h.allows("acquire", 2, {kOk}));
+    EXPECT_FALSE(h.allows("release", 0, {1}, {2}));
+}
+
+TEST(LockModel, AReleasedLockIsNotRefused) {
+    HistoryBuilder h(lock_model());
+    h.call("acquire", 1, {kOk});
+    h.call("release", 0, {1}, {1});
+    EXPECT_TRUE(h.allows("acquire", 2, {kOk}));
+    EXPECT_FALSE(h.allows("acquire", 2, {kNil}));
+}
+
+TEST(LockModel, ALeaseMayExpireButDoesNotComeBack) {
+    HistoryBuilder h(lock_model());
+    h.call("lease", 1, {kOk});
+    EXPECT_TRUE(h.allows("read-all", 0, {1}));
+    EXPECT_TRUE(h.allows("acquire", 2, {kOk}));
+    h.call("read-all", 0, {kNil});
+    EXPECT_TRUE(h.is_valid());
+    EXPECT_FALSE(h.allows("read-all", 0, {1}));
+}
+
+TEST(CounterModel, NoIdIsRepeatedOrSkipped) {
+    HistoryBuilder h(counter_model());
+    h.call("increment", 0, {1});
+    EXPECT_TRUE(h.allows("increment", 0, {2}));
+    EXPECT_FALSE(h.allows("increment", 0, {1}));
+    EXPECT_FALSE(h.allows("increment", 0, {3}));
+}
+
+TEST(QueueModel, JobsComeOutOnceAndInOrder) {
+    HistoryBuilder h(queue_model());
+    h.call("push", 1, {1});
+    h.call("push", 2, {2});
+    EXPECT_FALSE(h.allows("pop", 0, {2}));
+    h.call("pop", 0, {1});
+    EXPECT_TRUE(h.allows("blocking-pop", 0, {2}));
+    EXPECT_FALSE(h.allows("blocking-pop", 0, {1}));
+    EXPECT_FALSE(h.allows("blocking-pop", 0, {kNil}));
+}
+
+TEST(QueueModel, ABlockingPopThatTimedOutTookNothing) {
+    HistoryBuilder h(queue_model());
+    const size_t pop = h.send("blocking-pop");
+    h.call("push", 1, {1});
+    h.reply(pop, {kNil});
+    EXPECT_TRUE(h.allows("read-all", 0, {1}));
+    EXPECT_FALSE(h.allows("read-all", 0, {}));
+}
+
+TEST(LongQueueModel, EveryElementCounts) {
+    HistoryBuilder h(long_queue_model());
+    h.call("fill", 1, {150});
+    h.call("pop-many", 0, consecutive(1, 40));
+    h.call("requeue", 0, {41});
+    Numbers rest = consecutive(42, 150);
+    rest.push_back(41);
+    EXPECT_TRUE(h.allows("read-all", 0, rest));
+    std::swap(rest[50], rest[51]);
+    EXPECT_FALSE(h.allows("read-all", 0, rest));
+    EXPECT_FALSE(h.allows("length", 0, {109}));
+}
+
+TEST(HashModel, FieldsThatNobodyTouchesMustStay) {
+    HistoryBuilder h(hash_model());
+    h.call("fill", 1, {150});
+    h.call("remove", 0, {1});
+    EXPECT_FALSE(h.allows("get", 0, {1}));
+    h.call("set-if-absent", 151, {1});
+    EXPECT_FALSE(h.allows("set-if-absent", 152, {1}));
+    EXPECT_TRUE(h.allows("set", 152, {0}));
+    EXPECT_TRUE(h.allows("read-all", 0, consecutive(2, 151)));
+    EXPECT_FALSE(h.allows("read-all", 0, consecutive(3, 151)));
+}
+
+TEST(AccountsModel, ATransferIsSeenWholeOrNotAtAll) {
+    for (const char* kind : {"transfer", "script-transfer"}) {
+        HistoryBuilder h(accounts_model());
+        h.call("set-two", 10, {kOk});
+        h.fail(h.send(kind, 3), Effect::unknown);
+        EXPECT_TRUE(h.allows("read-all", 0, {10, 10, kNil, kNil}));
+        EXPECT_TRUE(h.allows("read-all", 0, {7, 13, kNil, kNil}));
+        EXPECT_FALSE(h.allows("read-all", 0, {7, 10, kNil, kNil}));
+        EXPECT_FALSE(h.allows("read-two", 0, {10, 13}));
+    }
+}
+
+TEST(AccountsModel, AWatchedTransactionRunsOnlyOnTheValuesThatItRead) {
+    HistoryBuilder h(accounts_model());
+    h.call("set-two", 10, {kOk});
+    h.call("watch", 0, {10, 10});
+    EXPECT_TRUE(h.allows("watched-transfer", 3, {7, 13}, {10, 10}));
+    h.call("deposit", 5, {15});
+    EXPECT_FALSE(h.allows("watched-transfer", 3, {12, 13}, {10, 10}));
+}
+
+}  // namespace
+}  // namespace torc::verify
