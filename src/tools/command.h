@@ -27,6 +27,7 @@ int run_drain(const std::vector<std::string>& arguments);
 int run_dump(const std::vector<std::string>& arguments);
 int run_export(const std::vector<std::string>& arguments);
 int run_import(const std::vector<std::string>& arguments);
+int run_verify(const std::vector<std::string>& arguments);
 
 /// Prints "torc COMMAND: message" on standard error and returns kExitFailed.
 int report_failure(std::string_view command, const Error& error);

@@ -1,7 +1,6 @@
 #include <fmt/format.h>
 
 #include <atomic>
-#include <csignal>
 #include <cstdlib>
 
 #include "import/client/connect.h"
@@ -11,6 +10,7 @@
 #include "tools/progress_bar.h"
 #include "tools/server_import.h"
 #include "tools/server_options.h"
+#include "tools/stop_signal.h"
 
 namespace torc {
 namespace {
@@ -41,16 +41,6 @@ Result<Wish> parse_wish(const std::vector<std::string>& arguments) {
     if (wish.from.empty() && (!wish.from_user.empty() || wish.from_has_tls || wish.replaces))
         return fail(ErrorKind::invalid, "--from-user, --from-tls and --replace need --from; see torc --help");
     return wish;
-}
-
-std::atomic<bool> is_stopped{false};
-
-/// The first signal ends it in peace, the second at once.
-void stop_at_signals() {
-    struct sigaction action{};
-    action.sa_handler = [](int) { is_stopped = true; };
-    action.sa_flags = static_cast<int>(SA_RESETHAND);
-    for (const int signal : {SIGINT, SIGTERM}) ::sigaction(signal, &action, nullptr);
 }
 
 Result<int> import_file(const Wish& wish) {

@@ -10,7 +10,7 @@
 namespace {
 
 constexpr const char* kHelp = R"(torc: checks and repairs data directories while no server runs on them, imports and exports Redis data,
-and sizes and scales clusters.
+and sizes, scales and verifies clusters.
 
   torc check DIR           verify every byte; name each damaged record by file and offset
   torc check --repair DIR  check, then keep every intact record and set damaged files aside (nothing is deleted)
@@ -37,12 +37,16 @@ and sizes and scales clusters.
   torc drain [HOST:PORT] [--user NAME] [--finish]
                            remove a node from its cluster, and wait until the other nodes have its data;
                            --finish only waits for a drain that is already in progress
+  torc verify HOST:PORT... [--seconds 60] [--clients 4] [--timeout 15] [--prefix torc-verify:] [--user NAME] [--json]
+                           run locks, counters, queues and transactions through these nodes while you cause failures,
+                           and check that the replies are linearizable. --clients is per node
   Commands that connect to a server take redis-cli's TLS options: --tls [--cacert FILE] [--cacertdir DIR] [--cert FILE]
                            [--key FILE] [--sni NAME] [--insecure] [--tls-ciphers LIST] [--tls-ciphersuites LIST]
   torc --help              print this text
   torc --version           print the version
 
-Exit codes: 0 success; 1 the directory is damaged, or some data was left out; 2 the command failed.
+Exit codes: 0 success; 1 the directory is damaged, some data was left out, or verify found a violation;
+2 the command failed.
 )";
 
 }  // namespace
@@ -63,6 +67,7 @@ int main(int argc, char** argv) {
     if (command == "dump") return torc::run_dump(arguments);
     if (command == "export") return torc::run_export(arguments);
     if (command == "import") return torc::run_import(arguments);
+    if (command == "verify") return torc::run_verify(arguments);
     if (command == "--version" || command == "-v") {
         fmt::print("torc {}\n", torc::kTorcVersion);
         return 0;

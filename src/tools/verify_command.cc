@@ -1,0 +1,101 @@
+// torc verify: checks a running cluster for linearizability while the user causes failures.
+#include <fmt/format.h>
+
+#include <charconv>
+
+#include "base/secure_random.h"
+#include "resp/reply_tree.h"
+#include "tools/command.h"
+#include "tools/server_options.h"
+#include "tools/stop_signal.h"
+#include "tools/verify_report.h"
+
+namespace torc {
+namespace {
+
+constexpr size_t kMaxVerifiedNodes = 64;
+
+struct VerifyWish {
+    VerifyPlan plan;
+    bool json = false;
+};
+
+void add_count_option(CommandLine& line, const std::string& name, unsigned max, unsigned& into) {
+    line.option(name, [name, max, &into](const std::string& value) -> Result<void> {
+        const char* const end = value.data() + value.size();
+        const auto parsed = std::from_chars(value.data(), end, into);
+        if (parsed.ec == std::errc() && parsed.ptr == end && into >= 1 && into <= max) return {};
+        return fail(ErrorKind::invalid, fmt::format("{} takes a number from 1 to {}", name, max));
+    });
+}
+
+Result<VerifyWish> parse_verify_wish(const std::vector<std::string>& arguments) {
+    VerifyWish wish;
+    VerifyPlan& plan = wish.plan;
+    plan.prefix = "torc-verify:";
+    ServerOptions server;
+    CommandLine line = torc_command_line();
+    add_count_option(line, "--seconds", 10'000'000, plan.seconds);
+    add_count_option(line, "--clients", 64, plan.clients_per_node);
+    add_count_option(line, "--timeout", 3600, plan.timeout_seconds);
+    line.option("--prefix", plan.prefix);
+    line.option("--user", plan.user);
+    line.flag("--json", wish.json);
+    server.add_to(line);
+    const auto operands = line.parse(arguments, kMaxVerifiedNodes);
+    if (!operands) return fail(operands.error());
+    if (operands->empty()) return fail(ErrorKind::invalid, "missing HOST:PORT of a node; see torc --help");
+    if (plan.prefix.contains("{}"))
+        return fail(ErrorKind::invalid, "--prefix must not contain {}, which disables hash tags");
+    if (auto used = server.check_use(); !used) return fail(used.error());
+    for (const std::string& operand : *operands) {
+        auto address = server.address(operand);
+        if (!address) return fail(address.error());
+        plan.nodes.push_back(std::move(*address));
+    }
+    plan.prefix += fmt::format("{:012x}:", secure_random_seed() >> 16);
+    return wish;
+}
+
+/// Makes sure that a node lets the user run a script that writes under the prefix. Returns its TORC.RING.
+Result<ReplyTree> probe_node(const VerifyPlan& plan, const ServerAddress& address) {
+    const auto connection = connect_for_verify(plan, address);
+    if (!connection) return fail(connection.error());
+    CommandPipe pipe(connection->get());
+    const std::string key = plan.prefix + "probe";
+    const auto replies =
+        pipe.ask_together({{"EVAL", "return redis.call('DEL', KEYS[1])", "1", key}, {"TORC.RING"}});
+    const ReplyTree written = replies ? reply_tree(replies->front()) : ReplyTree();
+    if (replies && written.kind != '-') return reply_tree(replies->back());
+    return fail(ErrorKind::refused, fmt::format("{}: can't write {}: {}", address.host_and_port, key,
+                                                replies ? written.text : replies.error().message));
+}
+
+/// Keys of one transaction lie in different slots only if that can't make the cluster switch its
+/// coordinators.
+Result<void> probe_nodes(VerifyPlan& plan) {
+    for (const ServerAddress& address : plan.nodes) {
+        const auto ring = probe_node(plan, address);
+        if (!ring) return fail(ring.error());
+        plan.hash_tags = (*ring)["coordinators"].text != "one";
+    }
+    return {};
+}
+
+}  // namespace
+
+int run_verify(const std::vector<std::string>& arguments) {
+    auto wish = parse_verify_wish(arguments);
+    const auto ready = wish ? probe_nodes(wish->plan) : Result<void>(fail(wish.error()));
+    if (!ready) return report_failure("verify", ready.error());
+    const VerifyPlan& plan = wish->plan;
+    stop_at_signals();
+    fmt::print(stderr, "torc verify: running for {} s on the keys {}*; cause failures now\n", plan.seconds,
+               plan.prefix);
+    const VerifyFindings findings = run_verify_plan(plan);
+    fmt::print("{}", wish->json ? verify_report_json(plan, findings) : verify_report_text(plan, findings));
+    if (findings.verdict() == verify::Verdict::linearizable) return 0;
+    return findings.verdict() == verify::Verdict::violation ? kExitDamaged : kExitFailed;
+}
+
+}  // namespace torc
