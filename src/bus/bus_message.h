@@ -49,6 +49,8 @@ enum class BusKind : uint8_t {
     round = 22,  // keyspace/cluster_state/reaping_rounds.h, as the next
     progress = 23,
     events = 24,  // send me keyspace events  -> publish
+    consensus = 25,  // consensus/group.h
+    transfer = 26,   // node/state_transfer
 };
 
 /// How an operation ended at the peer.
@@ -228,6 +230,13 @@ struct EventsMessage {
     static constexpr uint16_t kSince = 9;
 };
 
+/// A message of one consensus group, between the first I/O threads of two nodes.
+struct ConsensusMessage {
+    uint16_t group = 0;
+    std::string_view bytes;
+    static constexpr uint16_t kSince = 9;
+};
+
 /// The sender has clients that cache what they read, or has none any more. Version 8, as the next two.
 struct TrackingMessage {
     bool wants = false;
@@ -303,6 +312,7 @@ void append_message(std::string& frame, const UsersMessage& message);
 void append_message(std::string& frame, const FunctionsMessage& message);
 void append_message(std::string& frame, const TrackingMessage& message);
 void append_message(std::string& frame, const EventsMessage& message);
+void append_message(std::string& frame, const ConsensusMessage& message);
 void append_message(std::string& frame, const TellingMessage& message);
 void append_message(std::string& frame, const ChangedMessage& message);
 void append_message(std::string& frame, const RoundMessage& message);
@@ -346,6 +356,7 @@ std::optional<SendingMessage> decode_sending(std::string_view body);
 std::optional<DoubtMessage> decode_doubt(std::string_view body);
 std::optional<TrackingMessage> decode_tracking(std::string_view body);
 std::optional<EventsMessage> decode_events(std::string_view body);
+std::optional<ConsensusMessage> decode_consensus(std::string_view body);
 std::optional<TellingMessage> decode_telling(std::string_view body);
 std::optional<ChangedMessage> decode_changed(std::string_view body);
 std::optional<RoundMessage> decode_round(std::string_view body);

@@ -47,7 +47,8 @@ class SharedGroup {
     uint64_t committed() const { return committed_.load(std::memory_order_acquire); }
     uint64_t confirmed() const { return confirmed_.load(std::memory_order_acquire); }
 
-    /// The latest cluster time, in ms, that any entry here has carried. Keys that had expired by then stay so.
+    /// The latest cluster time, in ms, that any entry here has carried. Keys that had expired by then stay
+    /// so.
     std::atomic<int64_t> time_ms{0};
 
   private:
@@ -84,8 +85,13 @@ class GroupTable {
         Position last;
         int64_t time_ms = 0;
     };
-    /// `stored` has kGroups elements.
-    GroupTable(NodeId self, std::vector<Stored> stored, uint64_t random_seed);
+    static constexpr unsigned kDriverThread = 0;
+
+    GroupTable(NodeId self, uint64_t random_seed) : self_(self), random_seed_(random_seed) {}
+    /// At the start, before any group is used. `stored` has kGroups elements.
+    void load(std::vector<Stored> stored);
+    /// For the driver: the group begins anew at the zero position, because the node is in another cluster.
+    void restart(GroupId id, const Promise& promise);
 
     /// Creates the group at its first use, so that a ring without linearizable keys has none.
     SharedGroup& operator[](GroupId id) {
@@ -102,10 +108,14 @@ class GroupTable {
 
     /// Each I/O thread registers a function that makes its loop run an iteration; null removes it.
     void set_waker(unsigned thread, std::function<void()> wake);
-    /// While a thread waits, wake_waiting() wakes it. It must look at its groups once more after setting this.
+    /// While a thread waits, wake_waiting() wakes it. It must look at its groups once more after setting
+    /// this.
     void set_waiting(unsigned thread, bool is_waiting);
     /// For the driver, after commits, confirmations or changes of leadership.
-    void wake_waiting();
+    void wake_waiting(bool driver_too);
+    /// The next on_log_progress() wakes the driver, which must look at the log once more after this call.
+    void await_log();
+    void on_log_progress();
 
     /// The number of the shard's last entry that this node made as leader. Under the shard's lock.
     std::array<uint64_t, kShards> last_numbers{};
@@ -117,12 +127,12 @@ class GroupTable {
     SharedGroup& create(GroupId id);
 
     const NodeId self_;
-    const std::vector<Stored> stored_;
     const uint64_t random_seed_;
     std::array<std::atomic<SharedGroup*>, kGroups> groups_{};
     std::atomic<uint64_t> waiting_{0};  // a bit for each thread
-    std::atomic<bool> has_dirty_{false};
+    std::atomic<bool> has_dirty_{false}, awaits_log_{false};
     std::mutex mutex_;  // of all below
+    std::vector<Stored> stored_;
     std::vector<std::unique_ptr<SharedGroup>> owned_;
     std::vector<GroupId> dirty_;
     std::array<std::function<void()>, kMaxThreads> wakers_;

@@ -35,7 +35,8 @@ struct Position {
 struct Promise {
     Term term;                 // this node acknowledges no entry of a lower term
     bool is_amnesiac = false;  // it may have lost entries that it had acknowledged
-    /// Counts the times that this node has given up its copy. Stored positions of another generation are void.
+    /// Counts the times that this node has given up its copy. Stored positions of another generation are
+    /// void.
     uint32_t generation = 0;
     friend bool operator==(const Promise&, const Promise&) = default;
 };

@@ -17,6 +17,7 @@ Coordinator::Coordinator(WorkerCore& worker)
       activity_(worker.node.cluster->loops.add_loop()),
       peers_(
           worker, [this] { batches_.send(); }, make_executor_),
+      groups_(worker, peers_, [](GroupDriver&) { return std::unique_ptr<StateTransfer>(); }),
       cells_(*worker.node.store, peers_.cluster),
       reconciler_(peers_),
       packer_(*worker.node.scripts, peers_.metadata, worker.index),
@@ -36,6 +37,7 @@ Coordinator::Coordinator(WorkerCore& worker)
 }
 
 void Coordinator::stop() {
+    groups_.stop();
     peers_.handover.stop();
     batches_.clear();
     peers_.ops.clear();
@@ -60,11 +62,13 @@ void Coordinator::begin_turn() {
         if (BusDialer* const dialer = worker_.host.bus_dialer()) peers_.links.follow_topology(*dialer);
         peers_.fencing.announce_new_fences();
     }
+    groups_.begin_turn();
     peers_.levels.refresh();
     worker_.run.siblings.by_key = peers_.levels.policies();
 }
 
 void Coordinator::end_turn() {
+    if (GroupDriver* const driver = groups_.driver()) driver->end_turn();
     evictor_.run();
     router_.coordinator_switch().poll();
     server_.sessions().wake_paced();
@@ -78,6 +82,7 @@ void Coordinator::send_frames() {
     peers_.events.before_frames();
     // The log is written first, so that what the replicas get is on its way to this node's disk too.
     if (replicator_.take_wrote() && !mutant("ack-before-log")) worker_.node.flush_log();
+    if (GroupDriver* const driver = groups_.driver()) driver->before_frames();
     peers_.links.send_frames();
     peers_.handover.end_turn();
 }
@@ -90,6 +95,7 @@ void Coordinator::on_timer() {
         peers_.events.on_timer();
     }
     router_.coordinator_switch().poll();
+    if (GroupDriver* const driver = groups_.driver()) driver->on_timer();
     peers_.sources.on_timer();
     cells_.may_page_strings = peers_.links.all_members_speak(ReadMessage::kMissingSince);
     const std::vector<uint64_t> due = peers_.ops.tick(peers_.fencing.pauses());
@@ -121,6 +127,7 @@ void Coordinator::on_link_up(BusLink& socket) {
     if (!socket.dialled()) return peers_.sources.on_link_up(link);
     peers_.fencing.announce_all_fences(link);
     peers_.events.on_link_up(link);
+    if (GroupDriver* const driver = groups_.driver()) driver->on_link_up();
 }
 
 void Coordinator::on_link_down(BusLink& socket) {
@@ -131,6 +138,7 @@ void Coordinator::on_link_down(BusLink& socket) {
     if (!socket.dialled()) peers_.sources.on_link_down(*link);
     if (peers_.links.remove(*link)) {
         peers_.cluster.tracking_peers.missed(peer);
+        if (GroupDriver* const driver = groups_.driver()) driver->on_peer_lost(peer);
         peers_.ops.on_peer_lost(peer);
     }
     server_.sessions().on_link_down(number);
@@ -223,6 +231,9 @@ inline bool Coordinator::on_message(const Sender& from, const ArrivedMessage& ar
         case BusKind::progress:
             return if_decoded(decode_progress(body),
                               [&](auto& progress) { peers_.cluster.rounds->hear(link.peer, progress); });
+        case BusKind::consensus:
+        case BusKind::transfer:
+            return groups_.driver() == nullptr || groups_.driver()->on_message(link, arrived.message);
         case BusKind::round:
             return false;  // it may only stand first, where check_gc_epoch() takes it
     }

@@ -19,6 +19,7 @@
 #include "keyspace/cells/cell_undo.h"
 #include "node/cleanup/evictor.h"
 #include "node/core/cluster_hooks.h"
+#include "node/groups/group_layer.h"
 #include "node/peers/peer_layer.h"
 #include "node/quorum/replicator.h"
 #include "node/repair/shard_sync.h"
@@ -37,6 +38,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     void stop();
 
     PeerLayer& peers() { return peers_; }
+    GroupLayer& groups() { return groups_; }
     Reconciler& reconciler() { return reconciler_; }
     ShardSync& sync() { return sync_; }
 
@@ -55,9 +57,15 @@ class Coordinator final : public ClusterHooks, public BusUser {
     void prefetch_plan(ShardId shard) const override { peers_.plans.prefetch(shard); }
     Routed route(ClientCore& client, const Prepared& command, Args args, std::string& error) override {
         keep_time_current();
+        client.cluster.entry.term.node = 0;
         return router_.route({client, command, args, error});
     }
     void ran(ClientCore& client, const Prepared& command, Args args, size_t mark, Lsn lsn, Lsn own) override;
+    bool begin_entry(const ClientCore& client) override { return groups_.writer.begin(client); }
+    Lsn commit_entry(ClientCore& client, const Prepared& command) override {
+        return groups_.writer.commit(client, command);
+    }
+    void cancel_entry() override { groups_.writer.cancel(); }
     void tell_blocked(const ClientCore& client) override { peers_.runner.report_blocked(client); }
     uint64_t least_sequence(ShardId shard) override { return peers_.plans.min_stream_sequence(shard); }
     bool run_on_peers(ClientCore& client, Args words, std::string reply) override {
@@ -106,6 +114,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     const MakeExecutor make_executor_;
     const std::shared_ptr<LoopActivity::Counter> activity_;
     PeerLayer peers_;
+    GroupLayer groups_;
     CellStore cells_;
     CellUndo undo_;
     Reconciler reconciler_;

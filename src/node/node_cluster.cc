@@ -7,6 +7,7 @@
 #include "cluster/paxos/node_identity.h"
 #include "control/cluster_settings.h"
 #include "control/control_plane.h"
+#include "engine/format/loss_mark.h"
 #include "keyspace/cells/cell_loader.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/cleanup/former_self.h"
@@ -22,6 +23,15 @@ namespace {
 void remove_node_identity(Disk& disk, const std::string& directory) {
     if (const auto removed = disk.remove(directory + "/" + std::string(kNodeFileName)); !removed)
         log_warning("{}", removed.error().message);
+}
+
+Result<void> load_groups(NodeCore& node, bool has_gaps) {
+    const std::string loss_mark = node.config.text("dir") + "/" + std::string(kLossMarkName);
+    auto groups = node.promises->open(load_positions(*node.store, node.cluster->self),
+                                      has_gaps || node.environment.disk.exists(loss_mark), durability_of(node));
+    if (!groups) return fail(groups.error());
+    node.cluster->groups->load(std::move(*groups));
+    return {};
 }
 
 }  // namespace
@@ -58,6 +68,8 @@ Result<void> Node::open_cluster() {
         core_->cluster->placement.set(policies->replication_factors());
     config.on_change("key-policy", [this] { return apply_key_policies(); });
     parts_->round_file = std::make_unique<RoundFile>(*core_);
+    parts_->promise_file = std::make_unique<PromiseFile>(environment.disk, directory);
+    core_->promises = parts_->promise_file.get();
     core_->tracking.is_on_cluster(core_->cluster->tracking_peers);
     core_->shared_users = std::make_unique<SharedUsers>(core_->users, parts_->faces.clients(),
                                                         environment.disk, environment.clock, directory);
@@ -99,6 +111,8 @@ Result<void> Node::load_cluster(bool has_gaps) {
             remove_node_identity(core_->environment.disk, core_->config.text("dir"));
         return fail(cells.error());
     }
+    // First, because the round file removes the mark of lost records.
+    if (auto opened = load_groups(*core_, has_gaps); !opened) return opened;
     if (auto opened = parts_->round_file->open(has_gaps); !opened) return opened;
     if (cells->adopted != 0) log_notice("{} keys were converted for the cluster", cells->adopted);
     if (cells->damaged != 0)

@@ -9,6 +9,7 @@
 #include "base/repeated_warning.h"
 #include "node/cleanup/round_file.h"
 #include "node/core/node_core.h"
+#include "node/groups/promise_file.h"
 #include "node/node_faces.h"
 #include "node/scripting/shared_functions.h"
 #include "node/store_maintenance.h"
@@ -28,6 +29,7 @@ struct NodeParts {
     // ---- made by Node::open(); null without a cluster
     std::unique_ptr<SharedFunctions> shared_functions;
     std::unique_ptr<RoundFile> round_file;
+    std::unique_ptr<PromiseFile> promise_file;
     bool cluster_data_is_new = false;  // this start gave the directory its node id
 
     // ---- used by Node::sync_step() alone

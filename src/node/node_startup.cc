@@ -178,8 +178,10 @@ Result<void> Node::load() {
     if (report->damaged_records != 0 || report->unreadable_ranges != 0)
         log_warning("{} damaged records and {} unreadable ranges in the data directory: run `torc check`",
                     report->damaged_records, report->unreadable_ranges);
-    core_->store->log().on_progress(
-        [core = core_.get()] { notify_log_progress(core->workers_mutex, core->workers); });
+    core_->store->log().on_progress([core = core_.get()] {
+        notify_log_progress(core->workers_mutex, core->workers);
+        if (core->cluster != nullptr) core->cluster->groups->on_log_progress();
+    });
     start_maintenance();
     core_->loaded_keys = report->keys;
     if (core_->cluster != nullptr) {

@@ -128,6 +128,10 @@ bool decode(const BusFrameReader::Message& message) {
             return decode_progress(message.body).has_value();
         case BusKind::events:
             return decode_events(message.body).has_value();
+        case BusKind::consensus:
+            return decode_consensus(message.body).has_value();
+        case BusKind::transfer:
+            return true;  // node/state_transfer reads it
     }
     ADD_FAILURE() << "a kind that isn't one";
     return false;

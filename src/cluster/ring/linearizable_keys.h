@@ -16,7 +16,8 @@ struct LinearizableKeys {
     bool empty() const { return prefixes.empty(); }
     bool covers_all() const { return !prefixes.empty() && prefixes.front().empty(); }
     bool covers(std::string_view key) const {
-        return std::ranges::any_of(prefixes, [key](const std::string& each) { return key.starts_with(each); });
+        return std::ranges::any_of(prefixes,
+                                   [key](const std::string& each) { return key.starts_with(each); });
     }
     friend bool operator==(const LinearizableKeys&, const LinearizableKeys&) = default;
 };

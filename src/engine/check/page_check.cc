@@ -49,7 +49,9 @@ class PageCounter {
                 named[collection_in(name, newest.collection)] = true;
         PageCount sum;
         for (const auto& [name, newest] : pages_) {
-            if (!is_live(name, newest) || newest.number == PageName::kCondemned) continue;
+            if (!is_live(name, newest) || newest.number == PageName::kCondemned ||
+                newest.collection == kPositionCollection)
+                continue;
             ++sum.pages;
             const auto found = named.find(collection_in(name, newest.collection));
             if (found == named.end())

@@ -44,6 +44,9 @@ class PageName {
     std::array<char, kBytes> bytes_;
 };
 
+/// No value has this number. Its records are the positions of consensus groups (keyspace/entries).
+inline constexpr uint64_t kPositionCollection = UINT64_MAX;
+
 /// Types of the records in a space of pages; page_owner() finds nothing in either.
 inline constexpr ValueType kPageType = ValueType::string;
 inline constexpr ValueType kCondemnedType = ValueType::cell;

@@ -122,6 +122,13 @@ std::string_view CellKeyspace::bytes_of(const KeyRef& key) {
     return found == nullptr ? std::string_view() : found->value();
 }
 
+void CellKeyspace::note_expiry(const KeyRef& key, const CellView& view) {
+    const auto record = view.type() == ValueType::hash ? view.plain_value() : std::nullopt;
+    if (!hidden(view) && !(record && has_expiring_fields(*record))) return;
+    run_.saw_expiry = true;
+    run_.expiry_shard = key.shard();
+}
+
 std::optional<Value> CellKeyspace::visible(const KeyRef& key) {
     const std::string_view bytes = bytes_of(key);
     if (bytes.empty()) return std::nullopt;
@@ -129,6 +136,7 @@ std::optional<Value> CellKeyspace::visible(const KeyRef& key) {
     const auto view = CellView::parse(bytes);
     TORC_CHECK(view.has_value());
     if (!view->exists()) return std::nullopt;
+    if (__builtin_expect(run_.is_linearizable, 0)) note_expiry(key, *view);
     if (hidden(*view)) {
         if (run_.expired.size() < RunningCommand::kMostNoted) run_.expired.emplace_back(key.bytes);
         return std::nullopt;
@@ -166,9 +174,25 @@ void CellKeyspace::tell_replicas(const KeyRef& key, std::string_view cell) {
 }
 
 void CellKeyspace::replace(const KeyRef& key, std::string_view cell) {
+    if (__builtin_expect(run_.is_linearizable, 0)) return overwrite(key, cell);
     tell_replicas(key, cell);
     cached_record_ = run_.cells->replace(run_.batch, key, record(key), cell, CellView::of_valid(cell));
     note_long_context(key, cell);
+}
+
+/// Followers overwrite their copies, so a deletion needs no tombstone.
+void CellKeyspace::overwrite(const KeyRef& key, std::string_view cell) {
+    const CellView view = CellView::of_valid(cell);
+    Record* const old = record(key);
+    if (view.exists()) {
+        append_change(run_.changes, key.bytes, cell);
+        cached_record_ = run_.cells->replace(run_.batch, key, old, cell, view);
+        return note_long_context(key, cell);
+    }
+    if (old == nullptr) return;
+    append_change(run_.changes, key.bytes, {});
+    run_.cells->erase(run_.batch, key, old);
+    cached_record_ = nullptr;
 }
 
 void CellKeyspace::note_long_context(const KeyRef& key, std::string_view cell) {
@@ -199,6 +223,7 @@ void CellKeyspace::put(std::string_view key, ValueType type, std::string_view by
 
 void CellKeyspace::put_incremented(std::string_view key, ValueType type, std::string_view bytes,
                                    int64_t expire_at_ms, std::string_view element) {
+    if (run_.is_linearizable) return put(key, type, bytes, expire_at_ms);  // no other node adds to it
     if (draft_of(key) == nullptr) return put_value(key, type, bytes, expire_at_ms, element);
     const std::string record(bytes);  // which may be the draft's
     settle(key);
@@ -213,12 +238,12 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
     if (!old.empty() && CellView::of_valid(old).siblings() > 1)
         ClusterCounters::add(run_.cells->cluster().counters.siblings_overwritten_unread);
     if (type == ValueType::string)
-        write_value(out_, old, stamp(old), bytes, expire_at_ms);
+        write_value(out_, run_.is_linearizable ? std::string_view() : old, stamp(old), bytes, expire_at_ms);
     else
         write_record(out_, without_pages(old), stamp(old), type, bytes, expire_at_ms, incremented);
     const bool overwrites = !old.empty();
     store(at, out_);
-    if (overwrites && run_.touch) run_.store.touch(cached_record_, run_.now_ms);
+    if (overwrites && run_.touch && cached_record_ != nullptr) run_.store.touch(cached_record_, run_.now_ms);
     if (type != ValueType::string) note_ready(at.bytes);
     if (__builtin_expect(wants_pages_, 0) && type == ValueType::string) page_string(at);
 }
@@ -244,7 +269,8 @@ void CellKeyspace::add(std::string_view key, int64_t amount, std::string_view re
     const KeyRef at = ref(key);
     // A total that can't grow any further: the sum becomes the value.
     const std::string_view old = countable(at);
-    if (!write_add(out_, old, stamp(old), amount)) return put(key, ValueType::string, result, expire_at_ms);
+    if (run_.is_linearizable || !write_add(out_, old, stamp(old), amount))
+        return put(key, ValueType::string, result, expire_at_ms);
     store(at, out_);
 }
 
@@ -252,7 +278,7 @@ void CellKeyspace::add_decimal(std::string_view key, long double amount, std::st
                                int64_t expire_at_ms) {
     const KeyRef at = ref(key);
     const std::string_view old = countable(at);
-    if (!write_add_decimal(out_, old, stamp(old), amount))
+    if (run_.is_linearizable || !write_add_decimal(out_, old, stamp(old), amount))
         return put(key, ValueType::string, result, expire_at_ms);
     store(at, out_);
 }

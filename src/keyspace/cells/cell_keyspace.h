@@ -137,6 +137,8 @@ class CellKeyspace final : public StoreKeyspace {
     void put_value(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms,
                    std::optional<std::string_view> incremented);
     void replace(const KeyRef& key, std::string_view cell);
+    void overwrite(const KeyRef& key, std::string_view cell);
+    void note_expiry(const KeyRef& key, const CellView& view);
     /// Of the cell that is about to take the place of the present one.
     void tell_replicas(const KeyRef& key, std::string_view cell);
     void store(const KeyRef& key, std::string_view cell);  // and says that the key has changed

@@ -80,9 +80,11 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     opened.recorder.clear();
     store_head(key, opened.pages->all);
 
-    DeltaBacklog& backlog = run_.cells->cluster().deltas;
-    backlog.append_under_way(run_.changes, key.shard(), key.bytes, {&run_, run_.now_ms});
-    backlog.add(key.shard(), key.bytes, patch_, {&run_, run_.now_ms});
+    if (!run_.is_linearizable) {
+        DeltaBacklog& backlog = run_.cells->cluster().deltas;
+        backlog.append_under_way(run_.changes, key.shard(), key.bytes, {&run_, run_.now_ms});
+        backlog.add(key.shard(), key.bytes, patch_, {&run_, run_.now_ms});
+    }
     append_change(run_.changes, key.bytes, patch_);
     note_long_context(key, out_);
     note(KeyChange::What::changed, key.bytes);

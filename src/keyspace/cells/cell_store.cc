@@ -175,6 +175,11 @@ void CellStore::forget(WriteBatch& batch, const KeyRef& key, Record* record) {
     store_.erase(batch, 0, key, record, Store::Removal::deleted);
 }
 
+void CellStore::erase(WriteBatch& batch, const KeyRef& key, Record* record) {
+    if (cluster_.changed_keys.wanted()) cluster_.changed_keys.note(split_cell_name(key.bytes).key);
+    forget(batch, key, record);
+}
+
 bool CellStore::lose(WriteBatch& batch, const KeyRef& key, LogAddress address, const StoredRecord& damaged) {
     if (!store_.erase_cold(batch, 0, key, address, damaged, Store::Removal::deleted)) return false;
     const CellFacts before = facts_of_damaged(key, damaged.value_length);

@@ -48,6 +48,8 @@ class CellStore {
     /// This node's copy goes, and nothing is said to anybody: it has been handed to those it belongs to, or
     /// was a tombstone that nobody needs any more.
     void forget(WriteBatch& batch, const KeyRef& key, Record* record);
+    /// Deletes a linearizable key, which leaves no tombstone.
+    void erase(WriteBatch& batch, const KeyRef& key, Record* record);
     /// The key's cell can't be read any more (`damaged`, its record at `address`): its entry leaves the
     /// index. The next exchange brings the key back, though the tree had counted it. False when the entry is
     /// gone.

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "keyspace/page_snapshots.h"
+#include "consensus/group_table.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
 
 namespace torc {
@@ -28,7 +29,8 @@ ClusterCore::ClusterCore(NodeId self_id, ActorId actor_id, std::string own_datac
       actor(actor_id),
       datacenter(std::move(own_datacenter)),
       snapshots(std::make_unique<PageSnapshots>()),
-      rounds(std::make_unique<ReapingRounds>(self_id, actor_id)) {
+      rounds(std::make_unique<ReapingRounds>(self_id, actor_id)),
+      groups(std::make_unique<GroupTable>(self_id, actor_id)) {
     auto none = std::make_shared<Topology>();
     none->ring = std::make_shared<const RingTable>(RingState{});
     topology_ = std::move(none);

@@ -37,6 +37,7 @@
 
 namespace torc {
 
+class GroupTable;
 class PageSnapshots;
 class ReapingRounds;
 
@@ -173,6 +174,8 @@ class ClusterCore {
     ChangedKeys changed_keys;
     TrackingPeers tracking_peers{changed_keys};
     const std::unique_ptr<ReapingRounds> rounds;
+    /// The consensus groups. None may be used while the node is loading.
+    const std::unique_ptr<GroupTable> groups;
 
     /// Has this node no cell at all?
     bool is_empty() const;

@@ -13,6 +13,7 @@
 #include "base/types.h"
 #include "cluster/wire/node_id.h"
 #include "bus/bus_message.h"
+#include "consensus/position.h"
 #include "node/clients/request_policy.h"
 
 namespace torc {
@@ -84,6 +85,14 @@ struct ClusterClient {
     bool relayed = false;     // a forward that mustn't go on to a third node
     int64_t deadline_ms = 0;  // of a forward, cluster time; 0: none
     ForwardSource source;
+
+    /// Set by the router if the command runs on this node as the leader of a consensus group.
+    struct Entry {
+        GroupId group = 0;
+        Term term;                  // term.node is 0 for any other command
+        bool is_confirmed = false;  // the node that forwarded it has confirmed the term (Leadership::confirms)
+        bool is_set() const { return term.node != 0; }
+    } entry;
 
     // ---- until it has run
     std::optional<RequestPolicy> policy;  // of its keys; nothing while no prefix has one

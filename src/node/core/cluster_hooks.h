@@ -64,6 +64,10 @@ class ClusterHooks {
     /// Its reply begins at `mark` of the output and depends on the log up to `lsn`. It wrote up to `own`.
     virtual void ran(ClientCore& client, const Prepared& command, Args args, size_t mark, Lsn lsn,
                      Lsn own) = 0;
+    /// For a command with ClusterClient::entry, under its locks: see node/groups/entry_writer.h.
+    virtual bool begin_entry(const ClientCore& client) = 0;
+    virtual Lsn commit_entry(ClientCore& client, const Prepared& command) = 0;
+    virtual void cancel_entry() = 0;
     /// Tells the client's own node that its forwarded command now waits for elements.
     virtual void tell_blocked(const ClientCore& client) = 0;
     /// The lowest sequence number of the stream ids that this node makes in the shard (StreamId::next_of).

@@ -42,6 +42,7 @@ namespace torc {
 struct WorkerCore;
 class ControlPlane;
 class NodeView;
+class PromiseFile;
 class ScriptRunner;
 class SharedFunctions;
 class Transactions;
@@ -110,6 +111,7 @@ struct NodeCore {
     std::unique_ptr<ControlPlane> control;
     std::unique_ptr<SharedUsers> shared_users;
     SharedFunctions* shared_functions = nullptr;
+    PromiseFile* promises = nullptr;
 
     /// Parts of higher layers. Node owns them, and sets these before anything else runs.
     NodeView* view = nullptr;

@@ -26,6 +26,12 @@ Lsn SharedFrame::add_command(ClientCore& client, bool another_follows) {
     return append();
 }
 
+void SharedFrame::close() {
+    if (!is_open()) return;
+    worker_.locks.end_first(nullptr);
+    append();
+}
+
 void SharedFrame::end() {
     append();
 }

@@ -27,6 +27,8 @@ class SharedFrame final : private Unfinished {
     /// The client's command has run, and its changes are in the worker's batch: they wait there for the next
     /// command's, or the frame ends. Returns its LSN then, else 0; whoever has a command in it gets it, too.
     Lsn add_command(ClientCore& client, bool another_follows);
+    /// Appends the changes that wait, while the lock is kept.
+    void close();
 
   private:
     void end() override;

@@ -32,6 +32,7 @@ namespace {
 // ---- what is only on disk
 
 Outcome start_fetch(WorkerCore& worker, ClientCore& client) {
+    if (worker.run.is_linearizable) worker.coordinator->cancel_entry();
     worker.run.pages.cold.fetch = nullptr;
     worker.locks.release();
     client.pause = Pause::fetch;
@@ -42,6 +43,16 @@ Outcome start_fetch(WorkerCore& worker, ClientCore& client) {
 Outcome ask_others(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
     worker.locks.release();
     worker.coordinator->ask_others(client, command, args);
+    return Outcome::again;
+}
+
+/// For a command that can't run on this node after all.
+Outcome route_again(WorkerCore& worker, ClientCore& client) {
+    worker.run.pages.cold.fetch = nullptr;
+    if (!client.fetch.idle()) end_fetch(worker, client);
+    worker.locks.release();
+    client.pause = Pause::quorum;
+    client.handle->wake();
     return Outcome::again;
 }
 
@@ -102,8 +113,10 @@ void run_row(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Ar
 Lsn commit(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     // One branch: most commands leave nothing of either.
     const bool nothing_left = (static_cast<int>(worker.run.edited.empty()) & static_cast<int>(worker.run.pages.empty())) != 0;
-    if (__builtin_expect(!nothing_left || worker.run.cells != nullptr, 0))
+    if (__builtin_expect(!nothing_left || worker.run.cells != nullptr, 0)) {
         worker.keyspaces[0]->finish();
+        if (worker.run.is_linearizable) return worker.coordinator->commit_entry(client, command);
+    }
     if (worker.batch.empty()) return 0;
     if (__builtin_expect(command.has_neighbour || worker.frame.is_open(), 0))
         return worker.frame.add_command(client, command.has_neighbour);
@@ -262,14 +275,9 @@ Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& com
     take_back_script(worker, client);
     (void)commit(worker, client, command);
     (void)end_walk(worker.run);
-    worker.run.pages.cold.fetch = nullptr;
-    if (!client.fetch.idle()) end_fetch(worker, client);
-    worker.locks.release();
     client.state->db.store(db);
     client.reply.rewind(mark);
-    client.pause = Pause::quorum;
-    client.handle->wake();
-    return Outcome::again;
+    return route_again(worker, client);
 }
 
 /// Passes the committed changes on to replicas and listeners, and registers a client that blocks. `appended`
@@ -321,6 +329,8 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
     }
     if (!run.known.empty() && !keys_are_resident(worker, client, other_dbs))
         return start_fetch(worker, client);
+    if (__builtin_expect(client.cluster.entry.is_set(), 0) && !worker.coordinator->begin_entry(client))
+        return route_again(worker, client);
 
     if (__builtin_expect(worker.frame.is_open(), 0))
         run.store.go_on(worker.batch);

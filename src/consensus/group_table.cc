@@ -1,0 +1,80 @@
+#include "consensus/group_table.h"
+
+#include <bit>
+
+namespace torc {
+
+void GroupTable::load(std::vector<Stored> stored) {
+    const std::lock_guard guard(mutex_);
+    stored_ = std::move(stored);
+}
+
+SharedGroup& GroupTable::create(GroupId id) {
+    const std::lock_guard guard(mutex_);
+    if (SharedGroup* const made_meanwhile = find(id)) return *made_meanwhile;
+    const Stored stored = stored_.empty() ? Stored{} : stored_[id];
+    SharedGroup& group = *owned_.emplace_back(
+        std::make_unique<SharedGroup>(id, self_, stored.promise, stored.last, random_seed_ + id));
+    group.time_ms.store(stored.time_ms, std::memory_order_relaxed);
+    groups_[id].store(&group, std::memory_order_release);
+    return group;
+}
+
+void GroupTable::restart(GroupId id, const Promise& promise) {
+    const SharedGroup::Locked group = (*this)[id].lock();
+    std::destroy_at(&*group);
+    std::construct_at(&*group, id, self_, promise, Position{}, random_seed_ + id);
+}
+
+void GroupTable::mark_dirty(GroupId id) {
+    std::atomic<bool>& is_dirty = (*this)[id].is_dirty_;
+    if (is_dirty.exchange(true)) return;
+    const std::lock_guard guard(mutex_);
+    dirty_.push_back(id);
+    if (!has_dirty_.exchange(true) && wakers_[kDriverThread]) wakers_[kDriverThread]();
+}
+
+void GroupTable::take_dirty(std::vector<GroupId>& ids) {
+    if (!has_dirty_.load(std::memory_order_acquire)) return;
+    const std::lock_guard guard(mutex_);
+    has_dirty_.store(false);
+    for (const GroupId id : dirty_) find(id)->is_dirty_.store(false);
+    ids.insert(ids.end(), dirty_.begin(), dirty_.end());
+    dirty_.clear();
+}
+
+void GroupTable::set_waker(unsigned thread, std::function<void()> wake) {
+    const std::lock_guard guard(mutex_);
+    wakers_.at(thread) = std::move(wake);
+}
+
+void GroupTable::set_waiting(unsigned thread, bool is_waiting) {
+    const uint64_t bit = uint64_t{1} << thread;
+    if (((waiting_.load(std::memory_order_relaxed) & bit) != 0) == is_waiting) return;
+    waiting_.fetch_xor(bit);
+    std::atomic_thread_fence(std::memory_order_seq_cst);  // pairs with the one in wake_waiting()
+}
+
+void GroupTable::wake_waiting(bool driver_too) {
+    std::atomic_thread_fence(std::memory_order_seq_cst);
+    uint64_t threads = waiting_.load(std::memory_order_relaxed);
+    if (!driver_too) threads &= ~(uint64_t{1} << kDriverThread);
+    if (threads == 0) return;
+    const std::lock_guard guard(mutex_);
+    for (; threads != 0; threads &= threads - 1)
+        if (const auto& wake = wakers_[static_cast<size_t>(std::countr_zero(threads))]) wake();
+}
+
+void GroupTable::await_log() {
+    awaits_log_.store(true, std::memory_order_relaxed);
+    std::atomic_thread_fence(std::memory_order_seq_cst);  // pairs with the one in on_log_progress()
+}
+
+void GroupTable::on_log_progress() {
+    std::atomic_thread_fence(std::memory_order_seq_cst);
+    if (!awaits_log_.load(std::memory_order_relaxed) || !awaits_log_.exchange(false)) return;
+    const std::lock_guard guard(mutex_);
+    if (wakers_[kDriverThread]) wakers_[kDriverThread]();
+}
+
+}  // namespace torc

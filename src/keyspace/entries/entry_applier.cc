@@ -1,0 +1,151 @@
+#include "keyspace/entries/entry_applier.h"
+
+#include <algorithm>
+#include <mutex>
+
+#include "base/scratch.h"
+#include "bus/bus_message.h"
+#include "keyspace/keyspace.h"
+#include "repl/paged/paged_cell.h"
+
+namespace torc {
+
+EntryApplier::EntryApplier(Store& store, ClusterCore& cluster)
+    : store_(store), cells_(store, cluster), pages_(store, batch_, now_ms_), locks_(store) {
+    pages_.snapshots = cluster.snapshots.get();
+}
+
+EntryApplier::Outcome EntryApplier::apply(std::string_view changes,
+                                          const std::optional<StoredPosition>& position, Mode mode,
+                                          int64_t now_ms) {
+    if (!read_changes(changes)) return {Status::malformed};
+    const ShardId shard =
+        !changes_.empty() ? changes_.front().key.shard() : first_shard_of(position ? position->group : 0);
+    if (!lock(shard, mode.may_block)) return {Status::must_block};
+    now_ms_ = now_ms;
+    store_.begin(batch_, now_ms);
+    const Status status = change_keys(mode);
+    if (position && (status == Status::done || status == Status::broken)) {
+        StoredPosition stored = *position;
+        if (status == Status::broken) stored.position.number = StoredPosition::kBroken;
+        store_position(store_, batch_, cells_.cluster().self, shard, stored);
+    }
+    const Lsn lsn = store_.commit(batch_);
+    locks_.release();
+    release_if_large(changes_, head_);
+    return {status, lsn};
+}
+
+bool EntryApplier::read_changes(std::string_view changes) {
+    changes_.clear();
+    while (const auto change = next_change(changes))
+        changes_.push_back({make_key_ref(change->key, store_.hash_seed()), change->cell});
+    return changes.empty();
+}
+
+bool EntryApplier::lock(ShardId position_shard, bool may_block) {
+    if (changes_.size() <= 1 && locks_.try_take_one(position_shard)) return true;
+    plan_.clear();
+    plan_.add(position_shard);
+    for (const KeyChange& change : changes_) plan_.add(change.key.shard());
+    plan_.settle();
+    while (!locks_.try_take(plan_)) {
+        if (!may_block) return false;
+        const std::lock_guard waited(store_.shard_lock(locks_.blocked_by()));
+    }
+    return true;
+}
+
+EntryApplier::Status EntryApplier::change_keys(Mode mode) {
+    // Once a key has changed, the overlay reads further pages at once.
+    pages_.cold.read_in_place = mode.may_block;
+    Status status = Status::broken;
+    try {
+        if (const Status checked = check_changes(mode.may_block); checked != Status::done) return checked;
+        const auto applies = [&](const KeyChange& change) {
+            if (is_delta(change.cell)) return replay(change) || mode.skips_misfits;
+            overwrite(change);
+            return true;
+        };
+        if (std::ranges::all_of(changes_, applies)) status = Status::done;
+    } catch (const PageIsCold&) {
+        status = Status::must_block;
+    } catch (const PageIsDamaged&) {
+        status = Status::broken;
+    }
+    pages_.wanted.clear();
+    if (!pages_.empty()) pages_.drop();
+    return status;
+}
+
+/// Validates the leader's bytes, and brings the keys into memory.
+EntryApplier::Status EntryApplier::check_changes(bool may_block) {
+    for (const KeyChange& change : changes_) {
+        const Lookup found = store_.lookup(0, change.key);
+        if (found.state == Lookup::State::cold && !may_block) return Status::must_block;
+        if (change.cell.empty()) continue;
+        if (is_delta(change.cell)) {
+            if (!read_delta(change.cell)) return Status::malformed;
+            continue;
+        }
+        const auto cell = CellView::parse(change.cell);
+        const bool has_whole = found.record != nullptr && !is_paged_cell(found.record->value());
+        if (!cell || !cell->is_sound(has_whole ? found.record->value() : std::string_view()))
+            return Status::malformed;
+    }
+    if (may_block)
+        for (const KeyChange& change : changes_) load(change.key);
+    return Status::done;
+}
+
+/// A record whose value is damaged is dropped. Throws PageIsDamaged if the disk fails.
+void EntryApplier::load(const KeyRef& key) {
+    for (std::vector<LogAddress> of_others;;) {
+        const Lookup found = store_.lookup_except(0, key, of_others);
+        if (found.state != Lookup::State::cold) return;
+        const auto stored = store_.segments().read(found.address, 0);
+        if (!stored && stored.error().kind != ErrorKind::corrupt) throw PageIsDamaged{};
+        if (stored && stored->key == key.bytes) {
+            if (store_.install(0, key, found.address, *stored)) return store_.unpin(0, key);
+            if (cells_.lose(batch_, key, found.address, *stored)) return;
+        }
+        of_others.push_back(found.address);
+    }
+}
+
+void EntryApplier::overwrite(const KeyChange& change) {
+    ClusterCore& cluster = cells_.cluster();
+    Record* const old = store_.lookup(0, change.key).record;
+    if (change.cell.empty()) {
+        if (old != nullptr) cells_.erase(batch_, change.key, old);
+        return;
+    }
+    const CellView cell = CellView::of_valid(change.cell);
+    cluster.stamps.observe(cell.newest(), now_ms_ + StampClock::kObserveAheadMs);
+    cells_.replace(batch_, change.key, old, change.cell, cell);
+}
+
+/// Returns false, with the key's content unchanged, if the delta was made for another version.
+bool EntryApplier::replay(const KeyChange& change) {
+    const KeyRef& key = change.key;
+    const CellDelta delta = *read_delta(change.cell);
+    Record* record = store_.lookup(0, key).record;
+    if (record == nullptr || fit_of(delta, CellView::of_valid(record->value())) != DeltaFit::next)
+        return false;
+    if (!is_paged_cell(record->value())) record = cells_.force_into_pages(batch_, key, record);
+    const auto owner = page_owner(ValueType::cell, record->value());
+    if (!owner) return false;
+    PageSet& pages = pages_.open(0, key.slot, owner->collection);
+    if (!apply_deltas(head_, CellView::of_valid(record->value()), pages, {&delta, 1})) throw PageIsDamaged{};
+    ClusterCore& cluster = cells_.cluster();
+    std::optional<std::string> whole;
+    if (cell_weight(head_) < cluster.least_kept_paged()) whole = whole_cell(head_, pages);
+    pages_.store();
+    // The head is stored even on the way to a whole cell: its bound says which pages are to be freed.
+    record = cells_.replace(batch_, key, record, head_, CellView::of_valid(head_));
+    if (whole) cells_.replace(batch_, key, record, *whole, CellView::of_valid(*whole));
+    cluster.stamps.observe(delta.dot.stamp, now_ms_ + StampClock::kObserveAheadMs);
+    return true;
+}
+
+}  // namespace torc

@@ -1,0 +1,73 @@
+// Makes a follower's keys what the leader's are: a cell overwrites the local one instead of being merged, an
+// empty cell deletes the key, and a delta is replayed. One call is one frame of the log.
+//
+// Thread rule: one thread at a time, which holds no shard lock. Only Mode::may_block waits for locks or the
+// disk.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "keyspace/cells/cell_store.h"
+#include "keyspace/entries/position_records.h"
+#include "keyspace/lock_plan.h"
+#include "keyspace/page_overlay.h"
+
+namespace torc {
+
+class EntryApplier {
+  public:
+    struct Mode {
+        bool may_block = false;
+        /// For a state transfer, in which a key may be ahead of the entries: deltas that don't fit are
+        /// skipped.
+        bool skips_misfits = false;
+    };
+    enum class Status : uint8_t {
+        done,
+        must_block,  // a lock is taken, or a record is on disk; nothing has changed
+        malformed,   // nothing has changed
+        /// A delta doesn't fit, or a record can't be read. Earlier changes may have been made; if a position
+        /// was given, it is stored as StoredPosition::kBroken.
+        broken,
+    };
+    struct Outcome {
+        Status status = Status::done;
+        Lsn lsn = 0;  // 0: nothing was logged
+    };
+
+    EntryApplier(Store& store, ClusterCore& cluster);
+
+    /// `changes`: as in bus/bus_message.h, without heads; may be empty. `now_ms`: the cluster's time.
+    Outcome apply(std::string_view changes, const std::optional<StoredPosition>& position, Mode mode,
+                  int64_t now_ms);
+
+  private:
+    struct KeyChange {
+        KeyRef key;
+        std::string_view cell;
+    };
+
+    bool read_changes(std::string_view changes);
+    bool lock(ShardId position_shard, bool may_block);
+    Status change_keys(Mode mode);
+    Status check_changes(bool may_block);
+    void load(const KeyRef& key);
+    void overwrite(const KeyChange& change);
+    bool replay(const KeyChange& change);
+
+    Store& store_;
+    CellStore cells_;
+    int64_t now_ms_ = 0;
+    WriteBatch batch_;
+    PageOverlay pages_;
+    LockPlan plan_;
+    HeldLocks locks_;
+    std::vector<KeyChange> changes_;
+    std::string head_;
+};
+
+}  // namespace torc

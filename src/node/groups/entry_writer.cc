@@ -1,0 +1,113 @@
+#include "node/groups/entry_writer.h"
+
+#include <algorithm>
+
+#include "bus/bus_message.h"
+#include "cluster/wire/slots.h"
+#include "keyspace/entries/entry_format.h"
+#include "keyspace/entries/position_records.h"
+#include "node/clients/client_core.h"
+
+namespace torc {
+
+EntryWriter::EntryWriter(WorkerCore& worker, MarkDirty mark_dirty)
+    : worker_(worker), table_(*worker.node.cluster->groups), mark_dirty_(std::move(mark_dirty)) {}
+
+bool EntryWriter::begin(const ClientCore& client) {
+    const ClusterClient::Entry& entry = client.cluster.entry;
+    SharedGroup& shared = table_[entry.group];
+    if (!shared.lock()->begin_change(entry.term)) return false;
+    worker_.frame.close();
+    shared_ = &shared;
+    awaited_ = {entry.group, entry.term};
+    own_time_ms_ = worker_.now_ms;
+    RunningCommand& run = worker_.run;
+    run.now_ms = worker_.now_ms = std::max(own_time_ms_, shared.time_ms.load(std::memory_order_acquire));
+    run.is_linearizable = true;
+    run.saw_expiry = false;
+    return true;
+}
+
+Lsn EntryWriter::commit(ClientCore& client, const Prepared& command) {
+    RunningCommand& run = worker_.run;
+    Lsn lsn = 0;
+    bool has_work = true;
+    {
+        const SharedGroup::Locked group = shared_->lock();
+        // A later leader with a slower clock must not show again what this command found expired.
+        const bool advances_time =
+            run.saw_expiry && shared_->time_ms.load(std::memory_order_relaxed) < run.now_ms;
+        if (!run.changes.empty() || advances_time) {
+            lsn = append(*group, client, command);
+        } else {
+            lsn = run.store.commit(worker_.batch);
+            await_reads(*group, client, command);
+            has_work = awaited_.round != 0 || !group->leadership().is_serving;
+        }
+        group->end_change();
+    }
+    if (has_work) mark_dirty_(awaited_.group);
+    end();
+    return lsn;
+}
+
+Lsn EntryWriter::append(Group& group, ClientCore& client, const Prepared& command) {
+    RunningCommand& run = worker_.run;
+    const Position position = group.next_position();
+    awaited_.number = position.number;
+    awaited_.has_changes = !run.changes.empty();
+    const int64_t time_ms = std::max(run.now_ms, shared_->time_ms.load(std::memory_order_relaxed));
+    shared_->time_ms.store(time_ms, std::memory_order_release);
+    const ShardId shard = note_changed_shards(command, position.number);
+    store_position(run.store, worker_.batch, worker_.node.cluster->self, shard,
+                   {awaited_.group, group.generation(), position, time_ms});
+    const Lsn lsn = run.store.commit(worker_.batch);
+    std::string_view receipts;
+    if (awaited_.has_changes && receipts_) {
+        const bool has_reply =
+            client.state->block.kind == Block::Kind::none && !worker_.keyspaces[0]->unfinished();
+        receipts = receipts_(
+            client, has_reply ? client.output.view().substr(client.reply_begin) : std::string_view());
+    }
+    group.append({EntryHead(time_ms, receipts.size()).bytes(), receipts, run.changes}, lsn);
+    run.changes.clear();
+    table_.counters.entries_made.fetch_add(1, std::memory_order_relaxed);
+    return lsn;
+}
+
+void EntryWriter::await_reads(Group& group, const ClientCore& client, const Prepared& command) {
+    awaited_.number = group.last().number;
+    // A shard's number may be from an earlier term, whose entries were discarded.
+    if (command.one_key && !worker_.run.saw_expiry)
+        awaited_.number = std::min(awaited_.number, table_.last_numbers[command.key.shard()]);
+    if (!client.cluster.entry.is_confirmed) awaited_.round = group.want_confirmation();
+}
+
+/// Returns a shard of the group that the command has locked.
+ShardId EntryWriter::note_changed_shards(const Prepared& command, uint64_t number) {
+    const RunningCommand& run = worker_.run;
+    if (command.one_key) {
+        table_.last_numbers[command.key.shard()] = number;
+        return command.key.shard();
+    }
+    ShardId shard = run.expiry_shard;
+    for (std::string_view rest = run.changes; const auto change = next_change(rest);) {
+        shard = shard_of(key_slot(change->key));
+        table_.last_numbers[shard] = number;
+    }
+    return shard;
+}
+
+void EntryWriter::cancel() {
+    shared_->lock()->end_change();
+    mark_dirty_(awaited_.group);
+    end();
+}
+
+void EntryWriter::end() {
+    worker_.run.is_linearizable = false;
+    worker_.now_ms = own_time_ms_;
+    shared_ = nullptr;
+}
+
+}  // namespace torc
