@@ -90,7 +90,7 @@ void append_frame_head(std::string& frame, const BusFrameHead& head) {
 
 void append_change(std::string& changes, std::string_view key, std::string_view cell) {
     append_change_head(changes, key, cell.size());
-    if (!cell.empty()) append_replicated(changes, cell);
+    append_replicated(changes, cell);
 }
 
 bool has_deltas(std::string_view changes) {
@@ -303,7 +303,7 @@ std::optional<BusFrameReader::Message> BusFrameReader::next() {
     const bool whole = rest_.size() >= kMessageHead;
     const uint64_t length = whole ? load_le<uint32_t>(rest_.data() + 1) : 0;
     if (!whole || length > rest_.size() - kMessageHead || kind < 1 ||
-        kind > static_cast<uint8_t>(BusKind::transfer)) {
+        kind > static_cast<uint8_t>(BusKind::leader_reply)) {
         valid_ = false;
         return std::nullopt;
     }

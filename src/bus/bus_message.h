@@ -51,6 +51,8 @@ enum class BusKind : uint8_t {
     events = 24,  // send me keyspace events  -> publish
     consensus = 25,  // consensus/group.h
     transfer = 26,   // node/state_transfer
+    leader_request = 27,  // node/linearizable  -> leader_reply
+    leader_reply = 28,
 };
 
 /// How an operation ended at the peer.

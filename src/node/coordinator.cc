@@ -234,6 +234,8 @@ inline bool Coordinator::on_message(const Sender& from, const ArrivedMessage& ar
         case BusKind::consensus:
         case BusKind::transfer:
             return groups_.driver() == nullptr || groups_.driver()->on_message(link, arrived.message);
+        case BusKind::leader_request:
+        case BusKind::leader_reply:
         case BusKind::round:
             return false;  // it may only stand first, where check_gc_epoch() takes it
     }

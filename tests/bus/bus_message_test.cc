@@ -131,7 +131,9 @@ bool decode(const BusFrameReader::Message& message) {
         case BusKind::consensus:
             return decode_consensus(message.body).has_value();
         case BusKind::transfer:
-            return true;  // node/state_transfer reads it
+        case BusKind::leader_request:
+        case BusKind::leader_reply:
+            return true;  // node/state_transfer and node/linearizable read them
     }
     ADD_FAILURE() << "a kind that isn't one";
     return false;

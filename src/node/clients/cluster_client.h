@@ -77,6 +77,8 @@ struct ForwardSource {
     static constexpr uint64_t kRelayBit = 1;
 };
 
+struct LinearizableClient;
+
 struct ClusterClient {
     // ---- the running command
     uint8_t read_level = ForwardMessage::kDefaultLevel;  // TORC.WITH, or as the forward says
@@ -120,6 +122,7 @@ struct ClusterClient {
     std::shared_ptr<WriteAcks> writes;  // of the last write, as far as it ran here; null: it didn't
     std::vector<NodeId> wrote_at;       // where else the last write ran
     std::vector<NodeId> sessions_at;    // nodes that run commands for this connection
+    std::shared_ptr<LinearizableClient> linearizable;  // null until it uses a linearizable key
 
     // ---- WATCH
     NodeId watching = 0;      // where its WATCHed keys are watched; 0: here, or none
