@@ -115,6 +115,7 @@ torc_test(FULL NAME process.scaling LABELS process TIMEOUT 700 COMMAND /usr/bin/
 # The benchmark of a cluster, as small as it gets, so that it still runs on the day it is needed. No figure is judged.
 set(bench_cluster /usr/bin/python3 ${CMAKE_SOURCE_DIR}/bench/cluster --smoke --torc $<TARGET_FILE:torc-server> --loader $<TARGET_FILE:bench-load>)
 torc_test(FULL NAME process.bench_cluster_cost LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections cpu,rebalance,memory,lasting)
+torc_test(FULL NAME process.bench_linearizable LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections linearizable)
 torc_test(FULL NAME process.bench_cluster_faults LABELS process TIMEOUT 120 COMMAND ${bench_cluster} --sections detection,failover,repair,start,queue --queues list,stream)
 torc_test(NAME process.live_import LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/live_import_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
