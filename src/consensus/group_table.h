@@ -43,6 +43,9 @@ class SharedGroup {
     // ---- without the lock
     /// Rises whenever Group::leadership() changes, before any message that depends on the change is sent.
     uint64_t leadership_version() const { return leadership_version_.load(std::memory_order_acquire); }
+    /// Of Group::leadership().
+    NodeId leader() const { return leader_.load(std::memory_order_acquire); }
+    bool is_serving() const { return is_serving_.load(std::memory_order_acquire); }
     /// These two belong to a term only if leadership_version(), read after them, is still that term's.
     uint64_t committed() const { return committed_.load(std::memory_order_acquire); }
     uint64_t confirmed() const { return confirmed_.load(std::memory_order_acquire); }
@@ -57,6 +60,8 @@ class SharedGroup {
     void publish() {
         if (const Leadership now = group_.leadership(); now != leadership_) {
             leadership_ = now;
+            leader_.store(now.term.node, std::memory_order_release);
+            is_serving_.store(now.is_serving, std::memory_order_release);
             leadership_version_.fetch_add(1, std::memory_order_release);
         }
         committed_.store(group_.committed(), std::memory_order_release);
@@ -67,7 +72,8 @@ class SharedGroup {
     Group group_;
     Leadership leadership_;
     std::atomic<uint64_t> leadership_version_{1}, committed_{0}, confirmed_{0};
-    std::atomic<bool> is_dirty_{false};
+    std::atomic<NodeId> leader_{0};
+    std::atomic<bool> is_serving_{false}, is_dirty_{false};
 };
 
 /// Sums over the node's life, for INFO; relaxed.

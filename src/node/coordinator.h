@@ -67,7 +67,9 @@ class Coordinator final : public ClusterHooks, public BusUser {
     }
     void cancel_entry() override { groups_.writer.cancel(); }
     void tell_blocked(const ClientCore& client) override { peers_.runner.report_blocked(client); }
-    uint64_t least_sequence(ShardId shard) override { return peers_.plans.min_stream_sequence(shard); }
+    uint64_t least_sequence(ShardId shard) override {
+        return worker_.run.is_linearizable ? 0 : peers_.plans.min_stream_sequence(shard);
+    }
     bool run_on_peers(ClientCore& client, Args words, std::string reply) override {
         return forwarder_.run_on_peers(client, words, std::move(reply));
     }

@@ -18,6 +18,11 @@ std::set<GroupId> take_positions(const LoadedPositions& positions, std::vector<G
     std::set<GroupId> broken(positions.unreadable.begin(), positions.unreadable.end());
     for (const StoredPosition& record : positions.records) {
         GroupTable::Stored& group = groups[record.group];
+        if (record.generation > group.promise.generation) {
+            // The copy was given up, and the node stopped before it had stored the promise that says so.
+            group.promise.generation = record.generation;
+            broken.insert(record.group);
+        }
         if (record.generation != group.promise.generation) continue;
         if (record.position.number == StoredPosition::kBroken) broken.insert(record.group);
         group.last = std::max(group.last, record.position);
@@ -49,7 +54,7 @@ Result<std::vector<GroupTable::Stored>> PromiseFile::open(const LoadedPositions&
         const bool gives_up_copy = has_lost_records || broken.contains(id);
         promise.is_amnesiac |= gives_up_copy || !has_whole_log;
         if (gives_up_copy) {
-            ++promise.generation;
+            promise.generation = groups[id].promise.generation + 1;
             groups[id].last = {};
         }
         groups[id].promise = promise;
