@@ -47,7 +47,9 @@ void GroupDriver::follow_ring() {
         const bool is_used = is_in_use(ring_->state(), id);
         if (!std::exchange(seen_[id].is_in_use, is_used) && !is_used) continue;
         if (is_used) in_use_.push_back(id);
-        table_[id].lock()->set_members(members_of(*ring_, id), *this, now_ms());
+        const SharedGroup::Locked group = table_[id].lock();
+        group->set_members(members_of(*ring_, id), *this, now_ms());
+        if (!is_used) group->on_tick(0, *this, now_ms());  // frees its backlog
         touch(id);
     }
 }
