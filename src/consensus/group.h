@@ -90,6 +90,7 @@ class Group {
     Leadership leadership() const;
     GroupStatus status() const;
     Position last() const;
+    size_t backlog_bytes() const;
     /// The generation that positions are to be stored with.
     uint32_t generation() const;
     /// The highest number that this node knows to be committed. It never falls while the group is in use.

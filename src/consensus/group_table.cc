@@ -21,9 +21,13 @@ SharedGroup& GroupTable::create(GroupId id) {
 }
 
 void GroupTable::restart(GroupId id, const Promise& promise) {
-    const SharedGroup::Locked group = (*this)[id].lock();
-    std::destroy_at(&*group);
-    std::construct_at(&*group, id, self_, promise, Position{}, random_seed_ + id);
+    const uint64_t version = (*this)[id].leadership_version();
+    const std::lock_guard guard(mutex_);
+    // The old group stays, because another thread may be in the middle of a command.
+    SharedGroup& group = *owned_.emplace_back(
+        std::make_unique<SharedGroup>(id, self_, promise, Position{}, random_seed_ + owned_.size()));
+    group.leadership_version_.store(version + 1);
+    groups_[id].store(&group, std::memory_order_release);
 }
 
 void GroupTable::mark_dirty(GroupId id) {

@@ -53,6 +53,8 @@ class SharedGroup {
     /// The latest cluster time, in ms, that any entry here has carried. Keys that had expired by then stay
     /// so.
     std::atomic<int64_t> time_ms{0};
+    /// The last term in which this node has put `time_ms` into an entry. Under the lock.
+    Term timed_term;
 
   private:
     friend class GroupTable;

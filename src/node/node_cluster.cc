@@ -7,12 +7,12 @@
 #include "cluster/paxos/node_identity.h"
 #include "control/cluster_settings.h"
 #include "control/control_plane.h"
-#include "engine/format/loss_mark.h"
 #include "keyspace/cells/cell_loader.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/cleanup/former_self.h"
 #include "node/coordinator.h"
 #include "node/core/worker_core.h"
+#include "node/groups/group_loader.h"
 #include "node/node.h"
 #include "node/node_parts.h"
 
@@ -23,15 +23,6 @@ namespace {
 void remove_node_identity(Disk& disk, const std::string& directory) {
     if (const auto removed = disk.remove(directory + "/" + std::string(kNodeFileName)); !removed)
         log_warning("{}", removed.error().message);
-}
-
-Result<void> load_groups(NodeCore& node, bool has_gaps) {
-    const std::string loss_mark = node.config.text("dir") + "/" + std::string(kLossMarkName);
-    auto groups = node.promises->open(load_positions(*node.store, node.cluster->self),
-                                      has_gaps || node.environment.disk.exists(loss_mark), durability_of(node));
-    if (!groups) return fail(groups.error());
-    node.cluster->groups->load(std::move(*groups));
-    return {};
 }
 
 }  // namespace

@@ -97,6 +97,10 @@ Position Group::last() const {
     return impl_->state.copy.last();
 }
 
+size_t Group::backlog_bytes() const {
+    return impl_->state.copy.backlog.bytes();
+}
+
 uint32_t Group::generation() const {
     return impl_->state.promise.generation;
 }

@@ -34,10 +34,7 @@ Lsn EntryWriter::commit(ClientCore& client, const Prepared& command) {
     bool has_work = true;
     {
         const SharedGroup::Locked group = shared_->lock();
-        // A later leader with a slower clock must not show again what this command found expired.
-        const bool advances_time =
-            run.saw_expiry && shared_->time_ms.load(std::memory_order_relaxed) < run.now_ms;
-        if (!run.changes.empty() || advances_time) {
+        if (!run.changes.empty() || (run.saw_expiry && !is_time_replicated())) {
             lsn = append(*group, client, command);
         } else {
             lsn = run.store.commit(worker_.batch);
@@ -51,6 +48,13 @@ Lsn EntryWriter::commit(ClientCore& client, const Prepared& command) {
     return lsn;
 }
 
+/// A later leader with a slower clock must not show again what a command has found expired. The time of an
+/// earlier term may come from an entry that was discarded.
+bool EntryWriter::is_time_replicated() const {
+    return shared_->timed_term == awaited_.term &&
+           shared_->time_ms.load(std::memory_order_relaxed) >= worker_.run.now_ms;
+}
+
 Lsn EntryWriter::append(Group& group, ClientCore& client, const Prepared& command) {
     RunningCommand& run = worker_.run;
     const Position position = group.next_position();
@@ -58,6 +62,7 @@ Lsn EntryWriter::append(Group& group, ClientCore& client, const Prepared& comman
     awaited_.has_changes = !run.changes.empty();
     const int64_t time_ms = std::max(run.now_ms, shared_->time_ms.load(std::memory_order_relaxed));
     shared_->time_ms.store(time_ms, std::memory_order_release);
+    shared_->timed_term = awaited_.term;
     const ShardId shard = note_changed_shards(command, position.number);
     store_position(run.store, worker_.batch, worker_.node.cluster->self, shard,
                    {awaited_.group, group.generation(), position, time_ms});

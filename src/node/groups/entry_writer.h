@@ -41,6 +41,7 @@ class EntryWriter {
     const Awaited& awaited() const { return awaited_; }
 
   private:
+    bool is_time_replicated() const;
     Lsn append(Group& group, ClientCore& client, const Prepared& command);
     void await_reads(Group& group, const ClientCore& client, const Prepared& command);
     ShardId note_changed_shards(const Prepared& command, uint64_t number);

@@ -13,6 +13,21 @@ constexpr size_t kMostBacklogBytes = size_t{64} << 20;
 constexpr size_t kLeastBacklogBytes = size_t{256} << 10;
 constexpr size_t kLeastBacklogShareBytes = 1024;
 
+/// Far below the size at which a link is reset. Each group has a window of its own, and many share a link.
+constexpr size_t kCongestedLinkBytes = size_t{24} << 20;
+constexpr size_t kLargestUrgentMessage = 256;
+
+bool has_entries(Group& group) {
+    if (!group.begin_apply()) return false;
+    group.cancel_apply();
+    return true;
+}
+
+/// Changes with each commit and each confirmation.
+uint64_t progress_of(const SharedGroup& shared) {
+    return shared.committed() + shared.confirmed();
+}
+
 }  // namespace
 
 GroupDriver::GroupDriver(WorkerCore& worker, PeerLayer& peers)
@@ -115,17 +130,16 @@ void GroupDriver::before_frames() {
 /// A group that waits for the log stays touched.
 void GroupDriver::flush(GroupId id, Lsn durable) {
     std::optional<Term> transfer;
-    bool has_entries = false;
+    bool has_more = false;
     {
         const SharedGroup::Locked group = table_[id].lock();
         group->flush(durable, *this, now_ms());
         if (group->waits_for_log() || seen_[id].waits_for_room) touch(id);
         transfer = group->wanted_transfer();
         // Entries may be left over, or an election may have ended just now.
-        has_entries = !seen_[id].waits_for_room && group->begin_apply().has_value();
-        if (has_entries) group->cancel_apply();
+        has_more = !seen_[id].waits_for_room && has_entries(*group);
     }
-    if (has_entries) table_.mark_dirty(id);
+    if (has_more) table_.mark_dirty(id);
     if (transfer && transfer_ != nullptr) transfer_->on_wanted(id, *transfer);
 }
 
@@ -139,7 +153,7 @@ bool GroupDriver::has_news(GroupId id) {
         seen.leadership_version = shared.leadership_version();
         seen.leads = group->leadership().term.node == peers_.cluster.self;
     }
-    const uint64_t progress = shared.committed() + shared.confirmed();
+    const uint64_t progress = progress_of(shared);
     const bool has_advanced = std::exchange(seen.progress, progress) != progress;
     return has_changed || (has_advanced && seen.leads);
 }
@@ -155,11 +169,18 @@ void GroupDriver::tick_groups() {
         peers_.plans.topology().handover == HandoverStage::none && !worker_.node.log_is_failing();
     size_t backlog_bytes = 0;
     for (const GroupId id : in_use_) {
-        const SharedGroup::Locked group = table_[id].lock();
-        group->set_may_lead(may_lead);
-        group->on_tick(backlog_share_bytes_, *this, now_ms());
-        backlog_bytes += group->status().backlog_bytes;
-        touch(id);
+        SharedGroup& shared = table_[id];
+        bool has_work = false;
+        {
+            const SharedGroup::Locked group = shared.lock();
+            group->set_may_lead(may_lead);
+            group->on_tick(backlog_share_bytes_, *this, now_ms());
+            backlog_bytes += group->backlog_bytes();
+            has_work = group->wanted_transfer() || has_entries(*group);
+        }
+        if (has_work || seen_[id].leadership_version != shared.leadership_version() ||
+            seen_[id].progress != progress_of(shared))
+            touch(id);
     }
     share_backlog(backlog_bytes);
 }
@@ -201,8 +222,10 @@ void GroupDriver::send(GroupId group, NodeId to, std::string_view message, bool 
         if (const auto found = reply_links_.find(to); found != reply_links_.end())
             link = peers_.links.find(found->second);
     if (link == nullptr) link = peers_.links.dialled(to);
-    if (link != nullptr && link->version() >= ConsensusMessage::kSince)
-        append_message(peers_.links.frame_of(*link), ConsensusMessage{group, message});
+    if (link == nullptr || link->version() < ConsensusMessage::kSince) return;
+    // The group sends the entries again when it notices the gap.
+    if (message.size() > kLargestUrgentMessage && link->socket->queued_bytes() > kCongestedLinkBytes) return;
+    append_message(peers_.links.frame_of(*link), ConsensusMessage{group, message});
 }
 
 bool GroupDriver::is_reachable(NodeId node) const {

@@ -61,9 +61,10 @@ bool GroupFollower::has_room_for(const std::optional<EntryPayload>& payload) con
 }
 
 void GroupFollower::apply_blocking(const EntryPayload& payload, const StoredPosition& position) {
-    auto resume = [this, position, lives = std::weak_ptr(lives_)](const EntryApplier::Outcome& outcome) {
+    auto resume = [this, position, &shared = table_[position.group],
+                   lives = std::weak_ptr(lives_)](const EntryApplier::Outcome& outcome) {
         if (lives.expired()) return;
-        end_entry(*table_[position.group].lock(), position, outcome);
+        end_entry(*shared.lock(), position, outcome);
         on_resumed_(position.group);
     };
     worker_.host.run_blocking([&node = worker_.node, &host = worker_.host,

@@ -51,7 +51,7 @@ Result<std::vector<GroupTable::Stored>> PromiseFile::open(const LoadedPositions&
     for (const auto& [id, promise] : at_start_.of_groups) groups[id].promise = promise;
     const std::set<GroupId> broken = take_positions(positions, groups);
     for (auto& [id, promise] : at_start_.of_groups) {
-        const bool gives_up_copy = has_lost_records || broken.contains(id);
+        const bool gives_up_copy = has_lost_records || before == Durability::unlogged || broken.contains(id);
         promise.is_amnesiac |= gives_up_copy || !has_whole_log;
         if (gives_up_copy) {
             promise.generation = groups[id].promise.generation + 1;

@@ -22,9 +22,10 @@ inline constexpr std::string_view kPromiseFileName = "cluster-promises";
 
 /// How far an entry has got when this node acknowledges it. The values are those of the file.
 enum class Durability : uint8_t {
-    none = 0,     // it is lost with the process
-    written = 1,  // it is lost with the operating system
-    synced = 2,   // also: the log was closed
+    unlogged = 0,  // there is no log. One that is switched on later may be incomplete after a crash
+    buffered = 1,  // it is lost with the process
+    written = 2,   // it is lost with the operating system
+    synced = 3,    // also: the log was closed
 };
 
 struct Promises {

@@ -6,7 +6,8 @@
 namespace torc {
 
 Durability durability_of(const NodeCore& node) {
-    if (!node.replies_wait_for_log()) return Durability::none;
+    if (!node.store->log_enabled()) return Durability::unlogged;
+    if (!node.replies_wait_for_log()) return Durability::buffered;
     return node.sync_before_reply() ? Durability::synced : Durability::written;
 }
 

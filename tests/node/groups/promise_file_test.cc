@@ -63,7 +63,7 @@ TEST_F(PromiseFiles, SyncedEntriesSurviveAPowerLoss) {
 }
 
 TEST_F(PromiseFiles, ACleanStopCountsForTheNextStartOnly) {
-    run_with(Durability::none);
+    run_with(Durability::buffered);
     ASSERT_TRUE(file().note_clean_stop());
     disk.power_loss(1);
     EXPECT_FALSE(start().promise.is_amnesiac);
@@ -71,10 +71,16 @@ TEST_F(PromiseFiles, ACleanStopCountsForTheNextStartOnly) {
     EXPECT_TRUE(start().promise.is_amnesiac);
 }
 
-TEST_F(PromiseFiles, WithoutALogEvenAKillMeansAmnesia) {
-    run_with(Durability::none);
+TEST_F(PromiseFiles, WithABufferedLogEvenAKillMeansAmnesia) {
+    run_with(Durability::buffered);
     disk.crash();
     EXPECT_TRUE(start().promise.is_amnesiac);
+}
+
+TEST_F(PromiseFiles, ARunWithoutALogLeavesNoPosition) {
+    run_with(Durability::unlogged);
+    disk.crash();
+    EXPECT_EQ(start().last, Position{});
 }
 
 TEST_F(PromiseFiles, LostRecordsVoidThePositionForGood) {
