@@ -14,6 +14,7 @@ bool contains(const std::vector<NodeId>& nodes, NodeId node) {
 }  // namespace
 
 void FakeNode::send(GroupId, NodeId to, std::string_view message, bool) {
+    cluster.check_message(*this, message);
     cluster.post(id, to, message);
 }
 
@@ -211,8 +212,9 @@ std::optional<Position> FakeCluster::write(NodeId id, size_t bytes) {
 bool FakeCluster::read(NodeId id) {
     if (!open_change(id)) return false;
     Group& leader = group(id);
+    const Term term = leader.leadership().term;
     (*this)[id].reads.push_back(
-        {leader.leadership().term, leader.want_confirmation(), leader.last().number, committed()});
+        {term, leader.want_confirmation(), leader.last().number, committed(), is_superseded(term)});
     close_change(id, false);
     return true;
 }
@@ -220,7 +222,7 @@ bool FakeCluster::read(NodeId id) {
 void FakeCluster::forward_read(NodeId id) {
     if (!(*this)[id].group) return;
     const Leadership known = group(id).leadership();
-    if (known.confirms) forwarded_.push_back({known.term, 0, 0, committed()});
+    if (known.confirms) forwarded_.push_back({known.term, 0, 0, committed(), is_superseded(known.term)});
 }
 
 void FakeCluster::deliver_forwarded() {
@@ -254,6 +256,27 @@ bool FakeCluster::holds(NodeId id, const Position& position) {
     return entries_[at].position == position;
 }
 
+void FakeCluster::check_message(const FakeNode& sender, std::string_view bytes) {
+    const Envelope envelope = decode_message(bytes).value_or(Envelope{});
+    if (const auto* const vote = std::get_if<Vote>(&envelope.message)) {
+        require(sender.promise.term == vote->term && sender.promise.is_amnesiac == vote->is_amnesiac,
+                "voted before the promise was stored", sender.id);
+        require(sender.open_changes == 0 && !sender.applying, "voted while the copy was changing", sender.id);
+    } else if (const auto* const report = std::get_if<Report>(&envelope.message)) {
+        require(report->logged <= entries_[sender.log[sender.durable].copy].position.number,
+                "acknowledged more than the log has", sender.id);
+    }
+}
+
+bool FakeCluster::is_superseded(const Term& term) {
+    const auto has_moved_on = [&](const std::vector<NodeId>& nodes) {
+        const auto is_later = [&](NodeId id) { return (*this)[id].promise.term > term; };
+        return 2 * static_cast<size_t>(std::ranges::count_if(nodes, is_later)) > nodes.size();
+    };
+    const GroupMembers& members = rings_[term.epoch - 1];
+    return has_moved_on(members.owners) || (members.is_joint && has_moved_on(members.next_owners));
+}
+
 void FakeCluster::check_commits(FakeNode& node) {
     const uint64_t number = node.group->committed();
     const Leadership known = node.group->leadership();
@@ -279,6 +302,7 @@ void FakeCluster::check_reads(FakeNode& node) {
         if (node.group->confirmed() < read.confirmation || node.group->committed() < read.number)
             return false;
         require(read.number >= read.committed_before, "a stale read", node.id);
+        require(!read.was_superseded, "confirmed a term that a majority had left", node.id);
         ++reads_served;
         return true;
     });

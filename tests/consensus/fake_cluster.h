@@ -2,7 +2,8 @@
 // of the last entry that it contains, so the oracle knows the whole history of each.
 //
 // It checks all the time that no position names two entries, that entries are applied on their predecessors,
-// that the committed entries form one chain, and that confirmed reads are current.
+// that votes and acknowledgements claim nothing that the disk lacks, that the committed entries form one
+// chain, and that confirmed reads are current.
 #pragma once
 
 #include <cstdint>
@@ -45,6 +46,7 @@ struct FakeNode final : GroupHost {
     struct Read {
         Term term;
         uint64_t confirmation = 0, number = 0, committed_before = 0;
+        bool was_superseded = false;
     };
 
     FakeCluster& cluster;
@@ -167,6 +169,9 @@ class FakeCluster {
     void work_on_disk(FakeNode& node);
     void apply_entries(FakeNode& node);
     void advance_transfer(FakeNode& node);
+    void check_message(const FakeNode& sender, std::string_view bytes);
+    /// True if a majority of the term's voters has stored a later promise.
+    bool is_superseded(const Term& term);
     void check_commits(FakeNode& node);
     void check_reads(FakeNode& node);
 

@@ -55,8 +55,10 @@ class RandomHistory {
     void use() {
         const NodeId node = victim();
         if (rng_.one_in(3)) cluster_.write(node, 1 + rng_.below(100));
-        if (rng_.one_in(3)) cluster_.read(node);
-        if (rng_.one_in(3)) cluster_.forward_read(node);
+        for (NodeId reader = 1; reader <= kNodes; ++reader) {  // deposed leaders too
+            if (rng_.one_in(6)) cluster_.read(reader);
+            if (rng_.one_in(6)) cluster_.forward_read(reader);
+        }
         if (rng_.one_in(10)) cluster_.deliver_forwarded();
         if (rng_.one_in(20)) cluster_.open_change(node);
         cluster_.close_change(any_node(), rng_.one_in(2));
@@ -190,7 +192,7 @@ class RandomHistory {
 };
 
 TEST(GroupModel, RandomHistoriesAreSafeAndEndSettled) {
-    uint64_t first = 1, last = 150;
+    uint64_t first = 1, last = 300;
     if (const char* const seeds = std::getenv("TORC_MODEL_SEEDS")) {
         const std::string range = seeds;
         first = std::stoull(range);
