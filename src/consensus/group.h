@@ -36,7 +36,7 @@ struct GroupMembers {
 class GroupHost {
   public:
     virtual ~GroupHost() = default;
-    /// May be lost. Requests to one node keep their order while the link lasts; a reply may take another link.
+    /// May be lost. Requests to one node keep their order while the link lasts; a reply may take another.
     virtual void send(GroupId group, NodeId to, std::string_view message, bool is_reply) = 0;
     /// True if a link to the node is up, and the failure detector doesn't suspect it.
     virtual bool is_reachable(NodeId node) const = 0;
@@ -83,7 +83,8 @@ class Group {
     /// Returns false to stop.
     using VisitEntry = std::function<bool(const Entry&)>;
 
-    /// `last`: the position of this node's copy as it was found at the start.
+    /// `promise` and `last`, the position of this node's copy, are as found at the start, and must be
+    /// durable. `random_seed` must differ from run to run.
     Group(GroupId id, NodeId self, const Promise& promise, const Position& last, uint64_t random_seed);
     ~Group();
 
@@ -93,7 +94,8 @@ class Group {
     size_t backlog_bytes() const;
     /// The generation that positions are to be stored with.
     uint32_t generation() const;
-    /// The highest number that this node knows to be committed. It never falls while the group is in use.
+    /// The highest number that this node knows to be committed. It falls only if a majority has lost
+    /// entries, or `since_epoch` rises.
     uint64_t committed() const;
 
     // ---- commands on the leader
@@ -125,20 +127,21 @@ class Group {
     // ---- state transfer, on the node that is behind
     /// The term of the leader that this node must copy from, if the leader's backlog can't help it.
     std::optional<Term> wanted_transfer() const;
-    /// Called before a redo file of that term's entries is sealed. False if a later term was promised.
+    /// Called before a redo file of that term's entries is sealed. False unless that transfer is wanted.
     /// Otherwise nothing is applied and this node doesn't campaign until finish_transfer(). It still votes.
     bool begin_seal(const Term& term);
     /// The copy counts as being at this position, because a sealed redo file leads there. Also at the start,
     /// without begin_seal(), for a file that was found. It may be called again with later positions.
     void sealed(const Position& position);
-    /// The copy is at the last sealed() position, and the log has it at `lsn`. Without sealed(): it is as before.
+    /// The copy is at the last sealed() position, and the log has it at `lsn`. Without sealed(): unchanged.
     void finish_transfer(Lsn lsn);
     /// The copy is damaged or can't follow: this node stops leading, becomes amnesiac at the zero position of
-    /// a new generation, and asks for a state transfer.
+    /// a new generation, and asks for a state transfer. The position and the generation change only once no
+    /// change, entry or sealed transfer is under way.
     void give_up_copy();
 
     // ---- the driver
-    /// A node that is no owner any more gives up its copy, but isn't amnesiac.
+    /// A node that is no owner any more gives up its copy, but isn't amnesiac. Only a new epoch counts.
     void set_members(const GroupMembers& members, GroupHost& host, int64_t now_ms);
     /// Returns false if the message is malformed.
     bool receive(NodeId from, std::string_view message, GroupHost& host, int64_t now_ms);
