@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/clients/client_core.h"
+#include "node/clients/routing_pause.h"
 
 namespace torc {
 namespace {
@@ -79,18 +79,12 @@ bool HandoverGate::holds_until_taken(ClientCore& client, ShardId shard) {
 void HandoverGate::pause(ClientCore& client) {
     if (paused_.empty()) paused_in_ = plans_.topology().handover;
     paused_.push_back(client.replies);
-    // Another node may coordinate meanwhile, so what the command has read from the replicas will be stale.
-    client.cluster.joined = client.cluster.caught_up = false;
-    client.cluster.joining = true;
-    client.pause = Pause::quorum;
+    pause_routing(client);
 }
 
 void HandoverGate::wake_paused() {
     for (const std::shared_ptr<ReplyQueue>& replies : std::exchange(paused_, {})) {
-        ClientCore* const client = replies->client();
-        if (client == nullptr) continue;
-        client->cluster.joining = false;
-        client->handle->wake();
+        if (ClientCore* const client = replies->client()) resume_routing(*client);
     }
 }
 

@@ -7,6 +7,7 @@
 
 #include "cluster/wire/bus_hello.h"
 #include "commands/errors.h"
+#include "node/clients/routing_pause.h"
 
 namespace torc {
 namespace {
@@ -74,14 +75,12 @@ Routed CoordinatorSwitch::wait_for_handover(const RouteInput& in) {
 }
 
 Routed CoordinatorSwitch::pause(const RouteInput& in) {
-    ClusterClient& state = in.client.cluster;
+    const ClusterClient& state = in.client.cluster;
     int64_t wait_ms = kSwitchTimeouts * peers_.clock.request_timeout_ms();
     if (state.deadline_ms != 0)
         wait_ms = std::min(wait_ms, state.deadline_ms - peers_.local.wall_ms() - kRefusalLeadMs);
     waiting_.push_back({in.client.replies, peers_.clock.now_ms() + wait_ms});
-    state.joined = state.caught_up = false;  // what it has read will be out of date
-    state.joining = true;
-    in.client.pause = Pause::quorum;
+    pause_routing(in.client);
     return Routed::wait;
 }
 
@@ -92,8 +91,7 @@ void CoordinatorSwitch::wake_clients() {
         if (client == nullptr) return true;
         if (!is_over && peers_.clock.now_ms() < waiting.deadline_ms) return false;
         client->cluster.switch_timed_out = !is_over;
-        client->cluster.joining = false;
-        client->handle->wake();
+        resume_routing(*client);
         return true;
     });
 }

@@ -1,48 +1,35 @@
 #include "node/routing/gather.h"
 
 #include <algorithm>
-#include <charconv>
 #include <unordered_set>
 
 #include "commands/errors.h"
+#include "resp/number.h"
+#include "resp/reply_reader.h"
 
 namespace torc {
 namespace {
 
-/// Cuts "<kind><number>\r\n" off the front.
-bool take_number(std::string_view& rest, int64_t& number) {
-    const size_t end = rest.find("\r\n");
-    if (end == std::string_view::npos || end < 2) return false;
-    const auto [at, error] = std::from_chars(rest.data() + 1, rest.data() + end, number);
-    if (error != std::errc() || at != rest.data() + end) return false;
-    rest.remove_prefix(end + 2);
-    return true;
+/// Nothing if the reply is no integer.
+std::optional<int64_t> integer_of_reply(std::string_view reply) {
+    const auto token = ReplyReader(reply).next();
+    return token && token->kind == ':' ? parse_integer(token->text) : std::nullopt;
 }
 
 }  // namespace
 
 bool split_array(std::string_view reply, std::vector<std::string_view>& elements) {
-    int64_t count = 0;
-    if (reply.empty() || (reply[0] != '*' && reply[0] != '~') || !take_number(reply, count) || count < 0)
-        return false;
-    for (int64_t i = 0; i < count; ++i) {
-        if (reply.empty()) return false;
-        const std::string_view begin = reply;
-        if (reply[0] == '_') {
-            if (reply.size() < 3) return false;
-            reply.remove_prefix(3);
-        } else {
-            const char kind = reply[0];
-            int64_t number = 0;
-            if ((kind != '$' && kind != ':') || !take_number(reply, number)) return false;
-            if (kind == '$' && number >= 0) {
-                if (reply.size() < static_cast<size_t>(number) + 2) return false;
-                reply.remove_prefix(static_cast<size_t>(number) + 2);
-            }
-        }
-        elements.push_back(begin.substr(0, begin.size() - reply.size()));
+    ReplyReader reader(reply);
+    const auto array = reader.next();
+    if (!array || (array->kind != '*' && array->kind != '~') || array->is_null || array->is_malformed) return false;
+    for (uint64_t i = 0; i < array->count; ++i) {
+        const size_t begin = reader.position();
+        const auto token = reader.next();
+        if (!token || token->is_malformed) return false;
+        if (token->kind == ':' ? !parse_integer(token->text) : token->kind != '$' && token->kind != '_') return false;
+        elements.push_back(reply.substr(begin, reader.position() - begin));
     }
-    return reply.empty();
+    return reader.position() == reply.size();
 }
 
 size_t Gather::expect(std::vector<size_t> places) {
@@ -94,10 +81,8 @@ std::optional<std::string> Gather::combine_by_kind() const {
 std::optional<std::string> Gather::sum() const {
     int64_t total = 0;
     for (const Part& part : parts_) {
-        std::string_view rest = part.reply;
-        int64_t number = 0;
-        if (!rest.starts_with(':') || !take_number(rest, number) || __builtin_add_overflow(total, number, &total))
-            return std::nullopt;
+        const auto number = integer_of_reply(part.reply);
+        if (!number || __builtin_add_overflow(total, *number, &total)) return std::nullopt;
     }
     return ":" + std::to_string(total) + "\r\n";
 }
@@ -149,9 +134,9 @@ std::optional<std::string> Gather::minimum() const {
         if (least.empty()) least.assign(elements.size(), INT64_MAX);
         if (least.size() != elements.size()) return std::nullopt;
         for (size_t i = 0; i < elements.size(); ++i) {
-            int64_t number = 0;
-            if (!elements[i].starts_with(':') || !take_number(elements[i], number)) return std::nullopt;
-            least[i] = std::min(least[i], number);
+            const auto number = integer_of_reply(elements[i]);
+            if (!number) return std::nullopt;
+            least[i] = std::min(least[i], *number);
         }
     }
     std::string whole = plain ? "" : "*" + std::to_string(least.size()) + "\r\n";
