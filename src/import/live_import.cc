@@ -63,6 +63,7 @@ Result<void> LiveImport::follow_until_stopped() {
     while (!stop_.load()) {
         const Result<void> followed = follow();
         stream_.reset();
+        if (import_.needs_snapshot()) position_ = {};
         stage_ = Stage::apart;
         owner_.show(report());
         // All others leave something undone, which the notes tell.

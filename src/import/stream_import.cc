@@ -70,6 +70,7 @@ void StreamImport::begin_anew() {
     copied_.clear();
     dying_.clear();
     last_copied_ = doubted_until_ = 0;
+    needs_snapshot_ = false;
 }
 
 Result<void> StreamImport::take(Command command) {
@@ -216,9 +217,14 @@ Result<void> StreamImport::bring_without_keys(const Command& command) {
     const auto reply =
         target_.insist(command.db, std::vector<std::string_view>(command.words.begin(), command.words.end()));
     if (!reply) return fail(reply.error());
+    const bool swaps = word_is(command.words[0], "swapdb");
+    if (swaps && reply->starts_with('-')) {
+        needs_snapshot_ = true;
+        return fail(ErrorKind::io, "it ran SWAPDB, which the target refuses, so all keys are copied again");
+    }
     if (reply->starts_with('-')) leave_out(command.words[0], reply_tree(*reply).text);
-    const bool drops_keys = word_is(command.words[0], "flushall") || word_is(command.words[0], "flushdb") ||
-                            word_is(command.words[0], "swapdb");
+    const bool drops_keys =
+        swaps || word_is(command.words[0], "flushall") || word_is(command.words[0], "flushdb");
     if (!drops_keys) return {};
     for (const auto& [key, place] : std::map(copied_))
         if (place >= command.end)

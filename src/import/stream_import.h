@@ -11,6 +11,8 @@
 //   for keys whose time is about to be over: the target may have dropped what the source kept alive in the
 //   last moment
 //
+// A SWAPDB that the target refuses, as a cluster does, can only be brought by a new snapshot.
+//
 // One thread.
 #pragma once
 
@@ -62,6 +64,9 @@ class StreamImport {
     /// All that was taken is in the target.
     Result<void> settle();
 
+    /// True after an io error for a command that can't be brought key by key: a SWAPDB that the target
+    /// refuses. The stream must not be resumed then.
+    bool needs_snapshot() const { return needs_snapshot_; }
     const Report& report() const { return report_; }
 
   private:
@@ -88,6 +93,7 @@ class StreamImport {
     ServerLink& source_;
     ServerLink& target_;
     const std::function<Result<void>(int64_t)> before_copy_;
+    bool needs_snapshot_ = false;
     std::vector<Command> under_way_;  // all of one database
     unsigned db_ = 0;
     size_t bytes_under_way_ = 0;

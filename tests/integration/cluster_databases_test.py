@@ -222,6 +222,19 @@ class Data(DatabaseTest):
         wait_for("the stream", lambda: client.call("EXISTS", "last"))
         self.assertEqual(contents(cluster.nodes[1]), contents(redis))
 
+    def test_a_swapdb_on_redis_fills_the_cluster_again(self):
+        redis, cluster = self.start_redis(), self.form(3)
+        fill(redis)
+        cluster.nodes[0].call("REPLICAOF", "127.0.0.1", redis.port)
+        wait_for("the snapshot", lambda: cluster.nodes[0].info("replication")["master_link_status"] == "up")
+        self.client_of(redis, 1).pipeline([("SWAPDB", 0, 1), ("INCR", 3), ("SET", "swapped", 1)])
+        client = self.client_of(cluster.nodes[1], 1)
+        wait_for("the swap", lambda: client.call("EXISTS", "only:0"), 30)
+        self.client_of(redis, 1).call("SET", "last", 1)
+        wait_for("the stream", lambda: client.call("EXISTS", "last"))
+        self.assertEqual(contents(cluster.nodes[1]), contents(redis))
+        self.assertIn("SWAPDB", cluster.nodes[0].log_end(100))
+
     def test_a_live_import_sees_a_key_that_another_node_stores(self):
         redis, nodes = self.start_redis(), self.form(2, "--replication-factor", "1").nodes
         self.client_of(nodes[0], 15).call("SET", "precious", 1)
