@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/mutant.h"
 #include "commands/command_table.h"
 #include "node/dispatch/dispatch.h"
 #include "node/core/worker_core.h"
@@ -92,7 +93,7 @@ bool BusExecutor::start(const CommandSpec* spec, const std::vector<std::string_v
     ClientState& state = *client_->state;
     state.protocol.store(settings.resp3 ? 3 : 2, std::memory_order_relaxed);
     client_->reply.set_protocol(settings.resp3 ? 3 : 2);
-    state.db.store(settings.db, std::memory_order_relaxed);
+    state.db.store(mutant("database-forgotten") ? 0 : settings.db, std::memory_order_relaxed);
     state.readonly.store(settings.readonly, std::memory_order_relaxed);
     if (__builtin_expect(state.user != settings.user || state.origin_user != settings.origin_user, 0)) {
         const std::lock_guard guard(state.names_mutex);
