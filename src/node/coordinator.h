@@ -16,7 +16,6 @@
 
 #include "bus/bus.h"
 #include "keyspace/cells/cell_store.h"
-#include "keyspace/cells/cell_undo.h"
 #include "node/cleanup/evictor.h"
 #include "node/core/cluster_hooks.h"
 #include "node/groups/group_layer.h"
@@ -78,7 +77,6 @@ class Coordinator final : public ClusterHooks, public BusUser {
 
     bool may_switch() const override { return router_.coordinator_switch().may_switch(); }
     std::string_view several_slots_remedy() const override { return router_.coordinator_switch().remedy(); }
-    CellUndo& undo() override { return undo_; }
 
     void end_watch(ClientCore& client) override { forwarder_.end_watch(client); }
     void forget(ClientCore& client) override { forwarder_.forget(client); }
@@ -118,7 +116,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     PeerLayer peers_;
     GroupLayer groups_;
     CellStore cells_;
-    CellUndo undo_;
+    CellUndo& undo_ = cells_.undo;
     Reconciler reconciler_;
     CommandPacker packer_;
     Batches batches_;

@@ -116,12 +116,21 @@ class Switching(ThreeNodes):
         replies = self.transaction(self.nodes[1], ("INCR", "{x}"), ("EVAL", LATE_REACH, 1, "{x}", "elsewhere"))
         self.assertEqual(replies, [1, [2, 1]])
 
-    def test_a_script_that_has_published_fails_and_switches(self):
-        script = "redis.call('publish', 'channel', 'once') return redis.call('incr', 'published')"
-        with self.assertRaisesRegex(ErrorReply, "switching to one coordinator"):
-            self.nodes[0].call("EVAL", script, 0)
-        self.assert_switched()
-        self.assertEqual(self.nodes[0].call("EVAL", script, 0), 1)
+    def test_a_script_that_has_published_sends_its_messages_once(self):
+        script = """local told = {redis.call('publish', 'news', 1), redis.call('publish', 'news', 2)}
+                    return {told, redis.call('incr', ARGV[1])}"""
+        listeners = [self.enterContext(node.client()) for node in self.nodes]
+        for listener in listeners:
+            listener.call("PSUBSCRIBE", "new*")
+        for number, node in enumerate(self.nodes):
+            self.choose("auto")
+            for other_key in ("{p}same-slot", "published"):
+                self.assertEqual(node.call("EVAL", script, 1, "{p}", other_key), [[1, 1], number + 1])
+                for listener in listeners:
+                    self.assertEqual([listener.read()[-1] for _ in range(2)], [b"1", b"2"])
+            self.assert_switched()
+        self.nodes[0].call("PUBLISH", "news", "end")
+        self.assertEqual([listener.read()[-1] for listener in listeners], [b"end"] * 3)
 
     def test_walks_in_transactions_and_scripts(self):
         self.nodes[0].call("FLUSHALL")

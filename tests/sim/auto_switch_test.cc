@@ -1,6 +1,9 @@
 // The switch to one coordinator, with faults at each moment of it.
 #include <gmock/gmock.h>
 
+#include "engine/format/pages.h"
+#include "keyspace/keyspace.h"
+#include "node/core/node_core.h"
 #include "tests/sim/cluster_fixture.h"
 
 namespace torc {
@@ -8,13 +11,19 @@ namespace {
 
 class AutoSwitch : public SimClusterFixture {
   protected:
-    AutoSwitch() : SimClusterFixture({.threads = 2}) {}
+    explicit AutoSwitch(const SimCluster::Options& options = {.threads = 2}) : SimClusterFixture(options) {}
     void SetUp() override { form(3); }
 
     std::string call(unsigned machine, const std::string& lines, int64_t us = kS) {
         const Reply reply = send(machine, 1, lines);
         cluster_.run_for(us);
         return *reply;
+    }
+    /// The machine that will coordinate all keys.
+    unsigned coming() {
+        unsigned machine = 0;
+        while (cluster_.machine(machine).id != core(0).topology()->ring->owners(0).front()) ++machine;
+        return machine;
     }
     /// It writes its declared key before it reaches for the other.
     static std::string count_both(const std::string& declared, const std::string& undeclared) {
@@ -51,12 +60,127 @@ TEST_F(AutoSwitch, AMinorityChangesNothing) {
     EXPECT_EQ(call(0, "TORC.WITH R all GET " + declared), "$-1\r\n");
 }
 
+TEST_F(AutoSwitch, AScriptThatCopiesAndMovesRunsOnce) {
+    const std::string key = keys_of({(coming() + 1) % 3}, 1).front();
+    call(0, "SET " + key + " value");
+    EXPECT_EQ(call(0,
+                   "EVAL \"local k, r = KEYS[1], redis.call "
+                   "return {r('copy', k, k, 'db', 2), r('move', k, 1), r('incr', 'other')}\" 1 " +
+                       key),
+              "*3\r\n:1\r\n:1\r\n:1\r\n");
+}
+
+TEST_F(AutoSwitch, AWatchHoldsOnTheNodeThatStaysCoordinator) {
+    const std::string key = keys_of({coming()}, 1).front(), other = keys_of({(coming() + 1) % 3}, 1).front();
+    for (const unsigned asked : {coming(), (coming() + 1) % 3}) {
+        for (const std::string& queued : {"INCR " + key + "\r\nINCR " + other, count_both(key, other)}) {
+            ASSERT_EQ(call(0, "TORC.RING COORDINATORS auto", 10 * kS), "+OK\r\n");
+            ASSERT_TRUE(core(asked).topology()->ring->may_switch());
+            EXPECT_THAT(call(asked, "WATCH " + key + "\r\nMULTI\r\n" + queued + "\r\nEXEC", 2 * kS),
+                        testing::ContainsRegex("QUEUED\r\n\\*[12]\r\n:"))
+                << asked << ": " << queued;
+        }
+    }
+}
+
+/// A script changes values of all types that are stored in pages, and then reaches for another key.
+class PagedScript : public AutoSwitch {
+  protected:
+    PagedScript() : AutoSwitch({.threads = 2, .varies_paging = false}) {}
+    void SetUp() override {
+        form(3);
+        asked_ = (coming() + 1) % 3;
+        tag_ = "{" + keys_of({asked_}, 1).front() + "}";
+    }
+
+    /// `p` is the prefix of the keys in `lua`.
+    std::string run(unsigned machine, const std::string& levels, const std::string& prefix,
+                    const std::string& lua, int64_t us = kS) {
+        return call(machine,
+                    fmt::format("TORC.WITH {} EVAL{} \"local p, r = KEYS[1], redis.call {}\" 1 {}{}", levels,
+                                levels.starts_with('R') ? "_RO" : "", lua, tag_, prefix),
+                    us);
+    }
+    void fill(const std::string& prefix) {
+        run(asked_, "W all", prefix,
+            "for i = 1, 400 do local v = string.rep('v', 70) .. i r('hset', p .. 'hash', v, 1) "
+            "r('zadd', p .. 'zset', i, v) r('sadd', p .. 'set', v) r('xadd', p .. 'stream', i, 'f', v) "
+            "for _, k in ipairs{'list', 'deleted', 'shrunk'} do r('rpush', p .. k, v) end end "
+            "r('setrange', p .. 'text', 100000, 'a') r('append', p .. 'text', 'b')");
+        Store& store = *cluster_.machine(asked_).process->node().core().store;
+        for (const char* const name :
+             {"hash", "zset", "set", "stream", "list", "deleted", "shrunk", "text"}) {
+            const std::string key = tag_ + prefix + name;
+            const Record* const record = store.lookup(0, make_key_ref(key, store.hash_seed())).record;
+            ASSERT_TRUE(record != nullptr && is_paged_cell(record->value())) << name;
+        }
+    }
+    static std::string change_and_count(const std::string& counter) {
+        return "for i = 1, 150 do local v = string.rep('v', 70) .. i r('hincrby', p .. 'hash', v, 1) "
+               "r('zincrby', p .. 'zset', 1, v .. 'new') r('sadd', p .. 'set', v .. r('scard', p .. 'set')) "
+               "r('xadd', p .. 'stream', '500-*', 'f', v) r('lpop', p .. 'list') r('rpush', p .. 'list', i) "
+               "end "
+               "r('append', p .. 'text', 'c') r('rpop', p .. 'deleted') local n = r('llen', p .. 'deleted') "
+               "r('del', p .. 'deleted') r('rpush', p .. 'deleted', n) r('ltrim', p .. 'shrunk', 1, 5) "
+               "return r('incr', '" +
+               counter + "')";
+    }
+    /// A digest of the machine's own copies.
+    std::string contents(unsigned machine, const std::string& prefix) {
+        std::string digest =
+            run(machine, "R one", prefix,
+                "local all = {r('get', p .. 'text'), cjson.encode(r('zrange', p .. 'zset', 0, -1, "
+                "'withscores'))} "
+                "for _, k in ipairs{'list', 'deleted', 'shrunk'} do "
+                "table.insert(all, cjson.encode(r('lrange', p .. k, 0, -1))) end "
+                "for _, t in ipairs{r('hgetall', p .. 'hash'), r('smembers', p .. 'set')} do "
+                "table.sort(t) table.insert(all, cjson.encode(t)) end "
+                "return redis.sha1hex(table.concat(all) .. r('xlen', p .. 'stream'))",
+                100 * kMs);
+        EXPECT_THAT(digest, testing::StartsWith("$40"));
+        return digest;
+    }
+    uint64_t pages() { return cluster_.machine(asked_).process->node().core().store->db_size(pages_of(0)); }
+
+    unsigned asked_ = 0;
+    std::string tag_;
+};
+
+TEST_F(PagedScript, ItRunsOnceOnAllReplicas) {
+    fill("a");
+    fill("b");
+    ASSERT_EQ(run(asked_, "W all", "a", change_and_count(tag_)), ":1\r\n");
+    ASSERT_TRUE(core(asked_).topology()->ring->may_switch());
+    ASSERT_EQ(run(asked_, "W all", "b", change_and_count("other"), 3 * kS), ":1\r\n");
+    const std::string expected = contents(asked_, "a");
+    for (const unsigned machine : {0U, 1U, 2U}) {
+        EXPECT_EQ(contents(machine, "a"), expected) << machine;
+        EXPECT_EQ(contents(machine, "b"), expected) << machine;
+    }
+}
+
+TEST_F(PagedScript, WithoutASwitchItLeavesNoTrace) {
+    fill("a");
+    const std::string expected = contents(asked_, "a");
+    const uint64_t pages_before = pages();
+    for (const unsigned other : {1U, 2U}) cluster_.freeze((asked_ + other) % 3);
+    ASSERT_THAT(run(asked_, "W one", "a", change_and_count("other"), 12 * kS),
+                testing::StartsWith("-TRYAGAIN"));
+    EXPECT_EQ(contents(asked_, "a"), expected);
+    EXPECT_LE(pages(), pages_before);
+    for (const unsigned other : {1U, 2U}) cluster_.thaw((asked_ + other) % 3);
+    cluster_.run_for(5 * kS);
+    cluster_.crash(asked_);
+    ASSERT_TRUE(cluster_.start(asked_));
+    cluster_.run_for(10 * kS);
+    for (const unsigned machine : {0U, 1U, 2U}) EXPECT_EQ(contents(machine, "a"), expected) << machine;
+}
+
 /// The parameter: the milliseconds from the command to the crash of the coming coordinator.
 class CrashInSwitch : public AutoSwitch, public testing::WithParamInterface<int> {};
 
 TEST_P(CrashInSwitch, TheScriptRunsWholeOrNotAtAll) {
-    unsigned coming = 0;
-    while (cluster_.machine(coming).id != core(0).topology()->ring->owners(0).front()) ++coming;
+    const unsigned coming = this->coming();
     const unsigned asked = (coming + 1) % 3;
     const std::string declared = keys_of({asked}, 1).front(), undeclared = keys_of({coming}, 1).front();
     const Reply reply = send(asked, 1, count_both(declared, undeclared));

@@ -82,8 +82,11 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
 
     if (!run_.is_linearizable) {
         DeltaBacklog& backlog = run_.cells->cluster().deltas;
-        backlog.append_under_way(run_.changes, key.shard(), key.bytes, {&run_, run_.now_ms});
-        backlog.add(key.shard(), key.bytes, patch_, {&run_, run_.now_ms});
+        CellUndo& undo = run_.cells->undo;
+        const DeltaBacklog::Origin origin{&run_, run_.now_ms};
+        if (!undo.holds_deltas_of(key.bytes))
+            backlog.append_under_way(run_.changes, key.shard(), key.bytes, origin);
+        if (!undo.hold_delta(key.bytes, patch_, origin)) backlog.add(key.shard(), key.bytes, patch_, origin);
     }
     append_change(run_.changes, key.bytes, patch_);
     note_long_context(key, out_);

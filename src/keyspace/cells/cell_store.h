@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "engine/store.h"
+#include "keyspace/cells/cell_undo.h"
 #include "keyspace/cluster_state/cluster_core.h"
 
 namespace torc {
@@ -66,6 +67,8 @@ class CellStore {
     std::function<void(std::string_view key)> page_later;
     /// Are all members known to take deltas? The first release has large strings, too.
     bool may_page_strings = false;
+    /// The record by which the running script can be taken back (node/dispatch/script_retry.h).
+    CellUndo undo{*this};
 
     /// A number for new pages.
     uint64_t new_collection() { return cluster_.actor + cluster_.paged_cells.fetch_add(1); }

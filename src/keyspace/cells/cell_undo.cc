@@ -1,41 +1,131 @@
 #include "keyspace/cells/cell_undo.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/page_overlay.h"
+#include "keyspace/page_snapshots.h"
 #include "repl/paged/paged_cell.h"
 
 namespace torc {
+namespace {
+
+bool still_owns_pages(const Record* present, const PageSnapshot& snapshot) {
+    const auto owner = present == nullptr ? std::nullopt : page_owner(ValueType::cell, present->value());
+    return owner && owner->collection == snapshot.owner().collection;
+}
+
+/// The cell as it was when the snapshot was opened. Pages that no cell owns any more can still be read,
+/// because they are freed under the shard's lock.
+std::optional<std::string> whole_of_snapshot(Store& store, SlotId slot, const PageSnapshot& snapshot) {
+    StoredPages pages(store, slot, snapshot.owner().collection, &snapshot.earlier);
+    try {
+        return whole_cell(snapshot.head, pages);
+    } catch (const StoredPages::Missing&) {
+        return std::nullopt;
+    }
+}
+
+}  // namespace
+
+Record* CellUndo::record_of(const KeyRef& key) const {
+    return cells_.store().lookup(0, key).record;
+}
+
+bool CellUndo::note(std::string_view name, int64_t now_ms) {
+    if (earlier_.contains(name)) return true;
+    const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
+    const Record* const old = record_of(key);
+    const std::string_view cell = old == nullptr ? std::string_view() : old->value();
+    bytes_ += name.size() + cell.size();
+    if (bytes_ > kMostBytes) return false;
+    PageSnapshot* const snapshot =
+        is_paged_cell(cell) ? &cells_.cluster().snapshots->open(key.shard(), cell, now_ms) : nullptr;
+    earlier_.emplace(name, Earlier{key.shard(), std::string(cell), snapshot});
+    return true;
+}
+
+bool CellUndo::holds_deltas_of(std::string_view name) const {
+    const auto found = earlier_.find(name);
+    return found != earlier_.end() && !found->second.deltas.empty();
+}
+
+bool CellUndo::hold_delta(std::string_view name, std::string_view delta, const DeltaBacklog::Origin& origin) {
+    const auto found = earlier_.find(name);
+    if (found == earlier_.end()) return false;
+    found->second.deltas.emplace_back(delta);
+    origin_ = origin;
+    return true;
+}
 
 void CellUndo::end() {
+    for (const auto& [name, earlier] : earlier_)
+        for (const std::string& delta : earlier.deltas)
+            cells_.cluster().deltas.add(earlier.shard, name, delta, origin_);
+    clear();
+}
+
+void CellUndo::clear() {
+    for (const auto& [name, earlier] : earlier_)
+        if (earlier.snapshot != nullptr)
+            cells_.cluster().snapshots->close(cells_.store(), earlier.shard, *earlier.snapshot);
     is_recording_ = false;
     bytes_ = 0;
     earlier_.clear();
 }
 
-void CellUndo::note(Store& store, DbId db, std::string_view key) {
-    if (!is_recording_) return;
-    const Record* const old = store.lookup(db, make_key_ref(key, store.hash_seed())).record;
-    const std::string_view cell = old == nullptr ? std::string_view() : old->value();
-    if (old != nullptr && is_paged_cell(cell)) return end();
-    if (earlier_.try_emplace({db, std::string(key)}, cell).second) bytes_ += key.size() + cell.size();
-    if (bytes_ > kMostBytes) end();
+bool CellUndo::prepare_roll_back() {
+    const auto is_damaged = [](const auto& page) { return page.second.state == PageCopy::State::damaged; };
+    for (auto& [name, earlier] : earlier_) {
+        if (!is_paged_cell(earlier.cell)) continue;
+        if (std::ranges::any_of(earlier.snapshot->earlier, is_damaged)) return false;
+        const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
+        if (still_owns_pages(record_of(key), *earlier.snapshot)) continue;
+        // The pages are condemned, so the value is stored anew.
+        bytes_ += cell_weight(earlier.cell);
+        if (bytes_ > kMostBytes) return false;
+        auto whole = whole_of_snapshot(cells_.store(), key.slot, *earlier.snapshot);
+        if (!whole) return false;
+        earlier.cell = *std::move(whole);
+    }
+    return true;
 }
 
-void CellUndo::roll_back(CellStore& cells, WriteBatch& batch) {
-    const auto earlier = std::exchange(earlier_, {});
-    end();
-    for (const auto& [place, cell] : earlier) {
-        const auto& [db, name] = place;
-        const KeyRef key = make_key_ref(name, cells.store().hash_seed());
-        Record* const present = cells.store().lookup(db, key).record;
-        if (present == nullptr || present->value() == cell) continue;
-        if (cell.empty())
-            cells.forget(batch, key, present);
+void CellUndo::restore_pages(WriteBatch& batch, SlotId slot, const PageSnapshot& snapshot,
+                             const Record& present, int64_t now_ms) {
+    PageOverlay overlay(cells_.store(), batch, now_ms);
+    overlay.cold.read_in_place = true;
+    overlay.snapshots = cells_.cluster().snapshots.get();  // another replica may be fetching the value
+    PageSet& pages = overlay.open(0, slot, snapshot.owner().collection);
+    // The pages that the command has written are in memory.
+    const auto erase = [&pages](PageNumber page) {
+        if (pages.is_at_hand(page)) pages.erase(page);
+    };
+    for (const auto& [page, copy] : snapshot.earlier) {
+        if (copy.state == PageCopy::State::found)
+            pages.write(page, copy.bytes);
         else
-            cells.replace(batch, key, present, cell, CellView::of_valid(cell));
+            erase(page);
     }
+    const PageNumber bound = page_owner(ValueType::cell, present.value())->bound;
+    for (PageNumber page = snapshot.owner().bound; page < bound; ++page) erase(page);
+    overlay.store();
+}
+
+void CellUndo::roll_back(WriteBatch& batch, int64_t now_ms) {
+    for (const auto& [name, earlier] : earlier_) {
+        const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
+        Record* const present = record_of(key);
+        if (present == nullptr || present->value() == earlier.cell) continue;
+        if (is_paged_cell(earlier.cell)) restore_pages(batch, key.slot, *earlier.snapshot, *present, now_ms);
+        if (earlier.cell.empty())
+            cells_.forget(batch, key, present);
+        else
+            cells_.replace(batch, key, present, earlier.cell, CellView::of_valid(earlier.cell));
+    }
+    clear();
 }
 
 }  // namespace torc

@@ -2,42 +2,71 @@
 // only while the ring may still switch to one coordinator: a script reveals only halfway that it needs a key
 // of another slot, and must then run on the new coordinator from its start.
 //
+// For a cell in pages it keeps the head and a snapshot (keyspace/page_snapshots.h), so the cost is that of
+// the pages that change. Their deltas stay out of the backlog, from which other threads could send them.
+//
 // Thread rule: the worker's thread, under the locks of the command.
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
-#include <utility>
+#include <vector>
 
 #include "engine/store.h"
+#include "keyspace/cluster_state/delta_backlog.h"
 
 namespace torc {
 
 class CellStore;
+struct PageSnapshot;
 
 class CellUndo {
   public:
     /// Beyond so many bytes of earlier cells, the command can't be taken back.
     static constexpr size_t kMostBytes = size_t{64} << 20;
 
-    void begin() { is_recording_ = true; }
-    /// Keeps the command's changes for good. It is also called after an effect that can't be taken back.
-    void end();
-    /// True if roll_back() would leave no trace of the command.
-    bool is_recording() const { return is_recording_; }
+    explicit CellUndo(CellStore& cells) : cells_(cells) {}
 
-    /// Must be called before the key, which is in memory or absent, is changed. A cell in pages ends the
-    /// recording, because its pages are changed in place.
-    void note(Store& store, DbId db, std::string_view key);
-    /// Restores the noted cells, and ends the recording.
-    void roll_back(CellStore& cells, WriteBatch& batch);
+    /// A recording must be ended by end() or roll_back() before the command's locks are released.
+    void begin() { is_recording_ = true; }
+    bool is_recording() const { return is_recording_; }
+    /// Keeps the command's changes for good, and ends the recording.
+    void end();
+
+    /// Must be called before the cell, which is in memory or absent, is changed. Returns false beyond
+    /// kMostBytes.
+    bool note(std::string_view name, int64_t now_ms);
+    bool holds_deltas_of(std::string_view name) const;
+    /// Takes a delta of a noted cell, which end() adds to the backlog. Returns false for any other cell.
+    bool hold_delta(std::string_view name, std::string_view delta, const DeltaBacklog::Origin& origin);
+
+    /// Reads what roll_back() needs. Returns false if a page is damaged, or if the command has dropped pages
+    /// beyond kMostBytes.
+    bool prepare_roll_back();
+    /// Restores the noted cells, and ends the recording. prepare_roll_back() must have succeeded.
+    void roll_back(WriteBatch& batch, int64_t now_ms);
 
   private:
+    struct Earlier {
+        ShardId shard = 0;
+        std::string cell;                  // empty: the key had none
+        PageSnapshot* snapshot = nullptr;  // of a cell in pages
+        std::vector<std::string> deltas = {};
+    };
+
+    Record* record_of(const KeyRef& key) const;
+    void restore_pages(WriteBatch& batch, SlotId slot, const PageSnapshot& snapshot, const Record& present,
+                       int64_t now_ms);
+    void clear();
+
+    CellStore& cells_;
     bool is_recording_ = false;
     size_t bytes_ = 0;
-    std::map<std::pair<DbId, std::string>, std::string> earlier_;  // empty: the key had no cell
+    DeltaBacklog::Origin origin_;  // of the held deltas
+    std::map<std::string, Earlier, std::less<>> earlier_;
 };
 
 }  // namespace torc

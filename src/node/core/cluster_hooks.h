@@ -19,7 +19,6 @@ struct KeyEvent;
 struct Peer;
 struct Prepared;
 struct Topology;
-class CellUndo;
 class EvictionChoice;
 class WriteAcks;
 
@@ -84,8 +83,6 @@ class ClusterHooks {
     virtual bool may_switch() const = 0;
     /// A sentence that tells the client how its command can get several slots.
     virtual std::string_view several_slots_remedy() const = 0;
-    /// The record by which a script is taken back (node/dispatch/script_retry.h).
-    virtual CellUndo& undo() = 0;
 
     // ---- a connection
     /// Ends the connection's WATCH, also on another node.

@@ -66,12 +66,14 @@ bool followers_need_reply(const WorkerCore& worker, const CommandSpec& spec) {
            (spec.flags & kWrite) != 0;
 }
 
-/// The row itself, under its locks; then the batch goes to the log.
-void run_row(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args, ReplyRoom room) {
+/// The row itself, under its locks; then the batch goes to the log. `is_own_name`: the command has one key,
+/// which is stored under the name that the client gave.
+void run_row(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args, ReplyRoom room,
+             bool is_own_name = false) {
     StoreKeyspace& stored = stored_keyspace(worker, *client.state);
     stored.begin();
     // The keys of internal commands are cell names already.
-    Keyspace& keys = (spec.flags & kInternal) != 0 ? stored : selected_keyspace(worker, *client.state);
+    Keyspace& keys = is_own_name || (spec.flags & kInternal) != 0 ? stored : selected_keyspace(worker, *client.state);
     if (__builtin_expect(worker.run.siblings.may_ask(), 0) &&
         answers_with_siblings(worker, keys, spec, args, client.reply))
         return;
@@ -250,11 +252,12 @@ Outcome retry_walk(WorkerCore& worker, ClientCore& client, const Prepared& comma
 
 /// Runs the row. Returns false, with nothing changed or replied, if pages have to be read from disk first.
 [[gnu::always_inline]] inline bool run_if_resident(WorkerCore& worker, ClientCore& client,
-                                                   const CommandSpec& spec, Args args, size_t mark) {
+                                                   const Prepared& command, Args args, size_t mark) {
     RunningCommand& run = worker.run;
+    const bool is_own_name = command.one_key && is_own_cell_name(selected_db(*client.state), command.key.bytes);
     client.reply_begin = mark;
     try {
-        run_row(worker, client, spec, args, room_of_reply(client));
+        run_row(worker, client, *command.spec, args, room_of_reply(client), is_own_name);
     } catch (const PageIsCold&) {
         run.news.take_back();
         client.reply.rewind(mark);
@@ -272,7 +275,7 @@ Outcome retry_walk(WorkerCore& worker, ClientCore& client, const Prepared& comma
 /// Takes back a script that needs keys of other slots. The router then holds it until one node has them all.
 Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& command, size_t mark, unsigned db) {
     queue_is_running = worker.run.pages.cold.read_in_place = false;
-    take_back_script(worker, client);
+    take_back_script(worker, client, *command.spec);
     (void)commit(worker, client, command);
     (void)end_walk(worker.run);
     client.state->db.store(db);
@@ -342,11 +345,12 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
     if ((spec.flags & kMonitorAfter) == 0) show_to_monitors(worker, *client.state, spec, args);
     const unsigned db = client.state->db.load(std::memory_order_relaxed);
     try {
-        if (__builtin_expect(!run_if_resident(worker, client, spec, args, mark), 0))
+        if (__builtin_expect(!run_if_resident(worker, client, command, args, mark), 0))
             return start_fetch(worker, client);
     } catch (const NeedsAllSlots&) {
         return retry_script(worker, client, command, mark, db);
     }
+    if (__builtin_expect(walks, 0) && worker.coordinator != nullptr) keep_script(worker, client);
     const Lsn appended = commit(worker, client, command);
     const Lsn seen = publish_changes(worker, client, command, args, appended);
 
@@ -364,6 +368,10 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
 /// While a script takes long on this thread. The locks, the batch, the keyspace's cached look-up and the changes
 /// noted for events and followers are the script's, so this must not go through run_row().
 Outcome run_meanwhile(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
+    if (!client.replies->empty()) {  // they come from other nodes, after the script
+        client.pause = Pause::replies;
+        return Outcome::again;
+    }
     const Timing timing{Stopwatch::ticks()};
     const size_t mark = client.reply.position();
     const uint64_t errors_before = client.reply.errors();
@@ -488,7 +496,7 @@ Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command
         client.pause = Pause::room;
         return Outcome::again;
     }
-    if (__builtin_expect(worker.coordinator != nullptr, 0)) {
+    if (__builtin_expect(worker.coordinator != nullptr, 0) && !meanwhile) {
         client.reply_is_muted = state.reply_mode != ReplyMode::on;
         const bool caches = state.tracking.on.load(std::memory_order_relaxed);
         if (__builtin_expect(caches, 0)) worker.node.tracking.may_read(state, spec, args);
@@ -524,7 +532,8 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
     const size_t mark = client.reply.position();
     const uint64_t errors_before = client.reply.errors();
     show_to_monitors(worker, *client.state, spec, args, source);
-    if (worker.coordinator != nullptr) note_inner_command(worker, client, spec, args);
+    if (worker.coordinator != nullptr && note_inner_command(worker, client, spec, args))
+        return account(worker, client, spec, args, timing, mark, errors_before);
     const bool was_running = std::exchange(queue_is_running, true);
     PageOverlay& pages = worker.run.pages;
     const bool read_in_place = std::exchange(pages.cold.read_in_place, true);

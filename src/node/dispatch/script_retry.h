@@ -18,13 +18,17 @@ struct NeedsAllSlots {};
 
 /// Starts recording the command's changes, if it may have to be taken back.
 void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec);
-/// Records the keys that a command of the script or transaction is about to change. A command with other
-/// effects, such as PUBLISH, ends the recording.
-void note_inner_command(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args);
+/// Records the keys that a command of the script or transaction is about to change. A command with effects
+/// that can't be taken back, such as FUNCTION LOAD, ends the recording.
+///
+/// Returns true for a PUBLISH that is held back until the script ends. It has its reply, and must not be run.
+bool note_inner_command(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args);
+/// Ends the recording, if there is one, and sends the messages that were held back.
+void keep_script(WorkerCore& worker, const ClientCore& client);
 /// Must be asked, between the commands of a script, before NeedsAllSlots is thrown.
 bool can_take_back_script(WorkerCore& worker);
 /// Restores the keys, and drops all that replicas and listeners would have been told. The caller commits the
-/// batch, in which the restoring records follow the script's own.
-void take_back_script(WorkerCore& worker, ClientCore& client);
+/// batch, in which the restoring records follow the script's own. `spec` is the script's row or EXEC's.
+void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec& spec);
 
 }  // namespace torc

@@ -88,6 +88,16 @@ size_t ChannelTable::publish(ChannelKind kind, std::string_view channel, std::st
     return receivers;
 }
 
+size_t ChannelTable::receivers(ChannelKind kind, std::string_view channel) const {
+    if (listeners_.load(std::memory_order_relaxed) == 0) return 0;
+    size_t count = listeners(kind, channel);
+    if (kind != ChannelKind::channel) return count;
+    const std::shared_lock guard(mutex_);
+    for (const auto& [pattern, all] : table(ChannelKind::pattern))
+        if (glob_matches(pattern, channel)) count += all.size();
+    return count;
+}
+
 std::string ChannelTable::take_own(ClientState& client) {
     const auto inbox = clients_.inbox_of(client.id);
     return inbox == nullptr ? std::string() : inbox->take();

@@ -27,6 +27,8 @@ class ChannelTable final : public Channels {
     std::vector<std::string> names(ChannelKind kind, std::string_view matching) const override;
     size_t listeners(ChannelKind kind, std::string_view name) const override;
 
+    /// The number that publish() would return.
+    size_t receivers(ChannelKind kind, std::string_view channel) const;
     /// Names that somebody listens to.
     size_t size(ChannelKind kind) const;
     /// The connection ends.
