@@ -19,7 +19,8 @@ class WorkerHost {
     /// worker is made until after its end.
     virtual BusDialer* bus_dialer() { return nullptr; }
     /// The loop's own thread, inside a turn: another turn within it, of what is ready now. For a script that
-    /// takes long; false when it has to end, since the loop does.
+    /// takes long; false when it has to end, since the loop does. On a cluster that turn serves connections
+    /// of clients only: posted tasks and the bus wait until the script has ended.
     virtual bool serve_meanwhile() { return true; }
 };
 

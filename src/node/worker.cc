@@ -64,7 +64,7 @@ WorkerCore::~WorkerCore() {
 }
 
 bool WorkerCore::has_new_answers() const {
-    return coordinator != nullptr && coordinator->has_new_answers();
+    return coordinator != nullptr && coordinator->has_new_answers() && scripting == nullptr;
 }
 
 void WorkerCore::begin_turn() {
@@ -129,6 +129,7 @@ void WorkerCore::send_round() {
 }
 
 void WorkerCore::release_waiting() {
+    if (scripting != nullptr && coordinator != nullptr) return host.post([this] { release_waiting(); });
     progress_posted.store(false, std::memory_order_release);
     Lsn durable;
     do {
@@ -218,6 +219,7 @@ void WorkerCore::check_deadlines() {
 }
 
 void WorkerCore::check_deadline(ClientCore& client) {
+    if (scripting != nullptr && client.feeder != nullptr) return wait_for_time(client);
     if (client.pause == Pause::client_pause) {
         client.resume();  // looks again, and comes back here if it has to
         return;

@@ -97,6 +97,9 @@ torc_test(NAME process.freeze LABELS process TIMEOUT 200 COMMAND ${freeze_test})
 torc_test(FULL NAME process.freeze_sweep LABELS process TIMEOUT 1200 COMMAND ${freeze_test} --full)
 torc_test(NAME process.rolling_restart LABELS process TIMEOUT 400 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/rolling_restart_test.py $<TARGET_FILE:torc-server>)
+set(slow_scripts /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/cluster_slow_script_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.cluster_slow_script LABELS process TIMEOUT 200 COMMAND ${slow_scripts} PastTheThreshold)
+torc_test(FULL NAME process.cluster_endless_script LABELS process TIMEOUT 200 COMMAND ${slow_scripts} PastAMinute)
 torc_test(NAME process.busy_node LABELS process TIMEOUT 200 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/busy_node_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.forwarded_rights LABELS process TIMEOUT 120 COMMAND /usr/bin/python3

@@ -2,7 +2,14 @@
 // they need no data (gates.h: may_run_meanwhile). Everything that belongs to the command under way, to its
 // client and to whoever called it stays as it is: the locks, the batch, the words of the commands behind it,
 // the lists being walked.
+//
+// On a cluster only clients are served. Whatever runs for peers or for the coordinator waits for the script's
+// end: the loop holds back frames and posted work (WorkerHost::serve_meanwhile), and the worker passes its
+// executors by.
+#include <algorithm>
+#include <iterator>
 #include <utility>
+#include <vector>
 
 #include "node/clients/client_core.h"
 #include "node/core/worker_core.h"
@@ -20,12 +27,17 @@ bool WorkerCore::serve_meanwhile(ClientCore& busy) {
     std::erase(dirty, &busy);
     busy.in_dirty = true;
     const Pause pause = std::exchange(busy.pause, Pause::script);
+    const auto is_executor = [](const ClientCore* client) { return client->feeder != nullptr; };
+    std::vector<ClientCore*> executors;
+    std::ranges::copy_if(dirty, std::back_inserter(executors), is_executor);
+    std::erase_if(dirty, is_executor);
     scripting = &busy;
 
     now_ms = node.environment.clock.wall_ms();
     const bool goes_on = host.serve_meanwhile();
 
     scripting = nullptr;
+    dirty.insert(dirty.end(), executors.begin(), executors.end());
     busy.pause = pause;
     busy.in_dirty = was_dirty;
     if (was_dirty) dirty.push_back(&busy);

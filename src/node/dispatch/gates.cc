@@ -199,7 +199,8 @@ bool saves_no_half_script(const GateInput& in, std::string& why) {
 bool allowed_meanwhile(const GateInput& in, std::string& why) {
     const bool needs_data = !in.spec.keys.empty() || has(in, kLocksAll | kLocksScan | kLocksRandom | kRunsCommands | kWrite);
     const bool is_of_use = has(in, kAllowBusy) || (in.spec.categories & kCatConnection) != 0;
-    if (is_of_use && !needs_data) return true;
+    const bool needs_peers = in.worker.coordinator != nullptr && in.spec.spread != Spread::none;
+    if (is_of_use && !needs_data && !needs_peers) return true;
     why = in.node.running_script.busy_error();
     return false;
 }

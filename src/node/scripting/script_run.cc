@@ -10,6 +10,7 @@
 #include "cluster/wire/slots.h"
 #include "commands/call.h"
 #include "commands/command_table.h"
+#include "keyspace/cluster_state/deadline_extensions.h"
 #include "node/clients/client_core.h"
 #include "node/core/command_databases.h"
 #include "node/core/worker_core.h"
@@ -24,8 +25,7 @@ namespace {
 constexpr const char* kKilled = "ERR Script killed by user with SCRIPT KILL...";
 constexpr const char* kRunsAgain = "ERR Script ended: it runs again when one node coordinates all keys";
 constexpr const char* kTooLongForCluster =
-    "ERR Script killed: on a cluster it may take no longer than busy-reply-threshold before it changes "
-    "something";
+    "ERR Script killed: the other nodes of a cluster wait for it for 60 s at most";
 
 const CommandSpec* find_spec(const NodeCore& node, Args words) {
     const CommandSpec* const spec = node.renamed.meaning(words[0], CommandTable::instance().find(words[0]));
@@ -194,14 +194,15 @@ const char* ScriptRun::look_around() {
     if (patience_ms_ < 0) patience_ms_ = std::stoll(node_.config.text("busy-reply-threshold"));
     if (duration_ms() < patience_ms_) return nullptr;
     if (!node_.running_script.takes_long()) begin_taking_long();
-    if (client_.worker.coordinator != nullptr) return look_at_clock();
-    if (!client_.worker.serve_meanwhile(client_) && !kill()) leave();
-    return is_killed() ? kKilled : nullptr;
-}
-
-const char* ScriptRun::look_at_clock() {
-    if (!has_written()) return kTooLongForCluster;
-    if (node_.is_stopping.load(std::memory_order_relaxed)) leave();
+    const bool is_clustered = client_.worker.coordinator != nullptr;
+    // A planned stop waits for this thread before it ends the loop.
+    const bool must_end =
+        !client_.worker.serve_meanwhile(client_) || (is_clustered && node_.is_stopping.load());
+    if (must_end && !kill()) leave();
+    if (is_killed()) return kKilled;
+    // From then on the commands of other nodes' clients fail, and those clients can't kill the script.
+    if (is_clustered && !has_written() && duration_ms() >= DeadlineExtensions::kLongestMs)
+        return kTooLongForCluster;
     return nullptr;
 }
 

@@ -60,8 +60,6 @@ class ScriptRun final : public ScriptHost, public KillableScript {
     std::string refusal_on_cluster(const CommandSpec& spec, Args words);
     /// The error for a command on keys that another node coordinates. It starts the switch, if it may.
     std::string refuse_other_slots(std::string_view why);
-    /// There it keeps its thread to itself, since peers wait for it.
-    const char* look_at_clock();
     void take_keys(const CommandSpec& spec, Args words);
     void begin_taking_long();
     void leave();

@@ -235,6 +235,11 @@ void BusGreeting::expire_after(std::chrono::milliseconds time, std::string_view 
 }
 
 void BusGreeting::succeed() {
+    if (loop_.is_held()) {
+        return loop_.after_hold([self = shared_from_this()] {
+            if (self->done_) self->succeed();
+        });
+    }
     Outcome outcome;
     BusConnection& connection = outcome.connection.emplace();
     IoError error;

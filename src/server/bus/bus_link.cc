@@ -130,6 +130,7 @@ void TcpBusLink::read_on() {
 }
 
 void TcpBusLink::on_read(const IoError& error, size_t bytes) {
+    if (links_.loop().is_held()) return links_.loop().after_hold([this, error, bytes] { on_read(error, bytes); });
     reading_ = false;
     links_.loop().enter_turn();
     if (broken_) return;

@@ -41,11 +41,14 @@ void BusLinks::on_broken(TcpBusLink& link) {
     broken_.push_back(&link);
     if (announcement_posted_) return;
     announcement_posted_ = true;
-    asio::post(loop_.context(), [this] {
-        loop_.enter_turn();
-        announcement_posted_ = false;
-        announce_broken();
-    });
+    asio::post(loop_.context(), [this] { announce_as_posted(); });
+}
+
+void BusLinks::announce_as_posted() {
+    if (loop_.is_held()) return loop_.after_hold([this] { announce_as_posted(); });
+    loop_.enter_turn();
+    announcement_posted_ = false;
+    announce_broken();
 }
 
 void BusLinks::announce_broken() {

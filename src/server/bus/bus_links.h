@@ -51,6 +51,7 @@ class BusLinks {
     void on_broken(TcpBusLink& link);
 
   private:
+    void announce_as_posted();
     void announce_broken();
 
     BusLoop& loop_;

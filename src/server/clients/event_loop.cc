@@ -25,10 +25,6 @@ constexpr unsigned kLoopsPerHeap = 4;
 
 thread_local const EventLoop* current_loop = nullptr;
 
-void run_all(TaskList& tasks) {
-    while (LoopTask* const task = tasks.pop()) task->run();
-}
-
 std::string loop_name(unsigned index) {
     return "torc-io-" + std::to_string(index);
 }
@@ -61,6 +57,7 @@ void EventLoop::close_sessions() {
     closed_ = true;
     for (TaskList tasks = inbox_.take(); LoopTask* task = tasks.pop();) task->drop();
     for (TaskList tasks = own_.take(); LoopTask* task = tasks.pop();) task->drop();
+    for (LoopTask* const task : std::exchange(held_, {})) task->drop();
     retired_.clear();
     sessions_.clear();
 }
@@ -71,7 +68,7 @@ void EventLoop::run() {
     arm_timer();
     if (bus_) bus_->start();
     while (!stopping_.load(std::memory_order_acquire)) {
-        if (!own_waiting_) {
+        if (!own_waiting_ && held_.empty()) {
             worker_->going_idle();
             idle_ = true;
             context_.run_one();  // sleeps; whatever it runs calls enter_turn()
@@ -93,12 +90,14 @@ void EventLoop::run() {
 /// would soon find that there's nothing to do, and stop for good: so each handler is counted twice. Too many don't matter,
 /// since the loop's end doesn't depend on them.
 bool EventLoop::serve_meanwhile() {
+    is_held_ = bus_ != nullptr;
     for (unsigned n = 0; n < kHandlersPerTurn && context_.poll_one() != 0; ++n)
         context_.get_executor().on_work_started();
     run_inbox();
     run_own();
     worker_->end_turn();
     read_on();
+    is_held_ = false;
     return !stopping_.load(std::memory_order_acquire);
 }
 
@@ -146,6 +145,28 @@ void EventLoop::submit(LoopTask& task) {
     if (inbox_.push(task)) asio::post(context_, [this] { run_inbox(); });
 }
 
+void EventLoop::after_hold(std::function<void()> task) {
+    held_.push_back(new PostedFunction(std::move(task)));
+}
+
+void EventLoop::run_all(TaskList& tasks) {
+    for (;;) {
+        // Tasks that were held back are older than all others.
+        if (__builtin_expect(!held_.empty(), 0) && !is_held_) {
+            LoopTask* const oldest = held_.front();
+            held_.pop_front();
+            oldest->run();
+            continue;
+        }
+        LoopTask* const task = tasks.pop();
+        if (task == nullptr) return;
+        if (is_held_ && !task->is_for_client())
+            held_.push_back(task);
+        else
+            task->run();
+    }
+}
+
 void EventLoop::run_inbox() {
     enter_turn();
     run_all(inbox_under_way_);
@@ -176,6 +197,7 @@ class EventLoop::Arrival final : public LoopTask {
         ::close(fd_);
         delete this;
     }
+    bool is_for_client() const override { return true; }
 
   private:
     EventLoop& loop_;

@@ -13,6 +13,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -66,6 +67,8 @@ class EventLoop final : public WorkerHost, public BusLoop {
     // ---- for the loop's sessions
     asio::io_context& context() override { return context_; }
     const TlsContexts* bus_tls() const override { return bus_tls_; }
+    bool is_held() const override { return is_held_; }
+    void after_hold(std::function<void()> task) override;
     Node& node() { return node_; }
     Worker& worker() { return *worker_; }
     /// First thing in every handler.
@@ -82,6 +85,7 @@ class EventLoop final : public WorkerHost, public BusLoop {
     class LinkArrival;
 
     void begin_turn();
+    void run_all(TaskList& tasks);
     void run_inbox();
     void run_own();
     void read_on();
@@ -103,6 +107,8 @@ class EventLoop final : public WorkerHost, public BusLoop {
     TaskQueue inbox_;  // from other threads
     TaskQueue own_;    // from this one: run at the end of the turn, without waking anything
     TaskList inbox_under_way_, own_under_way_;  // taken out; a turn within the turn goes on with them
+    std::deque<LoopTask*> held_;                // until a slow script on a cluster has ended
+    bool is_held_ = false;
     bool in_turn_ = false;
     bool idle_ = false;
     bool own_waiting_ = false;

@@ -55,6 +55,7 @@ class Session final : public ClientPort, public LoopTask {
 
     /// What wake() asked for.
     void run() override;
+    bool is_for_client() const override { return true; }
 
     /// Once a second: closes the connection when it has been idle, or above the soft output limit, for too
     /// long.

@@ -14,6 +14,8 @@ class LoopTask {
     virtual void run() = 0;
     /// Instead of run() when the loop has ended: gives back what the task owns.
     virtual void drop() {}
+    /// True if it only serves a client's connection, and so may run during a slow script on a cluster.
+    virtual bool is_for_client() const { return false; }
 
   private:
     friend class TaskQueue;
