@@ -75,6 +75,16 @@ Result<std::string> answer_locked(CellStore& cells, const LockedCell& mine, Byte
 
 }  // namespace
 
+std::string snapshot_question() {
+    return std::string(1, static_cast<char>(FetchQuestion::open));
+}
+
+std::string pages_question(uint64_t snapshot, PageNumber first) {
+    std::string question = question_about(FetchQuestion::pages, snapshot);
+    append_le(question, first);
+    return question;
+}
+
 Result<std::string> answer_fetch(CellStore cells, std::string_view key, std::string_view question,
                                  int64_t now_ms) {
     return unless_damaged(
@@ -112,7 +122,7 @@ Result<std::string> CollectionFetch::begin_anew() {
     abandon();
     comparison_.reset();
     if (++tries_ > kMostFetchTries) return refuse_fetch();
-    return std::string(1, static_cast<char>(FetchQuestion::open));
+    return snapshot_question();
 }
 
 Result<std::string> CollectionFetch::copy_instead() {
@@ -176,9 +186,7 @@ Result<std::string> CollectionFetch::copy(LockedCell& mine, std::string_view ans
     }
     if (!from.ok() || from.left() != 0) return refuse_fetch();
     if (next_page_ == copied_->bound) return take_copy(mine);
-    std::string question = question_about(FetchQuestion::pages, snapshot_);
-    append_le(question, next_page_);
-    return question;
+    return pages_question(snapshot_, next_page_);
 }
 
 Result<std::string> CollectionFetch::take_copy(LockedCell& mine) {

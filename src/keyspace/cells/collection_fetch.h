@@ -60,6 +60,10 @@ class CollectionFetch {
     PageNumber next_page_ = 0;
 };
 
+/// The questions [0] and [2], for a caller that stores the pages itself.
+std::string snapshot_question();
+std::string pages_question(uint64_t snapshot, PageNumber first);
+
 /// The peer's side. `refused`: the question is malformed, or the key holds that collection no more.
 /// `corrupt`: this copy can't be read.
 Result<std::string> answer_fetch(CellStore cells, std::string_view key, std::string_view question,
