@@ -34,7 +34,7 @@ std::set<GroupId> take_positions(const LoadedPositions& positions, std::vector<G
 }  // namespace
 
 Result<std::vector<GroupTable::Stored>> PromiseFile::open(const LoadedPositions& positions,
-                                                          bool has_lost_records, Durability durability) {
+                                                          bool has_lost_records, AckDurability durability) {
     at_start_ = {0, durability, {}};
     std::vector<GroupTable::Stored> groups(kGroups);
     if (!exists()) {
@@ -43,15 +43,16 @@ Result<std::vector<GroupTable::Stored>> PromiseFile::open(const LoadedPositions&
     }
     const auto found = load();
     if (!found) return fail(found.error());
-    const Durability before = found->promises.durability;
+    const AckDurability before = found->promises.durability;
     const bool has_whole_log =
-        before == Durability::synced ||
-        (before == Durability::written && is_same_boot(found->boot_id, disk_.boot_id()));
+        before == AckDurability::synced ||
+        (before == AckDurability::written && is_same_boot(found->boot_id, disk_.boot_id()));
     at_start_ = {found->promises.cluster_id, durability, found->promises.of_groups};
     for (const auto& [id, promise] : at_start_.of_groups) groups[id].promise = promise;
     const std::set<GroupId> broken = take_positions(positions, groups);
     for (auto& [id, promise] : at_start_.of_groups) {
-        const bool gives_up_copy = has_lost_records || before == Durability::unlogged || broken.contains(id);
+        const bool gives_up_copy =
+            has_lost_records || before == AckDurability::unlogged || broken.contains(id);
         promise.is_amnesiac |= gives_up_copy || !has_whole_log;
         if (gives_up_copy) {
             promise.generation = groups[id].promise.generation + 1;
@@ -82,7 +83,7 @@ Result<void> PromiseFile::note_clean_stop() {
     if (!exists()) return {};
     auto found = load();
     if (!found) return fail(found.error());
-    found->promises.durability = Durability::synced;
+    found->promises.durability = AckDurability::synced;
     return store(found->promises);
 }
 
@@ -97,8 +98,8 @@ Result<PromiseFile::Contents> PromiseFile::load() const {
     Contents contents;
     contents.promises.cluster_id = in.u64();
     const uint8_t durability = in.u8();
-    if (durability > static_cast<uint8_t>(Durability::synced)) in.fail();
-    contents.promises.durability = static_cast<Durability>(durability);
+    if (durability > static_cast<uint8_t>(AckDurability::synced)) in.fail();
+    contents.promises.durability = static_cast<AckDurability>(durability);
     contents.boot_id = in.string(kLongestBootId);
     while (in.ok() && in.left() != 0) {
         const GroupId id = in.u16();

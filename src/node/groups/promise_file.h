@@ -21,7 +21,7 @@ namespace torc {
 inline constexpr std::string_view kPromiseFileName = "cluster-promises";
 
 /// How far an entry has got when this node acknowledges it. The values are those of the file.
-enum class Durability : uint8_t {
+enum class AckDurability : uint8_t {
     unlogged = 0,  // there is no log. One that is switched on later may be incomplete after a crash
     buffered = 1,  // it is lost with the process
     written = 2,   // it is lost with the operating system
@@ -30,7 +30,7 @@ enum class Durability : uint8_t {
 
 struct Promises {
     uint64_t cluster_id = 0;
-    Durability durability = Durability::synced;  // the weakest of this run
+    AckDurability durability = AckDurability::synced;  // the weakest of this run
     std::map<GroupId, Promise> of_groups;
     friend bool operator==(const Promises&, const Promises&) = default;
 };
@@ -42,7 +42,7 @@ class PromiseFile {
     /// At the start: returns the kGroups groups as they are to begin, after storing what they must remember
     /// of an amnesia. `has_lost_records`: the log has gaps. Errors: `corrupt` with a remedy, or the disk's.
     Result<std::vector<GroupTable::Stored>> open(const LoadedPositions& positions, bool has_lost_records,
-                                                 Durability durability);
+                                                 AckDurability durability);
     /// After open(), as it stored or would store them.
     const Promises& at_start() const { return at_start_; }
 

@@ -5,10 +5,10 @@
 
 namespace torc {
 
-Durability durability_of(const NodeCore& node) {
-    if (!node.store->log_enabled()) return Durability::unlogged;
-    if (!node.replies_wait_for_log()) return Durability::buffered;
-    return node.sync_before_reply() ? Durability::synced : Durability::written;
+AckDurability durability_of(const NodeCore& node) {
+    if (!node.store->log_enabled()) return AckDurability::unlogged;
+    if (!node.replies_wait_for_log()) return AckDurability::buffered;
+    return node.sync_before_reply() ? AckDurability::synced : AckDurability::written;
 }
 
 PromiseKeeper::PromiseKeeper(WorkerCore& worker, OnStored on_stored)
@@ -30,7 +30,7 @@ void PromiseKeeper::want_cluster(uint64_t cluster_id) {
 }
 
 void PromiseKeeper::write(bool is_retry) {
-    if (const Durability now = durability_of(node_); now < wanted_.durability) {
+    if (const AckDurability now = durability_of(node_); now < wanted_.durability) {
         wanted_.durability = now;
         is_due_ = true;
     }
@@ -63,7 +63,7 @@ void PromiseKeeper::on_written(const Promises& written, const std::set<GroupId>&
 Lsn PromiseKeeper::make_durable() {
     node_.flush_log();
     if (node_.store->log_enabled() && durable() < node_.store->log().last_lsn() &&
-        std::max(stored_.durability, durability_of(node_)) == Durability::synced) {
+        std::max(stored_.durability, durability_of(node_)) == AckDurability::synced) {
         if (!node_.sync_before_reply())
             node_.request_sync();
         else if (node_.sync_wanted)
@@ -76,7 +76,7 @@ Lsn PromiseKeeper::durable() const {
     if (stored_.durability <= durability_of(node_)) return node_.durable_lsn();
     // The settings were weakened, and the file doesn't say so yet.
     const Log& log = node_.store->log();
-    return stored_.durability == Durability::synced ? log.synced_lsn() : log.written_lsn();
+    return stored_.durability == AckDurability::synced ? log.synced_lsn() : log.written_lsn();
 }
 
 }  // namespace torc

@@ -16,7 +16,7 @@
 namespace torc {
 
 /// By the node's present settings.
-Durability durability_of(const NodeCore& node);
+AckDurability durability_of(const NodeCore& node);
 
 class PromiseKeeper {
   public:

@@ -16,12 +16,12 @@ class PromiseFiles : public testing::Test {
     PromiseFiles() { EXPECT_TRUE(disk.make_directory("/data")); }
 
     /// A run that has promised kTerm.
-    void run_with(Durability durability) {
+    void run_with(AckDurability durability) {
         ASSERT_TRUE(file().store({1, durability, {{kGroup, {kTerm, false, 4}}}}));
     }
     PromiseFile file() { return {disk, "/data"}; }
     GroupTable::Stored start(bool has_lost_records = false) {
-        const auto groups = file().open(positions, has_lost_records, Durability::written);
+        const auto groups = file().open(positions, has_lost_records, AckDurability::written);
         EXPECT_TRUE(groups);
         return groups ? groups->at(kGroup) : GroupTable::Stored{};
     }
@@ -38,7 +38,7 @@ TEST_F(PromiseFiles, ANodeWithoutLinearizableKeysGetsNoFile) {
 }
 
 TEST_F(PromiseFiles, AKilledProcessKeepsItsPromiseAndItsHighestPosition) {
-    run_with(Durability::written);
+    run_with(AckDurability::written);
     disk.crash();
     const GroupTable::Stored stored = start();
     EXPECT_EQ(stored.promise, (Promise{kTerm, false, 4}));
@@ -47,7 +47,7 @@ TEST_F(PromiseFiles, AKilledProcessKeepsItsPromiseAndItsHighestPosition) {
 }
 
 TEST_F(PromiseFiles, APowerLossMeansAmnesiaThatOutlastsFurtherRestarts) {
-    run_with(Durability::written);
+    run_with(AckDurability::written);
     disk.power_loss(1);
     EXPECT_TRUE(start().promise.is_amnesiac);
     ASSERT_TRUE(file().note_clean_stop());
@@ -57,13 +57,13 @@ TEST_F(PromiseFiles, APowerLossMeansAmnesiaThatOutlastsFurtherRestarts) {
 }
 
 TEST_F(PromiseFiles, SyncedEntriesSurviveAPowerLoss) {
-    run_with(Durability::synced);
+    run_with(AckDurability::synced);
     disk.power_loss(1);
     EXPECT_FALSE(start().promise.is_amnesiac);
 }
 
 TEST_F(PromiseFiles, ACleanStopCountsForTheNextStartOnly) {
-    run_with(Durability::buffered);
+    run_with(AckDurability::buffered);
     ASSERT_TRUE(file().note_clean_stop());
     disk.power_loss(1);
     EXPECT_FALSE(start().promise.is_amnesiac);
@@ -72,19 +72,19 @@ TEST_F(PromiseFiles, ACleanStopCountsForTheNextStartOnly) {
 }
 
 TEST_F(PromiseFiles, WithABufferedLogEvenAKillMeansAmnesia) {
-    run_with(Durability::buffered);
+    run_with(AckDurability::buffered);
     disk.crash();
     EXPECT_TRUE(start().promise.is_amnesiac);
 }
 
 TEST_F(PromiseFiles, ARunWithoutALogLeavesNoPosition) {
-    run_with(Durability::unlogged);
+    run_with(AckDurability::unlogged);
     disk.crash();
     EXPECT_EQ(start().last, Position{});
 }
 
 TEST_F(PromiseFiles, LostRecordsVoidThePositionForGood) {
-    run_with(Durability::synced);
+    run_with(AckDurability::synced);
     EXPECT_EQ(start(true).promise, (Promise{kTerm, true, 5}));
     EXPECT_EQ(start().last, Position{});
 }
@@ -94,7 +94,7 @@ TEST_F(PromiseFiles, ABrokenOrUnreadablePositionGivesUpTheCopy) {
     const std::vector<LoadedPositions> damages = {
         {{{kGroup, 4, {kTerm, StoredPosition::kBroken}, 0}}, {}}, {{{kGroup, 5, {}, 0}}, {}}, {{}, {kGroup}}};
     for (const LoadedPositions& damage : damages) {
-        run_with(Durability::synced);
+        run_with(AckDurability::synced);
         positions = damage;
         positions.records.insert(positions.records.end(), sound.records.begin(), sound.records.end());
         const GroupTable::Stored stored = start();
@@ -105,22 +105,22 @@ TEST_F(PromiseFiles, ABrokenOrUnreadablePositionGivesUpTheCopy) {
 }
 
 TEST_F(PromiseFiles, PositionsWithoutTheFileAndADamagedFileAreRefused) {
-    const auto missing = file().open(positions, false, Durability::written);
+    const auto missing = file().open(positions, false, AckDurability::written);
     ASSERT_FALSE(missing);
     EXPECT_THAT(missing.error().message, testing::HasSubstr("--cluster-replace"));
-    run_with(Durability::written);
+    run_with(AckDurability::written);
     disk.flip_bit("/data/cluster-promises", 30, 1);
-    const auto damaged = file().open(positions, false, Durability::written);
+    const auto damaged = file().open(positions, false, AckDurability::written);
     ASSERT_FALSE(damaged);
     EXPECT_EQ(damaged.error().kind, ErrorKind::corrupt);
 }
 
 TEST_F(PromiseFiles, AStartThatFailsAtAnyOperationLeavesTheAmnesiaToTheNext) {
     for (uint64_t n = 1;; ++n) {
-        run_with(Durability::written);
+        run_with(AckDurability::written);
         disk.power_loss(n);
         disk.fail_at(disk.operations() + n, ErrorKind::io, true);
-        const bool has_started = file().open(positions, false, Durability::synced).has_value();
+        const bool has_started = file().open(positions, false, AckDurability::synced).has_value();
         disk.clear_faults();
         disk.power_loss(n);
         EXPECT_EQ(start().promise, (Promise{kTerm, true, 4})) << n;
