@@ -7,6 +7,8 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
+#include "node/linearizable/linearizable_layer.h"
+#include "node/state_transfer/state_transfers.h"
 #include "node/transfer/whole_cell_ops.h"
 
 namespace torc {
@@ -17,7 +19,9 @@ Coordinator::Coordinator(WorkerCore& worker)
       activity_(worker.node.cluster->loops.add_loop()),
       peers_(
           worker, [this] { batches_.send(); }, make_executor_),
-      groups_(worker, peers_, [](GroupDriver&) { return std::unique_ptr<StateTransfer>(); }),
+      groups_(
+          worker, peers_,
+          [this](GroupDriver& driver) { return std::make_unique<StateTransfers>(worker_, peers_, driver); }),
       cells_(*worker.node.store, peers_.cluster),
       reconciler_(peers_),
       packer_(*worker.node.scripts, peers_.metadata, worker.index),
@@ -29,6 +33,8 @@ Coordinator::Coordinator(WorkerCore& worker)
       forwarder_(peers_, rules_, worker.rng),
       router_({peers_, rules_, forwarder_, packer_, reconciler_, sync_.catch_up(), *worker.node.transactions,
                worker.node.renamed}),
+      linearizable_(std::make_unique<LinearizableLayer>(LinearizableLayer::Parts{
+          worker, peers_, groups_, rules_, packer_, forwarder_, router_, make_executor_})),
       server_(peers_, sync_, make_executor_, worker.node.renamed) {
     cells_.page_later = [this](std::string_view key) { page_whole_aside(peers_, key); };
     worker.run.cells = &cells_;
@@ -36,7 +42,10 @@ Coordinator::Coordinator(WorkerCore& worker)
     worker.run.topology = &topology();
 }
 
+Coordinator::~Coordinator() = default;
+
 void Coordinator::stop() {
+    linearizable_->stop();
     groups_.stop();
     peers_.handover.stop();
     batches_.clear();
@@ -74,6 +83,7 @@ void Coordinator::end_turn() {
     server_.sessions().wake_paced();
     if (std::exchange(has_new_acks_, false)) worker_.end_replica_waits();
     peers_.runner.run_deferred();
+    linearizable_->end_turn();
 }
 
 void Coordinator::send_frames() {
@@ -83,6 +93,7 @@ void Coordinator::send_frames() {
     // The log is written first, so that what the replicas get is on its way to this node's disk too.
     if (replicator_.take_wrote() && !mutant("ack-before-log")) worker_.node.flush_log();
     if (GroupDriver* const driver = groups_.driver()) driver->before_frames();
+    linearizable_->before_frames();
     peers_.links.send_frames();
     peers_.handover.end_turn();
 }
@@ -96,6 +107,7 @@ void Coordinator::on_timer() {
     }
     router_.coordinator_switch().poll();
     if (GroupDriver* const driver = groups_.driver()) driver->on_timer();
+    linearizable_->on_timer();
     peers_.sources.on_timer();
     cells_.may_page_strings = peers_.links.all_members_speak(ReadMessage::kMissingSince);
     const std::vector<uint64_t> due = peers_.ops.tick(peers_.fencing.pauses());
@@ -113,8 +125,18 @@ void Coordinator::ran(ClientCore& client, const Prepared& command, Args args, si
         for (std::string& key : keys) sync_.want_trim(std::move(key));
         keys.clear();
     }
-    if (__builtin_expect(undo_.is_recording(), 0)) undo_.end();
     replicator_.ran(client, command, args, {mark, lsn, own});
+    if (client.cluster.entry.is_set()) linearizable_->ran(client, mark);
+}
+
+void Coordinator::end_watch(ClientCore& client) {
+    forwarder_.end_watch(client);
+    if (client.cluster.linearizable != nullptr) linearizable_->end_watch(client);
+}
+
+void Coordinator::forget(ClientCore& client) {
+    forwarder_.forget(client);
+    if (client.cluster.linearizable != nullptr) linearizable_->forget(client);
 }
 
 void Coordinator::ask_others(ClientCore& client, const Prepared& command, Args args) {
@@ -127,6 +149,7 @@ void Coordinator::on_link_up(BusLink& socket) {
     if (!socket.dialled()) return peers_.sources.on_link_up(link);
     peers_.fencing.announce_all_fences(link);
     peers_.events.on_link_up(link);
+    linearizable_->on_link_up();
     if (GroupDriver* const driver = groups_.driver()) driver->on_link_up();
 }
 
@@ -141,6 +164,7 @@ void Coordinator::on_link_down(BusLink& socket) {
         if (GroupDriver* const driver = groups_.driver()) driver->on_peer_lost(peer);
         peers_.ops.on_peer_lost(peer);
     }
+    linearizable_->on_link_down(number);
     server_.sessions().on_link_down(number);
     peers_.executors.on_link_down(number);
 }
@@ -236,6 +260,7 @@ inline bool Coordinator::on_message(const Sender& from, const ArrivedMessage& ar
             return groups_.driver() == nullptr || groups_.driver()->on_message(link, arrived.message);
         case BusKind::leader_request:
         case BusKind::leader_reply:
+            return linearizable_->on_message(link.number, arrived.message);
         case BusKind::round:
             return false;  // it may only stand first, where check_gc_epoch() takes it
     }

@@ -3,6 +3,7 @@
 //
 //   a client's command --> Router --+--> runs here --> Replicator --> the other replicas
 //                                   +--> Forwarder --> the coordinating node
+//                                   +--> LinearizableLayer --> the leader of the keys' group
 //   a peer's request   --> ReplicaServer
 //   a peer's answer    --> PendingOps
 //   the timer          --> ShardSync (repair, handoff, expiry, tombstones)
@@ -10,6 +11,7 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,9 +30,12 @@
 
 namespace torc {
 
+class LinearizableLayer;
+
 class Coordinator final : public ClusterHooks, public BusUser {
   public:
     explicit Coordinator(WorkerCore& worker);
+    ~Coordinator() override;
 
     /// Ends all operations, links and executors. It must be called before the destructor, while the worker
     /// still points here: an executor's connection calls forget() when it ends.
@@ -78,8 +83,8 @@ class Coordinator final : public ClusterHooks, public BusUser {
     bool may_switch() const override { return router_.coordinator_switch().may_switch(); }
     std::string_view several_slots_remedy() const override { return router_.coordinator_switch().remedy(); }
 
-    void end_watch(ClientCore& client) override { forwarder_.end_watch(client); }
-    void forget(ClientCore& client) override { forwarder_.forget(client); }
+    void end_watch(ClientCore& client) override;
+    void forget(ClientCore& client) override;
     void ask_synced(const WriteAcks& writes) override { replicator_.ask_synced(writes); }
 
     bool has_others(ShardId shard) override { return peers_.plans.has_others(shard); }
@@ -116,7 +121,6 @@ class Coordinator final : public ClusterHooks, public BusUser {
     PeerLayer peers_;
     GroupLayer groups_;
     CellStore cells_;
-    CellUndo& undo_ = cells_.undo;
     Reconciler reconciler_;
     CommandPacker packer_;
     Batches batches_;
@@ -126,6 +130,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     CommandRules rules_;
     Forwarder forwarder_;
     Router router_;
+    const std::unique_ptr<LinearizableLayer> linearizable_;
     ReplicaServer server_;
     std::vector<ArrivedMessage> arrived_;  // scratch: the next messages of the frame
     bool has_new_acks_ = false;            // a client may WAIT for them

@@ -64,7 +64,7 @@ const std::map<std::string, std::vector<std::string>> kLayers = {
     {"node",
      {"clients", "pubsub", "psync", "core", "dispatch", "scripting", "saving",     // a single server
       "peers", "transfer", "quorum", "cleanup", "repair",                          // the cluster
-      "groups", "state_transfer", "linearizable", "routing", "replica",
+      "groups", "state_transfer", "routing", "leader", "linearizable", "replica",
       ""}},
     {"server", {"io", "bus", "clients", "sentinel", "replicaof", ""}},
 };

@@ -12,6 +12,7 @@
 #include "commands/node_view.h"
 #include "commands/scripts.h"
 #include "commands/transactions.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "node/core/node_core.h"
 #include "node/dispatch/shebang.h"
 #include "node/core/worker_core.h"
@@ -78,6 +79,12 @@ bool comes_from_source(const GateInput& in) {
     return in.client.source_epoch != 0;
 }
 
+/// Only the leader of a consensus group judges whether a write fits, since its followers take all entries.
+bool may_go_to_leader(const GateInput& in) {
+    const bool uses_keys_now = runs_queue(in.spec) || (!in.spec.keys.empty() && !in.client.in_multi);
+    return uses_keys_now && in.worker.coordinator->topology().ring->has_levels();
+}
+
 bool fits_memory(const GateInput& in, std::string& why) {
     in.worker.out_of_memory = in.worker.has_no_room = false;
     const int64_t limit = in.node.config.live.maxmemory_bytes.load(std::memory_order_relaxed);
@@ -94,7 +101,8 @@ bool fits_memory(const GateInput& in, std::string& why) {
     if (!needs_room) return true;
     // Where each node deletes what it decides about, there may be room on the one where this runs: the
     // coordinator looks again.
-    in.worker.out_of_memory = in.worker.coordinator != nullptr && !has(in, kInternal) && in.node.evicts();
+    in.worker.out_of_memory =
+        in.worker.coordinator != nullptr && !has(in, kInternal) && (in.node.evicts() || may_go_to_leader(in));
     if (in.worker.out_of_memory) return true;
     why = kOutOfMemory;
     return false;

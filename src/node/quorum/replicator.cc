@@ -31,7 +31,9 @@ void Replicator::ran(ClientCore& client, const Prepared& command, Args args, con
     if (__builtin_expect(!run.expired.empty(), 0)) delete_expired_keys();
     const bool has_read_quorum = std::exchange(client.cluster.joined, false);
     if (run.changes.empty()) {
-        if (!has_read_quorum) check_read(client, *command.spec, args, reply);
+        // A leader's command has become an entry already, or needs no other copy.
+        if (!has_read_quorum && !client.cluster.entry.is_set())
+            check_read(client, *command.spec, args, reply);
         return;
     }
     std::string_view changes = run.changes;

@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "node/leader/leader_messages.h"
 #include "node/repair/shard_sync.h"
 
 namespace torc {
@@ -23,7 +24,9 @@ void ReplicaServer::prefetch(std::span<ArrivedMessage> messages) const {
     if (messages.size() < 2) return;
     const Store& store = peers_.local.store();
     for (ArrivedMessage& arrived : messages) {
-        const std::string_view key = probable_key(arrived.message);
+        const std::string_view key = arrived.message.kind == BusKind::leader_request
+                                         ? probable_key_of_request(arrived.message.body)
+                                         : probable_key(arrived.message);
         if (key.empty()) continue;
         arrived.key = make_key_ref(key, store.hash_seed());
         store.prefetch_table(0, arrived.key);

@@ -82,14 +82,9 @@ bool KeyRouter::admit(const RouteInput& in, const ShardPlan& plan, bool write) {
                                      : "NOREPLICAS too few replicas answered in time";
         return false;
     }
-    if (__builtin_expect(peers_.levels.policies() != nullptr, 0) && !apply_policies(in, write)) {
-        in.error = "ERR entry is larger than its key's policy allows (max-entry)";
-        return false;
-    }
-    return true;
+    return __builtin_expect(peers_.levels.policies() == nullptr, 1) || apply_policies(in, write);
 }
 
-/// Sets the command's policy from those of its keys. False if an argument is larger than that allows.
 bool KeyRouter::apply_policies(const RouteInput& in, bool write) {
     ClusterClient& state = in.client.cluster;
     rules_.for_each_key(in, [&](std::string_view key) { peers_.levels.add_key(state, key); });
@@ -97,10 +92,12 @@ bool KeyRouter::apply_policies(const RouteInput& in, bool write) {
     const auto fits = [limit = state.policy->max_entry_bytes](std::string_view word) {
         return word.size() <= limit;
     };
-    if (!runs_queue(in.spec())) return std::ranges::all_of(in.args, fits);
-    return std::ranges::all_of(in.client.state->queue, [&](const QueuedCommand& queued) {
-        return std::ranges::all_of(queued.words, fits);
-    });
+    const auto all_fit = [&](const QueuedCommand& queued) { return std::ranges::all_of(queued.words, fits); };
+    if (runs_queue(in.spec()) ? std::ranges::all_of(in.client.state->queue, all_fit)
+                              : std::ranges::all_of(in.args, fits))
+        return true;
+    in.error = "ERR entry is larger than its key's policy allows (max-entry)";
+    return false;
 }
 
 Copies KeyRouter::copies_of_keys(const RouteInput& in) {
@@ -139,16 +136,23 @@ bool KeyRouter::may_read_here(const RouteInput& in, const ShardPlan& replicas, S
            peers_.levels.level(client, true) != Consistency::one && !peers_.plans.had_recent_mismatch(shard);
 }
 
-Routed KeyRouter::forward_or_redirect(const RouteInput& in, SlotId slot, const ShardPlan& plan, bool write) {
+bool KeyRouter::redirects(const RouteInput& in, SlotId slot, NodeId target, bool write) {
     // A client that takes this node for a replica may read here without READONLY. After a redirect it would
     // come back again and again.
-    const bool may_redirect = (write || !plan.self_owns()) && in.client.state->source_epoch == 0;
-    if (may_redirect && peers_.local.settings().cluster_redirect.load(std::memory_order_relaxed)) {
-        if (const auto moved = moved_to(peers_.plans.topology().peer(coordinator_of(plan)), slot)) {
-            ClusterCounters::add(peers_.cluster.counters.redirects);
-            return in.refuse(*moved);
-        }
-    }
+    if ((!write && peers_.plans.ring().owns(peers_.cluster.self, shard_of(slot))) ||
+        in.client.state->source_epoch != 0)
+        return false;
+    const auto moved = moved_to(peers_.plans.topology().peer(target), slot);
+    if (!moved) return false;
+    ClusterCounters::add(peers_.cluster.counters.redirects);
+    in.error = *moved;
+    return true;
+}
+
+Routed KeyRouter::forward_or_redirect(const RouteInput& in, SlotId slot, const ShardPlan& plan, bool write) {
+    if (peers_.local.settings().cluster_redirect.load(std::memory_order_relaxed) &&
+        redirects(in, slot, coordinator_of(plan), write))
+        return Routed::refused;
     ForwardedRequest request;
     packer_.pack(request.commands, *in.client.state, in.spec(), in.args);
     request.write = write;

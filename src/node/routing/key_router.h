@@ -41,10 +41,15 @@ class KeyRouter {
     /// True if a write that a peer sent here must go on to another node. The peer may not know yet that this
     /// node has handed the shard over, or has lost it by a pause or by suspicion.
     static bool must_relay(const ClientCore& client, const ShardPlan& plan);
+    /// Sets the command's policy from those of its keys. Returns false, and sets the error, if an argument is
+    /// larger than that allows. There must be policies.
+    bool apply_policies(const RouteInput& in, bool write);
+    /// For `cluster-redirect yes`. Returns true, and sets the MOVED error, if the client is sent to that
+    /// node.
+    bool redirects(const RouteInput& in, SlotId slot, NodeId target, bool write);
 
   private:
     bool admit(const RouteInput& in, const ShardPlan& plan, bool write);
-    bool apply_policies(const RouteInput& in, bool write);
     Copies copies_of_keys(const RouteInput& in);
     bool may_read_here(const RouteInput& in, const ShardPlan& replicas, ShardId shard,
                        Consistency level) const;

@@ -104,24 +104,21 @@ Routed MultiSlotRouter::split(const RouteInput& in) {
     }
     if (write) {
         gather->note_writes();
-        note_where_written(in.client.cluster, parts);
+        in.client.cluster.writes = nullptr;
+        in.client.cluster.wrote_at.clear();
+        for (ForwardedRequest& part : parts) note_where_written(in.client.cluster, part);
     }
     for (size_t i = 0; i < parts.size(); ++i) forwarder_.send_part(in.client, gather, i, std::move(parts[i]));
     return Routed::elsewhere;
 }
 
-/// A later WAIT asks the nodes on which the parts ran.
-void MultiSlotRouter::note_where_written(ClusterClient& state, std::vector<ForwardedRequest>& parts) {
-    state.writes = nullptr;
-    state.wrote_at.clear();
-    for (ForwardedRequest& part : parts) {
-        const NodeId target = remote_coordinator_of(peers_.plans.plan(part.shard));
-        if (target == 0) {
-            if (state.writes == nullptr) state.writes = std::make_shared<WriteAcks>();
-            part.writes = state.writes;
-        } else if (std::ranges::find(state.wrote_at, target) == state.wrote_at.end()) {
-            state.wrote_at.push_back(target);
-        }
+void MultiSlotRouter::note_where_written(ClusterClient& state, ForwardedRequest& part) {
+    const NodeId target = remote_coordinator_of(peers_.plans.plan(part.shard));
+    if (target == 0) {
+        if (state.writes == nullptr) state.writes = std::make_shared<WriteAcks>();
+        part.writes = state.writes;
+    } else if (std::ranges::find(state.wrote_at, target) == state.wrote_at.end()) {
+        state.wrote_at.push_back(target);
     }
 }
 

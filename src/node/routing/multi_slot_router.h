@@ -29,6 +29,8 @@ class MultiSlotRouter {
     /// The slot to route by if one node is to run a command on all these slots. It prefers a slot that needs
     /// a quorum read. If they have no common coordinator, the command is paused or refused instead.
     std::expected<SlotId, Routed> leading_slot(const RouteInput& in, std::span<const SlotId> slots);
+    /// Notes the node on which a part of a split write will run. A later WAIT asks that node.
+    void note_where_written(ClusterClient& state, ForwardedRequest& part);
 
   private:
     struct SlotUse {
@@ -39,7 +41,6 @@ class MultiSlotRouter {
     Routed route_to_written_slot(const RouteInput& in, std::span<const SlotUse> uses);
     Routed read_other_shards(const RouteInput& in, std::span<const SlotUse> uses, ShardId leading);
     Routed split(const RouteInput& in);
-    void note_where_written(ClusterClient& state, std::vector<ForwardedRequest>& parts);
 
     PeerLayer& peers_;
     const CommandRules& rules_;

@@ -42,8 +42,13 @@ Router::Router(const Parts& parts)
 Routed Router::route(const RouteInput& in) {
     const CommandSpec& spec = in.spec();
     in.client.cluster.policy.reset();
+    const bool has_levels = peers_.plans.ring().has_levels() || in.client.cluster.linearizable != nullptr;
+    if (__builtin_expect(has_levels, 0))
+        if (const auto routed = levels_->route_unadmitted(in)) return *routed;
     if ((spec.flags & kInternal) != 0) return Routed::here;
     if (const Routed admitted = admit(in); __builtin_expect(admitted != Routed::here, 0)) return admitted;
+    if (__builtin_expect(has_levels, 0))
+        if (const auto routed = levels_->route(in)) return *routed;
     if (__builtin_expect(in.command.one_key && spec.spread != Spread::watch, 1))
         return keys_.route(in, in.command.key.slot, read_or_write((spec.flags & kWrite) != 0));
     if (const Routed admitted = admit_unnamed_keys(in); admitted != Routed::here) return admitted;

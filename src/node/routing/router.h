@@ -6,6 +6,8 @@
 //   WATCH, EXEC            TransactionRouter
 //   no keys                KeylessRouter, or it runs here
 //
+// On a ring with linearizable keys, LevelRouting looks at the command before these.
+//
 // A connection's commands take effect in their order, wherever they run. A command that could overtake an
 // earlier one waits for that one's reply.
 //
@@ -13,6 +15,7 @@
 #pragma once
 
 #include "node/routing/keyless_router.h"
+#include "node/routing/level_routing.h"
 #include "node/routing/transaction_router.h"
 
 namespace torc {
@@ -32,6 +35,11 @@ class Router {
     explicit Router(const Parts& parts);
 
     Routed route(const RouteInput& in);
+    /// Must be called before the first command.
+    void set_levels(LevelRouting& levels) { levels_ = &levels; }
+    KeyRouter& keys() { return keys_; }
+    MultiSlotRouter& slots() { return slots_; }
+    TransactionRouter& transactions() { return transactions_; }
     CoordinatorSwitch& coordinator_switch() { return switch_; }
     const CoordinatorSwitch& coordinator_switch() const { return switch_; }
     /// Pauses a command whose key is corrupt on this node until other replicas have sent its keys.
@@ -50,6 +58,7 @@ class Router {
     MultiSlotRouter slots_;
     TransactionRouter transactions_;
     KeylessRouter keyless_;
+    LevelRouting* levels_ = nullptr;
 };
 
 }  // namespace torc

@@ -44,16 +44,38 @@ Routed TransactionRouter::route_watch(const RouteInput& in, SlotId slot, bool on
     return forwarder_.forward(in.client, std::move(request));
 }
 
+bool TransactionRouter::refuses_queue(const RouteInput& in) const {
+    for (const QueuedCommand& queued : in.client.state->queue) {
+        const bool is_for_one_node = spans_keyspace(*queued.spec) && !walks_keys(*queued.spec);
+        if (queued.spec->spread == Spread::refused ||
+            (is_for_one_node && in.is_from_client() && !peers_.plans.is_alone())) {
+            in.error = fmt::format("ERR {} is not allowed in a cluster's transaction",
+                                   upper_case(queued.spec->name));
+            return true;
+        }
+    }
+    return false;
+}
+
+bool TransactionRouter::refuses_size(const RouteInput& in) {
+    const uint64_t bytes = in.client.state->queued_bytes;
+    if (!in.is_from_client() || bytes <= kMostCommandBytes) return false;
+    in.error = fmt::format(
+        "ERR a transaction of {} bytes is too large for a cluster, whose nodes send each other at most {}",
+        bytes, kMostCommandBytes);
+    return true;
+}
+
+Routed TransactionRouter::abort(const RouteInput& in) {
+    in.client.reply.null_array();
+    end_transaction(transactions_, *in.client.state);
+    return Routed::answered;
+}
+
 Routed TransactionRouter::route_exec(const RouteInput& in) {
     const ClientState& client = *in.client.state;
     if (!client.in_multi || client.multi_failed) return Routed::here;
-    for (const QueuedCommand& queued : client.queue) {
-        const bool is_for_one_node = spans_keyspace(*queued.spec) && !walks_keys(*queued.spec);
-        if (queued.spec->spread == Spread::refused ||
-            (is_for_one_node && in.is_from_client() && !peers_.plans.is_alone()))
-            return in.refuse(fmt::format("ERR {} is not allowed in a cluster's transaction",
-                                         upper_case(queued.spec->name)));
-    }
+    if (refuses_queue(in)) return Routed::refused;
     std::vector<SlotId> slots;
     for (const std::string& key : rules_.transaction_keys(client)) slots.push_back(key_slot(key));
     const bool has_keys = !slots.empty();
@@ -64,12 +86,7 @@ Routed TransactionRouter::route_exec(const RouteInput& in) {
             return Routed::here;
         slots.push_back(static_cast<SlotId>(std::max(watched, 0)));
     }
-    if (in.is_from_client() && client.queued_bytes > kMostCommandBytes) {
-        return in.refuse(
-            fmt::format("ERR a transaction of {} bytes is too large for a cluster, whose nodes send each "
-                        "other at most {}",
-                        client.queued_bytes, kMostCommandBytes));
-    }
+    if (refuses_size(in)) return Routed::refused;
     // A watch may have come here before this node's handover has ended. EXEC would fail until then.
     if (client.watch != nullptr && peers_.plans.ring().decides_as_one() &&
         switch_.wait_for_handover(in) == Routed::wait)
@@ -89,9 +106,7 @@ Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, 
         state.watching != 0 || client.watch != nullptr || (!in.is_from_client() && state.must_watch);
     if (state.watch_lost || (watches && state.watching != target)) {
         // The node that watched can no longer tell whether the keys have changed.
-        in.client.reply.null_array();
-        end_transaction(transactions_, client);
-        return Routed::answered;
+        return abort(in);
     }
     if (target != 0) {
         if (write && !state.reads.empty()) return in.wait_for_replies();
@@ -105,18 +120,25 @@ Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, 
     return keys_.route(in, slot, write ? Access::write : reads ? Access::quorum_read : Access::read);
 }
 
-/// `watcher` is the node that watches the client's keys, or 0.
-Routed TransactionRouter::forward_exec(const RouteInput& in, SlotId slot, NodeId watcher) {
-    ClientState& client = *in.client.state;
+ForwardedRequest TransactionRouter::pack(const RouteInput& in) {
+    const ClientState& client = *in.client.state;
     ForwardedRequest request;
-    request.selects = QueuedSelects(client);
-    if (!request.selects.empty() && !in.client.replies->empty()) return in.wait_for_replies();
     name_user(in, request);
     for (const QueuedCommand& queued : client.queue) {
         const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
         packer_.pack(request.commands, client, *queued.spec, words);
     }
     request.transaction = true;
+    return request;
+}
+
+/// `watcher` is the node that watches the client's keys, or 0.
+Routed TransactionRouter::forward_exec(const RouteInput& in, SlotId slot, NodeId watcher) {
+    ClientState& client = *in.client.state;
+    QueuedSelects selects(client);
+    if (!selects.empty() && !in.client.replies->empty()) return in.wait_for_replies();
+    ForwardedRequest request = pack(in);
+    request.selects = std::move(selects);
     request.write = rules_.is_write(in);
     request.shard = shard_of(slot);
     request.node = watcher;

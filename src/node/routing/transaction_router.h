@@ -28,6 +28,15 @@ class TransactionRouter {
     Routed route_watch(const RouteInput& in, SlotId slot, bool one_slot);
     Routed route_exec(const RouteInput& in);
 
+    // ---- steps of an EXEC, which transactions on linearizable keys share
+    /// These two return true, and set the error, if a cluster can't run the transaction.
+    bool refuses_queue(const RouteInput& in) const;
+    static bool refuses_size(const RouteInput& in);
+    /// Ends the transaction as if a watched key had changed.
+    Routed abort(const RouteInput& in);
+    /// Returns a request with the queued commands and their user.
+    ForwardedRequest pack(const RouteInput& in);
+
   private:
     Routed route_exec_by_slot(const RouteInput& in, SlotId slot, bool has_keys);
     Routed forward_exec(const RouteInput& in, SlotId slot, NodeId watcher);
