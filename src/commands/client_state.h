@@ -34,9 +34,10 @@ struct Block {
         /// Clients::writes_synced(), if arguments[0] asks for that, and
         /// Clients::replicas_synced() >= arguments[1] end it too
         synced_by_replicas,
-        backup,  // Persistence::backups_ended() > arguments[0] ends it too
+        backup,    // Persistence::backups_ended() > arguments[0] ends it too
         elements,  // the command run anew ends it, once a key of its may hold something (commands/blocking.h)
-        repair,  // ClusterView::repair_report(arguments[0]) ends it too
+        repair,    // ClusterView::repair_report(arguments[0]) ends it too
+        level_change,  // ClusterView::level_change_outcome(arguments[0]) ends it too
     };
     Kind kind = Kind::none;
     int64_t deadline_ms = 0;  // wall clock; 0: never

@@ -23,6 +23,8 @@
 
 namespace torc {
 
+struct LevelChange;
+
 struct SlotRange {
     SlotId first = 0;
     SlotId last = 0;  // inclusive
@@ -87,6 +89,8 @@ struct ClusterPicture {
     std::optional<ClusterMove> move;
     NodeId primary = 0;                 // for Sentinel clients (control/primary_choice.h); 0: no ring
     bool may_be_named_primary = false;  // this node, by its own Sentinel or another
+    /// Shards whose consensus group has no leader that this node can reach (control/levels/leader_reach.h).
+    unsigned shards_without_leader = 0;
 
     const ClusterNode* node(NodeId id) const {
         for (const ClusterNode& node : nodes)
@@ -173,6 +177,12 @@ class ClusterView {
     virtual Result<void> move_primary() = 0;
     /// Leaves a ring of one; hard: forgets the other nodes too.
     virtual Result<void> reset(bool hard) = 0;
+
+    /// Changes the linearizable keys or their grouping. Returns the change's number. Its outcome ends
+    /// Block::Kind::level_change waits with that number.
+    virtual Result<uint64_t> start_level_change(const LevelChange& change) = 0;
+    /// Nothing while it runs. The message of an error is a sentence without a code.
+    virtual std::optional<Result<void>> level_change_outcome(uint64_t number) const = 0;
 
     /// Compares the range's shards that this node owns with their other owners, and exchanges what differs.
     /// Returns the repair's number. Its end ends Block::Kind::repair waits with that number.

@@ -48,6 +48,7 @@ Result<ControlPlane::Settings> cluster_settings(const Config& config) {
     settings.replication_factor = static_cast<uint32_t>(std::atoi(config.text("replication-factor").c_str()));
     if (config.text("cluster-coordinators") == "one") settings.coordinators = Coordinators::one;
     if (config.text("cluster-coordinators") == "all") settings.coordinators = Coordinators::all;
+    settings.is_linearizable = config.text("cluster-linearizable") == "yes";
     settings.secret = config.text("cluster-secret");
     settings.hostname = config.text("cluster-announce-hostname");
     if (config.text("cluster-port") == "0" && client_port(config) + kBusOffset > 65535)

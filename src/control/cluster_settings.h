@@ -7,7 +7,7 @@
 
 namespace torc {
 
-/// All but the node's id and the random seed. The error names the directive.
+/// All but the node's id, the random seed and the level host. The error names the directive.
 Result<ControlPlane::Settings> cluster_settings(const Config& config);
 /// The port that the bus listens on.
 uint16_t bus_port(const Config& config);

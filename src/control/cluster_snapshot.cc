@@ -60,6 +60,8 @@ std::string ClusterSnapshot::why_not_ready(bool has_gathered, bool can_store) co
     if (self == nullptr || !self->in_ring) return "not a member of the cluster";
     if (self->joining) return "joining: receiving its data";
     if (!has_gathered) return "looking for the other nodes";
+    // As with quorums, a node stays in service while most of the slots are served.
+    if (2 * picture.shards_without_leader > kShards) return "no leader: too few owners are reachable";
     return catch_up.blocks_clients(can_store) ? "catching up with the other replicas" : "";
 }
 
@@ -120,6 +122,8 @@ void ControlPlane::refresh_snapshot() {
         state.cluster_id != 0 ? state.replication_factor : settings_.replication_factor;
     picture.coordinators = state.coordinators;
     picture.decides_as_one = ring.decides_as_one();
+    picture.shards_without_leader =
+        leader_reach_.count_unreachable(*settings_.level_host, picture.self, *topology, at.monotonic_ms);
     MemberFacts own = membership_->self();
     own.ring_epoch = state.epoch;
     ClusterNode& self = picture.nodes.emplace_back(node_of(own, ~cluster_.taken_shards(), ring));

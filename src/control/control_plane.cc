@@ -158,6 +158,8 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     }
     if (what == kAgreement) agreement_.on_message(link.peer(), body, now().monotonic_ms);
     if (what == kRequest) on_request(link.peer(), body);
+    if (what == kStepReport) step_reports_.on_message(agreement_.ring(), link.peer(), body);
+    if (what == kJoinRefusal) on_join_refusal(link.peer(), body);
     if (what == kTakeOver) take_over_.on_message(link.peer(), body, now().monotonic_ms);
     if (what == kStepDown) step_down_.on_message(link.peer(), body);
     if (what == kBusyWatch) busy_watch_.on_message(link.peer(), body, now());
@@ -190,6 +192,7 @@ void ControlPlane::on_tick() {
     keep_links();
     tend_databases();
     tend_meetings();
+    tend_levels();
     if (ms >= next_seek_ms_) {
         next_seek_ms_ = ms + kSeekMs;
         seek_ring();
@@ -296,6 +299,7 @@ void ControlPlane::on_ring_adopted() {
     if (ring.cluster_id != 0)
         log_notice("Ring epoch {}: {} members{}", ring.epoch, ring.members.size(),
                    ring.move ? ", moving" : "");
+    log_levels(before->state(), ring);
     if (same_cluster) log_coordination(before->state(), ring);
     cluster_id_ = ring.cluster_id;
     adopted_epoch_ = ring.epoch;
@@ -365,7 +369,7 @@ std::vector<ShardId> ControlPlane::to_be_filled(const RingTable& table, NodeId m
 
 bool ControlPlane::move_is_complete(const RingState& ring) const {
     const RingTable& table = *cluster_.topology()->ring;
-    if (table.epoch() != ring.epoch) return false;
+    if (table.epoch() != ring.epoch || !groups_have_moved(table)) return false;
     for (const RingMember& member : ring.members) {
         const std::vector<ShardId> gained = to_be_filled(table, member.id);
         if (gained.empty()) continue;
@@ -386,7 +390,7 @@ bool ControlPlane::move_is_complete(const RingState& ring) const {
 /// the one who comes is gone.
 void ControlPlane::tend_move() {
     const RingState& ring = agreement_.ring();
-    if (ring.cluster_id == 0 || wish_ != 0) return;
+    if (ring.cluster_id == 0 || ring.level_switch || wish_ != 0) return;
     if (draining_ && !ring.move && ring.member(settings_.self.id) != nullptr) {
         wish_ = agreement_.propose(drain_step(), now().monotonic_ms);
         return;
@@ -402,7 +406,11 @@ void ControlPlane::tend_move() {
     if (subject == nullptr) unknown_in_epoch_ = ring.epoch;
     const bool is_down = subject != nullptr && subject->liveness == Liveness::down;
     const int64_t gone_since_ms = is_down ? subject->since_ms : unknown_since_ms_;
-    if (move_is_complete(ring)) {
+    const bool is_complete = move_is_complete(ring);
+    if (is_complete && !ring.linearizable.empty() && !ring.move->is_joint) {
+        step.kind = RingStep::Kind::make_joint;
+        log_notice("The coming owners are in sync: they get a vote in their groups");
+    } else if (is_complete) {
         step.kind = RingStep::Kind::finish;
         log_notice("All moving shards have been transferred: finishing epoch {}", ring.epoch);
     } else if (ring.move->kind != RingMove::Kind::leave && ms - gone_since_ms > kGiveUpJoinerMs) {

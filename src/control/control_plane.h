@@ -9,6 +9,8 @@
 //   5 step down    6 busy
 //   8 the sender's Sentinel port
 //   9 databases are enabled
+//   10 step report (control/levels/step_reports.h)
+//   11 the reason for refusing a request to join, as text
 //
 // Thread rule: the control thread, except submit(), identity(), members() and status().
 #pragma once
@@ -32,10 +34,14 @@
 #include "cluster/paxos/ring_agreement.h"
 #include "control/busy_watch.h"
 #include "control/database_gate.h"
+#include "control/levels/admission_terms.h"
+#include "control/levels/leader_reach.h"
+#include "control/levels/level_switcher.h"
+#include "control/levels/step_reports.h"
 #include "control/primary_choice.h"
 #include "control/readiness.h"
-#include "control/step_down.h"
 #include "control/sentinel_ports.h"
+#include "control/step_down.h"
 #include "control/take_over.h"
 #include "control/tombstone_limit.h"
 #include "keyspace/cluster_state/cluster_core.h"
@@ -54,6 +60,7 @@ class ControlPlane final : public BusControl, public BusUser {
         uint32_t replication_factor = 3;
         /// For a ring that this node founds. With `all` the node also never starts an automatic switch.
         Coordinators coordinators = Coordinators::automatic;
+        bool is_linearizable = false;  // all keys of a ring that this node founds
         std::vector<Endpoint> seeds;
         std::string secret;
         NodeId replaces = 0;
@@ -64,6 +71,7 @@ class ControlPlane final : public BusControl, public BusUser {
         std::string bind;            // the directive
         uint16_t sentinel_port = 0;  // as announced; 0: none
         uint64_t random_seed = 0;
+        std::shared_ptr<LevelHost> level_host;  // required
     };
 
     ControlPlane(ClusterCore& cluster, Disk& disk, const Clock& clock, Settings settings);
@@ -99,6 +107,7 @@ class ControlPlane final : public BusControl, public BusUser {
     void force_remove(NodeId id);
     void set_tombstone_limit(int64_t bytes) { tombstone_limit_.set(bytes); }
     void set_coordinators(Coordinators coordinators);
+    LevelChangeQueue& level_changes() { return level_switcher_.changes(); }
     /// Proposes a ring in which that node comes first (cluster/ring/first_owner_change.h).
     void make_primary(NodeId id);
     /// Leaves a ring of one; hard: and forgets the other nodes.
@@ -115,7 +124,7 @@ class ControlPlane final : public BusControl, public BusUser {
 
   private:
     enum class RequestKind : uint8_t { join = 1, replace = 2, leave = 3, finish = 4, meet = 5, come_back = 6 };
-    static constexpr uint8_t kRequest = 3;  // `what` of a frame
+    static constexpr uint8_t kRequest = 3, kStepReport = 10, kJoinRefusal = 11;  // `what` of a frame
     struct PeerLinks {
         BusLink* dialled = nullptr;
         BusLink* accepted = nullptr;
@@ -135,6 +144,12 @@ class ControlPlane final : public BusControl, public BusUser {
     void send(NodeId to, uint8_t what, std::string_view payload);
     void send_request(NodeId to, RequestKind kind, const RingMember& member, NodeId node);
     void on_request(NodeId from, std::string_view payload);
+    void on_meet_request(NodeId from, uint64_t their_cluster, uint64_t their_members,
+                         const AdmissionTerms& theirs);
+    void on_join_request(RingStep step, const AdmissionTerms& terms);
+    void on_join_refusal(NodeId from, std::string_view reason);
+    AdmissionTerms terms_for(NodeId peer) const;
+    void note_once(std::string text);
     uint16_t link_version(NodeId peer) const;
     void pump();
     void gather();
@@ -172,6 +187,11 @@ class ControlPlane final : public BusControl, public BusUser {
     void promote_spare();
     void switch_if_wanted();
     void log_coordination(const RingState& before, const RingState& after) const;
+    // ---- control_plane_levels.cc
+    void tend_levels();
+    void check_level_directive(const RingState& ring);
+    bool groups_have_moved(const RingTable& table) const;
+    static void log_levels(const RingState& before, const RingState& after);
 
     ClusterCore& cluster_;
     Disk& disk_;
@@ -181,12 +201,17 @@ class ControlPlane final : public BusControl, public BusUser {
     RingAgreement agreement_;
     std::unique_ptr<Membership> membership_;
     TakeOver take_over_;
-    StepDown step_down_{cluster_, [this](NodeId peer) { return link_version(peer); }};
+    StepDown step_down_{cluster_, *settings_.level_host, [this](NodeId peer) { return link_version(peer); }};
     BusyWatch busy_watch_{cluster_};
     Readiness readiness_;
     PrimaryChoice primary_choice_;
     SentinelPorts sentinel_ports_;
     DatabaseGate database_gate_{disk_, settings_.directory, settings_.self.id};
+    StepReports step_reports_{settings_.self.id};
+    LevelSwitcher level_switcher_{cluster_, *settings_.level_host, step_reports_,
+                                  [this](NodeId peer) { return link_version(peer); }};
+    LeaderReach leader_reach_;
+    uint64_t checked_cluster_id_ = 0;  // the ring that was compared with Settings::is_linearizable
     TombstoneLimit tombstone_limit_{cluster_};
     RepeatedWarning tombstones_stay_{clock_};
     /// What others have to prove anew since the ring changed, of those that haven't spoken by that ring yet.

@@ -33,7 +33,8 @@ void ControlPlane::set_coordinators(Coordinators coordinators) {
 }
 
 void ControlPlane::switch_if_wanted() {
-    if (wish_ != 0) return;
+    // With linearizable keys the LevelSwitcher takes the request.
+    if (wish_ != 0 || cluster_.topology()->ring->has_levels()) return;
     const std::string command = cluster_.switch_request.take();
     if (command.empty() || !agreement_.ring().may_switch() || member_older_than(kBusVersionSpares) != nullptr)
         return;

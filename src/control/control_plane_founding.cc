@@ -7,11 +7,11 @@
 namespace torc {
 
 void ControlPlane::found_cluster() {
-    const auto founded =
-        agreement_.found(settings_.self, settings_.replication_factor, settings_.coordinators);
+    const auto founded = agreement_.found(settings_.self, settings_.replication_factor,
+                                          settings_.coordinators, settings_.is_linearizable);
     if (!founded) return log_warning("The ring can't be created: {}", founded.error().message);
-    log_notice("Founded cluster {:016x} with replication factor {}", agreement_.ring().cluster_id,
-               settings_.replication_factor);
+    log_notice("Founded cluster {:016x} with replication factor {}{}", agreement_.ring().cluster_id,
+               settings_.replication_factor, settings_.is_linearizable ? "; all keys are linearizable" : "");
 }
 
 /// Why founding now might make a second cluster; empty if nothing suggests that.

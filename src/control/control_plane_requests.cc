@@ -10,7 +10,7 @@
 namespace torc {
 namespace {
 
-constexpr size_t kLongestName = 255;
+constexpr size_t kLongestName = 255, kLongestRefusal = 1024;
 /// Before the next one is asked: so long it may take who was asked to propose it.
 constexpr uint64_t kSeeksOfOne = 20;
 /// Nobody to ask: said after some seconds, and then once a minute.
@@ -31,6 +31,7 @@ void ControlPlane::send_request(NodeId to, RequestKind kind, const RingMember& m
     writer.u64(agreement_.ring().cluster_id);
     writer.u64(agreement_.ring().epoch);
     writer.u64(agreement_.ring().members.size());
+    if (link_version(to) >= kBusVersionLinearizable) write_admission_terms(writer, terms_for(to));
     send(to, kRequest, writer.bytes());
 }
 
@@ -46,61 +47,114 @@ void ControlPlane::on_request(NodeId from, std::string_view payload) {
     const uint64_t their_cluster = reader.u64();
     (void)reader.u64();
     const uint64_t their_members = reader.u64();
+    const AdmissionTerms terms = read_admission_terms(reader);
     if (!reader.finished() || member.id != from) return;
-    if (kind == static_cast<uint8_t>(RequestKind::meet)) membership_->welcome(from);
-    const RingState& ring = agreement_.ring();
-    const bool alone = ring.members.size() == 1 && !ring.move;
     switch (static_cast<RequestKind>(kind)) {
         case RequestKind::meet:
-            if (their_cluster == ring.cluster_id) return;
-            if (ring.cluster_id == 0 || their_cluster == 0) {
-                next_seek_ms_ = 0;  // who has no ring asks to be let in
-                return;
-            }
-            // Of two that are alone one gives its ring up, even when both were told to meet at once.
-            if (alone && (their_members > 1 || settings_.self.id > from)) {
-                // Their ring takes us in; what we hold comes along.
-                if (auto gone = agreement_.dissolve(); !gone) return note(gone.error().message);
-                log_notice("Node {} asks this one to join its cluster {:016x}", node_name(from),
-                           their_cluster);
-                on_ring_adopted();
-                // While each had a ring of its own neither listened to the other's gossip.
-                refresh_facts();
-                membership_->on_contact(from, now());
-                next_seek_ms_ = 0;
-            } else if (their_members <= 1) {
-                send_request(from, RequestKind::meet, settings_.self, 0);
-            } else {
-                const std::string refusal =
-                    "two clusters of several nodes never merge: node " + node_name(from) + " was refused";
-                if (status().last != refusal) note(refusal);  // it asks again
-            }
-            return;
+            membership_->welcome(from);
+            return on_meet_request(from, their_cluster, their_members, terms);
         case RequestKind::join:
         case RequestKind::come_back:
         case RequestKind::replace: {
-            if (ring.cluster_id == 0 || ring.member(member.id) != nullptr || ring.move || wish_ != 0) return;
-            // Forgotten, and not yet heard of again: nobody would listen to it.
-            if (membership_->find(from) == nullptr) return;
             RingStep step;
-            const bool replaces = kind == static_cast<uint8_t>(RequestKind::replace) || ring.member(node) != nullptr;
+            const bool replaces = kind == static_cast<uint8_t>(RequestKind::replace) ||
+                                  agreement_.ring().member(node) != nullptr;
             step.kind = replaces ? RingStep::Kind::replace : RingStep::Kind::join;
             step.member = member;
             step.node = node;
-            const auto joiner = links_.find(from);
-            step.may_be_spare = joiner != links_.end() && joiner->second.any()->version() >= kBusVersionSpares &&
-                                member_older_than(kBusVersionSpares) == nullptr;
-            wish_ = agreement_.propose(step, now().monotonic_ms);
-            const std::string place =
-                step.kind == RingStep::Kind::replace ? " as a replacement for " + node_name(node) : "";
-            log_notice("Node {} asks to join{}; proposing epoch {}", node_name(member.id), place,
-                       ring.epoch + 1);
-            return;
+            return on_join_request(std::move(step), terms);
         }
         case RequestKind::leave:
         case RequestKind::finish:
             return;
     }
+}
+
+void ControlPlane::on_meet_request(NodeId from, uint64_t their_cluster, uint64_t their_members,
+                                   const AdmissionTerms& theirs) {
+    const RingState& ring = agreement_.ring();
+    if (their_cluster == ring.cluster_id) return;
+    if (ring.cluster_id == 0 || their_cluster == 0) {
+        next_seek_ms_ = 0;  // who has no ring asks to be let in
+        return;
+    }
+    const AdmissionTerms ours = terms_for(from);
+    const bool alone = ring.members.size() == 1 && !ring.move;
+    const bool we_can_go = alone && !(ours.has_own_keys && theirs.has_linearizable_ring);
+    const bool they_can_come = their_members <= 1 && !(theirs.has_own_keys && ours.has_linearizable_ring);
+    // Of two that are alone one gives its ring up, even when both were told to meet at once. A ring with
+    // linearizable keys stays if it can; a peer of an older release goes by the ids alone.
+    const bool goes_by_id = ours.has_linearizable_ring == theirs.has_linearizable_ring ||
+                            link_version(from) < kBusVersionLinearizable;
+    const bool is_our_turn = goes_by_id ? settings_.self.id > from : theirs.has_linearizable_ring;
+    if (we_can_go && (!they_can_come || is_our_turn)) {
+        // Their ring takes us in; what we hold comes along.
+        if (auto gone = agreement_.dissolve(); !gone) return note(gone.error().message);
+        log_notice("Node {} asks this one to join its cluster {:016x}", node_name(from), their_cluster);
+        on_ring_adopted();
+        // While each had a ring of its own neither listened to the other's gossip.
+        refresh_facts();
+        membership_->on_contact(from, now());
+        next_seek_ms_ = 0;
+    } else if (they_can_come) {
+        send_request(from, RequestKind::meet, settings_.self, 0);
+    } else if (!alone && their_members > 1) {
+        note_once("two clusters of several nodes never merge: node " + node_name(from) + " was refused");
+    } else {
+        note_once("a node that holds keys can't join a cluster with linearizable keys: node " +
+                  node_name(from) + " was refused");
+    }
+}
+
+void ControlPlane::on_join_request(RingStep step, const AdmissionTerms& terms) {
+    const RingState& ring = agreement_.ring();
+    const NodeId joiner = step.member.id;
+    if (ring.cluster_id == 0 || ring.member(joiner) != nullptr || ring.move || ring.level_switch ||
+        wish_ != 0)
+        return;
+    // Forgotten, and not yet heard of again: nobody would listen to it.
+    if (membership_->find(joiner) == nullptr) return;
+    const bool is_old = link_version(joiner) < kBusVersionLinearizable;
+    const std::string obstacle = is_old && ring.has_used_levels()
+                                     ? "it runs a release that doesn't support linearizable keys"
+                                     : obstacle_to_joining(terms, ring.linearizable);
+    if (!obstacle.empty()) {
+        note_once(fmt::format("Node {} can't join: {}", node_name(joiner), obstacle));
+        return send(joiner, kJoinRefusal, obstacle);
+    }
+    step.of_epoch = ring.epoch;
+    step.may_be_spare =
+        link_version(joiner) >= kBusVersionSpares && member_older_than(kBusVersionSpares) == nullptr;
+    wish_ = agreement_.propose(step, now().monotonic_ms);
+    const std::string place =
+        step.kind == RingStep::Kind::replace ? " as a replacement for " + node_name(step.node) : "";
+    log_notice("Node {} asks to join{}; proposing epoch {}", node_name(joiner), place, ring.epoch + 1);
+}
+
+void ControlPlane::on_join_refusal(NodeId from, std::string_view reason) {
+    if (agreement_.ring().cluster_id != 0 || reason.size() > kLongestRefusal) return;
+    note_once(fmt::format("Node {} refuses to let this node join: {}", node_name(from), reason));
+}
+
+AdmissionTerms ControlPlane::terms_for(NodeId peer) const {
+    const Member* const known = membership_->find(peer);
+    const bool was_member =
+        settings_.comes_back || (known != nullptr && agreement_.has_left(known->facts.cluster_id));
+    const auto has_keys = [](const ShardCells& shard) {
+        return shard.keys.load(std::memory_order_relaxed) > 0;
+    };
+    AdmissionTerms terms;
+    // The keys that an aborted join has left behind are copies of the cluster's.
+    terms.has_own_keys =
+        (agreement_.ring().cluster_id != 0 || !was_member) && std::ranges::any_of(cluster_.cells, has_keys);
+    terms.has_linearizable_ring = !agreement_.ring().linearizable.empty();
+    for (const auto& [prefix, factor] : cluster_.placement.factors()) terms.factor_prefixes.push_back(prefix);
+    return terms;
+}
+
+/// For the answer to a request that its sender keeps repeating.
+void ControlPlane::note_once(std::string text) {
+    if (status().last != text) note(std::move(text));
 }
 
 // ---- being let in

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "cluster/wire/wire.h"
+#include "control/levels/leader_reach.h"
 
 namespace torc {
 namespace {
@@ -70,7 +71,8 @@ void StepDown::advance(int64_t now_ms) {
         cluster_.give_up_shards();
         stepped_down_ms_ = now_ms;
         enter(HandoverStage::stepped_down);
-    } else if (stage_ == HandoverStage::stepped_down && have_peers_confirmed(now_ms)) {
+    } else if (stage_ == HandoverStage::stepped_down && have_peers_confirmed(now_ms) &&
+               !has_groups_to_hand_over(levels_, cluster_.self, *cluster_.topology())) {
         enter(HandoverStage::closing);
     }
 }

@@ -7,7 +7,8 @@
 //
 // Then each HandoverStage is published in a topology, and ends when all workers have finished what they began
 // before (node/peers/handover_gate.h). From the stage `stepped_down` on, the node sends its peers a notice. A
-// peer confirms it when it routes elsewhere and has the replies to all that it had forwarded.
+// peer confirms it when it routes elsewhere and has the replies to all that it had forwarded. That stage
+// also lasts until the node has handed over the consensus groups that another node can lead.
 //
 // Message: a u8, then the u64 actor of the node that steps down. The u8 is 1 for a notice, 3 for an
 // announcement, and one more for their confirmations.
@@ -24,6 +25,7 @@
 #include <vector>
 
 #include "cluster/gossip/membership.h"
+#include "control/levels/level_host.h"
 #include "keyspace/cluster_state/cluster_core.h"
 
 namespace torc {
@@ -35,8 +37,8 @@ class StepDown {
     /// The bus version of the control link to a peer; 0 without a link.
     using LinkVersion = std::function<uint16_t(NodeId peer)>;
 
-    StepDown(ClusterCore& cluster, LinkVersion link_version)
-        : cluster_(cluster), link_version_(std::move(link_version)) {}
+    StepDown(ClusterCore& cluster, const LevelHost& levels, LinkVersion link_version)
+        : cluster_(cluster), levels_(levels), link_version_(std::move(link_version)) {}
 
     /// Begins the handover. `stop` is called once nothing is in flight, or at the timeout. Further calls are
     /// ignored.
@@ -74,6 +76,7 @@ class StepDown {
     void send(NodeId to, uint8_t kind, ActorId actor);
 
     ClusterCore& cluster_;
+    const LevelHost& levels_;
     const LinkVersion link_version_;
 
     // ---- this node's handover

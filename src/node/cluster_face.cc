@@ -192,6 +192,16 @@ Result<void> ClusterFace::reset(bool hard) {
     return {};
 }
 
+Result<uint64_t> ClusterFace::start_level_change(const LevelChange& change) {
+    const auto number = node_.control->level_changes().add(change);
+    if (!number) return fail(ErrorKind::refused, "ERR Too many changes of the linearizable keys are waiting");
+    return *number;
+}
+
+std::optional<Result<void>> ClusterFace::level_change_outcome(uint64_t number) const {
+    return node_.control->level_changes().outcome(number);
+}
+
 Result<uint64_t> ClusterFace::start_repair(SlotRange slots) {
     const auto topology = node_.cluster->topology();
     std::vector<ShardId> shards;

@@ -32,6 +32,9 @@ class ClusterFace final : public ClusterView {
     Result<void> move_primary() override;
     Result<void> reset(bool hard) override;
 
+    Result<uint64_t> start_level_change(const LevelChange& change) override;
+    std::optional<Result<void>> level_change_outcome(uint64_t number) const override;
+
     Result<uint64_t> start_repair(SlotRange slots) override;
     std::optional<RepairReport> repair_report(uint64_t number) const override {
         return repairs_.report(number);

@@ -14,10 +14,20 @@
 #include "node/core/worker_core.h"
 #include "node/groups/group_loader.h"
 #include "node/node.h"
+#include "node/node_level_host.h"
 #include "node/node_parts.h"
 
 namespace torc {
 namespace {
+
+Result<void> check_policies_against_ring(const ClusterCore& cluster, bool founds_linearizable) {
+    const auto topology = cluster.topology();
+    LinearizableKeys keys = topology->ring->state().linearizable;
+    if (topology->ring->state().cluster_id == 0 && founds_linearizable) keys.prefixes = {""};
+    if (!has_factor_for(cluster.placement.factors(), keys)) return {};
+    return fail(ErrorKind::refused,
+                "key-policy: linearizable keys can't have a replication-factor of their own");
+}
 
 /// Makes the directory usable without a cluster again.
 void remove_node_identity(Disk& disk, const std::string& directory) {
@@ -69,6 +79,7 @@ Result<void> Node::open_cluster() {
                                                                  environment.clock, directory);
     core_->shared_functions = parts_->shared_functions.get();
     if (auto opened = core_->shared_functions->open(); !opened) return opened;
+    settings->level_host = make_level_host(*core_);
     core_->control = std::make_unique<ControlPlane>(*core_->cluster, environment.disk, environment.clock,
                                                     std::move(*settings));
     const auto note_reaping = [this]() -> Result<void> {
@@ -78,7 +89,8 @@ Result<void> Node::open_cluster() {
     };
     for (const char* name : {"early-reaping", "tombstone-limit"}) config.on_change(name, note_reaping);
     (void)note_reaping();
-    return core_->control->open();
+    if (auto opened = core_->control->open(); !opened) return opened;
+    return check_policies_against_ring(*core_->cluster, config.text("cluster-linearizable") == "yes");
 }
 
 Result<void> Node::apply_key_policies() {

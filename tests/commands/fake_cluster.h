@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "cluster/ring/level_change.h"
 #include "commands/cluster_view.h"
 
 namespace torc::testing {
@@ -17,6 +18,8 @@ class FakeCluster final : public ClusterView {
     std::vector<std::string> asked;  // "meet host 7000 17000", "forget 3" ...
     std::string refusal;             // of every action, when not empty
     std::optional<RepairReport> report;
+
+    std::optional<Result<void>> level_outcome;
 
     RingState agreed;
 
@@ -42,6 +45,17 @@ class FakeCluster final : public ClusterView {
     }
     Result<void> move_primary() override { return note("move primary"); }
     Result<void> reset(bool hard) override { return note(hard ? "reset hard" : "reset soft"); }
+    Result<uint64_t> start_level_change(const LevelChange& change) override {
+        constexpr const char* kKinds[] = {"add", "remove", "regroup"};
+        const auto noted =
+            note(fmt::format("{} '{}'", kKinds[static_cast<size_t>(change.kind)], change.prefix));
+        if (!noted) return fail(noted.error());
+        return 43;
+    }
+    std::optional<Result<void>> level_change_outcome(uint64_t number) const override {
+        EXPECT_EQ(number, 43U);
+        return level_outcome;
+    }
     Result<uint64_t> start_repair(SlotRange slots) override {
         const auto noted = note(fmt::format("repair {} {}", slots.first, slots.last));
         if (!noted) return fail(noted.error());

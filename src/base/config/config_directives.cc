@@ -318,6 +318,7 @@ constexpr Directive kDirectives[] = {
     integer("vnodes", "16", 1, 256).fixed(),
     integer("replication-factor", "3", 1, 7).fixed(),
     choice("cluster-coordinators", "auto", kCoordinators).fixed(),
+    yes_no("cluster-linearizable", "no").fixed(),
     choice("read-consistency", "quorum", kConsistencyLevels).live(&LiveSettings::read_consistency),
     choice("write-consistency", "quorum", kConsistencyLevels).live(&LiveSettings::write_consistency),
     yes_no("sloppy-quorum", "yes").live(&LiveSettings::sloppy_quorum),

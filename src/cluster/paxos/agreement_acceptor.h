@@ -22,6 +22,7 @@ class AgreementAcceptor {
     RingPosition position() const { return state_.position(); }
     const Ballot& promised() const { return state_.promised; }
     const std::optional<AcceptedRing>& accepted() const { return state_.accepted; }
+    const std::vector<LeftCluster>& left() const { return state_.left; }
 
     // Each: ErrorKind::refused by the rules, else the storage's error; nothing changed then.
 

@@ -7,7 +7,15 @@
 namespace torc {
 namespace {
 
-constexpr uint8_t kStateVersion = 1;
+/// Version 2 has the fields of version 1. It marks a ring with linearizable keys, so that an older release
+/// refuses the directory as too new instead of calling it damaged.
+constexpr uint8_t kFirstStateVersion = 1, kStateVersion = 2;
+
+uint8_t state_version_of(const AgreementState& state) {
+    const bool has_levels =
+        state.ring.has_used_levels() || (state.accepted && state.accepted->ring.has_used_levels());
+    return has_levels ? kStateVersion : kFirstStateVersion;
+}
 
 std::unexpected<Error> damaged(std::string_view what) {
     return fail(ErrorKind::corrupt,
@@ -18,7 +26,7 @@ std::unexpected<Error> damaged(std::string_view what) {
 
 std::string encode_agreement_state(const AgreementState& state) {
     WireWriter out;
-    out.u8(kStateVersion);
+    out.u8(state_version_of(state));
     // A node without a ring has epoch 0, for which decode_ring has no reason to allow an encoding.
     out.string(state.ring.cluster_id == 0 ? std::string() : encode_ring(state.ring));
     out.u64(state.fork.epoch);
@@ -70,7 +78,7 @@ Result<AgreementState> decode_agreement_state(std::string_view bytes) {
         entry.epoch = in.u64();
         state.left.push_back(entry);
     }
-    if (version != kStateVersion || !in.finished()) return damaged("its fields don't fit its length");
+    if (!in.finished()) return damaged("its fields don't fit its length");
     if (!ring.empty()) {
         auto decoded = decode_ring(ring);
         if (!decoded) return damaged(decoded.error().message);
@@ -81,6 +89,7 @@ Result<AgreementState> decode_agreement_state(std::string_view bytes) {
         if (!decoded) return damaged(decoded.error().message);
         state.accepted = AcceptedRing{ballot, std::move(*decoded)};
     }
+    if (version != state_version_of(state)) return damaged("its version doesn't fit its ring");
     return state;
 }
 

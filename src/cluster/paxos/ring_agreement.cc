@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/paxos/ring_agreement_impl.h"
+#include "cluster/ring/level_steps.h"
 
 namespace torc {
 namespace {
@@ -209,7 +210,8 @@ Result<void> RingAgreement::open() {
     return impl_->acceptor.open();
 }
 
-Result<void> RingAgreement::found(const RingMember& self, uint32_t replication_factor, Coordinators coordinators) {
+Result<void> RingAgreement::found(const RingMember& self, uint32_t replication_factor,
+                                  Coordinators coordinators, bool is_linearizable) {
     if (ring().cluster_id != 0) return fail(ErrorKind::refused, "this node belongs to a ring already");
     if (self.id != impl_->self || self.vnodes == 0 || self.vnodes > kMaxVnodes ||
         self.datacenter.size() > kMaxPlaceName || self.rack.size() > kMaxPlaceName)
@@ -220,7 +222,8 @@ Result<void> RingAgreement::found(const RingMember& self, uint32_t replication_f
                     fmt::format("the replication factor must be between 1 and {}", kMaxReplicationFactor));
     uint64_t cluster_id = 0;
     while (cluster_id == 0) cluster_id = impl_->rng.next();
-    return impl_->adopt(found_ring(cluster_id, replication_factor, self, coordinators), {});
+    const auto make_ring = is_linearizable ? found_linearizable_ring : found_ring;
+    return impl_->adopt(make_ring(cluster_id, replication_factor, self, coordinators), {});
 }
 
 Result<void> RingAgreement::dissolve() {
@@ -304,6 +307,11 @@ std::vector<RingAgreement::Event> RingAgreement::take_events() {
 
 const RingState& RingAgreement::ring() const {
     return impl_->ring();
+}
+
+bool RingAgreement::has_left(uint64_t cluster_id) const {
+    const std::vector<LeftCluster>& left = impl_->acceptor.left();
+    return std::ranges::find(left, cluster_id, &LeftCluster::cluster_id) != left.end();
 }
 
 }  // namespace torc

@@ -47,14 +47,21 @@ struct RingStep {
         set_coordination,  // an operator's choice
         switch_to_one,     // for a command that needs several slots; only if RingState::may_switch()
         make_first,        // a manual failover (cluster/ring/first_owner_change.h)
+        make_joint,        // this and the following: cluster/ring/level_steps.h
+        begin_switch,
+        finish_switch,
+        abort_switch,
     };
     Kind kind = Kind::join;
     RingMember member;      // join, replace: who comes (vnodes, datacenter and rack filled in)
     NodeId node = 0;        // leave, force_remove, make_first: who; replace: the dead one
-    uint64_t of_epoch = 0;  // finish, abort, and leave unless 0: the epoch that is meant; in others it lapses
+    /// The epoch that is meant; in others the step lapses. For finish, abort, the steps of level_steps.h, and
+    /// for leave unless 0. A join or a replacement with one lapses only on a ring that has used levels.
+    uint64_t of_epoch = 0;
     uint32_t replication_factor = 0;  // set_replication
     Coordinators coordinators = Coordinators::automatic;  // set_coordination
     bool may_be_spare = true;  // join: false while a node can't read a ring with spares
+    LevelSwitch levels = {};   // begin_switch
 };
 
 class RingAgreement {
@@ -89,7 +96,7 @@ class RingAgreement {
     Result<void> open();
     /// Only while ring().cluster_id is 0.
     Result<void> found(const RingMember& self, uint32_t replication_factor,
-                       Coordinators coordinators = Coordinators::automatic);
+                       Coordinators coordinators = Coordinators::automatic, bool is_linearizable = false);
     /// Leaves a ring of one, or one that this node was removed from, to be let into another: back to
     /// cluster_id 0. Later rings of the same cluster that name this node are welcome, those up to now aren't.
     Result<void> dissolve();
@@ -110,6 +117,8 @@ class RingAgreement {
     std::vector<Event> take_events();
 
     const RingState& ring() const;
+    /// True if this node was in that cluster, and has dissolved its ring.
+    bool has_left(uint64_t cluster_id) const;
 
   private:
     struct Impl;

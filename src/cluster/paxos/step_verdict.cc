@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "cluster/ring/first_owner_change.h"
+#include "cluster/ring/level_steps.h"
 #include "cluster/wire/node_id.h"
 
 namespace torc {
@@ -13,6 +14,8 @@ namespace {
 
 using StepKind = RingStep::Kind;
 using Move = RingMove::Kind;
+
+constexpr std::string_view kNeedsLevelSwitch = "keys have become linearizable meanwhile: try again";
 
 StepVerdict done(std::string text) {
     return {StepVerdict::Kind::done, {}, std::move(text), false};
@@ -44,6 +47,8 @@ bool is_barred(const RingState& ring, NodeId id) {
 StepVerdict judge_end(const RingState& ring, const RingStep& step, const WishMemory& memory) {
     if (step.of_epoch == ring.epoch) {
         if (!ring.move) return refused(fmt::format("no move is under way in epoch {}", ring.epoch), true);
+        if (step.kind == StepKind::finish && !ring.linearizable.empty() && !ring.move->is_joint)
+            return refused("a move of linearizable keys has to become joint before it is finished", true);
         return verdict_of(step.kind == StepKind::finish ? finish_move(ring) : abort_move(ring));
     }
     if (step.of_epoch > ring.epoch)
@@ -53,7 +58,7 @@ StepVerdict judge_end(const RingState& ring, const RingStep& step, const WishMem
     if (!memory.move)
         return refused(fmt::format("epoch {} is over: the current epoch is {}", step.of_epoch, ring.epoch),
                        true);
-    if (ring.move == memory.move)
+    if (moves(ring, memory.move->kind, memory.move->subject))
         return refused(
             fmt::format("the ring changed since epoch {} (it is {} now), and the move is still in progress",
                         step.of_epoch, ring.epoch),
@@ -68,6 +73,10 @@ StepVerdict judge_arrival(const RingState& ring, const RingStep& step) {
     const NodeId id = step.member.id;
     if (is_barred(ring, id))
         return refused(fmt::format("{} was removed by force and may not come back", node_name(id)), true);
+    // The node was checked against the linearizable keys of that epoch. It asks again.
+    if (step.of_epoch != 0 && step.of_epoch != ring.epoch && ring.has_used_levels() &&
+        ring.member(id) == nullptr)
+        return refused(fmt::format("the ring has changed since {} asked to join", node_name(id)), true);
     if (step.kind == StepKind::join) {
         if (moves(ring, Move::join, id)) return done(fmt::format("{} is joining", node_name(id)));
         const bool stays_spare = step.may_be_spare && ring.takes_spares(step.member.datacenter);
@@ -104,6 +113,8 @@ StepVerdict judge_replication(const RingState& ring, const RingStep& step) {
                        true);
     if (ring.replication_factor == step.replication_factor)
         return done(fmt::format("the replication factor is {}", step.replication_factor));
+    // Owners would change without a joint step.
+    if (!ring.linearizable.empty()) return refused("the ring has linearizable keys", true);
     // The tokens of a move were chosen for the present factor.
     if (ring.move) return refused("a move is under way; finish or abort it first", false);
     RingState next = ring;
@@ -113,6 +124,7 @@ StepVerdict judge_replication(const RingState& ring, const RingStep& step) {
 }
 
 StepVerdict judge_coordination(const RingState& ring, const RingStep& step) {
+    if (ring.regroups_with(step.coordinators)) return refused(std::string(kNeedsLevelSwitch), true);
     if (ring.coordinators == step.coordinators)
         return done(step.coordinators == Coordinators::one ? "one node coordinates" : "all nodes coordinate");
     if (ring.move) return refused("a move is under way; finish or abort it first", false);
@@ -126,6 +138,7 @@ StepVerdict judge_coordination(const RingState& ring, const RingStep& step) {
 StepVerdict judge_switch(const RingState& ring) {
     if (ring.coordinators == Coordinators::one) return done("one node coordinates");
     if (!ring.may_switch()) return refused("the ring can no longer switch to one coordinator by itself", true);
+    if (ring.regroups_with(Coordinators::one)) return refused(std::string(kNeedsLevelSwitch), true);
     RingState next = ring;
     ++next.epoch;
     next.coordinators = Coordinators::one;
@@ -140,16 +153,17 @@ StepVerdict judge_first_owner(const RingState& ring, const RingStep& step) {
     return {StepVerdict::Kind::possible, std::move(*next), {}, false};
 }
 
-}  // namespace
-
-void WishMemory::note(const RingState& ring, const RingStep& step) {
-    if (step.kind == StepKind::leave || step.kind == StepKind::force_remove)
-        was_member = was_member || ring.member(step.node) != nullptr;
-    if ((step.kind == StepKind::finish || step.kind == StepKind::abort) && step.of_epoch == ring.epoch)
-        move = ring.move;
+/// The proposer has checked the members under `of_epoch`, which says nothing about another ring.
+StepVerdict judge_level_step(const RingState& ring, const RingStep& step) {
+    if (step.of_epoch != ring.epoch)
+        return refused(fmt::format("the ring has changed since epoch {}", step.of_epoch), true);
+    if (step.kind == StepKind::make_joint) return verdict_of(make_move_joint(ring));
+    if (step.kind == StepKind::begin_switch) return verdict_of(begin_level_switch(ring, step.levels));
+    return verdict_of(step.kind == StepKind::finish_switch ? finish_level_switch(ring)
+                                                           : abort_level_switch(ring));
 }
 
-StepVerdict judge_step(const RingState& ring, const RingStep& step, const WishMemory& memory) {
+StepVerdict judge_by_kind(const RingState& ring, const RingStep& step, const WishMemory& memory) {
     switch (step.kind) {
         case StepKind::join:
         case StepKind::replace:
@@ -168,8 +182,33 @@ StepVerdict judge_step(const RingState& ring, const RingStep& step, const WishMe
             return judge_first_owner(ring, step);
         case StepKind::switch_to_one:
             return judge_switch(ring);
+        case StepKind::make_joint:
+        case StepKind::begin_switch:
+        case StepKind::finish_switch:
+        case StepKind::abort_switch:
+            return judge_level_step(ring, step);
     }
     return refused("unknown step", true);
+}
+
+}  // namespace
+
+void WishMemory::note(const RingState& ring, const RingStep& step) {
+    if (step.kind == StepKind::leave || step.kind == StepKind::force_remove)
+        was_member = was_member || ring.member(step.node) != nullptr;
+    if ((step.kind == StepKind::finish || step.kind == StepKind::abort) && step.of_epoch == ring.epoch)
+        move = ring.move;
+}
+
+StepVerdict judge_step(const RingState& ring, const RingStep& step, const WishMemory& memory) {
+    StepVerdict verdict = judge_by_kind(ring, step, memory);
+    if (verdict.kind != StepVerdict::Kind::possible) return verdict;
+    const RingState& next = verdict.next;
+    // Members prepare a switch under one epoch, so the next step has to end it.
+    if (ring.level_switch && next.level_switch) return refused(std::string(kLevelSwitchUnderWay), false);
+    if (next.has_one_group && !next.allows_one_group(next.coordinators))
+        return refused("the linearizable keys form one group, so every owner has to hold every key", true);
+    return verdict;
 }
 
 std::vector<NodeId> ring_voters(const RingState& ring) {

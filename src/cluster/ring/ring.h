@@ -103,7 +103,8 @@ struct RingState {
     LinearizableKeys linearizable;
     std::optional<LevelSwitch> level_switch;
     bool has_one_group = false;  // all linearizable keys form one consensus group; else each shard's do
-    uint64_t groups_since = 0;   // the epoch at which the present groups began, with equal copies
+    /// The epoch at which the present groups began, with equal copies. It outlasts the last prefix.
+    uint64_t groups_since = 0;
 
     const RingMember* member(NodeId id) const;
     /// True for a member that has no tokens and isn't being given any.
@@ -112,6 +113,12 @@ struct RingState {
     bool takes_spares(std::string_view datacenter) const;
     /// True if the first command that needs several slots may switch this ring to one coordinator.
     bool may_switch() const;
+    /// True if all shards would have the same owners in one order under that setting, also after the move.
+    bool allows_one_group(Coordinators setting) const;
+    /// True if there are linearizable keys, and that setting would group them differently.
+    bool regroups_with(Coordinators setting) const;
+    /// True if keys are, were or are becoming linearizable. Older releases can't read such a ring.
+    bool has_used_levels() const { return groups_since != 0 || level_switch.has_value(); }
     friend bool operator==(const RingState&, const RingState&) = default;
 };
 
@@ -193,6 +200,7 @@ class RingTable {
 
     RingState state_;
     bool decides_as_one_ = false, may_switch_ = false;
+    bool is_regrouping_ = false;  // by the ring's level switch
     std::vector<NodeId> nodes_;
     std::vector<Share> shares_;  // by id, as the members are
     Lists owners_;

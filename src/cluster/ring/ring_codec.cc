@@ -3,10 +3,13 @@
 //   u8 format, u64 cluster_id, u64 epoch, u8 replication_factor
 //   format 2, for a ring that lets one node coordinate all shards; what comes is the same
 //   format 3, for spares or Coordinators::all, has a u8 Coordinators right after the format
+//   format 4, for a ring that has used linearizable keys, is format 3 with the last two lines
 //   u16 members: { u64 id, u16 vnodes, u8 length, datacenter, u8 length, rack }, by ascending id
 //   tokens: u32 count, { u16 shard, u8 member }, by (shard, owner)
 //   u8 kind of move, 0 for none: { u64 subject, u64 replaced, tokens }
 //   u32 barred: { u64 id }, ascending
+//   u8 flags, u64 groups_since, prefixes; with kHasSwitch also u8 Coordinators and prefixes
+//   prefixes: u8 count, { u16 length, bytes }, ascending
 #include <algorithm>
 #include <utility>
 
@@ -17,7 +20,9 @@
 namespace torc {
 namespace {
 
-constexpr uint8_t kRingFormat = 1, kFormatOneCoordinator = 2, kFormatExtended = 3;
+constexpr uint8_t kRingFormat = 1, kFormatOneCoordinator = 2, kFormatExtended = 3, kFormatLevels = 4;
+constexpr uint8_t kHasOneGroup = 1, kIsJoint = 2, kHasSwitch = 4;
+static_assert(LinearizableKeys::kMaxPrefixes <= 255 && LinearizableKeys::kMaxPrefixBytes <= 0xffff);
 static_assert(kMaxRingMembers <= 256, "a member's place is one byte");
 static_assert(kMaxPlaceName <= 255 && kMaxVnodes <= 0xffff && kMaxReplicationFactor <= 255);
 
@@ -35,6 +40,31 @@ void append_text(std::string& to, std::string_view text) {
     TORC_CHECK(text.size() <= kMaxPlaceName);
     append_le(to, static_cast<uint8_t>(text.size()));
     to.append(text);
+}
+
+void append_prefixes(std::string& to, const LinearizableKeys& keys) {
+    TORC_CHECK(keys.prefixes.size() <= LinearizableKeys::kMaxPrefixes);
+    append_le(to, static_cast<uint8_t>(keys.prefixes.size()));
+    for (const std::string& prefix : keys.prefixes) {
+        TORC_CHECK(prefix.size() <= LinearizableKeys::kMaxPrefixBytes);
+        append_le(to, static_cast<uint16_t>(prefix.size()));
+        to.append(prefix);
+    }
+}
+
+uint8_t level_flags(const RingState& ring) {
+    const bool is_joint = ring.move && ring.move->is_joint;
+    return static_cast<uint8_t>((ring.has_one_group ? kHasOneGroup : 0) | (is_joint ? kIsJoint : 0) |
+                                (ring.level_switch ? kHasSwitch : 0));
+}
+
+void append_levels(std::string& to, const RingState& ring) {
+    append_le(to, level_flags(ring));
+    append_le(to, ring.groups_since);
+    append_prefixes(to, ring.linearizable);
+    if (!ring.level_switch) return;
+    append_le(to, static_cast<uint8_t>(ring.level_switch->coordinators));
+    append_prefixes(to, ring.level_switch->keys);
 }
 
 /// Takes values off the front; once there are too few bytes it stays `broken` and yields zeroes.
@@ -98,6 +128,39 @@ bool take_members(Reader& in, std::vector<RingMember>& members) {
     return !in.broken();
 }
 
+bool take_prefixes(Reader& in, LinearizableKeys& keys) {
+    const size_t count = in.take<uint8_t>();
+    if (count > LinearizableKeys::kMaxPrefixes) return false;
+    for (size_t i = 0; i < count; ++i) {
+        const std::string_view prefix = in.take_bytes(in.take<uint16_t>());
+        if (prefix.size() > LinearizableKeys::kMaxPrefixBytes || (i > 0 && prefix <= keys.prefixes.back()))
+            return false;
+        keys.prefixes.emplace_back(prefix);
+    }
+    return !in.broken();
+}
+
+bool take_levels(Reader& in, RingState& ring) {
+    const auto flags = in.take<uint8_t>();
+    ring.has_one_group = (flags & kHasOneGroup) != 0;
+    if (ring.move) ring.move->is_joint = (flags & kIsJoint) != 0;
+    ring.groups_since = in.take<uint64_t>();
+    if (!take_prefixes(in, ring.linearizable)) return false;
+    if ((flags & kHasSwitch) != 0) {
+        LevelSwitch& next = ring.level_switch.emplace();
+        next.coordinators = static_cast<Coordinators>(in.take<uint8_t>());
+        if (next.coordinators > Coordinators::all || !take_prefixes(in, next.keys)) return false;
+    }
+    return flags == level_flags(ring);
+}
+
+bool levels_fit(const RingState& ring) {
+    if (ring.groups_since > ring.epoch || (ring.level_switch && (ring.move || ring.members.empty())))
+        return false;
+    if (ring.linearizable.empty()) return !ring.has_one_group && !(ring.move && ring.move->is_joint);
+    return ring.groups_since != 0 && (!ring.has_one_group || ring.allows_one_group(ring.coordinators));
+}
+
 bool owns_any(const std::vector<Token>& tokens, NodeId id) {
     return std::ranges::find(tokens, id, &Token::owner) != tokens.end();
 }
@@ -108,6 +171,7 @@ bool has_spares(const RingState& ring) {
 
 /// The oldest format that can hold the ring, so that older releases can read it.
 uint8_t format_of(const RingState& ring) {
+    if (ring.has_used_levels() || !ring.linearizable.empty()) return kFormatLevels;
     if (ring.coordinators == Coordinators::all || has_spares(ring)) return kFormatExtended;
     return ring.coordinators == Coordinators::one ? kFormatOneCoordinator : kRingFormat;
 }
@@ -144,9 +208,9 @@ bool move_fits(const RingState& ring) {
 
 bool take_ring(Reader& in, RingState& ring) {
     const auto format = in.take<uint8_t>();
-    if (format < kRingFormat || format > kFormatExtended) return false;
+    if (format < kRingFormat || format > kFormatLevels) return false;
     if (format == kFormatOneCoordinator) ring.coordinators = Coordinators::one;
-    if (format == kFormatExtended) ring.coordinators = static_cast<Coordinators>(in.take<uint8_t>());
+    if (format >= kFormatExtended) ring.coordinators = static_cast<Coordinators>(in.take<uint8_t>());
     if (ring.coordinators > Coordinators::all) return false;
     ring.cluster_id = in.take<uint64_t>();
     ring.epoch = in.take<uint64_t>();
@@ -166,7 +230,8 @@ bool take_ring(Reader& in, RingState& ring) {
         if (id <= (ring.barred.empty() ? 0 : ring.barred.back()) || ring.member(id) != nullptr) return false;
         ring.barred.push_back(id);
     }
-    if (in.broken() || !in.at_end() || format != format_of(ring)) return false;
+    if (format == kFormatLevels && !take_levels(in, ring)) return false;
+    if (in.broken() || !in.at_end() || format != format_of(ring) || !levels_fit(ring)) return false;
     // No ring yet, or one with a name, an epoch and somebody in it.
     const bool none = ring.members.empty();
     if ((ring.cluster_id == 0) != none || (ring.epoch == 0) != none || (none && !ring.barred.empty()))
@@ -181,7 +246,7 @@ std::string encode_ring(const RingState& ring) {
     std::string bytes;
     const uint8_t format = format_of(ring);
     append_le(bytes, format);
-    if (format == kFormatExtended) append_le(bytes, static_cast<uint8_t>(ring.coordinators));
+    if (format >= kFormatExtended) append_le(bytes, static_cast<uint8_t>(ring.coordinators));
     append_le(bytes, ring.cluster_id);
     append_le(bytes, ring.epoch);
     append_le(bytes, static_cast<uint8_t>(ring.replication_factor));
@@ -201,6 +266,7 @@ std::string encode_ring(const RingState& ring) {
     }
     append_le(bytes, static_cast<uint32_t>(ring.barred.size()));
     for (const NodeId id : ring.barred) append_le(bytes, id);
+    if (format == kFormatLevels) append_levels(bytes, ring);
     return bytes;
 }
 

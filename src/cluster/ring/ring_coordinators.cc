@@ -35,8 +35,16 @@ bool RingState::takes_spares(std::string_view datacenter) const {
 }
 
 bool RingState::may_switch() const {
-    return coordinators == Coordinators::automatic && !members.empty() &&
-           each_owner_holds_all(*this, tokens) && (!move || each_owner_holds_all(*this, move->tokens));
+    return coordinators == Coordinators::automatic && allows_one_group(Coordinators::one);
+}
+
+bool RingState::allows_one_group(Coordinators setting) const {
+    return setting == Coordinators::one && !members.empty() && each_owner_holds_all(*this, tokens) &&
+           (!move || each_owner_holds_all(*this, move->tokens));
+}
+
+bool RingState::regroups_with(Coordinators setting) const {
+    return !linearizable.empty() && has_one_group != allows_one_group(setting);
 }
 
 }  // namespace torc

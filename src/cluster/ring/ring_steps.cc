@@ -53,6 +53,7 @@ Result<void> check_newcomer(const RingState& ring, const RingMember& newcomer) {
 
 Result<void> check_movable(const RingState& ring) {
     if (ring.members.empty()) return refuse("there is no ring yet");
+    if (ring.level_switch) return refuse(std::string(kLevelSwitchUnderWay));
     if (ring.move)
         return refuse(fmt::format("node {} is still joining or leaving: one change at a time",
                                   node_name(ring.move->subject)));
@@ -190,6 +191,8 @@ Result<RingState> abort_move(const RingState& ring) {
 Result<RingState> force_remove(const RingState& ring, NodeId id) {
     if (const auto ok = check_member(ring, id); !ok) return fail(ok.error());
     RingState next = next_epoch(ring);
+    next.level_switch.reset();                   // it needs every member
+    if (next.move) next.move->is_joint = false;  // other nodes may have to catch up now
     if (next.move && (next.move->subject == id || next.move->replaced == id)) drop_move(next);
     if (next.is_spare(id)) drop_member(next, id);
     if (next.member(id) != nullptr) {  // else it was the one that came

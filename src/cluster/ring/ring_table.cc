@@ -26,6 +26,7 @@ RingTable::RingTable(RingState state) : state_(std::move(state)), owners_{}, nex
     if (state_.move) place(state_.move->tokens, next_owners_, nullptr);
     decides_as_one_ = have_one_order(owners_) && have_one_order(next_owners_);
     may_switch_ = state_.may_switch();
+    is_regrouping_ = state_.level_switch && state_.regroups_with(state_.level_switch->coordinators);
     for (const RingMember& member : state_.members) shares_.push_back({member.id, {}, {}});
     const auto share_of = [this](NodeId id) { return std::ranges::lower_bound(shares_, id, {}, &Share::id); };
     for (unsigned shard = 0; shard < kShards; ++shard) {
@@ -79,8 +80,8 @@ NodeId RingTable::first_owner(ShardId shard, std::string_view datacenter) const 
 KeyLevel RingTable::level_of(std::string_view key) const {
     const bool is_linearizable = state_.linearizable.covers(key);
     if (const auto& next = state_.level_switch) {
-        const bool regroups = is_linearizable && next->coordinators != state_.coordinators;
-        if (regroups || next->keys.covers(key) != is_linearizable) return KeyLevel::switching;
+        if (next->keys.covers(key) != is_linearizable) return KeyLevel::switching;
+        if (is_linearizable && is_regrouping_) return KeyLevel::switching;
     }
     return is_linearizable ? KeyLevel::linearizable : KeyLevel::leaderless;
 }

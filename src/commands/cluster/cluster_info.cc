@@ -72,7 +72,8 @@ void write_cluster_state(const ClusterMap& map, bool has_quorum, const ClusterFi
     }
     const ClusterPicture& picture = map.picture();
     const ClusterNode* const self = picture.node(picture.self);
-    out.field("cluster_state", assigned == kSlots && failed == 0 && has_quorum ? "ok" : "fail");
+    const bool is_served = assigned == kSlots && failed == 0 && picture.shards_without_leader == 0;
+    out.field("cluster_state", is_served && has_quorum ? "ok" : "fail");
     out.field("cluster_slots_assigned", assigned);
     out.field("cluster_slots_ok", assigned - suspect - failed);
     out.field("cluster_slots_pfail", suspect);

@@ -1,13 +1,16 @@
 // TORC.RING, TORC.MEMBERS, TORC.DRAIN, TORC.REPAIR: what an operator of the ring needs beyond CLUSTER.
-// Actions are begun, not waited for, but for TORC.REPAIR, which answers when the repair has ended.
+// Actions are begun, not waited for, but for TORC.REPAIR and changes of linearizable keys, which answer when
+// they have ended.
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
 
 #include "base/types.h"
+#include "cluster/ring/level_change.h"
 #include "commands/cluster/cluster_map.h"
 #include "commands/cluster/clustered.h"
+#include "commands/cluster/torc_ring_levels.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
@@ -80,13 +83,20 @@ void reply_setting_and_spares(ReplyWriter& reply, const ClusterPicture& picture)
     reply_field(reply, "advice", spares != 0 && picture.coordinators == Coordinators::one ? kHowToShard : "");
 }
 
+void reply_levels(ReplyWriter& reply, const RingState& ring) {
+    reply.bulk("linearizable");
+    reply.array(ring.linearizable.prefixes.size());
+    for (const std::string& prefix : ring.linearizable.prefixes) reply.bulk(prefix);
+    reply_field(reply, "groups", ring.linearizable.empty() ? 0 : ring.has_one_group ? 1 : int64_t{kShards});
+}
+
 void ring(Call& call, ClusterView& view) {
     if (call.args.size() > 1)
         return call.reply.error("ERR wrong number of arguments for 'torc.ring' command");
     const ClusterPicture picture = view.picture();
     const auto shares = shares_of(picture);
     ReplyWriter& reply = call.reply;
-    reply.map(10);
+    reply.map(12);
     reply_field(reply, "cluster-id", fmt::format("{:016x}", picture.cluster_id));
     reply_field(reply, "epoch", picture.epoch);
     reply_field(reply, "replication-factor", picture.replication_factor);
@@ -106,6 +116,7 @@ void ring(Call& call, ClusterView& view) {
     else
         reply.null();
     reply_setting_and_spares(reply, picture);
+    reply_levels(reply, view.ring());
 }
 
 void create_cluster(Call& call, ClusterView& view) {
@@ -125,11 +136,17 @@ void force_remove(Call& call, ClusterView& view) {
     reply_result(call, view.force_remove(node->id));
 }
 
+void choose_coordinators(Call& call, ClusterView& view, Coordinators coordinators) {
+    if (const RingState ring = view.ring(); !ring.level_switch && !ring.regroups_with(coordinators))
+        return reply_result(call, view.set_coordinators(coordinators));
+    change_levels(call, view, {.kind = LevelChange::Kind::set_coordinators, .coordinators = coordinators});
+}
+
 void set_coordinators(Call& call, ClusterView& view) {
     const std::string_view who = call.args[2];
-    if (word_is(who, "one")) return reply_result(call, view.set_coordinators(Coordinators::one));
-    if (word_is(who, "all")) return reply_result(call, view.set_coordinators(Coordinators::all));
-    if (word_is(who, "auto")) return reply_result(call, view.set_coordinators(Coordinators::automatic));
+    if (word_is(who, "one")) return choose_coordinators(call, view, Coordinators::one);
+    if (word_is(who, "all")) return choose_coordinators(call, view, Coordinators::all);
+    if (word_is(who, "auto")) return choose_coordinators(call, view, Coordinators::automatic);
     call.reply.error(errors::kSyntax);
 }
 
@@ -255,6 +272,9 @@ void ring_help(Call& call, ClusterView&) {
         "FORCE-REMOVE <node-id>",
         "    Remove a dead node at once, without a vote, and ban its id for good. Use it only when no",
         "    majority of the members is left: data that only the dead node held is lost.",
+        "LINEARIZABLE <ADD <prefix>|REMOVE <prefix>|LIST>",
+        "    Make the keys with a prefix linearizable or leaderless again, or list the prefixes. The empty",
+        "    prefix means all keys. All members must be up; commands on these keys wait during the change.",
     };
     reply_help(call, "TORC.RING", kLines);
 }
@@ -267,6 +287,7 @@ constexpr CommandSpec kRingSubcommands[] = {
     {"create", -2, kSteering, kAdminSlow, {}, clustered<create_cluster>},
     {"force-remove", 3, kSteering, kAdminSlow, {}, clustered<force_remove>},
     {"help", 2, kLoading | kStale, kCatSlow, {}, clustered<ring_help>},
+    {"linearizable", -3, kSteering, kAdminSlow, {}, clustered<ring_linearizable>},
 };
 
 constexpr CommandSpec kCommands[] = {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "commands/clients.h"
+#include "commands/cluster_view.h"
 #include "commands/node_view.h"
 #include "node/clients/client_core.h"
 #include "node/core/cluster_hooks.h"
@@ -95,12 +96,16 @@ void WorkerCore::begin_block(ClientCore& client) {
     if (for_replicas) (void)has_what_it_waits_for(client);
 }
 
-/// Of disks and replicas; asks those that haven't been asked.
+/// For waits on disks, replicas and the ring. Asks the replicas that haven't been asked.
 bool WorkerCore::has_what_it_waits_for(ClientCore& client) {
     const ClientState& state = *client.state;
     const Block& block = state.block;
     if (block.kind == Block::Kind::replicated)
         return node.view->clients().writes_replicated(state) >= block.arguments[0];
+    if (block.kind == Block::Kind::level_change)
+        return node.view->cluster()
+            ->level_change_outcome(static_cast<uint64_t>(block.arguments[0]))
+            .has_value();
     if (block.kind != Block::Kind::synced_by_replicas)
         return block.kind == Block::Kind::synced && node.store->log().synced_lsn() >= block.lsn;
     if (coordinator != nullptr && client.cluster.writes != nullptr)

@@ -40,13 +40,45 @@ TEST_F(TorcRing, RingTellsSharesAndBalance) {
         return fmt::format("%3\r\n$2\r\nid\r\n{}$11\r\nslots-first\r\n:{}\r\n$10\r\nslots-held\r\n:{}\r\n",
                            bulk(node_name(id)), first, held);
     };
-    EXPECT_EQ(run("TORC.RING"), "%10\r\n$10\r\ncluster-id\r\n" + bulk("0000000000000abc") +
+    EXPECT_EQ(run("TORC.RING"), "%12\r\n$10\r\ncluster-id\r\n" + bulk("0000000000000abc") +
                                     "$5\r\nepoch\r\n:7\r\n$18\r\nreplication-factor\r\n:3\r\n"
                                     "$12\r\ncoordinators\r\n$3\r\nall\r\n"
                                     "$7\r\nbalance\r\n$5\r\n1.500\r\n$7\r\nmembers\r\n*3\r\n" +
                                     member(1, 8192, 8192) + member(2, 8192, 16384) + member(3, 0, 8192) +
                                     "$4\r\nmove\r\n_\r\n$20\r\ncoordinators-setting\r\n$4\r\nauto\r\n"
-                                    "$6\r\nspares\r\n*0\r\n$6\r\nadvice\r\n$0\r\n\r\n");
+                                    "$6\r\nspares\r\n*0\r\n$6\r\nadvice\r\n$0\r\n\r\n"
+                                    "$12\r\nlinearizable\r\n*0\r\n$6\r\ngroups\r\n:0\r\n");
+}
+
+TEST_F(TorcRing, LinearizablePrefixesAreListed) {
+    cluster.agreed.linearizable.prefixes = {"", "lock:"};
+    const std::string prefixes = "*2\r\n" + bulk("") + bulk("lock:");
+    EXPECT_EQ(run("TORC.RING LINEARIZABLE list"), prefixes);
+    EXPECT_THAT(run("TORC.RING"), HasSubstr("linearizable\r\n" + prefixes + "$6\r\ngroups\r\n:1024\r\n"));
+}
+
+TEST_F(TorcRing, AChangeOfLevelsIsAnsweredByItsOutcome) {
+    cluster.agreed = found_ring(7, 3, {1, "dc1", "r", 16});
+    cluster.agreed.linearizable.prefixes = {"b"};
+    EXPECT_EQ(run("TORC.RING LINEARIZABLE ADD a"), "");
+    EXPECT_EQ(client.block.kind, Block::Kind::level_change);
+    EXPECT_THAT(end_wait(true), StartsWith("-ERR The change continues"));
+    EXPECT_EQ(run("TORC.RING LINEARIZABLE REMOVE b"), "");
+    cluster.level_outcome = Result<void>();
+    EXPECT_EQ(end_wait(false), "+OK\r\n");
+    EXPECT_EQ(run("TORC.RING COORDINATORS ONE"), "");
+    cluster.level_outcome = Result<void>(fail(ErrorKind::refused, "No"));
+    EXPECT_EQ(end_wait(false), "-ERR No\r\n");
+    EXPECT_EQ(run("TORC.RING COORDINATORS ALL"), "+OK\r\n");
+    EXPECT_THAT(cluster.asked, ElementsAre("add 'a'", "remove 'b'", "regroup ''", "all coordinate"));
+}
+
+TEST_F(TorcRing, BadChangesOfLevelsAreRefusedAtOnce) {
+    for (const char* rest : {"ADD", "ADD a b", "LIST a", "DROP a"})
+        EXPECT_EQ(run(fmt::format("TORC.RING LINEARIZABLE {}", rest)), "-ERR syntax error\r\n") << rest;
+    EXPECT_THAT(run("TORC.RING LINEARIZABLE REMOVE a"), HasSubstr("not listed"));
+    EXPECT_THAT(run("TORC.RING LINEARIZABLE ADD " + std::string(1025, 'x')), HasSubstr("at most 1024 bytes"));
+    EXPECT_THAT(cluster.asked, IsEmpty());
 }
 
 TEST_F(TorcRing, CoordinatorsAreToldAndChosen) {

@@ -1,0 +1,99 @@
+#include "cluster/ring/level_steps.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace torc {
+namespace {
+
+bool covers_every_key_of(const LinearizableKeys& outer, const LinearizableKeys& inner) {
+    return std::ranges::all_of(inner.prefixes, [&](const std::string& each) { return outer.covers(each); });
+}
+
+}  // namespace
+
+RingState found_linearizable_ring(uint64_t cluster_id, uint32_t replication_factor, const RingMember& founder,
+                                  Coordinators coordinators) {
+    const bool has_one_group = coordinators != Coordinators::all;
+    RingState ring =
+        found_ring(cluster_id, replication_factor, founder, has_one_group ? Coordinators::one : coordinators);
+    ring.linearizable.prefixes = {""};
+    ring.has_one_group = has_one_group;
+    ring.groups_since = ring.epoch;
+    return ring;
+}
+
+Result<RingState> make_move_joint(const RingState& ring) {
+    if (!ring.move) return fail(ErrorKind::refused, "no node is joining or leaving");
+    if (ring.linearizable.empty()) return fail(ErrorKind::refused, "the ring has no linearizable keys");
+    RingState next = ring;
+    ++next.epoch;
+    next.move->is_joint = true;
+    return next;
+}
+
+Result<LinearizableKeys> with_prefix(LinearizableKeys keys, std::string_view prefix) {
+    const auto place = std::ranges::lower_bound(keys.prefixes, prefix);
+    if (place != keys.prefixes.end() && *place == prefix) return keys;
+    if (prefix.size() > LinearizableKeys::kMaxPrefixBytes)
+        return fail(ErrorKind::invalid,
+                    fmt::format("a prefix can have at most {} bytes", LinearizableKeys::kMaxPrefixBytes));
+    if (keys.prefixes.size() >= LinearizableKeys::kMaxPrefixes)
+        return fail(ErrorKind::invalid,
+                    fmt::format("at most {} prefixes can be linearizable", LinearizableKeys::kMaxPrefixes));
+    keys.prefixes.emplace(place, prefix);
+    return keys;
+}
+
+Result<LinearizableKeys> without_prefix(LinearizableKeys keys, std::string_view prefix) {
+    if (std::erase(keys.prefixes, prefix) != 0) return keys;
+    return fail(ErrorKind::not_found,
+                keys.covers(prefix)
+                    ? "the prefix is not listed: its keys are linearizable because a shorter prefix is"
+                    : "the prefix is not listed");
+}
+
+Result<RingState> begin_level_switch(const RingState& ring, const LevelSwitch& wanted) {
+    if (ring.members.empty()) return fail(ErrorKind::refused, "there is no ring yet");
+    if (ring.move)
+        return fail(ErrorKind::refused,
+                    fmt::format("node {} is still joining or leaving", node_name(ring.move->subject)));
+    if (ring.level_switch) return fail(ErrorKind::refused, std::string(kLevelSwitchUnderWay));
+    RingState next = ring;
+    ++next.epoch;
+    next.level_switch = wanted;
+    return next;
+}
+
+Result<RingState> finish_level_switch(const RingState& ring) {
+    Result<RingState> next = abort_level_switch(ring);
+    if (!next) return next;
+    const LevelSwitch& wanted = *ring.level_switch;
+    next->linearizable = wanted.keys;
+    next->coordinators = wanted.coordinators;
+    next->has_one_group = !wanted.keys.empty() && ring.allows_one_group(wanted.coordinators);
+    if (!wanted.keys.empty() && (ring.linearizable.empty() || ring.regroups_with(wanted.coordinators)))
+        next->groups_since = next->epoch;
+    return next;
+}
+
+Result<RingState> abort_level_switch(const RingState& ring) {
+    if (!ring.level_switch) return fail(ErrorKind::refused, "no keys are changing their level");
+    RingState next = ring;
+    ++next.epoch;
+    next.level_switch.reset();
+    return next;
+}
+
+bool switch_gains_keys(const RingState& ring) {
+    return ring.level_switch && !covers_every_key_of(ring.linearizable, ring.level_switch->keys);
+}
+
+bool switch_releases_keys(const RingState& ring) {
+    return ring.level_switch && (!covers_every_key_of(ring.level_switch->keys, ring.linearizable) ||
+                                 ring.regroups_with(ring.level_switch->coordinators));
+}
+
+}  // namespace torc

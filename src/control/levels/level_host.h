@@ -1,0 +1,50 @@
+// The parts of the node that the control plane needs for linearizable keys: groups, workers and the log.
+//
+// Thread rule: called on the control thread. Nothing waits for the disk or for other nodes.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <memory>
+#include <optional>
+
+#include "cluster/wire/shard_set.h"
+#include "consensus/group.h"
+
+namespace torc {
+
+/// One consensus group at one moment.
+struct GroupSight {
+    Leadership leadership;
+    GroupStatus status;
+
+    /// True if this node leads, and has committed an entry of a term of that epoch.
+    bool serves_in(uint64_t epoch) const { return leadership.is_serving && leadership.term.epoch == epoch; }
+    /// Null unless this node leads and sends its entries to `node`.
+    const GroupStatus::Follower* follower(NodeId node) const {
+        for (const GroupStatus::Follower& each : status.followers)
+            if (each.node == node) return &each;
+        return nullptr;
+    }
+};
+
+class LevelHost {
+  public:
+    /// The workers update it.
+    struct Comparison {
+        std::atomic<size_t> shards_left{0};
+        std::atomic<bool> has_failed{false};  // set before `shards_left` falls
+    };
+
+    virtual ~LevelHost() = default;
+    /// Nothing if this node hasn't started the group.
+    virtual std::optional<GroupSight> look_at(GroupId group) const = 0;
+    /// Starts to compare the shards with all their other owners, and to merge the differences.
+    virtual std::shared_ptr<const Comparison> compare(const ShardSet& shards) = 0;
+    /// Asks for a sync of the log. Returns the LSN to wait for.
+    virtual Lsn start_sync() = 0;
+    /// True on a node without a log.
+    virtual bool is_synced(Lsn lsn) const = 0;
+};
+
+}  // namespace torc

@@ -1,0 +1,181 @@
+#include "control/levels/level_switcher.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/log.h"
+#include "control/levels/admission_terms.h"
+
+namespace torc {
+namespace {
+
+/// After this much more time, every member proposes the abort.
+constexpr int64_t kProposerGraceMs = 1'000;
+/// Without a majority a switch can't even be aborted. Its request then ends after this time.
+constexpr int64_t kLongestChangeMs = LevelSwitcher::kLongestWaitMs + 2 * LevelSwitcher::kLongestSwitchMs;
+/// After an abort only an operator can start a switch for this long, because each attempt pauses commands.
+constexpr int64_t kRegroupingPauseMs = 30'000;
+
+constexpr const char* kUndecided =
+    "Too few members are answering. The change may still take effect: check TORC.RING later";
+
+RingStep level_step(RingStep::Kind kind, const RingState& ring) {
+    RingStep step;
+    step.kind = kind;
+    step.of_epoch = ring.epoch;
+    return step;
+}
+
+std::unexpected<Error> unchanged(std::string_view why) {
+    return fail(ErrorKind::refused, fmt::format("Nothing was changed: {}", why));
+}
+
+}  // namespace
+
+std::optional<RingStep> LevelSwitcher::on_tick(int64_t now_ms, bool may_propose) {
+    const std::shared_ptr<const Topology> topology = cluster_.topology();
+    const std::optional<RingStep> ending = tend_switch(*topology, now_ms);
+    has_ticked_ = true;
+    regroup_if_wanted(*topology, now_ms);
+    const std::optional<RingStep> beginning = tend_change(*topology, now_ms, may_propose);
+    if (!may_propose) return std::nullopt;
+    return ending ? ending : beginning;
+}
+
+// ---- the ring's switch
+
+std::optional<RingStep> LevelSwitcher::tend_switch(const Topology& topology, int64_t now_ms) {
+    const RingState& ring = topology.ring->state();
+    if (preparation_ && preparation_->ring() != ring) preparation_.reset();
+    if (!ring.level_switch || ring.member(cluster_.self) == nullptr) return std::nullopt;
+    if (!preparation_) {
+        preparation_.emplace(cluster_, host_, topology);
+        switch_since_ms_ = now_ms;
+        trouble_.clear();
+        // It may have lost entries or hints that the others have counted on.
+        if (!has_ticked_) reports_.own(ring).failure = "has restarted";
+    }
+    preparation_->advance(reports_);
+
+    const bool is_ready =
+        reports_.member_before(ring, SwitchStage::ready) == 0 && reports_.failure(ring).empty();
+    if (!is_ready && trouble_.empty()) {
+        trouble_ = trouble_of_switch(topology, now_ms);
+        if (trouble_.empty()) return std::nullopt;
+        next_regrouping_ms_ = now_ms + kRegroupingPauseMs;
+        log_warning("The change of the linearizable keys has to be aborted: {}", trouble_);
+    }
+    const auto proposer = std::ranges::find_if(
+        ring.members, [&](const RingMember& member) { return is_reachable(topology, member.id); });
+    if (proposer->id != cluster_.self && now_ms - switch_since_ms_ < kLongestSwitchMs + kProposerGraceMs)
+        return std::nullopt;
+    return level_step(is_ready ? RingStep::Kind::finish_switch : RingStep::Kind::abort_switch, ring);
+}
+
+std::string LevelSwitcher::trouble_of_switch(const Topology& topology, int64_t now_ms) const {
+    const RingState& ring = topology.ring->state();
+    if (std::string failure = reports_.failure(ring); !failure.empty()) return failure;
+    for (const RingMember& member : ring.members)
+        if (!is_reachable(topology, member.id)) return fmt::format("node {} is down", node_name(member.id));
+    if (now_ms - switch_since_ms_ < kLongestSwitchMs) return {};
+    constexpr std::pair<SwitchStage, std::string_view> kTasks[] = {
+        {SwitchStage::quiet, "finish its commands"},
+        {SwitchStage::handed_off, "hand off its hints"},
+        {SwitchStage::ready, "get in sync with the other owners"},
+    };
+    for (const auto& [stage, task] : kTasks)
+        if (const NodeId late = reports_.member_before(ring, stage); late != 0)
+            return fmt::format("node {} did not {} within {} s", node_name(late), task,
+                               kLongestSwitchMs / 1000);
+    return {};
+}
+
+bool LevelSwitcher::is_reachable(const Topology& topology, NodeId member) const {
+    const Peer* const peer = topology.peer(member);
+    return member == cluster_.self || (peer != nullptr && peer->usable() && link_version_(member) != 0);
+}
+
+// ---- the changes that this node was asked for
+
+std::optional<RingStep> LevelSwitcher::tend_change(const Topology& topology, int64_t now_ms,
+                                                   bool may_propose) {
+    const std::optional<LevelChange> change = changes_.current();
+    if (!change) return std::nullopt;
+    if (!attempt_) attempt_ = Attempt{.since_ms = now_ms};
+    const int64_t waited_ms = now_ms - attempt_->since_ms;
+    const RingState& ring = topology.ring->state();
+    if (ring.member(cluster_.self) == nullptr)
+        return end_change(unchanged("this node is not a member of a ring"));
+    if (!ring.level_switch && change->holds_on(ring)) return end_change({});
+
+    const Result<LevelSwitch> wanted = change->applied_to(ring);
+    if (ring.level_switch || !may_propose) {
+        attempt_->has_begun |= wanted && ring.level_switch == *wanted;
+        if (waited_ms < kLongestChangeMs) return std::nullopt;
+        return end_change(fail(ErrorKind::refused, kUndecided));
+    }
+    if (!wanted) return end_change(unchanged(wanted.error().message));
+    if (attempt_->has_begun)
+        return end_change(unchanged(trouble_.empty() ? "another member gave up" : trouble_));
+
+    const Obstacle obstacle = obstacle_to(topology, *wanted);
+    if (waited_ms >= kLongestWaitMs && attempt_->has_proposed)
+        return end_change(fail(ErrorKind::refused, kUndecided));
+    if (!obstacle.text.empty()) {
+        if (obstacle.may_pass && waited_ms < kLongestWaitMs) return std::nullopt;
+        return end_change(unchanged(obstacle.text));
+    }
+    attempt_->has_proposed = true;
+    RingStep step = level_step(RingStep::Kind::begin_switch, ring);
+    step.levels = *wanted;
+    return step;
+}
+
+LevelSwitcher::Obstacle LevelSwitcher::obstacle_to(const Topology& topology,
+                                                   const LevelSwitch& wanted) const {
+    const RingState& ring = topology.ring->state();
+    if (has_factor_for(cluster_.placement.factors(), wanted.keys))
+        return {fmt::format("this node {}", kHasFactorPolicy)};
+    if (ring.move) return {fmt::format("node {} is joining or leaving", node_name(ring.move->subject))};
+    for (const RingMember& member : ring.members) {
+        if (!is_reachable(topology, member.id))
+            return {fmt::format("node {} is down, and all members have to be up", node_name(member.id))};
+        if (member.id != cluster_.self && link_version_(member.id) < kBusVersionLinearizable)
+            return {fmt::format("node {} has to be upgraded first", node_name(member.id))};
+    }
+    const bool is_in_sync = (topology.ring->owned(cluster_.self) & ~cluster_.settled_shards()).none();
+    if (!is_in_sync || !topology.everybody_is_up(cluster_.self))
+        return {"a member is still catching up", true};
+    return {};
+}
+
+std::nullopt_t LevelSwitcher::end_change(Result<void> outcome) {
+    if (!outcome) log_notice("{}", outcome.error().message);
+    changes_.end_current(std::move(outcome));
+    attempt_.reset();
+    return std::nullopt;
+}
+
+/// Forms one group for a command that needs several slots, or when a ring with the setting `one` has shrunk
+/// far enough for it.
+void LevelSwitcher::regroup_if_wanted(const Topology& topology, int64_t now_ms) {
+    const RingState& ring = topology.ring->state();
+    if (ring.linearizable.empty() || ring.has_one_group || ring.level_switch ||
+        now_ms < next_regrouping_ms_ || ring.member(cluster_.self) == nullptr)
+        return;
+    const bool is_set = ring.coordinators == Coordinators::one && topology.ring->decides_as_one() &&
+                        ring.members.front().id == cluster_.self && ring.regroups_with(Coordinators::one);
+    if (!is_set && !topology.ring->may_switch()) return;
+    if (changes_.current() || !obstacle_to(topology, {ring.linearizable, Coordinators::one}).text.empty())
+        return;
+    if (!is_set) {
+        const std::string command = cluster_.switch_request.take();
+        if (command.empty()) return;
+        log_notice("A client's {} needs keys of several slots (cluster-coordinators auto)", command);
+    }
+    changes_.add({.kind = LevelChange::Kind::set_coordinators, .coordinators = Coordinators::one});
+}
+
+}  // namespace torc

@@ -1,0 +1,72 @@
+// Takes the ring through level switches (docs/internals/linearizable.md). The node that was asked for a
+// change proposes the first step. Every member then prepares (switch_preparation.h), and the first member
+// that is up proposes the second step, or the abort if a member fails or the time runs out.
+//
+// Thread rule: the control thread, except for changes(). Times are monotonic.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "cluster/paxos/ring_agreement.h"
+#include "control/levels/level_change_queue.h"
+#include "control/levels/switch_preparation.h"
+
+namespace torc {
+
+class LevelSwitcher {
+  public:
+    /// Commands on the switching keys wait for the switch, so it is aborted after this time.
+    static constexpr int64_t kLongestSwitchMs = 8'000;
+    /// A request waits so long for members that are catching up, and for other ring steps.
+    static constexpr int64_t kLongestWaitMs = 10'000;
+    /// The bus version of the control link to a peer; 0 without a link.
+    using LinkVersion = std::function<uint16_t(NodeId peer)>;
+
+    /// The references outlive this.
+    LevelSwitcher(ClusterCore& cluster, LevelHost& host, StepReports& reports, LinkVersion link_version)
+        : cluster_(cluster), host_(host), reports_(reports), link_version_(std::move(link_version)) {}
+
+    LevelChangeQueue& changes() { return changes_; }
+
+    /// Acts on the published topology. Returns the step that this node should propose, if `may_propose`.
+    std::optional<RingStep> on_tick(int64_t now_ms, bool may_propose);
+
+  private:
+    struct Obstacle {
+        std::string text;       // empty: there is none
+        bool may_pass = false;  // within seconds
+    };
+    /// The progress of LevelChangeQueue::current().
+    struct Attempt {
+        int64_t since_ms = 0;
+        bool has_proposed = false;
+        bool has_begun = false;  // the ring has shown its switch
+    };
+
+    std::optional<RingStep> tend_switch(const Topology& topology, int64_t now_ms);
+    std::string trouble_of_switch(const Topology& topology, int64_t now_ms) const;
+    bool is_reachable(const Topology& topology, NodeId member) const;
+    std::optional<RingStep> tend_change(const Topology& topology, int64_t now_ms, bool may_propose);
+    Obstacle obstacle_to(const Topology& topology, const LevelSwitch& wanted) const;
+    std::nullopt_t end_change(Result<void> outcome);
+    void regroup_if_wanted(const Topology& topology, int64_t now_ms);
+
+    ClusterCore& cluster_;
+    LevelHost& host_;
+    StepReports& reports_;
+    const LinkVersion link_version_;
+    LevelChangeQueue changes_;
+    bool has_ticked_ = false;
+
+    std::optional<SwitchPreparation> preparation_;
+    int64_t switch_since_ms_ = 0;
+    std::string trouble_;  // the first reason seen for aborting the latest switch
+
+    std::optional<Attempt> attempt_;
+    int64_t next_regrouping_ms_ = 0;
+};
+
+}  // namespace torc
