@@ -60,6 +60,9 @@ SentinelView sentinel_view_of(const ClusterPicture& picture, bool has_quorum, in
             view.replicas.push_back(shown);
         if (!shown.is_self && node.in_ring && node.sentinel_port != 0) view.other_sentinels.push_back(shown);
     }
+    // node-redis forgets the Sentinels that are flagged as disconnected. If this node is the one that is cut
+    // off, the client would be left with no other to ask.
+    for (SentinelNode& other : view.other_sentinels) other.is_linked = true;
     view.primary.is_down = !view.knows_primary;
     return view;
 }

@@ -64,6 +64,14 @@ TEST_F(NodeSentinelTest, ASuspectedPrimaryCountsAsDisconnected) {
     EXPECT_FALSE(view().primary.is_linked || view().primary.is_down);
 }
 
+TEST_F(NodeSentinelTest, ANodeThatIsBeingCutOffKeepsRecommendingTheOtherSentinels) {
+    picture_.primary = 1;
+    for (NodeId id = 2; id <= 5; ++id) node(id).liveness = Liveness::suspect;
+    const SentinelView seen = view();
+    ASSERT_EQ(seen.other_sentinels.size(), 4u);
+    for (const SentinelNode& other : seen.other_sentinels) EXPECT_TRUE(other.is_linked && !other.is_down);
+}
+
 TEST_F(NodeSentinelTest, WeakerLevelsNeedFewerNodes) {
     node(2).liveness = node(3).liveness = Liveness::down;
     picture_.primary = 1;
