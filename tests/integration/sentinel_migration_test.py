@@ -49,7 +49,10 @@ class Migration:
         return [(one["master-link-status"], one["slave-priority"]) for one in replicas] == [(b"ok", b"0")]
 
     def state(self):
-        return self.call(self.torc_host, "ROLE")[0], self.call(self.torc_host, "MGET", "before", "after")
+        """Whether Torc replicates from Redis, and its keys. ROLE can't tell: with a Sentinel port, every node of a
+        cluster but the primary calls itself a replica."""
+        _, source = self.call(self.torc_host, "CONFIG", "GET", "replicaof")
+        return source != b"", self.call(self.torc_host, "MGET", "before", "after")
 
 
 class FromSentinel(unittest.TestCase):
@@ -64,10 +67,10 @@ class FromSentinel(unittest.TestCase):
                 wait_for("Sentinel finds Torc", migration.sentinel_knows_torc)
                 migration.play(migration.cut_over)
                 self.assertEqual(migration.call(migration.torc_host, "SET", "after", "2"), b"OK")
-            wait_for("Sentinel demotes Torc", lambda: careless.state() == (b"slave", [b"1", None]), seconds=90)
+            wait_for("Sentinel demotes Torc", lambda: careless.state() == (True, [b"1", None]), seconds=90)
             time.sleep(SENTINEL_INFO_PERIOD_SECONDS)
             for migration in by_the_guide:
-                self.assertEqual(migration.state(), (b"master", [b"1", b"2"]))
+                self.assertEqual(migration.state(), (False, [b"1", b"2"]))
 
 
 if __name__ == "__main__":
