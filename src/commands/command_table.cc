@@ -132,6 +132,9 @@ bool find_keys(const CommandSpec& spec, Args args, std::vector<KeyPosition>& out
     }
     for (const KeySpec& keys : spec.keys) {
         if ((keys.flags & kKeyNotKey) != 0) continue;
+        // A list of keys that follows other keys may be empty, as the sources of PFMERGE.
+        const bool is_list = keys.begin == KeySpec::Begin::index && keys.find == KeySpec::Find::range && keys.last_key == -1;
+        if (is_list && out.size() > before && keys.begin_index == static_cast<int>(args.size())) continue;
         if (!keys_of_spec(keys, args, out) && (keys.flags & kKeyIncomplete) == 0) {
             out.resize(before);
             return false;

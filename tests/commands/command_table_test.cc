@@ -38,6 +38,11 @@ TEST(CommandTable, FindsNamesInAnyCase) {
     for (const CommandSpec* spec : table.all()) EXPECT_EQ(table.find(spec->name), spec);
 }
 
+TEST(CommandTable, FindsTheTargetOfAMergeWithoutSources) {
+    EXPECT_EQ(keys_of("pfmerge to"), Indexes{1});
+    EXPECT_EQ(keys_of("pfmerge to from"), (Indexes{1, 2}));
+}
+
 TEST(CommandTable, RowsAreSound) {
     for (const CommandSpec* spec : CommandTable::instance().all()) {
         EXPECT_TRUE(spec->run != nullptr || !spec->subcommands.empty()) << spec->name;
