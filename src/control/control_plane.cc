@@ -186,7 +186,9 @@ void ControlPlane::on_tick() {
     readiness_.note_shards(cluster_.topology()->ring->owned(settings_.self.id), cluster_.taken_shards());
     take_over_.on_tick(now().monotonic_ms);
     step_down_.on_tick(now().monotonic_ms);
-    busy_watch_.on_tick(now(), step_down_.is_relaying());
+    // A command that was forwarded here as a switch of levels began waits for the end of that switch.
+    const bool is_switching = cluster_.topology()->ring->state().level_switch.has_value();
+    busy_watch_.on_tick(now(), step_down_.is_relaying() || is_switching);
     refresh_facts();
     const int64_t ms = now().monotonic_ms;
     keep_links();

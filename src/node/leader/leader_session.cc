@@ -144,7 +144,7 @@ bool LeaderSession::try_to_start(const LeaderRequest& request) {
         return true;
     }
     if (shared_.body.options.writes && !may_write(number)) return false;
-    running_ = {request.head, no_condition()};
+    running_ = {request.head, no_condition(), shared_.body.options.writes};
     execute(shared_.body);
     return true;
 }
@@ -243,16 +243,18 @@ Routed LeaderSession::route(const RouteInput& in) {
 }
 
 void LeaderSession::write_receipts(std::string_view reply, std::string& into) {
-    receipts_.take(begin_.stream, running_->head.number, reply, into);
+    into.clear();
+    if (running_->writes) receipts_.take(begin_.stream, running_->head.number, reply, into);
 }
 
 void LeaderSession::ran(ClientCore& client, const Awaited& awaited) {
     // The reply waits for a majority's logs, of which this node's need not be one.
     client.seen_lsn = client.own_lsn = 0;
     running_->awaited = awaited;
+    running_->awaited.has_changes &= running_->writes;
     if (__builtin_expect(client.state->block.kind == Block::Kind::elements, 0)) return on_blocked(client);
     running_->is_blocked = false;
-    if (awaited.has_changes) first_without_effect_ = running_->head.number + 1;
+    if (running_->awaited.has_changes) first_without_effect_ = running_->head.number + 1;
 }
 
 void LeaderSession::on_blocked(ClientCore& client) {

@@ -93,8 +93,9 @@ class LeaderSession {
     struct Running {
         CommandHead head;
         Awaited awaited;
-        bool is_blocked = false;                          // the origin was told so
-        bool waits_to_serve = false;                      // its executor is paused until this node serves
+        bool writes = false;          // the entry of a read, which may cache a result, has no receipts
+        bool is_blocked = false;      // the origin was told so
+        bool waits_to_serve = false;  // its executor is paused until this node serves
         std::shared_ptr<ReplicaAcks> replicas = nullptr;  // of a WAIT: those that have `awaited.number`
     };
     std::optional<Running> running_;

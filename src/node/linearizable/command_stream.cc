@@ -106,13 +106,14 @@ void CommandStream::transmit(uint64_t number, const Unanswered& command, std::st
 
 void CommandStream::ran(const Awaited& awaited, size_t mark) {
     const std::string_view reply = client_.output.view().substr(mark);
-    if (!awaited.has_changes) receipts_.add(next_number(), reply);
+    const bool has_receipt = awaited.has_changes && staged_ == Kind::write;
+    if (!has_receipt) receipts_.add(next_number(), reply);
     Unanswered& command = add_staged();
-    command.has_changes = awaited.has_changes;
+    command.has_changes = has_receipt;
     command.entry = awaited.number;
     command.round = awaited.round;
     // Other threads may have committed its entry already.
-    if (awaited.has_changes) command.since = std::min(awaited.number - 1, shared_.leaders.committed(group_));
+    if (has_receipt) command.since = std::min(awaited.number - 1, shared_.leaders.committed(group_));
     command.slot = client_.replies->push_pending(std::string(reply), 0, 0, client_.reply_is_muted);
     client_.output.truncate(mark);
     client_.reply_is_pending = true;

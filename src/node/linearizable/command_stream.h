@@ -84,7 +84,8 @@ class CommandStream {
     void send_blocking(std::vector<std::string> keys);
     /// For the staged command, which runs directly: see EntryWriter::Receipts.
     void write_receipts(std::string_view reply, std::string& into) {
-        receipts_.take(name_, next_number(), reply, into);
+        into.clear();
+        if (staged_ == Kind::write) receipts_.take(name_, next_number(), reply, into);
     }
     /// The staged command has run directly. Its reply begins at `mark` of the client's output.
     void ran(const Awaited& awaited, size_t mark);

@@ -90,6 +90,7 @@ std::optional<Routed> LevelRouter::route_by_level(const RouteInput& in) {
     if (is_watch && in.client.state->in_multi) return Routed::here;  // the command reports the error
     Keys keys = keys_of(in);
     if (!keys.slot) return route_without_keys(in);
+    if (__builtin_expect(is_watch, 0)) in.client.cluster.linearizable->watched_in_epoch = ring().epoch();
     if (const auto& watch = in.client.cluster.linearizable->watch; is_watch && watch && keys.has_linearizable)
         keys.add(KeyLevel::linearizable, watch->slot);
     return route_by_keys(in, keys);
@@ -141,14 +142,13 @@ std::optional<Routed> LevelRouter::route_exec(const RouteInput& in) {
     TransactionRouter& transactions = parts_.router.transactions();
     const RingState& state = ring().state();
     const std::optional<LinearizableClient::Watch>& watch = in.client.cluster.linearizable->watch;
-    const bool watches_leaderless = in.client.cluster.watched_slot >= 0;
-    // A watch doesn't survive a change of its keys' level.
-    if ((watch && state.linearizable.empty()) || (watches_leaderless && state.linearizable.covers_all()))
-        return transactions.abort(in);
+    if (watch && state.linearizable.empty()) return transactions.abort(in);
+    const ClusterClient& cluster = in.client.cluster;
+    const bool watches_leaderless =
+        cluster.watched_slot >= 0 || (!watch && (client.watch != nullptr || cluster.must_watch));
     Keys keys = keys_of(in);
     if (watch) keys.add(KeyLevel::linearizable, watch->slot);
-    if (watches_leaderless)
-        keys.add(KeyLevel::leaderless, static_cast<SlotId>(in.client.cluster.watched_slot));
+    keys.has_leaderless |= watches_leaderless;
     const bool flushes = holds_for_any(in.client, in.spec(), is_flush);
     if (flushes || (!keys.slot && parts_.rules.may_touch_any_key(in))) {
         if (state.level_switch) return parts_.paused.wait_for_ring(in);
@@ -158,6 +158,10 @@ std::optional<Routed> LevelRouter::route_exec(const RouteInput& in) {
         if (!keys.slot && state.linearizable.covers_all() && (state.has_one_group || needs_all_slots))
             keys.add(KeyLevel::linearizable, 0);
     }
+    // The levels may be mixed only because watched keys have been switched. A watch doesn't survive that.
+    if (keys.has_linearizable && keys.has_leaderless && (watch || watches_leaderless) &&
+        cluster.linearizable->watched_in_epoch != state.epoch)
+        return transactions.abort(in);
     if (keys.has_linearizable && (transactions.refuses_queue(in) || transactions.refuses_size(in)))
         return Routed::refused;
     return route_by_keys(in, keys);

@@ -4,12 +4,14 @@
 #include <utility>
 
 #include "base/scratch.h"
+#include "node/clients/key_waits.h"
 #include "node/linearizable/handover_delay.h"
 
 namespace torc {
 
 LinearizableLayer::LinearizableLayer(const Parts& parts)
-    : peers_(parts.peers),
+    : worker_(parts.worker),
+      peers_(parts.peers),
       groups_(parts.groups),
       links_(peers_.links),
       leaders_(peers_, groups_.views),
@@ -67,11 +69,30 @@ void LinearizableLayer::on_timer() {
     constexpr int64_t kLongestTickMs = 1'000;
     const int64_t now_ms = peers_.clock.now_ms();
     const int64_t elapsed_ms = std::min(now_ms - std::exchange(last_tick_ms_, now_ms), kLongestTickMs);
+    const RingTable& ring = peers_.plans.ring();
+    if (std::exchange(epoch_at_tick_, ring.epoch()) != ring.epoch() && ring.has_levels())
+        call_leaderless_waiters();
     streams_.on_timer(elapsed_ms);
     paused_.on_timer(elapsed_ms);
     server_.on_timer();
     release_if_large(receipts_, loopback_frame_);
     if (!has_work() && std::exchange(is_awaiting_, false)) groups_.views.await(false);
+}
+
+/// A command that blocked here while its keys were leaderless is routed again, because only a leader is woken
+/// by the writes to linearizable keys.
+void LinearizableLayer::call_leaderless_waiters() {
+    const auto has_switched = [this](const std::string& key) {
+        return peers_.plans.ring().level_of(key) != KeyLevel::leaderless;
+    };
+    for (const ClientCore* const client : worker_.clients) {
+        KeyWait* const wait = client->key_wait.get();
+        if (wait == nullptr || client->cluster.entry.is_set() ||
+            std::ranges::none_of(wait->keys, has_switched) || !wait->take(KeyWait::State::called))
+            continue;
+        worker_.node.key_waits.remove(*wait);
+        wait->handle->wake();
+    }
 }
 
 std::string_view LinearizableLayer::receipts_of(ClientCore& client, std::string_view reply) {

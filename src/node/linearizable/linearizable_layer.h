@@ -56,8 +56,10 @@ class LinearizableLayer {
   private:
     bool has_work() const;
     void poll();
+    void call_leaderless_waiters();
     std::string_view receipts_of(ClientCore& client, std::string_view reply);
 
+    WorkerCore& worker_;
     PeerLayer& peers_;
     GroupLayer& groups_;
     LeaderLinks links_;
@@ -70,6 +72,7 @@ class LinearizableLayer {
     bool has_held_ = false;          // a reply was held since the last poll()
     bool delays_handovers_ = false;  // a HandoverDelay was added
     int64_t last_tick_ms_ = 0;
+    uint64_t epoch_at_tick_ = 0;             // of the ring
     std::string receipts_, loopback_frame_;  // scratch
 };
 
