@@ -41,6 +41,12 @@ if(TARGET torc-server)
       --server-arg --cluster-request-timeout --server-arg 10000 --timeout-ms 20000
       --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt
       --skip ${CMAKE_CURRENT_SOURCE_DIR}/one-coordinator.txt ${cases})
+  # All cases, through a follower of a linearizable cluster.
+  torc_test(FULL NAME compat.linearizable LABELS compat TIMEOUT 900
+    COMMAND redis-tests --server $<TARGET_FILE:torc-server> --server-arg --cluster-enabled --server-arg yes --peers 2
+      --server-arg --cluster-linearizable --server-arg yes --timeout-ms 20000
+      --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt
+      --skip ${CMAKE_CURRENT_SOURCE_DIR}/one-coordinator.txt --skip ${CMAKE_CURRENT_SOURCE_DIR}/linearizable.txt ${cases})
   torc_test(NAME compat.random LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --seed 1 --count 1000)
   torc_test(NAME compat.random-hardship LABELS compat TIMEOUT 600
