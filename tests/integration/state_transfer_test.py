@@ -62,29 +62,40 @@ class StateTransfer(unittest.TestCase):
         self.leader = self.cluster.coordinator()
         self.behind = next(node for node in self.cluster.nodes if node is not self.leader)
 
-    def fill(self):
-        commands = [("SET", f"key{i}", VALUE) for i in range(KEYS)]
-        for first in range(0, ELEMENTS, 100):
-            commands.append(("RPUSH", "list", *(b"%d" % i * 50 for i in range(first, first + 100))))
-            commands.append(("HSET", "hash", *(part for i in range(first, first + 100) for part in (i, "h" * 200))))
+    def write(self, commands):
         with self.leader.client(timeout=30) as client:
             self.assertFalse([reply for reply in client.pipeline(commands, 100) if isinstance(reply, ErrorReply)])
+
+    def fill_collections(self):
+        for first in range(0, ELEMENTS, 100):
+            numbers = range(first, first + 100)
+            self.write([("RPUSH", "list", *(b"%d" % i * 50 for i in numbers)),
+                        ("HSET", "hash", *(part for i in numbers for part in (i, "h" * 200)))])
 
     def redo_files(self, pattern="*"):
         return glob.glob(os.path.join(self.behind.directory, "**", "cluster-redo-" + pattern), recursive=True)
 
-    def test_a_killed_follower_completes_its_copy(self):
-        self.behind.kill()
-        self.fill()
-        writer = Writer(self.leader)
-        writer.start()
-        self.addCleanup(writer.stopping.set)
+    def kill_while_applying(self):
+        """Returns False if the follower has finished its transfer before this process could kill it."""
+        ended = self.behind.log_end(1000).count("State transfer: ended")
         self.behind.start()
         deadline = time.monotonic() + 60
-        while not self.redo_files("1024"):
+        while not self.redo_files("1024") and self.behind.log_end(1000).count("State transfer: ended") == ended:
             self.assertLess(time.monotonic(), deadline, self.behind.log_end())
             time.sleep(0.001)
         self.behind.kill()
+        return bool(self.redo_files("1024"))
+
+    def test_a_killed_follower_completes_its_copy(self):
+        self.behind.kill()
+        self.fill_collections()
+        writer = Writer(self.leader)
+        writer.start()
+        self.addCleanup(writer.stopping.set)
+        for _ in range(5):
+            self.write([("SET", f"key{i}", VALUE) for i in range(KEYS)])
+            if self.kill_while_applying():
+                break
         self.assertTrue(self.redo_files("1024"))
         check = subprocess.run([self.tool, "check", self.behind.directory], capture_output=True, text=True)
         self.assertEqual(check.returncode, 0, check.stdout + check.stderr)
@@ -99,7 +110,7 @@ class StateTransfer(unittest.TestCase):
         wait_for("the copies are equal", lambda: own_copy(self.behind) == expected)
         self.assertEqual(self.behind.call("HGET", "hash", "rounds"), b"%d" % writer.rounds)
         log = self.behind.log_end(1000)
-        self.assertIn(log.count("State transfer: this node is fetching"), (1, 2), log)
+        self.assertIn("State transfer: this node is fetching", log)
         self.assertNotIn("has failed", log)
 
 

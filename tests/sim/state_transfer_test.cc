@@ -1,4 +1,4 @@
-// State transfers between whole nodes. The machines A, B and C own all keys, and A is the preferred leader.
+// State transfers between whole nodes. The machines A, B and C own all keys, and A leads at first.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
@@ -14,7 +14,6 @@ namespace {
 
 class TransferStories : public SimClusterFixture {
   protected:
-    static constexpr unsigned kA = 0, kB = 1, kC = 2;
     static constexpr int kKeys = 24;  // of 100 KB: more than the backlog and a redo file's buffer hold
     using Roots = std::vector<uint64_t>;
 
@@ -89,23 +88,27 @@ class TransferStories : public SimClusterFixture {
     }
     void begin() {
         form(3);
-        write_all(kA, 1);
-        await_like(kB, kA);
-        await_like(kC, kA);
+        while (status(a_).role != GroupStatus::Role::leader) {
+            std::tie(a_, b_, c_) = std::tuple(b_, c_, a_);
+            ASSERT_NE(a_, 0u);
+        }
+        write_all(a_, 1);
+        await_like(b_, a_);
+        await_like(c_, a_);
     }
     /// B misses a version of all keys, and starts again.
     void leave_b_behind(int version) {
         cluster_.run_for(1100 * kMs);  // its log is synced
-        cluster_.crash(kB);
-        write_all(kA, version);
-        ASSERT_TRUE(cluster_.start(kB));
+        cluster_.crash(b_);
+        write_all(a_, version);
+        ASSERT_TRUE(cluster_.start(b_));
     }
     /// Runs until B's sealed file has changed some keys, but not all.
     void await_half_applied() {
-        ASSERT_TRUE(run_until([&] { return has_file(kB, ""); }, 30 * kS, 50));
-        const Roots before = roots(kB);
-        ASSERT_TRUE(run_until([&] { return roots(kB) != before; }, kS, 20));
-        ASSERT_NE(roots(kB), roots(kA));
+        ASSERT_TRUE(run_until([&] { return has_file(b_, ""); }, 30 * kS, 50));
+        const Roots before = roots(b_);
+        ASSERT_TRUE(run_until([&] { return roots(b_) != before; }, kS, 20));
+        ASSERT_NE(roots(b_), roots(a_));
     }
     /// Stops B's disk at each operation of a transfer in turn.
     void crash_at_every_step(bool loses_power) {
@@ -113,111 +116,119 @@ class TransferStories : public SimClusterFixture {
         bool has_resumed = false;
         for (int n = 1, version = 2;; ++n, ++version) {
             SCOPED_TRACE(n);
-            const Roots before = roots(kB);
+            const Roots before = roots(b_);
             leave_b_behind(version);
-            ASSERT_TRUE(run_until([&] { return status(kB).is_transferring; }, 30 * kS, 50));
-            SimDisk& disk = *cluster_.machine(kB).disk;
+            ASSERT_TRUE(run_until([&] { return status(b_).is_transferring; }, 30 * kS, 50));
+            SimDisk& disk = *cluster_.machine(b_).disk;
             disk.stop_at(disk.operations() + static_cast<uint64_t>(n));
             ASSERT_TRUE(
-                run_until([&] { return disk.stopped() || !status(kB).is_transferring; }, 30 * kS, 50));
+                run_until([&] { return disk.stopped() || !status(b_).is_transferring; }, 30 * kS, 50));
             const bool was_stopped = disk.stopped();
-            loses_power ? cluster_.power_loss(kB) : cluster_.crash(kB);
-            has_resumed |= has_file(kB, "");
+            loses_power ? cluster_.power_loss(b_) : cluster_.crash(b_);
+            has_resumed |= has_file(b_, "");
 
-            cut_off(kB);
-            ASSERT_TRUE(cluster_.start(kB));
+            cut_off(b_);
+            ASSERT_TRUE(cluster_.start(b_));
             cluster_.run_for(500 * kMs);
-            ASSERT_FALSE(status(kB).is_transferring);
-            ASSERT_EQ(roots(kB), status(kB).last == status(kA).last ? roots(kA) : before);
+            ASSERT_FALSE(status(b_).is_transferring);
+            ASSERT_EQ(roots(b_), status(b_).last == status(a_).last ? roots(a_) : before);
             cluster_.net.heal();
-            ASSERT_NO_FATAL_FAILURE(await_like(kB, kA));
+            ASSERT_NO_FATAL_FAILURE(await_like(b_, a_));
             if (!was_stopped) break;
         }
         EXPECT_TRUE(has_resumed);
     }
+
+    unsigned a_ = 0, b_ = 1, c_ = 2;
 };
 
 TEST_F(TransferStories, ASmallDifferenceNeedsNoFile) {
     begin();
-    cluster_.crash(kB);
-    call(kA, "MSET new 1 k1 short");
-    call(kA, "DEL k2");
+    cluster_.crash(b_);
+    call(a_, "MSET new 1 k1 short");
+    call(a_, "DEL k2");
     cluster_.run_for(16 * kS);  // the backlog forgets them
-    cluster_.machine(kB).disk->clear_operation_log();
-    ASSERT_TRUE(cluster_.start(kB));
-    await_like(kB, kA);
-    EXPECT_EQ(counters(kB).transfers, 1u);
-    EXPECT_EQ(counters(kB).transferred_keys, 3u);
-    EXPECT_THAT(cluster_.machine(kB).disk->operation_log(),
+    cluster_.machine(b_).disk->clear_operation_log();
+    ASSERT_TRUE(cluster_.start(b_));
+    await_like(b_, a_);
+    EXPECT_EQ(counters(b_).transfers, 1u);
+    EXPECT_EQ(counters(b_).transferred_keys, 3u);
+    EXPECT_THAT(cluster_.machine(b_).disk->operation_log(),
                 testing::Each(testing::Not(testing::HasSubstr("redo"))));
 }
 
 TEST_F(TransferStories, History03ACopyIsUntouchedUntilItsFileIsSealed) {
     begin();
-    const Roots before = roots(kB);
+    const Roots before = roots(b_);
     leave_b_behind(2);
-    ASSERT_TRUE(run_until([&] { return has_file(kB, ".part"); }, 30 * kS, 20));
-    EXPECT_EQ(roots(kB), before);
-    cluster_.crash(kA);
-    expect_all(kB, 2);  // C needs B's vote, and then B's transfer
-    await_like(kB, kC);
+    ASSERT_TRUE(run_until([&] { return has_file(b_, ".part"); }, 30 * kS, 20));
+    EXPECT_EQ(roots(b_), before);
+    cluster_.crash(a_);
+    ASSERT_TRUE(run_until([&] { return core(b_).gathered(); }));
+    expect_all(b_, 2);  // C needs B's vote, and then B's transfer
+    await_like(b_, c_);
 }
 
 TEST_F(TransferStories, History03AHalfAppliedCopyVotesAndIsCompletedAfterACrash) {
     begin();
     leave_b_behind(2);
     await_half_applied();
-    const Position last = status(kA).last;
-    EXPECT_EQ(status(kB).last, last);
-    cluster_.crash(kA);
-    cluster_.crash(kB);
-    cluster_.crash(kC);
-    ASSERT_TRUE(cluster_.start(kB));
-    ASSERT_TRUE(run_until([&] { return status(kB).last == last && !status(kB).is_transferring; }));
-    ASSERT_TRUE(cluster_.start(kC));
+    const Position last = status(a_).last;
+    EXPECT_EQ(status(b_).last, last);
+    cluster_.crash(a_);
+    cluster_.crash(b_);
+    cluster_.crash(c_);
+    ASSERT_TRUE(cluster_.start(b_));
+    ASSERT_TRUE(run_until([&] { return status(b_).last == last && !status(b_).is_transferring; }));
+    ASSERT_TRUE(cluster_.start(c_));
     cluster_.run_for(3 * kS);
-    expect_all(kB, 2);
-    await_like(kB, kC);
-    EXPECT_EQ(counters(kB).transferred_keys, 0u);
+    expect_all(b_, 2);
+    await_like(b_, c_);
+    EXPECT_EQ(counters(b_).transferred_keys, 0u);
 }
 
 TEST_F(TransferStories, History04AFormerLeaderLosesItsUncommittedKeys) {
     begin();
-    cut_off(kA);
-    send(kA, 1, "MSET ghost 1 k1 ghost");
-    send(kA, 1, "DEL k2");
+    cut_off(a_);
+    send(a_, 1, "MSET ghost 1 k1 ghost");
+    send(a_, 1, "DEL k2");
     cluster_.run_for(50 * kMs);
-    ASSERT_NE(roots(kA), roots(kB));
-    cluster_.crash(kA);  // so nobody sends the commands again
-    ASSERT_EQ(call(kB, "SET newer 1"), "+OK\r\n");
+    ASSERT_NE(roots(a_), roots(b_));
+    cluster_.crash(a_);  // so nobody sends the commands again
+    ASSERT_EQ(call(b_, "SET newer 1"), "+OK\r\n");
     cluster_.net.heal();
-    ASSERT_TRUE(cluster_.start(kA));
-    await_like(kA, kB);
-    EXPECT_EQ(counters(kA).transferred_keys, 4u);
-    ASSERT_TRUE(run_until([&] { return status(kA).role == GroupStatus::Role::leader; }));
-    EXPECT_EQ(call(kA, "EXISTS ghost newer"), ":1\r\n");
-    expect_all(kA, 1);
+    ASSERT_TRUE(cluster_.start(a_));
+    await_like(a_, b_);
+    EXPECT_EQ(counters(a_).transferred_keys, 4u);
+    ASSERT_TRUE(run_until([&] { return core(a_).gathered(); }));
+    EXPECT_EQ(call(a_, "EXISTS ghost newer"), ":1\r\n");
+    expect_all(a_, 1);
 }
 
 TEST_F(TransferStories, History05ADeposedLeadersTransferIsNotSealed) {
     begin();
     leave_b_behind(2);
-    ASSERT_TRUE(run_until([&] { return counters(kB).transferred_keys == kKeys; }, 30 * kS, 20));
-    // The file is complete, and its sync takes until B has promised a later term.
-    const Term deposed = status(kA).term;
-    cluster_.machine(kB).disk_delay_us = 4500 * kMs;
-    cluster_.run_for(20 * kMs);
-    cluster_.machine(kB).disk_delay_us = 100;
-    cluster_.crash(kA);
-    const Reply newer = send(kC, 1, "SET newer 1");
+    ASSERT_TRUE(run_until([&] { return status(b_).is_transferring; }, 30 * kS, 50));
+    cluster_.machine(b_).disk_delay_us = 5 * kMs;
+    ASSERT_TRUE(run_until([&] { return counters(b_).transferred_keys == kKeys; }, 30 * kS, 20));
+    // The last steps before the seal take until B has promised a later term.
+    cluster_.machine(b_).disk_delay_us = 3 * kS;
+    cluster_.run_for(30 * kMs);
+    cluster_.machine(b_).disk_delay_us = 100;
+    ASSERT_TRUE(has_file(b_, ".part"));
+    const Position deposed = status(a_).last;
+    cluster_.crash(a_);
+    const Reply newer = send(c_, 1, "SET newer 1");
+    bool has_sealed = false;
     ASSERT_TRUE(run_until([&] {
-        EXPECT_FALSE(status(kB).last == (Position{deposed, status(kC).last.number - 1}));
+        has_sealed |= status(b_).last == deposed;
         return !newer->empty();
     }));
+    EXPECT_FALSE(has_sealed);
     ASSERT_EQ(*newer, "+OK\r\n");
-    await_like(kB, kC);
-    EXPECT_EQ(counters(kB).transfers, 1u);
-    EXPECT_EQ(counters(kB).transferred_keys, 2u * kKeys + 0u);
+    await_like(b_, c_);
+    EXPECT_EQ(counters(b_).transfers, 1u);
+    EXPECT_EQ(counters(b_).transferred_keys, 2u * kKeys);
 }
 
 TEST_F(TransferStories, ACrashAtAnyStepLeavesTheOldCopyOrTheNew) {
@@ -238,29 +249,29 @@ TEST_F(TransferStories, AnyDiskOperationMayFail) {
     for (uint64_t n = 1, operations = 1; n <= operations; ++n) {
         SCOPED_TRACE(n);
         leave_b_behind(static_cast<int>(n) + 1);
-        ASSERT_TRUE(run_until([&] { return status(kB).is_transferring; }, 30 * kS, 50));
-        SimDisk& disk = *cluster_.machine(kB).disk;
+        ASSERT_TRUE(run_until([&] { return status(b_).is_transferring; }, 30 * kS, 50));
+        SimDisk& disk = *cluster_.machine(b_).disk;
         const uint64_t before = disk.operations();
         disk.fail_at(before + n, ErrorKind::io, false);
-        ASSERT_TRUE(run_until([&] { return !status(kB).is_transferring; }));
+        ASSERT_TRUE(run_until([&] { return !status(b_).is_transferring; }));
         operations = disk.operations() - before;
         disk.clear_faults();
-        ASSERT_TRUE(run_until([&] { return is_like(kB, kA); }));
+        ASSERT_TRUE(run_until([&] { return is_like(b_, a_); }));
     }
 }
 
 TEST_F(TransferStories, AFullDiskDelaysTheTransferAndChangesNothing) {
     begin();
-    const Roots before = roots(kB);
+    const Roots before = roots(b_);
     leave_b_behind(2);
-    ASSERT_TRUE(run_until([&] { return status(kB).is_transferring; }, 30 * kS, 50));
-    SimDisk& disk = *cluster_.machine(kB).disk;
+    ASSERT_TRUE(run_until([&] { return status(b_).is_transferring; }, 30 * kS, 50));
+    SimDisk& disk = *cluster_.machine(b_).disk;
     disk.set_capacity(disk.used_bytes() + 500'000);
     cluster_.run_for(3 * kS);
-    EXPECT_EQ(roots(kB), before);
-    EXPECT_FALSE(has_file(kB, ".part"));
+    EXPECT_EQ(roots(b_), before);
+    EXPECT_FALSE(has_file(b_, ".part"));
     disk.set_capacity(UINT64_MAX);
-    await_like(kB, kA);
+    await_like(b_, a_);
 }
 
 TEST_F(TransferStories, ADamagedSealedFileCostsTheCopyItsPosition) {
@@ -268,15 +279,15 @@ TEST_F(TransferStories, ADamagedSealedFileCostsTheCopyItsPosition) {
     for (const uint64_t offset : {20, 2'000'000}) {
         leave_b_behind(offset == 20 ? 2 : 3);
         await_half_applied();
-        cluster_.crash(kB);
-        cluster_.machine(kB).disk->flip_bit("/data/cluster-redo-1024", offset, 1);
-        cut_off(kB);
-        ASSERT_TRUE(cluster_.start(kB));
+        cluster_.crash(b_);
+        cluster_.machine(b_).disk->flip_bit("/data/cluster-redo-1024", offset, 1);
+        cut_off(b_);
+        ASSERT_TRUE(cluster_.start(b_));
         cluster_.run_for(500 * kMs);
-        EXPECT_TRUE(status(kB).is_amnesiac && status(kB).last == Position{});
-        EXPECT_FALSE(has_file(kB, ""));
+        EXPECT_TRUE(status(b_).is_amnesiac && status(b_).last == Position{});
+        EXPECT_FALSE(has_file(b_, ""));
         cluster_.net.heal();
-        await_like(kB, kA);
+        await_like(b_, a_);
     }
 }
 
@@ -284,112 +295,169 @@ TEST_F(TransferStories, AnAppliedFileThatComesBackIsIgnored) {
     begin();
     leave_b_behind(2);
     await_half_applied();
-    SimDisk& disk = *cluster_.machine(kB).disk;
+    SimDisk& disk = *cluster_.machine(b_).disk;
     ASSERT_TRUE(disk.hard_link("/data/cluster-redo-1024", "/data/kept"));
-    await_like(kB, kA);
-    call(kA, "SET k1 later");
-    await_like(kB, kA);
-    cluster_.crash(kB);
+    await_like(b_, a_);
+    call(a_, "SET k1 later");
+    await_like(b_, a_);
+    cluster_.crash(b_);
     ASSERT_TRUE(disk.rename("/data/kept", "/data/cluster-redo-1024"));
-    cut_off(kB);
-    ASSERT_TRUE(cluster_.start(kB));
+    cut_off(b_);
+    ASSERT_TRUE(cluster_.start(b_));
     cluster_.run_for(500 * kMs);
-    EXPECT_TRUE(is_like(kB, kA));
-    EXPECT_FALSE(has_file(kB, ""));
+    EXPECT_TRUE(is_like(b_, a_));
+    EXPECT_FALSE(has_file(b_, ""));
 }
 
-TEST_F(TransferStories, HotLargeCollectionsArriveWholeUnderSustainedWrites) {
-    begin();
-    cluster_.crash(kB);
-    ASSERT_EQ(
-        call(kA,
-             "EVAL \"local v = string.rep('v', 300) for i = 1, 4000 do redis.call('RPUSH', 'list', v .. i) "
-             "redis.call('HSET', 'hash', i, v) redis.call('ZADD', 'gone', i, v .. i) end\" 0"),
-        "$-1\r\n");
-    call(kA, "SETRANGE text 1500000 end");  // more than one piece
-    cluster_.run_for(200 * kMs);
-    ASSERT_TRUE(cluster_.start(kB));
-    cluster_.machine(kB).disk_delay_us = 8 * kMs;
-    int rounds = 0;
-    bool has_crashed = false, had_tail = false;
-    const auto is_done = [&] {
-        return has_crashed && counters(kB).transfers != 0 && !status(kB).is_transferring;
-    };
-    for (; rounds < 5000 && !is_done(); ++rounds) {
-        if (!status(kB).is_transferring) cluster_.run_for(5 * kMs);
-        call(kA,
-             fmt::format("EVAL \"local n = ARGV[1] redis.call('LPOP', 'list') redis.call('RPUSH', 'list', n) "
-                         "redis.call('HDEL', 'hash', n) redis.call('HINCRBY', 'hash', 'sum', 1) "
-                         "redis.call('APPEND', 'text', n) redis.call('DEL', 'again' .. n % 5) "
-                         "redis.call('SADD', 'again' .. (n + 2) % 5, n) "
-                         "redis.call('SET', 'load', n .. string.rep('x', 30000))\" 0 {}",
-                         rounds + 1));
-        if (is_up(kB) && counters(kB).transferred_bytes > 1'000'000) call(kA, "DEL gone");
-        had_tail |= has_file(kB, ".tail");
-        if (!has_crashed && had_tail && has_file(kB, "")) {
-            has_crashed = true;
-            cluster_.crash(kB);
-            ASSERT_TRUE(cluster_.start(kB));
+class LargeTransferStories : public TransferStories {
+  protected:
+    /// Each has 600 KB.
+    void fill_collections() {
+        ASSERT_EQ(call(a_,
+                       "EVAL \"local v = string.rep('v', 300) for i = 1, 2000 do "
+                       "redis.call('RPUSH', 'list', v .. i) redis.call('HSET', 'hash', i, v) "
+                       "redis.call('XADD', 'stream', i, 'f', v) redis.call('ZADD', 'gone', i, v .. i) end "
+                       "redis.call('XGROUP', 'CREATE', 'stream', 'g', 0)\" 0"),
+                  "$-1\r\n");
+        call(a_, "SETRANGE text 1500000 end");  // more than one piece
+        cluster_.run_for(200 * kMs);
+    }
+    void change_collections() {
+        ASSERT_EQ(
+            call(a_, fmt::format(
+                         "EVAL \"local n = ARGV[1] redis.call('LPOP', 'list') "
+                         "redis.call('RPUSH', 'list', n) redis.call('HDEL', 'hash', n) "
+                         "redis.call('HINCRBY', 'hash', 'sum', 1) redis.call('APPEND', 'text', n) "
+                         "redis.call('XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', 1, 'STREAMS', 'stream', '>') "
+                         "redis.call('DEL', 'again' .. n % 5) redis.call('SADD', 'again' .. (n + 2) % 5, n)"
+                         "\" 0 {}",
+                         ++changes_)),
+            "$-1\r\n");
+    }
+    /// Changes the collections all through B's transfer. B is then killed before it has stored its position,
+    /// so it applies its file a second time, to keys that are ahead of the file's entries.
+    void transfer_hot_collections() {
+        ASSERT_TRUE(cluster_.start(b_));
+        ASSERT_TRUE(run_until([&] { return status(b_).is_transferring; }));
+        cluster_.machine(b_).disk_delay_us = 8 * kMs;
+        for (int n = 0; n < 1000 && !has_file(b_, ""); ++n) {
+            ASSERT_NO_FATAL_FAILURE(change_collections());
+            // The entries fill several steps.
+            if (n < 12) call(a_, "EVAL \"redis.call('SET', 'load', string.rep('x', 200000))\" 0");
+            if (n == 8) call(a_, "DEL gone");
+            cluster_.run_for(10 * kMs);
         }
+        ASSERT_TRUE(has_file(b_, ""));
+        fetched_bytes_ = counters(b_).transferred_bytes - 12 * 200'000;
+        ASSERT_TRUE(run_until([&] { return !cell(b_, "load").empty(); }));
+        cluster_.crash(b_);
+        ASSERT_TRUE(has_file(b_, ""));
+        ASSERT_TRUE(cluster_.start(b_));
+        ASSERT_NO_FATAL_FAILURE(await_like(b_, a_));
+        EXPECT_EQ(counters(b_).transfers, 1u);
+        EXPECT_EQ(counters(b_).transferred_keys, 0u);
+        expect_sound_pages(b_);
     }
-    ASSERT_TRUE(is_done());
-    await_like(kB, kA);
-    for (const char* const name : {"list", "hash"}) {
-        const KeyRef key = make_key_ref(name, store(kB).hash_seed());
-        EXPECT_TRUE(has_sound_pages(store(kB), key.slot, copy_of_value(store(kB), 0, key).value())) << name;
+    std::string cell(unsigned machine, const char* name) {
+        return copy_of_value(store(machine), 0, make_key_ref(name, store(machine).hash_seed())).value_or("");
     }
-    EXPECT_EQ(call(kB, "TORC.WITH R one HGET hash sum"), call(kA, "HGET hash sum"));
+    void expect_sound_pages(unsigned machine) {
+        for (const char* const name : {"list", "hash", "stream"})
+            EXPECT_TRUE(has_sound_pages(store(machine), key_slot(name), cell(machine, name))) << name;
+    }
+
+    int changes_ = 0;
+    uint64_t fetched_bytes_ = 0;
+};
+
+TEST_F(LargeTransferStories, HotCollectionsAreCopiedByPages) {
+    begin();
+    cluster_.crash(b_);
+    fill_collections();
+    transfer_hot_collections();
+    EXPECT_GT(fetched_bytes_, 3'000'000u);
+    // No page is left that no key names.
+    cluster_.run_for(2 * kS);
+    EXPECT_NEAR(static_cast<double>(store(b_).db_size(pages_of(0))),
+                static_cast<double>(store(a_).db_size(pages_of(0))), 40);
+}
+
+TEST_F(LargeTransferStories, HotCollectionsThatAreBehindAreComparedByRanges) {
+    begin();
+    fill_collections();
+    await_like(b_, a_);
+    cluster_.crash(b_);
+    for (int i = 0; i < 20; ++i) change_collections();
+    cluster_.run_for(16 * kS);
+    transfer_hot_collections();
+    EXPECT_LT(fetched_bytes_, 1'800'000u);  // the string is sent whole
+}
+
+TEST_F(LargeTransferStories, History04AFormerLeaderLosesItsUncommittedElements) {
+    begin();
+    fill_collections();
+    await_like(b_, a_);
+    cut_off(a_);
+    for (const char* const line : {"RPOP list", "HSET hash ghost 1", "XDEL stream 7"}) send(a_, 1, line);
+    cluster_.run_for(50 * kMs);
+    ASSERT_NE(roots(a_), roots(b_));
+    cluster_.crash(a_);
+    for (const char* const line : {"LPOP list", "HSET hash newer 1"}) ASSERT_NE(call(b_, line).at(0), '-');
+    cluster_.net.heal();
+    ASSERT_TRUE(cluster_.start(a_));
+    await_like(a_, b_);
+    expect_sound_pages(a_);
 }
 
 TEST_F(TransferStories, WritesFasterThanTheBacklogHoldsForceNoSecondTransfer) {
     begin();
     leave_b_behind(2);
-    ASSERT_TRUE(run_until([&] { return status(kB).is_transferring; }, 30 * kS, 50));
-    cluster_.machine(kB).disk_delay_us = 40 * kMs;
+    ASSERT_TRUE(run_until([&] { return status(b_).is_transferring; }, 30 * kS, 50));
+    cluster_.machine(b_).disk_delay_us = 40 * kMs;
     bool had_tail = false;
     int writes = 0;
-    for (; writes < 1000 && status(kB).is_transferring; ++writes) {
-        call(kA, fmt::format("EVAL \"redis.call('SET', 'w{}', string.rep('x', 80000))\" 0", writes % 10));
+    for (; writes < 1000 && status(b_).is_transferring; ++writes) {
+        call(a_, fmt::format("EVAL \"redis.call('SET', 'w{}', string.rep('x', 80000))\" 0", writes % 10));
         cluster_.run_for(10 * kMs);
-        had_tail |= has_file(kB, ".tail");
+        had_tail |= has_file(b_, ".tail");
     }
     EXPECT_TRUE(had_tail && writes < 1000) << writes;
-    await_like(kB, kA);
-    EXPECT_EQ(counters(kB).transfers, 1u);
+    await_like(b_, a_);
+    EXPECT_EQ(counters(b_).transfers, 1u);
 }
 
 TEST_F(TransferStories, TransferRateHoldsOnlyWhileTheGroupHasItsMajority) {
     begin();
     leave_b_behind(2);
-    ASSERT_TRUE(cluster_.machine(kB).process->node().config().set({{"transfer-rate", "200000"}}));
-    ASSERT_TRUE(run_until([&] { return status(kB).is_transferring; }));
+    ASSERT_TRUE(cluster_.machine(b_).process->node().config().set({{"transfer-rate", "200000"}}));
+    ASSERT_TRUE(run_until([&] { return status(b_).is_transferring; }));
     cluster_.run_for(3 * kS);
-    EXPECT_THAT(counters(kB).transferred_bytes.load(),
+    EXPECT_THAT(counters(b_).transferred_bytes.load(),
                 testing::AllOf(testing::Gt(400'000), testing::Lt(1'200'000)));
-    cluster_.crash(kC);
-    EXPECT_TRUE(run_until([&] { return is_like(kB, kA); }, 3 * kS));
+    cluster_.crash(c_);
+    EXPECT_TRUE(run_until([&] { return is_like(b_, a_); }, 3 * kS));
 }
 
 TEST_F(TransferStories, ColdKeysAreTransferredWithinMaxmemory) {
     begin();
-    for (const unsigned machine : {kA, kB, kC})
+    for (const unsigned machine : {a_, b_, c_})
         ASSERT_TRUE(cluster_.machine(machine).process->node().config().set({{"maxmemory", "3mb"}}));
-    cluster_.crash(kB);
+    cluster_.crash(b_);
     for (int i = 0; i < 100; ++i)
-        call(kA, fmt::format("EVAL \"redis.call('SET', 'cold{}', string.rep('x', 100000))\" 0", i));
-    call(kA, "DEL k1 k2");
-    ASSERT_TRUE(cluster_.start(kB));
-    ASSERT_TRUE(cluster_.machine(kB).process->node().config().set({{"maxmemory", "3mb"}}));
+        call(a_, fmt::format("EVAL \"redis.call('SET', 'cold{}', string.rep('x', 100000))\" 0", i));
+    call(a_, "DEL k1 k2");
+    ASSERT_TRUE(cluster_.start(b_));
+    ASSERT_TRUE(cluster_.machine(b_).process->node().config().set({{"maxmemory", "3mb"}}));
     uint64_t most_bytes = 0;
     ASSERT_TRUE(run_until(
         [&] {
-            if (is_up(kB))
-                most_bytes = std::max({most_bytes, store(kA).used_bytes(), store(kB).used_bytes()});
-            return counters(kB).transfers != 0;
+            if (is_up(b_))
+                most_bytes = std::max({most_bytes, store(a_).used_bytes(), store(b_).used_bytes()});
+            return counters(b_).transfers != 0;
         },
         30 * kS, 50));
-    await_like(kB, kA);
-    EXPECT_LT(store(kA).stats().resident_keys, 40u);
+    await_like(b_, a_);
+    EXPECT_LT(store(a_).stats().resident_keys, 40u);
     EXPECT_LT(most_bytes, 6u << 20);
 }
 
@@ -401,23 +469,23 @@ class UnloggedTransferStories : public TransferStories {
 TEST_F(UnloggedTransferStories, AFileIsNeverSealedWithoutALog) {
     begin();
     leave_b_behind(2);
-    ASSERT_TRUE(run_until([&] { return has_file(kB, ".part") && !core(kB).is_empty(); }, 30 * kS, 20));
-    EXPECT_FALSE(has_file(kB, ""));
-    cluster_.crash(kB);
-    ASSERT_TRUE(cluster_.start(kB));
-    await_like(kB, kA);
-    EXPECT_EQ(counters(kB).transferred_keys, uint64_t{kKeys});
+    ASSERT_TRUE(run_until([&] { return has_file(b_, ".part") && !core(b_).is_empty(); }, 30 * kS, 20));
+    EXPECT_FALSE(has_file(b_, ""));
+    cluster_.crash(b_);
+    ASSERT_TRUE(cluster_.start(b_));
+    await_like(b_, a_);
+    EXPECT_EQ(counters(b_).transferred_keys, uint64_t{kKeys});
 }
 
 TEST_F(TransferStories, FormerOwnersOfAShardedRingKeepNoKeys) {
     form(3);
-    ASSERT_EQ(call(kA, "TORC.RING COORDINATORS ALL"), "+OK\r\n");
+    ASSERT_EQ(call(a_, "TORC.RING COORDINATORS ALL"), "+OK\r\n");
     ASSERT_TRUE(
-        run_until([&] { return !ring(kA).has_one_group && !ring(kA).level_switch; }, 30 * kS, 50 * kMs));
+        run_until([&] { return !ring(a_).has_one_group && !ring(a_).level_switch; }, 30 * kS, 50 * kMs));
     constexpr int kSmallKeys = 200;
-    for (int i = 0; i < kSmallKeys; ++i) ASSERT_EQ(call(kA, fmt::format("SET s{0} {0}", i)), "+OK\r\n");
+    for (int i = 0; i < kSmallKeys; ++i) ASSERT_EQ(call(a_, fmt::format("SET s{0} {0}", i)), "+OK\r\n");
     form(4);
-    const auto topology = core(kA).topology();
+    const auto topology = core(a_).topology();
     for (ShardId shard = 0; shard < kShards; ++shard) {
         for (unsigned machine = 0; machine < 4; ++machine) {
             const NodeId first = topology->ring->owners(shard).front();

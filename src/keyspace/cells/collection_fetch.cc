@@ -15,10 +15,6 @@ enum class FetchQuestion : uint8_t { open, ranges, pages };
 
 constexpr unsigned kMostFetchTries = 4;
 
-uint64_t fetch_step_bytes(const ClusterCore& cluster) {
-    return std::max<uint64_t>(cluster.most_light_weight(), 512);
-}
-
 std::string question_about(FetchQuestion what, uint64_t snapshot) {
     std::string question(1, static_cast<char>(what));
     append_le(question, snapshot);
@@ -75,8 +71,16 @@ Result<std::string> answer_locked(CellStore& cells, const LockedCell& mine, Byte
 
 }  // namespace
 
+uint64_t fetch_step_bytes(const ClusterCore& cluster) {
+    return std::max<uint64_t>(cluster.most_light_weight(), 512);
+}
+
 std::string snapshot_question() {
     return std::string(1, static_cast<char>(FetchQuestion::open));
+}
+
+std::string ranges_question(uint64_t snapshot, std::string_view ranges) {
+    return question_about(FetchQuestion::ranges, snapshot).append(ranges);
 }
 
 std::string pages_question(uint64_t snapshot, PageNumber first) {
@@ -165,8 +169,7 @@ Result<std::string> CollectionFetch::compare(LockedCell& mine, std::optional<std
     const uint64_t most = std::clamp(cell_weight(theirs_) / 2, 16 * step_bytes, 1024 * step_bytes);
     const bool is_behind = has_all_of(theirs_, head) && !has_all_of(head, theirs_);
     if (is_behind && difference.added.size() + difference.removed.size() > most) return copy_instead();
-    if (!comparison_->is_done())
-        return question_about(FetchQuestion::ranges, snapshot_) + comparison_->ask(atoms);
+    if (!comparison_->is_done()) return ranges_question(snapshot_, comparison_->ask(atoms));
     const PagedJoin joined = join_difference(head, mine.pages_of_head(head), difference, limits_);
     // The peer's next deltas fit its very cell only, and the cap on siblings may have left another here.
     if (is_behind && CellView::of_valid(joined.cell).digest() != CellView::of_valid(theirs_).digest())

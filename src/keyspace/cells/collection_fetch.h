@@ -60,8 +60,11 @@ class CollectionFetch {
     PageNumber next_page_ = 0;
 };
 
-/// The questions [0] and [2], for a caller that stores the pages itself.
+/// About how much a question makes each side read.
+uint64_t fetch_step_bytes(const ClusterCore& cluster);
+/// The three questions, for a caller that stores the result itself.
 std::string snapshot_question();
+std::string ranges_question(uint64_t snapshot, std::string_view ranges);
 std::string pages_question(uint64_t snapshot, PageNumber first);
 
 /// The peer's side. `refused`: the question is malformed, or the key holds that collection no more.

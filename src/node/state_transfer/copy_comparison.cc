@@ -5,8 +5,6 @@
 #include <utility>
 
 #include "bus/bus_message.h"
-#include "cluster/wire/slots.h"
-#include "keyspace/cells/cell_store.h"
 #include "repl/paged/paged_cell.h"
 #include "repl/versions/varint.h"
 
@@ -33,7 +31,7 @@ Result<CopyComparison::Step> CopyComparison::step(std::string_view answer, size_
     Result<void> taken;
     if (asked_ == TransferQuestion::leaves) taken = take_leaves(from);
     if (asked_ == TransferQuestion::keys) taken = take_keys(from);
-    if (asked_ == TransferQuestion::pages) taken = take_large(from);
+    if (asked_ == TransferQuestion::pages) taken = take_large(answer);
     if (!taken) return fail(taken.error());
     auto question = next_question(answer_bytes);
     if (!question) return fail(question.error());
@@ -42,7 +40,7 @@ Result<CopyComparison::Step> CopyComparison::step(std::string_view answer, size_
 }
 
 Result<std::string> CopyComparison::next_question(size_t answer_bytes) {
-    if (!large_.empty()) return ask_pages();
+    if (!large_.empty()) return large_.front().question();
     if (!slots_.empty()) return ask_keys(answer_bytes);
     return shards_asked_ < shards_.size() ? ask_leaves() : std::string();
 }
@@ -108,7 +106,8 @@ Result<void> CopyComparison::take_keys(ByteReader& from) {
     const uint64_t slots_done = from.varint();
     const std::string_view resume = from.text();
     ByteReader large(from.text());
-    while (!large.at_end()) large_.emplace_back(large.text());
+    while (!large.at_end())
+        large_.emplace_back(CellStore(copy_.store, copy_.cluster), file_, std::string(large.text()));
     if (!from.ok() || !large.ok() || slots_done > slots_asked_ ||
         (slots_done == slots_asked_ && !resume.empty()))
         return malformed_transfer_answer();
@@ -133,55 +132,18 @@ Result<void> CopyComparison::write_cells(std::string_view changes) {
     return file_.append(RedoRecord::Kind::cells, changes);
 }
 
-std::string CopyComparison::ask_pages() const {
-    std::string question(1, static_cast<char>(TransferQuestion::pages));
-    append_text(question, large_.front());
-    append_le(question, collection_.snapshot);
-    append_le(question, collection_.next_page);
-    return question;
-}
-
-Result<void> CopyComparison::take_large(ByteReader& from) {
-    const auto what = static_cast<PagesAnswer>(from.fixed<uint8_t>());
-    if (!from.ok()) return malformed_transfer_answer();
-    if (what == PagesAnswer::pages && collection_.snapshot != 0) return take_pages(from.bytes(from.left()));
-    collection_ = {};
-    if (what == PagesAnswer::change) {
+Result<void> CopyComparison::take_large(std::string_view answer) {
+    if (answer.starts_with(static_cast<char>(PagesAnswer::change))) {
         large_.pop_front();
-        return write_cells(from.bytes(from.left()));
+        return write_cells(answer.substr(1));
     }
-    collection_.snapshot = from.fixed<uint64_t>();
-    collection_.copy = CellStore(copy_.store, copy_.cluster).new_collection();
-    collection_.head = from.bytes(from.left());
-    if (what != PagesAnswer::snapshot || collection_.snapshot == 0 ||
-        !is_heavy_collection(collection_.head, 0))
-        return malformed_transfer_answer();
-    return {};
-}
-
-Result<void> CopyComparison::take_pages(std::string_view pages) {
-    if (pages.empty()) return {};  // the leader is still checking them
-    const PageNumber bound = page_owner(ValueType::cell, collection_.head)->bound;
-    std::string record;
-    append_le(record, collection_.copy);
-    append_le(record, key_slot(large_.front()));
-    append_le(record, bound);
-    append_le(record, collection_.next_page);
-    ByteReader from(pages);
-    for (; !from.at_end() && collection_.next_page < bound; ++collection_.next_page)
-        if (from.fixed<uint8_t>() != 0) from.text();
-    if (!from.ok() || !from.at_end()) return malformed_transfer_answer();
-    bytes_ += pages.size();
-    if (auto written = file_.append(RedoRecord::Kind::pages, record += pages); !written) return written;
-    if (collection_.next_page < bound) return {};
-
-    record.resize(sizeof collection_.copy);
-    append_text(record, large_.front());
-    record += collection_.head;
-    collection_ = {};
+    bytes_ += answer.size();
+    const auto is_done = large_.front().take(answer);
+    if (!is_done) return fail(is_done.error());
+    if (!*is_done) return {};
     large_.pop_front();
     ++keys_;
-    return file_.append(RedoRecord::Kind::head, record);
+    return {};
 }
 
 }  // namespace torc

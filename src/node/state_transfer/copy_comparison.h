@@ -17,7 +17,7 @@
 
 #include "base/byte_reader.h"
 #include "node/state_transfer/copy_reader.h"
-#include "node/state_transfer/redo_file.h"
+#include "node/state_transfer/large_key_fetch.h"
 
 namespace torc {
 
@@ -44,22 +44,13 @@ class CopyComparison {
         std::string from = {};                                    // the names before it are compared
         std::string to = {};                                      // of the last question; empty: all names
     };
-    /// The collection whose pages are being copied.
-    struct Collection {
-        uint64_t snapshot = 0;
-        uint64_t copy = 0;  // names its pages in the file
-        std::string head;
-        PageNumber next_page = 0;
-    };
 
     Result<std::string> next_question(size_t answer_bytes);
     std::string ask_leaves();
     Result<std::string> ask_keys(size_t answer_bytes);
-    std::string ask_pages() const;
     Result<void> take_leaves(ByteReader& from);
     Result<void> take_keys(ByteReader& from);
-    Result<void> take_large(ByteReader& from);
-    Result<void> take_pages(std::string_view pages);
+    Result<void> take_large(std::string_view answer);
     Result<void> write_cells(std::string_view changes);
 
     const GroupCopy copy_;
@@ -69,8 +60,7 @@ class CopyComparison {
     size_t shards_asked_ = 0;
     std::deque<Slot> slots_;
     size_t slots_asked_ = 0;
-    std::deque<std::string> large_;  // keys whose pages are needed; the first is `collection_`
-    Collection collection_;
+    std::deque<LargeKeyFetch> large_;
     uint64_t keys_ = 0, bytes_ = 0;  // for the next Step
 };
 

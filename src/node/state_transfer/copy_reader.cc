@@ -131,7 +131,7 @@ Result<bool> CopyReader::compare_range(const Range& range, KeysAnswer& answer) {
         if (!is_mine) {
             append_patched_change(answer.changes, name, {});
         } else if (!is_theirs || theirs->digest != mine->digest || mine->digest == SlotKey::kDamaged) {
-            const auto is_appended = append_key(answer.changes, name);
+            auto is_appended = append_key(answer.changes, name);
             if (!is_appended) return is_appended;
             if (!*is_appended) append_text(answer.large, name);
         }
@@ -167,23 +167,22 @@ Result<bool> CopyReader::append_key(std::string& changes, std::string_view name)
 
 Result<std::string> CopyReader::answer_pages(ByteReader& from, int64_t now_ms) {
     const std::string_view name = from.text();
-    const auto snapshot = from.fixed<uint64_t>();
-    const auto first = from.fixed<PageNumber>();
-    if (!from.ok() || !from.at_end() || !copy_.ring->state().linearizable.covers(split_cell_name(name).key))
+    const std::string_view asked = from.bytes(from.left());
+    if (!from.ok() || !copy_.ring->state().linearizable.covers(split_cell_name(name).key))
         return malformed_transfer_question();
     last_key_ = name;
     const CellStore cells(copy_.store, copy_.cluster);
-    if (snapshot != 0) {
-        const auto pages = answer_fetch(cells, name, pages_question(snapshot, first), now_ms);
-        if (pages) return static_cast<char>(PagesAnswer::pages) + *pages;
-        if (pages.error().kind != ErrorKind::refused) return pages;
+    if (!asked.empty()) {
+        auto fetched = answer_fetch(cells, name, asked, now_ms);
+        if (fetched) return static_cast<char>(PagesAnswer::fetched) + *fetched;
+        if (fetched.error().kind != ErrorKind::refused) return fetched;
     }
     // The copy begins, or it begins again because the key has another value or the snapshot has expired.
     std::string answer(1, static_cast<char>(PagesAnswer::change));
     const auto is_appended = append_key(answer, name);
     if (!is_appended) return fail(is_appended.error());
     if (*is_appended) return answer;
-    const auto opened = answer_fetch(cells, name, snapshot_question(), now_ms);
+    auto opened = answer_fetch(cells, name, snapshot_question(), now_ms);
     if (!opened) return opened;
     return static_cast<char>(PagesAnswer::snapshot) + *opened;
 }

@@ -28,7 +28,7 @@ enum class TransferQuestion : uint8_t {
 };
 
 /// The first byte of an answer to TransferQuestion::pages.
-enum class PagesAnswer : uint8_t { change = 0, snapshot = 1, pages = 2 };
+enum class PagesAnswer : uint8_t { change = 0, snapshot = 1, fetched = 2 };
 
 class CopyReader {
   public:

@@ -8,6 +8,7 @@
 #include "keyspace/cells/locked_cell.h"
 #include "keyspace/load_in_place.h"
 #include "repl/paged/paged_cell.h"
+#include "repl/versions/varint.h"
 
 namespace torc {
 namespace {
@@ -40,6 +41,22 @@ std::string entries_record(uint64_t last_number, int64_t time_ms, std::string_vi
     append_le(body, time_ms);
     body += changes;
     return body;
+}
+
+std::string difference_record(std::string_view key, uint64_t base_digest, const CopyDifference& difference) {
+    std::string body;
+    append_le(body, base_digest);
+    for (const std::string_view text :
+         {key, difference.cell, difference.added, difference.removed, difference.groups})
+        append_text(body, text);
+    return body;
+}
+
+std::optional<PagedJoin> merge_to_leaders_version(LockedCell& cell, const CopyDifference& difference) {
+    PagedJoin merged = join_difference(cell.bytes(), cell.pages_of_head(cell.bytes()), difference, {});
+    if (CellView::of_valid(merged.cell).digest() != CellView::of_valid(difference.cell).digest())
+        return std::nullopt;
+    return merged;
 }
 
 Result<void> sync_whole_log(Store& store) {
@@ -113,6 +130,8 @@ Result<void> RedoApplier::apply_record(const RedoRecord& record, int64_t now_ms)
     if (record.kind == RedoRecord::Kind::pages) return store_pages(record.body, now_ms);
     if (record.kind == RedoRecord::Kind::head)
         return unless_damaged([&] { return store_head(record.body, now_ms); });
+    if (record.kind == RedoRecord::Kind::difference)
+        return unless_damaged([&] { return store_difference(record.body, now_ms); });
     for (std::string_view rest = changes_in(record); !rest.empty();) {
         const std::string_view all = rest;
         for (unsigned count = 0; count < kRedoChangesPerFrame && !rest.empty(); ++count)
@@ -175,6 +194,23 @@ Result<void> RedoApplier::store_head(std::string_view body, int64_t now_ms) {
     store.erase(cell.batch(), pages_of(0), mark, record, Store::Removal::deleted);
     cell.store({renamed_head(head, collection)}, watches_);
     copies_.erase(pages);
+    return {};
+}
+
+Result<void> RedoApplier::store_difference(std::string_view body, int64_t now_ms) {
+    ByteReader from(body);
+    const auto base_digest = from.fixed<uint64_t>();
+    LockedCell cell(cells_, from.text(), now_ms);
+    CopyDifference difference;
+    for (std::string_view* const text :
+         {&difference.cell, &difference.added, &difference.removed, &difference.groups})
+        *text = from.text();
+    if (!from.ok()) return malformed_redo_record();
+    // Any other version is one of the leader's, which an attempt before a crash has left.
+    if (!is_paged_cell(cell.bytes()) || CellView::of_valid(cell.bytes()).digest() != base_digest) return {};
+    const std::optional<PagedJoin> merged = merge_to_leaders_version(cell, difference);
+    if (!merged) throw PageIsDamaged{};
+    cell.store(*merged, watches_);
     return {};
 }
 

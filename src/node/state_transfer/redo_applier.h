@@ -17,6 +17,7 @@
 #include <optional>
 #include <string_view>
 
+#include "keyspace/cells/locked_cell.h"
 #include "keyspace/entries/entry_applier.h"
 #include "keyspace/watch.h"
 #include "node/state_transfer/redo_file.h"
@@ -56,6 +57,7 @@ class RedoApplier {
                        int64_t now_ms);
     Result<void> store_pages(std::string_view body, int64_t now_ms);
     Result<void> store_head(std::string_view body, int64_t now_ms);
+    Result<void> store_difference(std::string_view body, int64_t now_ms);
 
     CellStore cells_;
     WatchTable& watches_;
@@ -70,6 +72,13 @@ class RedoApplier {
 
 /// The body of a record of RedoRecord::Kind::entries.
 std::string entries_record(uint64_t last_number, int64_t time_ms, std::string_view changes);
+
+/// The body of a record of RedoRecord::Kind::difference. It applies to the version with `base_digest`.
+std::string difference_record(std::string_view key, uint64_t base_digest, const CopyDifference& difference);
+
+/// Changes the pages of a collection, which count once the result is stored. Nothing unless the result has
+/// the digest of the difference's head. It throws as join_difference() does.
+std::optional<PagedJoin> merge_to_leaders_version(LockedCell& cell, const CopyDifference& difference);
 
 /// Returns once the log is durable up to its present end, at once without a log. Errors may pass.
 Result<void> sync_whole_log(Store& store);

@@ -105,7 +105,7 @@ Result<void> RedoFile::append(RedoRecord::Kind kind, std::string_view body) {
     append_le(buffer_, redo_checksum(body, std::to_underlying(kind), offset));
     buffer_ += body;
     end_ = written_ + buffer_.size();
-    if (kind == RedoRecord::Kind::pages) is_small_ = false;
+    if (kind != RedoRecord::Kind::cells && kind != RedoRecord::Kind::entries) is_small_ = false;
     return buffer_.size() > memory_bytes_ ? write_buffer() : Result<void>();
 }
 

@@ -31,10 +31,11 @@ struct RedoTarget {
 
 struct RedoRecord {
     enum class Kind : uint8_t {
-        cells = 1,    // changes (bus/bus_message.h); an empty cell removes its key
-        pages = 2,    // [copy 8][slot 2][bound 4][first page 4], then for each page [0], or [1][text]
-        head = 3,     // [copy 8][key as text][head]: the key now names the pages of that copy
-        entries = 4,  // [last number 8][time 8][changes]
+        cells = 1,       // changes (bus/bus_message.h); an empty cell removes its key
+        pages = 2,       // [copy 8][slot 2][bound 4][first page 4], then for each page [0], or [1][text]
+        head = 3,        // [copy 8][key as text][head]: the key now names the pages of that copy
+        entries = 4,     // [last number 8][time 8][changes]
+        difference = 5,  // of a large collection from this node's version: see difference_record()
     };
     Kind kind = Kind::cells;
     std::string body;
@@ -63,7 +64,7 @@ class RedoFile {
     Result<void> append(RedoRecord::Kind kind, std::string_view body);
     /// The offset behind the last record. This and the next never wait.
     uint64_t end() const { return end_.load(); }
-    /// True if no record is on the disk, and none holds pages.
+    /// True if no record is on the disk, and none is about a large collection.
     bool is_small() const { return is_small_.load(); }
     /// Moves `offset` behind the record. `corrupt`: the record is damaged; other errors may pass.
     Result<RedoRecord> read(uint64_t& offset) const;

@@ -30,6 +30,8 @@ void StateTransfers::start() {
     auto sealed = RedoFile::find_sealed(node.environment.disk, node.config.text("dir"));
     if (!sealed) sealed = RedoFile::find_sealed(node.environment.disk, node.config.text("dir"));
     if (sealed) {
+        if (!sealed->empty())
+            log_notice("State transfer: redo files found from the last run: {}", sealed->size());
         for (const GroupId group : *sealed) add(group).resume();
         return;
     }
