@@ -208,6 +208,7 @@ void IncomingTransfer::seal() {
 }
 
 void IncomingTransfer::resume() {
+    is_resumed_ = true;
     Result<RedoTarget> target = file_.open_sealed();
     if (!target && target.error().kind != ErrorKind::corrupt) target = file_.open_sealed();
     if (!target) return give_up(target.error());
@@ -294,7 +295,7 @@ void IncomingTransfer::follow_step() {
     if (puller_ && left_bytes <= kLastTailBytes) puller_->stop();
     if (left_bytes == 0 && puller_ && puller_->is_writing()) return;
     if (left_bytes == 0) return finish();
-    // Another leader may not have the entries of the tail.
+    // A later leader may lack the entries of the tail, and waits for this node.
     if (context_.groups[group_].lock()->leadership().term > term_) return finish();
     if (!may_apply(&IncomingTransfer::follow_step)) return;
     aside(
@@ -322,7 +323,8 @@ void IncomingTransfer::give_up(const Error& error) {
 }
 
 void IncomingTransfer::on_wanted(const Term& term) {
-    if (stage_ < Stage::sealing && term != term_) end(std::nullopt);
+    if (stage_ < Stage::sealing && term != term_) return end(std::nullopt);
+    if (puller_) puller_->pull();  // the leader may have announced a commit
 }
 
 void IncomingTransfer::on_timer() {
@@ -355,8 +357,9 @@ void IncomingTransfer::end_when_idle() {
     context_.run_aside(
         weak_from_this(),
         [this] {
-            // The next start removes what stays.
-            if (!keeps_file_) (void)file_.remove();
+            // The position that makes a file obsolete may not be synced yet. The next start removes what
+            // stays.
+            if (!keeps_file_ && (!is_resumed_ || sync_whole_log(*node_.store))) (void)file_.remove();
             return tail_.remove();
         },
         [this](const Result<void>&) { on_end_(error_); });

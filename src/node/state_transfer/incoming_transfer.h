@@ -39,7 +39,7 @@ class IncomingTransfer : public std::enable_shared_from_this<IncomingTransfer> {
     void resume();
     /// Checks whether the transfer is still wanted, and repeats what had to wait.
     void on_timer();
-    /// The term that the group wants now.
+    /// Something has happened to the group, which wants a transfer of this term.
     void on_wanted(const Term& term);
 
   private:
@@ -96,6 +96,7 @@ class IncomingTransfer : public std::enable_shared_from_this<IncomingTransfer> {
     std::optional<EntryPuller> puller_;
     std::optional<RedoApplier> applier_;
     bool is_durable_ = false;  // the file is sealed on the disk, or about to be
+    bool is_resumed_ = false;
     bool keeps_file_ = false;
     unsigned failed_steps_ = 0;
     unsigned tasks_ = 0;                           // on other threads
