@@ -14,6 +14,7 @@ torc_test(NAME process.first_release LABELS process TIMEOUT 120 COMMAND /usr/bin
 torc_test(NAME process.second_release LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/second_release_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.import LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/import_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.verify LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/verify_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
+torc_test(NAME process.state_transfer LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/state_transfer_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.follow LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/follow_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.followers LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/follower_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.redis_files LABELS process TIMEOUT 180 ALSO asan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/redis_files_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
