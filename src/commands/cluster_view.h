@@ -106,6 +106,28 @@ struct LevelUse {
 };
 inline constexpr size_t kConsistencies = kConsistencyNames.size();
 
+/// One consensus group as this node sees it.
+struct GroupFacts {
+    std::string name;       // "all", or the number of its shard
+    std::string_view role;  // of this node: leader, follower, candidate, learner or observer
+    NodeId leader = 0;      // 0: none is known
+    uint64_t epoch = 0, round = 0;  // the leader's term
+    uint64_t last = 0, committed = 0;
+    /// In entries. On the leader, that of the slowest follower; on other owners, this node's own.
+    uint64_t lag = 0;
+    std::vector<std::pair<NodeId, uint64_t>> follower_lags;  // on the leader
+    bool is_leader = false, is_transferring = false, is_amnesiac = false;
+};
+
+struct ConsensusFigures {
+    std::vector<GroupFacts> groups;  // empty if no key is linearizable
+    uint64_t led = 0, without_leader = 0, transferring = 0, amnesiac = 0;  // groups
+    uint64_t max_lag = 0, elections_won = 0, backlog_bytes = 0;
+    uint64_t entries_made = 0, entries_applied = 0;
+    uint64_t transfers = 0, transferred_keys = 0, transferred_bytes = 0;
+    uint64_t commands_resent = 0, receipts_used = 0;
+};
+
 struct ClusterFigures {
     // ---- bus
     uint64_t messages_sent = 0, messages_received = 0;
@@ -154,11 +176,17 @@ class ClusterView {
     /// As agreed, for reckoning what a change would do to it.
     virtual RingState ring() const = 0;
     virtual ClusterFigures figures() const = 0;
+    virtual ConsensusFigures consensus() const = 0;
     virtual std::vector<ClusterLink> links() const = 0;
 
     /// Tells all other live nodes, for who listens there. Any thread; it goes out soon, at most once to each.
     virtual void publish(const ClientState& from, ChannelKind kind, std::string_view channel,
                          std::string_view message) = 0;
+    /// Keeps a message of a script or transaction on linearizable keys until its writes are committed, and then
+    /// publishes it on all nodes. Returns its present receivers here; nothing, and keeps nothing, for any other
+    /// command. On the client's thread.
+    virtual std::optional<size_t> publish_after_commit(ClientState& from, ChannelKind kind, std::string_view channel,
+                                                       std::string_view message) = 0;
 
     /// Founds a cluster on a node that waits for its seeds. Refused if this node or a peer has one, and without
     /// `force` also while a seed is down.

@@ -6,8 +6,10 @@
 #include "control/cluster_snapshot.h"
 #include "control/control_plane.h"
 #include "control/primary_choice.h"
+#include "node/clients/client_core.h"
 #include "node/coordinator.h"
 #include "node/core/node_core.h"
+#include "node/groups/group_figures.h"
 #include "node/repair/shard_sync.h"
 #include "node/core/worker_core.h"
 
@@ -77,6 +79,10 @@ ClusterFigures ClusterFace::figures() const {
     return figures;
 }
 
+ConsensusFigures ClusterFace::consensus() const {
+    return consensus_figures(*node_.cluster);
+}
+
 void ClusterFace::count_cells(ClusterFigures& figures) const {
     const auto topology = node_.cluster->topology();
     const int64_t now_ms = node_.environment.clock.wall_ms();
@@ -121,6 +127,14 @@ void ClusterFace::publish(const ClientState& from, ChannelKind kind, std::string
     worker->host.post([worker, kind, channel = std::string(channel), message = std::string(message)] {
         coordinator_of(*worker).peers().metadata.publish({kind == ChannelKind::shard, channel, message});
     });
+}
+
+std::optional<size_t> ClusterFace::publish_after_commit(ClientState& from, ChannelKind kind, std::string_view channel,
+                                                        std::string_view message) {
+    const WorkerCore& worker = node_.clients.core_of(from).worker;
+    if (!worker.run.is_linearizable) return std::nullopt;
+    coordinator_of(worker).hold_message({kind, std::string(channel), std::string(message)});
+    return node_.channels.receivers(kind, channel);
 }
 
 // ---- what an operator may ask for

@@ -18,10 +18,13 @@ class ClusterFace final : public ClusterView {
     ClusterPicture picture() const override;
     RingState ring() const override;
     ClusterFigures figures() const override;
+    ConsensusFigures consensus() const override;
     std::vector<ClusterLink> links() const override;
 
     void publish(const ClientState& from, ChannelKind kind, std::string_view channel,
                  std::string_view message) override;
+    std::optional<size_t> publish_after_commit(ClientState& from, ChannelKind kind, std::string_view channel,
+                                               std::string_view message) override;
 
     Result<void> create(bool force) override;
     Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) override;

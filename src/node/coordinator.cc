@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
+#include "cluster/ring/cell_levels.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
 #include "node/linearizable/linearizable_layer.h"
 #include "node/state_transfer/state_transfers.h"
@@ -78,6 +79,7 @@ void Coordinator::begin_turn() {
 
 void Coordinator::end_turn() {
     if (GroupDriver* const driver = groups_.driver()) driver->end_turn();
+    (void)held_news_.release();
     evictor_.run();
     router_.coordinator_switch().poll();
     server_.sessions().wake_paced();
@@ -94,6 +96,7 @@ void Coordinator::send_frames() {
     if (replicator_.take_wrote() && !mutant("ack-before-log")) worker_.node.flush_log();
     if (GroupDriver* const driver = groups_.driver()) driver->before_frames();
     linearizable_->before_frames();
+    if (held_news_.release()) worker_.host.post([] {});  // for this thread's own subscribers
     peers_.links.send_frames();
     peers_.handover.end_turn();
 }
@@ -139,7 +142,27 @@ void Coordinator::forget(ClientCore& client) {
     if (client.cluster.linearizable != nullptr) linearizable_->forget(client);
 }
 
+Lsn Coordinator::commit_entry(ClientCore& client, const Prepared& command) {
+    const Lsn lsn = groups_.writer.commit(client, command);
+    if (__builtin_expect(!running_news_.messages.empty() || !worker_.run.news.events.empty(), 0)) hold_news();
+    return lsn;
+}
+
+/// The command still has its locks, so the events of a key reach the first worker in their order.
+void Coordinator::hold_news() {
+    running_news_.events = std::exchange(worker_.run.news.events, {});
+    const std::lock_guard guard(worker_.node.workers_mutex);
+    WorkerCore* const first = worker_.node.workers.front();
+    first->host.post(
+        [first, awaited = groups_.writer.awaited(), news = std::exchange(running_news_, {})]() mutable {
+            if (first->coordinator != nullptr)
+                coordinator_of(*first).held_news_.add(awaited, std::move(news));
+        });
+}
+
 void Coordinator::ask_others(ClientCore& client, const Prepared& command, Args args) {
+    if (is_linearizable_cell(peers_.plans.ring(), worker_.run.known.front().bytes))
+        return peers_.runner.check_linearizable(client, worker_.run.known);
     std::string no_error;
     router_.fetch_corrupt_keys({client, command, args, no_error}, worker_.run.known.front().shard());
 }

@@ -21,6 +21,7 @@
 #include "node/cleanup/evictor.h"
 #include "node/core/cluster_hooks.h"
 #include "node/groups/group_layer.h"
+#include "node/groups/held_news.h"
 #include "node/peers/peer_layer.h"
 #include "node/quorum/replicator.h"
 #include "node/repair/shard_sync.h"
@@ -66,9 +67,9 @@ class Coordinator final : public ClusterHooks, public BusUser {
     }
     void ran(ClientCore& client, const Prepared& command, Args args, size_t mark, Lsn lsn, Lsn own) override;
     bool begin_entry(const ClientCore& client) override { return groups_.writer.begin(client); }
-    Lsn commit_entry(ClientCore& client, const Prepared& command) override {
-        return groups_.writer.commit(client, command);
-    }
+    Lsn commit_entry(ClientCore& client, const Prepared& command) override;
+    /// Keeps a message that the running command publishes until its entry is committed.
+    void hold_message(CommandNews::Message message) { running_news_.messages.push_back(std::move(message)); }
     void cancel_entry() override { groups_.writer.cancel(); }
     void tell_blocked(const ClientCore& client) override { peers_.runner.report_blocked(client); }
     uint64_t least_sequence(ShardId shard) override {
@@ -112,6 +113,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
         if (__builtin_expect(activity_->take_overdue(), 0)) read_clocks();
     }
     void read_clocks();
+    void hold_news();
     bool serve_frame(PeerLink& link, BusFrameReader& reader);
     bool on_message(const Sender& from, const ArrivedMessage& arrived);
 
@@ -120,6 +122,8 @@ class Coordinator final : public ClusterHooks, public BusUser {
     const std::shared_ptr<LoopActivity::Counter> activity_;
     PeerLayer peers_;
     GroupLayer groups_;
+    HeldNews held_news_{worker_.node, peers_, groups_.views};  // empty on all workers but the first
+    CommandNews running_news_;
     CellStore cells_;
     Reconciler reconciler_;
     CommandPacker packer_;

@@ -14,6 +14,7 @@ class FakeCluster final : public ClusterView {
   public:
     ClusterPicture shown;
     ClusterFigures counted;
+    ConsensusFigures groups;
     std::vector<ClusterLink> connections;
     std::vector<std::string> asked;  // "meet host 7000 17000", "forget 3" ...
     std::string refusal;             // of every action, when not empty
@@ -27,10 +28,14 @@ class FakeCluster final : public ClusterView {
     ClusterPicture picture() const override { return shown; }
     RingState ring() const override { return agreed; }
     ClusterFigures figures() const override { return counted; }
+    ConsensusFigures consensus() const override { return groups; }
     std::vector<ClusterLink> links() const override { return connections; }
 
     void publish(const ClientState&, ChannelKind, std::string_view channel, std::string_view message) override {
         asked.push_back(fmt::format("publish {} {}", channel, message));
+    }
+    std::optional<size_t> publish_after_commit(ClientState&, ChannelKind, std::string_view, std::string_view) override {
+        return std::nullopt;
     }
     Result<void> create(bool force) override { return note(force ? "create by force" : "create"); }
     Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) override {

@@ -18,6 +18,11 @@ inline bool is_linearizable_cell(const RingTable& ring, std::string_view name) {
     return __builtin_expect(!keys.empty(), 0) && keys.covers(split_cell_name(name).key);
 }
 
+/// True if the cell's level or group is about to change. Nothing may then expire, evict or trim it.
+inline bool is_switching_cell(const RingTable& ring, std::string_view name) {
+    return ring.state().level_switch && ring.level_of(split_cell_name(name).key) == KeyLevel::switching;
+}
+
 inline bool has_linearizable_cells(const RingTable& ring) {
     return !ring.state().linearizable.empty();
 }

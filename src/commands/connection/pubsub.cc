@@ -87,9 +87,13 @@ void sunsubscribe(Call& call) {
 }
 
 void publish_to(Call& call, ChannelKind kind) {
+    ClusterView* const cluster = call.node.cluster();
+    if (cluster != nullptr && call.client.in_multi)
+        if (const auto receivers =
+                cluster->publish_after_commit(call.client, kind, call.args[1], call.args[2]))
+            return call.reply.integer(static_cast<int64_t>(*receivers));
     const size_t receivers = call.node.channels().publish(kind, call.args[1], call.args[2]);
-    if (ClusterView* const cluster = call.node.cluster())
-        cluster->publish(call.client, kind, call.args[1], call.args[2]);
+    if (cluster != nullptr) cluster->publish(call.client, kind, call.args[1], call.args[2]);
     // Who listens to what it publishes reads the message first, as from redis-server. Within EXEC or a script
     // it would be taken for the reply.
     if (is_listening(call.client) && !call.client.in_multi)

@@ -196,8 +196,9 @@ void CellKeyspace::overwrite(const KeyRef& key, std::string_view cell) {
 }
 
 void CellKeyspace::note_long_context(const KeyRef& key, std::string_view cell) {
-    if (__builtin_expect(listed_entries(cell) > kUsualEntries, 0) && cell_weight(cell) <= kMostTrimmed &&
-        run_.long_contexts.size() < RunningCommand::kMostNoted)
+    if (__builtin_expect(listed_entries(cell) <= kUsualEntries, 1)) return;
+    const bool is_due = cell_weight(cell) <= kMostTrimmed || (run_.is_linearizable && is_due_for_trim(cell));
+    if (is_due && run_.long_contexts.size() < RunningCommand::kMostNoted)
         run_.long_contexts.emplace_back(key.bytes);
 }
 
@@ -368,7 +369,7 @@ Merged CellKeyspace::merge(const KeyRef& key, const CellView& incoming) {
 bool CellKeyspace::expire(std::string_view key) {
     const KeyRef at = ref(key);
     const std::string_view bytes = bytes_of(at);
-    if (bytes.empty()) return false;
+    if (bytes.empty() || !has_own_level(key)) return false;
     const auto view = CellView::parse(bytes);
     if (!view->exists() || !hidden(*view)) return false;
     write_delete(out_, bytes, stamp(bytes), true);
@@ -389,7 +390,8 @@ bool CellKeyspace::evict(std::string_view key, std::string_view mark) {
     const KeyRef at = ref(key);
     run_.cells->cluster().evictions.ran(at.hash);
     const Record* const found = record(at);
-    if (found == nullptr || eviction_mark(*found) != mark || !decides_alone(at.shard())) return false;
+    if (found == nullptr || eviction_mark(*found) != mark || !has_own_level(key)) return false;
+    if (!run_.is_linearizable && !decides_alone(at.shard())) return false;
     const auto view = CellView::parse(found->value());
     if (!view->exists()) return false;
     if (hidden(*view)) return expire(key);
@@ -403,6 +405,8 @@ bool CellKeyspace::evict(std::string_view key, std::string_view mark) {
 
 bool CellKeyspace::trim(std::string_view key, std::span<const OthersCell> others, const EndedBefore& ended) {
     const KeyRef at = ref(key);
+    if (!has_own_level(key)) return false;
+    if (run_.is_linearizable) return trim_linearizable(at);
     const std::string_view mine = whole_of(at);
     if (mine.empty() || !decides_alone(at.shard()) || hidden(*CellView::parse(mine))) return false;
     std::vector<Context> known;

@@ -46,6 +46,8 @@ class CellKeyspace final : public StoreKeyspace {
         if (!shown_.empty()) shown_.clear();
     }
 
+    /// Throws KeyRefused for a key of another level or group, and for a linearizable one that is damaged.
+    void take(std::string_view key) override;
     std::optional<Value> look(std::string_view key, unsigned traces) override;
     void put(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) override;
     void put_incremented(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms,
@@ -78,6 +80,7 @@ class CellKeyspace final : public StoreKeyspace {
     }
     uint64_t size() const override;
     uint64_t expires() const override;
+    /// Throws KeyRefused unless all keys have the running command's level.
     void flush(bool lazily) override;
     void swap(unsigned a, unsigned b) override;
     uint64_t scan(uint64_t cursor, const Visit& visit) override;
@@ -86,6 +89,8 @@ class CellKeyspace final : public StoreKeyspace {
     // ---- what only a cluster's node does
     /// The key's cell, or its head; empty when there's none.
     std::string_view cell(std::string_view key);
+    /// Why the running command can't use a key that it hasn't declared, as an error; empty if it can.
+    std::string_view refusal_of_undeclared(std::string_view key, bool writes) const;
     /// The callers of merge() and merge_all() ask it first.
     MergeGuard merge_guard() const;
     /// Joins another replica's cell. True when it brought something new.
@@ -118,8 +123,9 @@ class CellKeyspace final : public StoreKeyspace {
     void forget(std::string_view key);
     /// Writes the key's cell to the log once more: the copy there has rotted.
     void log_again(std::string_view key);
-    /// Deletes a shard's keys in one database, or in all. The shard is locked for it like a walker's
-    /// (unfinished() when it can't be).
+    /// Deletes a shard's keys of the running command's level, in one database or in all. The shard is locked
+    /// for it like a walker's (unfinished() when it can't be). Throws KeyRefused if the disk fails, or a key
+    /// is being switched.
     void flush_shard(ShardId shard, std::optional<DbId> db);
 
   private:
@@ -152,6 +158,14 @@ class CellKeyspace final : public StoreKeyspace {
     unsigned next_to_walk(unsigned slot, bool passes_others) const;
 
     void note_long_context(const KeyRef& key, std::string_view cell);
+    std::vector<std::string> load_flushed(ShardId shard, std::optional<DbId> db);
+
+    // ---- cell_keyspace_levels.cc
+    /// True if the key has the running command's level, and isn't being switched.
+    bool has_own_level(std::string_view key) const;
+    bool all_have_own_level() const;
+    bool trim_linearizable(const KeyRef& key);
+    static bool is_due_for_trim(std::string_view heavy_cell);
 
     // ---- cell_keyspace_pages.cc
     /// The pages of a cell that the running command has asked for, and what it has done to its elements.

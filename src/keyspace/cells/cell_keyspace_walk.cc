@@ -3,8 +3,12 @@
 #include <utility>
 
 #include "base/check.h"
+#include "bus/bus_message.h"
+#include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/cell_store.h"
+#include "keyspace/cells/flush_change.h"
+#include "keyspace/cells/key_refused.h"
 #include "keyspace/cluster_state/shard_plan.h"
 
 namespace torc {
@@ -45,6 +49,8 @@ uint64_t CellKeyspace::expires() const {
 
 bool CellKeyspace::mine(ShardId shard) const {
     const ClusterCore& cluster = run_.cells->cluster();
+    // A command must not see a part of the keys because its term ends while it runs.
+    if (run_.is_linearizable && run_.topology->ring->state().has_one_group) return true;
     // A transaction or script runs on one node, which answers for all keys.
     if (run_.pages.cold.read_in_place && run_.topology->ring->decides_as_one())
         return run_.topology->ring->owned(cluster.self).test(shard);
@@ -159,6 +165,7 @@ std::optional<std::string_view> CellKeyspace::search_random_key(ShardId shard) {
 }
 
 void CellKeyspace::flush(bool) {
+    if (!all_have_own_level()) throw KeyRefused{kKeyOfOtherLevel};
     for (unsigned shard = 0; shard < kShards; ++shard)
         if (lists(static_cast<ShardId>(shard))) flush_shard(static_cast<ShardId>(shard), walked_);
 }
@@ -169,7 +176,22 @@ void CellKeyspace::flush_shard(ShardId shard, std::optional<DbId> db) {
         return;
     }
     if (db && run_.cells->cluster().cells[shard].by_db.keys(*db) == 0) return;
-    const auto is_flushed = [db](std::string_view name) { return !db || split_cell_name(name).db == *db; };
+    const size_t earlier_changes = run_.changes.size();
+    for (const std::string& name : load_flushed(shard, db))
+        if (!expire(name)) (void)erase(name);
+    if (run_.is_linearizable && all_have_own_level() && run_.changes.size() != earlier_changes) {
+        run_.changes.resize(earlier_changes);
+        append_flush(run_.changes, shard, db);
+    }
+}
+
+/// Brings the keys that a flush deletes into memory, and returns their names.
+std::vector<std::string> CellKeyspace::load_flushed(ShardId shard, std::optional<DbId> db) {
+    const auto is_flushed = [&](std::string_view name) {
+        if (db && split_cell_name(name).db != *db) return false;
+        if (is_switching_cell(*run_.topology->ring, name)) throw KeyRefused{kKeyIsSwitching};
+        return has_own_level(name);
+    };
     std::vector<LogAddress> cold;
     std::vector<std::string> names;
     for (unsigned slot = shard * kSlotsPerShard; slot < (shard + 1u) * kSlotsPerShard; ++slot)
@@ -181,14 +203,19 @@ void CellKeyspace::flush_shard(ShardId shard, std::optional<DbId> db) {
         });
     for (const LogAddress address : cold) {
         Result<StoredRecord> stored = run_.store.segments().read(address, 0);
-        if (!stored || stored->value_damaged || !is_flushed(stored->key)) continue;
+        if (!stored && stored.error().kind != ErrorKind::corrupt && run_.is_linearizable)
+            throw KeyRefused{"ERR reading a key from disk failed, so the flush is incomplete"};
+        if (!stored || !is_flushed(stored->key)) continue;
         const KeyRef key = make_key_ref(stored->key, run_.store.hash_seed());
-        if (!run_.store.install(0, key, address, *stored)) continue;
-        run_.store.unpin(0, key);
-        names.emplace_back(stored->key);
+        if (stored->value_damaged) {
+            if (run_.is_linearizable && run_.cells->lose(run_.batch, key, address, *stored))
+                append_change(run_.changes, key.bytes, {});
+        } else if (run_.store.install(0, key, address, *stored)) {
+            run_.store.unpin(0, key);
+            names.emplace_back(stored->key);
+        }
     }
-    for (const std::string& name : names)
-        if (!expire(name)) (void)erase(name);
+    return names;
 }
 
 void CellKeyspace::swap(unsigned, unsigned) {

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "base/hash.h"
+#include "cluster/ring/cell_levels.h"
 #include "cluster/wire/cell_name.h"
 #include "keyspace/load_in_place.h"
 #include "keyspace/page_overlay.h"
@@ -212,6 +213,8 @@ void CellStore::count_loaded(const KeyRef& key, std::string_view cell) {
 void CellStore::count_damaged(const KeyRef& key, size_t bytes) {
     const CellFacts facts = facts_of_damaged(key, bytes);
     account(key, nullptr, &facts);
+    // Otherwise a state transfer would find this copy equal to one that lacks the key.
+    if (is_linearizable_cell(*cluster_.topology()->ring, key.bytes)) cluster_.forest.spoil(key.slot, key.bytes);
 }
 
 }  // namespace torc

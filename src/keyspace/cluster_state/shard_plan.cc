@@ -4,6 +4,9 @@
 #include <map>
 #include <string>
 
+#include "cluster/ring/cell_levels.h"
+#include "consensus/group_table.h"
+
 namespace torc {
 namespace {
 
@@ -47,7 +50,21 @@ int best_coordinator(const ShardPlan& plan) {
 
 }  // namespace
 
+SharedGroup* group_of_shard(const RingTable& ring, const ClusterCore& cluster, ShardId shard) {
+    if (!has_linearizable_cells(ring)) return nullptr;
+    return cluster.groups->find(ring.state().has_one_group ? kGroupOfAllShards : shard);
+}
+
+bool serves_group_of(const RingTable& ring, const ClusterCore& cluster, ShardId shard) {
+    const SharedGroup* const group = group_of_shard(ring, cluster, shard);
+    return group != nullptr && group->is_serving();
+}
+
 NodeId shown_owner(const Topology& topology, const ClusterCore& cluster, ShardId shard) {
+    if (const SharedGroup* const group = group_of_shard(*topology.ring, cluster, shard)) {
+        const Replica leader = replica_of(topology, cluster, group->leader(), shard);
+        if (leader.usable && (leader.settled || has_only_linearizable_cells(*topology.ring))) return leader.id;
+    }
     NodeId present = 0;
     for (const NodeId owner : topology.ring->owners(shard)) {
         const Peer* const peer = owner == cluster.self ? nullptr : topology.peer(owner);

@@ -51,8 +51,17 @@ struct ShardPlan {
     size_t usable_owners() const;
 };
 
+class SharedGroup;
+
+/// The consensus group of the shard's linearizable keys. Null if the ring has no such keys, or the node hasn't
+/// started the group yet.
+SharedGroup* group_of_shard(const RingTable& ring, const ClusterCore& cluster, ShardId shard);
+/// True if this node is the serving leader of that group.
+bool serves_group_of(const RingTable& ring, const ClusterCore& cluster, ShardId shard);
+
 /// Whose copy of a shard SCAN, KEYS, DBSIZE and RANDOMKEY show, as every node sees it: the first owner that
-/// is there and whose copy is proven, else the first that is there, else 0.
+/// is there and whose copy is proven, else the first that is there, else 0. With linearizable keys the
+/// group's leader comes first, unless it may lack leaderless keys.
 NodeId shown_owner(const Topology& topology, const ClusterCore& cluster, ShardId shard);
 
 /// `copies`: for keys of which so many owners keep one (key_placement.h). Who decides about them is who

@@ -5,6 +5,7 @@
 
 #include "base/scratch.h"
 #include "bus/bus_message.h"
+#include "keyspace/cells/flush_change.h"
 #include "keyspace/keyspace.h"
 #include "repl/paged/paged_cell.h"
 
@@ -63,6 +64,7 @@ EntryApplier::Status EntryApplier::change_keys(Mode mode) {
     try {
         if (const Status checked = check_changes(mode.may_block); checked != Status::done) return checked;
         const auto applies = [&](const KeyChange& change) {
+            if (is_flush(change.cell)) return apply_flush(cells_, batch_, change.key.shard(), change.cell);
             if (is_delta(change.cell)) return replay(change) || mode.skips_misfits;
             overwrite(change);
             return true;
@@ -82,8 +84,9 @@ EntryApplier::Status EntryApplier::change_keys(Mode mode) {
 EntryApplier::Status EntryApplier::check_changes(bool may_block) {
     for (const KeyChange& change : changes_) {
         const Lookup found = store_.lookup(0, change.key);
-        if (found.state == Lookup::State::cold && !may_block) return Status::must_block;
-        if (change.cell.empty()) continue;
+        if ((found.state == Lookup::State::cold || is_flush(change.cell)) && !may_block)
+            return Status::must_block;
+        if (change.cell.empty() || is_flush(change.cell)) continue;
         if (is_delta(change.cell)) {
             if (!read_delta(change.cell)) return Status::malformed;
             continue;
@@ -94,7 +97,8 @@ EntryApplier::Status EntryApplier::check_changes(bool may_block) {
             return Status::malformed;
     }
     if (may_block)
-        for (const KeyChange& change : changes_) load(change.key);
+        for (const KeyChange& change : changes_)
+            if (!is_flush(change.cell)) load(change.key);
     return Status::done;
 }
 

@@ -3,6 +3,7 @@
 //   i64 the leader's cluster time in ms | u32 n | n bytes of receipts | changes
 //
 // The changes are those of bus/bus_message.h: a key with its new cell, a delta, or nothing for a deletion.
+// One change may also delete all keys of a shard (keyspace/cells/flush_change.h).
 // The first entry of a term has no payload at all. Thread-safe.
 #pragma once
 

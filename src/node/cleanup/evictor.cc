@@ -4,6 +4,7 @@
 
 #include "base/config/config.h"
 #include "base/config/consistency.h"
+#include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
 #include "engine/index/allocation.h"
 #include "keyspace/cells/cell_keyspace.h"
@@ -25,18 +26,37 @@ constexpr Consistency kLevel = Consistency::quorum;
 Evictor::Evictor(WorkerCore& worker, ShardPlans& plans)
     : worker_(worker), plans_(plans), under_way_(worker.node.cluster->evictions) {}
 
-/// There's something, it's for this node to decide by everybody's count and not only by that of its
-/// datacenter, and there's a quorum to tell.
 bool Evictor::may_take_of(ShardId shard) {
-    const ClusterCore& cluster = *worker_.node.cluster;
-    const ShardCells& cells = cluster.cells[shard];
+    const ShardCells& cells = worker_.node.cluster->cells[shard];
     const auto& there = spares_what_stays() ? cells.with_expiry : cells.keys;
+    return there.load(std::memory_order_relaxed) > 0 && (evicts_leaderless(shard) || evicts_linearizable(shard));
+}
+
+/// It's for this node to decide by everybody's count and not only by that of its datacenter, and there's a
+/// quorum to tell.
+bool Evictor::evicts_leaderless(ShardId shard) {
+    const ClusterCore& cluster = *worker_.node.cluster;
     const bool sloppy = worker_.node.config.live.sloppy_quorum.load(std::memory_order_relaxed);
     unsigned have = 0, need = 0;
-    return there.load(std::memory_order_relaxed) > 0 && plans_.trusts_own_copy(shard) &&
+    return !has_only_linearizable_cells(plans_.ring()) && plans_.trusts_own_copy(shard) &&
            answers_for(plans_.topology(), cluster.self, shard) &&
            WriteOp::possible(plans_.plan(shard), kLevel, sloppy, have, need) &&
            !worker_.node.log_is_failing();
+}
+
+bool Evictor::evicts_linearizable(ShardId shard) const {
+    return serves_group_of(plans_.ring(), *worker_.node.cluster, shard) && !worker_.node.log_is_failing();
+}
+
+bool Evictor::evicts_key(ShardId shard, std::string_view name) {
+    if (is_switching_cell(plans_.ring(), name)) return false;
+    return is_linearizable_cell(plans_.ring(), name) ? evicts_linearizable(shard) : evicts_leaderless(shard);
+}
+
+bool Evictor::evicts_all_keys(ShardId shard) {
+    const RingTable& ring = plans_.ring();
+    return !ring.state().level_switch && (has_only_linearizable_cells(ring) || evicts_leaderless(shard)) &&
+           (!has_linearizable_cells(ring) || evicts_linearizable(shard));
 }
 
 bool Evictor::spares_what_stays() const {
@@ -46,7 +66,7 @@ bool Evictor::spares_what_stays() const {
 EvictionChoice::Verdict Evictor::judge(SlotId slot, const Record& record) {
     if (record.type() == kPageType) {
         // Where keys go, their pages go with them.
-        const bool stays = !spares_what_stays() && may_take_of(shard_of(slot));
+        const bool stays = !spares_what_stays() && may_take_of(shard_of(slot)) && evicts_all_keys(shard_of(slot));
         return {stays ? Fate::stays : Fate::unloads, false, kNoExpiry};
     }
     const auto view = CellView::parse(record.value());
@@ -54,7 +74,7 @@ EvictionChoice::Verdict Evictor::judge(SlotId slot, const Record& record) {
     if (!view->exists()) return {Fate::unloads, true, kNoExpiry};
     const int64_t expire_at_ms = view->key_expire_at_ms();
     const bool spared = spares_what_stays() && expire_at_ms == kNoExpiry;
-    if (spared || !may_take_of(shard_of(slot))) return {Fate::unloads, false, expire_at_ms};
+    if (spared || !evicts_key(shard_of(slot), record.key())) return {Fate::unloads, false, expire_at_ms};
     const KeyRef key = make_key_ref(record.key(), worker_.node.store->hash_seed());
     return {under_way_.may_begin(key.hash) ? Fate::goes : Fate::busy, false, expire_at_ms};
 }

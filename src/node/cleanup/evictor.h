@@ -1,7 +1,8 @@
 // Eviction on a cluster, one per worker: keys are deleted by a write of this node's that the other replicas
 // are sent, as a DEL (invariant 18). Only the settled first owner of a shard does so, with its own copy, so
 // no two replicas evict at once. What isn't this node's to delete, and what the policy spares, moves to the
-// log as under noeviction, where there is one; so do tombstones, first of all.
+// log as under noeviction, where there is one; so do tombstones, first of all. Linearizable keys are deleted by
+// their group's leader, in an entry.
 //
 //   Store::evict_step --judge()--> who could go --take()--> queue --run()--> the command `evict` --> WriteOp
 //
@@ -39,6 +40,10 @@ class Evictor final : public EvictionChoice {
     uint64_t promised_bytes() const override { return under_way_.promised_bytes(); }
 
   private:
+    bool evicts_leaderless(ShardId shard);
+    bool evicts_linearizable(ShardId shard) const;
+    bool evicts_key(ShardId shard, std::string_view name);
+    bool evicts_all_keys(ShardId shard);
     bool spares_what_stays() const;  // by its policy: what has no time to live
 
     struct Taken {

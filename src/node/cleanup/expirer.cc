@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/core/node_core.h"
@@ -39,11 +40,20 @@ void Expirer::on_timer() {
     }
 }
 
+bool Expirer::expires_leaderless(ShardId shard) const {
+    return !has_only_linearizable_cells(peers_.plans.ring()) && peers_.plans.may_expire(shard) &&
+           answers_for(peers_.plans.topology(), cluster_.self, shard);
+}
+
+bool Expirer::expires_linearizable(ShardId shard) const {
+    return serves_group_of(peers_.plans.ring(), cluster_, shard);
+}
+
 bool Expirer::take_due(Batch& batch) {
     const int64_t now_ms = peers_.local.wall_ms();
     DueIndex& expiries = cluster_.dues[batch.shard].expiries;
-    if (expiries.next_ms() > now_ms || !peers_.plans.may_expire(batch.shard) ||
-        !answers_for(peers_.plans.topology(), cluster_.self, batch.shard))
+    if (expiries.next_ms() > now_ms ||
+        !(expires_leaderless(batch.shard) || expires_linearizable(batch.shard)))
         return false;
     ShardLock& lock = peers_.local.store().shard_lock(batch.shard);
     if (!lock.try_lock()) return false;
@@ -54,13 +64,19 @@ bool Expirer::take_due(Batch& batch) {
 
 /// Deletes what is there of the batch. True when nothing is left to wait for.
 bool Expirer::expire(Batch& batch) {
-    std::vector<std::string> words = {"expire"};
+    const RingTable& ring = peers_.plans.ring();
+    std::vector<std::string> leaderless = {"expire"}, linearizable = {"expire"};
     copy_.visit_due(batch.shard, cluster_.dues[batch.shard].expiries, batch.refs,
-                    [&](std::string_view key, std::string_view) { words.emplace_back(key); });
-    if (words.size() > 1) {
+                    [&](std::string_view key, std::string_view) {
+                        if (is_switching_cell(ring, key)) return;
+                        (is_linearizable_cell(ring, key) ? linearizable : leaderless).emplace_back(key);
+                    });
+    const auto run = [this](const std::vector<std::string>& words) {
         ClusterCounters::add(cluster_.counters.expired, words.size() - 1);
         peers_.runner.run(&kExpireCommand, words, {}, [](std::string_view) {});
-    }
+    };
+    if (leaderless.size() > 1 && expires_leaderless(batch.shard)) run(leaderless);
+    if (linearizable.size() > 1 && expires_linearizable(batch.shard)) run(linearizable);
     return batch.refs.empty() || peers_.clock.now_ms() - batch.begun_ms >= kAgainMs;
 }
 

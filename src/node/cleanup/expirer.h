@@ -1,6 +1,7 @@
 // Keys whose time has passed are deleted, on a cluster, by the node that decides for them: a write that the
 // other replicas are sent. Which keys, an index tells (keyspace/cluster_state/due_index.h): those on the disk
-// are read when their time has come, and nothing else is.
+// are read when their time has come, and nothing else is. Linearizable keys are deleted by their group's
+// leader, in an entry.
 //
 // On its worker's thread.
 #pragma once
@@ -25,6 +26,8 @@ class Expirer {
         int64_t begun_ms = 0;
         std::vector<DueIndex::Ref> refs;  // still to be read
     };
+    bool expires_leaderless(ShardId shard) const;
+    bool expires_linearizable(ShardId shard) const;
     bool take_due(Batch& batch);
     bool expire(Batch& batch);
 

@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "base/config/config.h"
+#include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/internal_commands.h"
@@ -15,6 +16,7 @@ namespace {
 
 constexpr size_t kMostWanted = 256;
 constexpr size_t kMaxTrimsAtOnce = 8;
+constexpr size_t kMostLinearizableTrims = 1024;  // in kTrimAgainMs
 /// That many must have a chance to go.
 constexpr ptrdiff_t kWorthAsking = 2;
 constexpr int64_t kTrimAgainMs = 2'000;
@@ -92,6 +94,7 @@ void Trimmer::on_timer() {
     const int64_t now = peers_.clock.now_ms();
     boost::unordered::erase_if(asked_ms_, [&](const auto& asked) { return now - asked.second >= kTrimAgainMs; });
     if (wanted_.empty()) return;
+    if (peers_.plans.ring().has_levels()) trim_linearizable();
     const LocalReplica& local = peers_.local;
     const int64_t horizon_ms = local.settings().tombstone_horizon_seconds.load() * 1000;
     auto at_work = cluster_.actors.at_work(now, horizon_ms / 2);
@@ -105,6 +108,20 @@ void Trimmer::on_timer() {
         asked_ms_.insert_or_assign(key, now);
         if (asks) start(std::move(key), ended);
     }
+}
+
+/// Leaves only leaderless keys in wanted_. A leader trims without asking or waiting for anybody.
+void Trimmer::trim_linearizable() {
+    const RingTable& ring = peers_.plans.ring();
+    boost::unordered::erase_if(wanted_, [&](const std::string& key) {
+        if (is_switching_cell(ring, key)) return true;
+        if (!is_linearizable_cell(ring, key)) return false;
+        if (asked_ms_.size() < kMostLinearizableTrims && serves_group_of(ring, cluster_, shard_of(key_slot(key)))) {
+            asked_ms_.insert_or_assign(key, peers_.clock.now_ms());
+            peers_.runner.run(&kTrimCommand, {"trim", key, pack_ended({})}, {}, [](std::string_view) {});
+        }
+        return true;
+    });
 }
 
 bool Trimmer::is_worth_asking(const std::string& key, const EndedBefore& ended) {

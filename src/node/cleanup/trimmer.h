@@ -8,6 +8,8 @@
 // node has to be up for that long before it trims. What a node outside of the ring brings, and a floor would
 // hide, isn't taken from it (internal_commands.cc, offer).
 //
+// None of this is needed for a linearizable key, which its group's leader trims at once.
+//
 // On its worker's thread; a few keys at a time.
 #pragma once
 
@@ -35,6 +37,7 @@ class Trimmer {
 
   private:
     class TrimOp;
+    void trim_linearizable();
     bool is_worth_asking(const std::string& key, const EndedBefore& ended);
     void start(std::string key, const EndedBefore& ended);
 

@@ -268,6 +268,9 @@ Outcome retry_walk(WorkerCore& worker, ClientCore& client, const Prepared& comma
         run.news.take_back();
         client.reply.rewind(mark);
         refuse_for_damaged_page(worker, client);
+    } catch (const KeyRefused& refused) {
+        client.reply.rewind(mark);
+        refuse_key(worker, client, refused);
     }
     return true;
 }
@@ -326,6 +329,7 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
         const Fetched fetched = take_fetched(worker, client, command);
         if (fetched == Fetched::damaged) return ask_others(worker, client, command, args);
         if (fetched == Fetched::refused) {
+            if (runs_queue(spec)) end_transaction(*worker.node.transactions, *client.state);
             account(worker, client, spec, args, timing, mark, errors_before);
             return Outcome::done;
         }
@@ -550,6 +554,9 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
         worker.run.news.take_back();
         client.reply.rewind(mark);
         refuse_for_damaged_page(worker, client);
+    } catch (const KeyRefused& refused) {
+        client.reply.rewind(mark);
+        refuse_key(worker, client, refused);
     }
     pages.cold.read_in_place = read_in_place;
     drop_whole_strings();

@@ -1,3 +1,4 @@
+#include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/cell_store.h"
 #include "node/dispatch/fetched_keys.h"
 
@@ -21,6 +22,17 @@ bool counts_own_copy(const CommandSpec& spec) {
     return (spec.flags & (kReadonly | kNeedsOwnCopy)) != 0;
 }
 
+/// A linearizable key that other nodes have is neither dropped nor passed by here: the group's copy has to be
+/// given up first (keyspace/entries/damaged_copy.h). Returns false for any other key.
+bool refuse_damaged_linearizable(WorkerCore& worker, ClientCore& client, const KeyRef& key) {
+    ClusterHooks* const cluster = worker.coordinator.get();
+    if (cluster == nullptr || !is_linearizable_cell(*cluster->topology().ring, key.bytes) ||
+        !cluster->has_others(key.shard()))
+        return false;
+    refuse_key(worker, client, {kDamagedLinearizableKey, std::string(key.bytes)});
+    return true;
+}
+
 /// The newest record of the key `at` has no value any more. Where others have the key it stays as it is, for
 /// nobody may decide on what is left, until what they have takes its place: a client's command asks them.
 Fetched meet_damage(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
@@ -37,6 +49,7 @@ Fetched meet_damage(WorkerCore& worker, ClientCore& client, const CommandSpec& s
         client.reply.error("CORRUPT this node's copy of the key is damaged; see `torc check`");
         return Fetched::refused;
     }
+    if (refuse_damaged_linearizable(worker, client, at)) return Fetched::refused;
     if (others_have_it && counts_own_copy(spec)) {
         if ((spec.flags & kNeedsOwnCopy) == 0) worker.coordinator->restore(key.name);
         client.reply.error("CORRUPT this node's copy of the key is damaged");
@@ -70,6 +83,11 @@ void refuse_for_damaged_page(WorkerCore& worker, ClientCore& client) {
         if (worker.coordinator->has_others(key.shard())) worker.coordinator->check_pages(key.bytes);
 }
 
+void refuse_key(WorkerCore& worker, ClientCore& client, const KeyRefused& refused) {
+    client.reply.error(refused.error);
+    if (refused.damaged) worker.coordinator->check_pages(*refused.damaged);
+}
+
 Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     const CommandSpec& spec = *command.spec;
     for (ColdFetch::Key& key : client.fetch.take_keys()) {
@@ -92,6 +110,7 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
                 if (worker.coordinator != nullptr && (spec.flags & kInternal) == 0 &&
                     worker.coordinator->may_ask_others(client, at.shard()))
                     return Fetched::damaged;
+                if (!holds_pages(key.db) && refuse_damaged_linearizable(worker, client, at)) return Fetched::refused;
                 if ((spec.flags & kWrite) == 0 || (spec.flags & kNeedsOwnCopy) != 0) {
                     client.reply.error(
                         "CORRUPT a stored record that may be this key's is damaged; see `torc check`");

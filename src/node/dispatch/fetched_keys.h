@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "keyspace/cells/key_refused.h"
 #include "node/clients/client_core.h"
 #include "node/core/worker_core.h"
 
@@ -31,6 +32,8 @@ void abandon_fetch(WorkerCore& worker, ClientCore& client);
 
 /// Replies so. On a cluster the copies of the running command's keys are checked then.
 void refuse_for_damaged_page(WorkerCore& worker, ClientCore& client);
+/// Replies with the error, and has a damaged key repaired.
+void refuse_key(WorkerCore& worker, ClientCore& client, const KeyRefused& refused);
 
 /// The command has met pages of a large value that are only on disk, and nothing has changed: it runs again when
 /// they're here. False when they would need more memory than there may be.

@@ -3,8 +3,11 @@
 #include <algorithm>
 
 #include "base/config/consistency.h"
+#include "cluster/ring/cell_levels.h"
 #include "cluster/wire/cell_name.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/entries/damaged_copy.h"
+#include "node/peers/local_replica.h"
 
 namespace torc {
 namespace {
@@ -15,10 +18,17 @@ constexpr size_t kMaxKeysInRepair = 16;
 
 }  // namespace
 
-LocalRunner::LocalRunner(MakeExecutor make_executor, WorkerHost& host, PeerLinks& links)
-    : make_executor_(std::move(make_executor)), host_(host), links_(links), lanes_(kKeptLanes) {}
+LocalRunner::LocalRunner(MakeExecutor make_executor, const LocalReplica& local, ClusterCore& cluster,
+                         PeerLinks& links)
+    : make_executor_(std::move(make_executor)),
+      local_(local),
+      cluster_(cluster),
+      host_(local.host()),
+      links_(links),
+      lanes_(kKeptLanes) {}
 
 void LocalRunner::stop() {
+    lives_ = nullptr;
     std::exchange(lanes_, {}).clear();  // an executor calls end_waits() while it is destroyed
 }
 
@@ -74,9 +84,42 @@ bool LocalRunner::begin_repair(std::string_view key) {
     return true;
 }
 
+void LocalRunner::check_linearizable(ClientCore& client, std::span<const KeyRef> keys) {
+    std::vector<std::string> names;
+    for (const KeyRef& key : keys) names.emplace_back(key.bytes);
+    client.cluster.joining = true;
+    client.pause = Pause::quorum;
+    check_in_background(std::move(names), [replies = client.replies] {
+        ClientCore* const waiting = replies->client();
+        if (waiting == nullptr) return;
+        waiting->cluster.joining = false;
+        waiting->cluster.was_damaged = true;
+        waiting->handle->wake();
+    });
+}
+
+void LocalRunner::check_in_background(std::vector<std::string> keys, std::function<void()> done) {
+    auto resume = [lives = std::weak_ptr(lives_), done = std::move(done)] {
+        if (!lives.expired()) done();
+    };
+    host_.run_blocking([cells = CellStore(local_.store(), cluster_), now_ms = local_.wall_ms(), &host = host_,
+                        keys = std::move(keys), resume = std::move(resume)] {
+        for (const std::string& key : keys) give_up_if_damaged(cells, key, now_ms);
+        host.post(resume);
+    });
+}
+
+/// Returns false, and does nothing, for a leaderless key.
+bool LocalRunner::repairs_by_transfer(std::string_view key) {
+    if (!is_linearizable_cell(*cluster_.topology()->ring, key)) return false;
+    const std::string name(key);
+    check_in_background({name}, [this, name] { std::erase(keys_in_repair_, name); });
+    return true;
+}
+
 /// Any read of a corrupt key fetches it from the other replicas first.
 void LocalRunner::restore(const std::string& key) {
-    if (!begin_repair(key)) return;
+    if (!begin_repair(key) || repairs_by_transfer(key)) return;
     BusExecutor::Settings settings;
     settings.read_level = static_cast<uint8_t>(Consistency::one);
     const DatabaseKey shown = split_cell_name(key);
@@ -86,7 +129,7 @@ void LocalRunner::restore(const std::string& key) {
 }
 
 void LocalRunner::check_pages(std::string_view key) {
-    if (!begin_repair(key)) return;
+    if (!begin_repair(key) || repairs_by_transfer(key)) return;
     run(&kRelogCommand, {"relog", key}, {},
         [this, name = std::string(key)](std::string_view) { std::erase(keys_in_repair_, name); });
 }

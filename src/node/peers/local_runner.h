@@ -6,8 +6,10 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <initializer_list>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -19,6 +21,8 @@
 #include "node/peers/peer_links.h"
 
 namespace torc {
+
+class LocalReplica;
 
 class LocalRunner {
   public:
@@ -33,7 +37,8 @@ class LocalRunner {
         std::shared_ptr<void> mark = nullptr;          // see keep_until_done()
     };
 
-    LocalRunner(MakeExecutor make_executor, WorkerHost& host, PeerLinks& links);
+    LocalRunner(MakeExecutor make_executor, const LocalReplica& local, ClusterCore& cluster,
+                PeerLinks& links);
 
     void defer(Task task);
     /// Defers one of the node's own commands.
@@ -55,6 +60,10 @@ class LocalRunner {
     void restore(const std::string& key);
     /// Reads the key's pages, and fetches the key if one of them is corrupt.
     void check_pages(std::string_view key);
+
+    /// Gives up this node's copy of a group if one of a command's linearizable keys is corrupt. The client is
+    /// paused meanwhile, and its command is then routed again.
+    void check_linearizable(ClientCore& client, std::span<const KeyRef> keys);
 
     // ---- blocking commands
     /// Tells the client's own node that its command waits for elements. That node can then unblock it, or
@@ -80,13 +89,18 @@ class LocalRunner {
     Lane& lane_for(uint64_t session);
     void check_waiting_clients();
     bool begin_repair(std::string_view key);
+    void check_in_background(std::vector<std::string> keys, std::function<void()> done);
+    bool repairs_by_transfer(std::string_view key);
 
     const MakeExecutor make_executor_;
+    const LocalReplica& local_;
+    ClusterCore& cluster_;
     WorkerHost& host_;
     PeerLinks& links_;
     std::deque<Task> deferred_;
     std::vector<Lane> lanes_;
     std::vector<std::string> keys_in_repair_;
+    std::shared_ptr<bool> lives_ = std::make_shared<bool>();  // for work that returns from another thread
 };
 
 }  // namespace torc

@@ -29,7 +29,7 @@ PeerLayer::PeerLayer(WorkerCore& worker, std::function<void()> flush_batches,
       events(worker.node.notifier, plans, links, clock),
       ops(clock, cluster.extensions),
       handover(cluster, plans, ops, clock, worker.clients),
-      runner(make_executor, worker.host, links),
+      runner(make_executor, local, cluster, links),
       executors(make_executor) {}
 
 int64_t PeerLayer::latest_start_ms(const ForwardSource& source, int64_t deadline_ms) const {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "commands/acl/access_rules.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/peers/metadata_sync.h"
 #include "node/scripting/script_runner.h"

@@ -1,5 +1,6 @@
 // TORC.REPAIR of single shards: one exchange with each other owner, and what came of it.
 #include <algorithm>
+#include <utility>
 
 #include "node/repair/shard_sync.h"
 
@@ -18,6 +19,7 @@ void ShardSync::want_repair(ShardId shard, std::function<void(const Repaired&)> 
     repair.result.complete = true;
     // One that's under way begins anew: what it has compared so far may be older than the question.
     repair.left.clear();
+    repair.skips_next_result = shards_[shard].running != 0;
     for (const NodeId owner : peers_.plans.topology().ring->owners(shard))
         if (owner != cluster_.self) repair.left.push_back(owner);
     shards_[shard].retry_ms = 0;
@@ -45,6 +47,7 @@ void ShardSync::repair_went_on(ShardId shard, NodeId peer, bool good, const Exch
     Repair& repair = at->second;
     repair.result.sent += stats.pushed;
     repair.result.received += stats.pulled;
+    if (std::exchange(repair.skips_next_result, false)) return;
     repair.failures = good ? 0 : repair.failures + 1;
     if (!good && repair.failures < kMostFailures) return;
     if (std::erase(repair.left, peer) != 0 && !good) repair.result.complete = false;

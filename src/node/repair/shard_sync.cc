@@ -5,6 +5,7 @@
 #include "base/config/config.h"
 #include "base/mutant.h"
 #include "cluster/ring/cell_levels.h"
+#include "consensus/group_table.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/core/node_core.h"
@@ -226,6 +227,14 @@ void ShardSync::start_more() {
     }
 }
 
+/// True if this node's copy has reached the term of its group's leader.
+bool ShardSync::follows_leader(ShardId shard) const {
+    SharedGroup* const group = group_of_shard(peers_.plans.ring(), cluster_, shard);
+    if (group == nullptr || group->leader() == 0) return false;
+    const GroupStatus status = group->lock()->status();
+    return status.last.term == status.term && !status.is_transferring && !status.is_amnesiac;
+}
+
 /// The groups keep all copies equal, so there is nothing to compare or to hand off.
 void ShardSync::settle_without_comparing(const ShardSet& ours) {
     const int64_t now = peers_.clock.now_ms();
@@ -234,7 +243,7 @@ void ShardSync::settle_without_comparing(const ShardSet& ours) {
         shards_[shard].last_ms = now;
         shards_[shard].equal = true;
         offer_again(shards_[shard], peers_.plans.ring().epoch());
-        if (ours[shard] && !cluster_.settled(shard)) cluster_.settle(shard);
+        if (ours[shard] && !cluster_.settled(shard) && follows_leader(shard)) cluster_.settle(shard);
     }
     while (!repairs_.empty()) end_repair(repairs_.begin()->first, ours[repairs_.begin()->first]);
 }

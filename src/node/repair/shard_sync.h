@@ -91,12 +91,14 @@ class ShardSync {
     struct Repair {
         std::vector<NodeId> left;  // still to be compared with
         unsigned failures = 0;     // in a row
+        bool skips_next_result = false;  // that comparison began before the repair was asked for
         Repaired result;
         std::vector<std::function<void(const Repaired&)>> done;
     };
     using Compared = std::function<void(bool good, const Exchange& exchange)>;
     void compare(ShardId shard, NodeId peer, Compared done);
     void start_more();
+    bool follows_leader(ShardId shard) const;
     void settle_without_comparing(const ShardSet& ours);
     bool would_prove(ShardId shard, const ShardState& state, NodeId owner) const;
     bool start_one(ShardId shard, ShardState& state, int64_t now);

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
 #include "commands/cluster/torc_on.h"
 #include "commands/command_table.h"
@@ -45,6 +46,11 @@ Routed KeylessRouter::route_by_cursor(const RouteInput& in) {
     unsigned slot = 0;
     std::from_chars(cursor.data(), cursor.data() + cursor.size(), slot);
     const ShardId shard = shard_of(static_cast<SlotId>(slot % kSlots));
+    if (has_linearizable_cells(peers_.plans.ring())) {
+        const NodeId owner = shown_owner(peers_.plans.topology(), peers_.cluster, shard);
+        if (owner == 0 || owner == peers_.cluster.self) return Routed::here;
+        return forwarder_.forward(in.client, read_request(in.args, shard, owner));
+    }
     if (remote_coordinator_of(peers_.plans.plan(shard)) == 0) return Routed::here;
     return forwarder_.forward(in.client, read_request(in.args, shard, 0));
 }

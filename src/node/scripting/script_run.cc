@@ -10,6 +10,8 @@
 #include "cluster/wire/slots.h"
 #include "commands/call.h"
 #include "commands/command_table.h"
+#include "keyspace/cells/cell_keyspace.h"
+#include "keyspace/cells/key_refused.h"
 #include "keyspace/cluster_state/deadline_extensions.h"
 #include "node/clients/client_core.h"
 #include "node/core/command_databases.h"
@@ -122,6 +124,9 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     positions.clear();
     if (!find_keys(spec, words, positions)) return {};
     if (ring.state().members.empty()) return "CLUSTERDOWN This node has not joined a cluster yet";
+    if (ring.has_levels())
+        if (const std::string_view why = refusal_for_level(spec, words); !why.empty())
+            return std::string(why);
     const std::vector<KeyRef>& declared = client_.worker.run.known;
     const auto is_with_declared = [&](const KeyPosition& position) {
         return !declared.empty() &&
@@ -130,6 +135,17 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     if (ring.decides_as_one() || std::ranges::all_of(positions, is_with_declared)) return {};
     return refuse_other_slots(
         "ERR Scripts on a cluster can only use keys in the slot of those that they are given as KEYS");
+}
+
+/// The worker's key_positions are those of the command.
+std::string_view ScriptRun::refusal_for_level(const CommandSpec& spec, Args words) const {
+    const auto& cells = static_cast<const CellKeyspace&>(*client_.worker.keyspaces[0]);
+    for (const KeyPosition& position : client_.worker.key_positions) {
+        const CellName name(0, words[static_cast<size_t>(position.index)]);
+        const std::string_view why = cells.refusal_of_undeclared(name.view(), (spec.flags & kWrite) != 0);
+        if (!why.empty()) return why;
+    }
+    return {};
 }
 
 std::string ScriptRun::refuse_other_slots(std::string_view why) {
@@ -151,7 +167,12 @@ void ScriptRun::run_command(std::span<const std::string_view> words, int protoco
         if (!settle(Fate::written)) return writer.error(kKilled);
         client_.worker.has_no_room = false;  // refusing a later write would leave half of its work
     }
-    take_keys(*spec, words);
+    try {
+        take_keys(*spec, words);
+    } catch (const KeyRefused& refused) {
+        if (refused.damaged) client_.worker.coordinator->check_pages(*refused.damaged);
+        return writer.error(refused.error);
+    }
 
     const size_t mark = client_.reply.position();
     const int own_protocol = client_.reply.protocol();

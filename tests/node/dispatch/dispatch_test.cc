@@ -15,6 +15,20 @@ TEST_F(Dispatch, AValueWrittenIsReadBack) {
     EXPECT_EQ(c("GET absent"), "$-1\r\n");
 }
 
+TEST_F(Dispatch, AnExecThatMeetsADamagedKeyEndsTheTransaction) {
+    start();
+    Connection& c = connect();
+    ASSERT_EQ(c("SET k precious-value"), "+OK\r\n");
+    ASSERT_TRUE(config->set({{"maxmemory", "1"}}));
+    pass_ms(100);
+    ASSERT_TRUE(config->set({{"maxmemory", "0"}}));
+    rot("precious-value");
+    c("MULTI");
+    c("GET k");
+    EXPECT_TRUE(c("EXEC").starts_with("-CORRUPT"));
+    EXPECT_EQ(c("PING"), "+PONG\r\n");
+}
+
 TEST_F(Dispatch, RefusesInRedisWords) {
     start();
     Connection& c = connect();

@@ -7,6 +7,7 @@
 
 #include "keyspace/cells/internal_commands.h"
 #include "node/core/worker_core.h"
+#include "repl/merkle/exchange_message.h"
 #include "tests/node/cell_recount.h"
 #include "tests/node/cluster_fixture.h"
 
@@ -133,6 +134,20 @@ TEST_F(Sync, AShardIsSettledByComparingWithEnoughOthers) {
     expect_recount(*node->core().store, core());
 }
 
+TEST_F(Sync, ARepairDoesNotCountAComparisonThatBeganEarlier) {
+    start_cluster({kB});
+    pass_ms(100);
+    const std::vector<Sent> asked = sent_to(kB, BusKind::exchange);
+    ASSERT_FALSE(asked.empty());
+    const ShardId shard = std::get<RootsRequest>(*parse_exchange_request(decode_exchange(asked[0].body)->bytes)).shard;
+    bool is_repaired = false;
+    coordinator().sync().want_repair(shard, [&](const ShardSync::Repaired&) { is_repaired = true; });
+    for (const Sent& sent : asked) serve_one(kB, sent);
+    EXPECT_FALSE(is_repaired);
+    run_ms(1000);
+    EXPECT_TRUE(is_repaired);
+}
+
 TEST_F(Sync, AntiEntropyLeavesLinearizableKeysAlone) {
     start_cluster({kB, kC});
     const std::string cell = cell_of("v", 99, stamp_now());
@@ -160,7 +175,7 @@ TEST_F(Sync, NothingIsComparedWhereAllKeysAreLinearizable) {
     bool is_repaired = false;
     coordinator().sync().want_repair(7, [&](const ShardSync::Repaired& result) { is_repaired = result.complete; });
     run_ms(3000);
-    EXPECT_EQ(settled(), kShards);
+    EXPECT_EQ(settled(), 0u) << "no leader is known";
     EXPECT_TRUE(is_repaired);
     EXPECT_EQ(core().counters.exchanges.load(), 0u);
     EXPECT_EQ(coordinator().sync().oldest_comparison_ms(), 0);

@@ -1,0 +1,86 @@
+// CellKeyspace on a ring with linearizable keys: a command stays with the keys of its own level, and the
+// leader trims contexts by itself (docs/internals/linearizable.md).
+#include <algorithm>
+
+#include "cluster/ring/cell_levels.h"
+#include "cluster/wire/slots.h"
+#include "keyspace/cells/cell_keyspace.h"
+#include "keyspace/cells/cell_store.h"
+#include "keyspace/cells/key_refused.h"
+#include "repl/cell/cell_trim.h"
+
+namespace torc {
+namespace {
+
+/// After load_in_place(): true if a record that may be the key's is still on disk.
+bool has_unreadable_record(Store& store, const KeyRef& key) {
+    for (std::vector<LogAddress> of_others;;) {
+        const Lookup found = store.lookup_except(0, key, of_others);
+        if (found.state != Lookup::State::cold) return false;
+        const auto stored = store.segments().read(found.address, 0);
+        if (!stored || stored->key == key.bytes) return true;
+        of_others.push_back(found.address);
+    }
+}
+
+}  // namespace
+
+bool CellKeyspace::has_own_level(std::string_view key) const {
+    const RingTable& ring = *run_.topology->ring;
+    if (!ring.has_levels()) return true;
+    return !is_switching_cell(ring, key) && is_linearizable_cell(ring, key) == run_.is_linearizable;
+}
+
+bool CellKeyspace::all_have_own_level() const {
+    const RingTable& ring = *run_.topology->ring;
+    if (!ring.has_levels()) return true;
+    return run_.is_linearizable && has_only_linearizable_cells(ring) && !ring.state().level_switch;
+}
+
+std::string_view CellKeyspace::refusal_of_undeclared(std::string_view key, bool writes) const {
+    const RingTable& ring = *run_.topology->ring;
+    if (!ring.has_levels()) return {};
+    if (is_switching_cell(ring, key)) return kKeyIsSwitching;
+    if (!is_linearizable_cell(ring, key)) return run_.is_linearizable ? kKeyOfOtherLevel : std::string_view();
+    if (!run_.is_linearizable) {
+        // A client that accepts stale values reads linearizable keys on a follower.
+        const bool reads_stale =
+            !writes && (has_only_linearizable_cells(ring) ||
+                        (!run_.known.empty() && is_linearizable_cell(ring, run_.known.front().bytes)));
+        if (!reads_stale) return kKeyOfOtherLevel;
+    }
+    const bool is_in_group = ring.state().has_one_group ||
+                             (!run_.known.empty() && run_.known.front().shard() == shard_of(key_slot(key)));
+    return is_in_group ? std::string_view() : kKeyOfOtherGroup;
+}
+
+void CellKeyspace::take(std::string_view key) {
+    if (const std::string_view refusal = refusal_of_undeclared(key, false); !refusal.empty())
+        throw KeyRefused{refusal};
+    StoreKeyspace::take(key);
+    // The command would take the key for absent.
+    if (run_.is_linearizable && has_unreadable_record(run_.store, make_key_ref(key, run_.store.hash_seed())))
+        throw KeyRefused{kDamagedLinearizableKey, std::string(key)};
+}
+
+/// A trim sends the whole cell. So a heavy one is trimmed only at a leader's first write, and only once in as
+/// many terms as it has multiples of kMostTrimmed.
+bool CellKeyspace::is_due_for_trim(std::string_view heavy_cell) {
+    if (listed_entries(heavy_cell) % (cell_weight(heavy_cell) / kMostTrimmed) != 0) return false;
+    const CellView view = CellView::of_valid(heavy_cell);
+    return std::ranges::count(view.context().entries, view.newest(), &Dot::birth) != 0;
+}
+
+/// No other copy is ever merged into this one, so every entry of the context that names nothing can go.
+bool CellKeyspace::trim_linearizable(const KeyRef& key) {
+    const auto any = [](const Dot&) { return true; };
+    const std::string_view head = bytes_of(key);
+    if (head.empty() || hidden(CellView::of_valid(head))) return false;
+    const size_t before = listed_entries(head);
+    if (!trim_cell(out_, whole_of(key), any)) return false;
+    ClusterCounters::add(run_.cells->cluster().counters.entries_retired, before - listed_entries(out_));
+    replace(key, out_);
+    return true;
+}
+
+}  // namespace torc

@@ -1,0 +1,25 @@
+// The error of a command that meets a key which it doesn't name and can't use.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace torc {
+
+inline constexpr std::string_view kKeyOfOtherLevel =
+    "ERR A script or transaction can't use both linearizable and leaderless keys";
+inline constexpr std::string_view kKeyIsSwitching =
+    "TRYAGAIN The key is being switched to another consistency level";
+inline constexpr std::string_view kKeyOfOtherGroup =
+    "CROSSSLOT With a consensus group per shard, a command can't use linearizable keys of other slots";
+inline constexpr std::string_view kDamagedLinearizableKey =
+    "CORRUPT this node's copy of the key is damaged, and is being replaced";
+
+/// Thrown by CellKeyspace, and caught by the dispatcher. The command's earlier changes stay.
+struct KeyRefused {
+    std::string_view error;                             // a constant
+    std::optional<std::string> damaged = std::nullopt;  // the name of a cell that needs repair
+};
+
+}  // namespace torc

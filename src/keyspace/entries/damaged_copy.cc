@@ -1,0 +1,88 @@
+#include "keyspace/entries/damaged_copy.h"
+
+#include <algorithm>
+#include <mutex>
+#include <vector>
+
+#include "base/log.h"
+#include "cluster/ring/cell_levels.h"
+#include "consensus/group_table.h"
+#include "keyspace/entries/position_records.h"
+#include "keyspace/keyspace.h"
+#include "keyspace/stored_pages.h"
+#include "repl/paged/paged_cell.h"
+
+namespace torc {
+namespace {
+
+/// Loads the key's record, and drops each damaged record that may be the key's. Returns true if it dropped
+/// one.
+bool drop_damaged_records(CellStore& cells, WriteBatch& batch, const KeyRef& key) {
+    Store& store = cells.store();
+    bool has_dropped = false;
+    for (std::vector<LogAddress> passed;;) {
+        const Lookup found = store.lookup_except(0, key, passed);
+        if (found.state != Lookup::State::cold) return has_dropped;
+        passed.push_back(found.address);
+        const Result<StoredRecord> stored = store.segments().read(found.address, 0);
+        if (!stored && stored.error().kind == ErrorKind::corrupt) {
+            has_dropped |= cells.lose(batch, key, found.address, StoredRecord{});
+            // The record shows no key, so it may have been in any leaf of the slot.
+            for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
+                cells.cluster().forest.correct(key.slot, leaf,
+                                               entry_hash(key.bytes, cells.cluster().actor + leaf));
+        } else if (stored && stored->key == key.bytes && stored->value_damaged) {
+            has_dropped |= cells.lose(batch, key, found.address, *stored);
+        } else if (stored && store.install(0, key, found.address, *stored)) {
+            store.unpin(0, key);
+        }
+    }
+}
+
+bool drop_damaged_pages(CellStore& cells, WriteBatch& batch, const KeyRef& key) {
+    Record* const record = cells.store().lookup(0, key).record;
+    if (record == nullptr || !is_paged_cell(record->value()) ||
+        has_sound_pages(cells.store(), key.slot, record->value()))
+        return false;
+    cells.forget(batch, key, record);
+    return true;
+}
+
+/// The mark shares a frame with the key's removal, since a crash may come before the promise is synced.
+void give_up_group(CellStore& cells, WriteBatch& batch, GroupId id, ShardId shard) {
+    GroupTable& table = *cells.cluster().groups;
+    {
+        const SharedGroup::Locked group = table[id].lock();
+        const Position broken{.term = {}, .number = StoredPosition::kBroken};
+        store_position(cells.store(), batch, cells.cluster().self, shard, {id, group->generation(), broken});
+        group->give_up_copy();
+    }
+    table.mark_dirty(id);
+}
+
+}  // namespace
+
+void give_up_if_damaged(CellStore cells, std::string_view name, int64_t now_ms) {
+    Store& store = cells.store();
+    ClusterCore& cluster = cells.cluster();
+    const KeyRef key = make_key_ref(name, store.hash_seed());
+    const std::lock_guard guard(store.shard_lock(key.shard()));
+    const auto topology = cluster.topology();
+    const RingTable& ring = *topology->ring;
+    const auto is_other = [&](NodeId owner) { return owner != cluster.self; };
+    if (!is_linearizable_cell(ring, name) || std::ranges::none_of(ring.owners(key.shard()), is_other)) return;
+    WriteBatch batch;
+    store.begin(batch, now_ms);
+    const bool has_dropped = drop_damaged_records(cells, batch, key) || drop_damaged_pages(cells, batch, key);
+    if (has_dropped && (ring.owns(cluster.self, key.shard()) || ring.will_own(cluster.self, key.shard()))) {
+        log_warning(
+            "A linearizable key in slot {} is damaged: this node's copy will be repaired from the leader's",
+            key.slot);
+        give_up_group(cells, batch, ring.state().has_one_group ? kGroupOfAllShards : key.shard(),
+                      key.shard());
+        cluster.unsettle(key.shard());
+    }
+    store.commit(batch);
+}
+
+}  // namespace torc

@@ -1,0 +1,18 @@
+// Repair of a linearizable key whose record or pages are damaged. Only a state transfer may replace it, so
+// the node drops the key and gives up its copy of the group.
+//
+// Thread rule: a thread that may block, and holds no shard lock.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "keyspace/cells/cell_store.h"
+
+namespace torc {
+
+/// Reads the cell and all its pages. It does nothing if they are sound, if the key isn't linearizable, or if
+/// no other node owns it.
+void give_up_if_damaged(CellStore cells, std::string_view name, int64_t now_ms);
+
+}  // namespace torc
