@@ -7,7 +7,7 @@ namespace torc {
 namespace {
 
 using Kind = HistoryOp::Kind;
-using Outcome = HistoryOp::Outcome;
+using OpOutcome = HistoryOp::Outcome;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
@@ -16,7 +16,7 @@ HistoryOp op(Kind kind, std::string value, int64_t start_us, int64_t end_us, uin
              std::string key = "r:1") {
     HistoryOp made;
     made.kind = kind;
-    made.outcome = end_us == HistoryOp::kNever ? Outcome::in_doubt : Outcome::acknowledged;
+    made.outcome = end_us == HistoryOp::kNever ? OpOutcome::in_doubt : OpOutcome::acknowledged;
     made.key = std::move(key);
     made.value = std::move(value);
     made.start_us = start_us;
@@ -25,8 +25,8 @@ HistoryOp op(Kind kind, std::string value, int64_t start_us, int64_t end_us, uin
     return made;
 }
 
-HistoryOp add(int64_t amount, Outcome outcome) {
-    HistoryOp made = op(Kind::add, "", 1, outcome == Outcome::in_doubt ? HistoryOp::kNever : 2, 0, "c:1");
+HistoryOp add(int64_t amount, OpOutcome outcome) {
+    HistoryOp made = op(Kind::add, "", 1, outcome == OpOutcome::in_doubt ? HistoryOp::kNever : 2, 0, "c:1");
     made.outcome = outcome;
     made.amount = amount;
     return made;
@@ -50,10 +50,10 @@ TEST(Checkers, NothingExcusesTheLossOfAKeyThatWasWrittenOnce) {
     HistoryOp write = op(Kind::set, "once1", 1, 2, 0, "o:1");
     EXPECT_THAT(check_history({write}, {{"o:1", {"once1"}}}, 9), IsEmpty());
     EXPECT_THAT(check_history({write}, {}, 9), ElementsAre(HasSubstr("lost: SET o:1 once1")));
-    write.outcome = Outcome::in_doubt;
+    write.outcome = OpOutcome::in_doubt;
     EXPECT_THAT(check_history({write}, {}, 9), IsEmpty());
     EXPECT_THAT(check_history({write}, {{"o:1", {"once1"}}}, 9), IsEmpty());
-    write.outcome = Outcome::refused;
+    write.outcome = OpOutcome::refused;
     EXPECT_THAT(check_history({write}, {{"o:1", {"once1"}}}, 9), ElementsAre(HasSubstr("the end shows")));
 }
 
@@ -89,15 +89,15 @@ TEST(Checkers, AReadInACalmSeesWhatWasAcknowledged) {
 
 TEST(Checkers, WhatWasRefusedOrNeverWrittenIsNeverSeen) {
     HistoryOp refused = op(Kind::set, "v1", 1, 2);
-    refused.outcome = Outcome::refused;
+    refused.outcome = OpOutcome::refused;
     EXPECT_THAT(check_history({refused}, {{"r:1", {"v1"}}}, 9), ElementsAre(HasSubstr("shows 'v1', but")));
     EXPECT_THAT(check_history({refused, op(Kind::get, "v1", 3, 4)}, {}, 9), ElementsAre(HasSubstr("but")));
     EXPECT_THAT(check_history({op(Kind::get, "v9", 3, 4)}, {}, 9), ElementsAre(HasSubstr("nobody wrote")));
 }
 
 TEST(Checkers, CountersAreExactUpToWhatIsInDoubt) {
-    const History history = {add(1, Outcome::acknowledged), add(-3, Outcome::in_doubt), add(5, Outcome::in_doubt),
-                             add(100, Outcome::refused)};
+    const History history = {add(1, OpOutcome::acknowledged), add(-3, OpOutcome::in_doubt), add(5, OpOutcome::in_doubt),
+                             add(100, OpOutcome::refused)};
     for (const int64_t good : {-2, 1, 3, 6})
         EXPECT_THAT(check_history(history, {{"c:1", {std::to_string(good)}}}, 9), IsEmpty()) << good;
     for (const int64_t bad : {-3, 7, 101})
