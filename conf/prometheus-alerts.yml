@@ -78,6 +78,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is refusing hints for a node that is down (hint-limit)"
 
+      - alert: TorcNoLeader
+        expr: torc_groups_without_leader > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader for some linearizable keys"
+
       - alert: TorcDataDamaged
         expr: increase(torc_damaged_reads_total[1h]) + increase(torc_scrub_damaged_records_total[1h]) > 0
         labels: {severity: critical}

@@ -73,7 +73,8 @@ Words on_node(const std::string& id, Words command) {
 
 HttpOutcome node(const Form& form) {
     const std::string id = value_of(form, "id");
-    return ask_all({{"info", on_node(id, {"INFO"})},
+    const Words info = value_of(form, "groups") == "all" ? Words{"INFO", "default", "groups"} : Words{"INFO"};
+    return ask_all({{"info", on_node(id, info)},
                     {"history", on_node(id, {"TORC.HISTORY"})},
                     {"slow", on_node(id, {"SLOWLOG", "GET", "20"})}});
 }

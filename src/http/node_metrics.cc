@@ -11,6 +11,7 @@
 #include "commands/cluster_view.h"
 #include "commands/diagnostics.h"
 #include "commands/node_view.h"
+#include "http/group_metrics.h"
 #include "http/metric_text.h"
 
 namespace torc {
@@ -265,7 +266,7 @@ void write_errors(const MetricSource& from, MetricText& out) {
 
 }  // namespace
 
-std::string node_metrics(NodeView& node, std::string_view why_not_ready) {
+std::string node_metrics(NodeView& node, std::string_view why_not_ready, bool each_group) {
     const MetricSource from{node, node.facts(), node.clock().wall_ms()};
     MetricText out;
     write_identity(from, why_not_ready, out);
@@ -274,8 +275,10 @@ std::string node_metrics(NodeView& node, std::string_view why_not_ready) {
     write_commands(from, out);
     write_durations(from, out);
     write_errors(from, out);
-    if (ClusterView* const cluster = node.cluster())
+    if (ClusterView* const cluster = node.cluster()) {
         write_rows<ClusterSource>(kClusterRows, {cluster->picture(), cluster->figures()}, out);
+        write_group_metrics(cluster->consensus(), each_group, out);
+    }
     return out.text();
 }
 

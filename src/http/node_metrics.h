@@ -9,7 +9,7 @@ namespace torc {
 
 class NodeView;
 
-/// `why_not_ready`: empty when the node is. Any thread.
-std::string node_metrics(NodeView& node, std::string_view why_not_ready);
+/// `why_not_ready`: empty when the node is. `each_group`: see group_metrics.h. Any thread.
+std::string node_metrics(NodeView& node, std::string_view why_not_ready, bool each_group);
 
 }  // namespace torc

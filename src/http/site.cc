@@ -9,6 +9,7 @@
 #include "commands/node_view.h"
 #include "http/admin_api.h"
 #include "http/basic_auth.h"
+#include "http/form.h"
 #include "http/metric_text.h"
 #include "http/node_metrics.h"
 #include "http/own_host.h"
@@ -110,7 +111,7 @@ HttpOutcome HttpSite::answer(const HttpRequest& request, ClientState& client) {
     const std::string_view method = call == nullptr ? "GET" : call->method;
     if (request.method != method) return wrong_method(method);
     if (auto refusal = refuse(request, client)) return std::move(*refusal);
-    if (path == "/metrics") return metrics();
+    if (path == "/metrics") return metrics(request.target);
     // Without a password nothing else would tell a stranger's page from a person.
     if (!has_given_password(client) && !is_named_by_address(request.host))
         return plain_answer(
@@ -124,10 +125,12 @@ HttpOutcome HttpSite::answer(const HttpRequest& request, ClientState& client) {
                : std::string_view(request.body)));
 }
 
-HttpResponse HttpSite::metrics() const {
+HttpResponse HttpSite::metrics(std::string_view target) const {
+    const size_t mark = target.find('?');
+    Form query = parse_form(mark == std::string_view::npos ? "" : target.substr(mark + 1));
     HttpResponse response;
     response.type = MetricText::kContentType;
-    response.body = node_metrics(node_, why_not_ready_());
+    response.body = node_metrics(node_, why_not_ready_(), query["groups"] == "all");
     return response;
 }
 

@@ -43,7 +43,7 @@ class HttpSite {
     std::optional<HttpResponse> refuse(const HttpRequest& request, ClientState& client) const;
     bool knows(const HttpRequest& request, ClientState& client) const;
     bool has_given_password(const ClientState& client) const;
-    HttpResponse metrics() const;
+    HttpResponse metrics(std::string_view target) const;
     HttpResponse page_file(std::string_view text, std::string_view type) const;
 
     NodeView& node_;

@@ -90,6 +90,28 @@ TEST_F(HttpSiteTest, OnAClusterMetricsTellOfItToo) {
     EXPECT_THAT(body, HasSubstr("\ntorc_hints_pending 12\n"));
 }
 
+TEST_F(HttpSiteTest, ManyGroupsHaveSeriesOfTheirOwnOnlyOnRequest) {
+    FakeCluster cluster;
+    fill_with_three_nodes(cluster);
+    node.cluster_view = &cluster;
+    EXPECT_THAT(get("/metrics").body, Not(HasSubstr("torc_group")));
+    ConsensusFigures& figures = cluster.groups;
+    figures.max_lag = 5;
+    GroupFacts& group = figures.groups.emplace_back();
+    group.name = "7";
+    group.leader = 2;
+    group.lag = 5;
+    const std::string lag = "\ntorc_group_lag_entries{group=\"7\"} 5\n";
+    EXPECT_THAT(get("/metrics").body, HasSubstr(lag));
+    figures.groups.emplace_back().name = "8";
+    EXPECT_THAT(get("/metrics").body, HasSubstr("\ntorc_groups_max_lag_entries 5\n"));
+    EXPECT_THAT(get("/metrics").body, Not(HasSubstr("torc_group_")));
+    const std::string all = get("/metrics?groups=all").body;
+    EXPECT_THAT(all, HasSubstr(lag));
+    EXPECT_THAT(all, HasSubstr("torc_group_leader{group=\"7\",leader=\"" + node_name(2) + "\"} 1\n"));
+    EXPECT_THAT(all, HasSubstr("torc_group_leader{group=\"8\",leader=\"\"} 0\n"));
+}
+
 TEST_F(HttpSiteTest, AsSoonAsClientsNeedAPasswordSoDoesWhoAsks) {
     EXPECT_EQ(get("/metrics").status, 200u);
     node.user_table.set_default_password("pw");

@@ -1,6 +1,6 @@
 // INFO: the node's facts in Redis' sections and field names, which monitoring tools parse by name. Fields of
 // features that Torc doesn't have yet are there with the value that Redis shows when they're unused, so that
-// nobody's parser stumbles. One section is ours: torc.
+// nobody's parser stumbles. The sections torc, linearizable and groups are ours.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -12,6 +12,7 @@
 #include "commands/acl/user_table.h"
 #include "commands/call.h"
 #include "commands/cluster/cluster_info.h"
+#include "commands/cluster/group_info.h"
 #include "commands/cluster/shown_role.h"
 #include "commands/cluster_view.h"
 #include "commands/diagnostics.h"
@@ -412,6 +413,14 @@ void cluster(const InfoSource& from, InfoText& out) {
     if (view != nullptr) write_cluster_figures(view->picture(), view->figures(), from.now_ms, out);
 }
 
+void linearizable(const InfoSource& from, InfoText& out) {
+    if (ClusterView* const view = from.node.cluster()) write_linearizable_section(view->consensus(), out);
+}
+
+void groups(const InfoSource& from, InfoText& out) {
+    if (ClusterView* const view = from.node.cluster()) write_groups_section(view->consensus(), out);
+}
+
 void keyspace(const InfoSource& from, InfoText& out) {
     out.section("Keyspace");
     for (const DatabaseFacts& database : from.node.databases()) {
@@ -443,6 +452,8 @@ constexpr Section kSections[] = {
     {"errorstats", true, true, errorstats},
     {"latencystats", false, true, latencystats},
     {"cluster", true, true, cluster},
+    {"linearizable", true, true, linearizable},
+    {"groups", false, false, groups},
     {"keyspace", true, true, keyspace},
 };
 

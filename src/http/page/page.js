@@ -102,11 +102,43 @@ function showWork(ring, members, nodes) {
       lines.push(`${node.client} holds ${count(info.hints_pending)} hints (${bytes(info.hints_bytes)}) for other nodes.`);
     if (Number(info.divergent_ranges))
       lines.push(`${node.client} is repairing ${info.divergent_ranges} shards that differ from other replicas.`);
+    if (Number(info.linearizable_groups_transferring))
+      lines.push(`${node.client} is copying linearizable keys from the leaders of ${info.linearizable_groups_transferring} groups.`);
     if (Number(info.unsettled_shards))
       lines.push(`${node.client} is catching up with the other replicas on ${info.unsettled_shards} shards.`);
   }
   if (!lines.length) lines.push("Idle: no shards are moving, no hints are pending, and all replicas matched when last compared.");
   place("work-list").replaceChildren(...lines.map((line) => element("li", {}, line)));
+}
+
+/** Each group's line of INFO as fields: its leader's line, or else that of any node. */
+function groupsOf(nodes) {
+  const groups = new Map();
+  for (const { info } of nodes)
+    for (const [name, line] of Object.entries(info).filter(([name]) => name.startsWith("group_"))) {
+      const group = Object.fromEntries(line.split(",").map((field) => field.split("=")));
+      if (group.role === "leader" || !groups.has(name)) groups.set(name, { ...group, name: name.slice("group_".length) });
+    }
+  return [...groups.values()];
+}
+
+function showGroups(nodes) {
+  const most = (field) => Math.max(0, ...nodes.map(({ info }) => Number(info[field] ?? 0)));
+  const total = most("linearizable_groups");
+  place("groups").hidden = !total;
+  if (!total) return;
+  const leaders = nodes.filter(({ info }) => Number(info.linearizable_groups_led));
+  const unled = Math.max(total - leaders.reduce((sum, { info }) => sum + Number(info.linearizable_groups_led), 0), 0);
+  const sentences = leaders.map(({ node, info }) => `${node.client} leads ${count(info.linearizable_groups_led)} of ${count(total)}.`);
+  if (unled) sentences.push(`Groups without a leader: ${count(unled)}.`);
+  sentences.push(`The largest lag is ${count(most("linearizable_groups_max_lag"))} entries.`);
+  place("groups-state").className = unled ? "bad" : "";
+  place("groups-state").textContent = sentences.join(" ");
+  place("groups-choice").hidden = total === 1;
+  const rows = groupsOf(nodes).map((group) =>
+    [group.name, cluster.names.get(group.leader) ?? group.leader, group.term, count(group.committed), count(group.lag)]);
+  const columns = [["Group", ""], ["Leader", ""], ["Term", ""], ["Committed", "number"], ["Lag", "number"]];
+  place("group-list").replaceChildren(...(rows.length ? [table(columns, rows)] : []));
 }
 
 function showSlow(nodes) {
@@ -136,7 +168,8 @@ async function refresh() {
   const nodes = (members ?? alone).sort((a, b) => a.client.localeCompare(b.client, "en", { numeric: true }));
   const answers = await Promise.all(nodes.map((node) => {
     if (node.state !== "alive") return null;
-    return ask("/api/node", members && !node.self ? { id: node.id } : {}).catch((error) => ({ problem: error.message }));
+    const wish = { ...(members && !node.self && { id: node.id }), ...(place("each-group").checked && { groups: "all" }) };
+    return ask("/api/node", wish).catch((error) => ({ problem: error.message }));
   }));
   const held = slotsByNode(shards);
   const answered = nodes.map((node, i) => ({ node, slow: answers[i]?.slow, info: fieldsOf(answers[i]?.info) }));
@@ -154,6 +187,7 @@ async function refresh() {
   if (shown.length !== list.children.length || shown.some((card, i) => card !== list.children[i])) list.replaceChildren(...shown);
   for (const part of ["add", "legend", "work"]) place(part).hidden = !ring;
   if (ring) showWork(ring, nodes, live);
+  showGroups(live);
   showSlow(answered);
   showState(nodes);
   if (!members && problem && !problem.includes("cluster support disabled")) place("state").textContent = problem;
@@ -195,6 +229,7 @@ async function watch() {
 }
 
 place("add").onclick = () => add(cluster);
+place("each-group").onchange = () => refresh().catch(() => {});
 place("find-keys").onclick = findKeys;
 whenDone(() => refresh().catch(() => {}));
 watch();

@@ -141,6 +141,16 @@ TEST_F(InfoTest, AClusterShowsItself) {
                           "slave0:ip=10.0.0.2,port=7000,state=online,offset=1,lag=3\r\n"
                           "slave1:ip=10.0.0.3,port=7000,state=online,offset=1,lag=1\r\n"
                           "master_failover_state:"));
+    EXPECT_THAT(text_of("INFO everything"), Not(HasSubstr("linearizable")));
+    cluster.groups.entries_made = 9;
+    cluster.groups.groups = {{"all", "leader", 1, 7, 2, 30, 29, 4, {{2, 4}}}};
+    EXPECT_THAT(text_of("INFO"), HasSubstr("linearizable_entries_made:9\r\n"));
+    EXPECT_THAT(text_of("INFO linearizable"),
+                HasSubstr("group_all:role=leader,leader=" + node_name(1) +
+                          ",term=7.2,last=30,committed=29,lag=4,transferring=0,amnesiac=0,lag_" + node_name(2) + "=4\r\n"));
+    cluster.groups.groups.emplace_back().name = "5";
+    EXPECT_THAT(text_of("INFO all"), Not(HasSubstr("group_5")));
+    EXPECT_THAT(text_of("INFO groups"), HasSubstr("group_5:role=,leader=none"));
     std::string text = text_of("INFO cluster");
     EXPECT_THAT(text, StartsWith("# Cluster\r\ncluster_enabled:1\r\ncluster_id:0000000000000abc\r\n"));
     for (const char* line : {"ring_epoch:7\r\n", "members:3\r\n", "members_alive:3\r\n", "members_down:0\r\n",
