@@ -117,4 +117,9 @@ void press_memory(SimCluster& cluster) {
     }
 }
 
+void release_memory(SimCluster& cluster) {
+    for (const unsigned machine : running_machines(cluster))
+        (void)cluster.machine(machine).process->node().config().set({{"maxmemory", "0"}});
+}
+
 }  // namespace torc

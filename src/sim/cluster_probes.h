@@ -24,5 +24,7 @@ std::string unserved_shards(SimCluster& cluster, const std::string& prefix);
 
 /// Lowers each machine's maxmemory, so that a quarter of the values in its memory has to go.
 void press_memory(SimCluster& cluster);
+/// Removes that limit.
+void release_memory(SimCluster& cluster);
 
 }  // namespace torc

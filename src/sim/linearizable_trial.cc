@@ -32,6 +32,7 @@ struct Setup {
         threads = rng.one_in(2) ? 1 : 2 + static_cast<unsigned>(rng.below(2));
         always_sync = rng.one_in(2);
         has_little_memory = rng.one_in(4);
+        pace = 1 + static_cast<int64_t>(rng.below(3));
         has_finale = rng.one_in(6) && options.finale && options.faults && !has_single_faults;
     }
 
@@ -41,7 +42,8 @@ struct Setup {
                                    .verbose = options.verbose,
                                    .datacenters = datacenters,
                                    .evicts = has_little_memory,
-                                   .threads = threads};
+                                   .threads = threads,
+                                   .waits_for_groups = true};
         result.directives = {"--cluster-coordinators", is_sharded ? "all" : "one", "--replication-factor",
                              std::to_string(replicas)};
         if (level == CheckedLevel::strict)
@@ -60,6 +62,7 @@ struct Setup {
     }
 
     unsigned machines = 3, replicas = 3, datacenters = 1, threads = 1;
+    int64_t pace = 1;
     bool has_single_faults = false, is_sharded = false, always_sync = false;
     bool has_little_memory = false, has_finale = false;
 };
@@ -81,7 +84,8 @@ class LinearizableTrial {
                     .old_copies = false,
                     .more = true,
                     .datacenters = setup_.datacenters,
-                    .guests = true},
+                    .guests = true,
+                    .pace = setup_.pace},
                    rng_.next()),
           single_faults_(cluster_, rng_.next()),
           availability_(setup_.has_little_memory) {}
@@ -154,13 +158,19 @@ class LinearizableTrial {
         return true;
     }
 
+    /// Memory is short for two ticks in ten. There is so little data that a lasting limit would refuse most
+    /// writes.
+    void limit_memory() {
+        if (!setup_.has_little_memory) return;
+        const int64_t phase = cluster_.events.now_us() / kFaultTickUs % 10;
+        if (phase < 2) press_memory(cluster_);
+        if (phase == 2) release_memory(cluster_);
+    }
+
     void work() {
         clients_.start(kClients);
         for (int i = 0; i < 3; ++i) tick();
         const bool has_nemesis = options_.faults && !setup_.has_single_faults;
-        const auto limit_memory = [this] {
-            if (setup_.has_little_memory) press_memory(cluster_);
-        };
         for (int64_t us = 0; us < options_.seconds * kSecond; us += kFaultTickUs)
             tick([&] {
                 limit_memory();
@@ -180,6 +190,7 @@ class LinearizableTrial {
 
     bool recover() {
         cluster_.say("no further faults");
+        release_memory(cluster_);
         for (int i = 0; i < 3; ++i) tick();
         clients_.set_paused(true);
         return wait_for("the cluster has not recovered", [this] { return unrest(); }) &&

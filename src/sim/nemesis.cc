@@ -25,11 +25,11 @@ Nemesis::Nemesis(SimCluster& cluster, uint64_t& calm, const Options& options, ui
 void Nemesis::step() {
     if (options_.more) step_more();
     const int64_t now = cluster_.events.now_us();
-    if (next_us_ == 0) next_us_ = now + between_us(500 * kMs, 2 * kSecond);
+    if (next_us_ == 0) next_us_ = now + between_us(500 * kMs, 2 * kSecond) / options_.pace;
     if (now < next_us_) return;
-    next_us_ = now + between_us(200 * kMs, 3 * kSecond);
+    next_us_ = now + between_us(200 * kMs, 3 * kSecond) / options_.pace;
     // Now and then some rest, so that what needs a quiet moment happens too.
-    if (rng_.one_in(8)) next_us_ += 4 * kSecond;
+    if (rng_.one_in(8)) next_us_ += 4 * kSecond / options_.pace;
     if (options_.early_reaping && step_reaping()) return;
     if (options_.only_deaths) return only_death();
     begin_fault();
@@ -78,7 +78,7 @@ void Nemesis::heal() {
 }
 
 void Nemesis::lasting(int64_t least_us, int64_t most_us, std::function<void()> end) {
-    faults_.push_back({cluster_.events.now_us() + between_us(least_us, most_us), std::move(end)});
+    faults_.push_back({cluster_.events.now_us() + between_us(least_us, most_us) / options_.pace, std::move(end)});
     if (!options_.only_deaths) calm_ = 0;
 }
 

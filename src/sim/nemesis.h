@@ -34,6 +34,7 @@ class Nemesis {
         bool guests = false;       // some pauses go by unnoticed
         bool changes_coordinators = false;  // from one to all, and back
         bool early_reaping = false;         // the faults of nemesis_reaping.cc too
+        int64_t pace = 1;                   // divides the length of faults and the time between them
     };
     /// `calm` is kept at the number of the current period without faults, or at 0 during faults.
     Nemesis(SimCluster& cluster, uint64_t& calm, const Options& options, uint64_t seed);

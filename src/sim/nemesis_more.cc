@@ -17,7 +17,7 @@ void Nemesis::step_more() {
     const int64_t now = cluster_.events.now_us();
     if (next_more_us_ == 0) next_more_us_ = now + between_us(kSecond, 3 * kSecond);
     if (options_.only_deaths || now < next_more_us_) return;
-    next_more_us_ = now + between_us(500 * kMs, 5 * kSecond);
+    next_more_us_ = now + between_us(500 * kMs, 5 * kSecond) / options_.pace;
     switch (rng_.below(12)) {
         case 0:
         case 1:
@@ -71,7 +71,7 @@ void Nemesis::short_pauses() {
         cluster_.events.after(until, [this, at] { cluster_.thaw(at); });
         from = until + between_us(kMs, 100 * kMs);
     }
-    lasting(from, from + 100 * kMs, [this, at] { cluster_.thaw(at); });
+    lasting(from * options_.pace, (from + 100 * kMs) * options_.pace, [this, at] { cluster_.thaw(at); });
 }
 
 /// A process that takes too long to stop is killed.

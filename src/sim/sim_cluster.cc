@@ -5,6 +5,7 @@
 #include "base/thread_rng.h"
 #include "control/control_plane.h"
 #include "node/core/node_core.h"
+#include "sim/group_health.h"
 
 namespace torc {
 namespace {
@@ -246,7 +247,9 @@ bool SimCluster::is_quiet(std::string* why) {
                             cells.bytes.load()));
         }
     }
-    return true;
+    if (ring == nullptr || !options_.waits_for_groups) return true;
+    std::string problem = unhealthy_group(*this, ring->state());
+    return problem.empty() || no(std::move(problem));
 }
 
 void SimCluster::say(const std::string& text) {

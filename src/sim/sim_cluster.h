@@ -59,6 +59,8 @@ class SimCluster {
         bool early_reaping = false;
         /// Each start of a node decides anew whether it keeps even small collections in pages.
         bool varies_paging = true;
+        /// is_quiet() also requires healthy consensus groups (sim/group_health.h).
+        bool waits_for_groups = false;
         /// Further directives for all machines, and for the machine that founds the cluster.
         std::vector<std::string> directives = {}, founder_directives = {};
     };
