@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
+
 namespace torc::consensus {
 namespace {
 
@@ -30,6 +32,7 @@ bool Campaign::is_elected(bool hopes, const Outlet& out) const {
     return state_.quorum.elects(
         [&](NodeId node) {
             const auto& vote = vote_of(node);
+            if (vote && mutant("vote-for-lower-position")) return true;
             return vote ? vote->last <= state_.copy.last() : hopes && out.reaches(node);
         },
         [&](NodeId node) {

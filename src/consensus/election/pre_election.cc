@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/mutant.h"
+
 namespace torc::consensus {
 namespace {
 
@@ -57,7 +59,8 @@ bool PreElection::could_win(const Voter& candidate) const {
     return state_.quorum.elects(
         [&](NodeId node) {
             const auto& answer = answer_of(node);
-            return answer && answer->is_willing && answer->last <= last;
+            return answer && answer->is_willing &&
+                   (answer->last <= last || mutant("vote-for-lower-position"));
         },
         [&](NodeId node) {
             const auto& answer = answer_of(node);
@@ -74,6 +77,7 @@ const PreElection::Voter* PreElection::best_candidate() const {
         if (best != nullptr && rank <= best_rank) continue;
         best = &voter;
         best_rank = rank;
+        if (mutant("vote-for-lower-position")) break;
     }
     return best;
 }

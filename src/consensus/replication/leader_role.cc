@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutant.h"
+
 namespace torc::consensus {
 namespace {
 
@@ -129,6 +131,7 @@ void LeaderRole::count_acknowledgements(const Outlet& out) {
     if (state_.committed == state_.copy.last().number) return;
     const uint64_t reached = state_.quorum.reached_by_majority([&](NodeId node) {
         const ReplicaStream* const stream = find(node);
+        if (has_committed() && mutant("commit-without-majority")) return state_.copy.log.logged();
         return stream != nullptr ? stream->acknowledged() : state_.copy.log.logged();
     });
     // A majority doesn't protect an inherited entry until one of this term lies on top (Raft, section 5.4.2).

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/mutant.h"
 #include "bus/bus_message.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/entries/entry_format.h"
@@ -23,6 +24,7 @@ bool EntryWriter::begin(const ClientCore& client) {
     own_time_ms_ = worker_.now_ms;
     RunningCommand& run = worker_.run;
     run.now_ms = worker_.now_ms = std::max(own_time_ms_, shared.time_ms.load(std::memory_order_acquire));
+    if (mutant("group-time-ignored")) run.now_ms = worker_.now_ms = own_time_ms_;
     run.is_linearizable = true;
     run.saw_expiry = false;
     return true;
@@ -85,7 +87,9 @@ void EntryWriter::await_reads(Group& group, const ClientCore& client, const Prep
     // A shard's number may be from an earlier term, whose entries were discarded.
     if (command.one_key && !worker_.run.saw_expiry)
         awaited_.number = std::min(awaited_.number, table_.last_numbers[command.key.shard()]);
-    if (!client.cluster.entry.is_confirmed) awaited_.round = group.want_confirmation();
+    if (mutant("read-of-uncommitted-entry")) awaited_.number = 0;
+    if (!client.cluster.entry.is_confirmed && !mutant("read-unconfirmed"))
+        awaited_.round = group.want_confirmation();
 }
 
 /// Returns a shard of the group that the command has locked.

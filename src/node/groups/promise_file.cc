@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/mutant.h"
 #include "cluster/paxos/cluster_file.h"
 #include "cluster/wire/wire.h"
 
@@ -53,7 +54,7 @@ Result<std::vector<GroupTable::Stored>> PromiseFile::open(const LoadedPositions&
     for (auto& [id, promise] : at_start_.of_groups) {
         const bool gives_up_copy =
             has_lost_records || before == AckDurability::unlogged || broken.contains(id);
-        promise.is_amnesiac |= gives_up_copy || !has_whole_log;
+        promise.is_amnesiac |= gives_up_copy || (!has_whole_log && !mutant("amnesia-ignored"));
         if (gives_up_copy) {
             promise.generation = groups[id].promise.generation + 1;
             groups[id].last = {};

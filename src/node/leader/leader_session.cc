@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/mutant.h"
 #include "commands/command_table.h"
 #include "commands/renamed_commands.h"
 #include "commands/transactions.h"
@@ -157,7 +158,7 @@ bool LeaderSession::answers_from_receipt(uint64_t number) {
         return true;
     }
     const auto receipt = found_->extract(number);
-    if (receipt.empty()) return false;
+    if (receipt.empty() || mutant("receipt-ignored")) return false;
     shared_.leaders.views().table().counters.receipts_used.fetch_add(1, std::memory_order_relaxed);
     replies_.add(ReplyType::done, number, {begin_.group, begin_.term, receipt.mapped().entry},
                  receipt.mapped().reply);
@@ -282,7 +283,7 @@ void LeaderSession::on_reply(std::string_view reply) {
         replies_.add(ReplyType::called, number, no_condition());
     } else {
         has_timed_out_ = false;
-        if (!running_->awaited.has_changes) receipts_.add(number, reply);
+        if (!running_->awaited.has_changes && !mutant("read-without-receipt")) receipts_.add(number, reply);
         replies_.add(ReplyType::done, number, running_->awaited, reply);
     }
     running_.reset();

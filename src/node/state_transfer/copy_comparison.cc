@@ -4,6 +4,7 @@
 #include <mutex>
 #include <utility>
 
+#include "base/mutant.h"
 #include "bus/bus_message.h"
 #include "repl/paged/paged_cell.h"
 #include "repl/versions/varint.h"
@@ -66,7 +67,8 @@ Result<void> CopyComparison::take_leaves(ByteReader& from) {
             const auto leaves = copy_.cluster.forest.leaves(slot.slot);
             for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
                 if (from.fixed<uint64_t>() != leaves[leaf]) slot.leaves |= static_cast<LeafMask>(1u << leaf);
-            if (slot.leaves != 0) slots_.push_back(std::move(slot));
+            if (slot.leaves != 0 && !(i == 0 && mutant("transfer-skips-slot")))
+                slots_.push_back(std::move(slot));
         }
     }
     if (!from.ok()) return malformed_transfer_answer();
