@@ -86,6 +86,8 @@ endforeach()
 if(TARGET vopr)
   # Whole clusters under seeds, as many as there's time for.
   torc_test(NAME vopr.seeds LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --seeds 1..1000 --for 30 --jobs 1)
+  torc_test(NAME vopr.linearizable LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --linearizable --seeds 1..1000 --for 20)
+  torc_test(FULL NAME vopr.linearizable_long LABELS sim TIMEOUT 3600 COMMAND vopr --linearizable --seeds 1..2000)
   torc_test(FULL NAME vopr.mutants LABELS sim TIMEOUT 5400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/mutants)
 endif()
 # Files that came after the first release. It takes all processors.

@@ -20,8 +20,9 @@ constexpr size_t kMaxAvailabilityReports = 4;
 void AvailabilityCheck::check(const verify::RecordedOperation& operation) {
     const std::string_view error =
         verify::has_failed(operation) ? verify::error_kind(operation.result.error) : "";
-    if (!error.empty() && std::ranges::count(kExpectedErrors, error) == 0)
-        return report("an error that no fault explains", operation);
+    const bool is_expected = error == "ERR" ? operation.result.error.contains("from disk failed")
+                                            : std::ranges::count(kExpectedErrors, error) != 0;
+    if (!error.empty() && !is_expected) return report("an error that no fault explains", operation);
     const auto excuse = excused_until_us_.find(operation.source.node);
     if (excuse != excused_until_us_.end() && operation.invoked_us <= excuse->second) return;
     const bool is_allowed = error == VerifyingClients::kGaveUp || (error == "OOM" && may_run_out_of_memory_);

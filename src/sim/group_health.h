@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "cluster/ring/ring.h"
 #include "sim/sim_cluster.h"
 
 namespace torc {

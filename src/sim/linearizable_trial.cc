@@ -9,6 +9,7 @@
 #include "sim/cluster_probes.h"
 #include "sim/nemesis.h"
 #include "sim/single_faults.h"
+#include "sim/staged_faults.h"
 #include "sim/verifying_clients.h"
 #include "verify/counterexample.h"
 #include "verify/verify_tally.h"
@@ -18,22 +19,29 @@ namespace {
 namespace linearizable_trial_cc {
 
 constexpr const char* kPrefix = "v:";
-constexpr unsigned kClients = 9;
+constexpr unsigned kClients = 12;
 constexpr int64_t kRecoveryUs = 120 * kSecond;
+
+enum class FaultMix : uint8_t { single, staged, overlapping };
+constexpr std::string_view kFaultMixNames[] = {"one fault at a time", "staged faults", "overlapping faults"};
 
 /// The configuration of a seed.
 struct Setup {
     Setup(const TrialOptions& options, Rng& rng) {
-        has_single_faults = options.seed % 3 == 0;
-        is_sharded = options.seed % 2 == 0;
+        mix = options.seed % 5 == 0   ? FaultMix::single
+              : options.seed % 5 == 1 ? FaultMix::staged
+                                      : FaultMix::overlapping;
+        const bool has_nemesis = mix == FaultMix::overlapping;
+        is_sharded = options.sharded || options.seed % 16 == 2;  // 1,024 groups take ten times the CPU
         machines = rng.one_in(3) ? 5 : 3;
         replicas = machines == 5 && rng.one_in(2) ? 5 : 3;
-        datacenters = machines == 5 && replicas == 3 && !has_single_faults && rng.one_in(3) ? 2 : 1;
+        datacenters = machines == 5 && replicas == 3 && has_nemesis && rng.one_in(3) ? 2 : 1;
         threads = rng.one_in(2) ? 1 : 2 + static_cast<unsigned>(rng.below(2));
         always_sync = rng.one_in(2);
         has_little_memory = rng.one_in(4);
         pace = 1 + static_cast<int64_t>(rng.below(3));
-        has_finale = rng.one_in(6) && options.finale && options.faults && !has_single_faults;
+        regroups = rng.one_in(2) && is_sharded && has_nemesis;
+        has_finale = rng.one_in(6) && options.finale && options.faults && has_nemesis;
     }
 
     SimCluster::Options cluster_options(const TrialOptions& options, CheckedLevel level) const {
@@ -57,14 +65,16 @@ struct Setup {
         return fmt::format(
             "{} machines, {} replicas, {}, appendfsync {}, {} threads, {}{}{}", machines, replicas,
             is_sharded ? "sharded" : "one coordinator", always_sync ? "always" : "everysec", threads,
-            has_single_faults ? "one fault at a time" : "overlapping faults",
-            datacenters == 1 ? "" : ", two datacenters", has_little_memory ? ", little memory" : "");
+            kFaultMixNames[static_cast<size_t>(mix)], datacenters == 1 ? "" : ", two datacenters",
+            has_little_memory ? ", little memory" : "");
     }
 
     unsigned machines = 3, replicas = 3, datacenters = 1, threads = 1;
     int64_t pace = 1;
-    bool has_single_faults = false, is_sharded = false, always_sync = false;
+    FaultMix mix = FaultMix::overlapping;
+    bool is_sharded = false, always_sync = false;
     bool has_little_memory = false, has_finale = false;
+    bool regroups = false;  // an operator asks for one coordinator during the run
 };
 
 class LinearizableTrial {
@@ -85,9 +95,11 @@ class LinearizableTrial {
                     .more = true,
                     .datacenters = setup_.datacenters,
                     .guests = true,
+                    .changes_coordinators = setup_.regroups,
                     .pace = setup_.pace},
                    rng_.next()),
           single_faults_(cluster_, rng_.next()),
+          staged_faults_(cluster_, setup_.always_sync, rng_.next()),
           availability_(setup_.has_little_memory) {}
 
     TrialReport run() {
@@ -101,6 +113,8 @@ class LinearizableTrial {
     }
 
   private:
+    bool has_faults(FaultMix mix) const { return options_.faults && setup_.mix == mix; }
+
     void on_operation(const verify::RecordedOperation& operation) {
         tally_.count(operation);
         availability_.check(operation);
@@ -117,12 +131,13 @@ class LinearizableTrial {
         clients_.tick();
         if (strike) strike();
         nemesis_.tend();
-        single_faults_.step(strike && setup_.has_single_faults && options_.faults);
+        single_faults_.step(strike && has_faults(FaultMix::single));
+        staged_faults_.step(strike && has_faults(FaultMix::staged));
         const int64_t until_us = cluster_.events.now_us() + kFaultTickUs;
         if (const auto& fault = single_faults_.current()) {
             availability_.excuse(fault->machine, until_us);
             if (fault->is_silent) availability_.note_silent_fault(until_us);
-        } else if (calm_ == 0 && !setup_.has_single_faults) {
+        } else if (staged_faults_.is_active() || (calm_ == 0 && setup_.mix != FaultMix::single)) {
             for (unsigned i = 0; i < cluster_.size(); ++i) availability_.excuse(i, until_us);
         }
     }
@@ -138,7 +153,8 @@ class LinearizableTrial {
     }
 
     std::string unrest() {
-        std::string why = single_faults_.current() ? "a fault has not ended" : "";
+        std::string why =
+            single_faults_.current() || staged_faults_.is_active() ? "a fault has not ended" : "";
         cluster_.is_quiet(&why);
         return why;
     }
@@ -170,7 +186,7 @@ class LinearizableTrial {
     void work() {
         clients_.start(kClients);
         for (int i = 0; i < 3; ++i) tick();
-        const bool has_nemesis = options_.faults && !setup_.has_single_faults;
+        const bool has_nemesis = has_faults(FaultMix::overlapping);
         for (int64_t us = 0; us < options_.seconds * kSecond; us += kFaultTickUs)
             tick([&] {
                 limit_memory();
@@ -256,7 +272,9 @@ class LinearizableTrial {
             report.errors[i] = tally_.errors[std::string(kExpectedErrors[i])];
         report.longest_pauses_us = {availability_.longest_pause_us(false),
                                     availability_.longest_pause_us(true)};
-        report.faults = setup_.has_single_faults ? single_faults_.counts() : nemesis_.counts();
+        report.faults = setup_.mix == FaultMix::single   ? single_faults_.counts()
+                        : setup_.mix == FaultMix::staged ? staged_faults_.counts()
+                                                         : nemesis_.counts();
         report.events = cluster_.events.count();
         report.frames = cluster_.net.frames();
         report.simulated_us = cluster_.events.now_us();
@@ -272,6 +290,7 @@ class LinearizableTrial {
     uint64_t calm_ = 0;
     Nemesis nemesis_;
     SingleFaults single_faults_;
+    StagedFaults staged_faults_;
     AvailabilityCheck availability_;
     verify::VerifyTally tally_;
     std::vector<std::string> wrong_;

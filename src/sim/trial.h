@@ -11,9 +11,11 @@
 
 namespace torc {
 
-/// The errors that faults may cause for the clients of sim/linearizable_trial.h.
+/// The errors that faults may cause for the clients of sim/linearizable_trial.h. ERR is expected only for a failed read
+/// from disk.
 inline constexpr auto kExpectedErrors = std::to_array<std::string_view>(
-    {"INDOUBT", "NOREPLICAS", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "MISCONF", "CORRUPT", "OOM", "connection lost",
+    {"INDOUBT", "NOREPLICAS", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "MISCONF", "CORRUPT", "OOM", "ERR",
+     "connection lost",
      "gave up early", "timeout"});
 
 struct TrialOptions {
@@ -23,6 +25,7 @@ struct TrialOptions {
     bool faults = true;
     bool plain = false;  // without the later faults and keys (docs/internals/simulator.md)
     bool early_reaping = false;  // whatever the seed
+    bool sharded = false;        // whatever the seed; only for sim/linearizable_trial.h
     bool finale = true;  // sim/nemesis_finale.cc; never with `plain`
 };
 

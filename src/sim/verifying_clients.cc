@@ -82,7 +82,7 @@ void VerifyingClients::connect(Caller& caller) {
     }
     if (choices.empty()) return;
     const unsigned machine = choices[rng_.below(choices.size())];
-    caller.pipelines_left = 10 + rng_.below(60);
+    caller.pipelines_left = caller.only_reads() ? 1 + rng_.below(3) : 10 + rng_.below(60);
     caller.connection = std::make_unique<SimConnection>(
         cluster_, machine, 1 + caller.number,
         [this, &caller](const std::string& bytes) { receive(caller, bytes); });

@@ -1,8 +1,9 @@
 // Runs the clients of src/verify against a simulated cluster.
 //
 // Faults begin and end at ticks. Half of the requests are sent just before a tick, so that most faults find
-// requests in flight although the load is light. Every third client is impatient: it gives up after a short
-// wait and connects anew, even to a frozen node. Those clients keep asking a leader that has been deposed.
+// requests in flight although the load is light. Every second client is impatient: it gives up after a short
+// wait and connects anew, even to a frozen node. Half of those only read, and change nodes often. They keep
+// asking a leader that has been deposed.
 #pragma once
 
 #include <cstdint>
@@ -46,8 +47,10 @@ class VerifyingClients {
 
   private:
     struct Caller {
-        Caller(verify::KeyRotation& rotation, unsigned index) : number(index), client(rotation, index) {}
-        bool is_impatient() const { return number % 3 == 2; }
+        Caller(verify::KeyRotation& rotation, unsigned index)
+            : number(index), client(rotation, index, only_reads()) {}
+        bool is_impatient() const { return number % 2 == 1; }
+        bool only_reads() const { return number % 4 == 3; }
 
         const unsigned number;
         verify::VerifyClient client;

@@ -4,7 +4,7 @@
 //   vopr --seeds A..B [--jobs 2] [--first] [--for 60]
 //                                               --first: ends with the first bad seed
 //                                               --for: begins none after so many seconds
-//   ... --linearizable | --strict               checks histories for linearizability, at that level
+//   ... --linearizable | --strict [--sharded]   checks histories for linearizability, at that level
 //   ... --mutant NAME                           in builds with TORC_MUTANTS: with a planted fault
 //
 // Exit code 0: every seed was good. A seed that wasn't is printed with the line that replays it.
@@ -91,6 +91,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
     line.flag("--early-reaping", arguments.trial.early_reaping);
     line.flag("--linearizable", [&] { arguments.level = CheckedLevel::linearizable; });
     line.flag("--strict", [&] { arguments.level = CheckedLevel::strict; });
+    line.flag("--sharded", arguments.trial.sharded);
     line.flag("--first", arguments.stop_at_first);
     line.flag("--log", arguments.log);
     line.option("--jobs", number_into(arguments.jobs));
@@ -118,6 +119,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
     if (arguments.level) arguments.trial.seconds = kLinearizableTrialSeconds;
     if (seconds != UINT_MAX) arguments.trial.seconds = seconds;
     if (arguments.level && (arguments.trial.plain || arguments.trial.early_reaping)) return false;
+    if (!arguments.level && arguments.trial.sharded) return false;
     return arguments.jobs >= 1 && arguments.first <= arguments.last;
 }
 
@@ -129,10 +131,11 @@ void print_failure(const Arguments& arguments, uint64_t seed, const std::vector<
     const TrialOptions& options = arguments.trial;
     std::string text = fmt::format("seed {} FAILED\n", seed);
     for (size_t i = 0; i < wrong.size() && i < 20; ++i) text += "  " + wrong[i] + "\n";
-    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{}{} --verbose\n", seed, options.seconds,
+    text += fmt::format("replay: vopr --seed {} --seconds {}{}{}{}{}{}{}{} --verbose\n", seed, options.seconds,
                         !arguments.level                           ? ""
                         : arguments.level == CheckedLevel::strict ? " --strict"
                                                                    : " --linearizable",
+                        options.sharded ? " --sharded" : "",
                         options.faults ? "" : " --no-faults", options.plain ? " --plain" : "",
                         options.finale ? "" : " --no-finale", options.early_reaping ? " --early-reaping" : "",
                         arguments.mutant.empty() ? "" : " --mutant " + arguments.mutant);
@@ -225,7 +228,7 @@ int run(int argc, char** argv) {
         fmt::print(stderr,
                    "usage: vopr --seed N | --seeds A..B [--jobs J] [--seconds S] [--for S] [--verbose] [--log] "
                    "[--no-faults] [--no-finale]\n"
-                   "            [--plain] [--early-reaping], or [--linearizable | --strict]\n");
+                   "            [--plain] [--early-reaping], or --linearizable | --strict [--sharded]\n");
         return 2;
     }
     set_log_level(arguments.log ? LogLevel::debug : LogLevel::nothing);

@@ -113,7 +113,7 @@ class Run {
 
     void run_client(unsigned number) {
         const auto node = static_cast<unsigned>(number % plan_.nodes.size());
-        verify::VerifyClient client(rotation_, number);
+        verify::VerifyClient client(rotation_, number, number / plan_.nodes.size() % 4 == 3);
         for (; !is_over_; std::this_thread::sleep_for(kBackOff)) {
             const auto connection = connect_for_verify(plan_, plan_.nodes[node]);
             std::string_view problem;

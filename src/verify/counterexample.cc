@@ -56,7 +56,8 @@ std::string describe_operation(const DataModel& model, const RecordedOperation& 
     const RequestResult& result = operation.result;
     const std::string outcome =
         result.effect == Effect::applied
-            ? describe_numbers(result.reply)
+            ? (result.error.empty() ? describe_numbers(result.reply)
+                                    : fmt::format("{:?}", result.error.substr(0, 60)))
             : fmt::format("{} ({})", result.error.empty() ? "no reply" : error_kind(result.error),
                           result.effect == Effect::unknown ? "unknown outcome" : "not applied");
     return fmt::format("{:.4f} to {:.4f} s, client {} at node {}: {} -> {}",

@@ -24,8 +24,9 @@ enum class Effect : uint8_t {
 /// What a client learned about its request.
 struct RequestResult {
     Effect effect = Effect::unknown;
-    Numbers reply = {};      // if it was applied
-    std::string error = {};  // otherwise: the error reply, or the reason why there was no reply
+    Numbers reply = {};  // if it was applied
+    /// The error reply, or the reason why there was no reply. Also the text of a reply that is no number.
+    std::string error = {};
 };
 
 /// The sender of a request. Requests with the same `client` and `batch` were pipelined.

@@ -37,6 +37,14 @@ KeyAssignment KeyRotation::assign(int64_t now_us) {
     return only_closes ? KeyAssignment() : assign_work(now_us);
 }
 
+KeyAssignment KeyRotation::assign_read() {
+    const std::shared_ptr<KeysInUse>& keys =
+        active_[rng_.one_in(2) ? last_place_ : rng_.below(active_.size())];
+    if (keys == nullptr || keys->history.operations().size() >= 2 * options_.operations_per_set) return {};
+    ++keys->clients;
+    return {keys, {make_request(*keys, *keys->history.model().find("read-all"))}};
+}
+
 KeyAssignment KeyRotation::assign_closing_step() {
     const std::shared_ptr<KeysInUse> keys = std::move(closing_.extract(closing_.begin()).mapped());
     const RequestKind& kind = *keys->history.model().find(is_final_read(*keys) ? "delete" : "read-all");

@@ -55,6 +55,9 @@ class KeyRotation {
 
     /// Returns an assignment without keys if there is nothing to do at the moment.
     KeyAssignment assign(int64_t now_us);
+    /// Returns a read of keys that are in use, if there are any. A client that never writes isn't held up by
+    /// a deposed leader, and so sees its stale replies.
+    KeyAssignment assign_read();
     /// Returns a request of this kind with a new value.
     ClientRequest make_request(KeysInUse& keys, const RequestKind& kind);
     /// Ends an assignment, after the client has completed all its operations in the history.

@@ -10,8 +10,9 @@ const RequestKind* DataModel::find(std::string_view kind) const {
 }
 
 std::span<const DataModel* const> all_models() {
-    static const std::array kModels = {&register_model(),   &lock_model(), &counter_model(), &queue_model(),
-                                       &long_queue_model(), &hash_model(), &accounts_model()};
+    static const std::array kModels = {&register_model(), &lock_model(),       &counter_model(),
+                                       &queue_model(),    &long_queue_model(), &hash_model(),
+                                       &stream_model(),   &accounts_model()};
     return kModels;
 }
 

@@ -75,6 +75,7 @@ const DataModel& counter_model();
 const DataModel& queue_model();
 const DataModel& long_queue_model();
 const DataModel& hash_model();
+const DataModel& stream_model();
 const DataModel& accounts_model();
 
 std::span<const DataModel* const> all_models();

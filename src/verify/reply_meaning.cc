@@ -56,10 +56,17 @@ RequestResult interpret_replies(const RequestKind& kind, std::span<const ReplyTr
         return {.effect = Effect::not_applied, .error = last.items.front().text};
     if (kind.form == ReplyForm::watched && last.is_null)
         return {.effect = Effect::not_applied, .error = std::string(kAborted)};
-    return {.effect = Effect::applied, .reply = flatten_reply(last, kind.form)};
+    Numbers numbers = flatten_reply(last, kind.form);
+    std::string odd_text = numbers == Numbers{kOtherText} ? last.text : "";
+    return {Effect::applied, std::move(numbers), std::move(odd_text)};
 }
 
 std::string_view error_kind(std::string_view error) {
+    constexpr std::string_view kAbortedBecause = "EXECABORT Transaction discarded because of: ";
+    if (error.starts_with(kAbortedBecause)) {
+        const std::string_view reason = error_kind(error.substr(kAbortedBecause.size()));
+        if (std::ranges::count(kRefusalCodes, reason) != 0) return reason;
+    }
     const bool has_code = !error.empty() && error[0] >= 'A' && error[0] <= 'Z';
     return has_code ? error.substr(0, error.find(' ')) : error;
 }

@@ -16,7 +16,8 @@ inline constexpr std::string_view kAborted = "aborted";
 /// applied" leaves the effect unknown.
 RequestResult interpret_replies(const RequestKind& kind, std::span<const ReplyTree> replies);
 
-/// Returns the code of an error reply, such as "INDOUBT". Any other text is returned whole.
+/// Returns the code of an error reply, such as "INDOUBT", or of the refusal that aborted an EXEC. Any other
+/// text is returned whole.
 std::string_view error_kind(std::string_view error);
 
 }  // namespace torc::verify

@@ -10,8 +10,9 @@ namespace torc::verify {
 
 std::string VerifyClient::next_bytes(unsigned node, int64_t now_us) {
     const bool is_follow_up = has_follow_up();
-    KeyAssignment assignment =
-        is_follow_up ? KeyAssignment{keys_, {*std::exchange(follow_up_, {})}} : rotation_.assign(now_us);
+    KeyAssignment assignment = is_follow_up  ? KeyAssignment{keys_, {*std::exchange(follow_up_, {})}}
+                               : only_reads_ ? rotation_.assign_read()
+                                             : rotation_.assign(now_us);
     if (assignment.keys == nullptr) return "";
     keys_ = std::move(assignment.keys);
     source_.node = node;

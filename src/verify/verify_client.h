@@ -19,7 +19,8 @@ namespace torc::verify {
 
 class VerifyClient {
   public:
-    VerifyClient(KeyRotation& rotation, unsigned number) : rotation_(rotation), source_{.client = number} {}
+    VerifyClient(KeyRotation& rotation, unsigned number, bool only_reads)
+        : rotation_(rotation), only_reads_(only_reads), source_{.client = number} {}
 
     /// Returns the next pipeline to send to `node`, or "" if there is nothing to do at the moment. The client
     /// must not be waiting.
@@ -45,6 +46,7 @@ class VerifyClient {
     void release_if_done(int64_t now_us);
 
     KeyRotation& rotation_;
+    const bool only_reads_;
     RequestSource source_;
     std::shared_ptr<KeysInUse> keys_;
     std::deque<InFlight> in_flight_;

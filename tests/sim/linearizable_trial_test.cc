@@ -23,9 +23,19 @@ TEST_F(LinearizableTrials, StrictKeysPassWithoutFaults) {
     }
 }
 
+TEST_F(LinearizableTrials, OneSeedIsOneHistory) {
+    const TrialOptions options{.seed = 11, .seconds = 2};
+    const TrialReport first = run_linearizable_trial(options, CheckedLevel::linearizable);
+    const TrialReport second = run_linearizable_trial(options, CheckedLevel::linearizable);
+    EXPECT_EQ(first.wrong, std::vector<std::string>());
+    EXPECT_EQ(first.log, second.log);
+    EXPECT_EQ(first.events, second.events);
+    EXPECT_EQ(first.acknowledged, second.acknowledged);
+}
+
 TEST_F(LinearizableTrials, StrictKeysAreNotLinearizableUnderFaults) {
     uint64_t violations = 0;
-    for (uint64_t seed = 1; seed <= 20 && violations == 0; ++seed)
+    for (uint64_t seed = 1; seed <= 40 && violations == 0; ++seed)
         violations =
             run_linearizable_trial({.seed = seed, .seconds = kLinearizableTrialSeconds, .finale = false},
                                    CheckedLevel::strict)

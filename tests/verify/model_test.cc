@@ -134,6 +134,19 @@ TEST(HashModel, FieldsThatNobodyTouchesMustStay) {
     EXPECT_FALSE(h.allows("read-all", 0, consecutive(3, 151)));
 }
 
+TEST(StreamModel, AnEntryIsDeliveredOnceAndStaysPending) {
+    HistoryBuilder h(stream_model());
+    h.call("add", 5, {1});
+    h.call("add", 6, {2});
+    h.call("deliver", 0, {5});
+    EXPECT_TRUE(h.allows("deliver", 0, {6}));
+    EXPECT_FALSE(h.allows("deliver", 0, {5}));
+    EXPECT_FALSE(h.allows("acknowledge", 0, {kNil}));
+    EXPECT_TRUE(h.allows("read-all", 0, {1, 5, 6}));
+    h.call("acknowledge", 0, {5});
+    EXPECT_TRUE(h.allows("read-all", 0, {0, 5, 6}));
+}
+
 TEST(AccountsModel, ATransferIsSeenWholeOrNotAtAll) {
     for (const char* kind : {"transfer", "script-transfer"}) {
         HistoryBuilder h(accounts_model());

@@ -42,6 +42,8 @@ TEST(ReplyMeaning, ExecDecidesATransaction) {
         interpreted(accounts_model(), "transfer", "+OK\r\n-LOADING\r\n+QUEUED\r\n-EXECABORT\r\n");
     EXPECT_EQ(aborted.effect, Effect::not_applied);
     EXPECT_EQ(aborted.error, "LOADING");
+    EXPECT_EQ(error_kind("EXECABORT Transaction discarded because of: NOREPLICAS too few"), "NOREPLICAS");
+    EXPECT_EQ(error_kind("EXECABORT Transaction discarded because of: Any reason"), "EXECABORT");
 }
 
 }  // namespace

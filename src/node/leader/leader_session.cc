@@ -221,6 +221,7 @@ void LeaderSession::release_executor() {
     const bool is_closed = client.pause == Pause::closing;
     if (!is_closed && (client.state->watch != nullptr || client.called_wait != nullptr)) return;
     client.cluster.writes = nullptr;
+    is_executor_spoiled_ |= client.state->in_multi;
     if (!std::exchange(is_executor_spoiled_, false) && !executor_->has_work())
         shared_.executors.give_back(std::move(executor_));
     executor_ = nullptr;
