@@ -87,10 +87,12 @@ void LeaderRole::on_report(NodeId from, const Report& report, const Outlet& out)
 }
 
 void LeaderRole::inform(NodeId node) {
-    if (ReplicaStream* const stream = find(node)) stream->probe();
-    const auto observer = std::ranges::find(observers_, node, &Observer::node);
-    if (observer == observers_.end()) return;
-    observer->is_informed = false;
+    if (ReplicaStream* const stream = find(node)) return stream->probe();
+    // A drained node is no member any more, but still forwards its clients' commands.
+    const auto found = std::ranges::find(observers_, node, &Observer::node);
+    Observer& observer = found != observers_.end() ? *found : observers_.emplace_back();
+    observer.node = node;
+    observer.is_informed = false;
     has_uninformed_ = true;
 }
 
