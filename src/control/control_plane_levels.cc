@@ -9,7 +9,7 @@ namespace torc {
 
 void ControlPlane::tend_levels() {
     const int64_t now_ms = now().monotonic_ms;
-    const std::optional<RingStep> step = level_switcher_.on_tick(now_ms, wish_ == 0);
+    std::optional<RingStep> step = level_switcher_.on_tick(now_ms, wish_ == 0);
     const std::shared_ptr<const RingTable> table = cluster_.topology()->ring;
     const RingState& ring = table->state();
     if (ring.member(settings_.self.id) == nullptr) return;
@@ -23,7 +23,9 @@ void ControlPlane::tend_levels() {
     if (moves_groups || ring.level_switch)
         for (const Outgoing& out : step_reports_.take_outgoing(ring, now_ms))
             send(out.to, kStepReport, out.payload);
-    if (step) wish_ = agreement_.propose(*step, now_ms);
+    if (!step) return;
+    step->now_ms = cluster_.cluster_ms(clock_.wall_ms());
+    wish_ = agreement_.propose(*step, now_ms);
 }
 
 void ControlPlane::check_level_directive(const RingState& ring) {

@@ -62,6 +62,7 @@ struct RingStep {
     Coordinators coordinators = Coordinators::automatic;  // set_coordination
     bool may_be_spare = true;  // join: false while a node can't read a ring with spares
     LevelSwitch levels = {};   // begin_switch
+    int64_t now_ms = 0;        // finish_switch: the cluster time
 };
 
 class RingAgreement {

@@ -159,7 +159,7 @@ StepVerdict judge_level_step(const RingState& ring, const RingStep& step) {
         return refused(fmt::format("the ring has changed since epoch {}", step.of_epoch), true);
     if (step.kind == StepKind::make_joint) return verdict_of(make_move_joint(ring));
     if (step.kind == StepKind::begin_switch) return verdict_of(begin_level_switch(ring, step.levels));
-    return verdict_of(step.kind == StepKind::finish_switch ? finish_level_switch(ring)
+    return verdict_of(step.kind == StepKind::finish_switch ? finish_level_switch(ring, step.now_ms)
                                                            : abort_level_switch(ring));
 }
 

@@ -67,7 +67,7 @@ Result<RingState> begin_level_switch(const RingState& ring, const LevelSwitch& w
     return next;
 }
 
-Result<RingState> finish_level_switch(const RingState& ring) {
+Result<RingState> finish_level_switch(const RingState& ring, int64_t now_ms) {
     Result<RingState> next = abort_level_switch(ring);
     if (!next) return next;
     const LevelSwitch& wanted = *ring.level_switch;
@@ -76,6 +76,8 @@ Result<RingState> finish_level_switch(const RingState& ring) {
     next->has_one_group = !wanted.keys.empty() && ring.allows_one_group(wanted.coordinators);
     if (!wanted.keys.empty() && (ring.linearizable.empty() || ring.regroups_with(wanted.coordinators)))
         next->groups_since = next->epoch;
+    if (!covers_every_key_of(wanted.keys, ring.linearizable))
+        next->released_ms = std::max(ring.released_ms, now_ms);
     return next;
 }
 

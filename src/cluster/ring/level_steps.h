@@ -22,7 +22,8 @@ Result<LinearizableKeys> with_prefix(LinearizableKeys keys, std::string_view pre
 Result<LinearizableKeys> without_prefix(LinearizableKeys keys, std::string_view prefix);
 
 Result<RingState> begin_level_switch(const RingState& ring, const LevelSwitch& wanted);
-Result<RingState> finish_level_switch(const RingState& ring);
+/// `now_ms`: the cluster time.
+Result<RingState> finish_level_switch(const RingState& ring, int64_t now_ms);
 Result<RingState> abort_level_switch(const RingState& ring);
 
 /// True if the ring's switch makes leaderless keys linearizable.

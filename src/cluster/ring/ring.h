@@ -105,6 +105,9 @@ struct RingState {
     bool has_one_group = false;  // all linearizable keys form one consensus group; else each shard's do
     /// The epoch at which the present groups began, with equal copies. It outlasts the last prefix.
     uint64_t groups_since = 0;
+    /// The cluster time at which keys last became leaderless; 0: never. Until then they were deleted without
+    /// tombstones.
+    int64_t released_ms = 0;
 
     const RingMember* member(NodeId id) const;
     /// True for a member that has no tokens and isn't being given any.

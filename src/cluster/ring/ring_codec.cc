@@ -8,7 +8,7 @@
 //   tokens: u32 count, { u16 shard, u8 member }, by (shard, owner)
 //   u8 kind of move, 0 for none: { u64 subject, u64 replaced, tokens }
 //   u32 barred: { u64 id }, ascending
-//   u8 flags, u64 groups_since, prefixes; with kHasSwitch also u8 Coordinators and prefixes
+//   u8 flags, u64 groups_since, i64 released_ms, prefixes; with kHasSwitch also u8 Coordinators and prefixes
 //   prefixes: u8 count, { u16 length, bytes }, ascending
 #include <algorithm>
 #include <utility>
@@ -61,6 +61,7 @@ uint8_t level_flags(const RingState& ring) {
 void append_levels(std::string& to, const RingState& ring) {
     append_le(to, level_flags(ring));
     append_le(to, ring.groups_since);
+    append_le(to, static_cast<uint64_t>(ring.released_ms));
     append_prefixes(to, ring.linearizable);
     if (!ring.level_switch) return;
     append_le(to, static_cast<uint8_t>(ring.level_switch->coordinators));
@@ -145,6 +146,7 @@ bool take_levels(Reader& in, RingState& ring) {
     ring.has_one_group = (flags & kHasOneGroup) != 0;
     if (ring.move) ring.move->is_joint = (flags & kIsJoint) != 0;
     ring.groups_since = in.take<uint64_t>();
+    ring.released_ms = static_cast<int64_t>(in.take<uint64_t>());
     if (!take_prefixes(in, ring.linearizable)) return false;
     if ((flags & kHasSwitch) != 0) {
         LevelSwitch& next = ring.level_switch.emplace();

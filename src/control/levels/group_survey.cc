@@ -3,7 +3,7 @@
 namespace torc {
 
 ShardSet groups_where(const LevelHost& host, const RingTable& ring, const ShardSet& candidates,
-                      const GroupTest& test) {
+                      const GroupCondition& test) {
     ShardSet passed;
     if (ring.state().linearizable.empty() || candidates.none()) return passed;
     const auto passes = [&](GroupId id, ShardId shard) {

@@ -12,10 +12,10 @@
 namespace torc {
 
 /// `shard` is one of the group's shards.
-using GroupTest = std::function<bool(ShardId shard, const GroupSight& group)>;
+using GroupCondition = std::function<bool(ShardId shard, const GroupSight& group)>;
 
 /// The ring's groups among `candidates` that pass the test.
 ShardSet groups_where(const LevelHost& host, const RingTable& ring, const ShardSet& candidates,
-                      const GroupTest& test);
+                      const GroupCondition& test);
 
 }  // namespace torc

@@ -59,11 +59,10 @@ std::optional<RingStep> LevelSwitcher::tend_switch(const Topology& topology, int
     }
     preparation_->advance(reports_);
 
-    const bool is_ready =
-        reports_.member_before(ring, SwitchStage::ready) == 0 && reports_.failure(ring).empty();
-    if (!is_ready && trouble_.empty()) {
-        trouble_ = trouble_of_switch(topology, now_ms);
-        if (trouble_.empty()) return std::nullopt;
+    const bool was_troubled = !trouble_.empty();
+    if (!was_troubled) trouble_ = trouble_of_switch(topology, now_ms);
+    if (trouble_.empty() && reports_.member_before(ring, SwitchStage::ready) != 0) return std::nullopt;
+    if (!trouble_.empty() && !was_troubled) {
         next_regrouping_ms_ = now_ms + kRegroupingPauseMs;
         log_warning("The change of the linearizable keys has to be aborted: {}", trouble_);
     }
@@ -71,7 +70,7 @@ std::optional<RingStep> LevelSwitcher::tend_switch(const Topology& topology, int
         ring.members, [&](const RingMember& member) { return is_reachable(topology, member.id); });
     if (proposer->id != cluster_.self && now_ms - switch_since_ms_ < kLongestSwitchMs + kProposerGraceMs)
         return std::nullopt;
-    return level_step(is_ready ? RingStep::Kind::finish_switch : RingStep::Kind::abort_switch, ring);
+    return level_step(trouble_.empty() ? RingStep::Kind::finish_switch : RingStep::Kind::abort_switch, ring);
 }
 
 std::string LevelSwitcher::trouble_of_switch(const Topology& topology, int64_t now_ms) const {

@@ -67,7 +67,7 @@ bool SwitchPreparation::has_equal_copies(const StepReports& reports, StepReport&
         if (!has_ended || !own.failure.empty()) return false;
     }
     if (!switch_releases_keys(ring())) return true;
-    // A sealed redo file is acknowledged before it is applied.
+    // A redo file that is still being applied would overwrite the keys after the switch.
     const auto is_transferring = [](ShardId, const GroupSight& group) {
         return group.status.is_transferring;
     };

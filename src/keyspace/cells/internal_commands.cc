@@ -85,10 +85,11 @@ bool has_seen_all(std::string_view local, const CellView& incoming) {
 }
 
 /// May the key have been deleted, and the tombstone reaped, since this was written?
-bool may_be_deleted(Call& call, std::string_view key, std::string_view cell) {
+bool may_be_deleted(Call& call, const MergeGuard& guard, std::string_view key, std::string_view cell) {
     const int64_t horizon_ms = call.node.config().live.tombstone_horizon_seconds.load() * 1000;
     const auto view = CellView::parse(cell);
-    if (&call.spec == &kFencedOfferCommand) return view->exists() && !has_seen_all(cells_of(call).cell(key), *view);
+    if (&call.spec == &kFencedOfferCommand || stamp_ms(view->newest()) < guard.released_ms())
+        return view->exists() && !has_seen_all(cells_of(call).cell(key), *view);
     return view->exists() && stamp_ms(view->newest()) < call.now_ms - horizon_ms &&
            cells_of(call).cell(key).empty();
 }
@@ -109,7 +110,7 @@ void offer(Call& call) {
     const MergeGuard guard = cells_of(call).merge_guard();
     for (size_t n = 0; n < pairs; ++n) {
         const std::string_view key = call.args[1 + 2 * n], cell = call.args[2 + 2 * n];
-        if (guard.refuses(key) || may_be_deleted(call, key, cell) ||
+        if (guard.refuses(key) || may_be_deleted(call, guard, key, cell) ||
             hides_live_parts(cells_of(call).cell(key), cell))
             reply[1 + n / 8] = static_cast<char>(reply[1 + n / 8] | 1 << n % 8);
         else

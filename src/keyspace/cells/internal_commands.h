@@ -33,8 +33,9 @@ extern const CommandSpec kJoinCommand;
 /// empty cell: they have none, and a damaged one here just goes.
 extern const CommandSpec kHealCommand;
 /// offer key cell [key cell ...]: as merge, of what a node outside of the ring brings, but for a value older
-/// than tombstone-horizon whose key has no cell here: its tombstone may have been reaped. Reply: '+' and a
-/// bit for each pair, lowest first; set: not joined.
+/// than tombstone-horizon whose key has no cell here: its tombstone may have been reaped. An unseen write
+/// from before RingState::released_ms is refused too. Reply: '+' and a bit for each pair, lowest first; set:
+/// not joined.
 extern const CommandSpec kOfferCommand;
 /// The same, whatever memory there is.
 extern const CommandSpec kOfferAnywayCommand;

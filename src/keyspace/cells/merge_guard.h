@@ -30,6 +30,8 @@ class MergeGuard {
     }
 
     bool refuses(std::string_view name) const { return is_linearizable_cell(*ring_, name); }
+    /// A cell written before this cluster time may be of a key that was deleted without a tombstone since.
+    int64_t released_ms() const { return ring_->state().released_ms; }
     /// True if no purge or handoff may drop the cell: it is a live key in this node's copy of a group.
     bool keeps(std::string_view name, std::string_view cell) const;
 

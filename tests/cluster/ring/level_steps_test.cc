@@ -169,6 +169,17 @@ TEST(LevelSwitch, GroupsBeginWithTheFirstPrefixAndWithEachRegrouping) {
     EXPECT_FALSE(switched(leaderless(4), {""}, Coordinators::one).has_one_group);
 }
 
+TEST(LevelSwitch, TheRingRemembersWhenKeysLastBecameLeaderless) {
+    RingStep finish = step_of(Kind::finish_switch);
+    finish.now_ms = 5000;
+    const RingState ring = linearizable(1);
+    EXPECT_EQ(after(switching(ring, {""}, Coordinators::all), finish).released_ms, 0);
+    const RingState released = after(switching(ring, {"a"}, Coordinators::one), finish);
+    EXPECT_EQ(released.released_ms, 5000);
+    finish.now_ms = 4000;
+    EXPECT_EQ(after(switching(released, {}, Coordinators::one), finish).released_ms, 5000);
+}
+
 TEST(LevelSwitch, ExcludesOtherSteps) {
     const RingState ring = switching(leaderless(3), {"a"}, Coordinators::automatic);
     for (const RingStep& step :
