@@ -98,6 +98,12 @@ torc_test(NAME process.cluster_databases_data LABELS process TIMEOUT 300 COMMAND
 set(freeze_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/freeze_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.freeze LABELS process TIMEOUT 200 COMMAND ${freeze_test})
 torc_test(FULL NAME process.freeze_sweep LABELS process TIMEOUT 1200 COMMAND ${freeze_test} --full)
+set(linearizable_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/linearizable_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.linearizable LABELS process TIMEOUT 300 COMMAND ${linearizable_test} Failover)
+torc_test(FULL NAME process.linearizable_more LABELS process TIMEOUT 600 COMMAND ${linearizable_test} ShardedFailover SyncedFailover)
+set(linearizable_soak /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/linearizable_soak.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
+torc_test(FULL NAME process.linearizable_soak LABELS process TIMEOUT 600 COMMAND ${linearizable_soak})
+torc_test(FULL NAME process.linearizable_soak_sharded LABELS process TIMEOUT 600 COMMAND ${linearizable_soak} --sharded)
 torc_test(NAME process.rolling_restart LABELS process TIMEOUT 400 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/rolling_restart_test.py $<TARGET_FILE:torc-server>)
 set(slow_scripts /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/cluster_slow_script_test.py $<TARGET_FILE:torc-server>)

@@ -1,0 +1,194 @@
+#!/usr/bin/python3
+"""`torc verify` judges a linearizable cluster of real nodes while they are killed, frozen and cut off. The data is
+larger than memory, and a node joins and another is drained on the way.
+
+usage: linearizable_soak.py SERVER TORC [--seconds 60] [--seed 1] [--sharded] [--clients 2]
+"""
+import argparse
+import collections
+import json
+import random
+import subprocess
+import threading
+import time
+
+from cluster_harness import Cluster, ErrorReply, Gone, Workplace, die_with_parent, wait_for
+from cluster_net import Network
+
+MEMORY = "12mb"
+COLD_KEYS = 30_000
+COLD_PADDING = "x" * 1000
+
+
+class ColdWriter(threading.Thread):
+    """Overwrites keys that are mostly on disk. Each must show its last acknowledged version, or one in doubt."""
+
+    def __init__(self, nodes, rng):
+        super().__init__(daemon=True)
+        self.nodes, self.rng = nodes, rng
+        self.possible = collections.defaultdict(lambda: {0})
+        self.writes, self.wrong = 0, []
+        self.is_running = True
+        with nodes[0].client(timeout=60) as client:
+            replies = client.pipeline([("SET", f"cold:{n}", f"0 {COLD_PADDING}") for n in range(COLD_KEYS)], 200)
+        assert set(replies) == {b"OK"}, set(replies)
+
+    def judge(self, key, value):
+        if value is None or int(value.split()[0]) not in self.possible[key]:
+            self.wrong.append((key, value and value[:20], self.possible[key]))
+
+    def run(self):
+        in_doubt = collections.defaultdict(set)  # these may take effect at any later time
+        while self.is_running:
+            try:
+                with self.rng.choice(self.nodes).client(timeout=15) as client:
+                    for _ in range(20):
+                        key = self.rng.randrange(COLD_KEYS)
+                        self.writes += 1
+                        in_doubt[key].add(self.writes)
+                        self.possible[key].add(self.writes)
+                        self.judge(key, client.call("SET", f"cold:{key}", f"{self.writes} {COLD_PADDING}", "GET"))
+                        in_doubt[key].remove(self.writes)
+                        self.possible[key] = {self.writes} | in_doubt[key]
+                        time.sleep(0.005)
+            except (Gone, ErrorReply):
+                time.sleep(0.05)
+
+    def check(self, node):
+        self.is_running = False
+        self.join()
+        with node.client(timeout=60) as client:
+            for key, value in enumerate(client.pipeline([("GET", f"cold:{n}") for n in range(COLD_KEYS)], 200)):
+                self.judge(key, value)
+
+
+class Faults:
+    def __init__(self, cluster, network, rng):
+        self.cluster, self.network, self.rng = cluster, network, rng
+        self.places = {}
+        self.counts = collections.Counter()
+
+    def add_node(self):
+        place = self.network.place()
+        node = self.cluster.add(host=place.host, prefix=place.prefix)
+        self.places[node] = place
+        return node
+
+    def victim(self):
+        """Half of the time the preferred leader, which leads unless it has just failed."""
+        if self.rng.random() < 0.5:
+            return self.rng.choice(self.cluster.nodes)
+        try:
+            return self.cluster.primary_of(0)
+        except (Gone, ErrorReply, StopIteration):
+            return self.cluster.nodes[0]
+
+    def kill(self, nodes=None):
+        nodes = nodes or [self.victim()]
+        for node in nodes:
+            node.kill()
+        time.sleep(self.rng.uniform(0, 3))
+        for node in nodes:
+            node.start()
+        for node in nodes:
+            node.wait_ready()
+
+    def kill_two(self):
+        self.kill(self.rng.sample(self.cluster.nodes, 2))
+
+    def freeze(self):
+        node = self.victim()
+        node.freeze()
+        time.sleep(0.1 * 50 ** self.rng.random())  # 0.1 to 5 s, most near the failure detector's timeouts
+        node.thaw()
+
+    def cut(self):
+        self.network.cut([self.places[self.victim()]])
+        self.heal_later()
+
+    def cut_one_way(self):
+        source = self.victim()
+        others = [self.places[node] for node in self.cluster.nodes if node is not source]
+        self.network.cut_one_way(self.places[source], self.rng.sample(others, self.rng.randint(1, len(others))))
+        self.heal_later()
+
+    def heal_later(self):
+        time.sleep(self.rng.uniform(0.3, 8))
+        self.network.heal()
+
+    def join(self):
+        """Faults go on while the data moves."""
+        self.add_node()
+        self.counts["join"] += 1
+
+    def drain(self):
+        node = self.cluster.nodes[2]
+        self.cluster.wait_settled(seconds=180)
+        node.call("TORC.DRAIN")
+        wait_for("the drained node has left", lambda: len(self.cluster.nodes[0].ring()["members"]) == 3, 180)
+        self.cluster.remove(node)  # it goes on forwarding for its clients
+        self.counts["drain"] += 1
+        return node
+
+    def run_until(self, end):
+        faults = [self.kill] * 4 + [self.freeze] * 4 + [self.cut] * 2 + [self.cut_one_way, self.kill_two]
+        while time.monotonic() < end:
+            fault = self.rng.choice(faults)
+            fault()
+            self.counts[fault.__name__] += 1
+            time.sleep(self.rng.uniform(0.2, 4))
+            self.cluster.check_alive()
+
+
+def soak(options, cluster, network):
+    faults = Faults(cluster, network, random.Random(options.seed))
+    first_nodes = [faults.add_node() for _ in range(3)]
+    cluster.wait_settled()
+    cold = ColdWriter(cluster.nodes, random.Random(options.seed))
+    cold.start()
+    verify = subprocess.Popen([options.torc, "verify", *(f"{node.host}:{node.port}" for node in first_nodes), "--json",
+                               "--seconds", str(options.seconds + 600), "--clients", str(options.clients)],
+                              stdout=subprocess.PIPE, preexec_fn=die_with_parent)
+    time.sleep(1)
+    begun = time.monotonic()
+    faults.run_until(begun + options.seconds / 3)
+    faults.join()
+    faults.run_until(begun + options.seconds * 2 / 3)
+    drained = faults.drain()
+    try:
+        faults.run_until(begun + options.seconds)
+        cluster.wait_settled(seconds=180)
+        verify.terminate()
+        report = json.loads(verify.communicate()[0])
+    finally:
+        drained.kill()
+    cold.check(cluster.nodes[0])
+    cold_keys = [int(node.info("everything")["cold_keys"]) for node in cluster.nodes]
+    print(f"faults: {dict(faults.counts)}\ncold writes: {cold.writes}, keys on disk only: {cold_keys}, "
+          f"wrong values: {len(cold.wrong)}\n{json.dumps(report, indent=1)}")
+    assert not cold.wrong, cold.wrong[:5]
+    assert max(cold_keys) > 0, "no data was cold"
+    assert report["verdict"] == "linearizable", report["verdict"]
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("server")
+    parser.add_argument("torc")
+    parser.add_argument("--seconds", type=int, default=60)
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--clients", type=int, default=2, help="of each node")
+    parser.add_argument("--sharded", action="store_true")
+    options = parser.parse_args()
+    directives = ["--cluster-linearizable", "yes", "--protected-mode", "no", "--maxmemory", MEMORY,
+                  *(["--cluster-coordinators", "all"] if options.sharded else [])]
+    with Workplace("linearizable-soak") as root, Network() as network:
+        cluster = Cluster(options.server, root, directives)
+        try:
+            soak(options, cluster, network)
+        finally:
+            cluster.stop()
+
+
+if __name__ == "__main__":
+    main()
