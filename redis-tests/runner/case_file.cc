@@ -62,13 +62,13 @@ std::expected<void, std::string> read_directive(std::string_view line, Step& ste
     using Kind = Step::Kind;
     const std::string_view name = take_word(line);
     if (auto r = take_prefixes(line, step); !r) return r;
-    if (name == "repeat" || name == "replies") {
+    if (name == "repeat" || name == "replies" || name == "blocked") {
         auto count = take_count(line);
         if (!count) return std::unexpected(count.error());
         step.count = *count;
     }
-    if (name == "reply" || name == "replies" || name == "closed") {
-        step.kind = name == "closed" ? Kind::closed : Kind::replies;
+    if (name == "reply" || name == "replies" || name == "closed" || name == "blocked") {
+        step.kind = name == "closed" ? Kind::closed : name == "blocked" ? Kind::blocked : Kind::replies;
         return line.empty() ? std::expected<void, std::string>()
                             : std::unexpected("words after the directive");
     }

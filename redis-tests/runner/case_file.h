@@ -12,6 +12,7 @@
 //   % replies 1000                read and compare so many
 //   % closed                      both servers must have closed the connection
 //   % wait :0 EXISTS k            ask each server until its reply reads so
+//   % blocked 2                   wait until so many clients are blocked on each server
 //   % transfer k                  DUMP k on each server and RESTORE it on the other; compare the values
 //   % scan MATCH a* COUNT 3       a whole SCAN walk; compare the sets of elements
 //
@@ -28,7 +29,7 @@
 namespace redis_tests {
 
 struct Step {
-    enum class Kind { command, send, raw, replies, closed, wait, transfer, scan };
+    enum class Kind { command, send, raw, replies, closed, wait, blocked, transfer, scan };
 
     Kind kind = Kind::command;
     std::string connection = "1";

@@ -123,6 +123,12 @@ std::vector<Duel::Replies> Duel::run(const Step& step, Pair& pair) {
         case Step::Kind::wait:
             out.push_back(wait_for(step, pair));
             break;
+        case Step::Kind::blocked:
+            // A reference on which they never block makes the case itself wrong.
+            for (auto& connection : pair)
+                if (!await_blocked(*connection, step.count))
+                    out.push_back({Reply::event("blocked"), Reply::event("not blocked")});
+            break;
         case Step::Kind::transfer:
             out.push_back(transfer(step, pair));
             break;
@@ -148,6 +154,16 @@ Duel::Replies Duel::wait_for(const Step& step, Pair& pair) {
         }
     }
     return replies;
+}
+
+bool Duel::await_blocked(Connection& connection, int clients) {
+    const std::string line = "\nblocked_clients:" + std::to_string(clients) + "\r";
+    const auto deadline = std::chrono::steady_clock::now() + timeout_;
+    while (ask(connection, {"INFO", "clients"}).text.find(line) == std::string::npos) {
+        if (std::chrono::steady_clock::now() > deadline) return false;
+        std::this_thread::sleep_for(kWaitPoll);
+    }
+    return true;
 }
 
 Duel::Replies Duel::transfer(const Step& step, Pair& pair) {

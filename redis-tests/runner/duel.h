@@ -50,6 +50,7 @@ class Duel {
     Pair& connection(const std::string& name, int proto);
     Reply ask(Connection& connection, const std::vector<std::string>& words);
     std::vector<Replies> run(const Step& step, Pair& pair);
+    bool await_blocked(Connection& connection, int clients);
     Replies wait_for(const Step& step, Pair& pair);
     Replies transfer(const Step& step, Pair& pair);
     Reply scan(const Step& step, Connection& connection);
