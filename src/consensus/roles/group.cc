@@ -176,6 +176,10 @@ std::optional<Group::Entry> Group::begin_apply() {
     return copy.applying;
 }
 
+void Group::peek(std::vector<Entry>& into, size_t most) const {
+    if (impl_->state.copy.is_applying_queue) impl_->state.copy.queue.peek(into, most);
+}
+
 void Group::finish_apply(Lsn lsn) {
     LocalCopy& copy = impl_->state.copy;
     TORC_CHECK(copy.applying && copy.applying->position.number == copy.last().number + 1);

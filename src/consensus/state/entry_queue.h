@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "consensus/group.h"
 #include "consensus/state/messages.h"
@@ -23,6 +24,8 @@ class EntryQueue {
     void push(const Append& append);
     /// Only if not empty. The view stays valid until the next front() or release_memory(), also over clear().
     Group::Entry front();
+    /// Appends up to `most` entries that follow front() and came in the same message.
+    void peek(std::vector<Group::Entry>& into, size_t most) const;
     /// Removes the entry that front() returned.
     void pop();
     void clear();

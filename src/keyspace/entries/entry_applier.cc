@@ -7,19 +7,26 @@
 #include "bus/bus_message.h"
 #include "keyspace/cells/flush_change.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/load_in_place.h"
 #include "repl/paged/paged_cell.h"
 
 namespace torc {
 
 EntryApplier::EntryApplier(Store& store, ClusterCore& cluster)
-    : store_(store), cells_(store, cluster), pages_(store, batch_, now_ms_), locks_(store) {
+    : store_(store),
+      cluster_(cluster),
+      cells_(store, cluster),
+      pages_(store, batch_, now_ms_),
+      locks_(store) {
     pages_.snapshots = cluster.snapshots.get();
 }
 
-EntryApplier::Outcome EntryApplier::apply(std::string_view changes,
-                                          const std::optional<StoredPosition>& position, Mode mode,
-                                          int64_t now_ms) {
-    if (!read_changes(changes)) return {Status::malformed};
+EntryApplier::Outcome EntryApplier::apply_run(std::span<const std::string_view> run,
+                                              const std::optional<StoredPosition>& position, Mode mode,
+                                              int64_t now_ms) {
+    if (!read_changes(run)) return {Status::malformed};
+    // Only an I/O thread may look at the index without a lock (invariant 19).
+    if (!mode.may_block && changes_.size() > 1) prefetch();
     const ShardId shard =
         !changes_.empty() ? changes_.front().key.shard() : first_shard_of(position ? position->group : 0);
     if (!lock(shard, mode.may_block)) return {Status::must_block};
@@ -29,7 +36,7 @@ EntryApplier::Outcome EntryApplier::apply(std::string_view changes,
     if (position && (status == Status::done || status == Status::broken)) {
         StoredPosition stored = *position;
         if (status == Status::broken) stored.position.number = StoredPosition::kBroken;
-        store_position(store_, batch_, cells_.cluster().self, shard, stored);
+        store_position(store_, batch_, cluster_.self, shard, stored);
     }
     const Lsn lsn = store_.commit(batch_);
     locks_.release();
@@ -37,11 +44,31 @@ EntryApplier::Outcome EntryApplier::apply(std::string_view changes,
     return {status, lsn};
 }
 
-bool EntryApplier::read_changes(std::string_view changes) {
+void EntryApplier::preload(std::string_view changes) {
+    while (const auto change = next_change(changes)) {
+        const KeyRef key = make_key_ref(change->key, store_.hash_seed());
+        const std::lock_guard guard(store_.shard_lock(key.shard()));
+        load_in_place(store_, 0, key);
+    }
+}
+
+bool EntryApplier::read_changes(std::span<const std::string_view> run) {
     changes_.clear();
-    while (const auto change = next_change(changes))
-        changes_.push_back({make_key_ref(change->key, store_.hash_seed()), change->cell});
-    return changes.empty();
+    for (std::string_view changes : run) {
+        while (const auto change = next_change(changes))
+            changes_.push_back({make_key_ref(change->key, store_.hash_seed()), change->cell});
+        if (!changes.empty()) return false;
+    }
+    return true;
+}
+
+void EntryApplier::prefetch() const {
+    for (const KeyChange& change : changes_) {
+        store_.prefetch_table(0, change.key);
+        cluster_.forest.prefetch(change.key.slot, change.key.bytes);
+    }
+    for (const KeyChange& change : changes_) store_.prefetch_bucket(0, change.key);
+    for (const KeyChange& change : changes_) store_.prefetch_record(0, change.key);
 }
 
 bool EntryApplier::lock(ShardId position_shard, bool may_block) {
@@ -118,14 +145,13 @@ void EntryApplier::load(const KeyRef& key) {
 }
 
 void EntryApplier::overwrite(const KeyChange& change) {
-    ClusterCore& cluster = cells_.cluster();
     Record* const old = store_.lookup(0, change.key).record;
     if (change.cell.empty()) {
         if (old != nullptr) cells_.erase(batch_, change.key, old);
         return;
     }
     const CellView cell = CellView::of_valid(change.cell);
-    cluster.stamps.observe(cell.newest(), now_ms_ + StampClock::kObserveAheadMs);
+    cluster_.stamps.observe(cell.newest(), now_ms_ + StampClock::kObserveAheadMs);
     cells_.replace(batch_, change.key, old, change.cell, cell);
 }
 
@@ -141,14 +167,13 @@ bool EntryApplier::replay(const KeyChange& change) {
     if (!owner) return false;
     PageSet& pages = pages_.open(0, key.slot, owner->collection);
     if (!apply_deltas(head_, CellView::of_valid(record->value()), pages, {&delta, 1})) throw PageIsDamaged{};
-    ClusterCore& cluster = cells_.cluster();
     std::optional<std::string> whole;
-    if (cell_weight(head_) < cluster.least_kept_paged()) whole = whole_cell(head_, pages);
+    if (cell_weight(head_) < cluster_.least_kept_paged()) whole = whole_cell(head_, pages);
     pages_.store();
     // The head is stored even on the way to a whole cell: its bound says which pages are to be freed.
     record = cells_.replace(batch_, key, record, head_, CellView::of_valid(head_));
     if (whole) cells_.replace(batch_, key, record, *whole, CellView::of_valid(*whole));
-    cluster.stamps.observe(delta.dot.stamp, now_ms_ + StampClock::kObserveAheadMs);
+    cluster_.stamps.observe(delta.dot.stamp, now_ms_ + StampClock::kObserveAheadMs);
     return true;
 }
 

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,7 +44,14 @@ class EntryApplier {
 
     /// `changes`: as in bus/bus_message.h, without heads; may be empty. `now_ms`: the cluster's time.
     Outcome apply(std::string_view changes, const std::optional<StoredPosition>& position, Mode mode,
-                  int64_t now_ms);
+                  int64_t now_ms) {
+        return apply_run({&changes, 1}, position, mode, now_ms);
+    }
+    /// The changes of consecutive entries, with the position of the last.
+    Outcome apply_run(std::span<const std::string_view> run, const std::optional<StoredPosition>& position,
+                      Mode mode, int64_t now_ms);
+    /// Reads the keys of these changes from disk, for a later call that may not block. This one blocks.
+    void preload(std::string_view changes);
 
   private:
     struct KeyChange {
@@ -51,7 +59,8 @@ class EntryApplier {
         std::string_view cell;
     };
 
-    bool read_changes(std::string_view changes);
+    bool read_changes(std::span<const std::string_view> run);
+    void prefetch() const;
     bool lock(ShardId position_shard, bool may_block);
     Status change_keys(Mode mode);
     Status check_changes(bool may_block);
@@ -60,6 +69,7 @@ class EntryApplier {
     bool replay(const KeyChange& change);
 
     Store& store_;
+    ClusterCore& cluster_;
     CellStore cells_;
     int64_t now_ms_ = 0;
     WriteBatch batch_;

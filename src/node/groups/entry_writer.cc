@@ -1,12 +1,12 @@
 #include "node/groups/entry_writer.h"
 
 #include <algorithm>
+#include <mutex>
 
 #include "base/mutant.h"
 #include "bus/bus_message.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/entries/entry_format.h"
-#include "keyspace/entries/position_records.h"
 #include "node/clients/client_core.h"
 
 namespace torc {
@@ -65,10 +65,7 @@ Lsn EntryWriter::append(Group& group, ClientCore& client, const Prepared& comman
     const int64_t time_ms = std::max(run.now_ms, shared_->time_ms.load(std::memory_order_relaxed));
     shared_->time_ms.store(time_ms, std::memory_order_release);
     shared_->timed_term = awaited_.term;
-    const ShardId shard = note_changed_shards(command, position.number);
-    store_position(run.store, worker_.batch, worker_.node.cluster->self, shard,
-                   {awaited_.group, group.generation(), position, time_ms});
-    const Lsn lsn = run.store.commit(worker_.batch);
+    const Lsn lsn = log_frame(command, {awaited_.group, group.generation(), position, time_ms});
     std::string_view receipts;
     if (awaited_.has_changes && receipts_) {
         const bool has_reply =
@@ -80,6 +77,17 @@ Lsn EntryWriter::append(Group& group, ClientCore& client, const Prepared& comman
     run.changes.clear();
     table_.counters.entries_made.fetch_add(1, std::memory_order_relaxed);
     return lsn;
+}
+
+Lsn EntryWriter::log_frame(const Prepared& command, const StoredPosition& position) {
+    Store& store = worker_.run.store;
+    ShardId shard = note_changed_shards(command, position.position.number);
+    // Any shard of the group may take the position. Always using the first keeps its record in the cache.
+    const ShardId first = first_shard_of(position.group);
+    std::unique_lock first_lock(store.shard_lock(first), std::defer_lock);
+    if (command.one_key && shard != first && first_lock.try_lock()) shard = first;
+    store_position(store, worker_.batch, worker_.node.cluster->self, shard, position);
+    return store.commit(worker_.batch);
 }
 
 void EntryWriter::await_reads(Group& group, const ClientCore& client, const Prepared& command) {

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <utility>
 
+#include "keyspace/entries/position_records.h"
 #include "node/core/worker_core.h"
 #include "node/groups/group_views.h"
 
@@ -43,6 +44,7 @@ class EntryWriter {
   private:
     bool is_time_replicated() const;
     Lsn append(Group& group, ClientCore& client, const Prepared& command);
+    Lsn log_frame(const Prepared& command, const StoredPosition& position);
     void await_reads(Group& group, const ClientCore& client, const Prepared& command);
     ShardId note_changed_shards(const Prepared& command, uint64_t number);
     void end();

@@ -4,15 +4,17 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "base/log.h"
 #include "bus/bus_message.h"
 
 namespace torc {
 namespace {
 
-constexpr unsigned kEntriesPerTurn = 2048;
+constexpr size_t kEntriesPerTurn = 2048;
+constexpr size_t kLongestRun = 64;
 /// Moving a larger collection into pages would hold up the loop.
-constexpr size_t kLargestDirectEntry = size_t{256} << 10;
+constexpr size_t kLargestDirectRun = size_t{256} << 10;
 
 }  // namespace
 
@@ -23,66 +25,104 @@ GroupFollower::GroupFollower(WorkerCore& worker, std::function<void(GroupId)> on
       applier_(*worker.node.store, *worker.node.cluster) {}
 
 bool GroupFollower::apply_entries(GroupId id) {
-    SharedGroup& shared = table_[id];
+    using Status = EntryApplier::Status;
     // The applier only tries shard locks here, so it may run under the group's mutex.
-    const SharedGroup::Locked group = shared.lock();
-    for (unsigned applied = 0; applied < kEntriesPerTurn; ++applied) {
-        const std::optional<Group::Entry> entry = group->begin_apply();
-        if (!entry) return true;
-        const std::optional<EntryPayload> payload = parse_entry(entry->payload);
-        // A term's first entry is always logged, or a full disk could not even be read from or cleared.
-        if (!entry->payload.empty() && !has_room_for(payload)) {
+    const SharedGroup::Locked group = table_[id].lock();
+    size_t singles = 0;  // the next entries include one that can't be applied in a run
+    for (size_t applied = 0; applied < kEntriesPerTurn;) {
+        const std::optional<Group::Entry> first = group->begin_apply();
+        if (!first) return true;
+        const bool has_room = worker_.node.log_takes_more();
+        collect_run(id, *group, *first, singles == 0 && has_room ? kLongestRun : 1);
+        if (!has_room && !is_logged_without_room(*first)) {
             group->cancel_apply();
             return false;
         }
-        const int64_t time_ms = std::max(payload ? payload->time_ms : 0, shared.time_ms.load());
-        const StoredPosition position{id, group->generation(), entry->position, time_ms};
-        EntryApplier::Outcome outcome{payload ? EntryApplier::Status::must_block
-                                              : EntryApplier::Status::malformed};
-        if (payload && payload->changes.size() <= kLargestDirectEntry)
-            outcome = applier_.apply(payload->changes, position, {}, worker_.now_ms);
-        if (outcome.status == EntryApplier::Status::must_block) {
-            apply_blocking(*payload, position);
+        const size_t count = run_.changes.size();
+        EntryApplier::Outcome outcome{count == 0 ? Status::malformed : Status::must_block};
+        if (count != 0 && run_.bytes <= kLargestDirectRun)
+            outcome = applier_.apply_run(run_.changes, run_.position, {}, worker_.now_ms);
+        if (count > 1 && (outcome.status == Status::must_block || outcome.status == Status::malformed)) {
+            group->cancel_apply();
+            singles = count;
+            continue;
+        }
+        if (outcome.status == Status::must_block) {
+            apply_blocking(*group);
             return true;
         }
-        end_entry(*group, position, outcome);
+        end_entries(*group, count, run_.position, outcome);
+        applied += count;
+        if (singles != 0) --singles;
     }
     return true;
 }
 
-/// Deletions are logged even when the disk is full, because they make room.
-bool GroupFollower::has_room_for(const std::optional<EntryPayload>& payload) const {
-    const NodeCore& node = worker_.node;
-    if (__builtin_expect(node.log_takes_more(), 1) || !payload) return true;
-    if (node.log_is_failing() || !node.store->log().has_room()) return false;
+void GroupFollower::collect_run(GroupId id, const Group& group, const Group::Entry& first, size_t most) {
+    run_.entries.assign(1, first);
+    group.peek(run_.entries, most - 1);
+    run_.changes.clear();
+    run_.bytes = 0;
+    run_.position = {id, group.generation(), first.position, table_[id].time_ms.load()};
+    for (const Group::Entry& entry : run_.entries) {
+        const std::optional<EntryPayload> payload = parse_entry(entry.payload);
+        if (!payload || (!run_.changes.empty() && run_.bytes + payload->changes.size() > kLargestDirectRun))
+            return;
+        run_.changes.push_back(payload->changes);
+        run_.bytes += payload->changes.size();
+        run_.position.position = entry.position;
+        run_.position.time_ms = std::max(run_.position.time_ms, payload->time_ms);
+    }
+}
+
+/// A full disk takes deletions, which make room, and a term's first entry, without which nothing can be read
+/// or deleted.
+bool GroupFollower::is_logged_without_room(const Group::Entry& entry) const {
+    const std::optional<EntryPayload> payload = parse_entry(entry.payload);
+    if (entry.payload.empty() || !payload) return true;
+    if (worker_.node.log_is_failing() || !worker_.node.store->log().has_room()) return false;
     for (std::string_view rest = payload->changes; const auto change = next_change(rest);)
         if (!change->cell.empty()) return false;
     return true;
 }
 
-void GroupFollower::apply_blocking(const EntryPayload& payload, const StoredPosition& position) {
+/// Applies the run's one entry. The keys of the next ones are probably on disk too, and are read as well.
+void GroupFollower::apply_blocking(const Group& group) {
+    const StoredPosition position = run_.position;
+    std::string next_keys;
+    run_.entries.clear();
+    group.peek(run_.entries, kLongestRun);
+    for (const Group::Entry& entry : run_.entries)
+        for (std::string_view rest = parse_entry(entry.payload).value_or(EntryPayload{}).changes;
+             const auto change = next_change(rest);)
+            append_change(next_keys, change->key, {});
     auto resume = [this, position, &shared = table_[position.group],
                    lives = std::weak_ptr(lives_)](const EntryApplier::Outcome& outcome) {
         if (lives.expired()) return;
-        end_entry(*shared.lock(), position, outcome);
+        end_entries(*shared.lock(), 1, position, outcome);
         on_resumed_(position.group);
     };
     worker_.host.run_blocking([&node = worker_.node, &host = worker_.host,
-                               changes = std::string(payload.changes), position, now_ms = worker_.now_ms,
-                               resume = std::move(resume)] {
+                               changes = std::string(run_.changes.front()), next_keys = std::move(next_keys),
+                               position, now_ms = worker_.now_ms, resume = std::move(resume)] {
         EntryApplier applier(*node.store, *node.cluster);
-        host.post([resume, outcome = applier.apply(changes, position, {.may_block = true}, now_ms)] {
-            resume(outcome);
-        });
+        const EntryApplier::Outcome outcome = applier.apply(changes, position, {.may_block = true}, now_ms);
+        applier.preload(next_keys);
+        host.post([resume, outcome] { resume(outcome); });
     });
 }
 
-void GroupFollower::end_entry(Group& group, const StoredPosition& position,
-                              const EntryApplier::Outcome& outcome) {
+void GroupFollower::end_entries(Group& group, size_t count, const StoredPosition& position,
+                                const EntryApplier::Outcome& outcome) {
     if (__builtin_expect(outcome.status == EntryApplier::Status::done, 1)) {
         table_[position.group].time_ms.store(position.time_ms, std::memory_order_release);
-        table_.counters.entries_applied.fetch_add(1, std::memory_order_relaxed);
-        return group.finish_apply(outcome.lsn);
+        table_.counters.entries_applied.fetch_add(count, std::memory_order_relaxed);
+        group.finish_apply(outcome.lsn);
+        for (size_t n = 1; n < count; ++n) {
+            TORC_CHECK(group.begin_apply().has_value());
+            group.finish_apply(outcome.lsn);
+        }
+        return;
     }
     log_warning(
         "Entry {} of group {} can't be applied to this node's copy, which will be compared with the "

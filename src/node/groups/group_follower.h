@@ -1,12 +1,14 @@
-// Applies the entries that a group hands to this node, in their order. Most are applied at once. One that has
-// to wait for a lock or the disk goes to a thread that may block, and its group's later entries wait for it.
+// Applies the entries that a group hands to this node, in their order. Most are applied at once, in runs that
+// share a frame of the log and one position record. An entry that has to wait for a lock or the disk goes to
+// a thread that may block, and its group's later entries wait for it.
 //
 // Thread rule: the driver's thread, with no shard lock held.
 #pragma once
 
 #include <functional>
 #include <memory>
-#include <optional>
+#include <string_view>
+#include <vector>
 
 #include "consensus/group_table.h"
 #include "keyspace/entries/entry_applier.h"
@@ -25,14 +27,25 @@ class GroupFollower {
     bool apply_entries(GroupId id);
 
   private:
-    bool has_room_for(const std::optional<EntryPayload>& payload) const;
-    void apply_blocking(const EntryPayload& payload, const StoredPosition& position);
-    void end_entry(Group& group, const StoredPosition& position, const EntryApplier::Outcome& outcome);
+    /// The entries that are applied together.
+    struct Run {
+        std::vector<Group::Entry> entries;
+        std::vector<std::string_view> changes;  // of as many of them as are well-formed, and fit
+        size_t bytes = 0;
+        StoredPosition position;  // of the last of those
+    };
+
+    void collect_run(GroupId id, const Group& group, const Group::Entry& first, size_t most);
+    bool is_logged_without_room(const Group::Entry& entry) const;
+    void apply_blocking(const Group& group);
+    void end_entries(Group& group, size_t count, const StoredPosition& position,
+                     const EntryApplier::Outcome& outcome);
 
     WorkerCore& worker_;
     GroupTable& table_;
     const std::function<void(GroupId)> on_resumed_;
     EntryApplier applier_;
+    Run run_;
     const std::shared_ptr<bool> lives_ = std::make_shared<bool>();
 };
 

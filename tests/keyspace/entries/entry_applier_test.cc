@@ -77,6 +77,21 @@ TEST_F(EntryAppliers, AKeyOnDiskOrALockChangesNothingUnlessTheThreadMayBlock) {
               recount(store()).shards[shard_of_key("cold")].root);
 }
 
+TEST_F(EntryAppliers, ARunIsOneFrameInWhichTheLastChangeOfAKeyCounts) {
+    ASSERT_EQ(apply(sets("cold", "old"), 1), Status::done);
+    unload("cold");
+    const std::string first = sets("k", "1") + sets("cold", "new"), second = change_of("k", ""),
+                      third = sets("k", "3");
+    const std::vector<std::string_view> run = {first, second, {}, third};
+    const StoredPosition position{kGroupOfAllShards, 0, {kTerm, 5}, 1000};
+    EntryApplier applier(store(), *node->core().cluster);
+    EXPECT_EQ(applier.apply_run(run, position, {}, clock.wall_ms()).status, Status::must_block);
+    applier.preload(first);
+    EXPECT_EQ(applier.apply_run(run, position, {}, clock.wall_ms()).status, Status::done);
+    EXPECT_EQ(connect()("GET k\nGET cold"), "$1\r\n3\r\n$3\r\nnew\r\n");
+    EXPECT_EQ(stored_number(), 5U);
+}
+
 TEST_F(EntryAppliers, ADiskThatFailsMarksTheCopyAsBroken) {
     ASSERT_EQ(apply(sets("cold", "old"), 1), Status::done);
     unload("cold");
