@@ -174,13 +174,15 @@ TEST_F(LinearizableUpkeep, History13ASlowerClockDoesNotShowAnExpiredKeyAgain) {
     make_linearizable("");
     for (unsigned machine = 0; machine < 3; ++machine) node(machine).active_expire = false;
     ASSERT_EQ(ask(0, "SET lock mine PX 500"), kOk);
+    repeat(0, 1, "HSET h a 1 b 2\r\nHPEXPIRE h 500 FIELDS 1 a");
     cluster_.run_for(kS);
     const unsigned old = leader();
-    ASSERT_EQ(ask(old, "GET lock"), kNil);
+    ASSERT_EQ(ask(old, "HGET h a"), kNil);  // this deletes nothing
     cluster_.crash(old);
     for (unsigned machine = 0; machine < 3; ++machine) cluster_.jump_clock(machine, -60 * kS);
     const unsigned next = leader();
-    ASSERT_EQ(count(next, &ShardCells::keys), 1);
+    ASSERT_EQ(count(next, &ShardCells::keys), 2);
+    EXPECT_EQ(ask(next, "HGET h a"), kNil);
     EXPECT_EQ(ask(next, "GET lock"), kNil);
 }
 
@@ -293,6 +295,43 @@ TEST_F(LinearizableUpkeep, AFlushIsOneEntryAlsoWithKeysOnDisk) {
     for (unsigned machine = 0; machine < 3; ++machine) EXPECT_EQ(count(machine, &ShardCells::tombstones), 0);
 }
 
+TEST_F(LinearizableUpkeep, AFlushIsCommittedWhenAllDisksAreFull) {
+    make_linearizable("");
+    repeat(1, 100, "SET k{0} v");
+    for (unsigned machine = 0; machine < 3; ++machine) {
+        SimDisk& disk = *cluster_.machine(machine).disk;
+        disk.set_capacity(disk.used_bytes() + 400'000);
+    }
+    cluster_.run_for(3 * kS);
+    for (unsigned machine = 0; machine < 3; ++machine) ASSERT_TRUE(node(machine).log_refuses_data());
+    EXPECT_EQ(ask(1, "FLUSHALL"), kOk);
+    for (unsigned machine = 0; machine < 3; ++machine)
+        EXPECT_TRUE(run_until([&] { return count(machine, &ShardCells::keys) == 0; }));
+}
+
+TEST_F(LinearizableUpkeep, AClusterRestoredFromABackupElectsALeader) {
+    make_linearizable("");
+    ASSERT_EQ(ask(0, "SET kept v"), kOk);
+    await_equal_copies();
+    ASSERT_THAT(ask(0, "BGSAVE"), StartsWith("+"));
+    cluster_.run_for(2 * kS);
+    ASSERT_EQ(ask(0, "SET later v"), kOk);
+    for (unsigned machine = 0; machine < 3; ++machine) cluster_.crash(machine);
+    cluster_.machine(0).data = "/data/backups/" + cluster_.machine(0).disk->list("/data/backups")->front();
+    ASSERT_TRUE(cluster_.start(0));
+    cluster_.run_for(2 * kS);
+    ASSERT_THAT(ask(0, "TORC.RING LINEARIZABLE ADD \"\""), StartsWith("+"));
+    ASSERT_TRUE(run_until([&] { return ring(0).linearizable.covers_all(); }));
+    EXPECT_EQ(ask(0, "MGET kept later"), "*2\r\n" + bulk("v") + std::string(kNil));
+    for (const unsigned machine : {1u, 2u}) {
+        cluster_.machine(machine).disk = std::make_unique<SimDisk>(machine);
+        ASSERT_TRUE(cluster_.start(machine));
+        ASSERT_TRUE(
+            run_until([&] { return ring(0).members.size() == machine + 1 && !ring(0).move; }, 60 * kS));
+    }
+    expect_keys_everywhere(1);
+}
+
 TEST_F(ShardedUpkeep, WalksAndFlushesCoverBothLevels) {
     make_linearizable("lock:");
     repeat(1, 30, "SET lock:{0} v\r\nSET plain:{0} v");
@@ -344,8 +383,12 @@ TEST_F(LinearizableUpkeep, AScriptDoesNotTakeADamagedKeyForAbsent) {
     unload(first);
     damage(first, "precious-value");
     const std::string script = "EVAL \"return redis.call('setnx','k','other')\" 0";
-    EXPECT_THAT(ask(first, script), StartsWith("-CORRUPT"));
+    const uint32_t before = generation(first);
+    // The error is discarded, and the script runs on the next leader, if the term ends before it is
+    // confirmed.
+    EXPECT_THAT(ask(first, script), testing::AnyOf(StartsWith("-CORRUPT"), ":0\r\n"));
     expect_keys_everywhere(1);
+    EXPECT_EQ(generation(first), before + 1);
     EXPECT_EQ(ask(first, script), ":0\r\n");
 }
 

@@ -24,6 +24,12 @@ std::array<std::string, kShards> make_shard_names() {
 
 }  // namespace
 
+bool only_deletes(std::string_view changes) {
+    while (const auto change = next_change(changes))
+        if (!change->cell.empty() && !is_flush(change->cell)) return false;
+    return true;
+}
+
 void append_flush(std::string& changes, ShardId shard, std::optional<DbId> db) {
     static const std::array<std::string, kShards> names = make_shard_names();
     std::string cell(1, kFlushForm);

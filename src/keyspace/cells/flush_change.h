@@ -21,6 +21,9 @@ inline bool is_flush(std::string_view cell) {
     return cell.starts_with(kFlushForm) && cell.size() <= 2;
 }
 
+/// True if the changes add nothing, so that they may be logged on a full disk.
+bool only_deletes(std::string_view changes);
+
 /// `db`: nothing for all databases.
 void append_flush(std::string& changes, ShardId shard, std::optional<DbId> db);
 

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "bus/bus_message.h"
+#include "keyspace/cells/flush_change.h"
 
 namespace torc {
 namespace {
@@ -81,9 +82,7 @@ bool GroupFollower::is_logged_without_room(const Group::Entry& entry) const {
     const std::optional<EntryPayload> payload = parse_entry(entry.payload);
     if (entry.payload.empty() || !payload) return true;
     if (worker_.node.log_is_failing() || !worker_.node.store->log().has_room()) return false;
-    for (std::string_view rest = payload->changes; const auto change = next_change(rest);)
-        if (!change->cell.empty()) return false;
-    return true;
+    return only_deletes(payload->changes);
 }
 
 /// Applies the run's one entry. The keys of the next ones are probably on disk too, and are read as well.

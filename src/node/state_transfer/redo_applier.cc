@@ -5,6 +5,7 @@
 
 #include "base/byte_reader.h"
 #include "bus/bus_message.h"
+#include "keyspace/cells/flush_change.h"
 #include "keyspace/cells/locked_cell.h"
 #include "keyspace/load_in_place.h"
 #include "repl/paged/paged_cell.h"
@@ -25,12 +26,6 @@ auto malformed_redo_record() {
 std::string_view changes_in(const RedoRecord& record) {
     const size_t head = record.kind == RedoRecord::Kind::entries ? kEntriesRecordHeadBytes : 0;
     return std::string_view(record.body).substr(std::min(head, record.body.size()));
-}
-
-bool only_deletes(std::string_view changes) {
-    while (const auto change = next_change(changes))
-        if (!change->cell.empty()) return false;
-    return true;
 }
 
 }  // namespace

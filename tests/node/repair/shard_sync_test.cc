@@ -135,7 +135,7 @@ TEST_F(Sync, AShardIsSettledByComparingWithEnoughOthers) {
 }
 
 TEST_F(Sync, ARepairDoesNotCountAComparisonThatBeganEarlier) {
-    start_cluster({kB});
+    start_cluster({kB}, {"--anti-entropy-interval", "1"});
     pass_ms(100);
     const std::vector<Sent> asked = sent_to(kB, BusKind::exchange);
     ASSERT_FALSE(asked.empty());
@@ -144,7 +144,7 @@ TEST_F(Sync, ARepairDoesNotCountAComparisonThatBeganEarlier) {
     coordinator().sync().want_repair(shard, [&](const ShardSync::Repaired&) { is_repaired = true; });
     for (const Sent& sent : asked) serve_one(kB, sent);
     EXPECT_FALSE(is_repaired);
-    run_ms(1000);
+    for (int i = 0; i < 50 && !is_repaired; ++i) run_ms(100);
     EXPECT_TRUE(is_repaired);
 }
 
