@@ -29,7 +29,8 @@ set(slow_engine SpaceGuard.NoFailing* HashIndex.AWalkMissesNothing*)
 set(slow_cluster RingAgreementFaults.AnySaveMayFail RingBytes.FlippedBits* RingAgreement.TwoOperatorsWhoForce*)
 set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.CostsInProportion* Exchange.WaitsFor*
     Exchange.AHugeSlot* CellModel.MergingIs* */SingleEdits.ASpoiledCell*)
-set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*)
+set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
+    *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*)
 
 # The precompiled header that all test binaries share.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/test_pch.cc "")

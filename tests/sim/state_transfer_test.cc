@@ -206,28 +206,41 @@ TEST_F(TransferStories, History04AFormerLeaderLosesItsUncommittedKeys) {
 }
 
 TEST_F(TransferStories, History05ADeposedLeadersTransferIsNotSealed) {
+    constexpr int64_t kStepUs = 400 * kMs;  // of each disk task on B
     begin();
-    leave_b_behind(2);
-    ASSERT_TRUE(run_until([&] { return status(b_).is_transferring; }, 30 * kS, 50));
-    cluster_.machine(b_).disk_delay_us = 5 * kMs;
-    ASSERT_TRUE(run_until([&] { return counters(b_).transferred_keys == kKeys; }, 30 * kS, 20));
-    // The last steps before the seal take until B has promised a later term.
-    cluster_.machine(b_).disk_delay_us = 3 * kS;
-    cluster_.run_for(30 * kMs);
-    cluster_.machine(b_).disk_delay_us = 100;
-    ASSERT_TRUE(has_file(b_, ".part"));
-    const Position deposed = status(a_).last;
+    SimMachine& b = cluster_.machine(b_);
+    const auto begin_slow_transfer = [&](int version) {
+        leave_b_behind(version);
+        EXPECT_TRUE(run_until([&] { return status(b_).is_transferring; }, 30 * kS, 20));
+        b.disk_delay_us = kStepUs;
+        b.disk->clear_operation_log();
+        return cluster_.events.now_us();
+    };
+    const auto has_synced_file = [&] {
+        return std::ranges::any_of(b.disk->operation_log(), [](const std::string& line) {
+            return line.starts_with("sync") && line.ends_with("redo-1024.part");
+        });
+    };
+    // A first transfer shows when the file is complete.
+    const int64_t began_us = begin_slow_transfer(2);
+    ASSERT_TRUE(run_until(has_synced_file, 30 * kS, 10 * kMs));
+    const int64_t synced_after_us = cluster_.events.now_us() - began_us;
+    b.disk_delay_us = 100;
+    await_like(b_, a_);
+
+    // In the second, B promises a later term while it syncs the complete file.
+    begin_slow_transfer(3);
+    cluster_.run_for(synced_after_us - kStepUs * 3 / 4);
+    const Position before = status(b_).last;
     cluster_.crash(a_);
     const Reply newer = send(c_, 1, "SET newer 1");
-    bool has_sealed = false;
-    ASSERT_TRUE(run_until([&] {
-        has_sealed |= status(b_).last == deposed;
-        return !newer->empty();
-    }));
-    EXPECT_FALSE(has_sealed);
-    ASSERT_EQ(*newer, "+OK\r\n");
+    ASSERT_FALSE(has_synced_file());
+    ASSERT_TRUE(run_until(has_synced_file, kStepUs));
+    EXPECT_FALSE(run_until([&] { return status(b_).last != before || has_file(b_, ""); }, 3 * kStepUs));
+    b.disk_delay_us = 100;
+    ASSERT_TRUE(run_until([&] { return !newer->empty(); }));
+    EXPECT_EQ(*newer, "+OK\r\n");
     await_like(b_, c_);
-    EXPECT_EQ(counters(b_).transfers, 1u);
     EXPECT_EQ(counters(b_).transferred_keys, 2u * kKeys);
 }
 
