@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "engine/format/pages.h"
 #include "engine/index/record_ttl.h"
 #include "engine/store_impl.h"
 
@@ -180,6 +181,10 @@ bool Store::Impl::pick_part(const Pressure& pressure, SpaceId& db, ShardId& shar
     return (count > of_keys && rng.one_in(kRoundsForPages) && pick(all.subspan(of_keys))) || pick(all);
 }
 
+static bool is_position_name(std::string_view name) {
+    return name.size() == PageName::kBytes && load_le<uint64_t>(name.data()) == kPositionCollection;
+}
+
 bool Store::Impl::may_unload(const Record* record) const {
     return record->address() && log->is_written(record->address());
 }
@@ -188,6 +193,8 @@ bool Store::Impl::may_unload(const Record* record) const {
 EvictionChoice::Verdict Store::Impl::judge(const Pressure& pressure, SlotId slot,
                                            const Record& record) const {
     using Fate = EvictionChoice::Fate;
+    // The position of a consensus group is pinned for good. Waiting for it would never refuse a write.
+    if (record.pinned() && is_position_name(record.key())) return {};
     // For a moment only: by a command that was fetched for, or is being logged.
     if (record.pinned() || record.pending()) return {Fate::busy, false, kNoExpiry};
     if (pressure.policy == MaxmemoryPolicy::noeviction) return {Fate::unloads, false, record.expire_at_ms()};

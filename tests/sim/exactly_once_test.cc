@@ -356,6 +356,7 @@ TEST_F(ExactlyOnce, ACachingClientOfAFollowerIsToldOfChanges) {
 TEST_F(ExactlyOnce, TheLeaderJudgesWhetherThereIsMemory) {
     const auto fill = [this](unsigned machine) {
         ASSERT_EQ(ask(machine, "CONFIG SET maxmemory-policy noeviction maxmemory 1"), "+OK\r\n");
+        cluster_.run_for(kS);  // until it has unloaded what it can
     };
     fill(b_);
     EXPECT_EQ(ask(b_, "SET k v"), "+OK\r\n");
