@@ -118,7 +118,9 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
         constexpr const char* kWalks =
             "ERR Scripts on a cluster can't use commands that walk the whole keyspace";
         if (!walks_keys(spec)) return kWalks;
-        return ring.decides_as_one() ? "" : refuse_other_slots(kWalks);
+        const bool has_all_keys =
+            client_.worker.run.is_linearizable ? ring.state().has_one_group : ring.decides_as_one();
+        return has_all_keys ? "" : refuse_other_slots(kWalks);
     }
     std::vector<KeyPosition>& positions = client_.worker.key_positions;
     positions.clear();
@@ -126,7 +128,7 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     if (ring.state().members.empty()) return "CLUSTERDOWN This node has not joined a cluster yet";
     if (ring.has_levels())
         if (const std::string_view why = refusal_for_level(spec, words); !why.empty())
-            return std::string(why);
+            return why == kKeyOfOtherGroup ? refuse_other_slots(why) : std::string(why);
     const std::vector<KeyRef>& declared = client_.worker.run.known;
     const auto is_with_declared = [&](const KeyPosition& position) {
         return !declared.empty() &&
