@@ -71,6 +71,9 @@ TEST_F(KeyLevelsRouting, AWriteThatIsForwardedAsASlowSwitchBeginsWaitsForIt) {
     ASSERT_TRUE(run_until(10 * kS, [&] { return ring(0).level_switch.has_value(); }));
     ASSERT_FALSE(ring(1).level_switch);
     write(client, {"INCR " + key});
+    cluster_.net.set_clog(0, 1, 0);
+    EXPECT_EQ(read(client, 2200 * kMs), "") << "the switch must outlast cluster-request-timeout";
+    cluster_.machine(2).disk_delay_us = 100;
     EXPECT_EQ(read(client, 15 * kS), ":1\r\n");
 }
 

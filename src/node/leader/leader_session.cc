@@ -92,7 +92,8 @@ bool LeaderSession::take(const LeaderRequest& request, std::string_view message)
 
 LeaderSession::State LeaderSession::advance() {
     replies_.release();
-    if (has_term_ended()) {
+    // No origin holds a switch of levels up for the commands of a closed connection, so they must not run.
+    if (has_term_ended() || (is_closing_ && shared_.peers.plans.ring().state().level_switch)) {
         replies_.send_end(first_without_effect_);
         is_active_ = false;
         return State::over;
