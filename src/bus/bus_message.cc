@@ -4,15 +4,15 @@
 #include "base/coding.h"
 #include "base/config/consistency.h"
 #include "cluster/gossip/member_facts.h"
-#include "repl/cell/cell.h"
-#include "repl/cell/cell_delta.h"
 
 namespace torc {
 namespace {
 
 constexpr size_t kForwardHead = 35;  // of the body, before its commands
 constexpr uint8_t kReadDigest = 0, kReadCells = 1, kReadExpected = 2, kReadMissing = 3, kReadFetch = 4;
-constexpr uint8_t kMergeHasSeen = 0x80;  // in the byte of the reason
+// In the byte of a merge's reason. Each flag announces a string, and the strings follow in this order.
+constexpr uint8_t kMergeHasSeen = 0x80, kMergeHasReceipt = 0x40, kMergeHasAuthor = 0x20;
+constexpr uint8_t kMergeFlags = kMergeHasSeen | kMergeHasReceipt | kMergeHasAuthor;
 constexpr size_t kLongest = 1u << 30;
 
 /// Writes a message's head now and its length at the end.
@@ -74,13 +74,6 @@ uint8_t read_level(WireReader& reader) {
 /// In a forward, in place of the number of commands: the database comes first, and then that number.
 constexpr uint32_t kDatabaseFollows = UINT32_MAX;
 
-void append_change_head(std::string& changes, std::string_view key, size_t size) {
-    ByteWriter to(changes, 8 + key.size() + size);
-    to.fixed(static_cast<uint32_t>(key.size()));
-    to.fixed(static_cast<uint32_t>(size));
-    to.bytes(key);
-}
-
 }  // namespace
 
 void append_frame_head(std::string& frame, const BusFrameHead& head) {
@@ -88,29 +81,18 @@ void append_frame_head(std::string& frame, const BusFrameHead& head) {
     append_le<uint64_t>(frame, head.epoch);
 }
 
-void append_change(std::string& changes, std::string_view key, std::string_view cell) {
-    append_change_head(changes, key, cell.size());
-    append_replicated(changes, cell);
-}
-
-bool has_deltas(std::string_view changes) {
-    while (const auto change = next_change(changes))
-        if (is_delta(change->cell)) return true;
-    return false;
-}
-
-void append_patched_change(std::string& changes, std::string_view key, std::string_view patch) {
-    append_change_head(changes, key, patch.size());
-    changes.append(patch);
-}
-
 void append_message(std::string& frame, const MergeMessage& message) {
     const auto reason = static_cast<uint8_t>(message.reason);
-    if (!message.seen) return append_simple(frame, BusKind::merge, message.op, reason, message.changes);
+    const auto flags = static_cast<uint8_t>((message.seen ? kMergeHasSeen : 0) |
+                                            (message.receipt.empty() ? 0 : kMergeHasReceipt) |
+                                            (message.author.empty() ? 0 : kMergeHasAuthor));
+    if (flags == 0) return append_simple(frame, BusKind::merge, message.op, reason, message.changes);
     const MessageScope scope(frame, BusKind::merge);
     append_le<uint64_t>(frame, message.op);
-    append_u8(frame, reason | kMergeHasSeen);
-    append_string(frame, *message.seen);
+    append_u8(frame, reason | flags);
+    if (message.seen) append_string(frame, *message.seen);
+    if (!message.receipt.empty()) append_string(frame, message.receipt);
+    if (!message.author.empty()) append_string(frame, message.author);
     frame.append(message.changes);
 }
 
@@ -317,9 +299,11 @@ std::optional<MergeMessage> decode_merge(std::string_view body) {
     MergeMessage message;
     message.op = reader.u64();
     uint8_t reason = reader.u8();
-    if ((reason & kMergeHasSeen) != 0) {
-        reason ^= kMergeHasSeen;
-        message.seen = read_string(reader);
+    if (const auto flags = static_cast<uint8_t>(reason & kMergeFlags); flags != 0) {
+        reason ^= flags;
+        if ((flags & kMergeHasSeen) != 0) message.seen = read_string(reader);
+        if ((flags & kMergeHasReceipt) != 0) message.receipt = read_string(reader);
+        if ((flags & kMergeHasAuthor) != 0) message.author = read_string(reader);
     }
     if (!reader.ok() || reason > static_cast<uint8_t>(MergeReason::repair)) return std::nullopt;
     message.reason = static_cast<MergeReason>(reason);
@@ -579,8 +563,9 @@ std::string_view probable_key(const BusFrameReader::Message& message) {
         case BusKind::merge:
         case BusKind::patch: {
             size_t head = message.kind == BusKind::merge ? 9 : 8;
-            if (head == 9 && body.size() > head && (static_cast<uint8_t>(body[8]) & kMergeHasSeen) != 0)
-                head += 4 + word_at(head).size();
+            unsigned flags =
+                head == 9 && body.size() > head ? static_cast<uint8_t>(body[8]) & kMergeFlags : 0;
+            for (; flags != 0; flags &= flags - 1) head += 4 + word_at(head).size();
             std::string_view changes = body.size() > head ? body.substr(head) : std::string_view();
             const auto first = next_change(changes);
             return first ? first->key : std::string_view();

@@ -93,6 +93,9 @@ struct MergeMessage {
     std::string_view changes;  // see append_change()
     /// Of a write with deltas: the dots of other actors that it has seen (repl/cell/unseen_writes.h).
     std::optional<std::string_view> seen = std::nullopt;
+    /// Encoded as in write_receipt.h, or empty. A receipt goes with a forwarded write, and an author with a
+    /// write that is sent again by the node that forwarded it.
+    std::string_view receipt = {}, author = {};
     /// The version that has `seen` and BusStatus::concurrent.
     static constexpr uint16_t kRacesSince = 9;
 };

@@ -19,6 +19,8 @@ class BusOp {
     virtual bool on_read_reply(NodeId, const ReadReply&) { return false; }
     virtual bool on_forward_reply(NodeId, const ForwardReply&) { return false; }
     virtual bool on_exchange_reply(NodeId, const ExchangeMessage&) { return false; }
+    /// A merge has arrived whose receipt (write_receipt.h) names this op and `stamp`. `merge` is its body.
+    virtual void on_receipt(NodeId, uint64_t /*stamp*/, std::string_view /*merge*/) {}
     /// No answer will come from this node any more: its link broke.
     virtual bool on_peer_lost(NodeId) { return false; }
     /// Now and then while it waits, for hedging.

@@ -63,6 +63,7 @@ ClusterFigures ClusterFace::figures() const {
     figures.patches_unlike = read(counters.patches_unlike);
     figures.noreplicas = read(counters.no_replicas);
     figures.indoubt = read(counters.in_doubt);
+    figures.writes_finished = read(counters.writes_finished);
     figures.hints_delivered = read(counters.hints_delivered);
     figures.hints_dropped = read(counters.hints_refused);
     figures.hints_kept = read(counters.hints_kept);

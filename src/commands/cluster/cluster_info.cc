@@ -115,6 +115,7 @@ void write_cluster_figures(const ClusterPicture& picture, const ClusterFigures& 
     out.field("patches_unlike", figures.patches_unlike);
     out.field("noreplicas_replies", figures.noreplicas);
     out.field("indoubt_replies", figures.indoubt);
+    out.field("finished_writes", figures.writes_finished);
     write_levels("reads", figures.reads, out);
     write_levels("writes", figures.writes, out);
     out.field("hints_pending", figures.hints_pending);

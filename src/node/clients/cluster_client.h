@@ -72,6 +72,8 @@ class WriteAcks {
 struct ForwardSource {
     uint64_t link = 0;  // 0: the command is no forward
     uint64_t op = 0;
+    NodeId origin = 0;   // the sender, if the write may get a receipt (bus/write_receipt.h)
+    uint64_t stamp = 0;  // ForwardMessage::stamp
 
     /// Set in `op` if the sender relays the command for a third node. The bit lies in OpTable's part number.
     static constexpr uint64_t kRelayBit = 1;
@@ -112,6 +114,7 @@ struct ClusterClient {
     size_t forwarded_bytes = 0;     // of those that went out one by one, as an executor counts them
     uint64_t forwards_version = 0;  // of the topology they were sent by
     bool forwards_write = false;    // one of them changes something
+    bool forwards_resendable = false;  // one of them is sent again if its coordinator fails
     /// One of them isn't on the way that the next command for its keys would take behind it: a part of a
     /// command of many slots, one that is tried again, one that came home.
     bool forwards_astray = false;
@@ -142,7 +145,7 @@ struct ClusterClient {
         forwards_write |= write;
     }
     void end_forward() {
-        if (--forwards == 0) forwards_write = forwards_astray = waits_elsewhere = false;
+        if (--forwards == 0) forwards_write = forwards_resendable = forwards_astray = waits_elsewhere = false;
     }
 };
 

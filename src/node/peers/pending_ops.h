@@ -30,6 +30,8 @@ class PendingOps {
         return added;
     }
     bool has(uint64_t op) const { return table_.find(op) != nullptr; }
+    /// Null if the operation has ended.
+    BusOp* find(uint64_t op) const { return table_.find(op); }
     void remove(uint64_t op) { table_.erase(op); }
     /// Calls `handle` for the operation, if it still exists.
     void step(uint64_t op, const std::function<bool(BusOp&)>& handle) { deliver(op, handle); }

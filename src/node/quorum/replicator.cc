@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "bus/write_receipt.h"
 #include "commands/command_table.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/quorum/digest_op.h"
@@ -24,6 +25,17 @@ uint64_t hold_reply(ClientCore& client, const Replicator::Reply& reply) {
     return number;
 }
 
+/// True if the changes contain all that the command has read. Its reply may otherwise show a write that only
+/// this node has, and perhaps not on disk (invariant 13).
+bool changes_cover_reads(const CommandSpec& spec, const RunningCommand& run) {
+    if ((spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kRunsCommands | kControl)) != 0) return false;
+    return !run.known.empty() && std::ranges::all_of(run.known, [&run](const KeyRef& key) {
+        for (std::string_view rest = run.changes; const auto change = next_change(rest);)
+            if (change->key == key.bytes) return true;
+        return false;
+    });
+}
+
 }  // namespace
 
 void Replicator::ran(ClientCore& client, const Prepared& command, Args args, const Reply& reply) {
@@ -39,7 +51,7 @@ void Replicator::ran(ClientCore& client, const Prepared& command, Args args, con
     std::string_view changes = run.changes;
     const SlotId slot = command.one_key ? command.key.slot : key_slot(next_change(changes)->key);
     wrote_ = true;
-    if (is_replicated(*command.spec)) replicate(client, slot, reply);
+    if (is_replicated(*command.spec)) replicate(client, *command.spec, slot, reply);
     run.changes.clear();
     run.patched_changes.clear();
 }
@@ -57,7 +69,7 @@ void Replicator::delete_expired_keys() {
     expired.clear();
 }
 
-void Replicator::replicate(ClientCore& client, SlotId slot, const Reply& reply) {
+void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId slot, const Reply& reply) {
     RunningCommand& run = peers_.local.run();
     batches_.before_write(slot, run.changes);
     const ShardId shard = shard_of(slot);
@@ -80,9 +92,13 @@ void Replicator::replicate(ClientCore& client, SlotId slot, const Reply& reply) 
     if (WriteGroup* const batch = batches_.for_write(plan, terms, (patches ? patched : run.changes).size())) {
         const bool waits = !batch->is_met_at_once();
         if (!waits) peers_.times.count(true, terms.level, 0);
+        const bool wants_receipt = state.source.origin != 0 && waits && has_reply && !patches &&
+                                   batch->carries_receipts_for(state.source.origin);
+        const std::string_view receipt =
+            wants_receipt ? make_receipt(client, spec, terms.level, reply) : std::string_view();
         const uint64_t held = waits && has_reply ? hold_reply(client, reply) : 0;
         return patches ? batch->add_patched(client, shard, patched, std::move(run.changes), held)
-                       : batch->add(client, shard, run.changes, seen, held);
+                       : batch->add(client, shard, run.changes, seen, receipt, held);
     }
     auto acks = std::make_shared<ReplicaAcks>();
     state.writes->add(acks);
@@ -91,6 +107,20 @@ void Replicator::replicate(ClientCore& client, SlotId slot, const Reply& reply) 
     auto op = std::make_unique<WriteOp>(peers_, reconciler_, shard, terms, std::move(run.changes),
                                         std::move(acks), std::move(ticket), std::move(begun));
     peers_.ops.add(std::move(op), peers_.clock.request_timeout_ms()).start();
+}
+
+/// Empty if the write gets no receipt. The result is valid until the next call.
+std::string_view Replicator::make_receipt(const ClientCore& client, const CommandSpec& spec,
+                                          Consistency level, const Reply& reply) {
+    const RunningCommand& run = peers_.local.run();
+    const std::string_view bytes = client.output.view().substr(reply.mark);
+    if (run.changes.size() + bytes.size() > WriteReceipt::kMaxWriteBytes || !changes_cover_reads(spec, run))
+        return {};
+    const ForwardSource& source = client.cluster.source;
+    receipt_.clear();
+    append_write_receipt(receipt_,
+                         {source.origin, source.op, source.stamp, peers_.cluster.actor, level, bytes});
+    return receipt_;
 }
 
 /// A delta carries no version vector, so MergeMessage::seen tells the replicas which writes it has seen.

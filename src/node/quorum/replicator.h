@@ -35,7 +35,9 @@ class Replicator {
     void ask_synced(const WriteAcks& writes);
 
   private:
-    void replicate(ClientCore& client, SlotId slot, const Reply& reply);
+    void replicate(ClientCore& client, const CommandSpec& spec, SlotId slot, const Reply& reply);
+    std::string_view make_receipt(const ClientCore& client, const CommandSpec& spec, Consistency level,
+                                  const Reply& reply);
     void check_read(ClientCore& client, const CommandSpec& spec, Args args, const Reply& reply);
     void compare_digests(ClientCore& client, const CommandSpec& spec, Args args, Consistency level,
                          uint64_t held_reply);
@@ -47,6 +49,7 @@ class Replicator {
     Reconciler& reconciler_;
     const CommandPacker& packer_;
     std::vector<uint64_t> digests_;  // scratch
+    std::string receipt_;            // scratch
     bool wrote_ = false;
 };
 

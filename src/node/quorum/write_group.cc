@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/mutant.h"
+#include "bus/write_receipt.h"
 #include "node/clients/client_core.h"
 #include "node/peers/peer_layer.h"
 #include "node/quorum/due_replies.h"
@@ -45,13 +46,22 @@ bool WriteGroup::takes_patches(const PeerLayer& peers, const ShardPlan& plan) {
     });
 }
 
+bool WriteGroup::carries_receipts_for(NodeId origin) {
+    if (std::ranges::find(targets_, origin, &Target::node) == targets_.end()) return false;
+    if (!takes_receipts_)
+        takes_receipts_ = std::ranges::all_of(targets_, [this](const Target& target) {
+            return peers_.links.version_of(target.node) >= WriteReceipt::kSince;
+        });
+    return *takes_receipts_;
+}
+
 void WriteGroup::add(ClientCore& client, ShardId shard, std::string_view changes,
-                     std::optional<std::string_view> seen, uint64_t reply) {
+                     std::optional<std::string_view> seen, std::string_view receipt, uint64_t reply) {
     const auto is_older = [this](const Target& target) {
         return peers_.links.version_of(target.node) < MergeMessage::kRacesSince;
     };
     if (seen && std::ranges::any_of(targets_, is_older)) seen.reset();
-    append_message(messages_, MergeMessage{next_number(), MergeReason::write, changes, seen});
+    append_message(messages_, MergeMessage{next_number(), MergeReason::write, changes, seen, receipt});
     add_write(client, shard, changes.size(), reply);
 }
 

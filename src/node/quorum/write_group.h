@@ -41,10 +41,12 @@ class WriteGroup final : public BusOp {
     static bool takes_patches(const PeerLayer& peers, const ShardPlan& plan);
     /// Is this node's own copy enough for the level? Then nobody waits for an answer.
     bool is_met_at_once() const { return quorum_.met(); }
-    /// The next write. `reply`: its place in the client's queue, unless the level is met at once. `seen`: see
-    /// MergeMessage.
-    void add(ClientCore& client, ShardId shard, std::string_view changes, std::optional<std::string_view> seen,
-             uint64_t reply);
+    /// True if that node is one of the other replicas, and all of them understand receipts.
+    bool carries_receipts_for(NodeId origin);
+    /// The next write. `reply`: its place in the client's queue, unless the level is met at once. `seen` and
+    /// `receipt`: see MergeMessage.
+    void add(ClientCore& client, ShardId shard, std::string_view changes,
+             std::optional<std::string_view> seen, std::string_view receipt, uint64_t reply);
     /// The same with patches in place of large cells. `whole`: kept for who can't use them.
     void add_patched(ClientCore& client, ShardId shard, std::string_view patched, std::string whole,
                      uint64_t reply);
@@ -105,6 +107,7 @@ class WriteGroup final : public BusOp {
     Reconciler& reconciler_;
     const WriteOp::Terms terms_;
     bool sent_ = false;
+    std::optional<bool> takes_receipts_;  // looked up when it is first needed
     uint32_t missing_ = 0;  // answers, of all targets to all writes
     boost::container::small_vector<Target, 2> targets_;
     Quorum quorum_;  // this node's own copy is counted

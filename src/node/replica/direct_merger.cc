@@ -14,7 +14,9 @@ namespace {
 
 std::optional<MergeMessage> write_with_deltas(const BusFrameReader::Message& message) {
     auto merge = message.kind == BusKind::merge ? decode_merge(message.body) : std::nullopt;
-    if (merge && (merge->reason != MergeReason::write || !has_deltas(merge->changes))) merge.reset();
+    if (merge &&
+        (merge->reason != MergeReason::write || !merge->author.empty() || !has_deltas(merge->changes)))
+        merge.reset();
     return merge;
 }
 

@@ -54,7 +54,7 @@ BusExecutor::Settings settings_of(const PeerLink& link, const ForwardMessage& me
     settings.must_watch = message.watches;
     settings.relayed = message.relayed;
     settings.deadline_ms = message.deadline_ms;
-    settings.source = {link.number, message.op};
+    settings.source = {link.number, message.op, link.peer, message.stamp};
     if (__builtin_expect(message.transaction, 0)) {
         settings.local = message.local && is_loopback_host(link.socket->peer_host());
         settings.origin_user = message.user;

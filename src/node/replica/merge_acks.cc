@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
+#include "node/quorum/write_finisher.h"
 #include "repl/cell/cell_delta.h"
 #include "repl/cell/unseen_writes.h"
 
@@ -48,6 +49,19 @@ BusExecutor::Sink MergeAcks::sink(const Sender& from, const MergeMessage& messag
                 status = BusStatus::concurrent;
             append_message(peers_.links.frame_of(*link), AckMessage{op, status});
         };
+}
+
+BusExecutor::Sink MergeAcks::sink_of_resent(const Sender& from, const MergeMessage& message) {
+    return [this, number = from.link.number, epoch = from.epoch, op = message.op,
+            author = decode_write_author(message.author),
+            seen = std::string(message.seen.value_or(""))](std::string_view reply) {
+        PeerLink* const link = peers_.links.find(number);
+        if (link == nullptr || op == 0) return;
+        BusStatus status = peers_.fencing.verdict(*link, epoch, MergeReason::write);
+        if (status == BusStatus::done)
+            status = author ? judge_resent_write(peers_.cluster, *author, seen, reply) : BusStatus::refused;
+        append_message(peers_.links.frame_of(*link), AckMessage{op, status});
+    };
 }
 
 void MergeAcks::acknowledge_background_merge(const Sender& from, std::string_view key,

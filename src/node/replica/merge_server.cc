@@ -59,6 +59,11 @@ void MergeServer::serve_merge(const Sender& from, const MergeMessage& message, c
     const ShardId shard = key.shard();
     const bool is_ours = peers_.plans.plan(shard, peers_.plans.copies_of(message.changes)).self >= 0;
     if (is_turned_away(from, message, key, is_ours)) return;
+    if (__builtin_expect(!message.author.empty(), 0)) {
+        if (!is_ours || message.reason != MergeReason::write)
+            return answer(from.link, message.op, BusStatus::refused);
+        return merge_later(from, {message, *first, shard, true, false, false});
+    }
     // A node outside the ring wasn't asked when tombstones were purged, so it may bring deleted keys. Only a
     // replica that is in sync and knows the newest ring can tell.
     const RingTable& ring = peers_.plans.ring();
@@ -89,7 +94,8 @@ void MergeServer::merge_later(const Sender& from, const Merge& merge) {
                      offer_sink(from.link.number, message.op));
     else
         executor.run(is_limited ? &kMergeCommand : &kMergeAnywayCommand, *words, {},
-                     acks_.sink(from, message, BusStatus::refused));
+                     message.author.empty() ? acks_.sink(from, message, BusStatus::refused)
+                                            : acks_.sink_of_resent(from, message));
 }
 
 bool MergeServer::has_room_for_hint(const Merge& merge) const {

@@ -3,6 +3,7 @@
 #include <optional>
 #include <string>
 
+#include "bus/write_receipt.h"
 #include "node/leader/leader_messages.h"
 #include "node/repair/shard_sync.h"
 
@@ -44,8 +45,10 @@ bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
     PeerLink& link = from.link;
     switch (arrived.message.kind) {
         case BusKind::merge:
-            return if_decoded(decode_merge(body),
-                              [&](auto& merge) { merges_.serve_merge(from, merge, arrived.key); });
+            return if_decoded(decode_merge(body), [&](auto& merge) {
+                merges_.serve_merge(from, merge, arrived.key);
+                if (!merge.receipt.empty()) pass_receipt(link.peer, merge.receipt, body);
+            });
         case BusKind::patch:
             return if_decoded(decode_patch(body),
                               [&](auto& patch) { merges_.serve_patch(from, patch, arrived.key); });
@@ -66,6 +69,12 @@ bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
         default:
             return false;
     }
+}
+
+void ReplicaServer::pass_receipt(NodeId from, std::string_view receipt_bytes, std::string_view merge) {
+    const auto receipt = decode_write_receipt(receipt_bytes);
+    if (!receipt || receipt->origin != peers_.cluster.self) return;
+    if (BusOp* const op = peers_.ops.find(receipt->op)) op->on_receipt(from, receipt->stamp, merge);
 }
 
 void ReplicaServer::serve_exchange(PeerLink& link, const ExchangeMessage& message) {

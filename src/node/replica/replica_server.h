@@ -28,7 +28,10 @@ class ReplicaServer {
     void prefetch(std::span<ArrivedMessage> messages) const;
     /// Serves the leading messages that are writes with deltas, if it can, and returns their number.
     size_t serve_deltas(const Sender& from, std::span<const ArrivedMessage> messages) {
-        return direct_.merge_deltas(from, messages);
+        const size_t served = direct_.merge_deltas(from, messages);
+        for (const ArrivedMessage& arrived : messages.first(served))
+            pass_receipt(from.link.peer, decode_merge(arrived.message.body)->receipt, arrived.message.body);
+        return served;
     }
     /// Takes one of the kinds above. Returns false if the message is malformed.
     bool serve(const Sender& from, const ArrivedMessage& arrived);
@@ -38,6 +41,8 @@ class ReplicaServer {
     PeerSessions& sessions() { return sessions_; }
 
   private:
+    /// Hands the merge to the operation that forwarded its write, if that is this node's.
+    void pass_receipt(NodeId from, std::string_view receipt_bytes, std::string_view merge);
     void serve_exchange(PeerLink& link, const ExchangeMessage& message);
 
     PeerLayer& peers_;

@@ -1,5 +1,7 @@
 #include "node/routing/forward_op.h"
 
+#include <utility>
+
 #include "base/mutant.h"
 #include "node/clients/client_core.h"
 #include "node/clients/key_waits.h"
@@ -10,6 +12,9 @@ namespace {
 
 constexpr int64_t kRetryMs = 20;
 constexpr int kMostAttempts = 50;
+/// A write is finished if its reply doesn't follow its receipt within this time. Once a silent coordinator is
+/// suspected it gets fenced, and then it is too late.
+constexpr int64_t kFinishAfterMs = 100;
 
 }  // namespace
 
@@ -41,6 +46,12 @@ void ForwardOp::start() {
     if (request_.user && peers_.links.version_of(target_) >= ForwardMessage::kUserSince)
         message.user = *request_.user;
     message.packed = &request_.commands;
+    if (request_.finishable) {
+        const Peer* const peer = peers_.plans.topology().peer(target_);
+        stamp_ = message.stamp;
+        incarnation_ = peer == nullptr ? 0 : peer->incarnation;
+        epoch_ = peers_.plans.ring().epoch();
+    }
     ClusterCounters::add(cluster.counters.forwards_sent);
     if (!peers_.links.send(target_, message)) try_later(peers_.clock.now_ms() + kRetryMs);
 }
@@ -77,6 +88,44 @@ bool ForwardOp::on_forward_reply(NodeId from, const ForwardReply& reply) {
     if (request_.maybe_applied) return on_deadline();
     fail("NOREPLICAS the node that coordinates this key refused; the command was not applied");
     return true;
+}
+
+void ForwardOp::on_receipt(NodeId from, uint64_t stamp, std::string_view merge) {
+    if (!request_.finishable || from != target_ || stamp != stamp_ || !merge_.empty()) return;
+    merge_ = forwarder_.buffers().copy_of(merge);
+    merge_arrived_ms_ = peers_.clock.now_ms();
+}
+
+/// The connection's later reads aren't sent elsewhere meanwhile, because they must see this write.
+void ForwardOp::begin_finishing() {
+    ClientCore* const client = origin();
+    if (merge_.empty() || finisher_ != nullptr || retry_at_ms_ != 0 || client == nullptr) return;
+    client->cluster.forwards_astray = true;
+    client->cluster.retries.insert(request_.order);
+    const WriteFinisher::Baseline baseline{target_, incarnation_, epoch_, pauses_};
+    finisher_ = std::make_unique<WriteFinisher>(peers_, number, baseline, *decode_merge(merge_));
+}
+
+/// Returns true if the client has its reply. After a failure the target may still answer, unless it is lost.
+bool ForwardOp::check_finisher() {
+    if (finisher_ == nullptr) return false;
+    const WriteFinisher::State state = finisher_->state();
+    if (state == WriteFinisher::State::waiting) return false;
+    const std::string merge = std::exchange(merge_, {});
+    finisher_ = nullptr;
+    if (state == WriteFinisher::State::finished) {
+        ClusterCounters::add(peers_.cluster.counters.writes_finished);
+        finish(decode_write_receipt(decode_merge(merge)->receipt)->reply);
+        return true;
+    }
+    stamp_ = 0;  // late answers must not reach a second finisher
+    if (ClientCore* const client = origin()) client->cluster.retries.erase(request_.order);
+    return is_target_lost_ && on_deadline();
+}
+
+bool ForwardOp::on_ack(NodeId from, const AckMessage& ack) {
+    if (finisher_ != nullptr) finisher_->on_answer(from, ack.status);
+    return check_finisher();
 }
 
 /// The target forgets the wait, and with it the keys that the connection watches there.
@@ -119,6 +168,7 @@ void ForwardOp::fail(std::string_view text) {
 
 void ForwardOp::finish(std::string_view reply) {
     if (ClientCore* client = origin()) client->cluster.retries.erase(request_.order);
+    if (!merge_.empty()) forwarder_.buffers().give_back(std::exchange(merge_, {}));
     request_.done(reply);
 }
 
@@ -156,19 +206,25 @@ bool ForwardOp::retry() {
 }
 
 bool ForwardOp::on_peer_lost(NodeId peer) {
-    if (peer != target_) return false;
+    if (peer != target_) return on_ack(peer, {number, BusStatus::refused});
     if (is_blocked_) return wait_anew();
     if (!request_.write || request_.resendable || retry_at_ms_ != 0) {
         request_.maybe_applied |= request_.write && retry_at_ms_ == 0;
         return retry();
     }
-    return on_deadline();
+    is_target_lost_ = true;
+    begin_finishing();
+    return finisher_ == nullptr ? on_deadline() : check_finisher();
 }
 
 bool ForwardOp::on_tick(int64_t now_ms) {
     // Nobody waits any more, and it may be for ever (WAIT).
     if (!request_.write && request_.origin != nullptr && origin() == nullptr) return true;
     if (retry_at_ms_ != 0) return now_ms >= retry_at_ms_ && retry();
+    if (!merge_.empty()) {
+        if (now_ms >= merge_arrived_ms_ + kFinishAfterMs || is_target_replaced()) begin_finishing();
+        return check_finisher();
+    }
     const bool must_leave = is_target_replaced() || (is_blocked_ && is_handing_over());
     return end_if_unblocked() || (must_leave && leave_target(now_ms));
 }

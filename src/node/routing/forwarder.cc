@@ -55,6 +55,7 @@ void Forwarder::bind_to_client(ClientCore& client, ForwardedRequest& request) co
     request.read_level = state.read_level;
     request.write_level = state.write_level;
     state.begin_forward(request.write, peers_.plans.topology().version);
+    state.forwards_resendable |= !request.write || request.resendable;
 }
 
 Routed Forwarder::forward(ClientCore& client, ForwardedRequest&& request) {
@@ -62,6 +63,9 @@ Routed Forwarder::forward(ClientCore& client, ForwardedRequest&& request) {
     bind_to_client(client, request);
     request.local = client.state->local;
     request.order = state.next_order++;
+    // An earlier read that is sent again would see this write, which the client sent after it.
+    request.finishable =
+        !state.forwards_resendable && !request.waits && !request.transaction && client.feeder == nullptr;
     const ShardPlan& plan = peers_.plans.plan(request.shard);
     if (client.feeder != nullptr) {
         // A later owner may have handed the shard over to this node already, and must then send the write

@@ -15,6 +15,7 @@
 #include "node/routing/command_rules.h"
 #include "node/routing/forwarded_request.h"
 #include "node/routing/gather.h"
+#include "node/routing/spare_buffers.h"
 
 namespace torc {
 
@@ -34,6 +35,9 @@ class Forwarder {
     /// Makes one attempt. ForwardOp calls it for the next one.
     void send(ForwardedRequest&& request);
 
+    /// For the merges that ForwardOps keep.
+    SpareBuffers& buffers() { return buffers_; }
+
     /// See ClusterHooks for these three.
     bool run_on_peers(ClientCore& client, Args words, std::string reply);
     void end_watch(ClientCore& client);
@@ -51,6 +55,7 @@ class Forwarder {
     PeerLayer& peers_;
     const CommandRules& rules_;
     Rng& rng_;
+    SpareBuffers buffers_;
 };
 
 }  // namespace torc
