@@ -117,7 +117,7 @@ class LinearizableTrial {
 
     void on_operation(const verify::RecordedOperation& operation) {
         tally_.count(operation);
-        availability_.check(operation);
+        if (!cluster_.machine(operation.source.node).gone) availability_.check(operation);
         if (options_.verbose && verify::has_failed(operation))
             cluster_.say(
                 fmt::format("client {} at machine {}: {}, sent at {:.4f}: {}", operation.source.client,
