@@ -30,7 +30,8 @@ set(slow_cluster RingAgreementFaults.AnySaveMayFail RingBytes.FlippedBits* RingA
 set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.CostsInProportion* Exchange.WaitsFor*
     Exchange.AHugeSlot* CellModel.MergingIs* */SingleEdits.ASpoiledCell*)
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
-    *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*)
+    *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
+    LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.*)
 
 # The precompiled header that all test binaries share.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/test_pch.cc "")

@@ -105,6 +105,15 @@ void SimNet::break_some_link() {
     break_link(link);
 }
 
+void SimNet::break_links(unsigned one, unsigned other) {
+    for (const auto& weak : std::vector(connections_)) {
+        const auto link = weak.lock();
+        if (link != nullptr &&
+            std::minmax(link->ends[0].machine, link->ends[1].machine) == std::minmax(one, other))
+            break_link(link);
+    }
+}
+
 void SimNet::break_link(const std::shared_ptr<Connection>& link) {
     for (const int side : {0, 1}) {
         link->ends[side].arriving.clear();

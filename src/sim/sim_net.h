@@ -62,6 +62,8 @@ class SimNet {
     void set_clog(unsigned from, unsigned to, int64_t us) { clogs_[{from, to}] = us; }
     /// Breaks one link, wherever it is.
     void break_some_link();
+    /// Breaks all links between the two. The frames that a cut has held back are lost.
+    void break_links(unsigned one, unsigned other);
 
     /// How dialling again slows down: to once in so long, and anew only after a link that stood for so long.
     void set_redial(int64_t longest_us, int64_t stable_us) {

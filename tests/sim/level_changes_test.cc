@@ -150,14 +150,10 @@ TEST_F(LevelChanges, CopiesThatMissedWritesBecomeEqualBeforeASecondPrefixSwitche
     // The third node keeps the two in touch, so neither is declared down and neither catches up later.
     cluster_.run_for(3 * kS);
     cluster_.net.cut(first, last, true);
-    for (int i = 0; i < 100; ++i) {  // a link that stood would deliver its frames after the healing
-        cluster_.net.break_some_link();
-        cluster_.run_for(50 * kMs);
-    }
-    cluster_.run_for(3 * kS);
     write_keys(first, "a:", 20);
     const std::string script = "for i = 1, 8000 do redis.call('HSET', KEYS[1], i, string.rep('x', 60)) end";
     ASSERT_EQ(ask(first, fmt::format("EVAL \"{}\" 1 a:large", script)), "$-1\r\n");
+    cluster_.net.break_links(first, last);
     cluster_.net.heal();
     cluster_.run_for(3 * kS);
     ASSERT_NE(core(first).forest.root(shard_of(key_slot("a:large"))),
