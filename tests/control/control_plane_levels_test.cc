@@ -154,7 +154,8 @@ TEST_F(LevelPlanes, ASwitchIsAbortedWhenItsProposerDies) {
     EXPECT_THAT(outcome_after(200), HasSubstr(node_name(1) + " is down"));
     EXPECT_FALSE(ring(3).has_used_levels());
     ask(2, {Kind::add_prefix, ""});
-    EXPECT_THAT(outcome_after(25), HasSubstr("all members have to be up"));
+    EXPECT_EQ(outcome_after(25), "waits");  // only the link is known to be down
+    EXPECT_THAT(outcome_after(8000), HasSubstr("all members have to be up"));
 }
 
 TEST_F(LevelPlanes, ASwitchIsAbortedAfterARestartAndAfterAFailedComparison) {

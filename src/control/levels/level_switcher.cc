@@ -139,8 +139,11 @@ LevelSwitcher::Obstacle LevelSwitcher::obstacle_to(const Topology& topology,
         return {fmt::format("this node {}", kHasFactorPolicy)};
     if (ring.move) return {fmt::format("node {} is joining or leaving", node_name(ring.move->subject))};
     for (const RingMember& member : ring.members) {
+        // A node that has just been paused or restarted is alive, and its link comes back in a moment.
+        const Peer* const peer = topology.peer(member.id);
         if (!is_reachable(topology, member.id))
-            return {fmt::format("node {} is down, and all members have to be up", node_name(member.id))};
+            return {fmt::format("node {} is down, and all members have to be up", node_name(member.id)),
+                    peer != nullptr && peer->usable()};
         if (member.id != cluster_.self && link_version_(member.id) < kBusVersionLinearizable)
             return {fmt::format("node {} has to be upgraded first", node_name(member.id))};
     }
