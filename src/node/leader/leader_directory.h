@@ -72,7 +72,7 @@ class LeaderDirectory {
 
   private:
     struct State {
-        uint64_t topology_version = UINT64_MAX;  // as of which the next one holds
+        uint64_t topology_version = UINT64_MAX;  // for which `has_majority` was computed
         bool has_majority = false;
 
         Term replied_in;

@@ -107,7 +107,7 @@ class CommandStream {
     struct Unanswered {
         Kind kind = Kind::read;
         bool may_have_written = false;  // in an earlier attempt
-        bool has_changes = false;       // if it ran directly, as the next two of its Awaited
+        bool has_changes = false;       // this and the next two are its Awaited, if it ran directly
         uint64_t entry = 0, round = 0;
         uint64_t since = 0;  // an entry that was committed before its first attempt
         int64_t begun_ns = 0;
@@ -115,7 +115,7 @@ class CommandStream {
         uint64_t slot = 0;  // of its reply in the client's ReplyQueue, unless there is a sink
         std::unique_ptr<BusExecutor::Sink> sink = nullptr;
     };
-    /// Of a command that may wait for elements. It is the stream's only one.
+    /// The state of a command that may wait for elements. Its stream has no other command.
     struct Blocking {
         std::vector<std::string> keys;
         bool is_blocked = false;  // it takes nothing unless it is sent again
