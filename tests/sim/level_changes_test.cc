@@ -49,7 +49,7 @@ class LevelChanges : public SimClusterFixture {
         return static_cast<int64_t>(core(machine).foreign_bytes(*core(machine).topology()->ring));
     }
 
-    /// Clients of these machines increment four counters until check_load().
+    /// Clients of these machines increment four counters, two of them by a script, until check_load().
     void start_load(const std::vector<unsigned>& machines) {
         is_loaded_ = true;
         for (const unsigned machine : machines)
@@ -100,7 +100,9 @@ class LevelChanges : public SimClusterFixture {
         SimProcess* const process = cluster_.machine(machine).process.get();
         const unsigned lane = 1 + clients_++ % 2;
         const auto session = std::make_shared<std::weak_ptr<SimSession>>();
-        const auto next = [process, lane, session, line = "INCR " + key + "\r\n"] {
+        const std::string command =
+            key.ends_with('1') ? "INCR " : "EVAL \"return redis.call('INCR', KEYS[1])\" 1 ";
+        const auto next = [process, lane, session, line = command + key + "\r\n"] {
             process->loop(lane).post([line, session] { session->lock()->input(line); });
         };
         process->loop(lane).post([=, this] {

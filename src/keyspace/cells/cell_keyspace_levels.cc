@@ -23,6 +23,19 @@ bool has_unreadable_record(Store& store, const KeyRef& key) {
     }
 }
 
+/// True for a command that was sent to the leader before the ring's level switch began. The switch waits for
+/// its reply. A later command would have waited at its origin, as one of its keys is switching or all are.
+bool predates_switch(const RingTable& ring, const RunningCommand& run) {
+    if (!run.is_linearizable) return false;
+    const RingState& state = ring.state();
+    const LinearizableKeys& next = state.level_switch->keys;
+    const bool regroups = next == state.linearizable && !next.empty() &&
+                          ring.level_of(next.prefixes.front()) == KeyLevel::switching;
+    return next.empty() || regroups || std::ranges::any_of(run.known, [&](const KeyRef& key) {
+               return is_switching_cell(ring, key.bytes);
+           });
+}
+
 }  // namespace
 
 bool CellKeyspace::has_own_level(std::string_view key) const {
@@ -40,7 +53,8 @@ bool CellKeyspace::all_have_own_level() const {
 std::string_view CellKeyspace::refusal_of_undeclared(std::string_view key, bool writes) const {
     const RingTable& ring = *run_.topology->ring;
     if (!ring.has_levels()) return {};
-    if (is_switching_cell(ring, key)) return kKeyIsSwitching;
+    if (is_switching_cell(ring, key) && !(is_linearizable_cell(ring, key) && predates_switch(ring, run_)))
+        return kKeyIsSwitching;
     if (!is_linearizable_cell(ring, key)) return run_.is_linearizable ? kKeyOfOtherLevel : std::string_view();
     if (!run_.is_linearizable) {
         // A client that accepts stale values reads linearizable keys on a follower.
