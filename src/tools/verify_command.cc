@@ -1,6 +1,7 @@
 // torc verify: checks a running cluster for linearizability while the user causes failures.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "base/secure_random.h"
@@ -71,14 +72,25 @@ Result<ReplyTree> probe_node(const VerifyPlan& plan, const ServerAddress& addres
                                                 replies ? written.text : replies.error().message));
 }
 
+bool is_leaderless(const ReplyTree& ring, const std::string& key) {
+    const auto covers = [&](const ReplyTree& prefix) { return key.starts_with(prefix.text); };
+    return ring.kind == '*' && std::ranges::none_of(ring["linearizable"].items, covers);
+}
+
 /// Keys of one transaction lie in different slots only if that can't make the cluster switch its
 /// coordinators.
 Result<void> probe_nodes(VerifyPlan& plan) {
+    bool warns = false;
     for (const ServerAddress& address : plan.nodes) {
         const auto ring = probe_node(plan, address);
         if (!ring) return fail(ring.error());
         plan.hash_tags = (*ring)["coordinators"].text != "one";
+        warns = is_leaderless(*ring, plan.prefix);
     }
+    if (warns)
+        fmt::print(stderr,
+                   "torc verify: these keys are leaderless, so expect violations. Use --prefix to test "
+                   "linearizable ones\n");
     return {};
 }
 

@@ -109,10 +109,21 @@ class Verify(VerifyCase):
         process = self.launch_until_stopped(cluster.nodes)
         process.send_signal(signal.SIGINT)
         # A leaderless cluster on a busy machine may earn either verdict.
-        report = json.loads(process.communicate(timeout=120)[0])
+        output, errors = process.communicate(timeout=120)
+        self.assertIn("these keys are leaderless", errors)
+        report = json.loads(output)
         self.assertTrue(report["hash_tags"])
         self.assertTrue(all(node["operations"] > 0 for node in report["nodes"]))
         self.assertEqual(cluster.nodes[0].ring()["coordinators"], b"all")
+
+    def test_a_linearizable_cluster_passes_with_keys_in_any_slots(self):
+        cluster = self.cluster("--cluster-linearizable", "yes")
+        process = self.launch_until_stopped(cluster.nodes)
+        process.send_signal(signal.SIGINT)
+        output, errors = process.communicate(timeout=120)
+        self.assertEqual(process.returncode, 0, output + errors)
+        self.assertNotIn("leaderless", errors)
+        self.assertFalse(json.loads(output)["hash_tags"])
 
     def test_bad_arguments_and_missing_rights(self):
         node = self.start()

@@ -24,7 +24,6 @@ bool EntryWriter::begin(const ClientCore& client) {
     own_time_ms_ = worker_.now_ms;
     RunningCommand& run = worker_.run;
     run.now_ms = worker_.now_ms = std::max(own_time_ms_, shared.time_ms.load(std::memory_order_acquire));
-    if (mutant("group-time-ignored")) run.now_ms = worker_.now_ms = own_time_ms_;
     run.is_linearizable = true;
     run.saw_expiry = false;
     return true;
