@@ -297,10 +297,11 @@ TEST_F(LinearizableUpkeep, AFlushIsOneEntryAlsoWithKeysOnDisk) {
 
 TEST_F(LinearizableUpkeep, AFlushIsCommittedWhenAllDisksAreFull) {
     make_linearizable("");
-    repeat(1, 100, "SET k{0} v");
+    repeat(1, 50, "SET k{0} " + std::string(20'000, 'v'));
+    cluster_.run_for(kS);
     for (unsigned machine = 0; machine < 3; ++machine) {
         SimDisk& disk = *cluster_.machine(machine).disk;
-        disk.set_capacity(disk.used_bytes() + 400'000);
+        disk.set_capacity(disk.used_bytes() + 60'000);  // an eighth of a disk is reserved
     }
     cluster_.run_for(3 * kS);
     for (unsigned machine = 0; machine < 3; ++machine) ASSERT_TRUE(node(machine).log_refuses_data());
