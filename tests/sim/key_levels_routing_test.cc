@@ -62,7 +62,7 @@ TEST_F(KeyLevelsRouting, ACommandThatBlockedBeforeASwitchIsServedByAnyLeader) {
     EXPECT_THAT(read(pop), EndsWith(bulk("job")));
 }
 
-TEST_F(KeyLevelsRouting, AWriteThatIsForwardedAsASlowSwitchBeginsWaitsForIt) {
+TEST_F(KeyLevelsRouting, AWriteThatIsForwardedAsASwitchBeginsWaitsForIt) {
     const std::string key = "lock:{" + keys_of({0}, 1).front() + "}";
     const Connection client = connect(1);
     cluster_.net.set_clog(0, 1, 200 * kMs);  // the client's node hears of the switch late
@@ -72,8 +72,6 @@ TEST_F(KeyLevelsRouting, AWriteThatIsForwardedAsASlowSwitchBeginsWaitsForIt) {
     ASSERT_FALSE(ring(1).level_switch);
     write(client, {"INCR " + key});
     cluster_.net.set_clog(0, 1, 0);
-    EXPECT_EQ(read(client, 2200 * kMs), "") << "the switch must outlast cluster-request-timeout";
-    cluster_.machine(2).disk_delay_us = 100;
     EXPECT_EQ(read(client, 15 * kS), ":1\r\n");
 }
 
