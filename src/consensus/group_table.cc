@@ -7,6 +7,16 @@ namespace torc {
 void GroupTable::load(std::vector<Stored> stored) {
     const std::lock_guard guard(mutex_);
     stored_ = std::move(stored);
+    // Commands such as WATCH are routed while the node loads. The groups that they created know no promise.
+    for (GroupId id = 0; id < kGroups; ++id) {
+        const SharedGroup* const early = find(id);
+        if (early == nullptr) continue;
+        SharedGroup& group = *owned_.emplace_back(std::make_unique<SharedGroup>(
+            id, self_, stored_[id].promise, stored_[id].last, random_seed_ + id));
+        group.time_ms.store(stored_[id].time_ms, std::memory_order_relaxed);
+        group.leadership_version_.store(early->leadership_version() + 1);
+        groups_[id].store(&group, std::memory_order_release);
+    }
 }
 
 SharedGroup& GroupTable::create(GroupId id) {
