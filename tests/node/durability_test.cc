@@ -53,6 +53,16 @@ TEST_F(Durability, ADiskThatIsFullMakesWritesDoubtfulThenRefusedAndClearsItself)
     EXPECT_EQ(connect()("MGET before k"), "*2\r\n$1\r\n1\r\n$1\r\nw\r\n");
 }
 
+TEST_F(Durability, EachCommandOfADoubtfulPipelineGetsOneReply) {
+    start();
+    Connection& c = connect();
+    ASSERT_EQ(c("SET before 1"), "+OK\r\n");
+    disk->set_capacity(disk->used_bytes());
+    const std::string replies = c("MULTI\r\nSET a 1\r\nSET b 2\r\nEXEC\r\nGET");
+    EXPECT_NE(replies.find("-INDOUBT "), std::string::npos);
+    EXPECT_EQ(std::count(replies.begin(), replies.end(), '\n'), 5) << replies;
+}
+
 TEST_F(Durability, AMultiKeyCommandIsAllOrNothingWhereverTheProcessDies) {
     for (uint64_t after = 1; after < 40; ++after) {
         disk = std::make_unique<SimDisk>(after);

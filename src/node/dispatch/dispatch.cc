@@ -414,7 +414,7 @@ std::optional<Outcome> route(WorkerCore& worker, ClientCore& client, const Prepa
             refuse_command(worker, client, command, error);
             break;
     }
-    apply_reply_mode(client, mark);
+    finish_early_reply(client, mark);
     return Outcome::done;
 }
 
@@ -427,7 +427,7 @@ Outcome dispatch_with(WorkerCore& worker, ClientCore& client, const Prepared& co
     const size_t mark = client.reply.position();
     const auto refused = [&](std::string_view text) {
         refuse_command(worker, client, command, text);
-        apply_reply_mode(client, mark);
+        finish_early_reply(client, mark);
         return Outcome::done;
     };
     const auto prefix = parse_with(args);
@@ -457,7 +457,7 @@ Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command
     const size_t mark = client.reply.position();
     const auto refused = [&](std::string_view text) {
         refuse_command(worker, client, command, text);
-        apply_reply_mode(client, mark);
+        finish_early_reply(client, mark);
         return Outcome::done;
     };
     if (__builtin_expect(command.spec == nullptr, 0)) {
@@ -489,7 +489,7 @@ Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command
     const Args usual = named_anew ? worker.node.renamed.usual_words(*command.container, args, words) : args;
     if (__builtin_expect(state.in_multi && (spec.flags & kControl) == 0, 0)) {
         queue_command(worker, client, command, usual);
-        apply_reply_mode(client, mark);
+        finish_early_reply(client, mark);
         return Outcome::done;
     }
     if (__builtin_expect(worker.node.pause.holds(true, worker.now_ms), 0) && is_paused(asked)) {

@@ -56,4 +56,11 @@ inline void apply_reply_mode(ClientCore& client, size_t mark) {
         mode = ReplyMode::on;
 }
 
+/// Ends the reply of a command that was queued, refused or answered by the router. The reply is counted, so
+/// that the client gets one error in its place if it is held behind a write that the log can't take.
+inline void finish_early_reply(ClientCore& client, size_t mark) {
+    apply_reply_mode(client, mark);
+    if (!client.reply_is_pending && client.reply.position() != mark) ++client.unmarked_replies;
+}
+
 }  // namespace torc
