@@ -53,6 +53,8 @@ void SingleFaults::kill(unsigned machine, bool loses_power) {
         cluster_.crash(machine);
     begin(loses_power ? FaultClass::power_loss : FaultClass::crash, {machine, loses_power},
           loses_power ? 4 * kSecond : 2 * kSecond, [this, machine] { (void)cluster_.start(machine); });
+    // A leader that returned before the others had missed it would lead again, without its receipts.
+    if (loses_power) next_us_ += kSecond;
 }
 
 void SingleFaults::stop(unsigned machine) {
