@@ -216,8 +216,11 @@ class LinearizableTrial {
     void check_replicas() {
         if (const std::string why = unserved_shards(cluster_, kPrefix); !why.empty())
             wrong_.push_back("the cluster doesn't serve after it has recovered: " + why);
-        wait_for("the replicas differ", [this] {
-            const std::string why = unequal_shards(cluster_, kAllOwners);
+        // A damaged record is repaired when it is read, and simulated nodes have no scrubber that would read
+        // it.
+        const bool has_damage = nemesis_.counts()[static_cast<size_t>(FaultClass::flipped_bit)] != 0;
+        wait_for("the replicas differ", [this, has_damage] {
+            const std::string why = has_damage ? "" : unequal_shards(cluster_, kAllOwners);
             return why.empty() ? unequal_values(cluster_, rotation_.open_histories()) : why;
         });
     }
