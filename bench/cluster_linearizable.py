@@ -7,6 +7,8 @@ Torc and etcd both sync every write, and get it at their leader from 50 connecti
 which costs it less than any client library would. It can only repeat one request, so etcd writes one key, whereas Torc
 writes random ones. etcd's writes are counted by its revision.
 """
+# The other modules of this folder have no type annotations.
+# mypy: allow-untyped-calls
 
 import argparse
 import contextlib
@@ -20,9 +22,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from cluster_cpu import cost
-from measured_cluster import Workplace, load, measured_cluster
+from measured_cluster import load, measured_cluster
 from report import Report, count, micro
-from servers import die_with_parent, free_port
+from cluster_harness import Workplace, die_with_parent, free_port  # measured_cluster has put it on the path
 
 CPU_BAR = 1.2
 ETCD_BAR = 5.0
