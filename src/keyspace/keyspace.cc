@@ -7,6 +7,7 @@
 #include "base/hash.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/expired_as.h"
+#include "keyspace/key_refused.h"
 #include "keyspace/load_in_place.h"
 #include "types/hash/hash_value.h"
 #include "types/large_string.h"
@@ -88,7 +89,10 @@ Record* StoreKeyspace::existing(std::string_view key) {
 void StoreKeyspace::take(std::string_view key) {
     const KeyRef at = make_key_ref(key, run_.store.hash_seed());
     run_.locks.widen(at.shard());
-    load_in_place(run_.store, physical_, at);
+    if (load_in_place(run_.store, physical_, at)) return;
+    // The command would take the key for absent. The dispatcher has judged the keys that it names.
+    if (std::ranges::find(run_.known, key, &KeyRef::bytes) == run_.known.end())
+        throw KeyRefused{kUnreadableKey, run_.cells != nullptr ? std::optional<std::string>(key) : std::nullopt};
 }
 
 std::optional<Value> StoreKeyspace::look(std::string_view key, unsigned traces) {

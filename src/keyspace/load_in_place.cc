@@ -4,15 +4,20 @@
 
 namespace torc {
 
-void load_in_place(Store& store, SpaceId physical, const KeyRef& key) {
+bool load_in_place(Store& store, SpaceId physical, const KeyRef& key) {
     std::vector<LogAddress> not_these;  // other keys' records with the same hash bits
     for (Lookup found = store.lookup(physical, key); found.state == Lookup::State::cold;
          found = store.lookup_except(physical, key, not_these)) {
         const Result<StoredRecord> stored = store.segments().read(found.address, 0);
-        if (!stored) return;
-        if (store.install(physical, key, found.address, *stored)) return store.unpin(physical, key);
+        if (!stored) return false;
+        if (store.install(physical, key, found.address, *stored)) {
+            store.unpin(physical, key);
+            return true;
+        }
+        if (stored->key == key.bytes) return false;
         not_these.push_back(found.address);
     }
+    return true;
 }
 
 std::optional<std::string> copy_of_value(Store& store, SpaceId space, const KeyRef& key) {

@@ -9,8 +9,8 @@
 
 namespace torc {
 
-/// Afterwards the key is in RAM, or there's none, or it can't be read.
-void load_in_place(Store& store, SpaceId physical, const KeyRef& key);
+/// Afterwards the key is in RAM, or there's none. Returns false if it can't be read.
+bool load_in_place(Store& store, SpaceId physical, const KeyRef& key);
 /// The record stays where it is. Nothing when there's none, or it can't be read.
 std::optional<std::string> copy_of_value(Store& store, SpaceId space, const KeyRef& key);
 

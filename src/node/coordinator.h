@@ -94,7 +94,10 @@ class Coordinator final : public ClusterHooks, public BusUser {
     }
     void ask_others(ClientCore& client, const Prepared& command, Args args) override;
     void restore(const std::string& key) override { peers_.runner.restore(key); }
-    void check_pages(std::string_view key) override { peers_.runner.check_pages(key); }
+    void check_pages(std::string_view key) override {
+        groups_.writer.note_damage();
+        peers_.runner.check_pages(key);
+    }
 
     const Topology& topology() const override { return peers_.plans.topology(); }
     const Peer* knows_strings_only() const override {

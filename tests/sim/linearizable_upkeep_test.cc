@@ -393,6 +393,18 @@ TEST_F(LinearizableUpkeep, AScriptDoesNotTakeADamagedKeyForAbsent) {
     EXPECT_EQ(ask(first, script), ":0\r\n");
 }
 
+TEST_F(LinearizableUpkeep, AScriptThatMeetsDamageAfterAWriteRunsWholeOnTheNextLeader) {
+    make_linearizable("");
+    ASSERT_EQ(ask(0, "MSET from 10 to 123456789"), kOk);
+    const unsigned first = leader();
+    unload(first);
+    damage(first, "123456789");
+    EXPECT_EQ(ask(other_than(first), "EVAL \"redis.call('decr','from') return redis.call('incr','to')\" 0"),
+              ":123456790\r\n");
+    expect_keys_everywhere(2);
+    EXPECT_EQ(ask(first, "GET from"), bulk("9"));
+}
+
 TEST_F(LinearizableUpkeep, TheScrubberHasAFollowersDamagedKeyReplaced) {
     make_linearizable("");
     ASSERT_EQ(ask(0, "SET k precious-value"), kOk);

@@ -6,22 +6,11 @@
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/cell_store.h"
-#include "keyspace/cells/key_refused.h"
+#include "keyspace/key_refused.h"
 #include "repl/cell/cell_trim.h"
 
 namespace torc {
 namespace {
-
-/// After load_in_place(): true if a record that may be the key's is still on disk.
-bool has_unreadable_record(Store& store, const KeyRef& key) {
-    for (std::vector<LogAddress> of_others;;) {
-        const Lookup found = store.lookup_except(0, key, of_others);
-        if (found.state != Lookup::State::cold) return false;
-        const auto stored = store.segments().read(found.address, 0);
-        if (!stored || stored->key == key.bytes) return true;
-        of_others.push_back(found.address);
-    }
-}
 
 /// True for a command that was sent to the leader before the ring's level switch began. The switch waits for
 /// its reply. A later command would have waited at its origin, as one of its keys is switching or all are.
@@ -72,9 +61,6 @@ void CellKeyspace::take(std::string_view key) {
     if (const std::string_view refusal = refusal_of_undeclared(key, false); !refusal.empty())
         throw KeyRefused{refusal};
     StoreKeyspace::take(key);
-    // The command would take the key for absent.
-    if (run_.is_linearizable && has_unreadable_record(run_.store, make_key_ref(key, run_.store.hash_seed())))
-        throw KeyRefused{kDamagedLinearizableKey, std::string(key)};
 }
 
 /// A trim sends the whole cell. So a heavy one is trimmed only at a leader's first write, and only once in as

@@ -8,7 +8,7 @@
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/flush_change.h"
-#include "keyspace/cells/key_refused.h"
+#include "keyspace/key_refused.h"
 #include "keyspace/cluster_state/shard_plan.h"
 
 namespace torc {

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "keyspace/cells/key_refused.h"
+#include "keyspace/key_refused.h"
 #include "node/clients/client_core.h"
 #include "node/core/worker_core.h"
 

@@ -20,6 +20,7 @@ bool EntryWriter::begin(const ClientCore& client) {
     if (!shared.lock()->begin_change(entry.term)) return false;
     worker_.frame.close();
     shared_ = &shared;
+    has_met_damage_ = false;
     awaited_ = {entry.group, entry.term};
     own_time_ms_ = worker_.now_ms;
     RunningCommand& run = worker_.run;
@@ -35,7 +36,10 @@ Lsn EntryWriter::commit(ClientCore& client, const Prepared& command) {
     bool has_work = true;
     {
         const SharedGroup::Locked group = shared_->lock();
-        if (!run.changes.empty() || (run.saw_expiry && !is_time_replicated())) {
+        if (has_met_damage_ && !run.changes.empty() &&
+            run.topology->ring->owners(first_shard_of(awaited_.group)).size() > 1) {
+            lsn = discard(*group, command);
+        } else if (!run.changes.empty() || (run.saw_expiry && !is_time_replicated())) {
             lsn = append(*group, client, command);
         } else {
             lsn = run.store.commit(worker_.batch);
@@ -46,6 +50,17 @@ Lsn EntryWriter::commit(ClientCore& client, const Prepared& command) {
     }
     if (has_work) mark_dirty_(awaited_.group);
     end();
+    return lsn;
+}
+
+/// The changes can't be taken back, so this node gives up its copy. The term ends with that, and the command
+/// runs again on the next leader.
+Lsn EntryWriter::discard(Group& group, const Prepared& command) {
+    const Position broken{.term = {}, .number = StoredPosition::kBroken};
+    const Lsn lsn = log_frame(command, {awaited_.group, group.generation(), broken});
+    worker_.run.changes.clear();
+    awaited_.number = UINT64_MAX;
+    group.give_up_copy();
     return lsn;
 }
 

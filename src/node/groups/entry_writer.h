@@ -35,6 +35,8 @@ class EntryWriter {
     bool begin(const ClientCore& client);
     /// Returns the LSN of the command's frame, or 0.
     Lsn commit(ClientCore& client, const Prepared& command);
+    /// The running command has met a key that it can't read, so a script or transaction may be half done.
+    void note_damage() { has_met_damage_ = true; }
     /// Instead of commit(), for a command that has changed nothing and will run again.
     void cancel();
 
@@ -42,6 +44,7 @@ class EntryWriter {
     const Awaited& awaited() const { return awaited_; }
 
   private:
+    Lsn discard(Group& group, const Prepared& command);
     bool is_time_replicated() const;
     Lsn append(Group& group, ClientCore& client, const Prepared& command);
     Lsn log_frame(const Prepared& command, const StoredPosition& position);
@@ -55,6 +58,7 @@ class EntryWriter {
     Receipts receipts_;
     SharedGroup* shared_ = nullptr;  // of the running command
     int64_t own_time_ms_ = 0;        // the worker's, while the command runs at the group's
+    bool has_met_damage_ = false;
     Awaited awaited_;
 };
 

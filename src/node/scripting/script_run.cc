@@ -11,7 +11,7 @@
 #include "commands/call.h"
 #include "commands/command_table.h"
 #include "keyspace/cells/cell_keyspace.h"
-#include "keyspace/cells/key_refused.h"
+#include "keyspace/key_refused.h"
 #include "keyspace/cluster_state/deadline_extensions.h"
 #include "node/clients/client_core.h"
 #include "node/core/command_databases.h"

@@ -58,8 +58,8 @@ class ScriptRun final : public ScriptHost, public KillableScript {
     bool changes_nothing() const;
     /// On a cluster the other replicas have been asked for the keys that the script names, and for no others.
     std::string refusal_on_cluster(const CommandSpec& spec, Args words);
-    /// The error for a command on keys that another node coordinates. It starts the switch, if it may.
     std::string_view refusal_for_level(const CommandSpec& spec, Args words) const;
+    /// The error for a command on keys that another node coordinates. It starts the switch, if it may.
     std::string refuse_other_slots(std::string_view why);
     void take_keys(const CommandSpec& spec, Args words);
     void begin_taking_long();

@@ -29,6 +29,21 @@ TEST_F(Dispatch, AnExecThatMeetsADamagedKeyEndsTheTransaction) {
     EXPECT_EQ(c("PING"), "+PONG\r\n");
 }
 
+TEST_F(Dispatch, ADamagedKeyThatIsNotDeclaredIsNotTakenForAbsent) {
+    start();
+    Connection& c = connect();
+    ASSERT_EQ(c("SET k1 precious-value"), "+OK\r\n");
+    ASSERT_TRUE(config->set({{"maxmemory", "1"}}));
+    pass_ms(100);
+    ASSERT_TRUE(config->set({{"maxmemory", "0"}}));
+    rot("precious-value");
+    EXPECT_TRUE(c("EVAL \"return redis.call('setnx','k1','other')\" 0").starts_with("-CORRUPT"));
+    c("RPUSH ids 1");
+    EXPECT_TRUE(c("SORT ids GET k*").starts_with("-CORRUPT"));
+    EXPECT_EQ(c("SET k1 new"), "+OK\r\n");
+    EXPECT_EQ(c("EVAL \"return redis.call('get','k1')\" 0"), "$3\r\nnew\r\n");
+}
+
 TEST_F(Dispatch, RefusesInRedisWords) {
     start();
     Connection& c = connect();

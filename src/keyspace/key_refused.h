@@ -15,8 +15,10 @@ inline constexpr std::string_view kKeyOfOtherGroup =
     "CROSSSLOT With a consensus group per shard, a command can't use linearizable keys of other slots";
 inline constexpr std::string_view kDamagedLinearizableKey =
     "CORRUPT this node's copy of the key is damaged, and is being replaced";
+inline constexpr std::string_view kUnreadableKey =
+    "CORRUPT this server's copy of the key can't be read from disk";
 
-/// Thrown by CellKeyspace, and caught by the dispatcher. The command's earlier changes stay.
+/// Thrown by a keyspace, and caught by the dispatcher. The command's earlier changes stay.
 struct KeyRefused {
     std::string_view error;                             // a constant
     std::optional<std::string> damaged = std::nullopt;  // the name of a cell that needs repair
