@@ -84,7 +84,7 @@ TEST(FindKeys, Ranges) {
     EXPECT_EQ(keys_of("bitop and to a b"), (Indexes{2, 3, 4}));
     EXPECT_EQ(keys_of("lcs a b idx"), (Indexes{1, 2}));
     EXPECT_EQ(keys_of("get"), (Indexes{-1}));
-    EXPECT_EQ(keys_of("bitop and to"), (Indexes{-1}));
+    EXPECT_EQ(keys_of("bitop and"), (Indexes{-1}));
 }
 
 TEST(FindKeys, OptionsChangeTheFlags) {

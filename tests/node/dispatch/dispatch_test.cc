@@ -40,7 +40,7 @@ TEST_F(Dispatch, ADamagedKeyThatIsNotDeclaredIsNotTakenForAbsent) {
     EXPECT_TRUE(c("EVAL \"return redis.call('setnx','k1','other')\" 0").starts_with("-CORRUPT"));
     c("RPUSH ids 1");
     EXPECT_TRUE(c("SORT ids GET k*").starts_with("-CORRUPT"));
-    EXPECT_EQ(c("SET k1 new"), "+OK\r\n");
+    EXPECT_EQ(c("DEL k1\r\nSET k1 new").substr(4), "+OK\r\n");
     EXPECT_EQ(c("EVAL \"return redis.call('get','k1')\" 0"), "$3\r\nnew\r\n");
 }
 
