@@ -140,7 +140,7 @@ class Replicas(RedisFilesCase):
         self.link(replica, torc)
         replica.process.send_signal(signal.SIGSTOP)
         self.until(lambda: torc.info("connected_slaves") == "0", seconds=20)
-        self.assertIn("repl-timeout", torc.log())
+        self.until(lambda: "repl-timeout" in torc.log(), seconds=20)  # another thread writes the log
 
     def test_waitaof_counts_replicas_that_have_synced(self):
         primary = self.start(TORC_SERVER, "primary")

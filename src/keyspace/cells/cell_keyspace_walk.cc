@@ -8,8 +8,8 @@
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/flush_change.h"
-#include "keyspace/key_refused.h"
 #include "keyspace/cluster_state/shard_plan.h"
+#include "keyspace/key_refused.h"
 
 namespace torc {
 namespace {
