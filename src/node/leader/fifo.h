@@ -24,7 +24,8 @@ class Fifo {
 
     Item& push(Item item) { return items_.emplace_back(std::move(item)); }
     void pop() {
-        if (++first_ < items_.size() && (first_ < kLeastMoved || first_ < items_.size() / 2)) return;
+        ++first_;
+        if (first_ < items_.size() && (first_ < kLeastMoved || first_ < items_.size() / 2)) return;
         items_.erase(items_.begin(), begin());
         first_ = 0;
     }

@@ -15,7 +15,7 @@ namespace {
 constexpr std::string_view kMixedLevels =
     "ERR Keys in request are of different levels: some are linearizable, and some are not";
 
-bool is_flush(const CommandSpec& spec) {
+bool is_flush_command(const CommandSpec& spec) {
     return spec.spread == Spread::flush;
 }
 
@@ -125,13 +125,13 @@ std::optional<Routed> LevelRouter::route_without_keys(const RouteInput& in) {
     }
     // A peer that asks for the keys of this node has split the walk already.
     const bool is_whole_walk = walks_keys(spec) && in.is_from_client() &&
-                               (is_flush(spec) || !parts_.peers.local.settings().scope_is_node());
+                               (is_flush_command(spec) || !parts_.peers.local.settings().scope_is_node());
     if (!is_whole_walk && !runs_script(spec))
         return walks_keys(spec) ? leave_to_leaderless(in) : std::nullopt;
-    if (state.level_switch && (is_flush(spec) || runs_script(spec) || has_one_group_of_all_keys()))
+    if (state.level_switch && (is_flush_command(spec) || runs_script(spec) || has_one_group_of_all_keys()))
         return parts_.paused.wait_for_ring(in);
     if (has_one_group_of_all_keys()) return to_leader_.route(in, 0);
-    if (is_flush(spec) && !state.linearizable.empty()) return splits_.route_flush(in);
+    if (is_flush_command(spec) && !state.linearizable.empty()) return splits_.route_flush(in);
     if (in.client.cluster.needs_all_slots && state.linearizable.covers_all()) return wait_for_one_group(in);
     return leave_to_leaderless(in);
 }
@@ -149,7 +149,7 @@ std::optional<Routed> LevelRouter::route_exec(const RouteInput& in) {
     Keys keys = keys_of(in);
     if (watch) keys.add(KeyLevel::linearizable, watch->slot);
     keys.has_leaderless |= watches_leaderless;
-    const bool flushes = holds_for_any(in.client, in.spec(), is_flush);
+    const bool flushes = holds_for_any(in.client, in.spec(), is_flush_command);
     if (flushes || (!keys.slot && parts_.rules.may_touch_any_key(in))) {
         if (state.level_switch) return parts_.paused.wait_for_ring(in);
         if (flushes && !state.linearizable.empty() && !state.linearizable.covers_all())
