@@ -45,7 +45,7 @@ std::optional<WriteAuthor> decode_write_author(std::string_view bytes) {
     author.node = reader.u64();
     author.actor = reader.u64();
     author.incarnation = reader.u64();
-    if (!reader.ok() || reader.left() != 0) return std::nullopt;
+    if (!reader.finished()) return std::nullopt;
     return author;
 }
 

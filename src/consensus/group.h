@@ -110,7 +110,7 @@ class Group {
     /// Asks for a confirmation that this node still leads (ReadIndex). It has one once confirmed() is at
     /// least the result. Only between begin_change() and end_change().
     uint64_t want_confirmation();
-    /// Of the term in which this node leads.
+    /// The highest confirmed round of the term in which this node leads; 0 if it doesn't lead.
     uint64_t confirmed() const;
     /// True if so much is uncommitted that further writes should wait.
     bool is_congested() const;

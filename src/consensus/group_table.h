@@ -43,7 +43,7 @@ class SharedGroup {
     // ---- without the lock
     /// Rises whenever Group::leadership() changes, before any message that depends on the change is sent.
     uint64_t leadership_version() const { return leadership_version_.load(std::memory_order_acquire); }
-    /// Of Group::leadership().
+    /// These two repeat fields of Group::leadership().
     NodeId leader() const { return leader_.load(std::memory_order_acquire); }
     bool is_serving() const { return is_serving_.load(std::memory_order_acquire); }
     /// These two belong to a term only if leadership_version(), read after them, is still that term's.
@@ -98,7 +98,7 @@ class GroupTable {
     GroupTable(NodeId self, uint64_t random_seed) : self_(self), random_seed_(random_seed) {}
     /// At the start, before any group is used. `stored` has kGroups elements.
     void load(std::vector<Stored> stored);
-    /// For the driver: the group begins anew at the zero position, because the node is in another cluster.
+    /// For the driver: the group restarts at the zero position, because the node is in another cluster.
     void restart(GroupId id, const Promise& promise);
 
     /// Creates the group at its first use, so that a ring without linearizable keys has none.

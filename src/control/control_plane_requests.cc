@@ -82,7 +82,7 @@ void ControlPlane::on_meet_request(NodeId from, uint64_t their_cluster, uint64_t
     const bool alone = ring.members.size() == 1 && !ring.move;
     const bool we_can_go = alone && !(ours.has_own_keys && theirs.has_linearizable_ring);
     const bool they_can_come = their_members <= 1 && !(theirs.has_own_keys && ours.has_linearizable_ring);
-    // Of two that are alone one gives its ring up, even when both were told to meet at once. A ring with
+    // When two lone nodes meet, one gives its ring up, even if both were told to meet at once. A ring with
     // linearizable keys stays if it can; a peer of an older release goes by the ids alone.
     const bool goes_by_id = ours.has_linearizable_ring == theirs.has_linearizable_ring ||
                             link_version(from) < kBusVersionLinearizable;

@@ -20,7 +20,7 @@ class EntryQueue {
     /// Bytes received of the entry after the last whole one.
     uint64_t partial() const { return pieces_.size(); }
 
-    /// The message must follow what was pushed before, or begin anew with the entry after the last whole one.
+    /// The message must follow what was pushed before, or restart with the entry after the last whole one.
     void push(const Append& append);
     /// Only if not empty. The view stays valid until the next front() or release_memory(), also over clear().
     Group::Entry front();

@@ -83,7 +83,7 @@ bool CellUndo::prepare_roll_back() {
         if (std::ranges::any_of(earlier.snapshot->earlier, is_damaged)) return false;
         const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
         if (still_owns_pages(record_of(key), *earlier.snapshot)) continue;
-        // The pages are condemned, so the value is stored anew.
+        // The pages are about to be freed, so the value is stored again.
         bytes_ += cell_weight(earlier.cell);
         if (bytes_ > kMostBytes) return false;
         auto whole = whole_of_snapshot(cells_.store(), key.slot, *earlier.snapshot);

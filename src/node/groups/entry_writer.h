@@ -40,7 +40,7 @@ class EntryWriter {
     /// Instead of commit(), for a command that has changed nothing and will run again.
     void cancel();
 
-    /// Of the command that was committed last.
+    /// The condition on which the reply of the last committed command may leave.
     const Awaited& awaited() const { return awaited_; }
 
   private:
