@@ -6,6 +6,7 @@
 #include <limits>
 
 #include "base/coding.h"
+#include "base/vector_loops.h"
 
 namespace torc::hll {
 namespace {
@@ -211,20 +212,6 @@ uint64_t estimate(const Histogram& registers) {
     return static_cast<uint64_t>(std::llroundl(kAlpha * kCount * kCount / sum));
 }
 
-Histogram dense_histogram(std::string_view hll) {
-    // Four registers stand in three bytes. Counting each in a table of its own spares waiting for the one
-    // before.
-    std::array<Histogram, 4> counts{};
-    for (const char* at = hll.data() + kHllHeaderBytes; at != hll.data() + hll.size(); at += 3) {
-        const unsigned bits = load_le<uint16_t>(at) | static_cast<unsigned>(static_cast<unsigned char>(at[2]))
-                                                          << 16;
-        for (unsigned i = 0; i < 4; ++i) ++counts[i][bits >> (i * kRegisterBits) & 63];
-    }
-    for (size_t value = 0; value < counts[0].size(); ++value)
-        counts[0][value] += counts[1][value] + counts[2][value] + counts[3][value];
-    return counts[0];
-}
-
 }  // namespace
 
 bool is_hyperloglog(std::string_view bytes) {
@@ -266,10 +253,18 @@ void raise(std::string& hll, Mark mark, size_t sparse_max_bytes) {
     count_is_out_of_date(hll);
 }
 
-std::optional<uint64_t> count(std::string_view hll) {
+std::optional<uint64_t> stored_count(std::string_view hll) {
     const auto cached = load_le<uint64_t>(hll.data() + kCachedCountAt);
-    if ((cached & kOutOfDate) == 0) return cached;
-    if (is_dense(hll)) return estimate(dense_histogram(hll));
+    return (cached & kOutOfDate) == 0 ? std::optional(cached) : std::nullopt;
+}
+
+std::optional<uint64_t> count(std::string_view hll) {
+    if (const auto stored = stored_count(hll)) return stored;
+    if (is_dense(hll)) {
+        Registers registers{};
+        merge(registers, hll);
+        return count(registers);
+    }
     Histogram counts{};
     const bool whole = for_each_run(hll, [&](size_t, const Run& run, size_t) {
         counts[run.value] += static_cast<unsigned>(run.length);
@@ -280,14 +275,21 @@ std::optional<uint64_t> count(std::string_view hll) {
 }
 
 uint64_t count(const Registers& registers) {
-    Histogram counts{};
-    for (const uint8_t value : registers) ++counts[value];
-    return estimate(counts);
+    // Neighbours often have the same value. Counting each in a table of its own spares waiting for the one
+    // before.
+    std::array<Histogram, 8> counts{};
+    for (size_t first = 0; first < kRegisters; first += counts.size()) {
+#pragma GCC unroll 8
+        for (size_t i = 0; i < counts.size(); ++i) ++counts[i][registers[first + i]];
+    }
+    for (size_t i = 1; i < counts.size(); ++i)
+        for (size_t value = 0; value < counts[0].size(); ++value) counts[0][value] += counts[i][value];
+    return estimate(counts[0]);
 }
 
 bool merge(Registers& into, std::string_view hll) {
     if (is_dense(hll)) {
-        for (size_t i = 0; i < kRegisters; ++i) into[i] = std::max(into[i], dense_at(hll, i));
+        raise_to_six_bit_numbers(into, hll.substr(kHllHeaderBytes));
         return true;
     }
     return for_each_run(hll, [&](size_t first, const Run& run, size_t) {
@@ -299,7 +301,7 @@ bool merge(Registers& into, std::string_view hll) {
 
 std::string pack(const Registers& registers, bool dense, size_t sparse_max_bytes) {
     std::string hll = header(kSparse);
-    dense |= *std::max_element(registers.begin(), registers.end()) > kSparseValueMax;
+    dense = dense || *std::max_element(registers.begin(), registers.end()) > kSparseValueMax;
     for (size_t first = 0; first < kRegisters && !dense;) {
         const size_t longest = std::min(registers[first] == 0 ? kRegisters : kValuesMax, kRegisters - first);
         size_t length = 1;
@@ -311,7 +313,12 @@ std::string pack(const Registers& registers, bool dense, size_t sparse_max_bytes
     if (dense) {
         hll = header(kDense);
         hll.resize(kDenseBytes, '\0');
-        for (size_t i = 0; i < kRegisters; ++i) set_dense(hll, i, registers[i]);
+        char* at = hll.data() + kHllHeaderBytes;
+        for (const uint8_t* four = registers.data(); four != registers.data() + kRegisters; four += 4, at += 3) {
+            const uint32_t bits = four[0] | four[1] << kRegisterBits | four[2] << 2 * kRegisterBits |
+                                  four[3] << 3 * kRegisterBits;
+            std::memcpy(at, &bits, 3);
+        }
     }
     count_is_out_of_date(hll);
     return hll;

@@ -46,6 +46,8 @@ std::optional<uint8_t> register_at(std::string_view hll, size_t index);
 /// `sparse_max_bytes`.
 void raise(std::string& hll, Mark mark, size_t sparse_max_bytes);
 
+/// The count that redis-server has left in the value; null when that is out of date.
+std::optional<uint64_t> stored_count(std::string_view hll);
 /// The number of different elements; null when the registers are broken.
 std::optional<uint64_t> count(std::string_view hll);
 uint64_t count(const Registers& registers);

@@ -6,11 +6,13 @@
 #include <string>
 
 #include "base/config/config.h"
+#include "base/secure_random.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
 #include "commands/hyperloglog/hyperloglog_commands.h"
 #include "commands/node_view.h"
 #include "commands/string/string_value.h"
+#include "types/hyperloglog_counts.h"
 
 namespace torc {
 namespace {
@@ -29,6 +31,11 @@ std::optional<FoundString> find_hyperloglog(Call& call, std::string_view key, un
 size_t sparse_max_bytes(Call& call) {
     const auto bytes = parse_integer(call.node.config().text("hll-sparse-max-bytes"));
     return bytes ? static_cast<size_t>(*bytes) : 0;
+}
+
+hll::CountCache& count_cache() {
+    thread_local const auto cache = std::make_unique<hll::CountCache>(secure_random_seed());
+    return *cache;
 }
 
 void pfadd(Call& call) {
@@ -56,7 +63,7 @@ void pfcount(Call& call) {
     if (call.args.size() == 2) {
         const auto value = find_hyperloglog(call, call.args[1], Keyspace::kCounted | Keyspace::kUsed);
         if (!value) return;
-        const auto count = value->exists ? hll::count(value->bytes) : 0;
+        const auto count = value->exists ? count_cache().count(value->bytes) : 0;
         return count ? call.reply.integer(static_cast<int64_t>(*count)) : call.reply.error(kBroken);
     }
     hll::Registers registers{};

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "base/vector_loops.h"
 
 namespace torc::bits {
 namespace {
@@ -15,18 +16,6 @@ uint8_t byte_at(std::string_view bytes, uint64_t at) {
 // The bits of one byte from `from` to `to`, counted from the highest.
 uint8_t byte_mask(unsigned from, unsigned to) {
     return static_cast<uint8_t>((0xffU >> from) & (0xffU << (7 - to)));
-}
-
-uint64_t count_bytes(std::string_view bytes) {
-    uint64_t sum = 0;
-    size_t at = 0;
-    for (; at + 8 <= bytes.size(); at += 8) {
-        uint64_t word;
-        std::memcpy(&word, bytes.data() + at, sizeof word);
-        sum += static_cast<uint64_t>(std::popcount(word));
-    }
-    for (; at < bytes.size(); ++at) sum += static_cast<uint64_t>(std::popcount(byte_at(bytes, at)));
-    return sum;
 }
 
 // The first byte from `from` to before `to` that isn't `filler`; `to` when there's none.
@@ -66,7 +55,7 @@ uint64_t count(std::string_view bytes, uint64_t first, uint64_t last) {
     };
     if (first_byte == last_byte) return in_byte(first_byte, first % 8, last % 8);
     return in_byte(first_byte, first % 8, 7) +
-           count_bytes(bytes.substr(first_byte + 1, last_byte - first_byte - 1)) +
+           count_set_bits(bytes.substr(first_byte + 1, last_byte - first_byte - 1)) +
            in_byte(last_byte, 0, last % 8);
 }
 

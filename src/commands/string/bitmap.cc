@@ -1,9 +1,9 @@
 // Strings as arrays of bits. BITFIELD is in bitfield.cc.
 #include <algorithm>
-#include <cstring>
 #include <string>
 #include <vector>
 
+#include "base/vector_loops.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/families.h"
 #include "commands/string/bit_arguments.h"
@@ -223,80 +223,59 @@ std::optional<BitOp> bit_op(std::string_view word) {
     return std::nullopt;
 }
 
-template <class Operation>
-void combine(std::string& into, std::string_view with, Operation operation) {
-    size_t at = 0;
-    for (; at + 8 <= with.size(); at += 8) {
-        uint64_t a, b;
-        std::memcpy(&a, into.data() + at, sizeof a);
-        std::memcpy(&b, with.data() + at, sizeof b);
-        a = operation(a, b);
-        std::memcpy(into.data() + at, &a, sizeof a);
-    }
-    for (; at < with.size(); ++at)
-        into[at] =
-            static_cast<char>(operation(static_cast<uint8_t>(into[at]), static_cast<uint8_t>(with[at])));
-}
-
 using Sources = std::span<const std::string_view>;
 
 /// A source is all zeros from its end on, up to `size`.
-template <class Operation>
-std::string fold(Sources sources, size_t size, Operation operation) {
+std::string fold(Sources sources, size_t size, BitRule rule) {
     std::string result(sources[0]);
     result.resize(size, '\0');
     for (const std::string_view source : sources.subspan(1)) {
-        combine(result, source, operation);
-        if (operation(1, 0) == 0) result.replace(source.size(), size, size - source.size(), '\0');
+        combine_bits(result, source, rule);
+        if (rule == BitRule::both) result.replace(source.size(), size, size - source.size(), '\0');
     }
     return result;
 }
 
-constexpr auto kBoth = [](uint64_t a, uint64_t b) { return a & b; };
-constexpr auto kEither = [](uint64_t a, uint64_t b) { return a | b; };
-constexpr auto kFirstAlone = [](uint64_t a, uint64_t b) { return a & ~b; };
-
 /// Of the union of all sources but the first, and the first.
-template <class Operation>
-std::string others_with_first(Sources sources, size_t size, Operation operation) {
-    const std::string others = fold(sources.subspan(1), size, kEither);
+std::string others_with_first(Sources sources, size_t size, BitRule rule) {
+    const std::string others = fold(sources.subspan(1), size, BitRule::either);
     const std::string_view both[] = {others, sources[0]};
-    return fold(both, size, operation);
+    return fold(both, size, rule);
 }
 
 std::string bits_set_once(Sources sources, size_t size) {
     std::string seen(size, '\0'), seen_again(size, '\0');
     for (const std::string_view source : sources) {
         std::string again = seen.substr(0, source.size());
-        combine(again, source, kBoth);
-        combine(seen_again, again, kEither);
-        combine(seen, source, kEither);
+        combine_bits(again, source, BitRule::both);
+        combine_bits(seen_again, again, BitRule::either);
+        combine_bits(seen, source, BitRule::either);
     }
-    combine(seen, seen_again, kFirstAlone);
+    combine_bits(seen, seen_again, BitRule::first_only);
     return seen;
 }
 
 std::string outcome_of(BitOp operation, Sources sources, size_t size) {
     switch (operation) {
         case BitOp::and_:
-            return fold(sources, size, kBoth);
+            return fold(sources, size, BitRule::both);
         case BitOp::or_:
-            return fold(sources, size, kEither);
+            return fold(sources, size, BitRule::either);
         case BitOp::xor_:
-            return fold(sources, size, [](uint64_t a, uint64_t b) { return a ^ b; });
+            return fold(sources, size, BitRule::exactly_one);
         case BitOp::diff:
-            return fold(sources, size, kFirstAlone);
+            return fold(sources, size, BitRule::first_only);
         case BitOp::diff1:
-            return others_with_first(sources, size, kFirstAlone);
+            return others_with_first(sources, size, BitRule::first_only);
         case BitOp::andor:
-            return others_with_first(sources, size, kBoth);
+            return others_with_first(sources, size, BitRule::both);
         case BitOp::one:
             return bits_set_once(sources, size);
         case BitOp::not_:
             break;
     }
     std::string inverse(size, '\xff');
-    combine(inverse, sources[0], kFirstAlone);
+    combine_bits(inverse, sources[0], BitRule::first_only);
     return inverse;
 }
 
