@@ -89,7 +89,7 @@ EntryApplier::Status EntryApplier::change_keys(Mode mode) {
     pages_.cold.read_in_place = mode.may_block;
     Status status = Status::broken;
     try {
-        if (const Status checked = check_changes(mode.may_block); checked != Status::done) return checked;
+        if (const Status checked = check_changes(mode); checked != Status::done) return checked;
         const auto applies = [&](const KeyChange& change) {
             if (is_flush(change.cell)) return apply_flush(cells_, batch_, change.key.shard(), change.cell);
             if (is_delta(change.cell)) return replay(change) || mode.skips_misfits;
@@ -108,10 +108,10 @@ EntryApplier::Status EntryApplier::change_keys(Mode mode) {
 }
 
 /// Validates the leader's bytes, and brings the keys into memory.
-EntryApplier::Status EntryApplier::check_changes(bool may_block) {
+EntryApplier::Status EntryApplier::check_changes(Mode mode) {
     for (const KeyChange& change : changes_) {
         const Lookup found = store_.lookup(0, change.key);
-        if ((found.state == Lookup::State::cold || is_flush(change.cell)) && !may_block)
+        if ((found.state == Lookup::State::cold || is_flush(change.cell)) && !mode.may_block)
             return Status::must_block;
         if (change.cell.empty() || is_flush(change.cell)) continue;
         if (is_delta(change.cell)) {
@@ -123,22 +123,25 @@ EntryApplier::Status EntryApplier::check_changes(bool may_block) {
         if (!cell || !cell->is_sound(has_whole ? found.record->value() : std::string_view()))
             return Status::malformed;
     }
-    if (may_block)
-        for (const KeyChange& change : changes_)
-            if (!is_flush(change.cell)) load(change.key);
-    return Status::done;
+    const auto loads = [this](const KeyChange& change) { return is_flush(change.cell) || load(change.key); };
+    if (!mode.may_block || std::ranges::all_of(changes_, loads)) return Status::done;
+    // Loading may have dropped a damaged record, which is a change.
+    return mode.may_retry && batch_.empty() ? Status::unreadable : Status::broken;
 }
 
-/// A record whose value is damaged is dropped. Throws PageIsDamaged if the disk fails.
-void EntryApplier::load(const KeyRef& key) {
+/// A record whose value is damaged is dropped. Returns false if the disk fails.
+bool EntryApplier::load(const KeyRef& key) {
     for (std::vector<LogAddress> of_others;;) {
         const Lookup found = store_.lookup_except(0, key, of_others);
-        if (found.state != Lookup::State::cold) return;
+        if (found.state != Lookup::State::cold) return true;
         const auto stored = store_.segments().read(found.address, 0);
-        if (!stored && stored.error().kind != ErrorKind::corrupt) throw PageIsDamaged{};
+        if (!stored && stored.error().kind != ErrorKind::corrupt) return false;
         if (stored && stored->key == key.bytes) {
-            if (store_.install(0, key, found.address, *stored)) return store_.unpin(0, key);
-            if (cells_.lose(batch_, key, found.address, *stored)) return;
+            if (store_.install(0, key, found.address, *stored)) {
+                store_.unpin(0, key);
+                return true;
+            }
+            if (cells_.lose(batch_, key, found.address, *stored)) return true;
         }
         of_others.push_back(found.address);
     }

@@ -26,11 +26,14 @@ class EntryApplier {
         /// For a state transfer, in which a key may be ahead of the entries: deltas that don't fit are
         /// skipped.
         bool skips_misfits = false;
+        /// A disk that fails to read a key's record gives Status::unreadable instead of Status::broken.
+        bool may_retry = false;
     };
     enum class Status : uint8_t {
         done,
         must_block,  // a lock is taken, or a record is on disk; nothing has changed
         malformed,   // nothing has changed
+        unreadable,  // nothing has changed
         /// A delta doesn't fit, or a record can't be read. Earlier changes may have been made; if a position
         /// was given, it is stored as StoredPosition::kBroken.
         broken,
@@ -63,8 +66,8 @@ class EntryApplier {
     void prefetch() const;
     bool lock(ShardId position_shard, bool may_block);
     Status change_keys(Mode mode);
-    Status check_changes(bool may_block);
-    void load(const KeyRef& key);
+    Status check_changes(Mode mode);
+    bool load(const KeyRef& key);
     void overwrite(const KeyChange& change);
     bool replay(const KeyChange& change);
 

@@ -16,6 +16,9 @@ constexpr size_t kEntriesPerTurn = 2048;
 constexpr size_t kLongestRun = 64;
 /// Moving a larger collection into pages would hold up the loop.
 constexpr size_t kLargestDirectRun = size_t{256} << 10;
+/// Giving up a copy costs the group a vote, so a read that fails is repeated for a while first.
+constexpr int64_t kReadRetryMs = 100;
+constexpr unsigned kReadAttempts = 100;
 
 }  // namespace
 
@@ -27,6 +30,10 @@ GroupFollower::GroupFollower(WorkerCore& worker, std::function<void(GroupId)> on
 
 bool GroupFollower::apply_entries(GroupId id) {
     using Status = EntryApplier::Status;
+    if (const auto failing = failing_reads_.find(id); failing != failing_reads_.end()) {
+        const int64_t wait_ms = failing->second.retry_ms - worker_.now_ms;
+        if (wait_ms > 0 && wait_ms <= kReadRetryMs) return false;  // the clock may have been set back
+    }
     // The applier only tries shard locks here, so it may run under the group's mutex.
     const SharedGroup::Locked group = table_[id].lock();
     size_t singles = 0;  // the next entries include one that can't be applied in a run
@@ -95,20 +102,33 @@ void GroupFollower::apply_blocking(const Group& group) {
         for (std::string_view rest = parse_entry(entry.payload).value_or(EntryPayload{}).changes;
              const auto change = next_change(rest);)
             append_change(next_keys, change->key, {});
-    auto resume = [this, position, &shared = table_[position.group],
-                   lives = std::weak_ptr(lives_)](const EntryApplier::Outcome& outcome) {
-        if (lives.expired()) return;
-        end_entries(*shared.lock(), 1, position, outcome);
-        on_resumed_(position.group);
+    auto resume = [this, position, lives = std::weak_ptr(lives_)](const EntryApplier::Outcome& outcome) {
+        if (!lives.expired()) end_blocking(position, outcome);
     };
+    const auto failing = failing_reads_.find(position.group);
+    const EntryApplier::Mode mode{
+        .may_block = true,
+        .may_retry = failing == failing_reads_.end() || failing->second.failures < kReadAttempts};
     worker_.host.run_blocking([&node = worker_.node, &host = worker_.host,
                                changes = std::string(run_.changes.front()), next_keys = std::move(next_keys),
-                               position, now_ms = worker_.now_ms, resume = std::move(resume)] {
+                               position, mode, now_ms = worker_.now_ms, resume = std::move(resume)] {
         EntryApplier applier(*node.store, *node.cluster);
-        const EntryApplier::Outcome outcome = applier.apply(changes, position, {.may_block = true}, now_ms);
+        const EntryApplier::Outcome outcome = applier.apply(changes, position, mode, now_ms);
         applier.preload(next_keys);
         host.post([resume, outcome] { resume(outcome); });
     });
+}
+
+void GroupFollower::end_blocking(const StoredPosition& position, const EntryApplier::Outcome& outcome) {
+    if (outcome.status == EntryApplier::Status::unreadable) {
+        FailingRead& failing = failing_reads_[position.group];
+        failing = {failing.failures + 1, worker_.now_ms + kReadRetryMs};
+        table_[position.group].lock()->cancel_apply();
+    } else {
+        failing_reads_.erase(position.group);
+        end_entries(*table_[position.group].lock(), 1, position, outcome);
+    }
+    on_resumed_(position.group);
 }
 
 void GroupFollower::end_entries(Group& group, size_t count, const StoredPosition& position,

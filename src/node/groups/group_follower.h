@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string_view>
 #include <vector>
@@ -23,7 +24,7 @@ class GroupFollower {
     GroupFollower(WorkerCore& worker, std::function<void(GroupId)> on_resumed);
 
     /// Applies as many as one loop iteration has time for. Returns false if the log takes no more at the
-    /// moment.
+    /// moment, or a failed read is to be repeated later.
     bool apply_entries(GroupId id);
 
   private:
@@ -35,9 +36,16 @@ class GroupFollower {
         StoredPosition position;  // of the last of those
     };
 
+    /// A group whose next entry needs a record that the disk has failed to read.
+    struct FailingRead {
+        unsigned failures = 0;
+        int64_t retry_ms = 0;  // in the cluster's time
+    };
+
     void collect_run(GroupId id, const Group& group, const Group::Entry& first, size_t most);
     bool is_logged_without_room(const Group::Entry& entry) const;
     void apply_blocking(const Group& group);
+    void end_blocking(const StoredPosition& position, const EntryApplier::Outcome& outcome);
     void end_entries(Group& group, size_t count, const StoredPosition& position,
                      const EntryApplier::Outcome& outcome);
 
@@ -46,6 +54,7 @@ class GroupFollower {
     const std::function<void(GroupId)> on_resumed_;
     EntryApplier applier_;
     Run run_;
+    std::map<GroupId, FailingRead> failing_reads_;
     const std::shared_ptr<bool> lives_ = std::make_shared<bool>();
 };
 

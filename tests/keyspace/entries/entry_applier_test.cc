@@ -101,6 +101,19 @@ TEST_F(EntryAppliers, ADiskThatFailsMarksTheCopyAsBroken) {
     EXPECT_EQ(stored_number(), StoredPosition::kBroken);
 }
 
+TEST_F(EntryAppliers, AFailedReadThatMayBeRetriedChangesNothing) {
+    ASSERT_EQ(apply(sets("cold", "old"), 1), Status::done);
+    unload("cold");
+    const std::string changes = sets("warm", "new") + sets("cold", "new");
+    const EntryApplier::Mode mode{.may_block = true, .may_retry = true};
+    disk->fail_read_at(disk->read_operations() + 1, ErrorKind::io, false);
+    EXPECT_EQ(apply(changes, 2, mode), Status::unreadable);
+    EXPECT_EQ(stored_number(), 1U);
+    EXPECT_EQ(connect()("GET warm"), "$-1\r\n");
+    EXPECT_EQ(apply(changes, 2, mode), Status::done);
+    EXPECT_EQ(connect()("GET cold"), "$3\r\nnew\r\n");
+}
+
 TEST_F(EntryAppliers, MalformedChangesChangeNothing) {
     const std::string good = sets("a", "1");
     for (const std::string& bad :
