@@ -70,6 +70,8 @@ class BusDialer {
     /// whenever it breaks.
     virtual void keep_link(NodeId peer, const Endpoint& bus) = 0;
     virtual void drop_link(NodeId peer) = 0;
+    /// Ends the backoff for a kept link: if the link is down, it is dialled at once.
+    virtual void redial_now(NodeId peer) = 0;
     /// Control lane only: dials an address whose node isn't known yet (a seed, CLUSTER MEET), once. The link
     /// comes up with its peer's id, or doesn't.
     virtual void dial(const Endpoint& bus) = 0;

@@ -298,6 +298,14 @@ void SimLoop::drop_link(NodeId peer) {
     if (const auto at = links_.find({peer, true, lane_}); at != links_.end()) at->second->ends[0].reset();
 }
 
+void SimLoop::redial_now(NodeId peer) {
+    const auto at = kept_.find(peer);
+    if (at == kept_.end()) return;
+    at->second.wait_us = 0;
+    if (std::exchange(at->second.backoff, 0) != 0) at->second.dialling = false;
+    redial(peer);
+}
+
 void SimLoop::dial(const Endpoint& bus) {
     net_.connect(*this, bus, 0, [](bool) {});
 }
@@ -325,9 +333,13 @@ void SimLoop::redial_later(NodeId peer) {
     const int64_t us =
         wait_us / 2 + static_cast<int64_t>(net_.rng().below(static_cast<uint64_t>(wait_us / 2)));
     at->second.dialling = true;
-    net_.events().after(us, [this, peer, alive = std::weak_ptr(alive_)] {
+    at->second.backoff = ++backoffs_;
+    net_.events().after(us, [this, peer, backoff = backoffs_, alive = std::weak_ptr(alive_)] {
         if (alive.expired()) return;
-        if (const auto again = kept_.find(peer); again != kept_.end()) again->second.dialling = false;
+        const auto again = kept_.find(peer);
+        if (again == kept_.end() || again->second.backoff != backoff) return;
+        again->second.backoff = 0;
+        again->second.dialling = false;
         redial(peer);
     });
 }

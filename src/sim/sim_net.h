@@ -134,6 +134,7 @@ class SimLoop final : public WorkerHost, public BusDialer {
     // ---- BusDialer
     void keep_link(NodeId peer, const Endpoint& bus) override;
     void drop_link(NodeId peer) override;
+    void redial_now(NodeId peer) override;
     void dial(const Endpoint& bus) override;
 
     /// The loop stood still for long: all links go down (server/bus/loop_bus.h).
@@ -156,6 +157,7 @@ class SimLoop final : public WorkerHost, public BusDialer {
         int64_t wait_us = 0;
         int64_t up_since_us = 0;
         bool dialling = false;
+        uint64_t backoff = 0;  // the number of the backoff that is running; 0: none
     };
     void want_turn();
     void turn();
@@ -171,6 +173,7 @@ class SimLoop final : public WorkerHost, public BusDialer {
     std::deque<std::function<void()>> tasks_;
     bool turn_wanted_ = false;
     std::map<NodeId, Kept> kept_;
+    uint64_t backoffs_ = 0;
     /// By peer, whether we dialled it, and lane.
     using LinkKey = std::tuple<NodeId, bool, unsigned>;
     static LinkKey key_of(const SimNet::Connection& link, int side);

@@ -64,6 +64,7 @@ class Planes : public testing::Test {
         Dialer(Planes& planes, NodeId self) : planes_(planes), self_(self) {}
         void keep_link(NodeId peer, const Endpoint&) override { planes_.wanted_.emplace_back(self_, peer); }
         void drop_link(NodeId) override {}
+        void redial_now(NodeId) override {}
         void dial(const Endpoint& bus) override {
             for (const auto& [id, one] : planes_.nodes_)
                 if (one.bus == bus) planes_.wanted_.emplace_back(self_, id);

@@ -52,9 +52,11 @@ class FakeDialer final : public BusDialer {
   public:
     void keep_link(NodeId peer, const Endpoint& bus) override { kept[peer] = bus; }
     void drop_link(NodeId peer) override { kept.erase(peer); }
+    void redial_now(NodeId peer) override { redialled.push_back(peer); }
     void dial(const Endpoint& bus) override { dialled.push_back(bus); }
 
     std::map<NodeId, Endpoint> kept;
+    std::vector<NodeId> redialled;
     std::vector<Endpoint> dialled;
 };
 

@@ -124,6 +124,18 @@ TEST_F(SimNetTest, WhatADeadProcessDialledIsNoLinkOfTheNextOne) {
     EXPECT_THAT(b.links, IsEmpty());
 }
 
+TEST_F(SimNetTest, RedialNowEndsTheBackoff) {
+    net.set_redial(60'000'000, 0);
+    a.who.cluster_id = 1;
+    b.who.cluster_id = 2;
+    a.data.keep_link(2, {SimNet::host_of(1), SimNet::kBusPort});
+    run_ms(200'000);
+    b.who.cluster_id = 1;
+    a.data.redial_now(2);
+    run_ms(100);
+    EXPECT_THAT(a.links, SizeIs(1));
+}
+
 TEST_F(SimNetTest, OnlyWhoIsWantedIsLinked) {
     a.who.cluster_id = 1;
     b.who.cluster_id = 2;

@@ -9,14 +9,16 @@
 namespace torc {
 
 void PeerLinks::follow_topology(BusDialer& dialer) {
-    std::vector<NodeId> wanted;
+    std::map<NodeId, ActorId> wanted;
     for (const Peer& peer : plans_.topology().peers) {
         if (peer.liveness == Liveness::left || peer.bus.host.empty()) continue;
-        wanted.push_back(peer.id);
+        const ActorId actor = wanted[peer.id] = peer.usable() ? peer.actor : 0;
         dialer.keep_link(peer.id, peer.bus);
+        const auto before = wanted_.find(peer.id);
+        if (actor != 0 && before != wanted_.end() && before->second != actor) dialer.redial_now(peer.id);
     }
-    for (const NodeId peer : wanted_)
-        if (std::ranges::find(wanted, peer) == wanted.end()) dialer.drop_link(peer);
+    for (const auto& [peer, actor] : wanted_)
+        if (!wanted.contains(peer)) dialer.drop_link(peer);
     wanted_ = std::move(wanted);
 }
 

@@ -66,7 +66,8 @@ class PeerLinks {
         : cluster_(cluster), plans_(plans), flush_batches_(std::move(flush_batches)) {}
 
     // ---- which links exist
-    /// Keeps a link to each peer of the topology, and drops the others.
+    /// Keeps a link to each peer of the topology, and drops the others. A peer that has restarted or is no
+    /// longer down is dialled at once, since its clients would otherwise wait out this node's backoff.
     void follow_topology(BusDialer& dialer);
     PeerLink& add(BusLink& socket);
     /// Returns true if the link was the one for requests to its peer, whose answers are now lost.
@@ -139,7 +140,7 @@ class PeerLinks {
     boost::unordered_flat_map<LinkNumber, PeerLink*> by_number_;
     boost::unordered_flat_map<NodeId, PeerLink*> dialled_;
     std::vector<LinkNumber> with_frames_;
-    std::vector<NodeId> wanted_;  // of the dialer
+    std::map<NodeId, ActorId> wanted_;  // the peers that the dialer keeps links to; actor 0 while down
     std::map<NodeId, uint16_t> last_versions_;
     LinkNumber next_number_ = 1;
 };

@@ -81,6 +81,14 @@ void TcpBusDialer::drop_link(NodeId peer) {
     if (TcpBusLink* link = links_.dialled_to(peer)) link->break_off("no longer needed");
 }
 
+void TcpBusDialer::redial_now(NodeId peer) {
+    const auto found = targets_.find(peer);
+    if (found == targets_.end()) return;
+    Target& target = *found->second;
+    target.backoff.reset();
+    if (!target.greeting && links_.dialled_to(peer) == nullptr) attempt(target);
+}
+
 void TcpBusDialer::dial(const Endpoint& bus) {
     if (stopped_ || contacts_.size() >= kMaxContacts) return;
     for (const auto& contact : contacts_)

@@ -32,6 +32,7 @@ class TcpBusDialer final : public BusDialer {
 
     void keep_link(NodeId peer, const Endpoint& bus) override;
     void drop_link(NodeId peer) override;
+    void redial_now(NodeId peer) override;
     void dial(const Endpoint& bus) override;
 
     void on_link_down(TcpBusLink& link);
