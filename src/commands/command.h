@@ -13,6 +13,7 @@
 namespace torc {
 
 struct Call;
+struct Lookahead;
 class KeyEvents;
 class ReplicaFeed;
 using CommandFn = void (*)(Call&);
@@ -22,6 +23,8 @@ using EventFn = void (*)(const KeyEvents&);
 using ReplicateFn = void (*)(ReplicaFeed&);
 /// Returns an argument from which the command builds the names of further keys, or an empty view.
 using KeyPatternFn = std::string_view (*)(std::span<const std::string_view> args);
+/// Names the pages of a large value that a command will need (lookahead.h). Returns true for another round.
+using PrefetchFn = bool (*)(const Lookahead&);
 
 enum CommandFlag : uint64_t {
     kWrite = 1ull << 0,
@@ -215,6 +218,7 @@ struct CommandSpec {
     EventRule events = {'g', kNoEvent};
     ReplicateFn replicate = nullptr;  // null, as in reads and commands between nodes: replicate_values
     KeyPatternFn key_pattern = nullptr;
+    PrefetchFn prefetch = nullptr;
 };
 
 /// Completes the row of a command that writes. A test fails for a row with kWrite that lacks it.
@@ -240,6 +244,12 @@ constexpr CommandSpec with_events(CommandSpec row, EventRule events) {
 /// Completes the row of a command that reads keys by a pattern. ACLs allow that only with access to all keys.
 constexpr CommandSpec with_key_pattern(CommandSpec row, KeyPatternFn key_pattern) {
     row.key_pattern = key_pattern;
+    return row;
+}
+
+/// Completes the row of a command with one key that can tell from its arguments which pages it will need.
+constexpr CommandSpec with_prefetch(CommandSpec row, PrefetchFn prefetch) {
+    row.prefetch = prefetch;
     return row;
 }
 

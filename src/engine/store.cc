@@ -147,6 +147,11 @@ void Store::prefetch_record(SpaceId db, const KeyRef& key) const {
     if (const Impl::DbSpace* space = impl_->space(db)) space->tables[key.slot].prefetch_record(key.hash);
 }
 
+HashIndex* Store::table(SpaceId db, SlotId slot) {
+    Impl::DbSpace* const space = impl_->space(db);
+    return space == nullptr ? nullptr : &space->tables[slot];
+}
+
 Lookup Store::lookup(SpaceId db, const KeyRef& key) {
     Lookup result;
     Impl::DbSpace* const space = impl_->space(db);

@@ -36,6 +36,7 @@
 namespace torc {
 
 class EvictionChoice;
+class HashIndex;
 struct RecordHead;
 struct RecordView;
 
@@ -143,6 +144,9 @@ class Store {
     void prefetch_record(SpaceId db, const KeyRef& key) const;
 
     Lookup lookup(SpaceId db, const KeyRef& key);
+    /// The slot's index, for a caller that looks up many names in it and changes nothing. Valid until the
+    /// database is flushed. Null if the database has never been written to.
+    HashIndex* table(SpaceId db, SlotId slot);
     /// Puts a fetched record into RAM, pinned. False when the entry at that address is gone (look again) or
     /// the record is another key's: then lookup() is told to skip that address by `not_these`.
     bool install(SpaceId db, const KeyRef& key, LogAddress address, const StoredRecord& stored);

@@ -1,6 +1,7 @@
 #include "keyspace/keyspace.h"
 
 #include <algorithm>
+#include <cstring>
 #include <set>
 
 #include "base/check.h"
@@ -43,7 +44,7 @@ KeyRef make_key_ref(std::string_view name, SlotId slot, uint64_t seed) {
     return {name, hash64(name, seed), slot};
 }
 
-KeyRef StoreKeyspace::ref(std::string_view key) {
+KeyRef StoreKeyspace::other_ref(std::string_view key) {
     const auto& known = run_.known;
     for (size_t tries = 0; tries < 2 && tries < known.size(); ++tries) {
         if (run_.next_known >= known.size()) run_.next_known = 0;
@@ -119,6 +120,21 @@ void StoreKeyspace::changed(const KeyRef& key) {
     run_.watches.touch(key.shard(), watched.db, watched.key);
 }
 
+/// Changes the record of a value in pages in place. Returns false if more than the counts in it would change.
+bool StoreKeyspace::put_head(const KeyRef& key, Record& old, ValueType type, std::string_view bytes,
+                             int64_t expire_at_ms) {
+    constexpr size_t kNamesPages = 9;  // the layout byte and the collection
+    const std::string_view before = old.value();
+    if (old.type() != type || old.expire_at_ms() != expire_at_ms || before.size() != bytes.size() ||
+        !page_owner(type, bytes) || std::memcmp(before.data(), bytes.data(), kNamesPages) != 0 ||
+        (type == ValueType::hash && has_expiring_fields(bytes)))
+        return false;
+    if (before == bytes) return true;  // the pages' changes give the command its place in the log
+    std::memmove(old.mutable_value(), bytes.data(), bytes.size());
+    run_.store.touch_value(run_.batch, physical_, key, &old, bytes.size());
+    return true;
+}
+
 void StoreKeyspace::put(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) {
     std::string with_expiry;
     if (const auto end = type == ValueType::hash ? hash_end(bytes) : std::nullopt) {
@@ -134,7 +150,8 @@ void StoreKeyspace::put(std::string_view key, ValueType type, std::string_view b
         note(old == nullptr || expired ? KeyChange::What::added : KeyChange::What::changed, key);
     }
     const bool ends_stream = old != nullptr && old->type() == ValueType::stream;
-    cached_record_ = run_.store.put(run_.batch, physical_, at, old, type, bytes, expire_at_ms);
+    if (!run_.pages.has_changes() || old == nullptr || !put_head(at, *old, type, bytes, expire_at_ms))
+        cached_record_ = run_.store.put(run_.batch, physical_, at, old, type, bytes, expire_at_ms);
     if (old != nullptr && run_.touch) run_.store.touch(cached_record_, run_.now_ms);
     changed(at);
     if (type != ValueType::string || ends_stream) note_ready(key);

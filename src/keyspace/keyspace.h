@@ -176,7 +176,14 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     DatabaseKey shown(std::string_view name) const {
         return run_.cells != nullptr ? split_cell_name(name) : DatabaseKey{watch_db(), name};
     }
-    KeyRef ref(std::string_view key);
+    KeyRef ref(std::string_view key) {
+        const auto& known = run_.known;
+        if (!known.empty() && known[0].bytes.data() == key.data() && known[0].bytes.size() == key.size())
+            return known[0];
+        return other_ref(key);
+    }
+    KeyRef other_ref(std::string_view key);
+    bool put_head(const KeyRef& key, Record& old, ValueType type, std::string_view bytes, int64_t expire_at_ms);
     Record* record(const KeyRef& key);  // resident, expired or not
     Record* live_record(const KeyRef& key);
     Record* existing(std::string_view key);

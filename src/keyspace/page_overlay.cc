@@ -1,7 +1,6 @@
 #include "keyspace/page_overlay.h"
 
 #include <algorithm>
-#include <array>
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <cstring>
 #include <span>
@@ -9,11 +8,12 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/prefetch.h"
-#include "base/rng.h"
 #include "base/scratch.h"
 #include "base/thread_rng.h"
+#include "engine/index/hash_index.h"
 #include "keyspace/cold_fetch.h"
 #include "keyspace/page_snapshots.h"
+#include "types/common/page_edits.h"
 
 namespace torc {
 namespace {
@@ -24,19 +24,46 @@ constexpr size_t kKeptBytes = 1 << 14;     // of each
 constexpr size_t kMostReplaced = 1 << 16;  // by whole pages of one EXEC; then they're copies
 constexpr size_t kMostSearched = 1024;     // bytes of a page; larger ones are of lists, and walked
 constexpr PageNumber kPagesAhead = 256;    // fetched together when all are copied
+constexpr size_t kMostPrefetched = 128;    // pages at a time
+constexpr uint32_t kNoSplice = UINT32_MAX;
 
 }  // namespace
 
+/// What the running command has done to one page.
+struct PageChange {
+    PageNumber number = 0;
+    uint32_t last_splice = kNoSplice;  // in PageOverlay::splices_
+    uint64_t hash = 0;                 // of the page's name
+    Record* record = nullptr;
+    bool erased = false;
+    bool copied = false;  // `bytes` count, else the record's value does
+    std::string bytes;
+    // As it was before this step of an EXEC.
+    unsigned step = 0;
+    uint32_t splice_before = kNoSplice;
+    bool was_there = false, was_erased = false, was_copied = false;
+    std::string before;
+};
+
+/// The overlay's cache has only pages whose bytes are in their records, so a hit needs no look at `changes_`.
 class PageOverlay::Set final : public PageSet {
   public:
     explicit Set(PageOverlay& overlay) : overlay_(overlay) {}
 
     void aim(SpaceId db, SlotId slot, uint64_t collection) {
-        const bool goes_on = is(db, slot, collection) && seen_at_ == moment(slot);
-        if (!goes_on) seen_ = {};
-        db_ = pages_of(db);
-        slot_ = slot;
-        collection_ = collection;
+        const bool is_same = lock_ != nullptr && is(db, slot, collection);
+        if (!is_same) {
+            db_ = pages_of(db);
+            slot_ = slot;
+            collection_ = collection;
+            lock_ = &overlay_.store_.shard_lock(shard_of(slot));
+            seed_ = overlay_.store_.hash_seed();
+        }
+        const Moment now = moment();
+        HashIndex* const table = overlay_.store_.table(db_, slot);
+        if (!is_same || !now.follows(cached_at_) || table != table_) epoch_ = overlay_.cache_.new_epoch();
+        cached_at_ = now;
+        table_ = table;
     }
     bool is(SpaceId db, SlotId slot, uint64_t collection) const {
         return collection_ == collection && slot_ == slot && db_ == pages_of(db);
@@ -45,70 +72,72 @@ class PageOverlay::Set final : public PageSet {
     uint64_t collection() const override { return collection_; }
 
     std::string_view read(PageNumber page) override {
-        if (const Change* const change = find(page)) {
-            TORC_CHECK(!change->erased);
-            return change->copied ? std::string_view(change->bytes) : change->record->value();
-        }
-        return record(page)->value();
+        if (const Entry* const entry = cached(page)) return entry->record->value();
+        return read_uncached(page);
     }
 
     std::string& edit(PageNumber page) override {
-        Change* change = find(page);
-        change = change != nullptr ? &again(*change) : &add(page, record(page));
-        if (!change->copied) change->bytes.assign(change->record->value());
-        change->copied = true;
-        return change->bytes;
+        PageChange& change = change_of(page);
+        if (!change.copied) change.bytes.assign(change.record->value());
+        return copy_of(change);
     }
 
     std::string& make(PageNumber page) override {
-        Change* change = find(page);
-        change = change != nullptr ? &again(*change) : &add(page, record_if_any(page));
-        change->erased = false;
-        change->copied = true;
+        PageChange* change = find(page);
+        if (change == nullptr) {
+            const Entry* const entry = resident(page);
+            change = entry != nullptr ? &add(page, entry->record, entry->hash)
+                                      : &add(page, nullptr, hash_of(page));
+        }
+        again(*change).erased = false;
         change->bytes.clear();
-        return change->bytes;
+        return copy_of(*change);
     }
 
     void write(PageNumber page, std::string_view bytes) override {
-        const Change* const change = find(page);
-        const Record* const record = change != nullptr ? change->record : record_if_any(page);
-        const bool in_place = record != nullptr && (change == nullptr || !change->copied) &&
+        const PageChange* const change = find(page);
+        const bool in_place = (change != nullptr ? !change->copied : resident(page) != nullptr) &&
                               overlay_.replaced_.size() < kMostReplaced;
         if (!in_place) return PageSet::write(page, bytes);
-        char* const to = splice(page, 0, record->value_size(), bytes.size());
-        if (!bytes.empty()) std::memcpy(to, bytes.data(), bytes.size());
+        const std::string_view old = read(page);
+        // Finding the difference takes longer than copying, so it pays only by a shorter log.
+        const PageEdit edit =
+            overlay_.store_.log_enabled() ? difference(old, bytes) : replacement(old, bytes);
+        char* const to = splice(page, edit.offset, edit.removed, edit.added);
+        if (edit.added != 0) std::memcpy(to, bytes.data() + edit.offset, edit.added);
     }
 
     char* splice(PageNumber page, size_t offset, size_t removed, size_t added) override {
-        Change* change = find(page);
-        change = change != nullptr ? &again(*change) : &add(page, record(page));
-        if (change->copied) {
-            if (added != removed) change->bytes.replace(offset, removed, added, '\0');
-            return change->bytes.data() + offset;
+        PageChange& change = change_of(page);
+        if (change.copied) {
+            if (added != removed) change.bytes.replace(offset, removed, added, '\0');
+            return change.bytes.data() + offset;
         }
-        const std::string_view value = change->record->value();
-        if (change->logged_size == kNotSpliced) change->logged_size = value.size();
-        if (removed != 0) overlay_.replaced_.append(value.data() + offset, removed);
-        overlay_.splices_.push_back({this, change, offset, added, removed});
-        return splice_record(*change, offset, removed, added);
+        char* const at = change.record->mutable_value() + offset;
+        note_splice(change, offset, {at, removed}, added);
+        return added == removed ? at : splice_record(change, offset, removed, added);
     }
-    char* splice_record(Change& change, size_t offset, size_t removed, size_t added) {
-        if (!change.record->splice_in_place(offset, removed, added)) {
-            const PageName name(collection_, change.number);
-            change.record =
-                overlay_.store_.splice_value(overlay_.batch_, db_, {name.bytes(), change.hash, slot_},
-                                             change.record, offset, removed, added);
-            seen(change.number) = {change.record, change.hash, change.number};
+
+    char* splice_all(PageNumber page, std::span<const PageEdit> edits) override {
+        PageChange& change = change_of(page);
+        if (change.copied) return PageSet::splice_all(page, edits);
+        const std::string_view old = change.record->value();
+        size_t size = old.size();
+        for (const PageEdit& edit : edits) {
+            note_splice(change, edit.offset + size - old.size(), {old.data() + edit.offset, edit.removed},
+                        edit.added);
+            size += size_t{edit.added} - edit.removed;
         }
-        return change.record->mutable_value() + offset;
+        if (size > old.size()) splice_record(change, old.size(), 0, size - old.size());
+        move_kept_bytes(change.record->mutable_value(), old.size(), edits);
+        if (size < old.size()) splice_record(change, size, old.size() - size, 0);
+        return change.record->mutable_value();
     }
 
     void erase(PageNumber page) override {
-        Change* change = find(page);
-        change = change != nullptr ? &again(*change) : &add(page, record(page));
-        change->erased = true;
-        change->copied = true;
-        change->bytes.clear();
+        PageChange& change = change_of(page);
+        change.erased = true;
+        copy_of(change).clear();
     }
 
     uint64_t luck() override {
@@ -117,58 +146,67 @@ class PageOverlay::Set final : public PageSet {
     }
 
     bool is_at_hand(PageNumber page) override {
-        const Change* const change = find(page);
-        return change != nullptr ? !change->erased : record_if_any(page) != nullptr;
+        const PageChange* const change = find(page);
+        return change != nullptr ? !change->erased : resident(page) != nullptr;
     }
 
     bool is_there(PageNumber page) {
-        const Change* const change = find(page);
+        const PageChange* const change = find(page);
         return change != nullptr ? !change->erased : look_up(page).state != Lookup::State::absent;
     }
 
     void fetch_too(PageNumber page) override {
-        if (!overlay_.may_run_anew() || find(page) != nullptr) return;
+        if (overlay_.cold.is_skipped || !overlay_.may_run_anew() || find(page) != nullptr) return;
         const Lookup found = look_up(page);
         if (found.state == Lookup::State::cold) want(page, found.address);
     }
 
-    void store() {
-        Store& store = overlay_.store_;
-        for (Change* const change : changes_) {
-            const PageName name(collection_, change->number);
-            const KeyRef key{name.bytes(), change->hash, slot_};
-            if (!change->copied) {
-                if (change->logged_size != kNotSpliced)
-                    store.touch_value(overlay_.batch_, db_, key, change->record, change->logged_size);
-                continue;
-            }
-            // The store takes its size for that of the copy in the log.
-            if (change->logged_size != kNotSpliced && change->logged_size != change->record->value_size())
-                splice_record(*change, 0, change->record->value_size(), change->logged_size);
-            if (!change->erased)
-                store.put(overlay_.batch_, db_, key, change->record, kPageType, change->bytes, kNoExpiry);
-            else if (change->record != nullptr)
-                store.erase(overlay_.batch_, db_, key, change->record, Store::Removal::deleted);
-            seen(change->number).record = nullptr;
-        }
-        forget();
-        seen_at_ = moment(slot_);
+    void prefetch(PageNumber page) override {
+        if (table_ == nullptr || cached(page) != nullptr || prefetched_.size() == kMostPrefetched) return;
+        const uint64_t hash = hash_of(page);
+        table_->prefetch_bucket(hash);
+        prefetched_.push_back({page, hash, nullptr});
     }
 
-    void forget() {
-        // Clearing a map costs its buckets, which a large command has left many of.
-        if (changes_.size() > kKeptChanges) {
-            boost::unordered_flat_map<PageNumber, Change*>().swap(by_number_);
-            release_if_large(changes_);
-        } else if (changes_.size() > kFewChanges) {
-            by_number_.clear();
+    /// Each pass starts the loads that the next one waits for.
+    void load_prefetched() override {
+        for (Prefetched& one : prefetched_) one.likely = table_->prefetch_likely_record(one.hash);
+        for (Prefetched& one : prefetched_) {
+            if (one.likely != nullptr) continue;
+            table_->match(one.hash, [&](IndexEntry entry, HashIndex::Place) {
+                if (!entry.is_cold()) __builtin_prefetch(one.likely = entry.record());
+                return one.likely != nullptr;
+            });
         }
-        changes_.clear();
+        for (const Prefetched& one : prefetched_)
+            if (one.likely != nullptr && has_name(*one.likely, one.page) && find(one.page) == nullptr)
+                cache(one.page, one.likely, one.hash);
+        prefetched_.clear();
+    }
+
+    void store() {
+        for (PageChange* const change : changes_) {
+            const PageName name(collection_, change->number);
+            const KeyRef key{name.bytes(), change->hash, slot_};
+            if (change->copied)
+                store_copy(*change, key);
+            else if (change->last_splice != kNoSplice)
+                log_splices(*change, key);
+        }
+        forget();
+        cached_at_ = moment();
+    }
+
+    void drop() {
+        for (PageChange* const change : changes_) take_back(*change, kNoSplice);
+        forget();
     }
 
     void undo_step() {
-        std::erase_if(changes_, [&](Change* change) {
+        overlay_.open_changes_ -= std::erase_if(changes_, [&](PageChange* change) {
             if (change->step != overlay_.step_) return false;
+            take_back(*change, change->splice_before);
+            overlay_.cache_.erase(epoch_, change->number);
             if (!change->was_there) return true;
             change->bytes = std::move(change->before);
             change->erased = change->was_erased;
@@ -177,44 +215,59 @@ class PageOverlay::Set final : public PageSet {
         });
         by_number_.clear();
         if (changes_.size() > kFewChanges)
-            for (Change* const change : changes_) by_number_.emplace(change->number, change);
+            for (PageChange* const change : changes_) by_number_.emplace(change->number, change);
     }
 
   private:
-    Change* find(PageNumber page) {
+    using Entry = PageCache::Entry;
+
+    // ---- changes
+
+    PageChange* find(PageNumber page) {
         if (changes_.size() > kFewChanges) {
             const auto found = by_number_.find(page);
             return found == by_number_.end() ? nullptr : found->second;
         }
-        for (Change* const change : changes_)
+        for (PageChange* const change : changes_)
             if (change->number == page) return change;
         return nullptr;
     }
 
-    /// `record`: what was looked up just now.
-    Change& add(PageNumber page, Record* record) {
+    /// For a page that exists.
+    PageChange& change_of(PageNumber page) {
+        Entry* entry = cached(page);
+        if (entry == nullptr) {
+            if (PageChange* const change = find(page)) return again(*change);
+            entry = &loaded(page);
+        }
+        if (entry->change != nullptr) return again(*entry->change);
+        return *(entry->change = &add(page, entry->record, entry->hash));
+    }
+
+    PageChange& add(PageNumber page, Record* record, uint64_t hash) {
         if (overlay_.snapshots != nullptr)
             overlay_.snapshots->preserve(overlay_.store_, slot_, collection_, page);
-        Change& change = overlay_.new_change();
+        PageChange& change = overlay_.new_change();
         change.number = page;
-        change.hash = hash_;
+        change.hash = hash;
         change.record = record;
-        change.logged_size = kNotSpliced;
-        change.erased = false;
-        change.copied = false;
+        change.last_splice = change.splice_before = kNoSplice;
+        change.erased = change.copied = change.was_there = false;
         change.step = overlay_.step_;
-        change.was_there = false;
         changes_.push_back(&change);
-        if (changes_.size() == kFewChanges + 1)
-            for (Change* const each : changes_) by_number_.emplace(each->number, each);
-        else if (changes_.size() > kFewChanges)
-            by_number_.emplace(page, &change);
+        if (changes_.size() > kFewChanges) index_last_change();
         return change;
     }
 
-    Change& again(Change& change) {
+    [[gnu::noinline]] void index_last_change() {
+        for (PageChange* const change : std::span(changes_).subspan(by_number_.size()))
+            by_number_.emplace(change->number, change);
+    }
+
+    PageChange& again(PageChange& change) {
         if (change.step == overlay_.step_) return change;
         change.step = overlay_.step_;
+        change.splice_before = change.last_splice;
         change.was_there = true;
         change.was_erased = change.erased;
         change.was_copied = change.copied;
@@ -222,36 +275,125 @@ class PageOverlay::Set final : public PageSet {
         return change;
     }
 
+    std::string& copy_of(PageChange& change) {
+        change.copied = overlay_.has_copies_ = true;
+        overlay_.cache_.erase(epoch_, change.number);
+        return change.bytes;
+    }
+
+    void note_splice(PageChange& change, size_t offset, std::string_view removed, size_t added) {
+        std::vector<Splice>& splices = overlay_.splices_;
+        const uint32_t previous = std::exchange(change.last_splice, static_cast<uint32_t>(splices.size()));
+        splices.push_back({offset, removed.size(), added, overlay_.replaced_.size(), previous});
+        overlay_.replaced_.append(removed);
+    }
+
+    char* splice_record(PageChange& change, size_t offset, size_t removed, size_t added) {
+        if (!change.record->splice_in_place(offset, removed, added)) {
+            const PageName name(collection_, change.number);
+            change.record =
+                overlay_.store_.splice_value(overlay_.batch_, db_, {name.bytes(), change.hash, slot_},
+                                             change.record, offset, removed, added);
+            if (Entry* const entry = cached(change.number)) entry->record = change.record;
+        }
+        return change.record->mutable_value() + offset;
+    }
+
+    /// Undoes the page's splices that came after `last_kept`.
+    void take_back(PageChange& change, uint32_t last_kept) {
+        while (change.last_splice != last_kept) {
+            const Splice& splice = overlay_.splices_[change.last_splice];
+            char* const at = splice_record(change, splice.offset, splice.added, splice.removed);
+            if (splice.removed != 0)
+                std::memcpy(at, overlay_.replaced_.data() + splice.replaced_at, splice.removed);
+            change.last_splice = splice.previous;
+        }
+    }
+
+    void log_splices(const PageChange& change, const KeyRef& key) {
+        size_t size_before = change.record->value_size();
+        for (uint32_t at = change.last_splice; at != kNoSplice; at = overlay_.splices_[at].previous)
+            size_before += overlay_.splices_[at].removed - overlay_.splices_[at].added;
+        overlay_.store_.touch_value(overlay_.batch_, db_, key, change.record, size_before);
+    }
+
+    void store_copy(PageChange& change, const KeyRef& key) {
+        take_back(change, kNoSplice);  // the store expects the record as it was logged
+        Store& store = overlay_.store_;
+        if (!change.erased)
+            store.put(overlay_.batch_, db_, key, change.record, kPageType, change.bytes, kNoExpiry);
+        else if (change.record != nullptr)
+            store.erase(overlay_.batch_, db_, key, change.record, Store::Removal::deleted);
+    }
+
+    void forget() {
+        prefetched_.clear();
+        for (const PageChange* const change : changes_)
+            if (Entry* const entry = cached(change->number)) entry->change = nullptr;
+        // Clearing a map costs its buckets, which a large command has left many of.
+        const size_t count = changes_.size();
+        overlay_.open_changes_ -= count;
+        changes_.clear();
+        if (count > kKeptChanges) {
+            boost::unordered_flat_map<PageNumber, PageChange*>().swap(by_number_);
+            release_if_large(changes_);
+        } else if (count > kFewChanges) {
+            by_number_.clear();
+        }
+    }
+
+    // ---- finding records
+
+    Entry* cached(PageNumber page) { return overlay_.cache_.find(epoch_, page); }
+    uint64_t hash_of(PageNumber page) const { return hash64(PageName(collection_, page).bytes(), seed_); }
+    bool has_name(const Record& record, PageNumber page) const {
+        const std::string_view name = record.key();
+        return name.size() == PageName::kBytes && load_le<uint64_t>(name.data()) == collection_ &&
+               load_le<PageNumber>(name.data() + sizeof collection_) == page;
+    }
+
+    [[gnu::noinline]] std::string_view read_uncached(PageNumber page) {
+        PageChange* const change = find(page);
+        if (change == nullptr) return loaded(page).record->value();
+        TORC_CHECK(!change->erased);
+        if (change->copied) return change->bytes;
+        return overlay_.cache_.put(epoch_, page, change->record, change->hash, change).record->value();
+    }
+
+    Entry& cache(PageNumber page, Record* record, uint64_t hash) {
+        prefetch_rest(record->value(), kMostSearched);
+        overlay_.store_.touch(record, overlay_.now_ms_);
+        return overlay_.cache_.put(epoch_, page, record, hash);
+    }
+
+    /// For a page without a change. Null if it isn't in RAM.
+    Entry* resident(PageNumber page) {
+        if (Entry* const entry = cached(page)) return entry;
+        if (table_ == nullptr) table_ = overlay_.store_.table(db_, slot_);
+        if (table_ == nullptr) return nullptr;
+        const uint64_t hash = hash_of(page);
+        Record* record = nullptr;
+        const bool is_found = table_->match(hash, [&](IndexEntry entry, HashIndex::Place) {
+            record = entry.record();
+            return !entry.is_cold() && has_name(*record, page);
+        });
+        return is_found ? &cache(page, record, hash) : nullptr;
+    }
+
+    /// For a page without a change.
+    [[gnu::noinline]] Entry& loaded(PageNumber page) {
+        if (Entry* const entry = resident(page)) return *entry;
+        const Lookup found = look_up(page);
+        if (found.state == Lookup::State::absent) throw PageIsDamaged{};
+        return cache(page, fetch(page, found.address), hash_of(page));
+    }
+
     Lookup look_up(PageNumber page) {
         const PageName name(collection_, page);
-        const KeyRef key = name.ref(slot_, overlay_.store_.hash_seed());
-        hash_ = key.hash;
+        const KeyRef key = name.ref(slot_, seed_);
         ColdFetch* const earlier = overlay_.cold.fetch;
         return earlier == nullptr ? overlay_.store_.lookup(db_, key)
                                   : overlay_.store_.lookup_except(db_, key, earlier->not_these());
-    }
-
-    Record* record(PageNumber page) {
-        if (Record* const known = record_seen(page)) return known;
-        const Lookup found = look_up(page);
-        if (found.state == Lookup::State::absent) throw PageIsDamaged{};
-        Record* const record =
-            found.state == Lookup::State::resident ? found.record : fetch(page, found.address);
-        seen(page) = {record, hash_, page};
-        prefetch_rest(record->value(), kMostSearched);
-        overlay_.store_.touch(record, overlay_.now_ms_);
-        return record;
-    }
-    /// Null when there's none in RAM.
-    Record* record_if_any(PageNumber page) {
-        Record* const known = record_seen(page);
-        return known != nullptr ? known : look_up(page).record;
-    }
-    Record* record_seen(PageNumber page) {
-        const Seen& last = seen(page);
-        if (last.record == nullptr || last.page != page) return nullptr;
-        hash_ = last.hash;
-        return last.record;
     }
 
     void want(PageNumber page, LogAddress address) {
@@ -260,6 +402,7 @@ class PageOverlay::Set final : public PageSet {
     }
 
     Record* fetch(PageNumber page, LogAddress address) {
+        if (overlay_.cold.is_skipped) throw PageIsCold{};
         if (overlay_.may_run_anew()) {
             want(page, address);
             throw PageIsCold{};
@@ -287,41 +430,49 @@ class PageOverlay::Set final : public PageSet {
         }
     }
 
-    /// A page that was read, and the hash of its name.
-    struct Seen {
-        Record* record = nullptr;
-        uint64_t hash = 0;
-        PageNumber page = 0;
-    };
-    Seen& seen(PageNumber page) { return seen_[page % seen_.size()]; }
-
-    /// While it's the same, records are where they were: the next command of a client often wants the same
-    /// pages.
+    /// Tells whether cached records are still where they were.
     struct Moment {
-        uint64_t hold = 0, destroyed = 0;
-        bool operator==(const Moment&) const = default;
+        uint64_t hold = 0;       // of the shard's lock
+        uint64_t destroyed = 0;  // records, by this thread
+        int64_t period = 0;      // a cached page isn't marked as used, so the cache must not last
+
+        /// One release of the lock is this thread's own: nobody else has held it since.
+        bool follows(const Moment& earlier) const {
+            return hold - earlier.hold <= 1 && destroyed == earlier.destroyed && period == earlier.period;
+        }
     };
-    Moment moment(SlotId slot) const {
-        return {overlay_.store_.shard_lock(shard_of(slot)).hold(), Record::destroyed()};
+    Moment moment() const {
+        constexpr unsigned kPeriodBits = 6;  // of milliseconds
+        return {lock_->hold(), Record::destroyed(), overlay_.now_ms_ >> kPeriodBits};
     }
+
+    struct Prefetched {
+        PageNumber page;
+        uint64_t hash;   // of its name
+        Record* likely;  // its record, unless another name has the same tag in the index
+    };
 
     PageOverlay& overlay_;
     SpaceId db_ = 0;  // of the pages
     SlotId slot_ = 0;
+    PageCache::Epoch epoch_ = 0;
     uint64_t collection_ = 0;
-    std::vector<Change*> changes_;
-    boost::unordered_flat_map<PageNumber, Change*> by_number_;  // only when there are more than a few
-    std::array<Seen, 11> seen_;  // an odd number: a share has every second or fourth page
-    Moment seen_at_;
-    uint64_t hash_ = 0;  // of the name that was looked up just now
+    uint64_t seed_ = 0;
+    HashIndex* table_ = nullptr;  // null: the database had no pages
+    const ShardLock* lock_ = nullptr;
+    Moment cached_at_;
+    std::vector<PageChange*> changes_;
+    boost::unordered_flat_map<PageNumber, PageChange*> by_number_;  // only when there are more than a few
+    std::vector<Prefetched> prefetched_;
 };
 
 PageOverlay::PageOverlay(Store& store, WriteBatch& batch, const int64_t& now_ms)
     : store_(store), batch_(batch), now_ms_(now_ms) {}
 PageOverlay::~PageOverlay() = default;
 
-PageOverlay::Change& PageOverlay::new_change() {
-    if (changes_in_use_ == changes_.size()) changes_.push_back(std::make_unique<Change>());
+PageChange& PageOverlay::new_change() {
+    if (changes_in_use_ == changes_.size()) changes_.push_back(std::make_unique<PageChange>());
+    ++open_changes_;
     return *changes_[changes_in_use_++];
 }
 
@@ -364,59 +515,48 @@ void PageOverlay::fetch_all(PageSet& pages, PageNumber bound) {
 }
 
 void PageOverlay::store(PageSet& pages) {
-    Set& set = static_cast<Set&>(pages);
-    set.store();
-    for (Splice& splice : std::span(splices_).subspan(step_splices_))
-        if (splice.set == &set) splice.change = nullptr;
-    while (splices_.size() > step_splices_ && splices_.back().change == nullptr)
-        take_back(splices_.size() - 1);
+    static_cast<Set&>(pages).store();
+    if (open_changes_ == 0) forget_changes();
 }
 
 void PageOverlay::store() {
     for (size_t i = 0; i < sets_in_use_; ++i) sets_[i]->store();
-    splices_.clear();
-    drop();
+    luck = sets_in_use_ = 0;
+    forget_changes();
 }
 
 void PageOverlay::drop() {
-    take_back(0);
-    luck = 0;
-    for (size_t i = 0; i < sets_in_use_; ++i) sets_[i]->forget();
-    sets_in_use_ = 0;
-    step_splices_ = 0;
+    for (size_t i = 0; i < sets_in_use_; ++i) sets_[i]->drop();
+    luck = sets_in_use_ = 0;
+    forget_changes();
+}
+
+void PageOverlay::undo_step() {
+    for (size_t i = 0; i < sets_in_use_; ++i) sets_[i]->undo_step();
+}
+
+void PageOverlay::forget_changes() {
+    if (changes_in_use_ == 0) return;
+    if (has_copies_ || splices_.size() > kKeptChanges || replaced_.size() > kKeptBytes) release_scratch();
+    splices_.clear();
     replaced_.clear();
-    if (replaced_.capacity() > kMostReplaced) std::string().swap(replaced_);
+    changes_in_use_ = 0;
+}
+
+/// Frees what a large command has left.
+[[gnu::noinline]] void PageOverlay::release_scratch() {
+    has_copies_ = false;
+    if (replaced_.capacity() > 2 * kMostReplaced) replaced_.release();
+    release_if_large(splices_);
     if (changes_.size() > kKeptChanges) {
         changes_.resize(kKeptChanges);
         changes_.shrink_to_fit();
     }
-    release_if_large(splices_);
     for (size_t i = 0; i < std::min(changes_in_use_, changes_.size()); ++i) {
-        Change& change = *changes_[i];
+        PageChange& change = *changes_[i];
         if (change.bytes.capacity() > kKeptBytes) std::string().swap(change.bytes);
         if (change.before.capacity() > kKeptBytes) std::string().swap(change.before);
     }
-    changes_in_use_ = 0;
-}
-
-/// All changes in records from this one on, the last first.
-void PageOverlay::take_back(size_t first_splice) {
-    while (splices_.size() > first_splice) {
-        const Splice splice = splices_.back();
-        splices_.pop_back();
-        const size_t kept = replaced_.size() - splice.removed;
-        if (splice.change != nullptr) {
-            char* const at =
-                splice.set->splice_record(*splice.change, splice.offset, splice.added, splice.removed);
-            if (splice.removed != 0) std::memcpy(at, replaced_.data() + kept, splice.removed);
-        }
-        replaced_.resize(kept);
-    }
-}
-
-void PageOverlay::undo_step() {
-    take_back(step_splices_);
-    for (size_t i = 0; i < sets_in_use_; ++i) sets_[i]->undo_step();
 }
 
 }  // namespace torc

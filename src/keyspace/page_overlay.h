@@ -10,10 +10,11 @@
 #include <cstdint>
 #include <memory>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
+#include "base/buffer.h"
 #include "engine/store.h"
+#include "keyspace/page_cache.h"
 #include "types/common/page_set.h"
 
 namespace torc {
@@ -37,6 +38,7 @@ class PageOverlay {
     struct Cold {
         bool read_in_place = false;
         ColdFetch* fetch = nullptr;  // of a command that runs anew
+        bool is_skipped = false;     // while prefetching: PageIsCold is thrown, and nothing is `wanted`
     };
     Cold cold;
     /// What chance decides by (PageSet::luck()); 0: nothing has asked yet.
@@ -53,15 +55,14 @@ class PageOverlay {
     void fetch_all(PageSet& pages, PageNumber bound);
 
     bool empty() const { return sets_in_use_ == 0; }
+    /// Whether some page has been changed and isn't stored yet.
+    bool has_changes() const { return open_changes_ != 0; }
     void store();
     /// What was done to these so far, which can't be taken back then.
     void store(PageSet& pages);
     void drop();
     /// For commands of an EXEC: what was changed since begin_step() can be undone.
-    void begin_step() {
-        ++step_;
-        step_splices_ = splices_.size();
-    }
+    void begin_step() { ++step_; }
     void undo_step();
 
     /// What PageIsCold was thrown for.
@@ -76,28 +77,16 @@ class PageOverlay {
   private:
     class Set;
 
-    static constexpr size_t kNotSpliced = SIZE_MAX;
-    struct Change {
-        PageNumber number = 0;
-        uint64_t hash = 0;  // of the page's name
-        Record* record = nullptr;
-        size_t logged_size = kNotSpliced;  // of the record's value, before it was changed in place
-        bool erased = false;
-        bool copied = false;  // `bytes` count, else the record's value does
-        std::string bytes;
-        // As it was before this step of an EXEC.
-        unsigned step = 0;
-        bool was_there = false, was_erased = false, was_copied = false;
-        std::string before;
-    };
     /// A change in a record, and how to take it back.
     struct Splice {
-        Set* set;
-        Change* change;                 // null: stored
-        size_t offset, added, removed;  // bytes; those removed are the last of replaced_ then
+        size_t offset, removed, added;
+        size_t replaced_at;  // of the removed bytes, in replaced_
+        uint32_t previous;   // of this page, in splices_
     };
-    Change& new_change();
-    void take_back(size_t first_splice);
+
+    PageChange& new_change();
+    void forget_changes();
+    void release_scratch();
     bool reads_some_in_place() const;
     bool may_run_anew() const;
 
@@ -106,12 +95,14 @@ class PageOverlay {
     const int64_t& now_ms_;
     std::vector<std::unique_ptr<Set>> sets_;  // used again and again, as the changes are
     size_t sets_in_use_ = 0;
-    std::vector<std::unique_ptr<Change>> changes_;
+    std::vector<std::unique_ptr<PageChange>> changes_;
     size_t changes_in_use_ = 0;
-    std::vector<Splice> splices_;  // in their order
-    std::string replaced_;         // what they have removed
-    size_t step_splices_ = 0;      // before this step
+    size_t open_changes_ = 0;  // those in use that are neither stored nor undone
+    bool has_copies_ = false;  // some of those in use hold a copy of their page
+    std::vector<Splice> splices_;
+    Buffer replaced_;
     unsigned step_ = 0;
+    PageCache cache_;
 };
 
 }  // namespace torc

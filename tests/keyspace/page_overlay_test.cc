@@ -2,6 +2,8 @@
 
 #include <map>
 #include <mutex>
+#include <numeric>
+#include <thread>
 
 #include "tests/engine/store_fixture.h"
 
@@ -34,12 +36,33 @@ class PageOverlayTest : public StoreTest {
             bytes += "edited";
         } else if (how == 2) {
             pages.write(page, bytes = some_bytes());
+        } else if (how == 3) {
+            splice_several(pages, page, bytes);
+        } else if (how == 4 && !bytes.empty()) {
+            bytes.replace(rng_.below(bytes.size()), rng_.below(4), "xy");
+            pages.write(page, bytes);
         } else {
             const size_t offset = rng_.below(bytes.size() + 1);
             const size_t removed = rng_.below(std::min<size_t>(bytes.size() - offset, 40) + 1);
             const std::string added = some_bytes().substr(0, rng_.below(40));
             std::memcpy(pages.splice(page, offset, removed, added.size()), added.data(), added.size());
             bytes.replace(offset, removed, added);
+        }
+    }
+
+    void splice_several(PageSet& pages, PageNumber page, std::string& bytes) {
+        std::vector<PageEdit> edits;
+        for (size_t at = rng_.below(60); at + 20 < bytes.size(); at += edits.back().removed + rng_.below(60))
+            edits.push_back({static_cast<uint32_t>(at), static_cast<uint32_t>(rng_.below(20)),
+                             static_cast<uint32_t>(rng_.below(20))});
+        char* const first = pages.splice_all(page, edits);
+        const size_t size_before = bytes.size();
+        for (const PageEdit& edit : edits) {
+            if (edit.added == edit.removed) continue;  // these bytes are still there
+            const size_t at = edit.offset + bytes.size() - size_before;
+            const std::string added(edit.added, static_cast<char>('A' + rng_.below(26)));
+            bytes.replace(at, edit.removed, added);
+            added.copy(first + at, added.size());
         }
     }
 
@@ -56,6 +79,9 @@ class PageOverlayTest : public StoreTest {
     }
 
     void expect_same(PageSet& pages, const Model& model) {
+        for (PageNumber page = 0; page < kPages + 2; ++page)
+            if (rng_.one_in(3)) pages.prefetch(page);
+        pages.load_prefetched();
         for (PageNumber page = 0; page < kPages; ++page) {
             const auto found = model.find(page);
             ASSERT_EQ(pages.is_at_hand(page), found != model.end()) << page;
@@ -64,7 +90,11 @@ class PageOverlayTest : public StoreTest {
         }
     }
 
-    std::string some_bytes() { return std::string(rng_.below(300), static_cast<char>('a' + rng_.below(26))); }
+    std::string some_bytes() {
+        std::string bytes(rng_.below(300), '\0');
+        std::iota(bytes.begin(), bytes.end(), static_cast<unsigned char>(rng_.next()));
+        return bytes;
+    }
 
     Rng rng_{1};
     int64_t now_ms_ = 0;
@@ -119,6 +149,54 @@ TEST_F(PageOverlayTest, SeesWhatHappensBetweenItsCommands) {
             store_->commit(batch_);
             if (!model.empty() && rng_.one_in(3)) change_without(model);
         }
+    }
+}
+
+// Records are freed at once, so neither the cache nor prefetching may trust what it saw under an earlier
+// hold.
+TEST_F(PageOverlayTest, SeesPagesThatAnotherThreadHasMoved) {
+    open(true);
+    PageOverlay overlay(*store_, batch_, now_ms_);
+    ShardLock& lock = store_->shard_lock(shard_of(kSlot));
+    Model model;
+    for (int round = 0; round < 200; ++round) {
+        {
+            const std::lock_guard guard(lock);
+            store_->begin(batch_, clock_.now_ms);
+            PageSet& pages = overlay.open(0, kSlot, kCollection);
+            ASSERT_NO_FATAL_FAILURE(expect_same(pages, model)) << round;
+            if (model.empty()) pages.write(0, model[0] = some_bytes());
+            pages.prefetch(1);  // never loaded
+            overlay.store();
+            store_->commit(batch_);
+        }
+        std::thread([&] {
+            const std::lock_guard guard(lock);
+            change_without(model);
+        }).join();
+    }
+}
+
+TEST_F(PageOverlayTest, PrefetchingPassesByColdPages) {
+    open(true);
+    for (const bool is_cold : {false, true}) {
+        if (is_cold) reopen();
+        const std::lock_guard guard(store_->shard_lock(shard_of(kSlot)));
+        store_->begin(batch_, clock_.now_ms);
+        PageOverlay overlay(*store_, batch_, now_ms_);
+        PageSet& pages = overlay.open(0, kSlot, kCollection);
+        if (is_cold) {
+            overlay.cold.is_skipped = true;
+            pages.prefetch(0);
+            pages.load_prefetched();
+            EXPECT_THROW(pages.read(0), PageIsCold);
+            EXPECT_TRUE(overlay.wanted.empty());
+            EXPECT_EQ(store_->stats().cold_reads, 0);
+        } else {
+            pages.write(0, "bytes");
+        }
+        overlay.store();
+        store_->commit(batch_);
     }
 }
 

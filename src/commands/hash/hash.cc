@@ -181,25 +181,29 @@ constexpr uint64_t kReadSlow = kCatRead | kCatHash | kCatSlow;
 constexpr uint64_t kWriteFast = kCatWrite | kCatHash | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"hdel", -3, kWrite | kFast, kWriteFast, kDeletes, hdel}, {'h', "hdel", kThenDel},
-             replicate_hdel),
-    {"hexists", 3, kReadonly | kFast, kReadFast, kMeasures, hexists},
-    {"hget", 3, kReadonly | kFast, kReadFast, kReads, hget},
+    on_write(with_prefetch({"hdel", -3, kWrite | kFast, kWriteFast, kDeletes, hdel}, prefetch_field),
+             {'h', "hdel", kThenDel}, replicate_hdel),
+    with_prefetch({"hexists", 3, kReadonly | kFast, kReadFast, kMeasures, hexists}, prefetch_field),
+    with_prefetch({"hget", 3, kReadonly | kFast, kReadFast, kReads, hget}, prefetch_field),
     {"hgetall", 2, kReadonly, kReadSlow, kReads, hgetall},
-    on_write({"hincrby", 4, kWrite | kDenyOom | kFast, kWriteFast, kCounts, hincrby}, {'h', "hincrby"},
-             replicate_pairs),
+    on_write(with_prefetch({"hincrby", 4, kWrite | kDenyOom | kFast, kWriteFast, kCounts, hincrby},
+                           prefetch_field),
+             {'h', "hincrby"}, replicate_pairs),
     on_write({"hincrbyfloat", 4, kWrite | kDenyOom | kFast, kWriteFast, kCounts, hincrbyfloat},
              {'h', "hincrbyfloat"}, replicate_hincrbyfloat),
     {"hkeys", 2, kReadonly, kReadSlow, kReads, hkeys},
     {"hlen", 2, kReadonly | kFast, kReadFast, kMeasures, hlen},
-    {"hmget", -3, kReadonly | kFast, kReadFast, kReads, hmget},
-    on_write({"hmset", -4, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, hmset}, {'h', "hset"},
-             replicate_pairs),
-    on_write({"hset", -4, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, hset}, {'h', "hset"},
-             replicate_pairs),
-    on_write({"hsetnx", 4, kWrite | kDenyOom | kFast, kWriteFast, kInserts, hsetnx}, {'h', "hset"},
-             replicate_pairs),
-    {"hstrlen", 3, kReadonly | kFast, kReadFast, kMeasures, hstrlen},
+    with_prefetch({"hmget", -3, kReadonly | kFast, kReadFast, kReads, hmget}, prefetch_field),
+    on_write(
+        with_prefetch({"hmset", -4, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, hmset}, prefetch_field),
+        {'h', "hset"}, replicate_pairs),
+    on_write(
+        with_prefetch({"hset", -4, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, hset}, prefetch_field),
+        {'h', "hset"}, replicate_pairs),
+    on_write(
+        with_prefetch({"hsetnx", 4, kWrite | kDenyOom | kFast, kWriteFast, kInserts, hsetnx}, prefetch_field),
+        {'h', "hset"}, replicate_pairs),
+    with_prefetch({"hstrlen", 3, kReadonly | kFast, kReadFast, kMeasures, hstrlen}, prefetch_field),
     {"hvals", 2, kReadonly, kReadSlow, kReads, hvals},
 };
 

@@ -12,13 +12,18 @@ namespace torc {
 
 std::optional<FoundHash> find_hash(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, traces);
-    if (!value) return FoundHash{HashValue({}, call.expiry_now_ms)};
+    if (!value) return std::make_optional<FoundHash>(Value{}, call.expiry_now_ms, nullptr);
     if (value->type != ValueType::hash) {
         call.reply.error(errors::kWrongType);
         return std::nullopt;
     }
-    return FoundHash{HashValue(value->bytes, call.expiry_now_ms, named_pages(call.keys, key, value->bytes)),
-                     value->expire_at_ms};
+    return std::make_optional<FoundHash>(*value, call.expiry_now_ms,
+                                         named_pages(call.keys, key, value->bytes));
+}
+
+bool prefetch_field(const Lookahead& ahead) {
+    if (ahead.type == ValueType::hash) HashValue::prefetch(ahead.record, ahead.pages, ahead.args[2]);
+    return false;
 }
 
 bool put_field(Call& call, HashValue& hash, std::string_view name, std::string_view value,
@@ -40,10 +45,12 @@ bool store_hash(Call& call, std::string_view key, HashValue& hash, int64_t expir
         call.keys.erase(key);
         return true;
     }
-    if (!collection_fits(call, hash.bytes().size())) return false;
-    if (hash.wants_pages())
-        if (PageSet* const pages = pages_of_value(call.keys, key, {})) hash.move_to_pages(*pages);
-    const std::string_view bytes = hash.bytes();
+    std::string_view bytes = hash.bytes();
+    if (!collection_fits(call, bytes.size())) return false;
+    if (PageSet* const pages = hash.wants_pages() ? pages_of_value(call.keys, key, {}) : nullptr) {
+        hash.move_to_pages(*pages);
+        bytes = hash.bytes();
+    }
     if (incremented)
         call.keys.put_incremented(key, ValueType::hash, bytes, expire_at_ms, *incremented);
     else

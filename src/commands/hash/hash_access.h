@@ -5,14 +5,19 @@
 #include <string_view>
 
 #include "commands/call.h"
+#include "commands/lookahead.h"
 #include "types/hash/hash_value.h"
 
 namespace torc {
 
 /// A hash with its key's expiry. No key at all: an empty one.
 struct FoundHash {
+    /// Lets std::optional construct it in place: moving a hash costs as much as searching it.
+    FoundHash(const Value& value, int64_t now_ms, PageSet* pages)
+        : fields(value.bytes, now_ms, pages), expire_at_ms(value.expire_at_ms) {}
+
     HashValue fields;
-    int64_t expire_at_ms = kNoExpiry;
+    int64_t expire_at_ms;
 };
 
 /// `traces`: see Keyspace::look. Null when the key holds another type: the error has been replied.
@@ -21,6 +26,9 @@ std::optional<FoundHash> find_hash(Call& call, std::string_view key,
 inline std::optional<FoundHash> find_hash_to_change(Call& call, std::string_view key) {
     return find_hash(call, key, Keyspace::kUsed);
 }
+
+/// For the row of a command whose first argument after the key is a field's name.
+bool prefetch_field(const Lookahead& ahead);
 
 /// Puts a field into the hash, which then tells its encoding as redis-server would. True when it's new.
 bool put_field(Call& call, HashValue& hash, std::string_view name, std::string_view value,

@@ -108,16 +108,17 @@ constexpr uint64_t kReadSlow = kCatRead | kCatSet | kCatSlow;
 constexpr uint64_t kWriteFast = kCatWrite | kCatSet | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"sadd", -3, kWrite | kDenyOom | kFast, kWriteFast, kInserts, sadd}, {'s', "sadd"},
-             replicate_verbatim),
+    on_write(
+        with_prefetch({"sadd", -3, kWrite | kDenyOom | kFast, kWriteFast, kInserts, sadd}, prefetch_member),
+        {'s', "sadd"}, replicate_verbatim),
     {"scard", 2, kReadonly | kFast, kReadFast, kMeasures, scard},
-    {"sismember", 3, kReadonly | kFast, kReadFast, kMeasures, sismember},
+    with_prefetch({"sismember", 3, kReadonly | kFast, kReadFast, kMeasures, sismember}, prefetch_member),
     {"smembers", 2, kReadonly, kReadSlow, kReads, smembers},
-    {"smismember", -3, kReadonly | kFast, kReadFast, kReads, smismember},
+    with_prefetch({"smismember", -3, kReadonly | kFast, kReadFast, kReads, smismember}, prefetch_member),
     on_write({"smove", 4, kWrite | kFast, kWriteFast, kMoves, smove}, {'s', smove_events, kThenDel},
              replicate_verbatim),
-    on_write({"srem", -3, kWrite | kFast, kWriteFast, kDeletes, srem}, {'s', "srem", kThenDel},
-             replicate_verbatim),
+    on_write(with_prefetch({"srem", -3, kWrite | kFast, kWriteFast, kDeletes, srem}, prefetch_member),
+             {'s', "srem", kThenDel}, replicate_verbatim),
     {"sscan", -3, kReadonly, kReadSlow, kReads, sscan},
 };
 

@@ -15,8 +15,12 @@ std::optional<FoundSet> find_set(Call& call, std::string_view key, unsigned trac
         call.reply.error(errors::kWrongType);
         return std::nullopt;
     }
-    return FoundSet{SetValue(value->bytes, named_pages(call.keys, key, value->bytes)), value->expire_at_ms,
-                    true};
+    return std::make_optional<FoundSet>(*value, named_pages(call.keys, key, value->bytes));
+}
+
+bool prefetch_member(const Lookahead& ahead) {
+    if (ahead.type == ValueType::set) SetValue::prefetch(ahead.record, ahead.pages, ahead.args[2]);
+    return false;
 }
 
 SetLimits set_limits(Call& call) {

@@ -5,12 +5,18 @@
 #include <string_view>
 
 #include "commands/call.h"
+#include "commands/lookahead.h"
 #include "types/hash/set_value.h"
 
 namespace torc {
 
 /// A set with its key's expiry. No key at all: an empty one.
 struct FoundSet {
+    FoundSet() = default;
+    /// Lets std::optional construct it in place: moving a set costs as much as searching it.
+    FoundSet(const Value& value, PageSet* pages)
+        : members(value.bytes, pages), expire_at_ms(value.expire_at_ms), exists(true) {}
+
     SetValue members{};
     int64_t expire_at_ms = kNoExpiry;
     bool exists = false;
@@ -22,6 +28,9 @@ std::optional<FoundSet> find_set(Call& call, std::string_view key,
 inline std::optional<FoundSet> find_set_to_change(Call& call, std::string_view key) {
     return find_set(call, key, Keyspace::kUsed);
 }
+
+/// For the row of a command whose first argument after the key is a member.
+bool prefetch_member(const Lookahead& ahead);
 
 /// As the configuration has them now.
 SetLimits set_limits(Call& call);

@@ -88,6 +88,9 @@ class HashIndex {
         if (const Bucket* bucket = bucket_of(hash)) __builtin_prefetch(bucket);
     }
     void prefetch_record(uint64_t hash) const;
+    /// Under the lock, and without waiting for more than the bucket: a record in RAM that may be of this hash.
+    /// Null if match() has to tell.
+    Record* prefetch_likely_record(uint64_t hash) const;
 
     /// Calls visit(IndexEntry, Place) for each entry that may be of this hash, until it returns true. Returns
     /// whether it did.
@@ -215,6 +218,21 @@ inline unsigned HashIndex::tagged(const Bucket& bucket, uint64_t tag) {
     }
     return hits;
 #endif
+}
+
+inline Record* HashIndex::prefetch_likely_record(uint64_t hash) const {
+    const Bucket* const bucket = bucket_of(hash);
+    if (bucket == nullptr) return nullptr;
+    const uint64_t meta = bucket->meta.load(std::memory_order_relaxed);
+    const unsigned hits = tagged(*bucket, tag_for(hash, base_of(meta)));
+    if (hits == 0) {
+        __builtin_prefetch(overflow_of(meta));
+        return nullptr;
+    }
+    const IndexEntry entry(bucket->entry[std::countr_zero(hits)].load(std::memory_order_relaxed));
+    if (entry.is_cold()) return nullptr;
+    __builtin_prefetch(entry.record());
+    return entry.record();
 }
 
 template <class Visit>

@@ -33,6 +33,7 @@ struct Prepared {
     const CommandSpec* spec = nullptr;       // the row that runs; null: unknown (sub)command
     bool one_key = false;                    // the usual case, planned without a LockPlan
     bool has_neighbour = false;              // the next one locks the same shard: see SharedFrame
+    uint8_t same_key = 0;                    // so many after it name its key; set in the first of them only
     KeyRef key;
 };
 

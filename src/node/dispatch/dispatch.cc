@@ -338,6 +338,7 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
         return start_fetch(worker, client);
     if (__builtin_expect(client.cluster.entry.is_set(), 0) && !worker.coordinator->begin_entry(client))
         return route_again(worker, client);
+    if (__builtin_expect(command.same_key != 0, 0)) prefetch_pages(worker, command);
 
     if (__builtin_expect(worker.frame.is_open(), 0))
         run.store.go_on(worker.batch);

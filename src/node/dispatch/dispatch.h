@@ -33,6 +33,9 @@ void prefetch_bucket(WorkerCore& worker, const ClientState& client, const Prepar
 void prefetch_record(WorkerCore& worker, const ClientState& client, const Prepared& command);
 /// Which commands follow each other under one hold of a shard's lock.
 void find_neighbours(std::span<Prepared> batch);
+/// For the first of several commands on one key, with the key locked and looked up: prefetches the pages that
+/// they will need (commands/lookahead.h).
+void prefetch_pages(WorkerCore& worker, const Prepared& first);
 
 /// Runs one command. The worker may keep a shard locked for the next command of the batch: release_batch()
 /// after the last. Between the instructions of a slow script it releases nothing: the locks are the script's.

@@ -1,13 +1,36 @@
 // What is known of a batch's commands before the first one runs.
 #include "commands/command_table.h"
+#include "commands/lookahead.h"
 #include "keyspace/cells/cell_store.h"
 #include "node/core/command_databases.h"
 #include "node/core/node_core.h"
 #include "node/core/spec_cache.h"
 #include "node/dispatch/command_keys.h"
 #include "node/dispatch/dispatch.h"
+#include "repl/paged/paged_cell.h"
 
 namespace torc {
+namespace {
+
+/// After the first. The pages of more would push each other out of the processor's first cache.
+constexpr size_t kMostPrefetchedCommands = 31;
+
+/// Asks the commands' rows in rounds, and loads the pages that each round has named.
+void ask_rows(const WorkerCore& worker, std::span<const Prepared> commands, Lookahead ahead) {
+    for (uint64_t asked = ~uint64_t{0}; asked != 0 && ahead.round < Lookahead::kMostRounds; ++ahead.round) {
+        uint64_t again = 0;
+        for (size_t i = 0; i < commands.size(); ++i) {
+            const CommandSpec& spec = *commands[i].spec;
+            ahead.args = words_of(worker, commands[i]);
+            if ((asked >> i & 1) != 0 && spec.prefetch != nullptr && arity_fits(spec, ahead.args.size()))
+                again |= uint64_t{spec.prefetch(ahead)} << i;
+        }
+        ahead.pages.load_prefetched();
+        asked = again;
+    }
+}
+
+}  // namespace
 
 void prepare(WorkerCore& worker, const ClientState& client, Prepared& command) {
     const Args args = words_of(worker, command);
@@ -42,9 +65,44 @@ void prepare_as(WorkerCore& worker, Prepared& command, const CommandSpec& spec) 
 }
 
 void find_neighbours(std::span<Prepared> batch) {
-    for (size_t i = 1; i < batch.size(); ++i)
-        batch[i - 1].has_neighbour =
-            batch[i - 1].one_key && batch[i].one_key && batch[i - 1].key.shard() == batch[i].key.shard();
+    size_t first = 0;  // of the commands on one key
+    for (size_t i = 1; i < batch.size(); ++i) {
+        Prepared& before = batch[i - 1];
+        before.has_neighbour =
+            before.one_key && batch[i].one_key && before.key.shard() == batch[i].key.shard();
+        if (before.has_neighbour && before.key.hash == batch[i].key.hash &&
+            i - first <= kMostPrefetchedCommands)
+            ++batch[first].same_key;
+        else
+            first = i;
+    }
+}
+
+void prefetch_pages(WorkerCore& worker, const Prepared& first) {
+    RunningCommand& run = worker.run;
+    const Record* const record = run.found.record;
+    if (run.found.key.bytes.empty() || record == nullptr || !run.pages.empty()) return;
+    const auto owner = page_owner(record->type(), record->value());
+    if (!owner) return;
+    const std::span commands(&first, first.same_key + size_t{1});
+    const uint64_t luck = run.pages.luck;
+    PageSet& pages = run.pages.open(run.found.db, run.found.key.slot, owner->collection);
+    run.pages.cold.is_skipped = true;
+    try {
+        if (record->type() != ValueType::cell) {
+            ask_rows(worker, commands, {{}, record->type(), record->value(), pages});
+        } else if (const CellView head = CellView::of_valid(record->value());
+                   head.type() != ValueType::string) {
+            CellPages of_cell(pages);
+            if (const auto value = head.plain_value(); value && names_pages(*value))
+                ask_rows(worker, commands, {{}, head.type(), *value, of_cell.elements});
+        }
+    } catch (const PageIsCold&) {     // NOLINT(bugprone-empty-catch): the command fetches it
+    } catch (const PageIsDamaged&) {  // NOLINT(bugprone-empty-catch): the command reports it
+    }
+    run.pages.cold.is_skipped = false;
+    run.pages.drop();
+    run.pages.luck = luck;
 }
 
 void prefetch_bucket(WorkerCore& worker, const ClientState& client, const Prepared& command) {

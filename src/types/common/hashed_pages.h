@@ -43,8 +43,8 @@ namespace torc {
 template <class Bucket>
 class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
   public:
-    /// On average, when one more is made. A change writes its page to the log; a page takes 45 bytes besides
-    /// its own.
+    /// On average, when one more is made. A look-up searches its page from the start; a page takes 45 bytes
+    /// besides its own.
     static constexpr size_t kBytesPerPage = 350;
     static constexpr size_t kRecordBytes = 29;
 
@@ -85,15 +85,20 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     uint64_t size() const { return elements_; }
 
     /// The page with the element of this name, if it's there at all. A view of the page.
-    Bucket find(std::string_view name) const {
-        const uint64_t place = scan_place(name);
-        return Bucket(read(share_of(place), place));
-    }
+    Bucket find(std::string_view name) const { return find_at(scan_place(name)); }
+    /// `place`: the name's scan_place(), for a caller that has it already.
+    Bucket find_at(uint64_t place) const { return Bucket(read(share_of(place), place)); }
+    /// Hints that the page with this name will be read soon (PageSet::prefetch).
+    void prefetch(std::string_view name) const { prefetch_at(scan_place(name)); }
+    void prefetch_at(uint64_t place) const { pages_.prefetch(share_of(place).page); }
 
     /// Runs change(bucket) on that page, and keeps what it has changed.
     template <class Change>
     auto change(std::string_view name, Change&& change) {
-        const uint64_t place = scan_place(name);
+        return change_at(scan_place(name), change);
+    }
+    template <class Change>
+    auto change_at(uint64_t place, Change&& change) {
         const Share share = share_of(place);
         const PageNumber page = share.page;
         constexpr bool kChangesInPlace = requires(Bucket& each) { each.page_bytes(); };
@@ -113,8 +118,10 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
             if (after.data() == before.data()) return result;  // still a view
             pages_.write(page, after);
         }
-        elements_ += bucket.size() - size_before;
-        weight_ += weight_of(after.size(), bucket.size()) - weight_of(before.size(), size_before);
+        if (const size_t size = bucket.size(); size != size_before || after.size() != before.size()) {
+            elements_ += size - size_before;
+            weight_ += weight_of(after.size(), size) - weight_of(before.size(), size_before);
+        }
         settle();
         return result;
     }
@@ -329,22 +336,22 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         while (buckets_ > 1 && weight_ < uint64_t{buckets_} * (bytes_per_page_ / 4)) join();
     }
 
-    void split() {
+    [[gnu::noinline]] void split() {
         const PageNumber added = buckets_;
         const PageNumber source = added - std::bit_floor(added);
         const std::string old(pages_.read(source));
         weight_ -= weight_of(old);
         ++buckets_;
         Bucket kept{std::string_view{}}, moved{std::string_view{}};
+        const uint64_t next_bit = kScanPlaces >> std::bit_width(added);  // after those that both pages share
         Bucket(old).walk([&](const auto& element) {
-            (share_of(scan_place(Bucket::name_of(element))).page == added ? moved : kept)
-                .add_element(element);
+            ((scan_place(Bucket::name_of(element)) & next_bit) != 0 ? moved : kept).add_element(element);
         });
         write(source, std::move(kept));
         write(added, std::move(moved));
     }
 
-    void join() {
+    [[gnu::noinline]] void join() {
         const PageNumber last = buckets_ - 1;
         const PageNumber target = last - std::bit_floor(last);
         const std::string from(pages_.read(last)), into(pages_.read(target));

@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -17,6 +18,11 @@ namespace torc {
 using PageNumber = uint32_t;
 
 class ElementJournal;
+
+/// `added` bytes take the place of `removed` ones at `offset`.
+struct PageEdit {
+    uint32_t offset = 0, removed = 0, added = 0;
+};
 
 class PageSet {
   public:
@@ -40,6 +46,13 @@ class PageSet {
         if (added != removed) bytes.replace(offset, removed, added, '\0');
         return bytes.data() + offset;
     }
+    /// Several splices at once. Their offsets are those of the page as it is, ascend and don't overlap.
+    /// Returns the page's first byte.
+    virtual char* splice_all(PageNumber page, std::span<const PageEdit> edits) {
+        for (size_t i = edits.size(); i-- != 0;)
+            splice(page, edits[i].offset, edits[i].removed, edits[i].added);
+        return splice(page, 0, 0, 0);
+    }
     virtual void erase(PageNumber page) = 0;
 
     /// A random number, the same for each of its runs when the command has to run anew: else it would want
@@ -49,6 +62,11 @@ class PageSet {
     virtual bool is_at_hand(PageNumber page) = 0;
     /// To be fetched together with the page that was missed, by who has just seen the exception pass.
     virtual void fetch_too(PageNumber page) = 0;
+    /// A hint that the page will be read soon. It never throws or reads from disk, and the page needn't
+    /// exist.
+    virtual void prefetch(PageNumber /*page*/) {}
+    /// Brings the pages that prefetch() has named into the processor's cache, all at the same time.
+    virtual void load_prefetched() {}
 
     /// Who wants to know how the collection in these pages changes; null: nobody.
     ElementJournal* journal = nullptr;

@@ -18,10 +18,15 @@ class PageShare final : public PageSet {
     char* splice(PageNumber page, size_t offset, size_t removed, size_t added) override {
         return all_.splice(number(page), offset, removed, added);
     }
+    char* splice_all(PageNumber page, std::span<const PageEdit> edits) override {
+        return all_.splice_all(number(page), edits);
+    }
     void erase(PageNumber page) override { all_.erase(number(page)); }
     uint64_t luck() override { return all_.luck(); }
     bool is_at_hand(PageNumber page) override { return all_.is_at_hand(number(page)); }
     void fetch_too(PageNumber page) override { all_.fetch_too(number(page)); }
+    void prefetch(PageNumber page) override { all_.prefetch(number(page)); }
+    void load_prefetched() override { all_.load_prefetched(); }
 
   private:
     PageNumber number(PageNumber page) const { return page < kept_ ? page : (page - kept_) * 2 + first_; }

@@ -1,6 +1,8 @@
 #include "types/common/value_bytes.h"
 
-#include <vector>
+#include <array>
+#include <cstring>
+#include <memory>
 
 namespace torc {
 namespace {
@@ -9,60 +11,43 @@ namespace {
 constexpr size_t kKeptBuffers = 4;
 constexpr size_t kKeptCapacity = 64 << 10;
 
-std::vector<Buffer>& spare_buffers() {
-    thread_local std::vector<Buffer> buffers;
-    return buffers;
-}
+struct SpareBuffers {
+    std::array<std::unique_ptr<Buffer>, kKeptBuffers> buffers;
+    size_t count = 0;
+};
+thread_local SpareBuffers spare_buffers;
 
 }  // namespace
 
-void ValueBytes::swap(ValueBytes& other) noexcept {
-    std::swap(view_, other.view_);
-    buffer_.swap(other.buffer_);
-    std::swap(pages_, other.pages_);
-    std::swap(page_, other.page_);
-}
-
 /// For the next value.
 void ValueBytes::keep_buffer() {
-    if (buffer_->capacity() > kKeptCapacity) return;
-    std::vector<Buffer>& spare = spare_buffers();
-    if (spare.size() == kKeptBuffers) return;
+    SpareBuffers& spare = spare_buffers;
+    if (buffer_->capacity() > kKeptCapacity || spare.count == kKeptBuffers) return;
     buffer_->clear();
-    spare.push_back(std::move(*buffer_));
+    spare.buffers[spare.count++] = std::move(buffer_);
 }
 
 /// Copies the record around the place that changes.
 void ValueBytes::own(size_t at, size_t removed, size_t added) {
-    buffer_.emplace();
-    std::vector<Buffer>& spare = spare_buffers();
-    if (!spare.empty()) {
-        buffer_->swap(spare.back());
-        spare.pop_back();
-    }
-    const std::string_view head = view_.substr(0, at);
-    const std::string_view tail = view_.substr(at + removed);
-    char* const to = buffer_->prepare(head.size() + added + tail.size());
-    if (!head.empty()) std::memcpy(to, head.data(), head.size());
-    if (added == removed && added != 0) std::memcpy(to + at, view_.data() + at, added);
-    if (!tail.empty()) std::memcpy(to + at + added, tail.data(), tail.size());
-    buffer_->commit(head.size() + added + tail.size());
+    SpareBuffers& spare = spare_buffers;
+    buffer_ = spare.count != 0 ? std::move(spare.buffers[--spare.count]) : std::make_unique<Buffer>();
+    const size_t size = view_.size() - removed + added;
+    const size_t head = added == removed ? size : at;
+    const size_t tail = added == removed ? 0 : size - at - added;
+    char* const to = buffer_->prepare(size);
+    if (head != 0) std::memcpy(to, view_.data(), head);
+    if (tail != 0) std::memcpy(to + at + added, view_.data() + at + removed, tail);
+    buffer_->commit(size);
 }
 
-char* ValueBytes::splice(size_t at, size_t removed, size_t added) {
-    TORC_CHECK(at <= size() && removed <= size() - at);
-    if (pages_ != nullptr) {
-        char* const place = pages_->splice(page_, at, removed, added);
-        view_ = {place - at, size() - removed + added};
-        return place;
-    }
-    if (!buffer_) {
+char* ValueBytes::splice_copy(size_t at, size_t removed, size_t added) {
+    if (buffer_ == nullptr) {
         own(at, removed, added);
-    } else {
+    } else if (added != removed) {
         const size_t tail = size() - at - removed;
         if (added > removed) buffer_->prepare(added - removed);
         char* const place = buffer_->data() + at;
-        if (tail != 0 && added != removed) std::memmove(place + added, place + removed, tail);
+        if (tail != 0) std::memmove(place + added, place + removed, tail);
         buffer_->truncate(at + added + tail);
     }
     view_ = buffer_->view();

@@ -6,10 +6,12 @@
 #pragma once
 
 #include <cstddef>
-#include <optional>
+#include <memory>
 #include <string_view>
+#include <utility>
 
 #include "base/buffer.h"
+#include "base/check.h"
 #include "types/common/page_set.h"
 
 namespace torc {
@@ -29,7 +31,7 @@ class ValueBytes {
         return *this;
     }
     ~ValueBytes() {
-        if (buffer_) keep_buffer();
+        if (buffer_ != nullptr) keep_buffer();
     }
 
     std::string_view view() const { return view_; }
@@ -38,19 +40,31 @@ class ValueBytes {
 
     /// Puts `added` bytes, which the caller then fills, in the place of the `removed` ones at `at`. When they
     /// are as many, those are still there.
-    char* splice(size_t at, size_t removed, size_t added);
+    char* splice(size_t at, size_t removed, size_t added) {
+        TORC_CHECK(at <= size() && removed <= size() - at);
+        if (pages_ == nullptr) return splice_copy(at, removed, added);
+        char* const place = pages_->splice(page_, at, removed, added);
+        view_ = {place - at, size() - removed + added};
+        return place;
+    }
     /// Some bytes, to be changed in place.
     char* writable(size_t at, size_t count) { return splice(at, count, count); }
     /// All of them.
     char* writable() { return writable(0, size()); }
 
   private:
-    void swap(ValueBytes& other) noexcept;
+    void swap(ValueBytes& other) noexcept {
+        std::swap(view_, other.view_);
+        buffer_.swap(other.buffer_);
+        std::swap(pages_, other.pages_);
+        std::swap(page_, other.page_);
+    }
+    char* splice_copy(size_t at, size_t removed, size_t added);
     void own(size_t at, size_t removed, size_t added);
     void keep_buffer();
 
     std::string_view view_;
-    std::optional<Buffer> buffer_;  // from the first change on
+    std::unique_ptr<Buffer> buffer_;  // from the first change on
     PageSet* pages_ = nullptr;
     PageNumber page_ = 0;
 };

@@ -7,14 +7,8 @@
 
 #include "base/check.h"
 #include "base/coding.h"
-#include "types/common/element_match.h"
 
 namespace torc {
-namespace {
-
-constexpr char kNoFields[5] = {};
-
-}  // namespace
 
 std::optional<HashEnd> hash_end(std::string_view record_bytes) {
     // A peer's record comes here before it is checked.
@@ -35,21 +29,8 @@ std::string with_key_expiry(std::string_view record_bytes, int64_t at_ms) {
     return bytes;
 }
 
-HashValue::HashValue(std::string_view record_bytes, int64_t now_ms, PageSet* pages)
-    : bytes_(record_bytes.empty() ? std::string_view(kNoFields, sizeof kNoFields) : record_bytes),
-      now_ms_(now_ms) {
-    if (names_pages(record_bytes)) {
-        TORC_CHECK(pages != nullptr);
-        open_pages(*pages, record_bytes);
-        return;
-    }
-    if (expiring()) stale_ = load_le<int64_t>(bytes_.data() + kFirstExpiryAt) <= now_ms;
-}
-
-size_t HashValue::size() const {
-    if (paged_ != nullptr)
-        return paged_->size() - (expiries_ != nullptr ? expiries_->expired_by(now_ms_) : 0);
-    if (__builtin_expect(!stale_, 1)) return stored_fields();
+size_t HashValue::live_fields() const {
+    if (paged_ != nullptr) return paged_->size() - expiries_->expired_by(now_ms_);
     size_t count = 0;
     walk([&](const HashField&) { ++count; });
     return count;
@@ -70,23 +51,8 @@ size_t HashValue::offset_of(std::string_view name) {
         if (!index_.ready()) index_all();
         return index_.find(lookup_hash(name), [&](size_t at) { return entry_at(at).field.name == name; });
     }
-    const char* const end = bytes_.data() + bytes_.size();
-    const size_t more = expiring() ? sizeof(int64_t) : 0;
-    const ElementMatch match(name);
-    for (const char* at = bytes_.data() + begin(); at < end;) {
-        const char* const start = at;
-        size_t name_size = static_cast<unsigned char>(at[0]), value_size = static_cast<unsigned char>(at[1]);
-        if (__builtin_expect((name_size | value_size) < 0x80, 1)) {
-            at += 2;
-        } else {
-            name_size = read_varint(at);
-            value_size = read_varint(at);
-        }
-        at += more;
-        if (match.is(at, name_size)) return static_cast<size_t>(start - bytes_.data());
-        at += name_size + value_size;
-    }
-    return 0;
+    const char* const start = Entry::find(bytes_.view().substr(begin()), expiring(), name);
+    return start == nullptr ? 0 : static_cast<size_t>(start - bytes_.data());
 }
 
 std::optional<HashField> HashValue::find(std::string_view name) {
@@ -99,22 +65,6 @@ std::optional<HashField> HashValue::find(std::string_view name) {
     const Entry entry = entry_at(at);
     if (gone(entry)) return std::nullopt;
     return entry.field;
-}
-
-size_t HashValue::entry_size(std::string_view name, std::string_view value) const {
-    return varint_size(name.size()) + varint_size(value.size()) + (expiring() ? sizeof(int64_t) : 0) +
-           name.size() + value.size();
-}
-
-void HashValue::write_entry(char* to, std::string_view name, std::string_view value,
-                            int64_t expire_at_ms) const {
-    to = write_varint(write_varint(to, name.size()), value.size());
-    if (expiring()) {
-        store_le(to, expire_at_ms);
-        to += sizeof expire_at_ms;
-    }
-    if (!name.empty()) std::memcpy(to, name.data(), name.size());
-    if (!value.empty()) std::memcpy(to + name.size(), value.data(), value.size());
 }
 
 void HashValue::add_to_count(int by) {
@@ -177,24 +127,26 @@ void HashValue::make_expiring() {
 /// One that isn't there.
 void HashValue::append(const HashField& field) {
     const size_t end = bytes_.size();
-    write_entry(bytes_.splice(end, 0, entry_size(field.name, field.value)), field.name, field.value,
-                field.expire_at_ms);
+    char* const to = bytes_.splice(end, 0, Entry::size_of(field, expiring()));
+    Entry::write(to, field, expiring());
     add_to_count(+1);
     if (index_.ready()) index_.insert(lookup_hash(field.name), end);
 }
 
 bool HashValue::put(std::string_view name, std::string_view value, int64_t expire_at_ms) {
-    if (paged_ != nullptr) return put_in_pages({name, value, expire_at_ms});
+    const HashField field{name, value, expire_at_ms};
+    if (paged_ != nullptr) return put_in_pages(field);
     begin_change();
     if (expire_at_ms != kNoExpiry && !expiring()) make_expiring();
     const size_t at = offset_of(name);
     if (at == 0) {
-        append({name, value, expire_at_ms});
+        append(field);
         return true;
     }
-    const size_t added = entry_size(name, value);
+    const size_t added = Entry::size_of(field, expiring());
     const size_t removed = entry_at(at).size;
-    write_entry(bytes_.splice(at, removed, added), name, value, expire_at_ms);
+    char* const to = bytes_.splice(at, removed, added);
+    Entry::write(to, field, expiring());
     if (added != removed) index_.clear();
     return false;
 }

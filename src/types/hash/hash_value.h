@@ -2,7 +2,7 @@
 //
 //   [layout 1][fields 4]                                         and, if fields expire,
 //   [no field expires before 8][the last one does at 8, -1: never][expiry of the key itself 8]
-//   then for each field: [length of name][length of value][its expiry 8, if fields expire][name][value]
+//   then the fields (field_entry.h)
 //
 //   layout: bit 0 the fields are in pages (hashed_pages.h; field_expiries.h if some expire) | bit 1
 //   redis-server would have left its compact encoding | bit 2 fields expire
@@ -29,14 +29,11 @@
 #include "types/common/element_index.h"
 #include "types/common/hashed_pages.h"
 #include "types/common/value_bytes.h"
+#include "types/hash/field_entry.h"
 #include "types/hash/field_expiries.h"
+#include "types/hash/field_page.h"
 
 namespace torc {
-
-struct HashField {
-    std::string_view name, value;
-    int64_t expire_at_ms = kNoExpiry;
-};
 
 /// For who keeps the key: a hash all of whose fields expire goes with the last of them.
 struct HashEnd {
@@ -54,12 +51,24 @@ class HashValue {
   public:
     /// Of no bytes: an empty hash. Fields that have expired by `now_ms` are as good as gone. `pages`: when
     /// the record names some.
-    explicit HashValue(std::string_view record_bytes, int64_t now_ms = 0, PageSet* pages = nullptr);
+    explicit HashValue(std::string_view record_bytes, int64_t now_ms = 0, PageSet* pages = nullptr)
+        : bytes_(record_bytes.empty() ? std::string_view(kNoFields, kPlainHeader) : record_bytes),
+          now_ms_(now_ms) {
+        if (names_pages(record_bytes))
+            open_pages(pages, record_bytes);
+        else if (expiring())
+            stale_ = load_le<int64_t>(bytes_.data() + kFirstExpiryAt) <= now_ms;
+    }
+    /// Hints that the field with this name will be read soon. `record_bytes` name `pages`.
+    static void prefetch(std::string_view record_bytes, PageSet& pages, std::string_view name);
 
     /// What the key's record has to hold now.
     std::string_view bytes();
 
-    size_t size() const;
+    size_t size() const {
+        if (__builtin_expect(stale_ || expiries_ != nullptr, 0)) return live_fields();
+        return paged_ != nullptr ? paged_->size() : stored_fields();
+    }
     bool empty() const { return size() == 0; }
     std::optional<HashField> find(std::string_view name);
 
@@ -107,11 +116,6 @@ class HashValue {
     }
     void move_to_pages(PageSet& pages);
 
-    // ---- as a page of a larger one (HashedPages)
-    ValueBytes& page_bytes() { return bytes_; }
-    static std::string_view name_of(const HashField& field) { return field.name; }
-    void add_element(const HashField& field) { append(field); }
-
   private:
     friend std::optional<HashEnd> hash_end(std::string_view record_bytes);
     friend std::string with_key_expiry(std::string_view record_bytes, int64_t at_ms);
@@ -123,12 +127,11 @@ class HashValue {
     static constexpr size_t kKeyExpiryAt = FieldExpiries::kKeyExpiryAt;
     static constexpr size_t kPlainHeader = 5, kExpiringHeader = 29;
 
-    struct Entry {
-        HashField field;
-        size_t size = 0;
-    };
+    static constexpr char kNoFields[kPlainHeader] = {};
 
-    /// Of one that isn't in pages, as each page is.
+    using Entry = FieldEntry;
+
+    /// For a hash that isn't in pages.
     template <class Visit>
     void walk_record(const Visit& visit) const {
         for (size_t at = begin(); at < bytes_.size();) {
@@ -146,39 +149,24 @@ class HashValue {
     bool gone(const Entry& entry) const {
         return __builtin_expect(stale_, 0) && has_come(entry.field.expire_at_ms);
     }
-    Entry entry_at(size_t offset) const {
-        const char* const start = bytes_.data() + offset;
-        const char* at = start;
-        const size_t name_size = read_varint(at);
-        const size_t value_size = read_varint(at);
-        Entry entry;
-        if (expiring()) {
-            entry.field.expire_at_ms = load_le<int64_t>(at);
-            at += sizeof(int64_t);
-        }
-        entry.field.name = {at, name_size};
-        entry.field.value = {at + name_size, value_size};
-        entry.size = static_cast<size_t>(at - start) + name_size + value_size;
-        return entry;
-    }
+    Entry entry_at(size_t offset) const { return Entry::at(bytes_.data() + offset, expiring()); }
 
+    size_t live_fields() const;
     size_t offset_of(std::string_view name);
     void index_all();
     void append(const HashField& field);
     void begin_change();
     void drop_expired();
     void make_expiring();
-    void write_entry(char* to, std::string_view name, std::string_view value, int64_t expire_at_ms) const;
-    size_t entry_size(std::string_view name, std::string_view value) const;
     void add_to_count(int by);
     void note_expiries();
 
     // ---- in pages (hash_value_pages.cc)
-    using Pages = HashedPages<HashValue>;
+    using Pages = HashedPages<FieldPage>;
     template <class Visit>
     void walk_pages(uint64_t from, uint64_t end, const Visit& visit) const {
-        paged_->walk_pages(from, end, [&](const HashValue& page) {
-            page.walk_record([&](const HashField& field) {
+        paged_->walk_pages(from, end, [&](const FieldPage& page) {
+            page.walk([&](const HashField& field) {
                 if (expiries_ == nullptr)
                     visit(field);
                 else if (const auto live = with_expiry(field))
@@ -187,7 +175,7 @@ class HashValue {
             return true;
         });
     }
-    void open_pages(PageSet& pages, std::string_view record);
+    void open_pages(PageSet* pages, std::string_view record);
     std::string_view record_of_pages();
     /// Of a page's field; null when it has expired.
     std::optional<HashField> with_expiry(HashField field) const;

@@ -12,13 +12,19 @@ constexpr size_t kMostDropped = 4;
 
 }  // namespace
 
-void HashValue::open_pages(PageSet& pages, std::string_view record) {
-    journal_ = pages.journal;
+void HashValue::prefetch(std::string_view record_bytes, PageSet& pages, std::string_view name) {
+    if (!has_expiring_fields(record_bytes)) return Pages(pages, record_bytes).prefetch(name);
+    HashValue(record_bytes, 0, &pages).paged_->prefetch(name);
+}
+
+void HashValue::open_pages(PageSet* pages, std::string_view record) {
+    TORC_CHECK(pages != nullptr);
+    journal_ = pages->journal;
     if (!has_expiring_fields(record)) {
-        paged_ = std::make_unique<Pages>(pages, record);
+        paged_ = std::make_unique<Pages>(*pages, record);
         return;
     }
-    expiries_ = std::make_unique<FieldExpiries>(pages, record);
+    expiries_ = std::make_unique<FieldExpiries>(*pages, record);
     paged_ = std::make_unique<Pages>(expiries_->field_pages(), FieldExpiries::fields_record(record));
 }
 
@@ -52,7 +58,8 @@ bool HashValue::put_in_pages(const HashField& field) {
     if (has_come(field.expire_at_ms)) return !erase_in_pages(field.name);
     if (journal_ != nullptr) tell_journal(field);
     const bool is_new =
-        paged_->change(field.name, [&](HashValue& page) { return page.put(field.name, field.value); });
+        paged_->change(field.name, [&](FieldPage& page) { return page.put(field.name, field.value); });
+    if (expiries_ == nullptr && field.expire_at_ms == kNoExpiry) return is_new;
     return has_come(set_expiry_in_pages(field.name, field.expire_at_ms)) || is_new;
 }
 
@@ -71,7 +78,7 @@ int64_t HashValue::set_expiry_in_pages(std::string_view name, int64_t at_ms) {
 /// Changes no page when it says false: then the command doesn't store the record either.
 bool HashValue::erase_in_pages(std::string_view name) {
     if (expiries_ != nullptr && has_come(expiries_->of(name))) return false;
-    if (!paged_->change(name, [&](HashValue& page) { return page.erase(name); })) return false;
+    if (!paged_->change(name, [&](FieldPage& page) { return page.erase(name); })) return false;
     if (journal_ != nullptr) journal_->erase(name);
     set_expiry_in_pages(name, kNoExpiry);
     return true;
@@ -80,7 +87,7 @@ bool HashValue::erase_in_pages(std::string_view name) {
 void HashValue::drop_some_expired() {
     for (size_t left = std::min(expiries_->expired_by(now_ms_), kMostDropped); left != 0; --left) {
         const std::string& name = dropped_.emplace_back(expiries_->first_name());
-        paged_->change(name, [&](HashValue& page) { return page.erase(name); });
+        paged_->change(name, [&](FieldPage& page) { return page.erase(name); });
         expiries_->set(name, kNoExpiry);
         if (journal_ != nullptr) journal_->erase(name);
     }
@@ -88,11 +95,11 @@ void HashValue::drop_some_expired() {
 
 std::vector<HashField> HashValue::choose_in_pages(std::span<const uint64_t> places) const {
     std::vector<HashField> chosen;
-    const auto shown = [&](const HashValue& page, uint64_t index) {
-        const HashField field = page.fields_at(std::span(&index, 1))[0];
+    const auto shown = [&](const FieldPage& page, uint64_t index) {
+        const HashField field = page.at(index);
         return expiries_ == nullptr ? std::optional(field) : with_expiry(field);
     };
-    const auto take = [&](const HashValue& page, uint64_t index) { chosen.push_back(*shown(page, index)); };
+    const auto take = [&](const FieldPage& page, uint64_t index) { chosen.push_back(*shown(page, index)); };
     const size_t live = size();
     constexpr size_t kFewOfMany = 8;  // up to that share, drawing until one is alive costs less than a walk
     if (live == paged_->size()) {

@@ -12,8 +12,6 @@
 namespace torc {
 namespace {
 
-constexpr char kNoIntegers[1] = {};
-
 constexpr unsigned width_code_for(int64_t value) {
     if (value == static_cast<int16_t>(value)) return 0;
     return value == static_cast<int32_t>(value) ? 1 : 2;
@@ -31,11 +29,13 @@ uint64_t integer_hash(int64_t value) {
 
 }  // namespace
 
-SetValue::SetValue(std::string_view record_bytes, PageSet* pages)
-    : bytes_(record_bytes.empty() ? std::string_view(kNoIntegers, sizeof kNoIntegers) : record_bytes) {
-    if (!names_pages(record_bytes)) return;
+void SetValue::prefetch(std::string_view record_bytes, PageSet& pages, std::string_view member) {
+    HashedPages<SetValue>(pages, record_bytes).prefetch(member);
+}
+
+void SetValue::open_pages(PageSet* pages, std::string_view record) {
     TORC_CHECK(pages != nullptr);
-    paged_ = std::make_unique<HashedPages<SetValue>>(*pages, record_bytes);
+    paged_ = std::make_unique<HashedPages<SetValue>>(*pages, record);
 }
 
 void SetValue::move_to_pages(PageSet& pages) {
@@ -59,12 +59,6 @@ bool SetValue::erase_in_pages(std::string_view member) {
     if (!paged_->change(member, [&](SetValue& page) { return page.erase(member); })) return false;
     if (ElementJournal* const journal = paged_->pages().journal) journal->erase(member);
     return true;
-}
-
-std::string_view SetValue::bytes() {
-    if (paged_ != nullptr) return paged_->record(kOutgrown);
-    settle();
-    return bytes_.view();
 }
 
 // ---- integers

@@ -40,10 +40,19 @@ struct SetLimits {
 class SetValue {
   public:
     /// Of no bytes: an empty set. `pages`: when the record names some.
-    explicit SetValue(std::string_view record_bytes = {}, PageSet* pages = nullptr);
+    explicit SetValue(std::string_view record_bytes = {}, PageSet* pages = nullptr)
+        : bytes_(record_bytes.empty() ? std::string_view(kNoIntegers, kIntegersHeader) : record_bytes) {
+        if (names_pages(record_bytes)) open_pages(pages, record_bytes);
+    }
+    /// Hints that this member will be looked for soon. `record_bytes` name `pages`.
+    static void prefetch(std::string_view record_bytes, PageSet& pages, std::string_view member);
 
     /// What the key's record has to hold now.
-    std::string_view bytes();
+    std::string_view bytes() {
+        if (paged_ != nullptr) return paged_->record(kOutgrown);
+        settle();
+        return bytes_.view();
+    }
 
     size_t size() const { return paged_ != nullptr ? paged_->size() : stored_members() + pending_.size(); }
     bool empty() const { return size() == 0; }
@@ -166,6 +175,7 @@ class SetValue {
     static constexpr unsigned char kOutgrown = 2, kStrings = 4;
     static constexpr unsigned kWidthShift = 3;
     static constexpr size_t kIntegersHeader = 1, kStringsHeader = 5;
+    static constexpr char kNoIntegers[kIntegersHeader] = {};
 
     unsigned char layout() const { return static_cast<unsigned char>(bytes_.data()[0]); }
     void set_layout(unsigned layout) { *bytes_.writable(0, 1) = static_cast<char>(layout); }
@@ -197,6 +207,7 @@ class SetValue {
         if (__builtin_expect(!pending_.empty(), 0)) merge_pending();
     }
     void merge_pending();
+    void open_pages(PageSet* pages, std::string_view record);
     bool add_in_pages(std::string_view member);
     bool erase_in_pages(std::string_view member);
     void become_strings();

@@ -7,13 +7,13 @@
 
 #include "base/rng.h"
 #include "tests/types/map_pages.h"
-#include "types/hash/hash_value.h"
+#include "types/hash/field_page.h"
 
 namespace torc {
 namespace {
 namespace hashed_pages_test {
 
-using Pages = HashedPages<HashValue>;
+using Pages = HashedPages<FieldPage>;
 constexpr size_t kPageBytes = 40;
 
 class Subject {
@@ -40,7 +40,7 @@ std::map<std::string, std::string> contents(const Pages& hash, uint64_t from = 0
                                             uint64_t end = kScanPlaces) {
     std::map<std::string, std::string> all;
     uint64_t place = 0;
-    hash.walk_pages(from, end, [&](HashValue& bucket) {
+    hash.walk_pages(from, end, [&](FieldPage& bucket) {
         uint64_t highest = place;
         bucket.walk([&](const HashField& field) {
             EXPECT_GE(scan_place(field.name), place);  // pages come in the order of places
@@ -65,17 +65,17 @@ TEST(HashedPages, DoWhatAMapDoes) {
             if (random.one_in(30)) subject.pages.cool_some(random);
             subject.run([&](Pages& hash) {
                 if (random.below(10) < (grows ? 8U : 2U)) {
-                    hash.change(name, [&](HashValue& bucket) { return bucket.put(name, value); });
+                    hash.change(name, [&](FieldPage& bucket) { return bucket.put(name, value); });
                     model[name] = value;
                 } else {
-                    hash.change(name, [&](HashValue& bucket) { return bucket.erase(name); });
+                    hash.change(name, [&](FieldPage& bucket) { return bucket.erase(name); });
                     model.erase(name);
                 }
             });
             subject.run([&](Pages& hash) {
                 ASSERT_EQ(hash.size(), model.size());
                 const auto found = model.find(name);
-                HashValue bucket = hash.find(name);
+                FieldPage bucket = hash.find(name);
                 const auto field = bucket.find(name);
                 ASSERT_EQ(field.has_value(), found != model.end());
                 if (field) {
@@ -99,7 +99,7 @@ TEST(HashedPages, ElementsThatComeAndGoInTheOrderOfAScanMakeNoHugePage) {
     Subject().run([&](Pages& hash) {
         for (const bool puts : {true, false})
             for (const std::string& name : names)
-                hash.change(name, [&](HashValue& bucket) {
+                hash.change(name, [&](FieldPage& bucket) {
                     fullest = std::max(fullest, bucket.size());
                     return puts ? bucket.put(name, "some value") : bucket.erase(name);
                 });
@@ -113,7 +113,7 @@ TEST(HashedPages, ChooseFairly) {
     subject.run([](Pages& hash) {
         for (unsigned i = 0; i < kFields; ++i) {
             const std::string name = std::to_string(i);
-            hash.change(name, [&](HashValue& bucket) { return bucket.put(name, "v"); });
+            hash.change(name, [&](FieldPage& bucket) { return bucket.put(name, "v"); });
         }
     });
     std::map<std::string, unsigned> drawn;
@@ -121,8 +121,8 @@ TEST(HashedPages, ChooseFairly) {
     for (unsigned i = 0; i < kDraws / 2; ++i)
         subject.run([&](Pages& hash) {
             std::vector<std::string> names;
-            hash.choose(places, [&](HashValue& bucket, uint64_t index) {
-                names.emplace_back(bucket.fields_at({{index}})[0].name);
+            hash.choose(places, [&](FieldPage& bucket, uint64_t index) {
+                names.emplace_back(bucket.at(index).name);
             });
             ASSERT_EQ(names[0], names[2]);
             ASSERT_NE(names[0], names[1]);
