@@ -1,0 +1,48 @@
+// Counts the round trips between nodes that a command waits for, on a network that is far slower than all
+// else.
+#include "tests/sim/leader_clients_fixture.h"
+
+namespace torc {
+namespace {
+
+/// The parameter says whether keys are linearizable. Both levels must take the same number of round trips.
+class RoundTrips : public LeaderClientsFixture, public ::testing::WithParamInterface<bool> {
+  protected:
+    static constexpr int64_t kRoundTripUs = 60 * kMs;
+
+    static SimCluster::Options options() {
+        SimCluster::Options result = all_keys_linearizable();
+        if (!GetParam()) result.founder_directives = {"--cluster-coordinators", "one"};
+        return result;
+    }
+    RoundTrips() : LeaderClientsFixture(options()) {
+        const NodeId first = core(0).topology()->ring->owners(shard_of(key_slot("k")))[0];
+        while (cluster_.machine(a_).id != first) ++a_;
+        b_ = (a_ + 1) % 3;
+        if (GetParam()) find_roles();
+        for (unsigned from = 0; from < 3; ++from)
+            for (unsigned to = 0; to < 3; ++to) cluster_.net.set_clog(from, to, kRoundTripUs / 2);
+    }
+
+    int64_t round_trips(unsigned machine, const std::string& command, const std::string& reply) {
+        const Connection connection = connect(machine);
+        cluster_.run_for(3 * kRoundTripUs);
+        const int64_t sent_us = cluster_.events.now_us();
+        write(connection, {command});
+        EXPECT_TRUE(run_until(kS, [&] { return *connection.received == reply; })) << *connection.received;
+        return (cluster_.events.now_us() - sent_us + kRoundTripUs / 2) / kRoundTripUs;
+    }
+};
+
+TEST_P(RoundTrips, AForwardedWriteTakesTwoAndAllElseOne) {
+    EXPECT_EQ(round_trips(a_, "SET k 1", "+OK\r\n"), 1);
+    EXPECT_EQ(round_trips(a_, "GET k", bulk("1")), 1);
+    EXPECT_EQ(round_trips(b_, "SET k 2", "+OK\r\n"), 2);
+    EXPECT_EQ(round_trips(b_, "GET k", bulk("2")), 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(Levels, RoundTrips, ::testing::Bool(),
+                         [](const auto& level) { return level.param ? "linearizable" : "quorum"; });
+
+}  // namespace
+}  // namespace torc
