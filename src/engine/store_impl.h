@@ -17,16 +17,16 @@
 #include <mutex>
 #include <vector>
 
+#include "base/allocation.h"
 #include "base/check.h"
 #include "base/rng.h"
-#include "engine/index/allocation.h"
+#include "engine/format/pages.h"
+#include "engine/format/segment_scanner.h"
 #include "engine/index/eviction.h"
 #include "engine/index/eviction_choice.h"
 #include "engine/index/expiry_wheel.h"
 #include "engine/index/hash_index.h"
-#include "engine/format/pages.h"
 #include "engine/index/reclaimer.h"
-#include "engine/format/segment_scanner.h"
 #include "engine/log/segment_set_writer.h"
 #include "engine/store.h"
 

@@ -47,8 +47,8 @@ std::optional<FoundList> look_at_list(Call& call, std::string_view key, unsigned
         call.reply.error(errors::kWrongType);
         return std::nullopt;
     }
-    return FoundList{ListValue(value->bytes, named_pages(call.keys, key, value->bytes)), true,
-                     value->expire_at_ms};
+    return std::optional<FoundList>(std::in_place, value->bytes, named_pages(call.keys, key, value->bytes),
+                                    value->expire_at_ms);
 }
 
 void store_list(Call& call, std::string_view key, FoundList& found, bool grown) {

@@ -12,6 +12,10 @@ namespace torc {
 
 /// A list, or no key at all: then it's empty.
 struct FoundList {
+    FoundList() = default;
+    FoundList(std::string_view record, PageSet* pages, int64_t expiry_ms)
+        : list(record, pages), exists(true), expire_at_ms(expiry_ms) {}
+
     ListValue list;
     bool exists = false;
     int64_t expire_at_ms = kNoExpiry;

@@ -16,8 +16,8 @@ std::optional<FoundZset> find_zset(Call& call, std::string_view key, unsigned tr
         call.reply.error(errors::kWrongType);
         return std::nullopt;
     }
-    return FoundZset{ZsetValue(value->bytes, named_pages(call.keys, key, value->bytes)), value->expire_at_ms,
-                     true};
+    return std::optional<FoundZset>(std::in_place, value->bytes, named_pages(call.keys, key, value->bytes),
+                                    value->expire_at_ms);
 }
 
 bool store_zset(Call& call, std::string_view key, ZsetValue& value, int64_t expire_at_ms,

@@ -12,6 +12,10 @@ namespace torc {
 
 /// A sorted set; an empty one where there's no key.
 struct FoundZset {
+    FoundZset() = default;
+    FoundZset(std::string_view record, PageSet* pages, int64_t expiry_ms)
+        : value(record, pages), expire_at_ms(expiry_ms), exists(true) {}
+
     ZsetValue value;
     int64_t expire_at_ms = kNoExpiry;
     bool exists = false;

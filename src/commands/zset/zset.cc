@@ -4,16 +4,19 @@
 #include <algorithm>
 #include <boost/container/small_vector.hpp>
 #include <cmath>
+#include <functional>
 #include <vector>
 
 #include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
+#include "commands/lookahead.h"
 #include "commands/zset/stored_zset.h"
 #include "commands/zset/zset_add.h"
 #include "commands/zset/zset_commands.h"
 #include "resp/number.h"
 #include "types/member_numbers.h"
+#include "types/zset/paged_zset.h"
 
 namespace torc {
 namespace {
@@ -46,10 +49,11 @@ bool count_change(AddCounts& counts, const std::optional<double>& present, doubl
 AddCounts add_one_by_one(ZsetValue& value, const AddOptions& options, std::span<const ZsetElement> added) {
     AddCounts counts;
     for (const ZsetElement& element : added) {
-        value.change(element.member, [&](const std::optional<double>& present) {
+        const auto decide = [&](const std::optional<double>& present) {
             const auto score = new_score(options, present, element.score);
             return score && count_change(counts, present, *score) ? score : std::nullopt;
-        });
+        };
+        value.change(element.member, std::cref(decide));
     }
     return counts;
 }
@@ -84,15 +88,17 @@ constexpr size_t kMany = 32;
 
 /// ZADD ... INCR and ZINCRBY.
 void increment(Call& call, const AddOptions& options, const ZsetElement& by, FoundZset& found) {
-    const auto present = found.value.score(by.member);
-    if (present && !options.only_new && std::isnan(*present + by.score))
-        return call.reply.error("ERR resulting score is not a number (NaN)");
-    const auto score = new_score(options, present, by.score);
+    std::optional<double> score;
+    bool changes = false;
+    const auto decide = [&](const std::optional<double>& present) {
+        score = new_score(options, present, by.score);
+        changes = score && !std::isnan(*score) && score != present;
+        return changes ? score : std::nullopt;
+    };
+    found.value.change(by.member, std::cref(decide));
     if (!score) return call.reply.null();
-    if (!present || *present != *score) {
-        found.value.put(by.member, *score);
-        if (!store_zset(call, call.args[1], found.value, found.expire_at_ms, by.member)) return;
-    }
+    if (std::isnan(*score)) return call.reply.error("ERR resulting score is not a number (NaN)");
+    if (changes && !store_zset(call, call.args[1], found.value, found.expire_at_ms, by.member)) return;
     call.reply.double_(*score);
 }
 
@@ -117,6 +123,7 @@ void zadd(Call& call) {
     size_t at = 2;
     for (; at < call.args.size(); ++at) {
         const std::string_view word = call.args[at];
+        if (!word.empty() && word[0] <= '9') break;  // most scores, and no option
         if (word_is(word, "nx"))
             options.only_new = true;
         else if (word_is(word, "xx"))
@@ -229,6 +236,39 @@ void zadd_events(const KeyEvents& events) {
     events.emit_each("zadd");
 }
 
+/// The first round names the page with the member's score, and the second one the leaf that has the member.
+bool prefetch_both_orders(const Lookahead& ahead, const PagedZset& zset, std::string_view member) {
+    if (ahead.round == 0)
+        zset.prefetch_score(member);
+    else if (const auto score = zset.score(member))
+        zset.prefetch_leaf({member, *score});
+    return ahead.round == 0;
+}
+
+/// For COMMAND key member ...
+bool prefetch_score(const Lookahead& ahead) {
+    if (ahead.type == ValueType::zset) PagedZset(ahead.pages, ahead.record).prefetch_score(ahead.args[2]);
+    return false;
+}
+bool prefetch_rank(const Lookahead& ahead) {
+    return ahead.type == ValueType::zset &&
+           prefetch_both_orders(ahead, PagedZset(ahead.pages, ahead.record), ahead.args[2]);
+}
+
+/// For COMMAND key ... number member
+bool prefetch_increment(const Lookahead& ahead) {
+    return ahead.type == ValueType::zset &&
+           prefetch_both_orders(ahead, PagedZset(ahead.pages, ahead.record), ahead.args.back());
+}
+bool prefetch_addition(const Lookahead& ahead) {
+    if (ahead.type != ValueType::zset) return false;
+    const PagedZset zset(ahead.pages, ahead.record);
+    if (ahead.round == 0)
+        if (const auto score = parse_score(ahead.args[ahead.args.size() - 2]))
+            zset.prefetch_leaf({ahead.args.back(), *score});
+    return prefetch_both_orders(ahead, zset, ahead.args.back());
+}
+
 constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
 constexpr KeySpec kReadsAndUpdates[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate}};
@@ -238,17 +278,19 @@ constexpr uint64_t kReadFast = kCatRead | kCatSortedSet | kCatFast;
 constexpr uint64_t kWriteFast = kCatWrite | kCatSortedSet | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"zadd", -4, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, zadd}, {'z', zadd_events},
-             replicate_verbatim),
+    on_write(
+        with_prefetch({"zadd", -4, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, zadd}, prefetch_addition),
+        {'z', zadd_events}, replicate_verbatim),
     {"zcard", 2, kReadonly | kFast, kReadFast, kLooks, zcard},
-    on_write({"zincrby", 4, kWrite | kDenyOom | kFast, kWriteFast, kReadsAndUpdates, zincrby}, {'z', "zincr"},
-             replicate_verbatim),
-    {"zmscore", -3, kReadonly | kFast, kReadFast, kReads, zmscore},
-    {"zrank", -3, kReadonly | kFast, kReadFast, kReads, zrank},
-    on_write({"zrem", -3, kWrite | kFast, kWriteFast, kDeletes, zrem}, {'z', "zrem", kThenDel},
-             replicate_verbatim),
-    {"zrevrank", -3, kReadonly | kFast, kReadFast, kReads, zrevrank},
-    {"zscore", 3, kReadonly | kFast, kReadFast, kReads, zscore},
+    on_write(with_prefetch({"zincrby", 4, kWrite | kDenyOom | kFast, kWriteFast, kReadsAndUpdates, zincrby},
+                           prefetch_increment),
+             {'z', "zincr"}, replicate_verbatim),
+    with_prefetch({"zmscore", -3, kReadonly | kFast, kReadFast, kReads, zmscore}, prefetch_score),
+    with_prefetch({"zrank", -3, kReadonly | kFast, kReadFast, kReads, zrank}, prefetch_rank),
+    on_write(with_prefetch({"zrem", -3, kWrite | kFast, kWriteFast, kDeletes, zrem}, prefetch_rank),
+             {'z', "zrem", kThenDel}, replicate_verbatim),
+    with_prefetch({"zrevrank", -3, kReadonly | kFast, kReadFast, kReads, zrevrank}, prefetch_rank),
+    with_prefetch({"zscore", 3, kReadonly | kFast, kReadFast, kReads, zscore}, prefetch_score),
 };
 
 }  // namespace

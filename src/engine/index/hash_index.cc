@@ -4,9 +4,9 @@
 #include <cstdlib>
 #include <new>
 
+#include "base/allocation.h"
 #include "base/check.h"
 #include "base/hash.h"
-#include "engine/index/allocation.h"
 #include "engine/index/reclaimer.h"
 
 namespace torc {

@@ -4,8 +4,8 @@
 #include <cstring>
 #include <new>
 
+#include "base/allocation.h"
 #include "base/check.h"
-#include "engine/index/allocation.h"
 
 namespace torc {
 namespace {

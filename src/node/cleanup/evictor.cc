@@ -2,19 +2,19 @@
 
 #include <utility>
 
+#include "base/allocation.h"
 #include "base/config/config.h"
 #include "base/config/consistency.h"
 #include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
-#include "engine/index/allocation.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/cell_store.h"
-#include "node/peers/shard_plans.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/core/node_core.h"
 #include "node/core/worker_core.h"
-#include "repl/paged/paged_cell.h"
+#include "node/peers/shard_plans.h"
 #include "node/quorum/write_op.h"
+#include "repl/paged/paged_cell.h"
 
 namespace torc {
 namespace {

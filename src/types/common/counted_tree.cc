@@ -1,16 +1,20 @@
 #include "types/common/counted_tree.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include "base/check.h"
 
 namespace torc {
 
-void CountedTree::set_child(std::string& node, size_t index, const Child& child) {
-    char* const at = node.data() + index * kChild;
+void CountedTree::store_child(char* at, const Child& child) {
     store_le(at, child.page);
     store_le(at + 4, child.count);
     store_le(at + 12, std::bit_cast<uint64_t>(child.low));
+}
+
+void CountedTree::set_child(std::string& node, size_t index, const Child& child) {
+    store_child(node.data() + index * kChild, child);
 }
 
 void CountedTree::insert_child(std::string& node, size_t index, const Child& child) {
@@ -20,32 +24,44 @@ void CountedTree::insert_child(std::string& node, size_t index, const Child& chi
 
 uint64_t CountedTree::count_of(std::string_view node) {
     uint64_t sum = 0;
-    for (size_t i = 0; i < children_of(node); ++i) sum += child_at(node, i).count;
+#pragma GCC unroll 4
+    for (size_t at = kCountAt; at < node.size(); at += kChild) sum += load_le<uint64_t>(node.data() + at);
     return sum;
 }
 
+// Both find() and elements_before() add up counts from the nearer end of a node, since its parent has the
+// sum.
 CountedTree::Place CountedTree::find(uint64_t index) const {
     Place place{top_.child, 0, {}};
     for (unsigned level = 0; level < top_.height; ++level) {
-        const PageNumber page = place.leaf.page;
-        const std::string_view node = pages_.read(page);
-        uint32_t i = 0;
-        Child child = child_at(node, 0);
-        while (index - place.skipped >= child.count && i + 1 < children_of(node)) {
-            place.skipped += child.count;
-            child = child_at(node, ++i);
+        const std::string_view node = pages_.read(place.leaf.page);
+        const size_t last = children_of(node) - 1;
+        const uint64_t wanted = index - place.skipped;
+        size_t i = 0;
+        uint64_t before = 0;
+        if (wanted <= place.leaf.count / 2) {
+            while (i < last && before + child_at(node, i).count <= wanted)
+                before += child_at(node, i++).count;
+        } else {
+            i = last;
+            before = place.leaf.count - child_at(node, i).count;
+            while (i > 0 && before > wanted) before -= child_at(node, --i).count;
         }
-        place.path.push_back({page, i});
-        place.leaf = child;
+        place.path.push_back({place.leaf.page, static_cast<uint32_t>(i)});
+        place.skipped += before;
+        place.leaf = child_at(node, i);
     }
     return place;
 }
 
 uint64_t CountedTree::elements_before(const Place& place) const {
-    uint64_t sum = 0;
+    uint64_t sum = 0, in_node = top_.child.count;
     for (const Place::Step& step : place.path) {
         const std::string_view node = pages_.read(step.page);
-        for (size_t i = 0; i < step.index; ++i) sum += child_at(node, i).count;
+        const size_t border = step.index * kChild;
+        sum += border <= node.size() / 2 ? count_of(node.substr(0, border))
+                                         : in_node - count_of(node.substr(border));
+        in_node = child_at(node, step.index).count;
     }
     return sum;
 }
@@ -62,18 +78,49 @@ std::vector<PageNumber> CountedTree::following(const Place& place, uint64_t elem
     return found;
 }
 
+/// Splices only the bytes that change, since the log records them: the upper six change only by a carry.
+void CountedTree::add_to_count(const Place::Step& step, int64_t count) {
+    constexpr size_t kLowBytes = sizeof(uint16_t), kHighBytes = sizeof(uint64_t) - kLowBytes;
+    const size_t offset = step.index * kChild + kCountAt;
+    char* const low = pages_.splice(step.page, offset, kLowBytes, kLowBytes);
+    const int64_t sum = load_le<uint16_t>(low) + count;
+    store_le(low, static_cast<uint16_t>(sum));
+    const int64_t carry = sum >> (8 * kLowBytes);
+    if (carry == 0) return;
+    char* const high = pages_.splice(step.page, offset + kLowBytes, kHighBytes, kHighBytes);
+    char word[sizeof(uint64_t)] = {};
+    std::memcpy(word, high, kHighBytes);
+    store_le(word, load_le<uint64_t>(word) + static_cast<uint64_t>(carry));
+    std::memcpy(high, word, kHighBytes);
+}
+
 void CountedTree::add_to_counts(const Place::Path& path, int64_t count) {
     if (count == 0) return;
-    for (const Place::Step& step : path) {
-        constexpr size_t kCountAt = 4, kCountBytes = sizeof(uint64_t);
-        char* const at = pages_.splice(step.page, step.index * kChild + kCountAt, kCountBytes, kCountBytes);
-        store_le(at, load_le<uint64_t>(at) + static_cast<uint64_t>(count));
-    }
+    for (const Place::Step& step : path) add_to_count(step, count);
     top_.child.count += static_cast<uint64_t>(count);
+}
+
+void CountedTree::move_one(const Place& from, const Place& to) {
+    size_t level = 0;
+    while (level < from.path.size() && from.path[level].index == to.path[level].index) ++level;
+    for (; level < from.path.size(); ++level) {
+        add_to_count(from.path[level], -1);
+        add_to_count(to.path[level], 1);
+    }
 }
 
 void CountedTree::set_count(const Place& place, uint64_t count) {
     add_to_counts(place.path, static_cast<int64_t>(count - place.leaf.count));
+}
+
+void CountedTree::replace_leaf(const Place& place, PageNumber page, uint64_t count) {
+    set_count(place, count);
+    if (place.path.empty()) {
+        top_.child.page = page;
+        return;
+    }
+    const Place::Step& step = place.path.back();
+    store_le(pages_.splice(step.page, step.index * kChild, sizeof page, sizeof page), page);
 }
 
 void CountedTree::push_front(const Child& leaf) {
@@ -103,10 +150,9 @@ void CountedTree::insert(Place::Path path, uint32_t index, Child child) {
     while (!path.empty()) {
         const PageNumber page = path.back().page;
         path.pop_back();
-        std::string& node = pages_.edit(page);
-        const size_t children = children_of(node);
+        const size_t children = children_of(pages_.read(page));
         index = std::min(index, static_cast<uint32_t>(children));
-        insert_child(node, index, child);
+        store_child(pages_.splice(page, index * kChild, 0, kChild), child);
         if (children < most_children_) {
             add_to_counts(path, static_cast<int64_t>(added));
             return;
@@ -125,10 +171,10 @@ void CountedTree::insert(Place::Path path, uint32_t index, Child child) {
             index = 1;
             break;
         }
-        std::string& parent = pages_.edit(path.back().page);
-        left_child.low = child_at(parent, path.back().index).low;
-        set_child(parent, path.back().index, left_child);
-        index = path.back().index + 1;
+        const Place::Step& above = path.back();
+        left_child.low = child_at(pages_.read(above.page), above.index).low;
+        store_child(pages_.splice(above.page, above.index * kChild, kChild, kChild), left_child);
+        index = above.index + 1;
     }
     const PageNumber page = numbers_.take(pages_);
     std::string& node = pages_.make(page);
@@ -142,9 +188,10 @@ void CountedTree::erase(const Place& place) {
     Place::Path path = place.path;
     while (!path.empty()) {
         const Place::Step step = path.back();
-        std::string& node = pages_.edit(step.page);
-        node.erase(step.index * kChild, kChild);
-        if (!node.empty()) break;
+        if (children_of(pages_.read(step.page)) > 1) {
+            pages_.splice(step.page, step.index * kChild, kChild, 0);
+            break;
+        }
         numbers_.give_back(pages_, step.page);
         path.pop_back();
     }

@@ -20,6 +20,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "types/common/bisect.h"
 #include "types/common/page_numbers.h"
 #include "types/common/page_set.h"
 
@@ -87,19 +88,25 @@ class CountedTree {
     /// The same, but for `skipped`, which needs a look at each child before.
     template <class BeginsBefore>
     Place find_last_leaf(const BeginsBefore& begins_before) const {
-        Place place{top_.child, 0, {}};
-        for (unsigned below = top_.height; below-- > 0;) {
-            const PageNumber page = place.leaf.page;
-            const std::string_view node = pages_.read(page);
-            size_t found = 0;
-            for (size_t end = children_of(node); found + 1 < end;) {
-                const size_t middle = (found + end) / 2;
-                (begins_before(child_at(node, middle), below) ? found : end) = middle;
-            }
-            place.path.push_back({page, static_cast<uint32_t>(found)});
-            place.leaf = child_at(node, found);
-        }
-        return place;
+        return descend([&](std::string_view node, unsigned below) {
+            return count_leading(children_of(node) - 1,
+                                 [&](size_t i) { return begins_before(child_at(node, i + 1), below); });
+        });
+    }
+    /// As find_last_leaf(), for leaves in the order of `low`. It asks begins_before() only about children
+    /// that have exactly this `low`.
+    template <class BeginsBefore>
+    Place find_by_low(double low, const BeginsBefore& begins_before) const {
+        return descend([&](std::string_view node, unsigned below) {
+            const size_t last = children_of(node) - 1;
+            const size_t found =
+                count_leading(last, [&](size_t i) { return child_at(node, i + 1).low < low; });
+            if (found == last || child_at(node, found + 1).low != low) return found;
+            return found + count_leading(last - found, [&](size_t i) {
+                       const Child child = child_at(node, found + 1 + i);
+                       return child.low == low && begins_before(child, below);
+                   });
+        });
     }
     uint64_t elements_before(const Place& place) const;
     PageNumber first_leaf(const Child& child, unsigned height) const {
@@ -110,6 +117,10 @@ class CountedTree {
     /// Leaves behind the place under the same parent, until they hold `elements`: what a walk reads next.
     std::vector<PageNumber> following(const Place& place, uint64_t elements) const;
     void set_count(const Place& place, uint64_t count);
+    /// Puts another leaf at the place, with the same `low`. The place stays good for insert_after().
+    void replace_leaf(const Place& place, PageNumber page, uint64_t count);
+    /// Counts an element as moved between two leaves. The pages above both of them don't change.
+    void move_one(const Place& from, const Place& to);
     void push_front(const Child& leaf);
     void push_back(const Child& leaf);
     /// Puts a leaf behind the one at the place.
@@ -118,18 +129,32 @@ class CountedTree {
     void erase(const Place& place);
 
   private:
-    static constexpr size_t kChild = 20;
+    static constexpr size_t kChild = 20, kCountAt = 4;
     static size_t children_of(std::string_view node) { return node.size() / kChild; }
     static Child child_at(std::string_view node, size_t index) {
         const char* const at = node.data() + index * kChild;
         return {load_le<PageNumber>(at), load_le<uint64_t>(at + 4),
                 std::bit_cast<double>(load_le<uint64_t>(at + 12))};
     }
+    /// choose(node, height of the tree below its children) returns the index of a child.
+    template <class Choose>
+    Place descend(const Choose& choose) const {
+        Place place{top_.child, 0, {}};
+        for (unsigned below = top_.height; below-- > 0;) {
+            const std::string_view node = pages_.read(place.leaf.page);
+            const size_t index = choose(node, below);
+            place.path.push_back({place.leaf.page, static_cast<uint32_t>(index)});
+            place.leaf = child_at(node, index);
+        }
+        return place;
+    }
+    static void store_child(char* at, const Child& child);
     static void set_child(std::string& node, size_t index, const Child& child);
     static void insert_child(std::string& node, size_t index, const Child& child);
     static uint64_t count_of(std::string_view node);
 
     void insert(Place::Path path, uint32_t index, Child child);
+    void add_to_count(const Place::Step& step, int64_t count);
     void add_to_counts(const Place::Path& path, int64_t count);
     void join_small(const Place::Path& path, size_t level);
 

@@ -1,6 +1,7 @@
 #include "types/list/list_value.h"
 
 #include <algorithm>
+#include <cstring>
 #include <vector>
 
 #include "base/check.h"
@@ -23,21 +24,6 @@ bool has(std::string_view bytes, unsigned char flag) {
 }  // namespace
 
 // ---- walking
-
-void ListCursor::read() {
-    if (left_ == 0) return;
-    const size_t bytes = backwards_ ? packed_list::entry_bytes_before(at_) : packed_list::entry_bytes_at(at_);
-    // In place: copying what was just written in parts stalls.
-    std::construct_at(&found_, backwards_ ? at_ - bytes : at_, bytes);
-}
-
-void ListCursor::next() {
-    const auto size = static_cast<std::ptrdiff_t>(found_.entry_bytes());
-    at_ += backwards_ ? -size : size;
-    --left_;
-    if (--left_here_ == 0 && left_ != 0) enter(next_page_);
-    read();
-}
 
 /// The page with this element.
 void ListCursor::enter(size_t index) {
@@ -68,7 +54,7 @@ ListCursor ListValue::from(size_t index, bool backwards) const {
 
 // ---- the record
 
-ListValue::ListValue(std::string_view bytes, PageSet* pages) : view_(bytes) {
+ListValue::ListValue(std::string_view bytes, PageSet* pages) : record_(bytes) {
     if (!has(bytes, kPaged)) return;
     TORC_CHECK(pages != nullptr);
     paged_ = std::make_unique<PagedList>(*pages, bytes);
@@ -78,32 +64,26 @@ ListValue::ListValue(std::string_view bytes, PageSet* pages) : view_(bytes) {
 
 std::string_view ListValue::bytes() const {
     if (paged_ != nullptr) return paged_->record(paged_is_large_ ? kLarge : 0);
-    return changed_.empty() ? view_ : std::string_view(changed_);
+    return record_.view();
 }
 
 std::string_view ListValue::elements() const {
-    const std::string_view all = changed_.empty() ? view_ : std::string_view(changed_);
-    return all.empty() ? all : all.substr(kHead);
+    return record_.size() == 0 ? std::string_view() : record_.view().substr(kHead);
 }
 
 size_t ListValue::size() const {
     if (paged_ != nullptr) return paged_->size();
-    const std::string_view all = changed_.empty() ? view_ : std::string_view(changed_);
-    return all.empty() ? 0 : load_le<uint32_t>(all.data() + 1);
+    return record_.size() == 0 ? 0 : load_le<uint32_t>(record_.data() + 1);
 }
 
-std::string& ListValue::change() {
-    if (changed_.empty()) {
-        if (view_.empty())
-            changed_.assign(kHead, '\0');
-        else
-            changed_ = view_;
-    }
-    return changed_;
+/// As ValueBytes::splice(); a record without bytes gets its head first.
+char* ListValue::splice(size_t offset, size_t removed, size_t added) {
+    if (record_.size() == 0) std::memset(record_.splice(0, 0, kHead), 0, kHead);
+    return record_.splice(offset, removed, added);
 }
 
 void ListValue::set_size(size_t size) {
-    store_le(changed_.data() + 1, static_cast<uint32_t>(size));
+    store_le(splice(1, sizeof(uint32_t), sizeof(uint32_t)), static_cast<uint32_t>(size));
 }
 
 size_t ListValue::offset_of(size_t index) const {
@@ -119,32 +99,31 @@ void ListValue::move_to_pages(PageSet& pages) {
 
 void ListValue::leave_pages(size_t most_bytes) {
     if (paged_ == nullptr || journal_ != nullptr || !paged_->fits(most_bytes)) return;
-    std::string record(kHead, '\0');
-    record[0] = static_cast<char>(paged_is_large_ ? kLarge : 0);
-    store_le(record.data() + 1, static_cast<uint32_t>(size()));
+    std::string entries;
     for (ListCursor cursor = from(0); !cursor.at_end(); cursor.next())
-        packed_list::append(record, cursor.element());
+        packed_list::append(entries, cursor.element());
+    const size_t count = size();
     paged_ = nullptr;
-    changed_ = std::move(record);
+    record_ = ValueBytes({});
+    entries.copy(splice(kHead, 0, entries.size()), entries.size());
+    set_size(count);
+    set_large(paged_is_large_);
 }
 
 // ---- changes
 
 void ListValue::push_back(std::string_view element) {
+    if (paged_ == nullptr) return insert(size(), element);
     if (journal_ != nullptr) journal_->insert(size(), {{}, element});
-    if (paged_ != nullptr) return paged_->push_back(element);
-    const size_t count = size();
-    packed_list::append(change(), element);
-    set_size(count + 1);
+    paged_->push_back(element);
 }
 
 void ListValue::insert(size_t index, std::string_view element) {
     if (journal_ != nullptr) journal_->insert(index, {{}, element});
     if (paged_ != nullptr) return paged_->insert(index, element);
-    const size_t offset = offset_of(index);
-    const size_t count = size();
-    packed_list::insert(change(), offset, element);
-    set_size(count + 1);
+    const packed_list::Entry entry(element);
+    entry.write(splice(offset_of(index), 0, entry.bytes()));
+    set_size(size() + 1);
 }
 
 void ListValue::replace(size_t index, std::string_view element) {
@@ -154,7 +133,8 @@ void ListValue::replace(size_t index, std::string_view element) {
     }
     if (paged_ != nullptr) return paged_->replace(index, element);
     const size_t offset = offset_of(index);
-    packed_list::replace(change(), offset, element);
+    const packed_list::Entry entry(element);
+    entry.write(splice(offset, packed_list::entry_bytes_at(record_.data() + offset), entry.bytes()));
 }
 
 void ListValue::erase(size_t index, size_t count) {
@@ -164,7 +144,7 @@ void ListValue::erase(size_t index, size_t count) {
     const size_t before = size();
     const size_t begin = offset_of(index);
     const size_t end = offset_of(index + count);
-    change().erase(begin, end - begin);
+    splice(begin, end - begin, 0);
     set_size(before - count);
 }
 
@@ -194,7 +174,7 @@ size_t ListValue::remove(const Removal& removal) {
     if (removed == 0) return 0;
     const size_t left = size() - removed;
     const size_t offset = offset_of(first);
-    change().replace(offset, std::string::npos, kept);
+    kept.copy(splice(offset, record_.size() - offset, kept.size()), kept.size());
     set_size(left);
     return removed;
 }
@@ -210,7 +190,7 @@ size_t ListValue::remove_from_pages(std::string_view element, size_t first, size
 }
 
 bool ListValue::is_large() const {
-    return paged_ != nullptr ? paged_is_large_ : has(changed_.empty() ? view_ : changed_, kLarge);
+    return paged_ != nullptr ? paged_is_large_ : has(record_.view(), kLarge);
 }
 
 void ListValue::set_large(bool large) {
@@ -219,8 +199,7 @@ void ListValue::set_large(bool large) {
         paged_is_large_ = large;
         return;
     }
-    std::string& all = change();
-    all[0] = static_cast<char>(large ? all[0] | kLarge : all[0] & ~kLarge);
+    *splice(0, 1, 1) ^= static_cast<char>(kLarge);
 }
 
 size_t ListValue::listpack_bytes() const {

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <utility>
 
+#include "types/common/value_bytes.h"
 #include "types/list/packed_list.h"
 #include "types/list/paged_list.h"
 
@@ -27,12 +28,23 @@ class ListCursor {
     /// Valid until the cursor moves; longer if it views the value's own bytes.
     std::string_view element() const { return found_.element(); }
     bool views_value() const { return !found_.is_number(); }
-    void next();
+    void next() {
+        if (--left_ == 0) return;
+        const auto size = static_cast<std::ptrdiff_t>(found_.entry_bytes());
+        at_ += backwards_ ? -size : size;
+        if (--left_here_ == 0) enter(next_page_);
+        read();
+    }
 
   private:
     friend class ListValue;
     void enter(size_t index);
-    void read();
+    void read() {
+        const size_t bytes =
+            backwards_ ? packed_list::entry_bytes_before(at_) : packed_list::entry_bytes_at(at_);
+        // In place: copying what was just written in parts stalls.
+        std::construct_at(&found_, backwards_ ? at_ - bytes : at_, bytes);
+    }
 
     const char* at_ = nullptr;  // the left side of the next element, or the right side when walking backwards
     packed_list::Found found_;
@@ -93,11 +105,10 @@ class ListValue {
     size_t remove_from_pages(std::string_view element, size_t first, size_t most);
     size_t offset_of(size_t index) const;
     std::string_view elements() const;
-    std::string& change();
+    char* splice(size_t offset, size_t removed, size_t added);
     void set_size(size_t size);
 
-    std::string_view view_;
-    std::string changed_;  // takes the view's place with the first change
+    ValueBytes record_{{}};  // unless it is in pages
     std::unique_ptr<PagedList> paged_;
     ElementJournal* journal_ = nullptr;
     bool paged_is_large_ = false;

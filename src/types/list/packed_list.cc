@@ -9,15 +9,7 @@
 namespace torc::packed_list {
 namespace {
 
-constexpr unsigned char kLong = 254, kNumber = 255;
-constexpr size_t kLongHead = 5;  // and as much behind
-
-constexpr std::array<size_t, 4> kNumberBytes = {3, 4, 5, 8};
 constexpr size_t kFewestDigits = 4, kMostDigits = 18;
-
-unsigned char byte_at(const char* at) {
-    return static_cast<unsigned char>(*at);
-}
 
 /// The number that this is the one way to write, and long enough to gain by it; else 0.
 uint64_t number_of(std::string_view element) {
@@ -58,36 +50,17 @@ uint64_t read_number(const char* from, size_t bytes) {
 
 }  // namespace
 
-size_t entry_bytes(std::string_view element) {
-    if (const uint64_t number = number_of(element)) return kNumberBytes[width_of(number)] + 2;
-    return element.size() + (element.size() < kLong ? 2 : 2 * kLongHead);
+Entry::Entry(std::string_view element) : element_(element), number_(number_of(element)) {
+    if (number_ != 0)
+        bytes_ = size_t{kNumberBytes[width_of(number_)]} + 2;
+    else
+        bytes_ = element.size() + (element.size() < kLong ? 2 : 2 * kLongHead);
 }
 
-size_t entry_bytes_at(const char* begin) {
-    const unsigned char first = byte_at(begin);
-    if (first < kLong) return size_t{first} + 2;
-    if (first == kNumber) return kNumberBytes[byte_at(begin + 1) >> 6] + 2;
-    return load_le<uint32_t>(begin + 1) + 2 * kLongHead;
-}
-
-size_t entry_bytes_before(const char* end) {
-    const unsigned char last = byte_at(end - 1);
-    if (last < kLong) return size_t{last} + 2;
-    if (last == kNumber) return kNumberBytes[byte_at(end - 2) >> 6] + 2;
-    return load_le<uint32_t>(end - kLongHead) + 2 * kLongHead;
-}
-
-Found::Found(const char* entry, size_t entry_bytes) : entry_bytes_(entry_bytes) {
-    const unsigned char first = byte_at(entry);
-    if (first == kNumber) {
-        const uint64_t number = read_number(entry + 1, entry_bytes - 2);
-        const char* const end = std::to_chars(digits_.data(), digits_.data() + digits_.size(), number).ptr;
-        size_ = static_cast<size_t>(end - digits_.data());
-        return;
-    }
-    const size_t head = first < kLong ? 1 : kLongHead;
-    text_ = entry + head;
-    size_ = entry_bytes - 2 * head;
+void Found::read_digits(const char* entry) {
+    const uint64_t number = read_number(entry + 1, entry_bytes_ - 2);
+    const char* const end = std::to_chars(digits_.data(), digits_.data() + digits_.size(), number).ptr;
+    size_ = static_cast<size_t>(end - digits_.data());
 }
 
 size_t offset_of(std::string_view entries, size_t count, size_t index) {
@@ -101,38 +74,27 @@ size_t offset_of(std::string_view entries, size_t count, size_t index) {
     return static_cast<size_t>(end - entries.data());
 }
 
-void write(char* to, std::string_view element) {
-    if (const uint64_t number = number_of(element)) return write_number(to, number);
-    const size_t length = element.size();
+void Entry::write(char* to) const {
+    if (number_ != 0) return write_number(to, number_);
+    const size_t length = element_.size();
     if (length < kLong) {
         *to = static_cast<char>(length);
-        if (length != 0) std::memcpy(to + 1, element.data(), length);
+        if (length != 0) std::memcpy(to + 1, element_.data(), length);
         to[1 + length] = static_cast<char>(length);
         return;
     }
     *to = static_cast<char>(kLong);
     store_le(to + 1, static_cast<uint32_t>(length));
-    std::memcpy(to + kLongHead, element.data(), length);
+    std::memcpy(to + kLongHead, element_.data(), length);
     store_le(to + kLongHead + length, static_cast<uint32_t>(length));
     to[kLongHead + length + 4] = static_cast<char>(kLong);
 }
 
 void append(std::string& to, std::string_view element) {
+    const Entry entry(element);
     const size_t offset = to.size();
-    to.resize(offset + entry_bytes(element));
-    write(to.data() + offset, element);
-}
-
-void insert(std::string& entries, size_t offset, std::string_view element) {
-    entries.insert(offset, entry_bytes(element), '\0');
-    write(entries.data() + offset, element);
-}
-
-void replace(std::string& entries, size_t offset, std::string_view element) {
-    const size_t old = entry_bytes_at(entries.data() + offset);
-    const size_t now = entry_bytes(element);
-    if (old != now) entries.replace(offset, old, now, '\0');
-    write(entries.data() + offset, element);
+    to.resize(offset + entry.bytes());
+    entry.write(to.data() + offset);
 }
 
 }  // namespace torc::packed_list

@@ -13,22 +13,65 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
+#include "base/coding.h"
+
 namespace torc::packed_list {
 
+inline constexpr unsigned char kLong = 254, kNumber = 255;
+inline constexpr size_t kLongHead = 5;  // and as much behind
+inline constexpr std::array<uint8_t, 4> kNumberBytes = {3, 4, 5, 8};
+
+/// An element that is about to be written. It views the element.
+class Entry {
+  public:
+    explicit Entry(std::string_view element);
+
+    size_t bytes() const { return bytes_; }
+    /// Writes bytes() bytes.
+    void write(char* to) const;
+
+  private:
+    std::string_view element_;
+    uint64_t number_;  // 0: it stays text
+    size_t bytes_;
+};
+
 /// Bytes that this element takes.
-size_t entry_bytes(std::string_view element);
+inline size_t entry_bytes(std::string_view element) {
+    return Entry(element).bytes();
+}
 /// Bytes of the entry that begins here, or ends here.
-size_t entry_bytes_at(const char* begin);
-size_t entry_bytes_before(const char* end);
+inline size_t entry_bytes_at(const char* begin) {
+    const auto first = static_cast<unsigned char>(begin[0]);
+    if (first < kLong) return size_t{first} + 2;
+    if (first == kNumber) return size_t{kNumberBytes[static_cast<unsigned char>(begin[1]) >> 6]} + 2;
+    return load_le<uint32_t>(begin + 1) + 2 * kLongHead;
+}
+inline size_t entry_bytes_before(const char* end) {
+    const auto last = static_cast<unsigned char>(end[-1]);
+    if (last < kLong) return size_t{last} + 2;
+    if (last == kNumber) return size_t{kNumberBytes[static_cast<unsigned char>(end[-2]) >> 6]} + 2;
+    return load_le<uint32_t>(end - kLongHead) + 2 * kLongHead;
+}
 
 /// An element that was found; cheap to copy. A text is a view of its entry.
 class Found {
   public:
     Found() = default;
-    Found(const char* entry, size_t entry_bytes);
+    Found(const char* entry, size_t entry_bytes) : entry_bytes_(entry_bytes) {
+        const auto first = static_cast<unsigned char>(*entry);
+        if (first == kNumber) {
+            read_digits(entry);
+            return;
+        }
+        const size_t head = first < kLong ? 1 : kLongHead;
+        text_ = entry + head;
+        size_ = entry_bytes - 2 * head;
+    }
 
     size_t entry_bytes() const { return entry_bytes_; }
     bool is_number() const { return text_ == nullptr; }
@@ -38,6 +81,8 @@ class Found {
     }
 
   private:
+    void read_digits(const char* entry);
+
     const char* text_ = nullptr;  // null: a number
     size_t size_ = 0;
     size_t entry_bytes_ = 0;
@@ -49,10 +94,6 @@ inline Found element_at(const char* begin) {
 
 /// Where the element with this index begins; index == count: the end.
 size_t offset_of(std::string_view entries, size_t count, size_t index);
-/// Writes an element's entry_bytes().
-void write(char* to, std::string_view element);
 void append(std::string& to, std::string_view element);
-void insert(std::string& entries, size_t offset, std::string_view element);
-void replace(std::string& entries, size_t offset, std::string_view element);
 
 }  // namespace torc::packed_list

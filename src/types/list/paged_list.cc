@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/allocation.h"
 #include "base/check.h"
 #include "base/coding.h"
 #include "types/list/packed_list.h"
@@ -15,6 +16,7 @@ constexpr uint8_t kInPages = 1;  // in the layout byte
 constexpr size_t kNumbersAt = 9;
 constexpr size_t kEndsAt = 17;
 constexpr size_t kTreeAt = 33;
+constexpr size_t kPageRecordBytes = 24;  // in memory, beside the page: a record's header and the page's name
 
 CountedTree::Child end_at(std::string_view record, size_t at) {
     return {load_le<PageNumber>(record.data() + at), load_le<uint32_t>(record.data() + at + 4)};
@@ -75,12 +77,13 @@ PagedList::Run PagedList::run_at(size_t index, size_t ahead) const {
 
 void PagedList::add_to_leaf(Leaf& leaf, size_t index, std::string_view element) {
     const size_t offset = packed_list::offset_of(pages_.read(leaf.page), leaf.count, index);
-    packed_list::write(pages_.splice(leaf.page, offset, 0, packed_list::entry_bytes(element)), element);
+    const packed_list::Entry entry(element);
+    entry.write(pages_.splice(leaf.page, offset, 0, entry.bytes()));
     ++leaf.count;
 }
 
 PagedList::Leaf PagedList::split(Leaf& leaf) {
-    std::string& entries = pages_.edit(leaf.page);
+    const std::string_view entries = pages_.read(leaf.page);
     size_t kept = 0;
     size_t offset = 0;
     while (kept + 1 < leaf.count && (kept == 0 || offset < entries.size() / 2)) {
@@ -88,8 +91,8 @@ PagedList::Leaf PagedList::split(Leaf& leaf) {
         ++kept;
     }
     const Leaf second{numbers_.take(pages_), leaf.count - kept};
-    pages_.make(second.page).assign(entries, offset);
-    entries.resize(offset);
+    pages_.write(second.page, entries.substr(offset));
+    pages_.splice(leaf.page, offset, entries.size() - offset, 0);
     leaf.count = kept;
     return second;
 }
@@ -101,13 +104,22 @@ void PagedList::push_front(std::string_view element) {
     push(End::head, element);
 }
 
+/// Whether an end of `size` bytes takes an entry. Above the limit it does until it fits a size class well.
+bool PagedList::takes_more(size_t size, size_t added) const {
+    if (size + added <= limits_.leaf_bytes) return true;
+    if (size + added > 2 * limits_.leaf_bytes + kPageRecordBytes) return false;
+    constexpr size_t kUnusedShare = 128;
+    const size_t allocated = allocation_size(size + kPageRecordBytes);
+    return allocated - size - kPageRecordBytes > std::min(added - 1, allocated / kUnusedShare);
+}
+
 void PagedList::push(End end, std::string_view element) {
     Leaf& leaf = end == End::head ? head_ : tail_;
-    const size_t added = packed_list::entry_bytes(element);
-    while (leaf.count != 0) {
+    const packed_list::Entry entry(element);
+    if (leaf.count != 0) {
         const size_t size = pages_.read(leaf.page).size();
-        if (size + added <= limits_.leaf_bytes && !is_full({leaf.count, size})) {
-            packed_list::write(pages_.splice(leaf.page, end == End::head ? 0 : size, 0, added), element);
+        if (takes_more(size, entry.bytes())) {
+            entry.write(pages_.splice(leaf.page, end == End::head ? 0 : size, 0, entry.bytes()));
             ++leaf.count;
             return;
         }
@@ -117,56 +129,17 @@ void PagedList::push(End end, std::string_view element) {
     packed_list::append(pages_.make(leaf.page), element);
 }
 
-template <class Takes>
-PagedList::Some PagedList::some_of(std::string_view entries, size_t count, bool from_front,
-                                   const Takes& takes) {
-    Some some;
-    while (some.count < count) {
-        const size_t next =
-            from_front ? packed_list::entry_bytes_at(entries.data() + some.bytes)
-                       : packed_list::entry_bytes_before(entries.data() + entries.size() - some.bytes);
-        if (!takes(some, next)) break;
-        ++some.count;
-        some.bytes += next;
-    }
-    return some;
-}
-
-/// To its neighbour in the tree goes what has room there, at least one element; else the whole end becomes a
-/// leaf.
+/// A full end becomes the other end if there is none, or else a leaf of the tree.
 void PagedList::pass_on(End end) {
     const bool is_head = end == End::head;
-    Leaf& from = is_head ? head_ : tail_;
+    const Leaf full = std::exchange(is_head ? head_ : tail_, {});
     Leaf& other = is_head ? tail_ : head_;
-    if (other.count == 0) {
-        other = std::exchange(from, {});
-        return;
-    }
-    if (!tree_.empty()) {
-        const CountedTree::Place to = tree_.find(is_head ? 0 : tree_.size() - 1);
-        if (pages_.is_at_hand(to.leaf.page) && move_some(from, to, end)) return;
-    }
-    if (is_head)
-        tree_.push_front(from);
+    if (other.count == 0)
+        other = full;
+    else if (is_head)
+        tree_.push_front(full);
     else
-        tree_.push_back(from);
-    from = {};
-}
-
-bool PagedList::move_some(Leaf& from, const CountedTree::Place& to, End end) {
-    const bool is_head = end == End::head;
-    const size_t size = pages_.read(to.leaf.page).size();
-    const std::string_view entries = pages_.read(from.page);
-    const Some moved = some_of(entries, from.count, !is_head, [&](const Some& some, size_t next) {
-        return size + some.bytes + next <= limits_.leaf_bytes;
-    });
-    if (moved.count == 0) return false;
-    const size_t offset = is_head ? entries.size() - moved.bytes : 0;
-    std::memcpy(pages_.splice(to.leaf.page, is_head ? 0 : size, 0, moved.bytes), entries.data() + offset,
-                moved.bytes);
-    tree_.set_count(to, to.leaf.count + moved.count);
-    erase_from(from, is_head ? from.count - moved.count : 0, moved.count);
-    return true;
+        tree_.push_back(full);
 }
 
 void PagedList::insert(size_t index, std::string_view element) {
@@ -206,9 +179,13 @@ void PagedList::insert(size_t index, std::string_view element) {
 
 void PagedList::replace(size_t index, std::string_view element) {
     const auto in_leaf = [&](const Leaf& leaf, size_t at) {
-        std::string& entries = pages_.edit(leaf.page);
-        packed_list::replace(entries, packed_list::offset_of(entries, leaf.count, at), element);
-        return entries.size() > limits_.leaf_bytes && leaf.count > 1;
+        const std::string_view entries = pages_.read(leaf.page);
+        const size_t offset = packed_list::offset_of(entries, leaf.count, at);
+        const size_t old = packed_list::entry_bytes_at(entries.data() + offset);
+        const packed_list::Entry entry(element);
+        entry.write(pages_.splice(leaf.page, offset, old, entry.bytes()));
+        return entry.bytes() > old && entries.size() - old + entry.bytes() > limits_.leaf_bytes &&
+               leaf.count > 1;
     };
     bool too_long = false;
     if (index < head_.count) {
@@ -235,7 +212,7 @@ size_t PagedList::erase_from(Leaf& leaf, size_t index, size_t count) {
     }
     const std::string_view entries = pages_.read(leaf.page);
     const size_t begin = packed_list::offset_of(entries, leaf.count, index);
-    const size_t end = packed_list::offset_of(entries, leaf.count, index + count);
+    const size_t end = begin + packed_list::offset_of(entries.substr(begin), leaf.count - index, count);
     pages_.splice(leaf.page, begin, end - begin, 0);
     leaf.count -= count;
     return count;
@@ -262,25 +239,9 @@ void PagedList::erase(size_t index, size_t count) {
     settle_ends();
 }
 
-/// An end that has run empty takes elements from the next leaf, or all of it when little would be left.
 void PagedList::refill(End end) {
-    const bool is_head = end == End::head;
-    Leaf& to = is_head ? head_ : tail_;
-    const CountedTree::Place from = tree_.find(is_head ? 0 : tree_.size() - 1);
-    Leaf leaf = from.leaf;
-    if (pages_.is_at_hand(leaf.page)) {
-        const std::string_view entries = pages_.read(leaf.page);
-        const Some some = some_of(entries, leaf.count, is_head,
-                                  [&](const Some& so_far, size_t) { return !is_full(so_far); });
-        if (some.bytes <= entries.size() / 2) {
-            to = {numbers_.take(pages_), some.count};
-            pages_.make(to.page) = entries.substr(is_head ? 0 : entries.size() - some.bytes, some.bytes);
-            erase_from(leaf, is_head ? 0 : leaf.count - some.count, some.count);
-            tree_.set_count(from, leaf.count);
-            return;
-        }
-    }
-    to = leaf;
+    const CountedTree::Place from = tree_.find(end == End::head ? 0 : tree_.size() - 1);
+    (end == End::head ? head_ : tail_) = from.leaf;
     tree_.erase(from);
 }
 
@@ -291,15 +252,15 @@ void PagedList::settle_ends() {
 
 /// A leaf that has become small goes together with the next.
 void PagedList::join(const CountedTree::Place& place) {
-    if (pages_.read(place.leaf.page).size() > limits_.leaf_bytes / 4) return;
+    const size_t size = pages_.read(place.leaf.page).size();
+    if (size > limits_.leaf_bytes / 4) return;
     const uint64_t end = place.skipped + place.leaf.count;
     if (end >= tree_.size()) return;
     const CountedTree::Place next = tree_.find(end);
     if (!pages_.is_at_hand(next.leaf.page)) return;
     const std::string_view more = pages_.read(next.leaf.page);
-    std::string& entries = pages_.edit(place.leaf.page);
-    if (entries.size() + more.size() > limits_.leaf_bytes * 3 / 4) return;
-    entries.append(more);
+    if (size + more.size() > limits_.leaf_bytes * 3 / 4) return;
+    std::memcpy(pages_.splice(place.leaf.page, size, 0, more.size()), more.data(), more.size());
     numbers_.give_back(pages_, next.leaf.page);
     tree_.erase(next);
     tree_.set_count(tree_.find(place.skipped), place.leaf.count + next.leaf.count);

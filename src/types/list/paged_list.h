@@ -6,8 +6,8 @@
 //            [top page 4][elements in the tree 8][height 1]
 //   leaf     packed_list.h
 //
-// While the tree has leaves, so have both ends. These two are kept small, for they're what is written most:
-// one that is full passes elements on to its neighbour in the tree, one that is empty takes some from there.
+// While the tree has leaves, so have both ends. An end that is full goes into the tree as it is, and one that
+// is empty is replaced by the tree's next leaf, so no element is copied from one page to another.
 // Indexes must be in range; views of elements stay valid until the next change.
 #pragma once
 
@@ -24,12 +24,10 @@
 namespace torc {
 
 struct ListLimits {
-    size_t leaf_bytes =
-        4060;  // an element that is longer has a leaf of its own; with its name a record of 4096
-    size_t node_children = 80;
-    // An end is full with so many bytes if they're as many elements.
-    size_t end_bytes = 500;
-    size_t end_elements = 8;
+    // With the 24 bytes that a page's record adds, this fills a size class. A longer element has a leaf of
+    // its own. An end may grow to twice as much if it would leave much of its size class unused.
+    size_t leaf_bytes = 4072;
+    size_t node_children = 76;
 };
 
 class PagedList final : public ReusedMemory<PagedList> {
@@ -77,20 +75,9 @@ class PagedList final : public ReusedMemory<PagedList> {
     size_t erase_from(Leaf& leaf, size_t index, size_t count);
 
     enum class End : uint8_t { head, tail };
-    /// Some elements at one end of a leaf.
-    struct Some {
-        size_t count = 0;
-        size_t bytes = 0;
-    };
-    /// From the front or the back on, as long as takes(those so far, bytes of the next one).
-    template <class Takes>
-    static Some some_of(std::string_view entries, size_t count, bool from_front, const Takes& takes);
-    bool is_full(const Some& some) const {
-        return some.bytes >= limits_.end_bytes && some.count >= limits_.end_elements;
-    }
+    bool takes_more(size_t size, size_t added) const;
     void push(End end, std::string_view element);
     void pass_on(End end);
-    bool move_some(Leaf& from, const CountedTree::Place& to, End end);
     void refill(End end);
     void settle_ends();
     void join(const CountedTree::Place& place);

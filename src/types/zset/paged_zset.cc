@@ -13,6 +13,8 @@ namespace {
 constexpr size_t kHashedAt = 13;
 constexpr size_t kZsetNumbersAt = 25;
 constexpr size_t kZsetTreeAt = 33;
+constexpr size_t kPopsAhead = 8;
+constexpr size_t kBesideMember = 11;  // the bytes of a fingerprint, an end and a score of the widest kind
 
 std::string_view checked_zset(std::string_view record) {
     TORC_CHECK(record.size() == PagedZset::kRecordBytes);
@@ -23,6 +25,13 @@ CountedTree::Top zset_top_of(std::string_view record) {
     return {{load_le<PageNumber>(record.data() + kZsetTreeAt),
              load_le<uint64_t>(record.data() + kZsetTreeAt + 4)},
             static_cast<uint8_t>(record[kZsetTreeAt + 12])};
+}
+
+/// The rank in a leaf of a member that the hash table has.
+size_t rank_in_leaf(const ZsetColumns& leaf, std::string_view member, uint8_t print) {
+    const auto rank = leaf.rank(member, print);
+    TORC_CHECK(rank.has_value());
+    return *rank;
 }
 
 }  // namespace
@@ -65,35 +74,40 @@ std::string_view PagedZset::record(uint8_t flags) {
 }
 
 void PagedZset::Bucket::take_added() {
-    for (size_t i = 0; i < elements.size(); ++i) added.push_back(elements.at(i));
-    elements.assign_anyhow(added);
+    walk([this](const ZsetElement& element) { added.push_back(element); });
+    elements.assign(added);
     added.clear();
 }
 
 // ---- looking
 
 std::optional<double> PagedZset::score(std::string_view member) const {
-    return members_.find(member).elements.score(member);
+    return score(member, MemberHash(member));
+}
+
+std::optional<double> PagedZset::score(std::string_view member, MemberHash hash) const {
+    const ZsetColumns page = members_.find_at(hash.place()).elements.columns();
+    const auto index = page.rank(member, hash.print());
+    return index ? std::optional(page.score_at(*index)) : std::nullopt;
 }
 
 ZsetElement PagedZset::first_of(const CountedTree::Child& child, unsigned height) const {
-    return ZsetValue(in_order_.read(order_.first_leaf(child, height))).at(0);
+    return ZsetColumns(in_order_.read(order_.first_leaf(child, height))).at(0);
 }
 
 /// Where the element is, or belongs. Without the elements before it.
 PagedZset::Place PagedZset::find_leaf(const ZsetElement& element) const {
-    return order_.find_last_leaf([&](const CountedTree::Child& child, unsigned height) {
-        if (child.low != element.score) return child.low < element.score;
+    return order_.find_by_low(element.score, [&](const CountedTree::Child& child, unsigned height) {
         return !(element < first_of(child, height));
     });
 }
 
 std::optional<size_t> PagedZset::rank(std::string_view member) const {
-    const auto found = score(member);
+    const MemberHash hash(member);
+    const auto found = score(member, hash);
     if (!found) return std::nullopt;
-    const ZsetElement element{member, *found};
-    const Place place = find_leaf(element);
-    return order_.elements_before(place) + leaf_at(place).place_of(element);
+    const Place place = find_leaf({member, *found});
+    return order_.elements_before(place) + rank_in_leaf(leaf_at(place), member, hash.print());
 }
 
 PagedZset::Run PagedZset::run_at(size_t rank, size_t ahead) const {
@@ -142,103 +156,168 @@ void PagedZset::find(const ScanStep& step, std::vector<ZsetElement>& found) cons
     });
 }
 
+// ---- prefetching
+
+void PagedZset::prefetch_leaf(const ZsetElement& element) const {
+    if (!order_.empty()) in_order_.prefetch(find_leaf(element).leaf.page);
+}
+
+void PagedZset::prefetch_members(const ZsetColumns& leaf, size_t first, size_t end) const {
+    for (size_t rank = first; rank < end; ++rank) members_.prefetch(leaf.member_at(rank));
+    pages_.load_prefetched();
+}
+
+/// Loads the hash table's pages for the next pops at one end, until that leaf has a multiple of kPopsAhead
+/// left.
+void PagedZset::prefetch_pops(bool highest) const {
+    const Place place = order_.find(highest ? size() - 1 : 0);
+    if (!in_order_.is_at_hand(place.leaf.page)) return;
+    const ZsetColumns leaf = leaf_at(place);
+    const size_t count = (leaf.size() - 1) % kPopsAhead + 1;
+    const size_t first = highest ? leaf.size() - count : 0;
+    prefetch_members(leaf, first, first + count);
+}
+
 // ---- changing
 
 void PagedZset::change(std::string_view member, const ZsetValue::NewScore& new_score) {
     std::optional<double> old;
-    ZsetElement element{member};
-    const bool changes = members_.change(member, [&](Bucket& page) {
-        const auto rank = page.elements.rank(member);
-        if (rank) old = page.elements.score_at(*rank);
+    const MemberHash hash(member);
+    Printed element{{member}, hash.print()};
+    const bool changes = members_.change_at(hash.place(), [&](Bucket& page) {
+        const ZsetColumns columns = page.elements.columns();
+        const auto index = columns.rank(member, element.print);
+        if (index) old = columns.score_at(*index);
         const auto score = new_score(old);
         if (!score || score == old) return false;
         element.score = *score + 0.0;  // makes -0 a plain 0
-        page.elements.put_anywhere(element, rank);
+        if (index)
+            page.elements.set_score(*index, element.score);
+        else
+            page.elements.insert(columns.size(), element, element.print);
         return true;
     });
     if (!changes) return;
-    if (old) {
-        if (move_in_leaf({member, *old}, element)) return;
-        erase_in_order({member, *old});
-    }
-    add_in_order(element);
+    if (old)
+        move_in_order(*old, element);
+    else
+        add_in_order(element);
+}
+
+/// Returns the score that the member had.
+std::optional<double> PagedZset::erase_by_hash(std::string_view member, MemberHash hash) {
+    return members_.change_at(hash.place(), [&](Bucket& page) -> std::optional<double> {
+        const ZsetColumns columns = page.elements.columns();
+        const auto index = columns.rank(member, hash.print());
+        if (!index) return std::nullopt;
+        const double score = columns.score_at(*index);
+        page.elements.erase(*index, *index + 1);
+        return score;
+    });
 }
 
 bool PagedZset::erase(std::string_view member) {
-    std::optional<double> old;
-    members_.change(member, [&](Bucket& page) {
-        old = page.elements.score(member);
-        return old && page.elements.erase(member);
-    });
-    if (old) erase_in_order({member, *old});
-    return old.has_value();
-}
-
-/// A new score that leaves the element between others of its leaf.
-bool PagedZset::move_in_leaf(const ZsetElement& old, const ZsetElement& moved) {
-    const Place place = find_leaf(old);
-    ZsetValue leaf = leaf_at(place);
-    if (!(leaf.at(0) < moved) || !(moved < leaf.at(leaf.size() - 1))) return false;
-    leaf.put(moved.member, moved.score);
-    in_order_.write(place.leaf.page, leaf.bytes());
+    const MemberHash hash(member);
+    const auto old = erase_by_hash(member, hash);
+    if (!old) return false;
+    const Place place = find_leaf({member, *old});
+    const size_t rank = rank_in_leaf(leaf_at(place), member, hash.print());
+    erase_in_leaf(place, rank, rank + 1);
     return true;
 }
 
-void PagedZset::add_in_order(const ZsetElement& element) {
-    if (order_.empty()) {
-        ZsetValue leaf;
-        leaf.insert(element);
-        const PageNumber page = numbers_.take(in_order_);
-        in_order_.write(page, leaf.bytes());
-        order_.push_back({page, 1, element.score});
-        return;
+void PagedZset::move_in_order(double old_score, const Printed& element) {
+    const Place from = find_leaf({element.member, old_score});
+    const Place to = find_leaf(element);
+    PackedZset source(in_order_, from.leaf.page);
+    if (from.leaf.page == to.leaf.page)
+        return source.move(rank_in_leaf(source.columns(), element.member, element.print), element);
+    // Both leaves are asked for before either is searched, so that their cache misses overlap.
+    PackedZset target(in_order_, to.leaf.page);
+    const size_t rank = rank_in_leaf(source.columns(), element.member, element.print);
+    const size_t bytes = element.member.size() + kBesideMember;
+    const bool keeps_shape = from.leaf.count > 1 && source.bytes().size() > limits_.leaf_bytes / 4 + bytes &&
+                             target.bytes().size() + bytes <= limits_.leaf_bytes;
+    if (!keeps_shape) {
+        erase_in_leaf(from, rank, rank + 1);
+        return add_in_order(element);
     }
-    const Place place = find_leaf(element);
-    ZsetValue leaf = leaf_at(place);
-    leaf.insert(element);
-    if (leaf.bytes().size() <= limits_.leaf_bytes || leaf.size() == 1) {
-        in_order_.write(place.leaf.page, leaf.bytes());
-        order_.set_count(place, leaf.size());
-        return;
-    }
-    // Where the set grows at one of its ends leaves stay full.
-    const size_t rank = order_.elements_before(place) + leaf.place_of(element);
-    const bool is_last = rank == order_.size();
-    const bool is_first = rank == 0;
-    split(place, leaf, is_last ? leaf.size() - 1 : is_first ? 1 : leaf.size() / 2);
+    source.erase(rank, rank + 1);
+    target.insert(target.columns().place_of(element), element, element.print);
+    order_.move_one(from, to);
 }
 
-void PagedZset::split(const Place& place, ZsetValue& leaf, size_t kept) {
+void PagedZset::write_leaf(PageNumber page, std::span<const ZsetElement> elements) {
+    PackedZset leaf;
+    leaf.assign(elements);
+    in_order_.write(page, leaf.bytes());
+}
+
+void PagedZset::add_in_order(const Printed& element) {
+    if (!order_.empty()) return add_to_leaf(find_leaf(element), element);
+    const PageNumber page = numbers_.take(in_order_);
+    write_leaf(page, {static_cast<const ZsetElement*>(&element), 1});
+    order_.push_back({page, 1, element.score});
+}
+
+void PagedZset::add_to_leaf(const Place& place, const Printed& element) {
+    PackedZset leaf(in_order_, place.leaf.page);
+    const ZsetColumns columns = leaf.columns();
+    const size_t here = columns.place_of(element), count = columns.size();
+    if (leaf.bytes().size() + element.member.size() + kBesideMember <= limits_.leaf_bytes) {
+        leaf.insert(here, element, element.print);
+        return order_.set_count(place, count + 1);
+    }
+    // A long member stays alone in its leaf, or each change of a neighbour would move its bytes. The border
+    // lies at its score, so that later elements go to the other leaf.
+    const bool is_long = element.member.size() > limits_.leaf_bytes;
+    if (here == 0 || here == count) {
+        if (is_long) return add_leaf(place, element, here == 0, element.score);
+        if (count == 1) return add_leaf(place, element, here == 0, columns.score_at(0));
+        // Where the set grows at one of its ends leaves stay full.
+        const size_t rank = order_.elements_before(place) + here;
+        if (rank == 0) return add_leaf(place, element, true, columns.score_at(0));
+        if (rank == order_.size()) return add_leaf(place, element, false, element.score);
+    }
+    split(place, leaf, is_long ? here : count / 2);
+    add_in_order(element);
+}
+
+/// Gives the element a new leaf beside the one at the place. `border` becomes the `low` of the second of
+/// them.
+void PagedZset::add_leaf(const Place& place, const ZsetElement& element, bool before, double border) {
+    const PageNumber page = numbers_.take(in_order_);
+    write_leaf(page, {&element, 1});
+    if (!before) return order_.insert_after(place, {page, 1, border});
+    order_.replace_leaf(place, page, 1);
+    order_.insert_after(place, {place.leaf.page, place.leaf.count, border});
+}
+
+void PagedZset::split(const Place& place, PackedZset& leaf, size_t kept) {
+    const ZsetColumns columns = leaf.columns();
     std::vector<ZsetElement> moved;
-    for (size_t rank = kept; rank < leaf.size(); ++rank) moved.push_back(leaf.at(rank));
+    moved.reserve(columns.size() - kept);
+    for (size_t rank = kept; rank < columns.size(); ++rank) moved.push_back(columns.at(rank));
     const CountedTree::Child second{numbers_.take(in_order_), moved.size(), moved[0].score};
-    ZsetValue behind;
-    behind.assign(std::move(moved));
-    in_order_.write(second.page, behind.bytes());
-    leaf.erase_ranks(kept, leaf.size());
-    in_order_.write(place.leaf.page, leaf.bytes());
+    write_leaf(second.page, moved);
+    leaf.erase(kept, columns.size());
     order_.set_count(place, kept);
     order_.insert_after(place, second);
 }
 
-void PagedZset::erase_in_order(const ZsetElement& element) {
-    const Place place = find_leaf(element);
-    const size_t rank = leaf_at(place).place_of(element);
-    erase_in_leaf(place, rank, rank + 1);
-}
-
 void PagedZset::erase_ranks(size_t first, size_t end) {
+    const bool is_pop = end - first == 1 && size() > 1 && (first == 0 || end == size());
     while (first < end) {
         const Place place = order_.find(first);
-        const ZsetValue leaf = leaf_at(place);
+        const ZsetColumns leaf = leaf_at(place);
         const size_t here = first - place.skipped;
         const size_t here_end = std::min(leaf.size(), end - place.skipped);
-        for (size_t rank = here; rank < here_end; ++rank) {
-            const std::string_view member = leaf.member_at(rank);
-            members_.change(member, [&](Bucket& page) { return page.elements.erase(member); });
-        }
+        if (here_end - here > 1) prefetch_members(leaf, here, here_end);
+        for (size_t rank = here; rank < here_end; ++rank)
+            erase_by_hash(leaf.member_at(rank), MemberHash(leaf.member_at(rank)));
         erase_in_leaf(place, here, here_end);
         end -= here_end - here;
+        if (is_pop && (leaf.size() - 1) % kPopsAhead == 0) prefetch_pops(first != 0);
     }
 }
 
@@ -248,11 +327,10 @@ void PagedZset::erase_in_leaf(const Place& place, size_t first, size_t end) {
         order_.erase(place);
         return;
     }
-    ZsetValue leaf = leaf_at(place);
+    PackedZset leaf(in_order_, place.leaf.page);
     const size_t size = leaf.bytes().size();
-    leaf.erase_ranks(first, end);
-    in_order_.write(place.leaf.page, leaf.bytes());
-    order_.set_count(place, leaf.size());
+    leaf.erase(first, end);
+    order_.set_count(place, place.leaf.count - (end - first));
     // Not each time: most often the next one is still too large.
     const size_t left = leaf.bytes().size();
     if (left <= limits_.leaf_bytes / 4 && std::bit_width(left) < std::bit_width(size)) join_with_next(place);
@@ -267,15 +345,13 @@ void PagedZset::join_with_next(const Place& leaf) {
     const Place next = order_.find(border);
     // Those of another parent are behind its `low`, and must stay there.
     if (next.path.back().page != place.path.back().page || !in_order_.is_at_hand(next.leaf.page)) return;
-    const ZsetValue first = leaf_at(place), second = leaf_at(next);
-    if (first.bytes().size() + second.bytes().size() > limits_.leaf_bytes * 3 / 4) return;
+    const std::string_view first = in_order_.read(place.leaf.page), second = in_order_.read(next.leaf.page);
+    if (first.size() + second.size() > limits_.leaf_bytes * 3 / 4) return;
     std::vector<ZsetElement> elements;
-    for (const ZsetValue* const leaf : {&first, &second})
-        for (size_t i = 0; i < leaf->size(); ++i) elements.push_back(leaf->at(i));
+    for (const ZsetColumns& each : {ZsetColumns(first), ZsetColumns(second)})
+        for (size_t i = 0; i < each.size(); ++i) elements.push_back(each.at(i));
     const size_t count = elements.size();
-    ZsetValue joined;
-    joined.assign(std::move(elements));
-    in_order_.write(place.leaf.page, joined.bytes());
+    write_leaf(place.leaf.page, elements);
     numbers_.give_back(in_order_, next.leaf.page);
     order_.erase(next);
     order_.set_count(order_.find(rank), count);
@@ -284,23 +360,19 @@ void PagedZset::join_with_next(const Place& leaf) {
 void PagedZset::fill(const std::vector<ZsetElement>& elements) {
     TORC_CHECK(order_.empty());
     for (size_t next = 0; next < elements.size();) {
-        std::vector<ZsetElement> some;
+        const size_t first = next;
         // With room for some more.
-        for (size_t bytes = 0; next < elements.size() && (some.empty() || bytes < limits_.leaf_bytes * 2 / 3);
-             ++next) {
-            constexpr size_t kBesideMember = 11;
+        for (size_t bytes = 0; next < elements.size(); ++next) {
             bytes += elements[next].member.size() + kBesideMember;
-            some.push_back(elements[next]);
+            if (next != first && bytes > limits_.leaf_bytes * 2 / 3) break;
         }
-        const CountedTree::Child child{numbers_.take(in_order_), some.size(), some[0].score};
-        ZsetValue leaf;
-        leaf.assign(std::move(some));
-        in_order_.write(child.page, leaf.bytes());
+        const CountedTree::Child child{numbers_.take(in_order_), next - first, elements[first].score};
+        write_leaf(child.page, std::span(elements).subspan(first, next - first));
         order_.push_back(child);
     }
     for (const ZsetElement& element : elements)
         members_.change(element.member, [&](Bucket& page) {
-            page.elements.put_anywhere(element, std::nullopt);
+            page.elements.insert(page.size(), element, ZsetColumns::fingerprint(element.member));
             return true;
         });
 }

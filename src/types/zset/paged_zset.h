@@ -7,7 +7,7 @@
 //            (hashed_pages.h) [pages in order 4][free page 4][top page 4][elements 8][height 1]      odd ones
 //            (counted_tree.h)
 //
-// Every page with elements is a small sorted set as zset_value.h has it; but in those by hash the elements
+// Every page with elements is a small sorted set as zset_columns.h has it; but in those by hash the elements
 // have no order. Ranks must be in range; views of members stay valid until the next change.
 #pragma once
 
@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,14 +26,16 @@
 #include "types/common/page_numbers.h"
 #include "types/common/page_share.h"
 #include "types/common/reused_memory.h"
+#include "types/zset/packed_zset.h"
 #include "types/zset/zset_value.h"
 
 namespace torc {
 
 struct ZsetLimits {
-    size_t leaf_bytes = 700;  // an element that is longer has a leaf of its own
+    // With the 24 bytes that a page's record adds, a full leaf and a full node each fill a size class.
+    size_t leaf_bytes = 1000;  // an element that is longer has a leaf of its own
     size_t hashed_bytes = 350;
-    size_t node_children = 32;  // a change writes a node of each level
+    size_t node_children = 126;
 };
 
 class PagedZset final : public ReusedMemory<PagedZset> {
@@ -56,7 +59,7 @@ class PagedZset final : public ReusedMemory<PagedZset> {
 
     /// The elements of the leaf that has this rank.
     struct Run {
-        std::string_view elements;  // as a ZsetValue
+        std::string_view elements;  // as ZsetColumns
         size_t first = 0;           // rank
     };
     /// `ahead`: of the elements behind it so many will be read, too (when backwards: none).
@@ -68,6 +71,11 @@ class PagedZset final : public ReusedMemory<PagedZset> {
     size_t below(std::string_view member) const;
     size_t up_to(std::string_view member) const;
     void find(const ScanStep& step, std::vector<ZsetElement>& found) const;
+
+    /// Hints (PageSet::prefetch) at the page that has a member's score, and at the leaf where an element is
+    /// or belongs. The latter reads inner pages.
+    void prefetch_score(std::string_view member) const { members_.prefetch(member); }
+    void prefetch_leaf(const ZsetElement& element) const;
 
     void change(std::string_view member, const ZsetValue::NewScore& new_score);
     void put(std::string_view member, double score) {
@@ -89,26 +97,49 @@ class PagedZset final : public ReusedMemory<PagedZset> {
             if (!added.empty()) take_added();
             return elements.bytes();
         }
-        size_t size() const { return elements.size(); }
+        ValueBytes& page_bytes() { return elements.page_bytes(); }
+        size_t size() const { return elements.columns().size(); }
         template <class Visit>
         void walk(const Visit& visit) const {
-            for (size_t i = 0; i < elements.size(); ++i) visit(elements.at(i));
+            const ZsetColumns columns = elements.columns();
+            for (size_t i = 0; i < columns.size(); ++i) visit(columns.at(i));
         }
         static std::string_view name_of(const ZsetElement& element) { return element.member; }
         void add_element(const ZsetElement& element) { added.push_back(element); }
         void take_added();
 
-        ZsetValue elements;
+        PackedZset elements;
         std::vector<ZsetElement> added;  // until bytes()
     };
 
-    ZsetValue leaf_at(const Place& place) const { return ZsetValue(in_order_.read(place.leaf.page)); }
+    /// One hash gives both scan_place() and ZsetColumns::fingerprint().
+    class MemberHash {
+      public:
+        explicit MemberHash(std::string_view member) : hash_(hash64(member, 0)) {}
+        uint64_t place() const { return hash_ >> 16; }
+        uint8_t print() const { return static_cast<uint8_t>(hash_); }
+
+      private:
+        uint64_t hash_;
+    };
+    /// An element with its fingerprint, which is computed once for all pages.
+    struct Printed : ZsetElement {
+        uint8_t print = 0;
+    };
+
+    ZsetColumns leaf_at(const Place& place) const { return ZsetColumns(in_order_.read(place.leaf.page)); }
     ZsetElement first_of(const CountedTree::Child& child, unsigned height) const;
     Place find_leaf(const ZsetElement& element) const;
-    bool move_in_leaf(const ZsetElement& old, const ZsetElement& moved);
-    void add_in_order(const ZsetElement& element);
-    void split(const Place& place, ZsetValue& leaf, size_t kept);
-    void erase_in_order(const ZsetElement& element);
+    std::optional<double> score(std::string_view member, MemberHash hash) const;
+    void prefetch_members(const ZsetColumns& leaf, size_t first, size_t end) const;
+    void prefetch_pops(bool highest) const;
+    std::optional<double> erase_by_hash(std::string_view member, MemberHash hash);
+    void write_leaf(PageNumber page, std::span<const ZsetElement> elements);
+    void add_in_order(const Printed& element);
+    void add_to_leaf(const Place& place, const Printed& element);
+    void add_leaf(const Place& place, const ZsetElement& element, bool before, double border);
+    void split(const Place& place, PackedZset& leaf, size_t kept);
+    void move_in_order(double old_score, const Printed& element);
     void erase_in_leaf(const Place& place, size_t first, size_t end);
     void join_with_next(const Place& place);
 

@@ -1,21 +1,8 @@
-// A sorted set as its key's record holds it: all elements in the record, or, when they're many, in pages that
-// it names (paged_zset.h, when bit 0 of the layout is set). In one record, and in each page: members in the
-// order of their scores, then of their bytes.
+// A sorted set as its key's record holds it: all elements in the record (zset_columns.h), or, when they're
+// many, in pages that it names (paged_zset.h). Members are in the order of their scores, then of their bytes.
 //
-//   layout 1, count 4, fingerprints 1 x n, ends 2 or 4 x n, scores 2, 4 or 8 x n, the members one behind
-//   another
-//
-// A member is found by its fingerprint (a byte of its hash; memchr runs over them), a score or a rank by
-// binary search or directly. `ends` says where each member ends, counted from the first one. Scores that are
-// all small integers take fewer bytes. Numbers are little-endian. The layout byte:
-//
-//   bit 0  the elements are in pages
-//   bit 1  redis-server would have left its compact encoding: stays once it is set
-//   2, 3   bytes of a score: 0: 2, 1: 4 (signed integers), 2: 8 (IEEE double)
-//   bit 4  an end has 4 bytes rather than 2
-//
-// Look-ups allocate nothing; a change copies the value once, whatever its size. Members and scores together
-// stay below 4 GB; at most 2^32 - 1 elements. Not thread-safe.
+// Look-ups allocate nothing, and the first change copies a record. Members and scores together stay below
+// 4 GB; at most 2^32 - 1 elements. Not thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -27,22 +14,13 @@
 #include <string_view>
 #include <vector>
 
-#include "base/buffer.h"
 #include "types/common/page_set.h"
+#include "types/zset/packed_zset.h"
+#include "types/zset/zset_columns.h"
 
 namespace torc {
 
 class PagedZset;
-
-struct ZsetElement {
-    std::string_view member;
-    double score = 0;
-};
-
-/// The order of a sorted set.
-inline bool operator<(const ZsetElement& a, const ZsetElement& b) {
-    return a.score != b.score ? a.score < b.score : a.member < b.member;
-}
 
 class ZsetValue {
   public:
@@ -60,17 +38,19 @@ class ZsetValue {
     /// What the key's record has to hold now.
     std::string_view bytes() const {
         if (__builtin_expect(paged_ != nullptr, 0)) return paged_bytes();
-        return {base_, size_};
+        return packed_.bytes();
     }
 
     /// Ranks count from 0, the lowest score.
     std::optional<size_t> rank(std::string_view member) const;
     std::optional<double> score(std::string_view member) const;
-    std::string_view member_at(size_t rank) const;
-    double score_at(size_t rank) const;
-    ZsetElement at(size_t rank) const { return {member_at(rank), score_at(rank)}; }
-    /// Where the element is, or belongs. Not of one in pages.
-    size_t place_of(const ZsetElement& element) const;
+    ZsetElement at(size_t rank) const {
+        if (paged_ == nullptr) return packed_.columns().at(rank);
+        const Part part = part_at(rank, 0);
+        return ZsetColumns(part.elements).at(rank - part.first);
+    }
+    std::string_view member_at(size_t rank) const { return at(rank).member; }
+    double score_at(size_t rank) const { return at(rank).score; }
 
     /// How many elements have a lower score, or one that is at most `score`.
     size_t below(double score) const;
@@ -83,16 +63,17 @@ class ZsetValue {
     /// until it returns false. Members stay valid until the next change.
     template <class Visit>
     void walk_while(size_t first, size_t end, bool backwards, Visit&& visit) const {
-        if (paged_ == nullptr) {
-            walk_record(first, end, backwards, visit);
-            return;
-        }
         while (first < end) {
-            const Part part = backwards ? part_at(end - 1, 0) : part_at(first, end - first);
-            const ZsetValue page(part.elements);
+            const Part part = paged_ == nullptr ? Part{packed_.bytes(), 0}
+                              : backwards       ? part_at(end - 1, 0)
+                                                : part_at(first, end - first);
+            const ZsetColumns page(part.elements);
             const size_t from = std::max(first, part.first);
             const size_t to = std::min(end, part.first + page.size());
-            if (!page.walk_record(from - part.first, to - part.first, backwards, visit)) return;
+            for (size_t i = 0; i < to - from; ++i) {
+                const size_t rank = (backwards ? to - 1 - i : from + i) - part.first;
+                if (!visit(page.member_at(rank), page.score_at(rank))) return;
+            }
             (backwards ? end : first) = backwards ? from : to;
         }
     }
@@ -115,14 +96,13 @@ class ZsetValue {
     }
 
     /// A member's score from now on, by the one it has; null for none, and when it stays as it is. No NaN.
+    /// Passing a lambda as std::cref(lambda) saves an allocation.
     using NewScore = std::function<std::optional<double>(const std::optional<double>& present)>;
     /// Gives a member another score, or adds it. The member is no view into this value.
     void change(std::string_view member, const NewScore& new_score);
     void put(std::string_view member, double score) {
         change(member, [score](const std::optional<double>&) { return std::optional(score); });
     }
-    /// The same of a member that isn't there. Not into pages.
-    void insert(const ZsetElement& element) { replace(place_of(element), 0, &element); }
     /// False when it isn't there.
     bool erase(std::string_view member);
     /// Elements of ranks [first, end).
@@ -144,17 +124,12 @@ class ZsetValue {
     /// From a size on at which a change costs less in pages.
     bool wants_pages() const {
         constexpr size_t kMostInRecord = 4000;
-        return paged_ == nullptr && size_ > kMostInRecord && outgrown();
+        return paged_ == nullptr && packed_.bytes().size() > kMostInRecord && outgrown();
     }
     void move_to_pages(PageSet& pages);
     /// The same for each run of one command, for who chooses elements by chance; null: it won't have to run
     /// anew.
     std::optional<uint64_t> luck() const;
-
-    // ---- as a page in which elements are found by their members (PagedZset): they have no order
-    /// `rank`: where the member is, if it is.
-    void put_anywhere(const ZsetElement& element, std::optional<size_t> rank);
-    void assign_anyhow(const std::vector<ZsetElement>& elements) { pack(elements.data(), elements.size()); }
 
   private:
     /// Elements in one page, from a rank on.
@@ -166,36 +141,14 @@ class ZsetValue {
     std::string_view paged_bytes() const;
     void change_in_pages(std::string_view member, const NewScore& new_score);
 
-    /// Of one that isn't in pages, as each page is. False when a visit was.
-    template <class Visit>
-    bool walk_record(size_t first, size_t end, bool backwards, Visit&& visit) const {
-        for (size_t i = 0; i < end - first; ++i) {
-            const size_t rank = backwards ? end - 1 - i : first + i;
-            if (!visit(member_at(rank), score_at(rank))) return false;
-        }
-        return true;
-    }
-
-    void view(std::string_view bytes);
-    size_t start_of(size_t rank) const;
-    char* begin_change(size_t size);
-    void end_change(size_t size);
-    void set_score(size_t rank, double score);
-    void replace(size_t first, size_t removed, const ZsetElement* added);
-    void pack(const ZsetElement* sorted, size_t count);
     uint64_t find_next(uint64_t cursor, size_t wanted, std::vector<ZsetElement>& found) const;
+    void note_change();
 
-    const char* base_ = nullptr;
-    const char* ends_ = nullptr;
-    const char* scores_ = nullptr;
-    const char* members_ = nullptr;
-    size_t size_ = 0;
+    PackedZset packed_;
+    std::unique_ptr<PagedZset> paged_;  // if set, it has the elements instead of packed_
+    size_t count_ = 0;
     size_t longest_added_ = 0;
-    uint32_t count_ = 0;
-    uint8_t end_bytes_ = 2;
-    uint8_t score_bytes_ = 2;
-    std::optional<Buffer> own_;         // what base_ points into from the first change on
-    std::unique_ptr<PagedZset> paged_;  // then only count_ of the rest counts
+    bool changed_ = false;
     ElementJournal* journal_ = nullptr;
 };
 

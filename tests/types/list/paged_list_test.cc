@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/allocation.h"
 #include "base/rng.h"
 #include "tests/types/map_pages.h"
 #include "types/list/packed_list.h"
@@ -54,7 +55,7 @@ class Subject {
         }
     }
 
-    ListLimits limits{.leaf_bytes = 24, .node_children = 4, .end_bytes = 10, .end_elements = 2};
+    ListLimits limits{.leaf_bytes = 24, .node_children = 4};
     MapPages pages;
     std::string record{PagedList(pages, limits).record(0)};
 };
@@ -122,11 +123,26 @@ TEST(PagedList, AQueueKeepsNoMorePagesThanItNeeds) {
 
 TEST(PagedList, PushingLeavesFullPages) {
     Subject subject;
-    subject.limits = {.leaf_bytes = 100, .node_children = 10, .end_bytes = 30, .end_elements = 3};
+    subject.limits = {.leaf_bytes = 100, .node_children = 10};
     for (unsigned i = 0; i < 2000; ++i) subject.change([&](PagedList& list) { list.push_front("abcdefgh"); });
     // Ten elements to a leaf, ten leaves to a node.
     EXPECT_LE(subject.pages.size(), 230U);
     EXPECT_LE(subject.pages.largest(), 200U);
+}
+
+TEST(PagedList, FullLeavesFitTheirSizeClass) {
+    constexpr size_t kBesidePage = 24;
+    for (const auto& [length, unused_percent] :
+         {std::pair<size_t, size_t>{10, 1}, {100, 1}, {1400, 2}, {2100, 13}}) {
+        Subject subject;
+        subject.limits = {};
+        subject.change([&](PagedList& list) {
+            for (size_t bytes = 0; bytes < 30'000; bytes += length) list.push_back(std::string(length, 'x'));
+            const size_t used = list.run_at(0).entries.size() + kBesidePage;
+            EXPECT_LE(used, 8192U);
+            EXPECT_LE((allocation_size(used) - used) * 100, allocation_size(used) * unused_percent) << length;
+        });
+    }
 }
 
 }  // namespace paged_list_test

@@ -15,6 +15,7 @@ namespace {
 namespace paged_zset_test {
 
 constexpr ZsetLimits kTiny{.leaf_bytes = 60, .hashed_bytes = 50, .node_children = 4};
+constexpr ZsetLimits kRoomy{.leaf_bytes = 150, .hashed_bytes = 50, .node_children = 9};
 
 class Subject {
   public:
@@ -23,11 +24,11 @@ class Subject {
         for (;;) {
             try {
                 if (record.empty()) {
-                    PagedZset zset(pages, kTiny);
+                    PagedZset zset(pages, limits);
                     run(zset);
                     record = std::string(zset.record(0));
                 } else {
-                    PagedZset zset(pages, record, kTiny);
+                    PagedZset zset(pages, record, limits);
                     run(zset);
                     record = std::string(zset.record(0));
                 }
@@ -38,6 +39,7 @@ class Subject {
             }
         }
     }
+    ZsetLimits limits = kTiny;
     MapPages pages;
     std::string record;
 };
@@ -103,18 +105,21 @@ TEST(PagedZset, DoesWhatAModelDoes) {
                 "m" + std::to_string(random.below(300)) + (random.one_in(40) ? std::string(90, 'x') : "");
             const double score = random_score(random, seed);
             if (random.one_in(30)) subject.pages.cool_some(random);
+            // Releases differ in their limits, and a cluster's nodes copy each other's pages.
+            if (seed > 4 && step % 250 == 0) subject.limits = step % 500 == 0 ? kRoomy : kTiny;
             const uint64_t what = random.below(20);
-            const size_t first = random.below(model.size() + 1);
-            const size_t end = std::min(model.size(), first + random.below(30));
+            const bool pops = what == 1 && !model.empty();
+            const size_t first = pops ? (model.size() - 1) * random.below(2) : random.below(model.size() + 1);
+            const size_t end = std::min(model.size(), first + (pops ? 1 : random.below(30)));
             subject.run([&](PagedZset& zset) {
-                if (what == 0 && !grows)
+                if (pops || (what == 0 && !grows))
                     zset.erase_ranks(first, end);
                 else if (what < (grows ? 16U : 5U))
                     zset.put(member, score);
                 else
                     zset.erase(member);
             });
-            if (what == 0 && !grows) {
+            if (pops || (what == 0 && !grows)) {
                 const auto sorted = in_order(model);
                 for (size_t i = first; i < end; ++i) model.erase(sorted[i].second);
             } else if (what < (grows ? 16U : 5U)) {
@@ -160,6 +165,36 @@ TEST(PagedZset, IsFilledAndScanned) {
         zset.erase_ranks(0, zset.size());
         EXPECT_EQ(zset.size(), 0U);
     });
+}
+
+TEST(PagedZset, LeavesStayFullWhereItGrowsAtAnEnd) {
+    for (const int direction : {1, -1}) {
+        Subject subject;
+        for (int i = 100; i < 300; ++i)
+            subject.run([&](PagedZset& zset) { zset.put(std::to_string(i), i * direction); });
+        subject.run([&](PagedZset& zset) {
+            for (size_t rank = 10; rank < 190; ++rank)
+                EXPECT_EQ(ZsetColumns(zset.run_at(rank).elements).size(), 6U);
+        });
+    }
+}
+
+TEST(PagedZset, ALongMemberHasALeafOfItsOwn) {
+    const std::string long_member(500, 'x');
+    Subject subject;
+    Model model;
+    Rng random(1);
+    for (int step = 0; step < 200; ++step) {
+        const std::string member = step % 20 == 10 ? long_member : std::to_string(random.below(40));
+        const double score = model[member] = static_cast<double>(random.below(30));
+        subject.run([&](PagedZset& zset) {
+            zset.put(member, score);
+            ASSERT_EQ(contents(zset), in_order(model));
+            if (const auto rank = zset.rank(long_member)) {
+                ASSERT_EQ(ZsetColumns(zset.run_at(*rank).elements).size(), 1U);
+            }
+        });
+    }
 }
 
 }  // namespace paged_zset_test
