@@ -65,6 +65,7 @@ find_package(spdlog REQUIRED)
 find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
 find_library(TORC_XXHASH xxhash REQUIRED)
 find_library(TORC_LZF lzf REQUIRED)
+find_library(TORC_URING uring REQUIRED)
 
 # Lua as C++, whose errors run destructors (src/script/lua.h). Static, so that its string hash can be replaced.
 find_library(TORC_LUA_CXX liblua5.1-c++.a REQUIRED)
@@ -175,7 +176,7 @@ std::span<const PageFile> page_files() {
 ]])
 target_sources(torc_http PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc)
 torc_library(sentinel DEPENDS torc_commands)
-torc_library(server DEPENDS torc_node torc_import torc_http torc_sentinel torc_tls)
+torc_library(server DEPENDS torc_node torc_import torc_http torc_sentinel torc_tls ${TORC_URING})
 
 set(TORC_ALLOCATOR_LIBRARY "")
 if(NOT TORC_ALLOCATOR STREQUAL "system")

@@ -188,6 +188,7 @@ constexpr Directive kDirectives[] = {
     integer("shutdown-timeout", "10", 0, kMaxInt),
     integer("io-threads", "0", 0, 64).clip().fixed().live(&LiveSettings::io_threads),
     yes_no("io-threads-do-reads", "no").fixed().no_effect(),
+    yes_no("io-uring", "yes").fixed(),
     integer("hz", "10", 1, 500).clip().live(&LiveSettings::hz),
     yes_no("dynamic-hz", "yes").no_effect(),
     integer("active-expire-effort", "1", 1, 10).no_effect(),

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/config/config.h"
+#include "base/log.h"
 #include "node/node.h"
 #include "server/io/disk_pool.h"
 #include "server/bus/loop_bus.h"
@@ -18,7 +19,7 @@
 namespace torc {
 namespace {
 
-/// More handlers in one turn would make the first of them wait too long for its reply.
+/// More handlers of the bus in one turn would make the first of them wait too long for its reply.
 constexpr unsigned kHandlersPerTurn = 256;
 /// What one thread frees of another's heap, only that one can use again: fewer heaps, less that lies idle.
 constexpr unsigned kLoopsPerHeap = 4;
@@ -31,8 +32,7 @@ std::string loop_name(unsigned index) {
 
 }  // namespace
 
-// UNSAFE_IO: sockets and timers of this context are touched by its own thread only, so Asio need not lock per
-// event; posting from other threads stays safe.
+// UNSAFE_IO: only the loop's own thread touches this context, so Asio need not lock per event.
 EventLoop::EventLoop(Node& node, DiskPool& disk_pool, unsigned index, unsigned loops, BusControl* control,
                      const TlsContexts* bus_tls)
     : node_(node),
@@ -41,16 +41,18 @@ EventLoop::EventLoop(Node& node, DiskPool& disk_pool, unsigned index, unsigned l
       bus_tls_(bus_tls),
       context_(BOOST_ASIO_CONCURRENCY_HINT_UNSAFE_IO),
       work_(context_.get_executor()),
-      timer_(context_.get_executor()),
       bus_(control == nullptr ? nullptr
                               : std::make_unique<LoopBus>(*this, loop_name(index), *control,
                                                           static_cast<BusLane>(index + 1))),
       worker_(std::make_unique<Worker>(node, *this, index, loops)) {
-    if (bus_) bus_->announce_to(worker_->bus_user());
+    if (!bus_) return;
+    bus_->announce_to(worker_->bus_user());
+    poller_watch_.emplace(context_.get_executor(), poller_.fd());
 }
 
 EventLoop::~EventLoop() {
     close_sessions();
+    if (poller_watch_) poller_watch_->release();
 }
 
 void EventLoop::close_sessions() {
@@ -65,19 +67,18 @@ void EventLoop::close_sessions() {
 void EventLoop::run() {
     current_loop = this;
     name_this_thread(loop_name(index_).c_str(), index_ / kLoopsPerHeap);
+    open_ring();
     arm_timer();
-    if (bus_) bus_->start();
+    if (bus_) {
+        await_poller();
+        bus_->start();
+    }
     while (!stopping_.load(std::memory_order_acquire)) {
-        if (!own_waiting_ && held_.empty()) {
-            worker_->going_idle();
-            idle_ = true;
-            context_.run_one();  // sleeps; whatever it runs calls enter_turn()
-        }
-        enter_turn();
-        for (unsigned n = 1; n < kHandlersPerTurn && context_.poll_one() != 0; ++n) {
-        }
+        gather_events(!own_waiting_ && held_.empty() && !poller_.has_work());
+        serve_events();
         run_own();
         worker_->end_turn();
+        poller_.flush();
         if (bus_) bus_->end_turn();
         read_on();
         in_turn_ = false;
@@ -86,16 +87,58 @@ void EventLoop::run() {
     current_loop = nullptr;
 }
 
-/// Asio counts what is begun between these handlers with the outer one, which hasn't ended, and what is done at once. It
-/// would soon find that there's nothing to do, and stop for good: so each handler is counted twice. Too many don't matter,
-/// since the loop's end doesn't depend on them.
+void EventLoop::open_ring() {
+    if (node_.config().text("io-uring") != "yes") return;
+    const auto opened = poller_.batch().open_ring();
+    if (!opened && index_ == 0)
+        log_at(LogLevel::notice, "io_uring is not available ({}), so each socket takes its own system calls",
+               opened.error().message);
+}
+
+void EventLoop::await_poller() {
+    poller_watch_->async_wait(Descriptor::wait_read, [this](const IoError&) { poller_is_ready_ = true; });
+}
+
+/// Begins the turn, runs the handlers of the bus, and has the poller note its events.
+void EventLoop::gather_events(bool may_sleep) {
+    if (may_sleep) {
+        worker_->going_idle();
+        idle_ = true;
+    }
+    if (!bus_) {
+        poller_.poll(may_sleep);
+        return enter_turn();
+    }
+    const bool is_nested = in_turn_;
+    if (may_sleep) context_.run_one();  // whatever it runs calls enter_turn()
+    enter_turn();
+    for (unsigned n = 1; n < kHandlersPerTurn && context_.poll_one() != 0; ++n) {
+        // Within a handler, Asio counts new work with that handler, and finished work at once. It would soon
+        // find nothing to do and stop for good. Counting too much is harmless: the loop's end doesn't depend on it.
+        if (is_nested) context_.get_executor().on_work_started();
+    }
+    if (!std::exchange(poller_is_ready_, false)) return;
+    poller_.poll(false);
+    await_poller();
+}
+
+void EventLoop::serve_events() {
+    if (poller_.take_wake()) {
+        run_inbox();
+        poller_.flush();  // replies that waited for the log needn't wait for new commands as well
+    }
+    if (poller_.take_timer()) on_timer();
+    poller_.serve();
+}
+
 bool EventLoop::serve_meanwhile() {
     is_held_ = bus_ != nullptr;
-    for (unsigned n = 0; n < kHandlersPerTurn && context_.poll_one() != 0; ++n)
-        context_.get_executor().on_work_started();
+    gather_events(false);
+    serve_events();
     run_inbox();
     run_own();
     worker_->end_turn();
+    poller_.flush();
     read_on();
     is_held_ = false;
     return !stopping_.load(std::memory_order_acquire);
@@ -142,7 +185,7 @@ void EventLoop::submit(LoopTask& task) {
         own_waiting_ = true;
         return;
     }
-    if (inbox_.push(task)) asio::post(context_, [this] { run_inbox(); });
+    if (inbox_.push(task)) poller_.wake();
 }
 
 void EventLoop::after_hold(std::function<void()> task) {
@@ -168,7 +211,6 @@ void EventLoop::run_all(TaskList& tasks) {
 }
 
 void EventLoop::run_inbox() {
-    enter_turn();
     run_all(inbox_under_way_);
     inbox_under_way_ = inbox_.take();
     run_all(inbox_under_way_);
@@ -240,7 +282,7 @@ void EventLoop::free_retired() {
     std::vector<Session*> ending;
     ending.swap(retired_);
     for (Session* session : ending) {
-        if (!session->let_go()) continue;  // a handler is still on its way; it retires the session again
+        if (!session->let_go()) continue;  // a wake-up is still on its way; it retires the session again
         const size_t place = session->place();
         TORC_CHECK(sessions_[place].get() == session);
         std::swap(sessions_[place], sessions_.back());
@@ -252,14 +294,10 @@ void EventLoop::free_retired() {
 
 void EventLoop::arm_timer() {
     const int64_t hz = std::clamp<int64_t>(node_.config().live.hz.load(std::memory_order_relaxed), 1, 500);
-    timer_.expires_after(std::chrono::microseconds(1'000'000 / hz));
-    timer_.async_wait([this](const IoError& error) {
-        if (!error) on_timer();
-    });
+    poller_.set_timer(std::chrono::microseconds(1'000'000 / hz));
 }
 
 void EventLoop::on_timer() {
-    enter_turn();
     worker_->on_timer();
     const auto hz = std::max<int64_t>(node_.config().live.hz.load(std::memory_order_relaxed), 1);
     if (++ticks_ % static_cast<uint64_t>(hz) == 0) check_sessions();

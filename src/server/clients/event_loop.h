@@ -1,11 +1,12 @@
-// One I/O thread: an io_context, the node's Worker on it, and the sessions that live here for good.
+// One I/O thread: a Poller, the node's Worker, and the sessions that live here for good.
 //
-// A turn: sleep until something is ready -> begin_turn() -> up to kHandlersPerTurn handlers (reads, writes,
-// timer, work from other threads) -> end_turn(), which flushes the log once and sends the replies -> sessions
-// that ended are freed. Nothing is freed inside a turn, so the node may hold on to clients until end_turn().
+// A turn: sleep until something is ready -> begin_turn() -> work from other threads, the timer, the sessions'
+// input -> end_turn(), which flushes the log once -> the replies are sent -> sessions that ended are freed.
+// Nothing is freed inside a turn, so the node may hold on to clients until end_turn().
 //
 // On a clustered node the loop also has its part of the bus: the links that its worker dials, and those that
 // the control thread accepted for it. What the worker sent on them in a turn is written at its end, once.
+// The links use Asio, so such a loop sleeps in the io_context, which also watches the poller.
 //
 // Thread rule: all on the loop's own thread, except post(), run_blocking(), submit(), adopt(), adopt_link(),
 // stop() and sessions().
@@ -16,12 +17,14 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "commands/client_state.h"
 #include "node/worker.h"
 #include "server/io/asio.h"
 #include "server/bus/bus_loop.h"
+#include "server/io/poller.h"
 #include "server/io/task_queue.h"
 #include "tls/tls_channel.h"
 
@@ -55,7 +58,7 @@ class EventLoop final : public WorkerHost, public BusLoop {
     BusDialer* bus_dialer() override;
     /// As post(), for a task that brings its own memory. It must live until it has run.
     void submit(LoopTask& task);
-    /// Asio runs handlers within handlers, and so does this.
+    /// A turn within the turn, which frees nothing.
     bool serve_meanwhile() override;
     /// Takes over a connected, non-blocking socket and counts it at once. `tls`: as Session has it.
     void adopt(int fd, std::unique_ptr<ClientState> state, std::unique_ptr<TlsChannel> tls = nullptr);
@@ -69,6 +72,7 @@ class EventLoop final : public WorkerHost, public BusLoop {
     const TlsContexts* bus_tls() const override { return bus_tls_; }
     bool is_held() const override { return is_held_; }
     void after_hold(std::function<void()> task) override;
+    Poller& poller() { return poller_; }
     Node& node() { return node_; }
     Worker& worker() { return *worker_; }
     /// First thing in every handler.
@@ -84,6 +88,10 @@ class EventLoop final : public WorkerHost, public BusLoop {
     class Arrival;
     class LinkArrival;
 
+    void open_ring();
+    void await_poller();
+    void gather_events(bool may_sleep);
+    void serve_events();
     void begin_turn();
     void run_all(TaskList& tasks);
     void run_inbox();
@@ -100,7 +108,8 @@ class EventLoop final : public WorkerHost, public BusLoop {
     const TlsContexts* const bus_tls_;
     asio::io_context context_;
     asio::executor_work_guard<IoExecutor> work_;
-    LoopTimer timer_;
+    Poller poller_;
+    std::optional<Descriptor> poller_watch_;  // with a bus: the poller's descriptor, which it doesn't own
     std::unique_ptr<LoopBus> bus_;  // null without a cluster
     std::unique_ptr<Worker> worker_;
 
@@ -109,6 +118,7 @@ class EventLoop final : public WorkerHost, public BusLoop {
     TaskList inbox_under_way_, own_under_way_;  // taken out; a turn within the turn goes on with them
     std::deque<LoopTask*> held_;                // until a slow script on a cluster has ended
     bool is_held_ = false;
+    bool poller_is_ready_ = false;
     bool in_turn_ = false;
     bool idle_ = false;
     bool own_waiting_ = false;

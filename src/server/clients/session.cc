@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstring>
 #include <utility>
 
 #include "base/config/config.h"
@@ -30,30 +31,8 @@ void shrink_sealed(Buffer& sealed) {
 
 }  // namespace
 
-// Handlers carry a bare pointer: the session stays until they have come back (let_go()), so there is nothing
-// to count per event.
-struct Session::ReadDone {
-    Session* session;
-    void operator()(const IoError& error, size_t bytes) const { session->on_read(error, bytes); }
-};
-
-struct Session::Readable {
-    Session* session;
-    void operator()(const IoError& error) const { session->on_readable(error); }
-};
-
-struct Session::Writable {
-    Session* session;
-    void operator()(const IoError& error) const { session->on_writable(error); }
-};
-
 Session::Session(EventLoop& loop, int fd, std::unique_ptr<ClientState> state, std::unique_ptr<TlsChannel> tls)
-    : loop_(loop),
-      socket_(loop.context().get_executor(), stream_protocol_of(fd), fd),
-      tls_(std::move(tls)),
-      open_fd_(fd) {
-    IoError ignored;
-    socket_.non_blocking(true, ignored);
+    : loop_(loop), socket_(loop.poller(), fd, *this), tls_(std::move(tls)), open_fd_(fd) {
     // Last, when every member stands: from here on other threads may wake us.
     client_ = std::make_unique<Client>(loop.worker(), *this, std::move(state));
 }
@@ -61,6 +40,11 @@ Session::Session(EventLoop& loop, int fd, std::unique_ptr<ClientState> state, st
 Session::~Session() = default;
 
 void Session::start() {
+    if (!socket_.watch()) {
+        log_warning("Closing client {} ({}): epoll can't watch it: {}", client_->state().id,
+                    client_->state().address, std::strerror(errno));
+        return close(true);
+    }
     if (!tls_ || tls_->incoming().empty()) return arm_read();
     // Commands came with the end of the handshake.
     if (!open_sealed(0)) return;
@@ -75,30 +59,26 @@ void Session::arm_read() {
     if (input_ended) return on_end_of_input();
     reading_ = true;
     if (Buffer& input = client_->input(); input.empty() && input.capacity() > kKeptInput) input.release();
-    const size_t bytes = client_->read_size();
-    socket_.async_read_some(asio::buffer(prepare_input(bytes), bytes), ReadDone{this});
+    socket_.read(prepare_input());
 }
 
-char* Session::prepare_input(size_t bytes) {
-    return (tls_ ? tls_->incoming() : client_->input()).prepare(bytes);
+std::span<char> Session::prepare_input() {
+    const size_t bytes = client_->read_size();
+    return {(tls_ ? tls_->incoming() : client_->input()).prepare(bytes), bytes};
 }
 
 void Session::arm_read_ahead() {
     if (!client_->waits_for_reader() || !awaiting_writable_ || reader_seen_ != 0) return;
     reading_ = true;
-    socket_.async_wait(StreamSocket::wait_read, Readable{this});
+    socket_.await_readable();
 }
 
-void Session::on_readable(const IoError& error) {
+void Session::on_readable() {
     reading_ = false;
-    loop_.enter_turn();
-    if (ended_) return retire_once();
-    if (error) return close(true);
     if (closing_ || !client_->waits_for_reader()) return arm_read();
-    const size_t bytes = client_->read_size();
-    const ssize_t taken = ::recv(socket_.native_handle(), prepare_input(bytes), bytes, 0);
-    if (taken > 0) return on_read({}, static_cast<size_t>(taken));
-    if (taken < 0 && errno != EAGAIN && errno != EINTR) return close(true);
+    const ssize_t taken = socket_.read_now(prepare_input());
+    if (taken > 0) return on_read(taken);
+    if (taken < 0 && taken != -EAGAIN && taken != -EINTR) return close(true);
     peer_ended_ = taken == 0;
     arm_read();
 }
@@ -118,12 +98,11 @@ bool Session::open_sealed(size_t bytes) {
     return !ended_;
 }
 
-void Session::on_read(const IoError& error, size_t bytes) {
+void Session::on_read(ssize_t result) {
     reading_ = false;
-    loop_.enter_turn();
-    if (ended_) return retire_once();
-    if (error == asio::error::eof) return on_end_of_input();
-    if (error) return close(true);
+    if (result == 0) return on_end_of_input();
+    if (result < 0) return close(true);
+    const auto bytes = static_cast<size_t>(result);
     if (!tls_)
         client_->input().commit(bytes);
     else if (!open_sealed(bytes))
@@ -187,21 +166,29 @@ void Session::send() {
 }
 
 void Session::write_some() {
-    if (tls_) {
-        if (!write_sealed()) return close(true);
-    } else if (const size_t bytes = client_->sendable(); bytes != 0) {
-        IoError error;
-        const size_t taken = socket_.send(asio::buffer(client_->output().data(), bytes), 0, error);
-        if (error && error != asio::error::would_block) return close(true);
-        client_->sent(taken);
-        if (taken < bytes) await_writable();  // the kernel's buffer is full: trying again would only say so
-    }
+    if (!tls_ && client_->sendable() != 0) return socket_.send_soon();
+    if (tls_ && !write_sealed()) return close(true);
+    after_write();
+}
+
+std::string_view Session::bytes_to_send() {
+    return {client_->output().data(), client_->sendable()};
+}
+
+void Session::on_sent(ssize_t result, size_t offered) {
+    if (result < 0) return close(true);
+    const auto taken = static_cast<size_t>(result);
+    client_->sent(taken);
+    if (taken < offered) await_writable();  // the kernel's buffer is full: trying again would only say so
+    after_write();
+}
+
+void Session::after_write() {
     if (closing_ && is_answered()) return close(true);
     arm_read();
 }
 
-/// As much as the socket takes. False: it's broken. By the system's own call: with one more user of Asio's, the compiler
-/// makes a function of it, for which all plain connections would pay.
+/// Sends as much as the socket takes. False: it's broken.
 bool Session::write_sealed() {
     Buffer& sealed = tls_->outgoing();
     while (true) {
@@ -211,7 +198,7 @@ bool Session::write_sealed() {
             tls_->seal({client_->output().data(), bytes});
             client_->sent(bytes);
         }
-        const ssize_t taken = ::send(socket_.native_handle(), sealed.data(), sealed.size(), MSG_NOSIGNAL);
+        const ssize_t taken = ::send(fd(), sealed.data(), sealed.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
         if (taken > 0) sealed.consume(static_cast<size_t>(taken));
         if (taken < 0 && errno != EAGAIN && errno != EINTR) return false;
         if (!sealed.empty()) {
@@ -225,14 +212,11 @@ bool Session::write_sealed() {
 
 void Session::await_writable() {
     awaiting_writable_ = true;
-    socket_.async_wait(StreamSocket::wait_write, Writable{this});
+    socket_.await_writable();
 }
 
-void Session::on_writable(const IoError& error) {
+void Session::on_writable() {
     awaiting_writable_ = false;
-    loop_.enter_turn();
-    if (ended_) return retire_once();
-    if (error) return close(true);
     if (client_->waits_for_reader()) reader_seen_ = 2;  // at least one whole second
     write_some();
 }
@@ -276,13 +260,12 @@ void Session::close(bool now) {
     if (!now && has_unsent()) return;
     ended_ = true;
     open_fd_.store(-1, std::memory_order_relaxed);
-    IoError ignored;
     if (tls_) {
         tls_->say_goodbye();
         const Buffer& sealed = tls_->outgoing();
-        (void)::send(socket_.native_handle(), sealed.data(), sealed.size(), MSG_NOSIGNAL);
+        (void)::send(fd(), sealed.data(), sealed.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
     }
-    socket_.close(ignored);
+    socket_.close();
     retire_once();
 }
 
@@ -300,7 +283,7 @@ void Session::retire_once() {
 bool Session::let_go() {
     retired_ = false;
     client_.reset();  // from here on nobody wakes it
-    return !reading_ && !awaiting_writable_ && !wake_under_way_.load(std::memory_order_acquire);
+    return !wake_under_way_.load(std::memory_order_acquire);
 }
 
 }  // namespace torc

@@ -1,21 +1,17 @@
 // One connection: owns the socket and the node's Client, and moves bytes between them.
 //
-//   reading   one asynchronous read at a time, straight into Client::input(). The next one begins when the
-//   turn's
-//             replies have been sent: Asio then tries a read() before it waits, and by that time a busy
-//             peer's next request is often there, where an attempt right after the last read would find
-//             nothing.
+//   reading   one read at a time, straight into Client::input(). The next one begins when the turn's replies
+//             have been sent.
 //   paused    no read is under way while the client is paused: the kernel's window then slows the peer down.
 //   ahead     except when the client waits for its peer to read, and the peer doesn't. The peer may be stuck
 //             writing a pipeline, so its commands are read ahead. The client can resume at any moment, so these
 //             reads wait for the socket to be readable and lend the kernel no buffer meanwhile.
-//   writing   Client::output() is sent from Worker::end_turn(), without waiting; what the socket doesn't take
-//             goes when it is writable again.
+//   writing   Client::output() is sent at the end of the turn, together with that of the other sessions and
+//             without waiting; what the socket doesn't take goes when it is writable again.
 //   TLS       the channel opens what was read and seals what is sent, in pieces: the rest waits as plain output, so
 //             limits see it.
 //   ending    close() drops the socket at once or after the last reply; the object itself lives until the
-//   loop
-//             has ended the turn, and no handler of its own is under way.
+//             loop has ended the turn, and no wake-up is under way.
 //
 // While a read is under way its buffer is inside input(): nobody may touch input() then, which holds because
 // the node does so only in on_input() and in the resume() of a paused client.
@@ -29,8 +25,8 @@
 
 #include "commands/client_state.h"
 #include "node/clients/client.h"
-#include "server/io/asio.h"
 #include "server/io/output_limit.h"
+#include "server/io/poller.h"
 #include "server/io/task_queue.h"
 #include "tls/tls_channel.h"
 
@@ -38,9 +34,9 @@ namespace torc {
 
 class EventLoop;
 
-class Session final : public ClientPort, public LoopTask {
+class Session final : public ClientPort, public LoopTask, private SocketUser {
   public:
-    /// Takes over `fd`: connected and non-blocking. `tls`: after its handshake; null: bytes go as they are.
+    /// Takes over the connected `fd`. `tls`: after its handshake; null: bytes go as they are.
     Session(EventLoop& loop, int fd, std::unique_ptr<ClientState> state, std::unique_ptr<TlsChannel> tls = nullptr);
     ~Session() override;
     void start();
@@ -61,7 +57,7 @@ class Session final : public ClientPort, public LoopTask {
     /// long.
     void check_limits();
     bool blocked() const { return !ended_ && client_->state().blocked.load(std::memory_order_relaxed); }
-    int fd() { return socket_.native_handle(); }
+    int fd() const { return socket_.fd(); }
 
     /// The loop's, after close: drops the client. True when the object may be deleted.
     bool let_go();
@@ -70,29 +66,29 @@ class Session final : public ClientPort, public LoopTask {
     void set_place(size_t place) { place_ = place; }
 
   private:
-    struct ReadDone;
-    struct Readable;
-    struct Writable;
+    void on_read(ssize_t result) override;
+    void on_readable() override;
+    void on_writable() override;
+    std::string_view bytes_to_send() override;
+    void on_sent(ssize_t result, size_t offered) override;
 
     void arm_read();
-    char* prepare_input(size_t bytes);
+    std::span<char> prepare_input();
     void arm_read_ahead();
-    void on_readable(const IoError& error);
-    void on_read(const IoError& error, size_t bytes);
     void on_end_of_input();
     bool open_sealed(size_t bytes);
     bool has_unsent() const;
     bool is_answered() const;
     void after_commands();
     void write_some();
+    void after_write();
     bool write_sealed();
     void await_writable();
-    void on_writable(const IoError& error);
     bool over_output_limit();
     void retire_once();
 
     EventLoop& loop_;
-    StreamSocket socket_;
+    PolledSocket socket_;
     const std::unique_ptr<TlsChannel> tls_;
     std::unique_ptr<Client> client_;
     OutputLimitWatch output_watch_;

@@ -1,0 +1,234 @@
+#include "server/io/poller.h"
+
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/timerfd.h>
+
+#include <algorithm>
+#include <boost/container/static_vector.hpp>
+#include <cerrno>
+#include <system_error>
+
+#include "base/check.h"
+
+namespace torc {
+namespace {
+
+/// More sockets in one serve() would make the first of them wait too long for its reply.
+constexpr size_t kSocketsPerServe = 256;
+
+template <class T>
+using PerTransfer = boost::container::static_vector<T, SocketBatch::kMostTransfers>;
+
+int succeeded(int result, const char* call) {
+    if (result < 0) throw std::system_error(errno, std::generic_category(), call);
+    return result;
+}
+
+bool is_transient(ssize_t result) {
+    return result == -EAGAIN || result == -EINTR;
+}
+
+}  // namespace
+
+// ---- one socket
+
+bool PolledSocket::set_events(int operation, bool with_writable) {
+    watches_writable_ = with_writable;
+    epoll_event event{EPOLLET | EPOLLIN | EPOLLPRI | EPOLLRDHUP, {.ptr = this}};
+    if (with_writable) event.events |= EPOLLOUT;
+    return ::epoll_ctl(poller_.fd(), operation, fd_, &event) == 0;
+}
+
+bool PolledSocket::watch() {
+    return set_events(EPOLL_CTL_ADD, false);
+}
+
+void PolledSocket::close() {
+    if (fd_ < 0) return;
+    poller_.forget(*this);
+    (void)::epoll_ctl(poller_.fd(), EPOLL_CTL_DEL, fd_,
+                      nullptr);  // a copy of the descriptor would keep it in
+    ::close(std::exchange(fd_, -1));
+}
+
+void PolledSocket::read(std::span<char> into) {
+    into_ = into;
+    wish_ = Wish::read;
+    enqueue_if_due();
+}
+
+void PolledSocket::await_readable() {
+    wish_ = Wish::readable;
+    enqueue_if_due();
+}
+
+ssize_t PolledSocket::read_now(std::span<char> into) {
+    SocketTransfer transfer{fd_, into.data(), into.size()};
+    poller_.batch_.receive({&transfer, 1});
+    note_read(transfer.result, into.size());
+    return transfer.result;
+}
+
+void PolledSocket::await_writable() {
+    awaits_writable_ = true;
+    // Also if it is watched already: the kernel then reports a socket that has room now.
+    TORC_CHECK(set_events(EPOLL_CTL_MOD, true));
+}
+
+void PolledSocket::send_soon() {
+    if (!std::exchange(is_sender_, true)) poller_.senders_.push_back(this);
+}
+
+void PolledSocket::note_events(uint32_t events) {
+    constexpr uint32_t kBroken = EPOLLERR | EPOLLHUP;
+    if ((events & (kBroken | EPOLLRDHUP | EPOLLPRI)) != 0) may_read_ = short_read_proves_nothing_ = true;
+    if ((events & EPOLLIN) != 0) may_read_ = true;
+    if ((events & (kBroken | EPOLLOUT)) != 0) {
+        if (std::exchange(awaits_writable_, false))
+            may_write_ = true;
+        else if (watches_writable_)  // a Unix socket would report each read of its peer
+            (void)set_events(EPOLL_CTL_MOD, false);
+    }
+    enqueue_if_due();
+}
+
+void PolledSocket::note_read(ssize_t result, size_t offered) {
+    const bool is_short = result > 0 && static_cast<size_t>(result) < offered;
+    if (result == -EAGAIN || (is_short && !short_read_proves_nothing_)) may_read_ = false;
+}
+
+void PolledSocket::enqueue_if_due() {
+    if (is_due_ || fd_ < 0 || !(may_write_ || (may_read_ && wish_ != Wish::none))) return;
+    is_due_ = true;
+    poller_.due_.push_back(this);
+}
+
+// ---- the set
+
+Poller::Poller()
+    : epoll_(succeeded(::epoll_create1(EPOLL_CLOEXEC), "epoll_create1")),
+      wake_fd_(succeeded(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), "eventfd")),
+      timer_fd_(succeeded(::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK), "timerfd_create")) {
+    // Each write and each expiry is an edge, so neither descriptor is ever read.
+    for (OwnedFd* const own : {&wake_fd_, &timer_fd_}) {
+        epoll_event event{EPOLLET | EPOLLIN, {.ptr = own}};
+        succeeded(::epoll_ctl(fd(), EPOLL_CTL_ADD, own->get(), &event), "epoll_ctl");
+    }
+}
+
+void Poller::wake() {
+    (void)::eventfd_write(wake_fd_.get(), 1);
+}
+
+void Poller::set_timer(std::chrono::microseconds delay) {
+    const int64_t us = std::max<int64_t>(delay.count(), 1);  // zero would stop the timer
+    const itimerspec once{{}, {us / 1'000'000, us % 1'000'000 * 1000}};
+    TORC_CHECK(::timerfd_settime(timer_fd_.get(), 0, &once, nullptr) == 0);
+}
+
+void Poller::poll(bool may_sleep) {
+    epoll_event events[kSocketsPerServe];
+    const int count = ::epoll_wait(fd(), events, kSocketsPerServe, may_sleep ? -1 : 0);
+    TORC_CHECK(count >= 0 || errno == EINTR);
+    for (int i = 0; i < count; ++i) {
+        void* const source = events[i].data.ptr;
+        if (source == &wake_fd_)
+            is_woken_ = true;
+        else if (source == &timer_fd_)
+            timer_expired_ = true;
+        else
+            static_cast<PolledSocket*>(source)->note_events(events[i].events);
+    }
+}
+
+void Poller::serve() {
+    deliver();
+    for (size_t left = std::min(due_.size(), kSocketsPerServe); left != 0 && !due_.empty();) {
+        const size_t sockets = std::min({left, due_.size(), SocketBatch::kMostTransfers});
+        left -= sockets;
+        read_some(sockets);
+        deliver();
+    }
+}
+
+/// Turns the first sockets of due_ into notices.
+void Poller::read_some(size_t sockets) {
+    PerTransfer<PolledSocket*> readers;
+    PerTransfer<SocketTransfer> transfers;
+    for (; sockets != 0; --sockets, due_.pop_front()) {
+        PolledSocket& socket = *due_.front();
+        socket.is_due_ = false;
+        if (std::exchange(socket.may_write_, false)) notices_.push_back({&socket, Notice::Kind::writable});
+        if (!socket.may_read_) continue;
+        if (socket.wish_ == PolledSocket::Wish::read) {
+            readers.push_back(&socket);
+            transfers.push_back({socket.fd_, socket.into_.data(), socket.into_.size()});
+        } else if (std::exchange(socket.wish_, PolledSocket::Wish::none) == PolledSocket::Wish::readable) {
+            notices_.push_back({&socket, Notice::Kind::readable});
+        }
+    }
+    batch_.receive({transfers.data(), transfers.size()});
+    for (size_t i = 0; i < readers.size(); ++i) {
+        PolledSocket& socket = *readers[i];
+        socket.note_read(transfers[i].result, transfers[i].size);
+        if (is_transient(transfers[i].result)) {
+            socket.enqueue_if_due();
+        } else {
+            socket.wish_ = PolledSocket::Wish::none;
+            notices_.push_back({&socket, Notice::Kind::read, transfers[i].result});
+        }
+    }
+}
+
+void Poller::deliver() {
+    while (next_notice_ < notices_.size()) {
+        const Notice notice = notices_[next_notice_++];
+        if (notice.socket == nullptr) continue;
+        SocketUser& user = notice.socket->user_;
+        if (notice.kind == Notice::Kind::read)
+            user.on_read(notice.result);
+        else if (notice.kind == Notice::Kind::readable)
+            user.on_readable();
+        else
+            user.on_writable();
+    }
+    notices_.clear();
+    next_notice_ = 0;
+}
+
+void Poller::flush() {
+    for (size_t done = 0; done < senders_.size();) {
+        const size_t end = std::min(senders_.size(), done + SocketBatch::kMostTransfers);
+        send_some(done, end);
+        done = end;
+    }
+    senders_.clear();
+}
+
+void Poller::send_some(size_t begin, size_t end) {
+    PerTransfer<size_t> places;
+    PerTransfer<SocketTransfer> transfers;
+    for (size_t place = begin; place < end; ++place) {
+        if (senders_[place] == nullptr) continue;
+        const std::string_view bytes = senders_[place]->user_.bytes_to_send();
+        places.push_back(place);
+        transfers.push_back({senders_[place]->fd_, const_cast<char*>(bytes.data()), bytes.size()});
+    }
+    batch_.send({transfers.data(), transfers.size()});
+    for (size_t i = 0; i < places.size(); ++i) {
+        PolledSocket* const socket = std::exchange(senders_[places[i]], nullptr);
+        if (socket == nullptr) continue;
+        socket->is_sender_ = false;
+        socket->user_.on_sent(is_transient(transfers[i].result) ? 0 : transfers[i].result, transfers[i].size);
+    }
+}
+
+void Poller::forget(PolledSocket& socket) {
+    if (socket.is_due_) std::erase(due_, &socket);
+    if (socket.is_sender_) std::ranges::replace(senders_, &socket, static_cast<PolledSocket*>(nullptr));
+    for (Notice& notice : notices_)
+        if (notice.socket == &socket) notice.socket = nullptr;
+}
+
+}  // namespace torc

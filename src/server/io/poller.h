@@ -1,0 +1,140 @@
+// The client sockets of one event loop, with its timer and its wake-up, on an edge-triggered epoll set.
+//
+//   poll()    notes which sockets are ready, and calls nobody
+//   serve()   reads from the ready sockets together, then tells their users one by one
+//   flush()   sends for all sockets that have asked, together
+//
+// A socket is read only when epoll has reported it or the last read filled its buffer, so a request costs no
+// read that finds nothing. A user may call poll(), serve() and flush() from within a call of serve(); the
+// inner serve() goes on with the sockets that the outer one has read.
+//
+// Thread rule: the loop's thread, except wake().
+#pragma once
+
+#include <sys/types.h>
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/owned_fd.h"
+#include "server/io/socket_batch.h"
+
+namespace torc {
+
+class Poller;
+
+/// Results are bytes, or a negative errno. Each call answers one request to the PolledSocket.
+class SocketUser {
+  public:
+    /// 0: the peer sends no more.
+    virtual void on_read(ssize_t result) = 0;
+    virtual void on_readable() = 0;
+    virtual void on_writable() = 0;
+    /// The bytes for send_soon(). They must stay in place until on_sent().
+    virtual std::string_view bytes_to_send() = 0;
+    /// A socket that is full has taken 0 bytes.
+    virtual void on_sent(ssize_t result, size_t offered) = 0;
+
+  protected:
+    ~SocketUser() = default;
+};
+
+/// A connected stream socket. Its poller must outlive it. After close() its user is not called any more.
+class PolledSocket {
+  public:
+    PolledSocket(Poller& poller, int fd, SocketUser& user) : poller_(poller), user_(user), fd_(fd) {}
+    ~PolledSocket() { close(); }
+    PolledSocket(const PolledSocket&) = delete;
+    PolledSocket& operator=(const PolledSocket&) = delete;
+
+    /// Call this first. False: the kernel has no room to watch the socket.
+    bool watch();
+    void close();
+    int fd() const { return fd_; }
+
+    /// One read() or await_readable() at a time. `into` must stay in place until on_read().
+    void read(std::span<char> into);
+    void await_readable();
+    /// Doesn't wait: the result may be -EAGAIN.
+    ssize_t read_now(std::span<char> into);
+    void await_writable();
+    /// With the next flush(). Several calls become one.
+    void send_soon();
+
+  private:
+    friend class Poller;
+    enum class Wish : uint8_t { none, read, readable };
+
+    bool set_events(int operation, bool with_writable);
+    void note_events(uint32_t events);
+    void note_read(ssize_t result, size_t offered);
+    void enqueue_if_due();
+
+    Poller& poller_;
+    SocketUser& user_;
+    int fd_;
+    std::span<char> into_;
+    Wish wish_ = Wish::none;
+    bool may_read_ = false;
+    bool short_read_proves_nothing_ = false;  // the end of the input or urgent data may lie behind it
+    bool awaits_writable_ = false;
+    bool watches_writable_ = false;
+    bool may_write_ = false;  // and it was awaited
+    bool is_due_ = false;     // in Poller::due_
+    bool is_sender_ = false;  // in Poller::senders_
+};
+
+class Poller {
+  public:
+    /// Throws std::system_error if the process is out of descriptors.
+    Poller();
+
+    SocketBatch& batch() { return batch_; }
+    /// Readable when poll() would find something.
+    int fd() const { return epoll_.get(); }
+
+    void poll(bool may_sleep);
+    void serve();
+    void flush();
+    /// Some sockets are left for serve() or flush(), whatever poll() finds.
+    bool has_work() const { return !due_.empty() || !senders_.empty(); }
+
+    /// Any thread: ends the sleep of poll(), or prevents the next one.
+    void wake();
+    /// Whether poll() has seen a wake() since the last call.
+    bool take_wake() { return std::exchange(is_woken_, false); }
+    /// The timer expires once.
+    void set_timer(std::chrono::microseconds delay);
+    bool take_timer() { return std::exchange(timer_expired_, false); }
+
+  private:
+    friend class PolledSocket;
+    /// A call that a user is owed. The socket is null if it was closed meanwhile.
+    struct Notice {
+        enum class Kind : uint8_t { read, readable, writable };
+        PolledSocket* socket;
+        Kind kind;
+        ssize_t result = 0;
+    };
+
+    void read_some(size_t sockets);
+    void deliver();
+    void send_some(size_t begin, size_t end);
+    void forget(PolledSocket& socket);
+
+    OwnedFd epoll_, wake_fd_, timer_fd_;
+    SocketBatch batch_;
+    std::deque<PolledSocket*> due_;  // they have what they wait for
+    std::vector<Notice> notices_;
+    size_t next_notice_ = 0;
+    std::vector<PolledSocket*> senders_;  // null: closed meanwhile
+    bool is_woken_ = false;
+    bool timer_expired_ = false;
+};
+
+}  // namespace torc
