@@ -48,4 +48,10 @@ inline int64_t& again_ms(Block& block) {
     return block.arguments[0];
 }
 
+/// For a reader that competes with the others of its consumer group for new entries, and for nothing else:
+/// the index of the group's name in its arguments. 0 for all other waits.
+inline int64_t& competing_group_at(Block& block) {
+    return block.arguments[1];
+}
+
 }  // namespace torc

@@ -74,8 +74,9 @@ class CollectionSender {
     void send_group(const StreamGroup& group) {
         send({"XGROUP", "CREATE", key_, group.name(), group.last_id.text(), "MKSTREAM", "ENTRIESREAD",
               std::to_string(group.entries_read)});
-        for (const StreamConsumer& consumer : group.consumers())
+        group.walk_consumers([&](const StreamConsumer& consumer) {
             send({"XGROUP", "CREATECONSUMER", key_, group.name(), consumer.name});
+        });
         group.pending().walk({}, [&](const PendingEntry& entry) {
             send({"XCLAIM", key_, group.name(), group.consumer_name(entry.consumer), "0", entry.id.text(),
                   "TIME", std::to_string(entry.delivered_ms), "RETRYCOUNT", std::to_string(entry.deliveries),

@@ -113,6 +113,7 @@ void Coordinator::on_timer() {
     linearizable_->on_timer();
     peers_.sources.on_timer();
     cells_.may_page_strings = peers_.links.all_members_speak(ReadMessage::kMissingSince);
+    cells_.may_send_group_edits = peers_.links.all_members_speak(kBusVersionGroupEdits);
     const std::vector<uint64_t> due = peers_.ops.tick(peers_.fencing.pauses());
     peers_.links.release_buffers();
     server_.sessions().on_timer();

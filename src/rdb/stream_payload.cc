@@ -126,13 +126,13 @@ void append_group(std::string& out, const StreamGroup& group, bool compress) {
         append_length(out, entry.deliveries);
         return true;
     });
-    append_length(out, group.consumers().size());
-    for (const StreamConsumer& consumer : group.consumers()) {
+    append_length(out, group.consumer_count());
+    group.walk_consumers([&](const StreamConsumer& consumer) {
         append_string(out, consumer.name, compress);
         append_le(out, consumer.seen_ms);
         append_length(out, consumer.pending);
         out += of_consumers[consumer.number];
-    }
+    });
 }
 
 // ---- reading
@@ -245,10 +245,11 @@ bool read_consumers(PayloadReader& in, PayloadType type, Pending& pending, Strea
     for (uint64_t left = in.length(); left > 0 && !in.failed(); --left) {
         auto name = in.string();
         if (!name || name->size() > kMostNameBytes) return false;
-        const auto [consumer, is_new] = group.consumer(names.emplace_front(std::move(*name)));
+        auto [consumer, is_new] = group.consumer(names.emplace_front(std::move(*name)));
         if (!is_new) return false;
         consumer.seen_ms = in.little<int64_t>();
         consumer.active_ms = type >= PayloadType::stream_of_7_2 ? in.little<int64_t>() : consumer.seen_ms;
+        group.set_times(consumer);
         if (!read_owned(in, in.length(), consumer.number, pending)) return false;
     }
     const uint64_t given_back = type >= PayloadType::stream_of_8_8 ? in.length() : 0;
@@ -261,17 +262,21 @@ bool read_consumers(PayloadReader& in, PayloadType type, Pending& pending, Strea
 }
 
 bool read_stream_groups(PayloadReader& in, PayloadType type, StreamValue& stream) {
+    std::map<std::string, std::string> saved;  // by name; putting them one by one would copy all each time
     for (uint64_t left = in.length(); left > 0 && !in.failed(); --left) {
         NameList names;  // the group views them
         Pending pending;
         const auto name = in.string();
-        if (!name || stream.groups().contains(*name)) return false;
+        if (!name || saved.contains(*name)) return false;
         StreamGroup group(*name);
         group.last_id = read_payload_id(in);
         if (type != PayloadType::stream_of_5_0) group.entries_read = static_cast<int64_t>(in.length());
         if (!read_pending(in, pending) || !read_consumers(in, type, pending, group, names)) return false;
-        stream.groups().put(group);
+        group.save(saved[*name]);
     }
+    std::string all;
+    for (const auto& [name, bytes] : saved) all += bytes;
+    stream.groups().replace(all);
     return !in.failed();
 }
 

@@ -35,8 +35,9 @@ StreamValue stream_with_a_group() {
     group.last_id = {1, 2};
     group.entries_read = 2;
     for (const auto& [name, time] : {std::pair("ann", 1000), std::pair("ben", 2000)}) {
-        StreamConsumer& consumer = group.consumer(name).consumer;
+        StreamConsumer consumer = group.consumer(name).consumer;
         consumer.seen_ms = consumer.active_ms = time;
+        group.set_times(consumer);
     }
     group.give({{1, 1}, 900, 3, group.find_consumer("ann")->number});
     group.give({{1, 2}, 950, 1, group.find_consumer("ben")->number});

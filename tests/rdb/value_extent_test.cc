@@ -28,7 +28,7 @@ TEST(ValueExtent, OfAStreamWithEntriesThatWereGivenBack) {
     ASSERT_TRUE(value);
     StreamValue stream(value->bytes);
     const auto group = stream.groups().find("g");
-    EXPECT_TRUE(group && group->pending().size() == 1 && group->find_consumer("") != nullptr);
+    EXPECT_TRUE(group && group->pending().size() == 1 && group->find_consumer(""));
 }
 
 }  // namespace

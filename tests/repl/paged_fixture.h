@@ -37,6 +37,7 @@ struct PagedCopy {
         const CellView view = view_of(head);
         CellPages shares(pages);
         DeltaRecorder recorder;
+        recorder.sends_group_edits = ++writes % 2 == 0;  // replicas take both forms
         shares.elements.journal = &recorder;
         const std::string record = command(*view.plain_value(), &shares.elements);
         if (increments) recorder.mark_increment();
@@ -72,6 +73,7 @@ struct PagedCopy {
     MapPages pages;
     std::string head;
     size_t logged = 0;  // by the last write
+    size_t writes = 0;
 };
 
 /// A change by chance that never stores what is there already, and never empties the collection.

@@ -30,8 +30,9 @@ inline StreamValue sample_stream() {
     stream.erase({1, 1});
     StreamGroup workers("workers");
     workers.last_id = {5, 0};
-    StreamConsumer& one = workers.consumer("one").consumer;
+    StreamConsumer one = workers.consumer("one").consumer;
     one.seen_ms = 12;
+    workers.set_times(one);
     workers.give({.id = {5, 0}, .consumer = one.number});
     stream.groups().put(workers);
     return stream;

@@ -19,12 +19,16 @@ struct FoundGroup {
     }
 };
 
-/// Makes the consumer when there's none. Valid until another one comes.
-inline StreamConsumer& consumer_of(Call& call, std::string_view key, StreamGroup& group,
-                                   std::string_view name) {
-    const auto [consumer, is_new] = group.consumer(name);
+/// Returns the consumer, which has been seen now, and makes it if there is none. `is_active`: it gets
+/// entries.
+inline StreamConsumer consumer_of(Call& call, std::string_view key, StreamGroup& group, std::string_view name,
+                                  bool is_active = false) {
+    auto [consumer, is_new] = group.consumer(name);
     if (is_new) call.keys.add_event(key, "xgroup-createconsumer");
+    consumer.name = name;  // outlives changes of the group
     consumer.seen_ms = call.now_ms;
+    if (is_active) consumer.active_ms = call.now_ms;
+    group.set_times(consumer);
     return consumer;
 }
 

@@ -25,7 +25,7 @@ class ConsumerFeed {
     /// Sends the entries that the command has delivered, which are those that bear its time.
     void send_delivered_now() const {
         send_consumer();
-        if (const StreamConsumer* const consumer = group_.find_consumer(consumer_))
+        if (const auto consumer = group_.find_consumer(consumer_))
             group_.walk_pending(*consumer, {}, [&](const PendingEntry& entry) {
                 if (entry.delivered_ms == feed_.ran().now_ms) send_pending(entry);
                 return true;

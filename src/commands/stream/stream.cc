@@ -78,19 +78,19 @@ Parsed parse_limit(Call& call, size_t& i, Trim& trim) {
 
 /// The oldest go first; with ACKED those that a group still wants are passed by.
 int64_t trim_with_references(StreamValue& stream, const Trim& trim, int64_t most) {
-    std::vector<StreamGroup> groups = stream.groups().all();
+    if (most == 0) return 0;
+    GroupReferences groups(stream.groups());
     std::vector<StreamId> ids;
     for (StreamCursor cursor = stream.first(); !cursor.at_end() && static_cast<int64_t>(ids.size()) < most;
          cursor.next()) {
         if (trim.by == Trim::By::id && cursor.id() >= trim.lowest) break;
-        if (trim.references == References::remove || !is_wanted(groups, cursor.id()))
-            ids.push_back(cursor.id());
+        if (trim.references == References::remove || !groups.want(cursor.id())) ids.push_back(cursor.id());
     }
     for (const StreamId id : ids) {
-        if (trim.references == References::remove) forget_references(groups, id);
+        if (trim.references == References::remove) groups.forget(id);
         stream.erase(id);
     }
-    stream.groups().assign(groups);
+    groups.put_back();
     return static_cast<int64_t>(ids.size());
 }
 
@@ -101,9 +101,7 @@ int64_t apply_trim(StreamValue& stream, const Trim& trim) {
     if (trim.by == Trim::By::length) {
         count = std::max<int64_t>(0, size - trim.length);
     } else if (trim.by == Trim::By::id) {
-        for (StreamCursor cursor = stream.first(); !cursor.at_end() && cursor.id() < trim.lowest;
-             cursor.next())
-            ++count;
+        count = static_cast<int64_t>(stream.index_of(trim.lowest));
     }
     if (trim.most != 0) count = std::min(count, trim.most);
     // redis-server removes whole nodes then.

@@ -33,13 +33,13 @@ void reply_summary(Call& call, const StreamGroup& group) {
     call.reply.bulk(last->id.text());
     const size_t mark = call.reply.begin_deferred();
     size_t count = 0;
-    for (const StreamConsumer& consumer : group.consumers()) {
-        if (consumer.pending == 0) continue;
+    group.walk_consumers([&](const StreamConsumer& consumer) {
+        if (consumer.pending == 0) return;
         ++count;
         call.reply.array(2);
         call.reply.bulk(consumer.name);
         call.reply.bulk_integer(consumer.pending);
-    }
+    });
     call.reply.end_deferred_array(mark, count);
 }
 
@@ -82,7 +82,7 @@ void xpending(Call& call) {
     };
     if (call.args.size() != at + 4)
         group.pending().walk(range->first, look);
-    else if (const StreamConsumer* const consumer = group.find_consumer(call.args[at + 3]))
+    else if (const auto consumer = group.find_consumer(call.args[at + 3]))
         group.walk_pending(*consumer, range->first, look);
     call.reply.end_deferred_array(mark, static_cast<size_t>(count));
 }
@@ -135,6 +135,11 @@ std::optional<ClaimOptions> claim_options(Call& call, size_t i) {
     return options;
 }
 
+void note_active(Call& call, StreamGroup& group, StreamConsumer& consumer) {
+    consumer.active_ms = call.now_ms;
+    group.set_times(consumer);
+}
+
 void reply_claimed(Call& call, const StreamCursor& cursor, bool only_ids) {
     only_ids ? call.reply.bulk(cursor.id().text()) : reply_entry(call, cursor);
 }
@@ -157,7 +162,7 @@ void xclaim(Call& call) {
 
     StreamGroup& group = found->group;
     if (options->last_id && *options->last_id > group.last_id) group.last_id = *options->last_id;
-    StreamConsumer& consumer = consumer_of(call, call.args[1], group, call.args[3]);
+    StreamConsumer consumer = consumer_of(call, call.args[1], group, call.args[3]);
     const size_t mark = call.reply.begin_deferred();
     size_t claimed = 0;
     for (const StreamId id : ids) {
@@ -181,11 +186,11 @@ void xclaim(Call& call) {
         else if (!options->only_ids)
             ++entry->deliveries;
         group.give(*entry);
-        consumer.active_ms = call.now_ms;
         reply_claimed(call, cursor, options->only_ids);
         ++claimed;
     }
     call.reply.end_deferred_array(mark, claimed);
+    if (claimed != 0) note_active(call, group, consumer);
     found->store(call, call.args[1]);
 }
 
@@ -215,7 +220,7 @@ void xautoclaim(Call& call) {
     auto found = find_group(call, call.args[1], call.args[2]);
     if (!found) return;
     StreamGroup& group = found->group;
-    StreamConsumer& consumer = consumer_of(call, call.args[1], group, call.args[3]);
+    StreamConsumer consumer = consumer_of(call, call.args[1], group, call.args[3]);
 
     std::vector<std::pair<PendingEntry, StreamCursor>> claimed;
     std::vector<StreamId> deleted;
@@ -237,7 +242,7 @@ void xautoclaim(Call& call) {
     for (const StreamId id : deleted) group.acknowledge(id);
     for (const auto& [entry, cursor] : claimed)
         group.give({entry.id, call.now_ms, entry.deliveries + (only_ids ? 0 : 1), consumer.number});
-    if (!claimed.empty()) consumer.active_ms = call.now_ms;
+    if (!claimed.empty()) note_active(call, group, consumer);
     call.reply.array(3);
     call.reply.bulk(next.text());
     call.reply.array(claimed.size());

@@ -126,9 +126,10 @@ void destroy(Call& call) {
 void createconsumer(Call& call) {
     auto found = group_argument(call);
     if (!found) return;
-    const auto [consumer, is_new] = found->group.consumer(call.args[4]);
+    auto [consumer, is_new] = found->group.consumer(call.args[4]);
     if (is_new) {
         consumer.seen_ms = call.now_ms;
+        found->group.set_times(consumer);
         found->store(call, call.args[2]);
     }
     call.reply.integer(is_new ? 1 : 0);

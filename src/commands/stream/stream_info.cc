@@ -78,8 +78,8 @@ void reply_full_group(Call& call, const StreamGroup& group, const StreamValue& s
     call.reply.bulk("pending");
     reply_pending(call, group, nullptr, most);
     call.reply.bulk("consumers");
-    call.reply.array(group.consumers().size());
-    for (const StreamConsumer& consumer : group.consumers()) {
+    call.reply.array(group.consumer_count());
+    group.walk_consumers([&](const StreamConsumer& consumer) {
         call.reply.map(5);
         field(call, "name", consumer.name);
         field(call, "seen-time", consumer.seen_ms);
@@ -87,7 +87,7 @@ void reply_full_group(Call& call, const StreamGroup& group, const StreamValue& s
         field(call, "pel-count", int64_t{consumer.pending});
         call.reply.bulk("pending");
         reply_pending(call, group, &consumer, most);
-    }
+    });
 }
 
 void reply_full(Call& call, const StreamValue& stream, size_t most) {
@@ -138,7 +138,7 @@ void groups(Call& call) {
     for (const StreamGroup& group : found->stream.groups().all()) {
         call.reply.map(6);
         field(call, "name", group.name());
-        field(call, "consumers", static_cast<int64_t>(group.consumers().size()));
+        field(call, "consumers", static_cast<int64_t>(group.consumer_count()));
         field(call, "pending", static_cast<int64_t>(group.pending().size()));
         field(call, "last-delivered-id", group.last_id.text());
         reply_progress(call, group, found->stream);
@@ -153,15 +153,15 @@ void consumers(Call& call) {
     if (!group)
         return call.reply.error(
             fmt::format("NOGROUP No such consumer group '{}' for key name '{}'", call.args[3], call.args[2]));
-    call.reply.array(group->consumers().size());
-    for (const StreamConsumer& consumer : group->consumers()) {
+    call.reply.array(group->consumer_count());
+    group->walk_consumers([&](const StreamConsumer& consumer) {
         call.reply.map(4);
         field(call, "name", consumer.name);
         field(call, "pending", int64_t{consumer.pending});
         field(call, "idle", std::max<int64_t>(0, call.now_ms - consumer.seen_ms));
         field(call, "inactive",
               consumer.active_ms < 0 ? -1 : std::max<int64_t>(0, call.now_ms - consumer.active_ms));
-    }
+    });
 }
 
 void help(Call& call) {

@@ -20,7 +20,8 @@ namespace stream_read_cc {
 struct ReadRequest {
     bool of_group = false;
     std::string_view group, consumer;
-    int64_t most = 0;  // 0: all
+    size_t group_at = 0;  // of the arguments
+    int64_t most = 0;     // 0: all
     std::optional<int64_t> deadline_ms;
     bool no_ack = false;
     std::optional<int64_t> claim_idle_ms;  // pending entries of others that have waited so long, too
@@ -53,7 +54,8 @@ std::optional<ReadRequest> read_request(Call& call, bool of_group) {
             if (!of_group)
                 return refuse(
                     "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.");
-            request.group = call.args[++i];
+            request.group_at = ++i;
+            request.group = call.args[i];
             request.consumer = call.args[++i];
         } else if (of_group && word_is(word, "claim") && left >= 1) {
             request.claim_idle_ms = parse_integer(call.args[++i]);
@@ -150,7 +152,7 @@ bool read_after(Call& call, std::string_view key, const StreamValue& stream, Str
 void read_history(Call& call, std::string_view key, FoundStream& found, const ReadRequest& request,
                   StreamId after) {
     StreamGroup group = *found.stream.groups().find(request.group);
-    const StreamConsumer& consumer = consumer_of(call, key, group, request.consumer);
+    const StreamConsumer consumer = consumer_of(call, key, group, request.consumer);
     std::vector<PendingEntry> given;
     const auto from = after.next();
     if (from)
@@ -183,23 +185,23 @@ void reply_delivery(Call& call, const StreamCursor& entry, int64_t idle_ms, uint
     call.reply.integer(static_cast<int64_t>(deliveries));
 }
 
-/// Pending entries that have waited for so long, the longest first. Of those that were deleted since nothing
-/// stays.
+/// Pending entries that have waited for so long, the longest first. Those on the way that have been deleted
+/// from the stream are pending no more.
 std::vector<PendingEntry> take_idle(Call& call, const StreamValue& stream, StreamGroup& group,
                                     const ReadRequest& request) {
     std::vector<PendingEntry> idle;
     std::vector<StreamId> deleted;
-    group.pending().walk({}, [&](const PendingEntry& entry) {
-        if (group.is_late(entry) || call.now_ms - entry.delivered_ms < *request.claim_idle_ms) return true;
+    group.index_by_time();
+    group.walk_by_time([&](const PendingEntry& entry) {
+        if (group.is_late(entry)) return true;
+        if (call.now_ms - entry.delivered_ms < *request.claim_idle_ms) return false;
         if (stream.contains(entry.id))
             idle.push_back(entry);
         else
             deleted.push_back(entry.id);
-        return true;
+        return request.most == 0 || std::cmp_less(idle.size(), request.most);
     });
     for (const StreamId id : deleted) group.acknowledge(id);
-    std::ranges::stable_sort(idle, {}, &PendingEntry::delivered_ms);
-    if (request.most != 0) idle.resize(std::min(idle.size(), static_cast<size_t>(request.most)));
     return idle;
 }
 
@@ -232,10 +234,9 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
         request.claim_idle_ms ? take_idle(call, found.stream, group, request) : std::vector<PendingEntry>();
     const size_t most = request.most == 0 ? SIZE_MAX : static_cast<size_t>(request.most);
     const std::vector<StreamId> late = take_late(found.stream, group, most - idle.size());
-    StreamConsumer& consumer = consumer_of(call, key, group, request.consumer);
     const bool any = !cursor.at_end() || !idle.empty() || !late.empty();
+    const StreamConsumer consumer = consumer_of(call, key, group, request.consumer, any);
     if (any) {
-        consumer.active_ms = call.now_ms;
         begin_stream(call, key);
         const size_t mark = call.reply.begin_deferred();
         claim(call, found.stream, group, consumer.number, idle);
@@ -261,9 +262,9 @@ int64_t first_claim_ms(Call& call, const ReadRequest& request) {
     int64_t oldest_ms = std::numeric_limits<int64_t>::max() - *request.claim_idle_ms;
     for (size_t i = 0; i < request.keys; ++i) {
         const auto found = find_stream(call, request.key(call, i), Keyspace::kNoTrace);
-        found->stream.groups().find(request.group)->pending().walk({}, [&](const PendingEntry& entry) {
-            oldest_ms = std::min(oldest_ms, entry.delivered_ms);
-            return true;
+        found->stream.groups().find(request.group)->walk_by_time([&](const PendingEntry& first) {
+            oldest_ms = std::min(oldest_ms, first.delivered_ms);
+            return false;
         });
     }
     return oldest_ms + *request.claim_idle_ms;
@@ -275,6 +276,8 @@ void wait_from(Call& call, const ReadRequest& request, const std::vector<StreamI
     wait_for_elements(call, *request.deadline_ms, &ReplyWriter::null_array);
     if (call.client.block.kind == Block::Kind::none) return;
     again_ms(call.client.block) = claim_ms;
+    if (!request.claim_idle_ms)
+        competing_group_at(call.client.block) = static_cast<int64_t>(request.group_at);
     if (request.of_group) return;
     std::vector<std::string>& words = call.client.block.words;
     words.assign(call.args.begin(), call.args.end());

@@ -18,15 +18,23 @@ std::optional<References> references_option(std::string_view word) {
     return std::nullopt;
 }
 
-bool is_wanted(std::span<const StreamGroup> groups, StreamId id) {
-    return std::ranges::any_of(
-        groups, [id](const StreamGroup& group) { return group.last_id < id || group.pending().find(id); });
+std::vector<StreamGroup>& GroupReferences::all() {
+    if (!all_) all_ = groups_.all();
+    return *all_;
 }
 
-bool forget_references(std::span<StreamGroup> groups, StreamId id) {
-    bool any = false;
-    for (StreamGroup& group : groups) any = group.acknowledge(id) || any;
-    return any;
+bool GroupReferences::want(StreamId id) {
+    return std::ranges::any_of(
+        all(), [id](const StreamGroup& group) { return group.last_id < id || group.pending().find(id); });
+}
+
+void GroupReferences::forget(StreamId id) {
+    for (StreamGroup& group : all())
+        if (group.acknowledge(id)) changed_.insert(&group);
+}
+
+void GroupReferences::put_back() {
+    for (StreamGroup* const group : changed_) groups_.put(*group);
 }
 
 namespace {
@@ -64,9 +72,9 @@ std::optional<Removal> removal_arguments(Call& call, size_t i) {
 constexpr int64_t kNotThere = -1, kRemoved = 1, kKept = 2;
 
 /// The entry is in the stream.
-int64_t remove(StreamValue& stream, std::span<StreamGroup> groups, References references, StreamId id) {
-    if (references == References::respect && is_wanted(groups, id)) return kKept;
-    if (references == References::remove) forget_references(groups, id);
+int64_t remove(StreamValue& stream, GroupReferences& groups, References references, StreamId id) {
+    if (references == References::respect && groups.want(id)) return kKept;
+    if (references == References::remove) groups.forget(id);
     stream.erase(id);
     return kRemoved;
 }
@@ -83,13 +91,13 @@ void xdelex(Call& call) {
     if (!removal) return;
     auto found = find_stream_to_change(call, call.args[1]);
     if (!found) return;
-    std::vector<StreamGroup> groups = found->stream.groups().all();
+    GroupReferences groups(found->stream.groups());
     std::vector<int64_t> outcomes;
     for (const StreamId id : removal->ids)
         outcomes.push_back(found->stream.contains(id) ? remove(found->stream, groups, removal->references, id)
                                                       : kNotThere);
     if (std::ranges::find(outcomes, kRemoved) != outcomes.end()) {
-        found->stream.groups().assign(groups);
+        groups.put_back();
         store_stream(call, call.args[1], *found);
     }
     report(call, outcomes);
@@ -100,17 +108,17 @@ void xackdel(Call& call) {
     if (!removal) return;
     auto found = find_stream_to_change(call, call.args[1]);
     if (!found) return;
-    std::vector<StreamGroup> groups = found->stream.groups().all();
-    const auto group = std::ranges::find(groups, call.args[2], &StreamGroup::name);
-    std::vector<int64_t> outcomes;
-    for (const StreamId id : removal->ids) {
-        if (group == groups.end() || !group->acknowledge(id))
-            outcomes.push_back(kNotThere);
-        else
-            outcomes.push_back(remove(found->stream, groups, removal->references, id));
-    }
-    if (std::ranges::any_of(outcomes, [](int64_t outcome) { return outcome != kNotThere; })) {
-        found->stream.groups().assign(groups);
+    std::vector<int64_t> outcomes(removal->ids.size(), kNotThere);
+    auto group = found->stream.groups().find(call.args[2]);
+    std::vector<size_t> acknowledged;
+    for (size_t i = 0; group && i < outcomes.size(); ++i)
+        if (group->acknowledge(removal->ids[i])) acknowledged.push_back(i);
+    if (!acknowledged.empty()) {
+        found->stream.groups().put(*group);
+        GroupReferences groups(found->stream.groups());
+        for (const size_t i : acknowledged)
+            outcomes[i] = remove(found->stream, groups, removal->references, removal->ids[i]);
+        groups.put_back();
         store_stream(call, call.args[1], *found);
     }
     report(call, outcomes);

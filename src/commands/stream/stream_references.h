@@ -3,8 +3,9 @@
 
 #include <cstdint>
 #include <optional>
-#include <span>
+#include <set>
 #include <string_view>
+#include <vector>
 
 #include "types/stream/stream_groups.h"
 #include "types/stream/stream_value.h"
@@ -20,9 +21,24 @@ enum class References : uint8_t {
 /// Null when the word is none of the three.
 std::optional<References> references_option(std::string_view word);
 
-/// Some group has it pending, or is still to be given it.
-bool is_wanted(std::span<const StreamGroup> groups, StreamId id);
-/// True when some group had it pending.
-bool forget_references(std::span<StreamGroup> groups, StreamId id);
+/// All groups of a stream, for a command that removes entries. They are read only if a method needs them.
+class GroupReferences {
+  public:
+    explicit GroupReferences(StreamGroups& groups) : groups_(groups) {}
+
+    /// True if some group has the id pending, or is still to be given it.
+    bool want(StreamId id);
+    /// No group has the id pending any more.
+    void forget(StreamId id);
+    /// Must follow forget(). Writes only the groups that have changed.
+    void put_back();
+
+  private:
+    std::vector<StreamGroup>& all();
+
+    StreamGroups& groups_;
+    std::optional<std::vector<StreamGroup>> all_;
+    std::set<StreamGroup*> changed_;
+};
 
 }  // namespace torc

@@ -67,6 +67,8 @@ class CellStore {
     std::function<void(std::string_view key)> page_later;
     /// Are all members known to take deltas? The first release has large strings, too.
     bool may_page_strings = false;
+    /// Are all members known to take repl/cell/group_edits.h?
+    bool may_send_group_edits = false;
     /// The record by which the running script can be taken back (node/dispatch/script_retry.h).
     CellUndo undo{*this};
 

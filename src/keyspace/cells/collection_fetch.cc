@@ -39,15 +39,24 @@ FetchAnswer answer_pages(PageSnapshot& snapshot, StoredPages& pages, PageNumber 
     return {std::move(bytes), next >= snapshot.owner().bound};
 }
 
+std::string released_head(CellStore& cells, const LockedCell& mine) {
+    const std::string_view head = mine.bytes();
+    if (CellView::of_valid(head).type() != ValueType::stream) return std::string(head);
+    StoredPages pages(cells.store(), mine.key().slot, page_owner(ValueType::cell, head)->collection);
+    return PagedAtoms(head, pages).released_head();
+}
+
 Result<std::string> answer_locked(CellStore& cells, const LockedCell& mine, ByteReader from, int64_t now_ms) {
     if (!is_heavy_collection(mine.bytes(), 0)) return refuse_fetch();
     ClusterCore& cluster = cells.cluster();
     const ShardId shard = mine.key().shard();
     const auto what = static_cast<FetchQuestion>(from.fixed<uint8_t>());
     if (what == FetchQuestion::open) {
+        const bool knows_paged_groups = from.fixed<uint8_t>() != 0;
+        const std::string head = knows_paged_groups ? std::string(mine.bytes()) : released_head(cells, mine);
         std::string answer;
-        append_le(answer, cluster.snapshots->open(shard, mine.bytes(), now_ms).number);
-        append_replicated(answer, mine.bytes());
+        append_le(answer, cluster.snapshots->open(shard, head, now_ms).number);
+        append_replicated(answer, head);
         return answer;
     }
     // Pages that the key names no more are freed without a word to the snapshot.
@@ -76,7 +85,7 @@ uint64_t fetch_step_bytes(const ClusterCore& cluster) {
 }
 
 std::string snapshot_question() {
-    return std::string(1, static_cast<char>(FetchQuestion::open));
+    return {static_cast<char>(FetchQuestion::open), '\1'};
 }
 
 std::string ranges_question(uint64_t snapshot, std::string_view ranges) {

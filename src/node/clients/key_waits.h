@@ -8,6 +8,9 @@
 // On a cluster a change has to reach other replicas, and who decides may be another node by then. So the
 // first who waits is called, and tries again as if it came anew. Of a stream's readers all are, but
 // only the first of each group.
+//
+// The waits of a key stand in *queues*. If the first reader of a consumer group gets nothing, so would the
+// others, and they aren't looked at. So a write costs the commands that it serves, plus one for each group.
 #pragma once
 
 #include <atomic>
@@ -41,7 +44,19 @@ inline constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via C
 struct KeyWait {
     enum class State : uint8_t { waiting, running, replied, called, ended };
 
+    enum class Kind : uint8_t {
+        plain,     // pops and XREAD
+        of_group,  // wants new entries of `group`, and nothing else
+        claiming,  // XREADGROUP with CLAIM
+    };
+    struct Queue {
+        Kind kind = Kind::plain;
+        std::string group;
+        friend auto operator<=>(const Queue&, const Queue&) = default;
+    };
+
     const CommandSpec* spec = nullptr;
+    Queue queue;
     std::vector<std::string> words;
     std::vector<std::string> keys;
     DbId db = 0;  // as SELECT counts
@@ -73,8 +88,10 @@ class KeyWaits {
     /// The keys' locks are held.
     void add(const std::shared_ptr<KeyWait>& wait);
     void remove(const KeyWait& wait);
-    /// Of those that wait for a key the first one, or the first behind this ticket; null: there's none.
-    std::shared_ptr<KeyWait> next(DbId db, std::string_view key, uint64_t behind = 0) const;
+    /// The first wait in each queue of a key.
+    std::vector<std::shared_ptr<KeyWait>> firsts(DbId db, std::string_view key) const;
+    /// The wait that follows `wait` in its queue of this key, even if it has been removed; null: there's none.
+    std::shared_ptr<KeyWait> next(std::string_view key, const KeyWait& wait) const;
     /// The ticket of who came last.
     uint64_t newest() const;
     /// Keys of a database that somebody waits for.
@@ -89,7 +106,7 @@ class KeyWaits {
     mutable std::mutex mutex_;
     uint64_t last_ticket_ = 0;
     using ByTicket = std::map<uint64_t, std::shared_ptr<KeyWait>>;
-    std::unordered_map<std::string, ByTicket> waits_;
+    std::unordered_map<std::string, std::map<KeyWait::Queue, ByTicket>> waits_;
 };
 
 }  // namespace torc

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "base/buffer.h"
@@ -21,6 +20,7 @@
 #include "node/dispatch/gates.h"
 #include "node/pubsub/event_names.h"
 #include "repl/cell/cell.h"
+#include "repl/paged/paged_cell.h"
 #include "types/stream/stream_value.h"
 
 namespace torc {
@@ -165,83 +165,112 @@ void serve_later(WorkerCore& worker, DbId db, std::string key) {
     });
 }
 
-/// What a key's cell offers to those who wait.
-struct Offer {
-    std::optional<ValueType> type;      // nothing: it holds nothing
-    std::set<std::string> done_groups;  // no reader of these is to be called: it would only lose its turn
-};
+using Waits = std::vector<std::shared_ptr<KeyWait>>;
 
-Offer offer_of(const WorkerCore& worker, const KeyRef& key) {
-    const Lookup found = worker.run.store.lookup(0, key);
-    if (found.state != Lookup::State::resident) return {};
-    const CellView cell = CellView::of_valid(found.record->value());
-    if (!cell.exists()) return {};
-    Offer offer{cell.type(), {}};
-    if (cell.type() != ValueType::stream) return offer;
-    StoredPages unread(worker.run.store, key.slot, 0);  // all that is looked at stands in the record
-    const StreamValue stream(*cell.plain_value(), &unread);
-    for (const StreamGroup& group : stream.groups().all())
-        if (stream.last_id() <= group.last_id && group.find_consumer(StreamGroup::kKeeperOfLate) == nullptr)
-            offer.done_groups.emplace(group.name());
-    return offer;
+/// Where a walk over the waits of a key goes on.
+enum class Next : uint8_t { wait, queue, none };
+
+/// Calls visit(wait) in the order of arrival, for the queues that begin with `firsts`. Waits that come
+/// meanwhile have seen what there is, and are left out.
+template <class Visit>
+void walk_waits(const KeyWaits& waits, std::string_view key, Waits firsts, const Visit& visit) {
+    if (firsts.empty()) return;
+    const uint64_t newest = waits.newest();
+    const auto is_later = [](const auto& a, const auto& b) { return a->ticket > b->ticket; };
+    std::ranges::make_heap(firsts, is_later);
+    while (!firsts.empty()) {
+        std::ranges::pop_heap(firsts, is_later);
+        std::shared_ptr<KeyWait>& wait = firsts.back();
+        const Next next = visit(*wait);
+        if (next == Next::none) return;
+        wait = next == Next::wait ? waits.next(key, *wait) : nullptr;
+        if (wait != nullptr && wait->ticket <= newest)
+            std::ranges::push_heap(firsts, is_later);
+        else
+            firsts.pop_back();
+    }
 }
 
-/// Of a reader that competes with the others of its group for new entries, and for nothing else.
-std::optional<std::string> competing_group(const KeyWait& wait) {
-    if (!reads_in_group(wait) || wait.again_ms != 0) return std::nullopt;
-    return *std::next(
-        std::ranges::find_if(wait.words, [](std::string_view word) { return word_is(word, "group"); }));
+/// Removes the queues of groups that have read everything: a reader that is called in vain loses its turn.
+void drop_idle_groups(Store& store, SlotId slot, const CellView& cell, Waits& firsts) {
+    const auto owner = page_owner(ValueType::cell, cell.bytes());
+    StoredPages stored(store, slot, owner ? owner->collection : 0);
+    CellPages pages(stored);
+    const StreamValue stream(*cell.plain_value(), &pages.elements);
+    std::erase_if(firsts, [&](const std::shared_ptr<KeyWait>& wait) {
+        if (wait->queue.kind != KeyWait::Kind::of_group) return false;
+        try {
+            const auto group = stream.groups().find(wait->queue.group);
+            return group && stream.last_id() <= group->last_id &&
+                   !group->find_consumer(StreamGroup::kKeeperOfLate);
+        } catch (const StoredPages::Missing&) {
+            return false;  // the reader meets the damage itself
+        }
+    });
+}
+
+/// Returns the type of the key's value, if it has one. Takes out of `firsts` the queues that can't be served.
+std::optional<ValueType> look_at_cell(Store& store, const KeyRef& key, Waits& firsts) {
+    const Lookup found = store.lookup(0, key);
+    if (found.state == Lookup::State::resident) {
+        const CellView cell = CellView::of_valid(found.record->value());
+        if (cell.exists() && cell.type() == ValueType::stream)
+            drop_idle_groups(store, key.slot, cell, firsts);
+        if (cell.exists()) return cell.type();
+    }
+    std::erase_if(firsts, [](const auto& wait) { return wait->queue.kind == KeyWait::Kind::plain; });
+    return std::nullopt;
 }
 
 /// On a cluster: see key_waits.h.
 void call_waiting(WorkerCore& worker, DbId db, const std::string& key) {
+    KeyWaits& waits = worker.node.key_waits;
+    Waits firsts = waits.firsts(db, key);
+    if (firsts.empty()) return;
     const CellName name(db, key);
     const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
     if (!worker.locks.try_take_one(at.shard())) return serve_later(worker, db, key);
-    auto [type, done_groups] = offer_of(worker, at);
+    const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
     worker.locks.release();
-    const KeyWaits& waits = worker.node.key_waits;
-    const uint64_t newest = waits.newest();
-    for (auto wait = waits.next(db, key); wait != nullptr && wait->ticket <= newest;
-         wait = waits.next(db, key, wait->ticket)) {
-        const ValueType wanted = awaited_type(*wait);
-        if (type != wanted && !reads_in_group(*wait)) continue;
-        const auto group = competing_group(*wait);
-        if (group && done_groups.contains(*group)) continue;
-        if (wait->handle->peer_left() || !wait->take(State::called)) continue;
-        if (group) done_groups.insert(*group);
-        worker.node.key_waits.remove(*wait);
-        wait->handle->wake();
-        if (wanted != ValueType::stream) return;
+    walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
+        const ValueType wanted = awaited_type(wait);
+        if (type != wanted && !reads_in_group(wait)) return Next::wait;
+        if (wait.handle->peer_left() || !wait.take(State::called)) return Next::wait;
+        waits.remove(wait);
+        wait.handle->wake();
+        if (wanted != ValueType::stream) return Next::none;
+        return wait.queue.kind == KeyWait::Kind::of_group ? Next::queue : Next::wait;
+    });
+}
+
+Next serve(WorkerCore& worker, KeyWait& wait, const std::string& key) {
+    if (!wait.take(State::running)) return Next::wait;
+    if (wait.handle->peer_left()) {  // its own thread ends it; what it would get would be lost
+        wait.state.store(State::waiting);
+        return Next::wait;
     }
+    switch (attempt(worker, wait, key)) {
+        case Attempt::key_is_gone:
+            return Next::none;
+        case Attempt::still_waits:  // for another type, or a stream's entries that others were given
+            return wait.queue.kind == KeyWait::Kind::of_group ? Next::queue : Next::wait;
+        case Attempt::locked:
+            wait.state.store(State::waiting);
+            serve_later(worker, wait.db, key);
+            return Next::none;
+        case Attempt::replied:
+            break;
+    }
+    worker.node.key_waits.remove(wait);
+    wait.state.store(State::replied);
+    wait.handle->wake();
+    return Next::wait;
 }
 
 void serve_key(WorkerCore& worker, DbId db, const std::string& key) {
     if (worker.coordinator != nullptr) return call_waiting(worker, db, key);
     const KeyWaits& waits = worker.node.key_waits;
-    const uint64_t newest = waits.newest();  // later ones have seen what there is
-    for (auto wait = waits.next(db, key); wait != nullptr && wait->ticket <= newest;
-         wait = waits.next(db, key, wait->ticket)) {
-        if (!wait->take(State::running)) continue;
-        if (wait->handle->peer_left()) {  // its own thread ends it; what it would get would be lost
-            wait->state.store(State::waiting);
-            continue;
-        }
-        switch (attempt(worker, *wait, key)) {
-            case Attempt::key_is_gone:
-                return;
-            case Attempt::still_waits:
-                break;  // for another type, or a stream's entries that others were given
-            case Attempt::locked:
-                wait->state.store(State::waiting);
-                return serve_later(worker, db, key);
-            case Attempt::replied:
-                worker.node.key_waits.remove(*wait);
-                wait->state.store(State::replied);
-                wait->handle->wake();
-                break;
-        }
-    }
+    walk_waits(waits, key, waits.firsts(db, key), [&](KeyWait& wait) { return serve(worker, wait, key); });
 }
 
 }  // namespace
@@ -256,6 +285,10 @@ void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& s
         wait->words.assign(args.begin(), args.end());
     else
         wait->words = std::move(client.state->block.words);
+    if (const auto group_at = static_cast<size_t>(competing_group_at(client.state->block)); group_at != 0)
+        wait->queue = {KeyWait::Kind::of_group, std::string(args[group_at])};
+    else if (reads_in_group(*wait))
+        wait->queue.kind = KeyWait::Kind::claiming;
     std::vector<KeyPosition> positions;
     find_keys(spec, args, positions);
     for (const KeyPosition& position : positions)

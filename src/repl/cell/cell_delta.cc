@@ -83,6 +83,7 @@ bool read_change(ByteReader& from, ElementChange& change) {
             change.count = from.varint();
             return from.ok();
         case ChangeKind::groups:
+        case ChangeKind::group_edits:
             change.element.name = Elements::kGroups;
             change.count = from.varint();
             change.element.value = from.text();
@@ -130,18 +131,25 @@ void DeltaRecorder::erase_run(size_t index, size_t count) {
     append_varint(changes_, count);
 }
 
+GroupJournal& DeltaRecorder::groups() {
+    if (sends_group_edits) return group_edits_;
+    return group_changes_;
+}
+
 void DeltaRecorder::compare_streams(const StreamValue& before, const StreamValue& now) {
     if (const std::string counters = counters_of(now); counters != counters_of(before))
         put({Elements::kCounters, counters}, std::nullopt);
-    const std::string of_groups = groups_.encode(before.groups(), now.groups());
+    const std::string compared = group_changes_.encode(now.groups());
+    const std::string_view of_groups = sends_group_edits ? group_edits_.bytes() : compared;
     if (of_groups.empty()) return;
-    changes_ += static_cast<char>(ChangeKind::groups);
+    changes_ += static_cast<char>(sends_group_edits ? ChangeKind::group_edits : ChangeKind::groups);
     append_varint(changes_, now.groups().whole_size());
     append_text(changes_, of_groups);
 }
 
 void DeltaRecorder::clear() {
-    groups_.clear();
+    group_changes_.clear();
+    group_edits_.clear();
     changes_.clear();
     release_if_large(changes_);
     put_end_ = 0;

@@ -12,6 +12,7 @@
 //   3 insert     [varint index][name][value]
 //   4 erase_run  [varint index][varint count]
 //   5 groups     [varint: their bytes][text, see group_changes.h]
+//   6 group_edits [varint: their bytes][text, see group_edits.h]
 //
 // Pure functions of bytes; thread-safe. A recorder belongs to one thread.
 #pragma once
@@ -24,6 +25,7 @@
 
 #include "base/types.h"
 #include "repl/cell/group_changes.h"
+#include "repl/cell/group_edits.h"
 #include "repl/versions/dot.h"
 #include "repl/versions/varint.h"
 #include "types/common/element_journal.h"
@@ -49,12 +51,14 @@ std::optional<CellDelta> read_delta(std::string_view bytes);
 void write_delta(std::string& out, const CellDelta& delta);
 
 struct ElementChange {
-    enum class Kind : uint8_t { put, increment, erase, insert, erase_run, groups };
+    enum class Kind : uint8_t { put, increment, erase, insert, erase_run, groups, group_edits };
     Kind kind = Kind::put;
     uint64_t index = 0;
     uint64_t count = 0;  // of groups: their bytes
     Element element;     // of groups: their changes are its value
     std::optional<Element> before;
+
+    bool is_of_groups() const { return kind == Kind::groups || kind == Kind::group_edits; }
 };
 /// False at the end, and when it's malformed: then `from` says so.
 bool read_change(ByteReader& from, ElementChange& change);
@@ -66,13 +70,14 @@ class DeltaRecorder final : public ElementJournal {
     void erase(std::string_view name) override;
     void insert(size_t index, const Element& element) override;
     void erase_run(size_t index, size_t count) override;
-    void change_pending(std::string_view group, const PendingChange& change) override {
-        groups_.add(group, change);
-    }
+    GroupJournal& groups() override;
+
+    /// True if all replicas know group_edits.h. It must not change while a write is being recorded.
+    bool sends_group_edits = false;
 
     /// The last put, if there was any, has added a number to its element.
     void mark_increment();
-    /// What a stream doesn't tell by itself: its counters and groups, where they differ.
+    /// Ends a write to a stream: adds its counters if they differ, and the changes of its groups.
     void compare_streams(const StreamValue& before, const StreamValue& now);
 
     std::string_view changes() const { return changes_; }
@@ -80,7 +85,8 @@ class DeltaRecorder final : public ElementJournal {
 
   private:
     std::string changes_;
-    GroupChanges groups_;
+    GroupChanges group_changes_;
+    GroupEdits group_edits_;
     size_t put_begin_ = 0, put_end_ = 0;  // of the last one, if it may be an increment
     std::string replaced_;                // what it would have to say then
 };

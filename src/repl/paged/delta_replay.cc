@@ -75,8 +75,11 @@ bool replay_entry(StreamValue& stream, const ElementChange& change) {
 }
 
 bool replay_groups(StreamValue& stream, const ElementChange& change) {
-    return replay_group_changes(stream.groups(), change.element.value) &&
-           stream.groups().whole_size() == change.count;
+    StreamGroups& groups = stream.groups();
+    groups.settle();
+    const bool fits = change.kind == ChangeKind::groups ? replay_group_changes(groups, change.element.value)
+                                                        : replay_group_edits(groups, change.element.value);
+    return fits && groups.whole_size() == change.count;
 }
 
 bool replay_counters(StreamValue& stream, const Element& counters) {
@@ -87,7 +90,7 @@ bool replay_counters(StreamValue& stream, const Element& counters) {
 
 bool replay(StreamValue& stream, const ElementChange& change) {
     if (change.kind == ChangeKind::insert) return replay_entry(stream, change);
-    if (change.kind == ChangeKind::groups) return replay_groups(stream, change);
+    if (change.is_of_groups()) return replay_groups(stream, change);
     if (change.kind == ChangeKind::put) return replay_counters(stream, change.element);
     if (!erases_within(change, stream.size())) return false;
     stream.erase_run(change.index, change.count);

@@ -173,7 +173,7 @@ bool ElementHistory::put(const ElementChange& change, const Dot& dot) {
 void ElementHistory::put_in_state(std::string& entry, const ElementChange& change, const Dot& dot) {
     HistoryEntry now = stored_by(change.element, dot);
     Texts texts;
-    if (change.kind == ChangeKind::groups) {
+    if (change.is_of_groups()) {
         now.bytes = change.count;
         const auto sight = change.count == 0 ? std::nullopt : sight_of(now.shown, ledger_.writers(), texts);
         if (sight) now.beside.push_back(*sight);

@@ -224,6 +224,13 @@ std::string PagedAtoms::head_of(Cell cell) {
     return head;
 }
 
+std::string PagedAtoms::released_head() {
+    std::string head;
+    Cell cell = cell_;
+    encode_collection_head(head, cell, history_, stream_ ? stream_->released_bytes() : collection_.record);
+    return head;
+}
+
 // ---- checking
 
 void PageCheck::step(std::string_view head, PageSet& pages, uint64_t most_bytes) {

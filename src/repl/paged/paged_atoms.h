@@ -69,6 +69,8 @@ class PagedAtoms {
     uint64_t weight() const { return history_.ledger().weight(); }
     /// The head of `cell` with the collection as it is now, which must not be empty.
     std::string head_of(Cell cell);
+    /// The head under which a released version can read these pages. No page changes.
+    std::string released_head();
 
   private:
     bool is_state(std::string_view name) const;

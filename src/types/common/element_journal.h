@@ -1,8 +1,8 @@
 // Is told of each change in a collection that is in pages: there the value before and after a command can't
 // be compared, as records are. Replicas learn from it what a write has done.
 //
-// A collection whose pages have a journal (PageSet::journal) doesn't leave them by itself. Of a stream's
-// counters and groups only pending entries are told, and not those that go with their group.
+// A collection whose pages have a journal (PageSet::journal) doesn't leave them by itself. A stream's
+// counters are not told.
 //
 // Views live until the call returns. On the command's thread.
 #pragma once
@@ -15,7 +15,7 @@
 
 namespace torc {
 
-struct PendingChange;
+class GroupJournal;
 
 class ElementJournal {
   public:
@@ -30,7 +30,8 @@ class ElementJournal {
     // ---- lists and streams; a string "inserts" bytes over those at an offset
     virtual void insert(size_t index, const Element& element) = 0;
     virtual void erase_run(size_t index, size_t count) = 0;
-    virtual void change_pending(std::string_view group, const PendingChange& change) = 0;
+    /// For the consumer groups of a stream (types/stream/group_journal.h).
+    virtual GroupJournal& groups() = 0;
 };
 
 }  // namespace torc

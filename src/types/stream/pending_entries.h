@@ -1,4 +1,4 @@
-// What a consumer group has given out and nobody has acknowledged yet, by rising id: in the stream's record
+// What a consumer group has given out and nobody has acknowledged yet, by rising id: with the group
 // when it's little, else in pages, which the stream's entries have as well. So a change costs one page,
 // however much is pending.
 //
@@ -14,15 +14,15 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "types/common/counted_tree.h"
-#include "types/common/page_numbers.h"
-#include "types/common/page_set.h"
 #include "types/common/stream_id.h"
+#include "types/stream/stream_pages.h"
 
 namespace torc {
 
@@ -33,18 +33,14 @@ struct PendingEntry {
     uint32_t consumer = 0;  // StreamConsumer::number
 };
 
-/// Where a stream has its pages; none: it's one record.
-struct StreamPages {
-    PageSet* set = nullptr;
-    PageNumbers* numbers = nullptr;
-    explicit operator bool() const { return set != nullptr; }
-};
+/// Returns whether a walk goes on.
+using PendingLook = std::function<bool(const PendingEntry&)>;
 
 class PendingEntries {
   public:
     static constexpr size_t kEntryBytes = 36;
-    /// Beyond that a record is worth its pages.
-    static constexpr size_t kMostInRecord = 64;
+    /// More than so many are worth a page of their own, in a group that is in pages.
+    static constexpr size_t kMostInRecord = 8;
     static constexpr size_t kMostInLeaf = 28;  // a kilobyte
 
     PendingEntries() = default;

@@ -1,167 +1,99 @@
-// A stream's consumer groups in its record: how far each has read, its consumers, and which entries they were
-// given and haven't acknowledged (types/stream/pending_entries.h).
+// The consumer groups of a stream (stream_group.h), in one of two forms. While they are small they are
+// *listed* in the stream's record, in the order of their names. Larger ones are *paged*: the record has only
+// the root of a sorted map from their names to their paged form. A change then costs what it touches, and a
+// new entry doesn't touch them at all.
 //
-//   group: [bytes behind this 4][name][last id 16][entries read 8][consumers 4][consumer]...[pending entries]
-//   consumer: [name][seen at 8][active at 8][number 4][pending 4][oldest 16]
-//   name: [length 4][bytes]
+//   listed   [group]...
+//   paged    [0 4][groups 4][bytes of whole() 8][root of the map]
 //
-// Groups and their consumers stand in the order of their names. A group is taken out, changed, and put back
-// with the stream; the others aren't looked at.
+// Replicas compare and exchange the listed form, and each chooses its own form for storage. Released versions
+// know only the listed form, at any size and with pending entries in pages; settle() converts it.
 //
-// Thread rule: one thread. What a group gives out views the record, its pages, or names that it was given:
-// they must live until it has been put back.
+// Thread rule: one thread. Groups that were taken out must not be used after settle().
 #pragma once
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <forward_list>
+#include <functional>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "types/stream/pending_entries.h"
+#include "base/coding.h"
+#include "types/stream/stream_group.h"
 
 namespace torc {
 
-struct StreamConsumer {
-    std::string_view name;
-    int64_t seen_ms = 0;     // asked for something
-    int64_t active_ms = -1;  // got something; -1: never
-    uint32_t number = 0;     // what pending entries call it
-    uint32_t pending = 0;
-    StreamId oldest;  // none that is pending comes before it
-};
-
-struct PendingChange {
-    PendingEntry entry;
-    bool is_acknowledged = false;  // then only its id counts
-};
-
-class StreamGroup {
-  public:
-    static constexpr int64_t kUnknown = -1;
-
-    explicit StreamGroup(std::string_view name) : name_(name) {}
-    /// `bytes`: as save() wrote them.
-    StreamGroup(std::string_view bytes, StreamPages pages);
-
-    enum class Pending : uint8_t { where_it_is, in_record, left_out };
-    void save(std::string& to, Pending pending = Pending::where_it_is) const;
-
-    std::string_view name() const { return name_; }
-    StreamId last_id;
-    int64_t entries_read = kUnknown;  // since the stream began
-
-    /// By name. Valid until one comes or goes.
-    std::span<const StreamConsumer> consumers() const { return consumers_; }
-    const StreamConsumer* find_consumer(std::string_view name) const;
-    std::string_view consumer_name(uint32_t number) const;
-    struct Known {
-        StreamConsumer& consumer;
-        bool is_new;
-    };
-    /// Makes it when there's none.
-    Known consumer(std::string_view name);
-    /// With what is pending for it; absent: there's none.
-    std::optional<size_t> remove_consumer(std::string_view name);
-
-    const PendingEntries& pending() const { return pending_; }
-    /// Entries of this consumer from an id on, until look(entry) is false.
-    template <class Look>
-    void walk_pending(const StreamConsumer& consumer, StreamId from, const Look& look) const {
-        size_t left = consumer.pending;
-        if (left == 0) return;
-        pending_.walk(std::max(from, consumer.oldest), [&](const PendingEntry& entry) {
-            return entry.consumer != consumer.number || (look(entry) && --left != 0);
-        });
-    }
-    /// `entry.consumer` is known. Takes it from who had it.
-    void give(const PendingEntry& entry);
-    /// False: it wasn't pending.
-    bool acknowledge(StreamId id);
-    void acknowledge_all() { pending_.clear(); }  // before the group goes
-    /// For a group that was saved without its pending entries: takes those of `before`, and changes them.
-    /// False when the changes don't fit these, or the result doesn't fit its consumers.
-    bool inherit_pending(const StreamGroup& before, std::span<const PendingChange> changes);
-
-    /// An entry that has come after the group had passed its id, as on a cluster after a failure. Until
-    /// somebody takes it it's pending for a consumer of this name, with no delivery.
-    static constexpr std::string_view kKeeperOfLate = "torc:late";
-    void add_late(StreamId id);
-    bool is_late(const PendingEntry& entry) const {
-        return entry.deliveries == 0 && consumer_name(entry.consumer) == kKeeperOfLate;
-    }
-    /// The first `most` of them, which are pending no more. Their keeper goes with the last.
-    std::vector<StreamId> take_late(size_t most);
-
-    void use_pages(StreamPages pages) {
-        if (pages && pending_.wants_pages()) pending_.move_to_pages(pages);
-    }
-    bool wants_pages() const { return pending_.wants_pages(); }
-
-  private:
-    std::vector<StreamConsumer>::iterator place_of(std::string_view name);
-    StreamConsumer* numbered(uint32_t number);
-    uint32_t free_number() const;
-
-    std::string_view name_;
-    std::vector<StreamConsumer> consumers_;
-    PendingEntries pending_;
-    ElementJournal* journal_ = nullptr;
-};
-
 class StreamGroups {
   public:
+    /// Listed groups above this size are worth their pages.
+    static constexpr size_t kMostListedBytes = 1024;
+
     StreamGroups() = default;
     StreamGroups(StreamGroups&&) = default;
     StreamGroups& operator=(StreamGroups&&) = default;
+    /// `bytes` must outlive this.
     StreamGroups(std::string_view bytes, StreamPages pages) : bytes_(bytes), pages_(pages) {}
 
+    /// What the stream's record has to hold now.
     std::string_view bytes() const { return bytes_; }
-    /// The same without pages: what is pending stands in it.
-    std::string whole() const;
+    bool are_paged() const { return !bytes_.empty() && load_le<uint32_t>(bytes_.data()) == 0; }
+    /// The listed form with all pending entries in it, which needs no pages.
+    std::string whole() const { return listed(StreamGroup::Pending::in_record); }
     /// Reads no page.
     size_t whole_size() const;
-    /// The groups as if nothing were pending. Reads no page.
-    std::string outline() const;
+    /// The listed form as if nothing were pending.
+    std::string outline() const { return listed(StreamGroup::Pending::left_out); }
 
     size_t size() const;
-    bool contains(std::string_view name) const { return place_of(name).found; }
+    bool contains(std::string_view name) const;
     std::optional<StreamGroup> find(std::string_view name) const;
+    /// In the order of their names.
     std::vector<StreamGroup> all() const;
 
-    /// Puts a group back, or adds it.
+    /// Puts a group back, or adds it. While a journal listens, a group that is added must have no consumers.
     void put(StreamGroup& group);
-    /// In the place of all there are.
-    void assign(std::span<StreamGroup> groups);
-    /// The same with other groups than were taken out here, as whole() gives them.
-    void replace(std::string_view whole);
-    /// False: there's none.
+    /// False if there is no such group.
     bool erase(std::string_view name);
+    /// Replaces all groups by others in the form of whole(). No journal is told.
+    void replace(std::string_view whole);
 
-    /// A group that was put back has more pending than belongs in the record.
-    bool wants_pages() const { return wants_pages_; }
-    bool has_pages() const;
-    /// From now on; none: no group has any.
+    /// True if settle() has something to do, given pages.
+    bool wants_pages() const { return has_paged_pending_ || bytes_.size() > kMostListedBytes; }
+    /// Moves listed groups that have grown into the stream's pages, if it has any.
+    void settle() {
+        if (pages_ && wants_pages()) move_to_pages();
+    }
+    /// The stream has moved into these pages.
     void use_pages(StreamPages pages);
+    /// Takes the form that released versions can read, for a copy of the pages that is sent to one. The pages
+    /// of the paged form stay behind unused. No page changes.
+    void use_released_form() { become(listed(StreamGroup::Pending::where_it_is)); }
 
   private:
-    /// Where a group stands, or would.
+    /// Where a listed group stands, or would.
     struct Place {
         size_t begin = 0, end = 0;
         bool found = false;
     };
+    struct Directory;
+
     Place place_of(std::string_view name) const;
+    void walk(const std::function<void(StreamGroup)>& visit) const;
+    std::string listed(StreamGroup::Pending pending) const;
+    /// Null if none listens. It's told that the groups may change.
+    GroupJournal* alerted_journal() const;
+    void put_listed(const StreamGroup& group);
+    void move_to_pages();
     void become(std::string&& bytes) { bytes_ = own_.emplace_front(std::move(bytes)); }
 
     std::string_view bytes_;
     StreamPages pages_;
-    bool wants_pages_ = false;
-    std::forward_list<std::string> own_;  // groups may view earlier ones
+    bool has_paged_pending_ = false;      // a listed group that was put back, of a released version
+    std::forward_list<std::string> own_;  // listed groups may view earlier ones
 };
 
 }  // namespace torc

@@ -78,6 +78,16 @@ StreamValue::StreamValue(std::string_view record, PageSet* pages) {
 }
 
 std::string_view StreamValue::bytes() {
+    groups_.settle();
+    return write_record();
+}
+
+std::string_view StreamValue::released_bytes() {
+    groups_.use_released_form();
+    return write_record();
+}
+
+std::string_view StreamValue::write_record() {
     record_.clear();
     const std::string_view entries = entries_.bytes();
     const std::string_view groups = groups_.bytes();
@@ -201,9 +211,14 @@ void StreamValue::move_to_pages(PageSet& pages) {
 
 void StreamValue::leave_pages() {
     constexpr size_t kFewEntries = 32, kFewBytes = 1000;
-    if (!entries_.is_paged() || journal_ != nullptr || size() > kFewEntries || groups_.has_pages()) return;
+    if (!entries_.is_paged() || journal_ != nullptr || size() > kFewEntries ||
+        groups_.whole_size() > StreamGroups::kMostListedBytes / 2)
+        return;
+    const std::string groups = groups_.whole();
     entries_.leave_pages(kFewBytes);
-    if (!entries_.is_paged()) groups_.use_pages({});
+    if (entries_.is_paged()) return;
+    groups_ = {};
+    groups_.replace(groups);
 }
 
 }  // namespace torc

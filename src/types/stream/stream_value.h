@@ -54,8 +54,11 @@ class StreamValue {
     /// `record` must outlive this value. `pages`: when it names some.
     explicit StreamValue(std::string_view record = {}, PageSet* pages = nullptr);
 
-    /// What the key's record has to hold now. Valid until the next call.
+    /// What the key's record has to hold now. Valid until the next call. Groups that were taken out must not
+    /// be used afterwards.
     std::string_view bytes();
+    /// The record for a copy of the pages that is sent to a released version. No page changes.
+    std::string_view released_bytes();
 
     size_t size() const { return entries_.size(); }
     StreamId last_id() const { return last_id_; }
@@ -69,6 +72,8 @@ class StreamValue {
     StreamCursor from(StreamId id, bool backwards = false) const;
     /// The same for who knows how many entries are probably before it: two looks instead of a search.
     StreamCursor from_near(StreamId id, uint64_t before) const;
+    /// The number of entries with lower ids.
+    size_t index_of(StreamId id) const;
     /// The entry that has so many others before it.
     StreamCursor at(size_t index) const { return {entries_.from(index), names()}; }
     StreamCursor first() const { return at(0); }
@@ -94,7 +99,7 @@ class StreamValue {
     void leave_pages();
 
   private:
-    size_t index_of(StreamId id) const;
+    std::string_view write_record();
     std::string_view names() const { return changed_names_ ? std::string_view(*changed_names_) : names_; }
     /// 0: none has them.
     size_t set_of_names(std::span<const std::string_view> words);

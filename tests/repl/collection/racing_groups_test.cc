@@ -84,7 +84,7 @@ TEST_F(RacingGroups, History06AnEntryThatComesLateIsDeliveredFirstAndOnce) {
     add(a, 1700);
     heal();
     EXPECT_EQ(read(b), Ids{1700});
-    EXPECT_TRUE(stream_of(b).groups().find("g")->consumers().empty());
+    EXPECT_EQ(stream_of(b).groups().find("g")->consumer_count(), 0U);
 }
 
 TEST_F(RacingGroups, WhatTheOtherSideIsDoneWithIsNotLate) {

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "tests/types/map_pages.h"
+#include "tests/types/stream/group_edit.h"
 #include "types/stream/stream_value.h"
 
 namespace torc {
@@ -94,6 +95,9 @@ class Queue {
     /// Bytes that the last change wrote.
     size_t logged() const { return logged_; }
     const std::string& record() const { return record_; }
+    StreamValue open() { return StreamValue(record_, &pages_); }
+    /// Leaves the stream as a released version has it: listed groups, and pending entries in pages.
+    void downgrade() { record_ = std::string(open().released_bytes()); }
 
   private:
     MapPages pages_;
@@ -102,19 +106,98 @@ class Queue {
 };
 
 TEST(StreamGroups, WhatAChangeWritesDoesNotGrowWithWhatIsPending) {
-    constexpr size_t kMost = 2600;  // a leaf, an inner page when a leaf comes or goes, and the record
+    constexpr size_t kMost = 5000;  // a leaf of each tree, a page above each when it splits, and the record
     Queue queue;
     uint64_t given = 0;
-    for (const uint64_t pending : {100, 1000, 40'000}) {
+    for (const uint64_t pending : {100, 4000}) {
         while (given < pending) {
             queue.give(++given);
-            ASSERT_LT(queue.logged(), given == PendingEntries::kMostInRecord + 1 ? 2 * kMost : kMost);
+            ASSERT_LT(queue.logged(), kMost);
         }
         for (const uint64_t ms : {pending / 2, pending / 3, pending / 3 + 1}) {
             queue.acknowledge(ms);
             EXPECT_LT(queue.logged(), kMost);
         }
-        EXPECT_LT(queue.record().size(), 250u);
+        EXPECT_LT(queue.record().size(), 150u);
+    }
+}
+
+TEST(StreamGroups, WhatAChangeWritesDoesNotGrowWithGroupsAndConsumers) {
+    Queue queue;
+    queue.give(1);
+    for (int i = 0; i < 500; ++i)
+        queue.change([&](StreamValue& stream) {
+            const std::string name = "name" + std::to_string(i);
+            StreamGroup added(name), group = *stream.groups().find("g");
+            group.consumer(name);
+            stream.groups().put(group);
+            stream.groups().put(added);
+        });
+    queue.change(
+        [](StreamValue& stream) { stream.append({2, 0}, std::array<std::string_view, 2>{"a", "b"}); });
+    EXPECT_LT(queue.logged(), 150u);
+    queue.give(2);
+    EXPECT_LT(queue.logged(), 2 * SortedPages::kPageBytes + 200);
+    EXPECT_EQ(queue.open().groups().size(), 501u);
+}
+
+/// Everything that commands can see, which leaves out the numbers of consumers.
+std::string described(const StreamGroups& groups) {
+    std::string text;
+    for (const StreamGroup& group : groups.all()) {
+        const auto describe = [&](const PendingEntry& entry) {
+            text += " " + entry.id.text() + "/" + std::to_string(entry.deliveries) + "/";
+            text += group.consumer_name(entry.consumer);
+            return true;
+        };
+        text += "\n" + std::string(group.name()) + group.last_id.text();
+        group.walk_by_time(describe);
+        group.walk_consumers([&](const StreamConsumer& consumer) {
+            text += "\n" + std::string(consumer.name) + " " + std::to_string(consumer.seen_ms) + " " +
+                    std::to_string(consumer.pending);
+            group.walk_pending(consumer, {}, describe);
+            group.walk_pending(consumer, {75, 0}, describe);
+        });
+    }
+    return text;
+}
+
+void compare_with_listed(bool downgrades) {
+    StreamGroups listed;
+    Queue queue;
+    Rng rng(2);
+    for (int step = 1; step <= 600; ++step) {
+        const RandomGroupEdit edit(rng);
+        edit(listed);
+        queue.change([&](StreamValue& stream) { edit(stream.groups()); });
+        if (step % 50 != 0) continue;
+        if (downgrades) queue.downgrade();
+        const StreamValue stream = queue.open();
+        ASSERT_EQ(stream.groups().are_paged(), !downgrades);
+        ASSERT_EQ(described(stream.groups()), described(listed)) << step;
+        ASSERT_EQ(stream.groups().whole().size(), listed.bytes().size());
+        ASSERT_EQ(stream.groups().whole_size(), listed.bytes().size());
+    }
+}
+
+TEST(StreamGroups, PagedOnesBehaveAsListedOnes) {
+    compare_with_listed(false);
+}
+
+TEST(StreamGroups, ThoseOfAReleasedVersionAreReadAndChanged) {
+    compare_with_listed(true);
+}
+
+TEST(StreamGroups, TheWholeFormSurvivesPages) {
+    StreamValue listed;
+    Rng rng(6);
+    for (int step = 0; step < 200; ++step) RandomGroupEdit{rng}(listed.groups());
+    Queue queue;
+    for (int round = 0; round < 2; ++round) {
+        queue.change([&](StreamValue& stream) { stream.groups().replace(listed.groups().bytes()); });
+        EXPECT_TRUE(queue.open().groups().are_paged());
+        EXPECT_EQ(queue.open().groups().whole(), listed.groups().bytes());
+        EXPECT_EQ(described(queue.open().groups()), described(listed.groups()));
     }
 }
 

@@ -66,8 +66,9 @@ TEST(StreamValue, ItsRecordHoldsAllOfIt) {
     EXPECT_TRUE(stream.erase({7, 2}));
     EXPECT_FALSE(stream.erase({7, 2}));
     StreamGroup group("g");
-    StreamConsumer& consumer = group.consumer("consumer").consumer;
+    StreamConsumer consumer = group.consumer("consumer").consumer;
     consumer.active_ms = 2;
+    group.set_times(consumer);
     group.give({{8, 0}, 5, 3, consumer.number});
     stream.groups().put(group);
 
