@@ -1,5 +1,7 @@
 #include "bus/bus_message.h"
 
+#include <bit>
+
 #include "base/byte_writer.h"
 #include "base/coding.h"
 #include "base/config/consistency.h"
@@ -34,12 +36,22 @@ class MessageScope {
     size_t at_;
 };
 
+/// For messages whose length is known beforehand. `body` includes the operation's number.
+[[gnu::always_inline]] inline void begin_message(ByteWriter& to, BusKind kind, size_t body, uint64_t op) {
+    to.fixed(static_cast<uint8_t>(kind));
+    to.fixed(static_cast<uint32_t>(body));
+    to.fixed(op);
+}
+
+[[gnu::always_inline]] inline void write_string(ByteWriter& to, std::string_view bytes) {
+    to.fixed(static_cast<uint32_t>(bytes.size()));
+    to.bytes(bytes);
+}
+
 /// Most are so: an operation's number, one byte, and the rest as it is.
 void append_simple(std::string& frame, BusKind kind, uint64_t op, uint8_t byte, std::string_view rest) {
     ByteWriter to(frame, kMessageHead + 9 + rest.size());
-    to.fixed(static_cast<uint8_t>(kind));
-    to.fixed(static_cast<uint32_t>(9 + rest.size()));
-    to.fixed(op);
+    begin_message(to, kind, 9 + rest.size(), op);
     to.fixed(byte);
     to.bytes(rest);
 }
@@ -87,19 +99,23 @@ void append_message(std::string& frame, const MergeMessage& message) {
                                             (message.receipt.empty() ? 0 : kMergeHasReceipt) |
                                             (message.author.empty() ? 0 : kMergeHasAuthor));
     if (flags == 0) return append_simple(frame, BusKind::merge, message.op, reason, message.changes);
-    const MessageScope scope(frame, BusKind::merge);
-    append_le<uint64_t>(frame, message.op);
-    append_u8(frame, reason | flags);
-    if (message.seen) append_string(frame, *message.seen);
-    if (!message.receipt.empty()) append_string(frame, message.receipt);
-    if (!message.author.empty()) append_string(frame, message.author);
-    frame.append(message.changes);
+    const std::string_view seen = message.seen.value_or("");
+    const size_t body = 9 + 4 * static_cast<size_t>(std::popcount(flags)) + seen.size() +
+                        message.receipt.size() + message.author.size() + message.changes.size();
+    ByteWriter to(frame, kMessageHead + body);
+    begin_message(to, BusKind::merge, body, message.op);
+    to.fixed(static_cast<uint8_t>(reason | flags));
+    if (message.seen) write_string(to, seen);
+    if (!message.receipt.empty()) write_string(to, message.receipt);
+    if (!message.author.empty()) write_string(to, message.author);
+    to.bytes(message.changes);
 }
 
 void append_message(std::string& frame, const PatchMessage& message) {
-    const MessageScope scope(frame, BusKind::patch);
-    append_le<uint64_t>(frame, message.op);
-    frame.append(message.changes);
+    const size_t body = sizeof message.op + message.changes.size();
+    ByteWriter to(frame, kMessageHead + body);
+    begin_message(to, BusKind::patch, body, message.op);
+    to.bytes(message.changes);
 }
 
 void append_message(std::string& frame, const AckMessage& message) {
@@ -294,7 +310,7 @@ std::optional<BusFrameReader::Message> BusFrameReader::next() {
     return message;
 }
 
-std::optional<MergeMessage> decode_merge(std::string_view body) {
+[[gnu::flatten]] std::optional<MergeMessage> decode_merge(std::string_view body) {
     WireReader reader(body);
     MergeMessage message;
     message.op = reader.u64();
@@ -366,7 +382,7 @@ std::optional<ForwardMessage> decode_forward(std::string_view body) {
     return message;
 }
 
-bool decode_forward_into(ForwardMessage& message, std::string_view body) {
+[[gnu::flatten]] bool decode_forward_into(ForwardMessage& message, std::string_view body) {
     WireReader reader(body);
     message.op = reader.u64();
     message.session = reader.u64();
@@ -551,29 +567,34 @@ std::optional<ReapMessage> decode_reap(std::string_view body) {
     return message;
 }
 
-std::string_view probable_key(const BusFrameReader::Message& message) {
-    // Where the length of what stands before the key is, and how much stands between.
+/// The string whose length stands at `at`; empty if it isn't all there.
+static std::string_view word_at(std::string_view body, size_t at) {
+    if (at > body.size() || body.size() - at < 4) return {};
+    const uint32_t size = load_le<uint32_t>(body.data() + at);
+    return size <= body.size() - at - 4 ? std::string_view(body.data() + at + 4, size) : std::string_view();
+}
+
+std::string_view probable_changes(const BusFrameReader::Message& message) {
     const std::string_view body = message.body;
-    const auto word_at = [body](size_t at) -> std::string_view {
-        if (at > body.size() || body.size() - at < 4) return {};
-        const uint32_t size = load_le<uint32_t>(body.data() + at);
-        return size <= body.size() - at - 4 ? body.substr(at + 4, size) : std::string_view();
-    };
+    size_t head = message.kind == BusKind::merge ? 9 : 8;
+    unsigned flags = head == 9 && body.size() > head ? static_cast<uint8_t>(body[8]) & kMergeFlags : 0;
+    for (; flags != 0; flags &= flags - 1) head += 4 + word_at(body, head).size();
+    return body.size() > head ? body.substr(head) : std::string_view();
+}
+
+std::string_view probable_key(const BusFrameReader::Message& message) {
+    const std::string_view body = message.body;
     switch (message.kind) {
         case BusKind::merge:
         case BusKind::patch: {
-            size_t head = message.kind == BusKind::merge ? 9 : 8;
-            unsigned flags =
-                head == 9 && body.size() > head ? static_cast<uint8_t>(body[8]) & kMergeFlags : 0;
-            for (; flags != 0; flags &= flags - 1) head += 4 + word_at(head).size();
-            std::string_view changes = body.size() > head ? body.substr(head) : std::string_view();
+            std::string_view changes = probable_changes(message);
             const auto first = next_change(changes);
             return first ? first->key : std::string_view();
         }
         case BusKind::read:
-            return word_at(13);
+            return word_at(body, 13);
         case BusKind::forward:
-            return word_at(kForwardHead + 8 + 4 + word_at(kForwardHead + 8).size());
+            return word_at(body, kForwardHead + 8 + 4 + word_at(body, kForwardHead + 8).size());
         default:
             return {};
     }

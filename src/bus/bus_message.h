@@ -105,6 +105,8 @@ struct PatchMessage {
     uint64_t op = 0;
     std::string_view changes;
     static constexpr uint16_t kSince = 8;
+    /// The version in which a patch may be an edit (repl/cell/cell_edit.h).
+    static constexpr uint16_t kEditsSince = 9;
 };
 struct AckMessage {
     uint64_t op = 0;
@@ -281,6 +283,7 @@ void append_change(std::string& changes, std::string_view key, std::string_view 
 void append_patched_change(std::string& changes, std::string_view key, std::string_view patch);
 /// Is a delta (repl/cell/cell_delta.h) in the place of some cell?
 bool has_deltas(std::string_view changes);
+bool has_edits(std::string_view changes);
 struct Change {
     std::string_view key;
     std::string_view cell;
@@ -371,5 +374,7 @@ std::optional<PublishMessage> decode_publish(std::string_view body);
 /// The first key that a merge, a read or a forwarded command of the usual shape speaks of, for prefetching: a
 /// guess, empty where there's none. Checks bounds, nothing else.
 std::string_view probable_key(const BusFrameReader::Message& message);
+/// The changes of a merge or a patch, found in the same way.
+std::string_view probable_changes(const BusFrameReader::Message& message);
 
 }  // namespace torc

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <bit>
 #include <charconv>
+#include <cmath>
 #include <utility>
 
+#include "base/byte_reader.h"
 #include "base/coding.h"
 #include "base/varint.h"
 #include "types/hash/hash_value.h"
@@ -12,6 +14,7 @@
 #include "types/list/packed_list.h"
 #include "types/record_check.h"
 #include "types/zset/zset_columns.h"
+#include "types/zset/zset_value.h"
 
 namespace torc {
 namespace {
@@ -19,12 +22,17 @@ namespace {
 /// Lists, hashes and sets of strings: layout, count, and then one entry after another.
 constexpr size_t kCountAt = 1, kEntriesAt = 5;
 constexpr unsigned kSetOfStrings = 4, kIntegerWidthShift = 3;  // in a set's layout
+constexpr unsigned kOneGoes = 1, kOneComes = 2;                // in a description
 
 size_t common_prefix(std::string_view a, std::string_view b) {
     const size_t end = std::min(a.size(), b.size());
     size_t at = 0;
+    const auto differ = [&](size_t offset) {
+        return load_le<uint64_t>(&a[at + offset]) ^ load_le<uint64_t>(&b[at + offset]);
+    };
+    while (at + 32 <= end && (differ(0) | differ(8) | differ(16) | differ(24)) == 0) at += 32;
     for (; at + 8 <= end; at += 8)
-        if (const uint64_t differs = load_le<uint64_t>(&a[at]) ^ load_le<uint64_t>(&b[at]); differs != 0)
+        if (const uint64_t differs = differ(0); differs != 0)
             return at + static_cast<size_t>(std::countr_zero(differs)) / 8;
     while (at < end && a[at] == b[at]) ++at;
     return at;
@@ -35,7 +43,7 @@ struct Entry {
     size_t size = 0;
 };
 
-inline Entry entry_at(ValueType type, const char* begin) {
+[[gnu::always_inline]] inline Entry entry_at(ValueType type, const char* begin) {
     if (type == ValueType::list) return {{}, packed_list::entry_bytes_at(begin)};
     const char* at = begin;
     const size_t name = read_varint(at), value = type == ValueType::hash ? read_varint(at) : 0;
@@ -63,20 +71,25 @@ bool has_name(ValueType type, std::string_view record, std::string_view name) {
     return type == ValueType::set && SetValue(record).contains(name);
 }
 
+bool holds_integers(ValueType type, std::string_view record) {
+    return type == ValueType::set && (record[0] & kSetOfStrings) == 0;
+}
+
 }  // namespace
 
 SingleChange::SingleChange(ValueType type, std::string_view before, std::string_view after, Source of_after) {
     if (type == ValueType::stream || after.empty() || before[0] != after[0]) return;
     if (type == ValueType::hash && has_expiring_fields(before)) return;
-    const bool of_integers = type == ValueType::set && (before[0] & kSetOfStrings) == 0;
+    const bool of_integers = holds_integers(type, before);
+    is_describable_ = !of_integers;
     if (type != ValueType::zset && !of_integers)
         compare_entries(type, before, after, of_after);
     else if (of_after == Source::own || is_sound_record(type, after))
         of_integers ? compare_integers(before, after) : compare_ranks(before, after);
 }
 
-void SingleChange::compare_entries(ValueType type, std::string_view before, std::string_view after,
-                                   Source of_after) {
+[[gnu::flatten]] void SingleChange::compare_entries(ValueType type, std::string_view before,
+                                                    std::string_view after, Source of_after) {
     if (after.size() <= kEntriesAt) return;
     const size_t old_count = load_le<uint32_t>(&before[kCountAt]),
                  count = load_le<uint32_t>(&after[kCountAt]);
@@ -95,6 +108,7 @@ void SingleChange::compare_entries(ValueType type, std::string_view before, std:
         if (of_after == Source::peer && (!one_goes || name != old.name) && has_name(type, before, name))
             return;
         come = {index, name};
+        added_ = added;
     }
     if (one_goes) gone = {index, old.name};
 }
@@ -145,6 +159,76 @@ void SingleChange::compare_integers(std::string_view before, std::string_view af
     }
     gone = went;
     come = came;
+    if (!came) return;
+    added_ = came->name;
+    score_ = now.score_at(came->index);
+}
+
+// ---- descriptions
+
+void SingleChange::describe(ByteWriter& to) const {
+    to.fixed(static_cast<uint8_t>((gone ? kOneGoes : 0) | (come ? kOneComes : 0)));
+    if (gone) to.varint(gone->index);
+    if (come) to.varint(come->index);
+    if (score_) to.fixed(std::bit_cast<uint64_t>(*score_));
+    to.bytes(added_);
+}
+
+SingleChange::SingleChange(std::string& after, ValueType type, std::string_view before,
+                           std::string_view description) {
+    if (type == ValueType::stream || holds_integers(type, before)) return;
+    if (type == ValueType::hash && has_expiring_fields(before)) return;
+    ByteReader from(description);
+    const auto parts = from.fixed<uint8_t>();
+    if ((parts & kOneGoes) != 0) gone = Place{from.varint(), {}};
+    if ((parts & kOneComes) != 0) come = Place{from.varint(), {}};
+    if (come && type == ValueType::zset) score_ = std::bit_cast<double>(from.fixed<uint64_t>());
+    if (come) added_ = from.bytes(from.left());
+    const bool is_well_formed = from.ok() && from.at_end() && is_found() && parts <= (kOneGoes | kOneComes);
+    if (is_well_formed &&
+        (type == ValueType::zset ? repeat_in_ranks(after, before) : repeat_in_entries(after, type, before)))
+        return;
+    gone.reset();
+    come.reset();
+}
+
+[[gnu::flatten]] bool SingleChange::repeat_in_entries(std::string& after, ValueType type,
+                                                      std::string_view before) {
+    const size_t old_count = load_le<uint32_t>(&before[kCountAt]);
+    const size_t index = gone ? gone->index : come->index;
+    const size_t count = old_count + (come ? 1 : 0) - (gone ? 1 : 0);
+    if (count == 0 || index >= old_count + (gone ? 0 : 1)) return false;
+    if (come && (come->index != index || !is_sound_entry(type, added_))) return false;
+    size_t cut = index == old_count ? before.size() : kEntriesAt;
+    if (index != old_count)
+        for (size_t i = 0; i < index; ++i) cut += entry_at(type, &before[cut]).size;
+    const Entry old = gone ? entry_at(type, &before[cut]) : Entry{};
+    if (gone) gone->name = old.name;
+    if (come) {
+        come->name = entry_at(type, added_.data()).name;
+        if ((!gone || come->name != old.name) && has_name(type, before, come->name)) return false;
+    }
+    after.clear();
+    ByteWriter to(after, before.size() + added_.size());
+    to.fixed(static_cast<uint8_t>(before[0]));
+    to.fixed(static_cast<uint32_t>(count));
+    to.bytes(before.substr(kEntriesAt, cut - kEntriesAt));
+    to.bytes(added_);
+    to.bytes(before.substr(cut + old.size));
+    return true;
+}
+
+bool SingleChange::repeat_in_ranks(std::string& after, std::string_view before) {
+    const ZsetColumns old(before);
+    if ((gone && gone->index >= old.size()) || (come && std::isnan(*score_))) return false;
+    ZsetValue zset(before);
+    if (gone) gone->name = old.member_at(gone->index);
+    if (gone && (!come || gone->name != added_)) zset.erase_ranks(gone->index, gone->index + 1);
+    if (come) zset.put(come->name = added_, *score_);
+    if (zset.size() == 0 || zset.size() != old.size() + (come ? 1 : 0) - (gone ? 1 : 0)) return false;
+    if (come && (come->index >= zset.size() || zset.member_at(come->index) != added_)) return false;
+    after = zset.bytes();
+    return true;
 }
 
 }  // namespace torc

@@ -1,5 +1,9 @@
 // What most commands do to a collection in one record: one element comes, goes, or takes the place of
-// another. It's found by comparing the records, without taking them apart.
+// another. It's found by comparing the records, without taking them apart. Its description lets another node
+// repeat it on its own copy of the record:
+//
+//   [1: an element goes, plus 2: one comes][varint: index of the one that goes][varint: of the one that
+//   comes] [the element that comes: its entry in the record, or of a sorted set its score 8 and its member]
 //
 // Pure; thread-safe.
 #pragma once
@@ -8,8 +12,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
+#include "base/byte_writer.h"
 #include "base/types.h"
 
 namespace torc {
@@ -20,11 +26,19 @@ class SingleChange {
     enum class Source : uint8_t { own, peer };
     /// `before` is sound. Both must outlive this.
     SingleChange(ValueType type, std::string_view before, std::string_view after, Source of_after);
+    /// Repeats a peer's change, and replaces `after` by the result, which is sound. No change is found if the
+    /// description is malformed or doesn't fit. `before` is sound; it and `description` must outlive this.
+    SingleChange(std::string& after, ValueType type, std::string_view before, std::string_view description);
     SingleChange(const SingleChange&) = delete;
     SingleChange& operator=(const SingleChange&) = delete;
 
     /// False when nothing or more has changed; also for streams, and for hashes whose fields expire.
     bool is_found() const { return gone || come; }
+
+    /// False for sets of integers, whose members have no entries.
+    bool has_description() const { return is_found() && is_describable_; }
+    size_t most_description_bytes() const { return 1 + 2 * kLongestVarint + sizeof(double) + added_.size(); }
+    void describe(ByteWriter& to) const;
 
     struct Place {
         size_t index = 0;       // in its record
@@ -36,7 +50,12 @@ class SingleChange {
     void compare_entries(ValueType type, std::string_view before, std::string_view after, Source of_after);
     void compare_integers(std::string_view before, std::string_view after);
     void compare_ranks(std::string_view before, std::string_view after);
+    bool repeat_in_entries(std::string& after, ValueType type, std::string_view before);
+    bool repeat_in_ranks(std::string& after, std::string_view before);
 
+    bool is_describable_ = true;
+    std::string_view added_;         // the entry that comes, or the member of a sorted set
+    std::optional<double> score_;    // of that member
     std::array<char, 20> digits_{};  // the name, in a set of integers
 };
 

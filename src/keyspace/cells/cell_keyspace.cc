@@ -21,6 +21,10 @@ namespace {
 /// Collections below that size cost as much to keep as to write.
 constexpr size_t kLeastDraft = 2048;
 constexpr size_t kMostDrafts = 4;
+/// A write has an edit (repl/cell/cell_edit.h) if its cell has between a sixteenth of
+/// ClusterCore::least_patched and so many bytes. Where an edit can't be used the whole cell is sent, so
+/// larger cells get byte patches.
+constexpr size_t kEditedFraction = 16, kMostEdited = 4096;
 
 }  // namespace
 
@@ -133,19 +137,19 @@ std::optional<Value> CellKeyspace::visible(const KeyRef& key) {
     const std::string_view bytes = bytes_of(key);
     if (bytes.empty()) return std::nullopt;
     prefetch_rest(bytes);
-    const auto view = CellView::parse(bytes);
-    TORC_CHECK(view.has_value());
-    if (!view->exists()) return std::nullopt;
-    if (__builtin_expect(run_.is_linearizable, 0)) note_expiry(key, *view);
-    if (hidden(*view)) {
+    const CellView view = CellView::of_valid(bytes);
+    if (!view.exists()) return std::nullopt;
+    if (__builtin_expect(run_.is_linearizable, 0)) note_expiry(key, view);
+    if (hidden(view)) {
         if (run_.expired.size() < RunningCommand::kMostNoted) run_.expired.emplace_back(key.bytes);
         return std::nullopt;
     }
-    const ValueType type = is_paged_cell(bytes) && view->type() == ValueType::string ? kLargeString : view->type();
-    if (const auto plain = view->plain_value()) return Value{type, *plain, view->key_expire_at_ms()};
+    const ValueType type =
+        is_paged_cell(bytes) && view.type() == ValueType::string ? kLargeString : view.type();
+    if (const auto plain = view.plain_value()) return Value{type, *plain, view.key_expire_at_ms()};
     shown_.emplace_back();
-    const std::string_view sum = view->value(shown_.back());
-    return Value{ValueType::string, sum, view->expire_at_ms()};
+    const std::string_view sum = view.value(shown_.back());
+    return Value{ValueType::string, sum, view.expire_at_ms()};
 }
 
 std::optional<Value> CellKeyspace::look(std::string_view key, unsigned traces) {
@@ -160,23 +164,29 @@ std::optional<Value> CellKeyspace::look(std::string_view key, unsigned traces) {
     return value;
 }
 
-void CellKeyspace::tell_replicas(const KeyRef& key, std::string_view cell) {
+void CellKeyspace::tell_replicas(const KeyRef& key, std::string_view cell, std::string_view edit) {
     std::string& whole = run_.changes;
     std::string& patched = run_.patched_changes;
     const size_t begin = whole.size();
-    patch_.clear();
-    if (cell.size() >= run_.cells->cluster().least_patched && append_patch(patch_, bytes_of(key), cell)) {
-        if (patched.empty()) patched = whole;
-        append_patched_change(patched, key.bytes, patch_);
+    std::string_view patch = edit;
+    if (patch.empty() && cell.size() >= run_.cells->cluster().least_patched) {
+        patch_.clear();
+        if (append_patch(patch_, bytes_of(key), cell)) patch = patch_;
+    }
+    if (!patch.empty()) {
+        if (patched.empty() && !whole.empty()) patched = whole;
+        append_patched_change(patched, key.bytes, patch);
     }
     append_change(whole, key.bytes, cell);
-    if (patch_.empty() && !patched.empty()) patched.append(whole, begin);
+    if (patch.empty() && !patched.empty()) patched.append(whole, begin);
 }
 
-void CellKeyspace::replace(const KeyRef& key, std::string_view cell) {
+void CellKeyspace::replace(const KeyRef& key, std::string_view cell, const CellView* before,
+                           std::string_view edit) {
     if (__builtin_expect(run_.is_linearizable, 0)) return overwrite(key, cell);
-    tell_replicas(key, cell);
-    cached_record_ = run_.cells->replace(run_.batch, key, record(key), cell, CellView::of_valid(cell));
+    tell_replicas(key, cell, edit);
+    cached_record_ =
+        run_.cells->replace(run_.batch, key, record(key), cell, CellView::of_valid(cell), before);
     note_long_context(key, cell);
 }
 
@@ -202,7 +212,8 @@ void CellKeyspace::note_long_context(const KeyRef& key, std::string_view cell) {
         run_.long_contexts.emplace_back(key.bytes);
 }
 
-void CellKeyspace::store(const KeyRef& key, std::string_view cell) {
+void CellKeyspace::store(const KeyRef& key, std::string_view cell, const CellView* before,
+                         std::string_view edit) {
     if (__builtin_expect(run_.news.any_wish(), 0)) {
         const auto shows = [this](std::string_view bytes) {
             const auto view = CellView::parse(bytes);
@@ -212,7 +223,7 @@ void CellKeyspace::store(const KeyRef& key, std::string_view cell) {
         const bool was_there = shows(bytes_of(key));
         note(!shows(cell) ? What::removed : was_there ? What::changed : What::added, key.bytes);
     }
-    replace(key, cell);
+    replace(key, cell, before, edit);
     changed(key);
 }
 
@@ -236,14 +247,19 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
     const KeyRef at = ref(key);
     if (type != ValueType::string && names_pages(bytes)) return put_paged(at, bytes, expire_at_ms, incremented.has_value());
     const std::string_view old = bytes_of(at);
-    if (!old.empty() && CellView::of_valid(old).siblings() > 1)
-        ClusterCounters::add(run_.cells->cluster().counters.siblings_overwritten_unread);
+    const bool overwrites = !old.empty();
+    const CellView before = overwrites ? CellView::of_valid(old) : CellView();
+    ClusterCore& cluster = run_.cells->cluster();
+    if (before.siblings() > 1) ClusterCounters::add(cluster.counters.siblings_overwritten_unread);
+    const bool wants_edit = !run_.is_linearizable && old.size() >= cluster.least_patched / kEditedFraction &&
+                            old.size() <= kMostEdited;
+    edit_.clear();
     if (type == ValueType::string)
         write_value(out_, run_.is_linearizable ? std::string_view() : old, stamp(old), bytes, expire_at_ms);
     else
-        write_record(out_, without_pages(old), stamp(old), type, bytes, expire_at_ms, incremented);
-    const bool overwrites = !old.empty();
-    store(at, out_);
+        write_record(out_, without_pages(old), stamp(old), type, bytes, expire_at_ms, incremented,
+                     wants_edit ? &edit_ : nullptr);
+    store(at, out_, overwrites ? &before : nullptr, edit_);
     if (overwrites && run_.touch && cached_record_ != nullptr) run_.store.touch(cached_record_, run_.now_ms);
     if (type != ValueType::string) note_ready(at.bytes);
     if (__builtin_expect(wants_pages_, 0) && type == ValueType::string) page_string(at);
@@ -364,6 +380,14 @@ Merged CellKeyspace::merge(const KeyRef& key, const CellView& incoming) {
     changed(key);
     if (view.type() != ValueType::string) note_ready(key.bytes);
     return *merged;
+}
+
+void CellKeyspace::take_successor(const KeyRef& key, Record* old, const CellView* before,
+                                  const CellView& cell) {
+    run_.cells->cluster().stamps.observe(cell.newest(), run_.now_ms + StampClock::kObserveAheadMs);
+    run_.cells->replace(run_.batch, key, old, cell.bytes(), cell, before);
+    changed(key);
+    if (cell.type() != ValueType::string) note_ready(key.bytes);
 }
 
 bool CellKeyspace::expire(std::string_view key) {

@@ -42,7 +42,7 @@ class CellKeyspace final : public StoreKeyspace {
     void finish() override;
     /// Between commands.
     void release_scratch() {
-        release_if_large(out_, patch_);
+        release_if_large(out_, patch_, edit_);
         if (!shown_.empty()) shown_.clear();
     }
 
@@ -98,6 +98,9 @@ class CellKeyspace final : public StoreKeyspace {
         return merge(ref(key), CellView::of_valid(incoming)) != Merged::unchanged;
     }
     Merged merge(const KeyRef& key, const CellView& incoming);
+    /// Stores a peer's cell that has seen all of `old`, the key's record, of which `before` is a view. `cell`
+    /// has the local flag as it must be. This needs no begin() and finish().
+    void take_successor(const KeyRef& key, Record* old, const CellView* before, const CellView& cell);
     /// `pairs`: keys, each with a sound cell, a well-formed delta, or nothing. False when a delta is of another
     /// cell than the one here; as a rule none of them is joined then.
     bool merge_all(std::span<const std::string_view> pairs);
@@ -142,12 +145,16 @@ class CellKeyspace final : public StoreKeyspace {
     std::string_view bytes_of(const KeyRef& key);  // of its cell; empty: none
     void put_value(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms,
                    std::optional<std::string_view> incremented);
-    void replace(const KeyRef& key, std::string_view cell);
+    /// `before`: a view of the present cell, if one is at hand. `edit`: that makes `cell` of it, or empty.
+    void replace(const KeyRef& key, std::string_view cell, const CellView* before = nullptr,
+                 std::string_view edit = {});
     void overwrite(const KeyRef& key, std::string_view cell);
     void note_expiry(const KeyRef& key, const CellView& view);
     /// Of the cell that is about to take the place of the present one.
-    void tell_replicas(const KeyRef& key, std::string_view cell);
-    void store(const KeyRef& key, std::string_view cell);  // and says that the key has changed
+    void tell_replicas(const KeyRef& key, std::string_view cell, std::string_view edit);
+    /// Calls replace(), and says that the key has changed.
+    void store(const KeyRef& key, std::string_view cell, const CellView* before = nullptr,
+               std::string_view edit = {});
     bool hidden(const CellView& view) const;
     /// For a write that follows `old`, above all that was ever stamped there.
     WriteStamp stamp(std::string_view old);
@@ -180,7 +187,7 @@ class CellKeyspace final : public StoreKeyspace {
     std::string_view without_pages(std::string_view cell);
     void put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms, bool increments);
     void page_string(const KeyRef& key);
-    void store_head(const KeyRef& key, PageSet& pages);
+    void store_head(const KeyRef& key, PageSet& pages, const CellView& before);
     size_t take_deltas(std::span<const std::string_view> pairs);
     bool is_heavy(std::string_view cell) const;
     Merged join_heavy(const KeyRef& key, std::string_view whole, size_t& dropped);
@@ -215,6 +222,7 @@ class CellKeyspace final : public StoreKeyspace {
     bool wants_pages_ = false;  // the running command has asked for new ones
     std::string out_;
     std::string patch_;
+    std::string edit_;
     std::deque<std::string> shown_;  // counters' sums and whole cells, as views of them were given out
     std::deque<Edit> edits_;
     bool scanning_ = false;  // scan() was called since begin()

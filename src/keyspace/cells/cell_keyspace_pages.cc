@@ -79,7 +79,7 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     if (!delta) throw PageIsDamaged{};
     write_delta(patch_, *delta);
     opened.recorder.clear();
-    store_head(key, opened.pages->all);
+    store_head(key, opened.pages->all, head);
 
     if (!run_.is_linearizable) {
         DeltaBacklog& backlog = run_.cells->cluster().deltas;
@@ -101,13 +101,13 @@ void CellKeyspace::page_string(const KeyRef& key) {
 }
 
 /// `out_` becomes the key's cell: whole again where little is left.
-void CellKeyspace::store_head(const KeyRef& key, PageSet& pages) {
+void CellKeyspace::store_head(const KeyRef& key, PageSet& pages, const CellView& before) {
     Record* const old = record(key);
     std::optional<std::string> whole;
     if (cell_weight(out_) < run_.cells->cluster().least_kept_paged()) whole = whole_cell(out_, pages);
     run_.pages.store(pages);
     // Also on the way to a whole one: its bound says which pages are to be freed.
-    cached_record_ = run_.cells->replace(run_.batch, key, old, out_, CellView::of_valid(out_));
+    cached_record_ = run_.cells->replace(run_.batch, key, old, out_, CellView::of_valid(out_), &before);
     if (whole)
         cached_record_ =
             run_.cells->replace(run_.batch, key, cached_record_, *whole, CellView::of_valid(*whole));
@@ -158,7 +158,7 @@ size_t CellKeyspace::take_deltas(std::span<const std::string_view> pairs) {
         run_.pages.drop();
         return 0;
     }
-    store_head(key, pages);
+    store_head(key, pages, head);
     ClusterCore& cluster = run_.cells->cluster();
     for (size_t i = 0; i < deltas.size(); ++i) {
         cluster.stamps.observe(deltas[i].dot.stamp, run_.now_ms + StampClock::kObserveAheadMs);

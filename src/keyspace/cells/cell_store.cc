@@ -63,12 +63,24 @@ CellFacts facts_of_damaged(const KeyRef& key, size_t bytes) {
 
 }  // namespace
 
+/// True if no counter but that of bytes tells the two apart.
+static bool count_alike(const CellFacts& before, const CellFacts& after) {
+    return before.exists && after.exists && before.has_ttl == after.has_ttl &&
+           before.has_siblings == after.has_siblings;
+}
+
 void CellStore::account(const KeyRef& key, const CellFacts* before, const CellFacts* after) {
     ShardCells& cells = cluster_.cells[key.shard()];
     const auto add = [](std::atomic<int64_t>& count, int64_t change) {
         if (change != 0)
             count.store(count.load(std::memory_order_relaxed) + change, std::memory_order_relaxed);
     };
+    if (before != nullptr && after != nullptr && count_alike(*before, *after) &&
+        cluster_.placement.is_plain()) {
+        add(cells.bytes, static_cast<int64_t>(after->bytes) - static_cast<int64_t>(before->bytes));
+        if (before->has_expiry || after->has_expiry) note_due(key, before, after);
+        return cluster_.forest.update(key.slot, key.bytes, before->entry, after->entry);
+    }
     const auto one = [](const CellFacts* facts, bool of) { return facts != nullptr && of ? 1 : 0; };
     const bool lived = before != nullptr && before->exists, lives = after != nullptr && after->exists;
     const int keys = one(after, lives) - one(before, lived);
@@ -147,7 +159,7 @@ Record* CellStore::force_into_pages(WriteBatch& batch, const KeyRef& key, Record
 }
 
 Record* CellStore::replace(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
-                           const CellView& view) {
+                           const CellView& view, const CellView* of_old) {
     if (view.type() != ValueType::string && wants_pages(view, cluster_.least_paged)) {
         const uint64_t most = cluster_.most_written_bytes();
         // A second write doesn't wait for it: each would cost the whole.
@@ -157,7 +169,9 @@ Record* CellStore::replace(WriteBatch& batch, const KeyRef& key, Record* old, st
             return replace(batch, key, old, head, CellView::of_valid(head));
     }
     CellFacts before;
-    if (old != nullptr) before = cell_facts(key.bytes, CellView::of_valid(old->value()));
+    if (old != nullptr)
+        before = of_old != nullptr ? cell_facts(key.bytes, *of_old)
+                                   : cell_facts(key.bytes, CellView::of_valid(old->value()));
     const CellFacts after = cell_facts(key.bytes, view);
     account(key, old != nullptr ? &before : nullptr, &after);
     if (cluster_.changed_keys.wanted()) cluster_.changed_keys.note(split_cell_name(key.bytes).key);

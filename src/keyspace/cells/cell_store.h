@@ -41,9 +41,10 @@ class CellStore {
     CellStore(Store& store, ClusterCore& cluster) : store_(store), cluster_(cluster) {}
 
     /// Inserts or replaces the key's cell. `old`: its resident record, or null. `view`: of `cell`, or of one
-    /// that differs from it in the local flag only. A large collection goes into pages.
+    /// that differs from it in the local flag only. A large collection goes into pages. `of_old`: a view of
+    /// the old cell, if the caller has one.
     Record* replace(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
-                    const CellView& view);
+                    const CellView& view, const CellView* of_old = nullptr);
     /// Whatever its size. It stays as it is unless it's one collection or one string.
     Record* force_into_pages(WriteBatch& batch, const KeyRef& key, Record* whole);
     /// This node's copy goes, and nothing is said to anybody: it has been handed to those it belongs to, or

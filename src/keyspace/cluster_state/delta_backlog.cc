@@ -38,8 +38,15 @@ void DeltaBacklog::add(ShardId shard, std::string_view key, std::string_view del
     if (kept.run.thread != origin.thread) kept.run = origin;
     const bool goes_on = !kept.blocks.empty() && kept.blocks.back().changes.size() < kBacklogBlockBytes &&
                          origin.now_ms - kept.blocks.back().entries.front().origin.now_ms < kBacklogBlockMs;
+    const bool follows_full =
+        !goes_on && !kept.blocks.empty() && kept.blocks.back().changes.size() >= kBacklogBlockBytes;
+    const size_t expected_entries = follows_full ? kept.blocks.back().entries.size() : 0;
     Block& block = goes_on ? kept.blocks.back() : kept.blocks.emplace_back();
     const size_t before = goes_on ? block.bytes() : 0;
+    if (follows_full) {
+        block.changes.reserve(kBacklogBlockBytes + kBacklogBlockBytes / 8);
+        block.entries.reserve(expected_entries + expected_entries / 8);
+    }
     block.entries.push_back({block.changes.size(), origin});
     append_change(block.changes, key, delta);
     if (block.bytes() == before) return;

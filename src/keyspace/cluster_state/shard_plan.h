@@ -25,6 +25,7 @@ struct Replica {
     bool stepped_down = false;  // it coordinates only if no other replica is usable (step_down.h)
     uint16_t datacenter = 0;
     int64_t ping_ms = 0;
+    friend bool operator==(const Replica&, const Replica&) = default;
 };
 
 struct ShardPlan {
@@ -49,6 +50,7 @@ struct ShardPlan {
     bool self_owns() const { return self >= 0 && replicas[static_cast<size_t>(self)].owner; }
     bool self_stepped_down() const { return self >= 0 && replicas[static_cast<size_t>(self)].stepped_down; }
     size_t usable_owners() const;
+    friend bool operator==(const ShardPlan&, const ShardPlan&) = default;
 };
 
 class SharedGroup;

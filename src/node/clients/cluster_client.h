@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <boost/container/small_vector.hpp>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "base/types.h"
@@ -42,7 +42,9 @@ class WriteAcks {
 
     /// Null: nobody else will ever have it.
     void add(Acks acks) {
-        while (!writes_.empty() && writes_.front().use_count() <= 1) writes_.pop_front();
+        while (over_ < writes_.size() && writes_[over_].use_count() <= 1) writes_[over_++] = nullptr;
+        if (2 * over_ >= writes_.size())
+            writes_.erase(writes_.begin(), writes_.begin() + static_cast<ptrdiff_t>(std::exchange(over_, 0)));
         writes_.push_back(std::move(acks));
     }
     /// Of the last write.
@@ -65,7 +67,8 @@ class WriteAcks {
         return writes_.empty() ? 0 : least;
     }
 
-    std::deque<Acks> writes_;
+    boost::container::small_vector<Acks, 2> writes_;
+    size_t over_ = 0;  // so many at the front are null, and wait to be erased
 };
 
 /// Where the replies to a peer's forward go.

@@ -11,11 +11,13 @@ ShardPlans::ShardPlans(ClusterCore& cluster, const LoopClock& clock)
       clock_(clock),
       topology_(cluster.topology()),
       plans_(kShards, std::make_shared<const ShardPlan>()),
-      mismatch_until_ms_(kShards) {}
+      mismatch_until_ms_(kShards),
+      whole_until_ms_(kShards) {}
 
 bool ShardPlans::refresh() {
     if (cluster_.topology_version() == topology_->version) return false;
     topology_ = cluster_.topology();
+    distinct_.clear();
     return true;
 }
 
@@ -53,10 +55,22 @@ void ShardPlans::note_mismatch(ShardId shard) {
     mismatch_until_ms_[shard] = clock_.now_ms() + kMismatchMs;
 }
 
-void ShardPlans::compute(SharedPlan& plan, ShardId shard, Copies copies) const {
+void ShardPlans::note_unusable_patch(ShardId shard) {
+    constexpr int64_t kWholeMs = 1000;
+    last_whole_until_ms_ = whole_until_ms_[shard] = clock_.now_ms() + kWholeMs;
+}
+
+void ShardPlans::compute(SharedPlan& plan, ShardId shard, Copies copies) {
     auto computed = std::make_shared<ShardPlan>();
     make_shard_plan(*computed, *topology_, cluster_, shard, copies);
+    const auto equal =
+        std::ranges::find_if(distinct_, [&](const SharedPlan& one) { return *one == *computed; });
+    if (equal != distinct_.end()) {
+        plan = *equal;
+        return;
+    }
     plan = std::move(computed);
+    if (distinct_.size() < kMostSharedPlans) distinct_.push_back(plan);
 }
 
 const ShardPlans::SharedPlan& ShardPlans::reduced_plan(ShardId shard, Copies copies) {

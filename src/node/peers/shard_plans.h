@@ -51,6 +51,7 @@ class ShardPlans {
         return __builtin_expect(copies == kAllOwners, 1) ? shared_plan(shard) : reduced_plan(shard, copies);
     }
     void prefetch(ShardId shard) const {
+        if (distinct_.size() < kMostSharedPlans) return;
         const char* const plan = reinterpret_cast<const char*>(plans_[shard].get());
         for (size_t at = 0; at < sizeof(ShardPlan); at += 64) __builtin_prefetch(plan + at);
     }
@@ -82,9 +83,17 @@ class ShardPlans {
     void note_mismatch(ShardId shard);
     bool had_recent_mismatch(ShardId shard) const { return clock_.now_ms() < mismatch_until_ms_[shard]; }
 
+    /// Records that a replica couldn't use a patch. The patches that follow it in a pipeline build on it and
+    /// fail too, so for a second the shard's small cells are sent whole, which ends the series.
+    void note_unusable_patch(ShardId shard);
+    bool had_unusable_patch(ShardId shard) const {
+        return clock_.now_ms() < last_whole_until_ms_ && clock_.now_ms() < whole_until_ms_[shard];
+    }
+
   private:
     /// A fallback coordinator learns by gossip that the preferred one is in sync. Until then both coordinate.
     static constexpr int64_t kHandoverMs = 2000;
+    static constexpr size_t kMostSharedPlans = 32;
 
     const SharedPlan& current(SharedPlan& plan, ShardId shard, Copies copies) {
         const bool stale =
@@ -92,7 +101,7 @@ class ShardPlans {
         if (__builtin_expect(stale, 0)) compute(plan, shard, copies);
         return plan;
     }
-    void compute(SharedPlan& plan, ShardId shard, Copies copies) const;
+    void compute(SharedPlan& plan, ShardId shard, Copies copies);
     const SharedPlan& reduced_plan(ShardId shard, Copies copies);
 
     ClusterCore& cluster_;
@@ -100,7 +109,11 @@ class ShardPlans {
     std::shared_ptr<const Topology> topology_;
     std::vector<SharedPlan> plans_;
     std::map<std::pair<ShardId, Copies>, SharedPlan> reduced_plans_;
+    /// Shards with equal plans share one, so that the few plans of a small cluster stay in the CPU's cache.
+    std::vector<SharedPlan> distinct_;
     std::vector<int64_t> mismatch_until_ms_;
+    std::vector<int64_t> whole_until_ms_;
+    int64_t last_whole_until_ms_ = INT64_MIN;
 };
 
 }  // namespace torc

@@ -23,6 +23,10 @@ class ReadGroup;
 class Reconciler;
 class WriteGroup;
 
+struct WriteGroupSize {
+    size_t writes = 0, message_bytes = 0, kept_bytes = 0;
+};
+
 class Batches {
   public:
     Batches(PeerLayer& peers, Reconciler& reconciler) : peers_(peers), reconciler_(reconciler) {}
@@ -51,6 +55,7 @@ class Batches {
     std::vector<WriteGroup*> writes_;  // PendingOps owns these and the reads
     std::vector<ReadGroup*> reads_;
     std::bitset<kSlots> read_slots_;
+    WriteGroupSize last_size_;
 };
 
 }  // namespace torc

@@ -88,7 +88,7 @@ void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId s
     if (deltas) ClusterCounters::add(peers_.cluster.counters.patches_sent, plan.replicas.size() - 1);
     const auto seen = deltas ? std::optional(versions_seen_by_deltas(run.changes)) : std::nullopt;
     const std::string& patched = run.patched_changes;
-    const bool patches = !patched.empty() && !deltas && WriteGroup::takes_patches(peers_, plan);
+    const bool patches = !patched.empty() && !deltas && sends_patches(state, shard, plan);
     if (WriteGroup* const batch = batches_.for_write(plan, terms, (patches ? patched : run.changes).size())) {
         const bool waits = !batch->is_met_at_once();
         if (!waits) peers_.times.count(true, terms.level, 0);
@@ -97,7 +97,7 @@ void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId s
         const std::string_view receipt =
             wants_receipt ? make_receipt(client, spec, terms.level, reply) : std::string_view();
         const uint64_t held = waits && has_reply ? hold_reply(client, reply) : 0;
-        return patches ? batch->add_patched(client, shard, patched, std::move(run.changes), held)
+        return patches ? batch->add_patched(client, shard, patched, run.changes, held)
                        : batch->add(client, shard, run.changes, seen, receipt, held);
     }
     auto acks = std::make_shared<ReplicaAcks>();
@@ -107,6 +107,16 @@ void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId s
     auto op = std::make_unique<WriteOp>(peers_, reconciler_, shard, terms, std::move(run.changes),
                                         std::move(acks), std::move(ticket), std::move(begun));
     peers_.ops.add(std::move(op), peers_.clock.request_timeout_ms()).start();
+}
+
+/// Decides between the running command's patched changes and its whole cells.
+bool Replicator::sends_patches(const ClusterClient& state, ShardId shard, const ShardPlan& plan) const {
+    const RunningCommand& run = peers_.local.run();
+    if (!has_edits(run.patched_changes)) return WriteGroup::all_speak(peers_, plan, PatchMessage::kSince);
+    // Only whole cells have a receipt, from which the node that forwarded the write can finish it.
+    const bool prefers_whole = state.source.origin != 0 || peers_.plans.had_unusable_patch(shard);
+    return (!prefers_whole || run.changes.size() >= peers_.cluster.least_patched) &&
+           WriteGroup::all_speak(peers_, plan, PatchMessage::kEditsSince);
 }
 
 /// Empty if the write gets no receipt. The result is valid until the next call.
@@ -126,11 +136,14 @@ std::string_view Replicator::make_receipt(const ClientCore& client, const Comman
 /// A delta carries no version vector, so MergeMessage::seen tells the replicas which writes it has seen.
 std::string Replicator::versions_seen_by_deltas(std::string_view changes) const {
     Store& store = peers_.local.store();
+    const std::vector<KeyRef>& known = peers_.local.run().known;
     std::string seen;
     std::optional<std::string_view> last_key;
     while (const auto change = next_change(changes)) {
         if (!is_delta(change->cell) || std::exchange(last_key, change->key) == change->key) continue;
-        if (const Record* const record = store.lookup(0, make_key_ref(change->key, store.hash_seed())).record)
+        const bool is_hashed = !known.empty() && known.front().bytes == change->key;
+        const KeyRef key = is_hashed ? known.front() : make_key_ref(change->key, store.hash_seed());
+        if (const Record* const record = store.lookup(0, key).record)
             append_seen_writes(seen, record->value(), peers_.cluster.actor);
     }
     return seen;

@@ -36,6 +36,7 @@ class Replicator {
 
   private:
     void replicate(ClientCore& client, const CommandSpec& spec, SlotId slot, const Reply& reply);
+    bool sends_patches(const ClusterClient& state, ShardId shard, const ShardPlan& plan) const;
     std::string_view make_receipt(const ClientCore& client, const CommandSpec& spec, Consistency level,
                                   const Reply& reply);
     void check_read(ClientCore& client, const CommandSpec& spec, Args args, const Reply& reply);

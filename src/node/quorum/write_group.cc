@@ -11,7 +11,8 @@
 
 namespace torc {
 
-WriteGroup::WriteGroup(PeerLayer& peers, Reconciler& reconciler, const ShardPlan& plan, const WriteOp::Terms& terms)
+WriteGroup::WriteGroup(PeerLayer& peers, Reconciler& reconciler, const ShardPlan& plan,
+                       const WriteOp::Terms& terms, const WriteGroupSize& expected)
     : peers_(peers),
       reconciler_(reconciler),
       terms_(terms),
@@ -20,6 +21,10 @@ WriteGroup::WriteGroup(PeerLayer& peers, Reconciler& reconciler, const ShardPlan
       born_ns_(peers.clock.now_ns()),
       pauses_(peers.fencing.pauses()),
       doubts_(peers.fencing.times_fenced()) {
+    const auto with_margin = [](size_t size) { return std::min(size + size / 4, kMostBytes); };
+    writes_.reserve(with_margin(expected.writes));
+    messages_.reserve(with_margin(expected.message_bytes));
+    kept_.reserve(with_margin(expected.kept_bytes));
     quorum_.count(static_cast<size_t>(plan.self));
     for (size_t i = 0; i < plan.replicas.size(); ++i)
         if (!plan.replicas[i].self) targets_.push_back({plan.replicas[i].id, i, 0});
@@ -32,7 +37,7 @@ bool WriteGroup::suits(const ShardPlan& plan, size_t bytes) {
 
 bool WriteGroup::takes(const ShardPlan& plan, const WriteOp::Terms& terms, size_t bytes) const {
     if (writes_.size() == OpTable::kParts || messages_.size() + bytes > kMostBytes ||
-        kept_bytes_ > kMostKept || !(terms == terms_) || plan.replicas.size() != targets_.size() + 1)
+        kept_.size() > kMostKept || !(terms == terms_) || plan.replicas.size() != targets_.size() + 1)
         return false;
     // The same nodes in any order: what a level asks for depends on nothing else.
     return std::ranges::all_of(plan.replicas, [this](const Replica& replica) {
@@ -40,9 +45,9 @@ bool WriteGroup::takes(const ShardPlan& plan, const WriteOp::Terms& terms, size_
     });
 }
 
-bool WriteGroup::takes_patches(const PeerLayer& peers, const ShardPlan& plan) {
-    return std::ranges::all_of(plan.replicas, [&peers](const Replica& replica) {
-        return replica.self || peers.links.version_of(replica.id) >= PatchMessage::kSince;
+bool WriteGroup::all_speak(const PeerLayer& peers, const ShardPlan& plan, uint16_t version) {
+    return std::ranges::all_of(plan.replicas, [&](const Replica& replica) {
+        return replica.self || peers.links.version_of(replica.id) >= version;
     });
 }
 
@@ -65,13 +70,13 @@ void WriteGroup::add(ClientCore& client, ShardId shard, std::string_view changes
     add_write(client, shard, changes.size(), reply);
 }
 
-void WriteGroup::add_patched(ClientCore& client, ShardId shard, std::string_view patched, std::string whole,
-                             uint64_t reply) {
+void WriteGroup::add_patched(ClientCore& client, ShardId shard, std::string_view patched,
+                             std::string_view whole, uint64_t reply) {
     append_message(messages_, PatchMessage{next_number(), patched});
     add_write(client, shard, patched.size(), reply);
-    kept_bytes_ += whole.size();
-    kept_.push_back(std::move(whole));
-    writes_.back().kept = static_cast<uint32_t>(kept_.size());
+    writes_.back().kept_begin = static_cast<uint32_t>(kept_.size());
+    writes_.back().kept_size = static_cast<uint32_t>(whole.size());
+    kept_.append(whole);
     ClusterCounters::add(peers_.cluster.counters.patches_sent, targets_.size());
 }
 
@@ -123,15 +128,14 @@ void WriteGroup::covered(From& from, const Target& target) {
     from.acks->replicas.push_back({.node = target.node, .link = target.link, .synced = target.link == 0});
 }
 
-/// Asked for once: then they're another operation's.
-std::string WriteGroup::changes_of(const Write& write) {
-    if (write.kept != 0) return std::move(kept_[write.kept - 1]);
+std::string WriteGroup::changes_of(const Write& write) const {
+    if (write.kept_size != 0) return kept_.substr(write.kept_begin, write.kept_size);
     return messages_.substr(write.begin, write.end - write.begin);
 }
 
 /// From its message, which begins where that of the write before ends.
 std::optional<std::string> WriteGroup::seen_of(const Write& write) const {
-    if (write.kept != 0) return std::nullopt;
+    if (write.kept_size != 0) return std::nullopt;
     const size_t body = (&write == writes_.data() ? 0 : (&write - 1)->end) + kMessageHead;
     return std::optional<std::string>(decode_merge(std::string_view(messages_).substr(body, write.end - body))->seen);
 }

@@ -20,8 +20,9 @@
 
 #include "bus/bus_op.h"
 #include "bus/op_table.h"
-#include "node/clients/reply_queue.h"
 #include "keyspace/cluster_state/shard_plan.h"
+#include "node/clients/reply_queue.h"
+#include "node/quorum/batches.h"
 #include "node/quorum/write_op.h"
 
 namespace torc {
@@ -30,15 +31,17 @@ class WriteAcks;
 
 class WriteGroup final : public BusOp {
   public:
-    /// By the plan of its first write.
-    WriteGroup(PeerLayer& peers, Reconciler& reconciler, const ShardPlan& plan, const WriteOp::Terms& terms);
+    /// By the plan of its first write. `expected`: the size of an earlier group, for which room is reserved.
+    WriteGroup(PeerLayer& peers, Reconciler& reconciler, const ShardPlan& plan, const WriteOp::Terms& terms,
+               const WriteGroupSize& expected);
+    WriteGroupSize size() const { return {writes_.size(), messages_.size(), kept_.size()}; }
 
     /// Is there anything to be had from a group? Where replicas are away or about to change there isn't.
     static bool suits(const ShardPlan& plan, size_t bytes);
     /// May a write of so many bytes, by a plan that suits, be one of this group?
     bool takes(const ShardPlan& plan, const WriteOp::Terms& terms, size_t bytes) const;
-    /// Do all who get a share of the plan's writes understand patches?
-    static bool takes_patches(const PeerLayer& peers, const ShardPlan& plan);
+    /// True if all other replicas of the plan speak at least this version of the bus.
+    static bool all_speak(const PeerLayer& peers, const ShardPlan& plan, uint16_t version);
     /// Is this node's own copy enough for the level? Then nobody waits for an answer.
     bool is_met_at_once() const { return quorum_.met(); }
     /// True if that node is one of the other replicas, and all of them understand receipts.
@@ -48,7 +51,7 @@ class WriteGroup final : public BusOp {
     void add(ClientCore& client, ShardId shard, std::string_view changes,
              std::optional<std::string_view> seen, std::string_view receipt, uint64_t reply);
     /// The same with patches in place of large cells. `whole`: kept for who can't use them.
-    void add_patched(ClientCore& client, ShardId shard, std::string_view patched, std::string whole,
+    void add_patched(ClientCore& client, ShardId shard, std::string_view patched, std::string_view whole,
                      uint64_t reply);
     /// Hands all of it to the links; nothing is added any more. True when it's over.
     bool send();
@@ -67,8 +70,8 @@ class WriteGroup final : public BusOp {
     struct Write {
         uint64_t reply = 0;
         uint64_t alone = 0;           // number of the WriteOp that it has become; 0: it's one of the group
-        uint32_t begin = 0, end = 0;  // of its changes in messages_, or, where these are patches, ...
-        uint32_t kept = 0;            // ... its place in kept_, from 1 on
+        uint32_t begin = 0, end = 0;  // of its changes in messages_
+        uint32_t kept_begin = 0, kept_size = 0;  // of its whole cells in kept_, if those changes are patches
         ShardId shard = 0;
         uint8_t client = 0;  // in clients_
         uint8_t heard = 0;   // a bit for each of targets_: nothing more is to come from it
@@ -92,7 +95,7 @@ class WriteGroup final : public BusOp {
     }
     /// Its message is the last of messages_.
     void add_write(ClientCore& client, ShardId shard, size_t bytes, uint64_t reply);
-    std::string changes_of(const Write& write);
+    std::string changes_of(const Write& write) const;
     std::optional<std::string> seen_of(const Write& write) const;
     uint64_t next_number() const { return number + writes_.size(); }
     bool is_met_by(uint8_t acked) const;
@@ -114,8 +117,7 @@ class WriteGroup final : public BusOp {
     boost::container::small_vector<Write, 4> writes_;
     boost::container::small_vector<From, 2> clients_;
     std::string messages_;  // the merges, as they stand in a frame
-    std::vector<std::string> kept_;
-    size_t kept_bytes_ = 0;
+    std::string kept_;
     const uint64_t epoch_;
     const int64_t born_ns_;
     const uint64_t pauses_, doubts_;  // those of the coordinator when it began

@@ -219,6 +219,7 @@ bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
         reconcile(*target);
     } else if (ack.status == BusStatus::unlike) {
         ClusterCounters::add(peers_.cluster.counters.patches_unlike);
+        peers_.plans.note_unusable_patch(shard_);
         send_whole(*target);
     } else if (ack.status != BusStatus::doubted && !answered_) {
         // Who has yet to hear that this node knows is sent it again, by send_again().

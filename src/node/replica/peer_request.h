@@ -14,6 +14,7 @@ namespace torc {
 struct ArrivedMessage {
     BusFrameReader::Message message;
     KeyRef key;  // its first key, if that was hashed for prefetching; else without bytes
+    bool has_deltas = false;  // it is a merge with a delta among its changes
 };
 
 /// Hashes `key`, unless `hashed` is that very key already.

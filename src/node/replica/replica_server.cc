@@ -6,6 +6,7 @@
 #include "bus/write_receipt.h"
 #include "node/leader/leader_messages.h"
 #include "node/repair/shard_sync.h"
+#include "repl/cell/cell_delta.h"
 
 namespace torc {
 
@@ -15,6 +16,7 @@ ReplicaServer::ReplicaServer(PeerLayer& peers, ShardSync& sync, const MakeExecut
       sync_(sync),
       answers_(peers.local, peers.links),
       acks_(peers, answers_),
+      successors_(peers, answers_),
       direct_(peers, acks_),
       merges_(peers, acks_, direct_),
       reads_(peers, answers_),
@@ -22,14 +24,29 @@ ReplicaServer::ReplicaServer(PeerLayer& peers, ShardSync& sync, const MakeExecut
       forwards_(peers, sessions_, renamed) {}
 
 void ReplicaServer::prefetch(std::span<ArrivedMessage> messages) const {
-    if (messages.size() < 2) return;
     const Store& store = peers_.local.store();
+    const KeyRef* last = nullptr;
     for (ArrivedMessage& arrived : messages) {
-        const std::string_view key = arrived.message.kind == BusKind::leader_request
-                                         ? probable_key_of_request(arrived.message.body)
-                                         : probable_key(arrived.message);
-        if (key.empty()) continue;
+        std::string_view key;
+        if (arrived.message.kind == BusKind::merge) {
+            std::string_view changes = probable_changes(arrived.message);
+            const auto first = next_change(changes);
+            if (first) key = first->key;
+            arrived.has_deltas =
+                first && (is_delta(first->cell) || (!changes.empty() && has_deltas(changes)));
+        } else {
+            key = arrived.message.kind == BusKind::leader_request
+                      ? probable_key_of_request(arrived.message.body)
+                      : probable_key(arrived.message);
+        }
+        if (key.empty() || messages.size() < 2) continue;
+        // The deltas of a hot key follow each other.
+        if (arrived.has_deltas && last != nullptr && last->bytes == key) {
+            arrived.key = {key, last->hash, last->slot};
+            continue;
+        }
         arrived.key = make_key_ref(key, store.hash_seed());
+        last = &arrived.key;
         store.prefetch_table(0, arrived.key);
         peers_.plans.prefetch(arrived.key.shard());
         if (arrived.message.kind != BusKind::read) peers_.cluster.forest.prefetch(arrived.key.slot, key);
@@ -46,12 +63,15 @@ bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
     switch (arrived.message.kind) {
         case BusKind::merge:
             return if_decoded(decode_merge(body), [&](auto& merge) {
-                merges_.serve_merge(from, merge, arrived.key);
+                if (!successors_.merge(from, merge, arrived.key))
+                    merges_.serve_merge(from, merge, arrived.key);
                 if (!merge.receipt.empty()) pass_receipt(link.peer, merge.receipt, body);
             });
         case BusKind::patch:
-            return if_decoded(decode_patch(body),
-                              [&](auto& patch) { merges_.serve_patch(from, patch, arrived.key); });
+            return if_decoded(decode_patch(body), [&](auto& patch) {
+                if (!successors_.merge(from, patch, arrived.key))
+                    merges_.serve_patch(from, patch, arrived.key);
+            });
         case BusKind::reap:
             return if_decoded(decode_reap(body), [&](auto& purge) { merges_.serve_purge(link, purge); });
         case BusKind::read:

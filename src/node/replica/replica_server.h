@@ -1,6 +1,6 @@
 // Serves what peers ask of this node. It decodes each request and hands it to the class for its kind:
 //
-//   merge, patch, reap     MergeServer, DirectMerger
+//   merge, patch, reap     SuccessorMerger, MergeServer, DirectMerger
 //   read                   ReadServer
 //   forward, session_end   ForwardServer, PeerSessions
 //   sync                   LoggedAnswers
@@ -14,6 +14,7 @@
 #include "node/replica/forward_server.h"
 #include "node/replica/merge_server.h"
 #include "node/replica/read_server.h"
+#include "node/replica/successor_merger.h"
 
 namespace torc {
 
@@ -25,9 +26,11 @@ class ReplicaServer {
                   const RenamedCommands& renamed);
 
     /// Hashes the messages' first keys and prefetches their records side by side, as for a client's pipeline.
+    /// It fills in ArrivedMessage, and must be called before the messages are served.
     void prefetch(std::span<ArrivedMessage> messages) const;
     /// Serves the leading messages that are writes with deltas, if it can, and returns their number.
     size_t serve_deltas(const Sender& from, std::span<const ArrivedMessage> messages) {
+        if (!messages.front().has_deltas) return 0;
         const size_t served = direct_.merge_deltas(from, messages);
         for (const ArrivedMessage& arrived : messages.first(served))
             pass_receipt(from.link.peer, decode_merge(arrived.message.body)->receipt, arrived.message.body);
@@ -49,6 +52,7 @@ class ReplicaServer {
     ShardSync& sync_;
     LoggedAnswers answers_;
     MergeAcks acks_;
+    SuccessorMerger successors_;
     DirectMerger direct_;
     MergeServer merges_;
     ReadServer reads_;

@@ -14,15 +14,22 @@
 
 namespace torc {
 
-std::optional<CellView> CellView::parse(std::string_view bytes) {
+[[gnu::flatten]] std::optional<CellView> CellView::parse(std::string_view bytes) {
     std::optional<CellView> view(std::in_place);
     if (!view->read(bytes, false)) view.reset();
     return view;
 }
 
-CellView CellView::of_valid(std::string_view bytes) {
+[[gnu::flatten]] CellView CellView::of_valid(std::string_view bytes) {
     CellView view;
     TORC_CHECK(view.read(bytes, true));
+    return view;
+}
+
+CellView CellView::of_parts(std::string_view bytes, const CollectedCell& parts) {
+    CellView view;
+    view.bytes_ = bytes;
+    view.take_parts(parts);
     return view;
 }
 
@@ -40,7 +47,7 @@ bool CellView::read(std::string_view bytes, bool is_valid) {
     return read_one_collection(is_valid) || read_general();
 }
 
-bool CellView::read_general() {
+[[gnu::noinline]] bool CellView::read_general() {
     const auto cell = decode_cell(bytes_);
     if (!cell) return false;
     const Sibling* winner = winning_value(*cell);
@@ -58,16 +65,19 @@ bool CellView::read_general() {
     return cell->collections.empty() || read_collections(*cell);
 }
 
-bool CellView::read_one_collection(bool is_valid) {
+[[gnu::noinline]] bool CellView::read_one_collection(bool is_valid) {
     const auto cell = is_valid ? read_valid_collected(bytes_) : read_collected(bytes_);
-    if (!cell) return false;
-    head_size_ = cell->head_size;
+    if (cell) take_parts(*cell);
+    return cell.has_value();
+}
+
+[[gnu::flatten]] void CellView::take_parts(const CollectedCell& cell) {
+    head_size_ = cell.head_size;
     siblings_ = 1;
-    expire_at_ms_ = key_expire_at_ms_ = cell->expire_at_ms;
-    for (size_t i = 0; i < cell->context.count; ++i) newest_ = std::max(newest_, cell->context[i].stamp);
-    add_collection(cell->type, cell->sum);
-    show(cell->type, cell->record);
-    return true;
+    expire_at_ms_ = key_expire_at_ms_ = cell.expire_at_ms;
+    for (size_t i = 0; i < cell.context.count; ++i) newest_ = std::max(newest_, cell.context[i].stamp);
+    add_collection(cell.type, cell.sum);
+    show(cell.type, cell.record);
 }
 
 void CellView::add_collection(ValueType type, uint64_t sum) {
@@ -114,10 +124,6 @@ bool CellView::is_sound(std::string_view local) const {
     return std::ranges::all_of(decode_valid_cell(bytes_).collections, is_sound_collection);
 }
 
-bool CellView::exists() const {
-    return exists_;
-}
-
 std::string_view CellView::value(std::string& scratch) const {
     if (plain_) return winner_;
     const Cell cell = decode_valid_cell(bytes_);
@@ -125,19 +131,6 @@ std::string_view CellView::value(std::string& scratch) const {
     scratch.clear();
     append_shown(scratch, cell, winning_value(cell));
     return scratch;
-}
-
-std::optional<std::string_view> CellView::plain_value() const {
-    if (!plain_) return std::nullopt;
-    return winner_;
-}
-
-int64_t CellView::expire_at_ms() const {
-    return expire_at_ms_;
-}
-
-size_t CellView::siblings() const {
-    return siblings_;
 }
 
 std::vector<std::string> CellView::values() const {
@@ -150,10 +143,6 @@ std::vector<std::string> CellView::values() const {
 
 Context CellView::context() const {
     return context_of(decode_valid_cell(bytes_));
-}
-
-Stamp CellView::newest() const {
-    return newest_;
 }
 
 uint64_t CellView::digest() const {

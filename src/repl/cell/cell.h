@@ -50,6 +50,8 @@ struct WriteStamp {
     Stamp stamp = 0;
 };
 
+struct CollectedCell;
+
 class CellView {
   public:
     /// Validates all of it (bounds, order, counts) but the elements of collections: bytes from the disk or a peer. Nothing
@@ -57,27 +59,31 @@ class CellView {
     static std::optional<CellView> parse(std::string_view bytes);
     /// Of bytes that were validated before, or are of our own making.
     static CellView of_valid(std::string_view bytes);
+    /// `parts` were read from `bytes`.
+    static CellView of_parts(std::string_view bytes, const CollectedCell& parts);
     std::string_view bytes() const { return bytes_; }
     /// Validates the elements of collections as well: for a peer's bytes. A head (paged_cell.h) has none, and isn't.
     /// `local`: this node's cell of the key, if it's at hand; what the two share may go unchecked.
     bool is_sound(std::string_view local = {}) const;
 
     /// Expiry not looked at: the caller compares expire_at_ms() with the time.
-    bool exists() const;
+    bool exists() const { return exists_; }
     /// Of what is shown: a string, or a collection, whose record is its value.
     ValueType type() const { return type_; }
     /// The winner's bytes; a sum or a union is made in `scratch`. Only when exists().
     std::string_view value(std::string& scratch) const;
     /// The winner's bytes in place, when they can be shown as they are; else nothing.
-    std::optional<std::string_view> plain_value() const;
-    int64_t expire_at_ms() const;             // kNoExpiry: never
+    std::optional<std::string_view> plain_value() const {
+        return plain_ ? std::optional(winner_) : std::nullopt;
+    }
+    int64_t expire_at_ms() const { return expire_at_ms_; }  // kNoExpiry: never
     /// What was set for the key. A hash may go before, with the last of its fields.
     int64_t key_expire_at_ms() const { return key_expire_at_ms_; }
-    size_t siblings() const;                  // values, nil not counted
+    size_t siblings() const { return siblings_; }  // values, nil not counted
     std::vector<std::string> values() const;  // of all siblings, the winner first; a counter's as its sum
     Context context() const;
     /// Highest stamp in the context.
-    Stamp newest() const;
+    Stamp newest() const { return newest_; }
     /// Hash of everything that replicas must agree on (values by their dots).
     uint64_t digest() const;
     bool is_counter() const;  // has totals
@@ -85,6 +91,7 @@ class CellView {
   private:
     bool read(std::string_view bytes, bool is_valid);
     bool read_one_collection(bool is_valid);
+    void take_parts(const CollectedCell& cell);
     bool read_general();
     bool read_collections(const struct Cell& cell);
     void add_collection(ValueType type, uint64_t sum);
@@ -109,10 +116,13 @@ class CellView {
 
 void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
                  int64_t expire_at_ms);
-/// The key becomes this collection. Elements that the old one has too stay what they are; so does the expiry, if it's the
-/// same. `incremented`: the element to which the write has added a number; what others add to it meanwhile counts, too.
-void write_record(std::string& out, std::string_view old, WriteStamp stamp, ValueType type, std::string_view record,
-                  int64_t expire_at_ms, std::optional<std::string_view> incremented = {});
+/// The key becomes this collection. Elements that the old one has too stay what they are; so does the expiry,
+/// if it's the same. `incremented`: the element to which the write has added a number; what others add to it
+/// meanwhile counts, too. `edit`, if given, is replaced by the write's edit (cell_edit.h), or stays as it is
+/// if the write has none.
+void write_record(std::string& out, std::string_view old, WriteStamp stamp, ValueType type,
+                  std::string_view record, int64_t expire_at_ms,
+                  std::optional<std::string_view> incremented = {}, std::string* edit = nullptr);
 /// Elements that writers have incremented who have all ended (repl/cell/cell_trim.h) become plain ones. False, and `out`
 /// unspecified, when there are none.
 bool write_totals(std::string& out, std::string_view old, WriteStamp stamp,

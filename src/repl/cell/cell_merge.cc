@@ -111,8 +111,9 @@ Newer newer_plain(const PlainCell& local, const PlainCell& incoming) {
     return Newer::unclear;
 }
 
-Merged merge_general(std::string& out, std::string_view local_bytes, std::string_view incoming_bytes,
-                     size_t max_siblings, size_t* dropped) {
+[[gnu::noinline]] Merged merge_general(std::string& out, std::string_view local_bytes,
+                                       std::string_view incoming_bytes, size_t max_siblings,
+                                       size_t* dropped) {
     Cell local = decode_valid_cell(local_bytes), incoming = decode_valid_cell(incoming_bytes);
     const bool has_collections = !local.collections.empty() || !incoming.collections.empty();
     if (has_collections) {

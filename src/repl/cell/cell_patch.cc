@@ -22,10 +22,6 @@ bool has_collections(std::string_view cell) {
     return (form_of(cell) & ~kCellHasFloor) == kCollectedForm;
 }
 
-uint64_t hash_of(std::string_view cell) {
-    return hash64(cell.substr(1), form_of(cell));
-}
-
 /// Of each sorted set in the cell. False when the cell is malformed.
 bool turn_zsets(std::string& cell, void (*turn)(std::span<char>)) {
     const auto parts = decode_cell(cell);
@@ -67,6 +63,10 @@ class Comparable {
 
 }  // namespace
 
+uint64_t hash_of_cell(std::string_view cell) {
+    return hash64(cell.substr(1), form_of(cell));
+}
+
 bool append_patch(std::string& to, std::string_view before, std::string_view after) {
     if (before.empty() || is_paged_cell(before)) return false;
     const size_t begin = to.size();
@@ -80,12 +80,18 @@ bool append_patch(std::string& to, std::string_view before, std::string_view aft
         to.resize(begin);
         return false;
     }
-    store_le(to.data() + begin + 1, hash_of(after));
+    store_le(to.data() + begin + 1, hash_of_cell(after));
     return true;
 }
 
 bool apply_patch(std::string& out, std::string_view cell, std::string_view patch) {
     if (cell.empty() || !is_patch(patch)) return false;
+    if (is_edit(patch)) {
+        const auto old = read_valid_collected(is_paged_cell(cell) ? std::string_view() : cell);
+        if (!old || !apply_edit(out, *old, patch)) return false;
+        set_own_flag(out, false);
+        return true;
+    }
     ByteReader from(patch.substr(1));
     const auto hash = from.fixed<uint64_t>();
     const auto form = from.fixed<uint8_t>();
@@ -95,7 +101,7 @@ bool apply_patch(std::string& out, std::string_view cell, std::string_view patch
     const Comparable old(cell);
     if (!apply_difference(out, old.bytes(), from.bytes(from.left()), size)) return false;
     if (has_collections(out) && !turn_zsets(out, turn_lengths_into_ends)) return false;
-    return hash_of(out) == hash && form_of(out) == form;
+    return hash_of_cell(out) == hash && form_of(out) == form;
 }
 
 }  // namespace torc

@@ -14,13 +14,19 @@
 #include <string>
 #include <string_view>
 
+#include "repl/cell/cell_edit.h"
+
 namespace torc {
 
 /// No cell begins with it.
 inline constexpr uint8_t kPatchForm = 0x40;
+/// An edit (cell_edit.h) is a patch too.
 inline bool is_patch(std::string_view cell) {
-    return !cell.empty() && static_cast<uint8_t>(cell.front()) == kPatchForm;
+    return is_edit(cell) || (!cell.empty() && static_cast<uint8_t>(cell.front()) == kPatchForm);
 }
+
+/// The hash of all bytes of a cell but its local flag.
+uint64_t hash_of_cell(std::string_view cell);
 
 /// Both valid. False, and `to` as it was, when it would be half as large as the cell itself, or larger.
 bool append_patch(std::string& to, std::string_view before, std::string_view after);

@@ -7,13 +7,14 @@
 #include "base/check.h"
 #include "base/scratch.h"
 #include "repl/cell/cell.h"
-#include "repl/versions/cell_codec.h"
+#include "repl/cell/cell_edit.h"
+#include "repl/cell/paged_string.h"
 #include "repl/collection/cell_value.h"
 #include "repl/collection/collected_cell.h"
 #include "repl/collection/collection.h"
 #include "repl/collection/collection_edit.h"
-#include "repl/cell/paged_string.h"
 #include "repl/collection/single_edit.h"
+#include "repl/versions/cell_codec.h"
 #include "types/hash/hash_value.h"
 
 namespace torc {
@@ -92,22 +93,24 @@ bool add(std::string& out, std::string_view old, WriteStamp stamp, const Decimal
 
 /// write_record() for what commands mostly do: the next version of a cell that is one collection. False where it's
 /// something else.
-bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueType type, std::string_view record,
-                int64_t at_ms, const Incremented& incremented) {
+bool write_next(std::string& out, std::string_view old, WriteStamp stamp, ValueType type,
+                std::string_view record, int64_t at_ms, const Incremented& incremented, std::string* edit) {
     const auto cell = read_valid_collected(old);
-    if (!cell || !cell->own || cell->type != type) return false;
-    size_t entry = cell->context.count;  // of this actor, as issue_dot() finds it
-    for (size_t i = 0; i < cell->context.count; ++i)
-        if (const Dot dot = cell->context[i]; dot.actor == stamp.actor && dot.stamp < stamp.stamp) entry = i;
-    if (entry == cell->context.count) return false;
-    const Dot before = cell->context[entry];
+    const auto entry =
+        cell && cell->type == type ? continued_entry(*cell, stamp.actor, stamp.stamp) : std::nullopt;
+    if (!entry) return false;
+    const NextWrite write{*entry, stamp.stamp, at_ms};
+    const SingleChange change(type, cell->record, record, SingleChange::Source::own);
+    const bool increments = change.come && incremented == change.come->name;
+    if (edit_single(out, *cell, write, change, record, increments)) {
+        if (edit != nullptr && change.has_description())
+            write_edit(*edit, *cell, write, change, increments, out);
+        return true;
+    }
     static thread_local std::string collection;
     collection.clear();
-    const Dot dot{before.actor, before.birth, stamp.stamp};
-    if (!edit_single(collection, *cell, record, dot, incremented) &&
-        !edit_collection(collection, cell->head(), record, dot, incremented))
-        return false;
-    write_collected(out, *cell, entry, stamp.stamp, at_ms, collection);
+    if (!edit_collection(collection, cell->head(), record, write.dot(*cell), incremented)) return false;
+    write_collected(out, *cell, write, collection);
     release_if_large(collection);
     return true;
 }
@@ -144,13 +147,14 @@ void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::
     encode_cell(out, cell);
 }
 
-void write_record(std::string& out, std::string_view old, WriteStamp stamp, ValueType type, std::string_view record,
-                  int64_t expire_at_ms, std::optional<std::string_view> incremented) {
+void write_record(std::string& out, std::string_view old, WriteStamp stamp, ValueType type,
+                  std::string_view record, int64_t expire_at_ms, std::optional<std::string_view> incremented,
+                  std::string* edit) {
     const int64_t at_ms = stored_expiry(expire_at_ms);
     // The cell alone tells the key's expiry.
     std::string without_expiry;
     if (type == ValueType::hash && hash_end(record)) record = without_expiry = with_key_expiry(record, kNoExpiry);
-    if (write_next(out, old, stamp, type, record, at_ms, incremented)) return;
+    if (write_next(out, old, stamp, type, record, at_ms, incremented, edit)) return;
     Cell cell = decode_valid_cell(old);
     const std::string_view before = shown_of_type(cell, type);
     const Dot dot = issue_dot(cell, stamp);

@@ -4,6 +4,7 @@
 
 #include "base/coding.h"
 #include "repl/cell/cell_delta.h"
+#include "repl/collection/collected_cell.h"
 #include "repl/versions/cell_codec.h"
 
 namespace torc {
@@ -24,14 +25,21 @@ std::vector<Dot> read_dot_list(std::string_view dots) {
 }  // namespace
 
 void append_seen_writes(std::string& dots, std::string_view cell, ActorId writer) {
-    const Cell written = decode_valid_cell(cell);
-    for (const Dot& entry : written.context)
+    const auto add = [&](const Dot& entry) {
         if (entry.actor != writer) append_to_dot_list(dots, entry);
+    };
+    if (const auto usual = read_valid_collected(cell)) {
+        for (size_t i = 0; i < usual->context.count; ++i) add(usual->context[i]);
+        return;
+    }
+    const Cell written = decode_valid_cell(cell);
+    for (const Dot& entry : written.context) add(entry);
 }
 
 void append_unseen_writes(std::string& dots, std::string_view local, std::string_view change,
                           ActorId writer) {
-    const Cell written = is_delta(change) ? Cell() : decode_valid_cell(change);
+    if (is_delta(change)) return append_seen_writes(dots, local, writer);
+    const Cell written = decode_valid_cell(change);
     const Cell present = decode_valid_cell(local);
     for (const Dot& entry : present.context)
         if (entry.actor != writer && !covers(written, entry)) append_to_dot_list(dots, entry);

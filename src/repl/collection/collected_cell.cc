@@ -110,23 +110,29 @@ CollectionHead CollectedCell::head() const {
     return cell;
 }
 
-void write_collected(std::string& out, const CollectedCell& old, size_t entry, Stamp stamp,
-                     int64_t expire_at_ms, std::string_view collection) {
-    const std::string_view context = old.context.bytes();
-    const size_t entry_end = (entry + 1) * kDotSize;
-    out.clear();
-    ByteWriter to(out, old.head_size + 4 * kLongestVarint + collection.size());
-    to.fixed<uint8_t>(kCollectedForm | kCellOwn);
-    to.varint(old.context.count);
-    to.bytes(context.substr(0, entry_end - sizeof stamp));
-    to.fixed(stamp);
-    to.bytes(context.substr(entry_end));
+std::optional<size_t> continued_entry(const CollectedCell& cell, ActorId actor, Stamp stamp) {
+    if (!cell.own) return std::nullopt;
+    for (size_t i = cell.context.count; i-- > 0;)
+        if (const Dot dot = cell.context[i]; dot.actor == actor && dot.stamp < stamp) return i;
+    return std::nullopt;
+}
+
+void write_cell_head(ByteWriter& to, const CollectedCell& old, const NextWrite& write, uint8_t flags) {
+    to.fixed<uint8_t>(kCollectedForm | flags);
+    old.context.write_with_stamp(to, write.entry, write.stamp);
     to.bytes(kOnlyOneExpiry);
-    const bool stays = old.expire_at_ms == expire_at_ms;
-    const Stamp later = old.expiry_entry == entry ? stamp - old.context[entry].stamp : 0;
-    to.varint(stays ? old.expiry_entry : entry);
+    const bool stays = old.expire_at_ms == write.expire_at_ms;
+    const Stamp later = old.expiry_entry == write.entry ? write.stamp - old.context[write.entry].stamp : 0;
+    to.varint(stays ? old.expiry_entry : write.entry);
     to.varint(stays ? old.expiry_back + later : 0);
-    to.varint(static_cast<uint64_t>(expire_at_ms + 1));
+    to.varint(static_cast<uint64_t>(write.expire_at_ms + 1));
+}
+
+void write_collected(std::string& out, const CollectedCell& old, const NextWrite& write,
+                     std::string_view collection) {
+    out.clear();
+    ByteWriter to(out, most_head_bytes(old) + collection.size());
+    write_cell_head(to, old, write, kCellOwn);
     to.text(collection);
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/byte_writer.h"
 #include "base/types.h"
 #include "repl/collection/collection.h"
 #include "repl/versions/cell_codec.h"
@@ -23,6 +24,16 @@ struct PackedDots {
 
     Dot operator[](size_t index) const { return load_dot(at + index * kDotSize); }
     std::string_view bytes() const { return {at, count * kDotSize}; }
+    /// Writes their number and them. The one at `index`, if there is one, gets that stamp.
+    [[gnu::always_inline]] void write_with_stamp(ByteWriter& to, size_t index, Stamp stamp) const {
+        to.varint(count);
+        for (size_t i = 0; i < count; ++i) {
+            const Dot dot = (*this)[i];
+            to.fixed(dot.actor);
+            to.fixed(dot.birth);
+            to.fixed(i == index ? stamp : dot.stamp);
+        }
+    }
     bool covers(const Dot& dot) const {
         for (size_t i = 0; i < count; ++i)
             if (const Dot entry = (*this)[i]; same_entry(entry, dot)) return entry.stamp >= dot.stamp;
@@ -61,9 +72,28 @@ struct CollectedCell {
 std::optional<CollectedCell> read_collected(std::string_view bytes);
 /// The same of bytes that were validated before, or of none.
 std::optional<CollectedCell> read_valid_collected(std::string_view bytes);
-/// Replaces `out` by the whole cell that follows `old`: this node has written it with `stamp`, which
-/// continues that entry of the context.
-void write_collected(std::string& out, const CollectedCell& old, size_t entry, Stamp stamp,
-                     int64_t expire_at_ms, std::string_view collection);
+
+/// A write that continues an entry of a cell's context.
+struct NextWrite {
+    size_t entry = 0;
+    Stamp stamp = 0;  // above the entry's
+    int64_t expire_at_ms = kNoExpiry;
+
+    Dot dot(const CollectedCell& old) const {
+        return {old.context[entry].actor, old.context[entry].birth, stamp};
+    }
+};
+/// The entry that a write of this actor continues, as issue_dot() finds it. Nothing if it needs a new one.
+std::optional<size_t> continued_entry(const CollectedCell& cell, ActorId actor, Stamp stamp);
+
+/// A bound on what write_cell_head() writes, and on the collection's length behind it.
+inline size_t most_head_bytes(const CollectedCell& old) {
+    return old.head_size + 4 * kLongestVarint;
+}
+/// The cell that follows `old`, up to its collection's length. `flags`: kCellOwn and kCellPaged.
+void write_cell_head(ByteWriter& to, const CollectedCell& old, const NextWrite& write, uint8_t flags);
+/// Replaces `out` by the whole cell that follows `old` by a write of this node.
+void write_collected(std::string& out, const CollectedCell& old, const NextWrite& write,
+                     std::string_view collection);
 
 }  // namespace torc

@@ -22,11 +22,17 @@ inline uint64_t sum_of(const Atom& atom) {
     return hash64(atom.element.name, write ^ static_cast<uint64_t>(atom.place) * kOdd);
 }
 
+inline constexpr size_t kMostWriteBytes = 2 * kLongestVarint;
+
 /// The atom's dot and role. `writer`: its place in the table. The distance to the writer's latest would
-/// change with each write.
+/// change with each write. Returns the position behind them.
+[[gnu::always_inline]] inline char* store_write(char* to, size_t writer, const Atom& atom) {
+    return write_varint(write_varint(to, writer << 2 | static_cast<size_t>(atom.role)),
+                        atom.dot.stamp - atom.dot.birth);
+}
 inline void append_write(std::string& to, size_t writer, const Atom& atom) {
-    append_varint(to, writer << 2 | static_cast<size_t>(atom.role));
-    append_varint(to, atom.dot.stamp - atom.dot.birth);
+    char bytes[kMostWriteBytes];
+    to.append(bytes, static_cast<size_t>(store_write(bytes, writer, atom) - bytes));
 }
 
 /// Also: which writer it is.
@@ -52,8 +58,12 @@ std::vector<Atom> read_shown(const CollectionHead& head, std::span<const Element
 bool read_beside(const CollectionHead& head, std::vector<Atom>& into);
 
 /// An element's place in a list, as the distance to the one before.
+[[gnu::always_inline]] inline char* store_place(char* to, int64_t place, int64_t before) {
+    return write_varint(to, static_cast<uint64_t>(zigzag(place - before)));
+}
 inline void append_place(std::string& to, int64_t place, int64_t before) {
-    append_varint(to, static_cast<uint64_t>(zigzag(place - before)));
+    char bytes[kLongestVarint];
+    to.append(bytes, static_cast<size_t>(store_place(bytes, place, before) - bytes));
 }
 inline int64_t read_place(ByteReader& from, int64_t before) {
     return before + static_cast<int64_t>(unzigzag(from.varint()));

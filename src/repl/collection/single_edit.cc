@@ -1,5 +1,6 @@
 #include "repl/collection/single_edit.h"
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <utility>
@@ -8,7 +9,6 @@
 #include "base/varint.h"
 #include "repl/collection/collection_parts.h"
 #include "repl/collection/list_places.h"
-#include "types/single_change.h"
 
 namespace torc {
 namespace {
@@ -33,57 +33,91 @@ struct ListDots {
     /// Returns its write.
     [[gnu::always_inline]] std::string_view pass() {
         const std::string_view write(&dots[at], skip_write(dots, at) - at);
-        const char* from = write.data() + write.size();
-        place += static_cast<int64_t>(unzigzag(read_varint(from)));
-        at = static_cast<size_t>(from - dots.data());
+        at += write.size();
+        const uint64_t distance = take_distance();
+        place += static_cast<int64_t>((distance >> 1) ^ (0 - (distance & 1)));
         return write;
+    }
+    /// The distances that pushes leave take four bytes.
+    [[gnu::always_inline]] uint64_t take_distance() {
+        const uint32_t word = at + 4 <= dots.size() ? load_le<uint32_t>(&dots[at]) : 0;
+        if ((word & 0x80808080) == 0x00808080) {
+            at += 4;
+            return (word & 0x7f) | (word >> 1 & 0x3f80) | (word >> 2 & 0x1fc000) | (word >> 3 & 0xfe00000);
+        }
+        const char* from = &dots[at];
+        const uint64_t distance = read_varint(from);
+        at = static_cast<size_t>(from - dots.data());
+        return distance;
     }
 };
 
 class SingleEdit {
   public:
     SingleEdit(const CollectedCell& old, const SingleChange& change, const Dot& dot, bool increments)
-        : old_(old), change_(change), dot_(dot), increments_(increments), sum_(old.sum) {
-        for (size_t i = 0; i < old.writers.count; ++i) writers_.push_back(old.writers[i]);
-    }
+        : old_(old), change_(change), dot_(dot), increments_(increments), sum_(old.sum) {}
+    SingleEdit(const SingleEdit&) = delete;
+    SingleEdit& operator=(const SingleEdit&) = delete;
 
-    bool run(std::string& out, std::string_view record) {
-        if (!(old_.type == ValueType::list ? edit_list() : edit_named())) return false;
-        const size_t elements = old_.elements + (change_.come ? 1 : 0) - (change_.gone ? 1 : 0);
-        append_frame(
-            out,
-            {.type = old_.type, .sum = sum_, .writers = writers_, .elements = elements, .record = record},
-            dots_);
-        return true;
-    }
+    /// False if the change needs more than a splice. size() and write() may be called after a success.
+    bool run() { return old_.type == ValueType::list ? edit_list() : edit_named(); }
+    size_t size(std::string_view record) const;
+    /// The collection, as append_frame() writes it.
+    void write(ByteWriter& to, std::string_view record) const;
 
   private:
     bool edit_named();
     bool edit_list();
     bool remove(std::string_view write, int64_t place);
     bool add(int64_t place);
+    void add_place(int64_t place, int64_t before) { fresh_end_ = store_place(fresh_end_, place, before); }
     size_t offset_of(size_t index) const;
-    std::string_view between(size_t begin, size_t end) const { return old_.dots.substr(begin, end - begin); }
+    std::string_view between(size_t begin, size_t end) const {
+        return {old_.dots.data() + begin, end - begin};
+    }
+    std::string_view fresh() const { return {fresh_.data(), fresh_end_}; }
+    size_t elements() const { return old_.elements + (change_.come ? 1 : 0) - (change_.gone ? 1 : 0); }
+    size_t dots_size() const { return dots_[0].size() + dots_[1].size() + dots_[2].size() + dots_[3].size(); }
 
     const CollectedCell& old_;
     const SingleChange& change_;
-    const Dot& dot_;
+    const Dot dot_;
     const bool increments_;
     Atom::Role role_ = increments_ ? Atom::Role::added : Atom::Role::stored;  // of the element that comes
     uint64_t sum_;
-    DotList writers_;
-    std::string fresh_;                     // dots that aren't copied
+    size_t writer_ = SIZE_MAX;  // of the element that comes, in the table
+    std::array<char, 2 * (kMostWriteBytes + kLongestVarint)>
+        fresh_{};  // dots that aren't copied: two, with their places
+    char* fresh_end_ = fresh_.data();
     std::array<std::string_view, 4> dots_;  // the result
 };
 
+size_t SingleEdit::size(std::string_view record) const {
+    constexpr size_t kFixedBytes = 1 + sizeof sum_ + 2;  // the type, the sum, and that nothing stands beside
+    return kFixedBytes + varint_size(old_.writers.count) + old_.writers.bytes().size() +
+           varint_size(elements()) + varint_size(dots_size()) + dots_size() + record.size();
+}
+
+void SingleEdit::write(ByteWriter& to, std::string_view record) const {
+    to.fixed(static_cast<uint8_t>(old_.type));
+    to.fixed(sum_);
+    old_.writers.write_with_stamp(to, writer_, dot_.stamp);
+    to.varint(elements());
+    to.varint(dots_size());
+    for (const std::string_view part : dots_) to.bytes(part);
+    to.fixed(uint16_t{0});
+    to.bytes(record);
+}
+
 bool SingleEdit::remove(std::string_view write, int64_t place) {
-    Atom atom{{change_.gone->name}, {}, place};
-    ByteReader from(write);
-    uint64_t writer = 0;
-    read_write(from, writers_, writer, atom);
-    const bool is_followed = change_.come && same_entry(atom.dot, dot_);
+    const char* from = write.data();
+    const uint64_t first = read_varint(from);
+    const Dot latest = old_.writers[first >> 2];
+    const Dot dot{latest.actor, latest.birth, latest.birth + read_varint(from)};
+    const Atom atom{{change_.gone->name}, dot, place, static_cast<Atom::Role>(first & 3)};
+    const bool is_followed = change_.come && same_entry(dot, dot_);
     // Its writer's next latest dot would have to be searched for.
-    if (!is_part(atom) || (!is_followed && atom.dot.stamp == writers_[writer].stamp)) return false;
+    if (!is_part(atom) || (!is_followed && dot.stamp == latest.stamp)) return false;
     if (increments_ && change_.come->name == atom.element.name) {
         if (!is_followed) return false;  // it gets parts
         role_ = atom.role;
@@ -93,13 +127,12 @@ bool SingleEdit::remove(std::string_view write, int64_t place) {
 }
 
 bool SingleEdit::add(int64_t place) {
-    const Dot* const latest = find_entry(writers_, dot_);
-    if (latest == nullptr || latest->stamp > dot_.stamp) return false;
-    const auto writer = static_cast<size_t>(latest - writers_.data());
-    writers_[writer].stamp = dot_.stamp;
+    writer_ = 0;
+    while (writer_ < old_.writers.count && !same_entry(old_.writers[writer_], dot_)) ++writer_;
+    if (writer_ == old_.writers.count || old_.writers[writer_].stamp > dot_.stamp) return false;
     const Atom atom{{change_.come->name}, dot_, place, role_};
     sum_ ^= sum_of(atom);
-    append_write(fresh_, writer, atom);
+    fresh_end_ = store_write(fresh_end_, writer_, atom);
     return true;
 }
 
@@ -118,10 +151,10 @@ bool SingleEdit::edit_named() {
     if ((gone && !remove(old_.dots.substr(cut), 0)) || (come && !add(0))) return false;
     if (gone && come && come->index > gone->index) {
         const size_t at = offset_of(come->index + 1);
-        dots_ = {between(0, cut), between(cut_end, at), fresh_, old_.dots.substr(at)};
+        dots_ = {between(0, cut), between(cut_end, at), fresh(), old_.dots.substr(at)};
     } else {
         const size_t at = gone && come && come->index < gone->index ? offset_of(come->index) : cut;
-        dots_ = {between(0, at), fresh_, between(at, cut), old_.dots.substr(cut_end)};
+        dots_ = {between(0, at), fresh(), between(at, cut), old_.dots.substr(cut_end)};
     }
     return true;
 }
@@ -144,21 +177,30 @@ bool SingleEdit::edit_list() {
         Rng draw = places_drawn_by(dot_);
         const int64_t drawn = room.next(draw);
         if (!add(drawn)) return false;
-        append_place(fresh_, drawn, std::exchange(left, drawn));
+        add_place(drawn, std::exchange(left, drawn));
     }
-    if (!right.empty()) append_place(fresh_.append(right), next.place, left);
-    dots_ = {between(0, cut), fresh_, dots.substr(next.at)};
+    if (!right.empty()) {
+        fresh_end_ = std::ranges::copy(right, fresh_end_).out;
+        add_place(next.place, left);
+    }
+    dots_ = {between(0, cut), fresh(), dots.substr(next.at)};
     return true;
 }
 
 }  // namespace
 
-bool edit_single(std::string& out, const CollectedCell& old, std::string_view record, const Dot& dot,
-                 const Incremented& incremented) {
-    if (old.beside != 0) return false;
-    const SingleChange change(old.type, old.record, record, SingleChange::Source::own);
-    return change.is_found() &&
-           SingleEdit(old, change, dot, change.come && incremented == change.come->name).run(out, record);
+[[gnu::flatten]] bool edit_single(std::string& out, const CollectedCell& old, const NextWrite& write,
+                                  const SingleChange& change, std::string_view record, bool increments) {
+    if (old.beside != 0 || !change.is_found()) return false;
+    SingleEdit edit(old, change, write.dot(old), increments && change.come);
+    if (!edit.run()) return false;
+    const size_t size = edit.size(record);
+    out.clear();
+    ByteWriter to(out, most_head_bytes(old) + size);
+    write_cell_head(to, old, write, old.own ? kCellOwn : 0);
+    to.varint(size);
+    edit.write(to, record);
+    return true;
 }
 
 bool follows_by_single_edit(const CollectedCell& sound, const CollectedCell& next) {
@@ -170,9 +212,14 @@ bool follows_by_single_edit(const CollectedCell& sound, const CollectedCell& nex
     while (writer + 1 < next.writers.count && next.writers[writer] == sound.writers[writer]) ++writer;
     static thread_local std::string made;
     const auto comes_to_next = [&](bool increments) {
+        SingleEdit edit(sound, change, next.writers[writer], increments);
+        if (!edit.run()) return false;
         made.clear();
-        return SingleEdit(sound, change, next.writers[writer], increments).run(made, next.record) &&
-               made == next.collection;
+        {
+            ByteWriter to(made, edit.size(next.record));
+            edit.write(to, next.record);
+        }
+        return made == next.collection;
     };
     const bool follows = comes_to_next(false) || (change.come && comes_to_next(true));
     release_if_large(made);

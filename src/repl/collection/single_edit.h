@@ -1,6 +1,6 @@
-// A write that changes one element of a small collection (types/single_change.h). Its coordinator splices one
-// dot into the bytes of the others. A replica that has the version before repeats that and compares, in place
-// of validating every element: a sound collection stays sound by such an edit.
+// A write that changes one element of a small collection (types/single_change.h): one dot is spliced into the
+// bytes of the others. A sound collection stays sound by such an edit. So a replica that has the previous
+// version repeats the edit, and needn't validate every element.
 //
 // Pure functions of bytes; thread-safe. No cell here is a head.
 #pragma once
@@ -9,13 +9,16 @@
 #include <string_view>
 
 #include "repl/collection/collected_cell.h"
+#include "types/single_change.h"
 
 namespace torc {
 
-/// The bytes that write_collection() would append. False, and nothing appended, when it's another kind of
-/// change, something stands beside the record, the writer is new, or a writer's latest dot goes.
-bool edit_single(std::string& out, const CollectedCell& old, std::string_view record, const Dot& dot,
-                 const Incremented& incremented = {});
+/// Replaces `out` by the cell that follows `old`, with its local flag and the collection that
+/// write_collection() would make. `change` has made `record`; `increments`: by adding a number to the element
+/// that comes. False when something stands beside the record, the writer is new, or a writer's latest dot
+/// goes.
+bool edit_single(std::string& out, const CollectedCell& old, const NextWrite& write,
+                 const SingleChange& change, std::string_view record, bool increments);
 
 /// True only if `next`, a peer's, is sound. False says nothing about it.
 bool follows_by_single_edit(const CollectedCell& sound, const CollectedCell& next);

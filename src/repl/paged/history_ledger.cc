@@ -53,10 +53,11 @@ void HistoryLedger::enter(std::string& out, const HistoryEntry& entry) {
         sum_ ^= sum_of(atom);
         return number;
     };
+    char bytes[kMostWriteBytes + 2 * kLongestVarint];
+    char* end = write_varint(store_write(bytes, count(entry.shown), entry.shown), entry.bytes);
+    if (type_ == ValueType::list) end = store_place(end, entry.shown.place, 0);
     out.clear();
-    append_write(out, count(entry.shown), entry.shown);
-    append_varint(out, entry.bytes);
-    if (type_ == ValueType::list) append_place(out, entry.shown.place, 0);
+    out.append(bytes, static_cast<size_t>(end - bytes));
     if (type_ == ValueType::stream) append_le(out, sum_of(entry.shown));
     for (const Atom& atom : entry.beside) append_beside(out, count(atom), atom);
     weight_ += weight_of(entry);

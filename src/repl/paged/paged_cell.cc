@@ -1,6 +1,7 @@
 #include "repl/paged/paged_cell.h"
 
 #include <algorithm>
+#include <array>
 #include <unordered_map>
 #include <vector>
 
@@ -50,6 +51,61 @@ bool advance_head(std::string& out, Cell& cell, CellPages& pages, std::string_vi
     return true;
 }
 
+/// The pages of the elements, with a bound that covers those of the history too.
+PageOwner pages_of_both(std::string_view record, ElementHistory& history) {
+    PageOwner pages = *page_owner(ValueType::list, record);
+    pages.bound = std::max(pages.bound, page_owner(ValueType::list, history.record())->bound);
+    return pages;
+}
+
+/// advance_head() without decoding the head, for deltas that all continue one entry of its context. Only the
+/// last one may change the expiry.
+bool advance_collected_head(std::string& out, std::string_view head, const CollectedCell& old, size_t entry,
+                            CellPages& pages, std::string_view record, std::span<const CellDelta> deltas) {
+    ElementHistory history(old.head(), cell_weight(head), pages.history);
+    for (const CellDelta& delta : deltas)
+        if (!history.apply(delta.changes, delta.dot)) return false;
+    static thread_local std::string collection;
+    history.write(collection, record);
+    std::array<char, kPagedTailSize> tail{};
+    write_paged_tail(tail.data(), history.ledger().weight(), pages_of_both(record, history));
+    out.clear();
+    ByteWriter to(out, most_head_bytes(old) + collection.size() + tail.size());
+    write_cell_head(to, old, {entry, deltas.back().dot.stamp, deltas.back().expire_at_ms},
+                    old.own ? kCellPaged | kCellOwn : kCellPaged);
+    to.text(collection);
+    to.bytes({tail.data(), tail.size()});
+    release_if_large(collection);
+    return true;
+}
+
+/// The entry for advance_collected_head(), if the deltas suit it.
+std::optional<size_t> entry_continued_by(const CollectedCell& head, std::span<const CellDelta> deltas) {
+    size_t entry = 0;
+    while (entry < head.context.count && !same_entry(head.context[entry], deltas.front().dot)) ++entry;
+    if (entry == head.context.count) return std::nullopt;
+    Dot latest = head.context[entry];
+    for (const CellDelta& delta : deltas) {
+        if (!same_entry(delta.dot, latest) || delta.dot.stamp <= latest.stamp) return std::nullopt;
+        if (delta.expire_at_ms != head.expire_at_ms && &delta != &deltas.back()) return std::nullopt;
+        latest = delta.dot;
+    }
+    return entry;
+}
+
+/// False if the context covers one of the deltas already.
+bool add_to_context(Cell& cell, std::span<const CellDelta> deltas) {
+    for (const CellDelta& delta : deltas) {
+        if (covers(cell, delta.dot)) return false;
+        const auto entry = std::ranges::lower_bound(cell.context, delta.dot, entry_before);
+        if (entry != cell.context.end() && same_entry(*entry, delta.dot))
+            *entry = delta.dot;
+        else
+            cell.context.insert(entry, delta.dot);
+    }
+    return true;
+}
+
 void add_all(ElementHistory& history, const CollectionHead& whole) {
     const Elements elements(whole.type, whole.record);
     std::vector<Atom> beside;
@@ -80,9 +136,7 @@ bool is_one_collection(const Cell& cell) {
 void encode_collection_head(std::string& out, Cell& cell, ElementHistory& history, std::string_view record) {
     static thread_local std::string collection;
     history.write(collection, record);
-    PageOwner pages = *page_owner(ValueType::list, record);
-    pages.bound = std::max(pages.bound, page_owner(ValueType::list, history.record())->bound);
-    encode_head(out, cell, collection, history.ledger().weight(), pages);
+    encode_head(out, cell, collection, history.ledger().weight(), pages_of_both(record, history));
     release_if_large(collection);
 }
 
@@ -161,10 +215,17 @@ std::optional<std::string> whole_cell(std::string_view head, const PageViews& pa
 
 std::optional<CellDelta> write_paged(std::string& out, const CellView& head, CellPages& pages,
                                      const PagedWrite& write) {
-    Cell cell = decode_valid_cell(head.bytes());
-    CellDelta delta{issue_dot(cell, write.stamp), head.digest(), 0, stored_expiry(write.expire_at_ms),
-                    write.changes};
-    if (!advance_head(out, cell, pages, write.record, {&delta, 1})) return std::nullopt;
+    CellDelta delta{{}, head.digest(), 0, stored_expiry(write.expire_at_ms), write.changes};
+    const auto old = read_valid_collected(head.bytes());
+    if (const auto entry = old ? continued_entry(*old, write.stamp.actor, write.stamp.stamp) : std::nullopt) {
+        delta.dot = NextWrite{*entry, write.stamp.stamp}.dot(*old);
+        if (!advance_collected_head(out, head.bytes(), *old, *entry, pages, write.record, {&delta, 1}))
+            return std::nullopt;
+    } else {
+        Cell cell = decode_valid_cell(head.bytes());
+        delta.dot = issue_dot(cell, write.stamp);
+        if (!advance_head(out, cell, pages, write.record, {&delta, 1})) return std::nullopt;
+    }
     delta.digest_after = CellView::of_valid(out).digest();
     return delta;
 }
@@ -178,20 +239,20 @@ DeltaFit fit_of(const CellDelta& delta, const std::optional<CellView>& cell) {
 bool apply_deltas(std::string& out, const CellView& head, PageSet& pages, std::span<const CellDelta> deltas) {
     static thread_local std::string record;
     release_if_large(record);
-    Cell cell = decode_valid_cell(head.bytes());
-    for (const CellDelta& delta : deltas) {
-        if (covers(cell, delta.dot)) return false;
-        const auto entry = std::ranges::lower_bound(cell.context, delta.dot, entry_before);
-        if (entry != cell.context.end() && same_entry(*entry, delta.dot))
-            *entry = delta.dot;
-        else
-            cell.context.insert(entry, delta.dot);
-    }
     const ValueType type = head.type() == ValueType::string ? kLargeString : head.type();
     CellPages shares(pages);
-    if (!replay_changes(record, type, *head.plain_value(), shares.elements, deltas) ||
-        !advance_head(out, cell, shares, record, deltas))
-        return false;
+    const auto replay = [&] {
+        return replay_changes(record, type, *head.plain_value(), shares.elements, deltas);
+    };
+    const auto old = read_valid_collected(head.bytes());
+    if (const auto entry = old ? entry_continued_by(*old, deltas) : std::nullopt) {
+        if (!replay() || !advance_collected_head(out, head.bytes(), *old, *entry, shares, record, deltas))
+            return false;
+    } else {
+        Cell cell = decode_valid_cell(head.bytes());
+        if (!add_to_context(cell, deltas) || !replay() || !advance_head(out, cell, shares, record, deltas))
+            return false;
+    }
     const auto made = CellView::parse(out);
     return made && made->digest() == deltas.back().digest_after;
 }

@@ -198,26 +198,18 @@ void set_own_flag(std::string& cell, bool own) {
 }
 
 void write_plain(std::string& out, const PlainCell& cell) {
-    char head[kPlainHead + 16];
-    uint8_t first = kPlainForm;
-    if (cell.own) first |= kCellOwn;
-    store_dot(head + 1, cell.dot);
-    size_t at = kPlainHead;
-    if (cell.expire_at_ms != kNoExpiry) {
-        first |= kCellExpires;
-        store_le(head + at, cell.expire_at_ms);
-        at += 8;
-    }
-    if (cell.expiry_stamp != cell.dot.stamp) {
-        first |= kCellExpiryChanged;
-        store_le(head + at, cell.expiry_stamp);
-        at += 8;
-    }
-    head[0] = static_cast<char>(first);
+    const bool expires = cell.expire_at_ms != kNoExpiry,
+               has_later_expiry = cell.expiry_stamp != cell.dot.stamp;
     out.clear();
-    out.reserve(at + cell.value.size());
-    out.append(head, at);
-    out.append(cell.value);
+    ByteWriter to(out, cell.head_size() + cell.value.size());
+    to.fixed(static_cast<uint8_t>(kPlainForm | (cell.own ? kCellOwn : 0) | (expires ? kCellExpires : 0) |
+                                  (has_later_expiry ? kCellExpiryChanged : 0)));
+    to.fixed(cell.dot.actor);
+    to.fixed(cell.dot.birth);
+    to.fixed(cell.dot.stamp);
+    if (expires) to.fixed(cell.expire_at_ms);
+    if (has_later_expiry) to.fixed(cell.expiry_stamp);
+    to.bytes(cell.value);
 }
 
 void append_context(std::string& to, std::span<const Dot> context, std::span<const Total> totals) {
@@ -310,11 +302,15 @@ void encode_cell(std::string& out, const Cell& cell) {
     encode_cell(out, cell, 0);
 }
 
+void write_paged_tail(char* to, uint64_t weight, const PageOwner& pages) {
+    store_le(to, weight);
+    store_le(to + 8, pages.collection);
+    store_le<PageNumber>(to + 16, 2 * pages.bound + 1);
+}
+
 void encode_head(std::string& out, Cell& cell, std::string_view collection, uint64_t weight, const PageOwner& pages) {
     char tail[kPagedTailSize];
-    store_le(tail, weight);
-    store_le(tail + 8, pages.collection);
-    store_le<PageNumber>(tail + 16, 2 * pages.bound + 1);
+    write_paged_tail(tail, weight, pages);
     cell.collections.assign(1, collection);
     cell.paged_tail = {tail, sizeof tail};
     encode_cell(out, cell);

@@ -107,7 +107,7 @@ void set_own_flag(std::string& cell, bool own);
 
 /// Nothing when it isn't of the plain form, or malformed. Inline: of what it returns most callers need
 /// little.
-inline std::optional<PlainCell> read_plain(std::string_view bytes) {
+[[gnu::always_inline]] inline std::optional<PlainCell> read_plain(std::string_view bytes) {
     if (bytes.size() < kPlainHead) return std::nullopt;
     const auto first = static_cast<uint8_t>(bytes[0]);
     constexpr uint8_t kFlags = kCellOwn | kCellExpires | kCellExpiryChanged;
@@ -142,7 +142,9 @@ std::optional<Cell> decode_cell(std::string_view bytes);
 Cell decode_valid_cell(std::string_view bytes);
 /// Replaces `out`, in the form that the cell must have.
 void encode_cell(std::string& out, const Cell& cell);
-/// The same as a head (paged_cell.h) with this collection. `pages`: the larger of the two shares.
+/// The last kPagedTailSize bytes of a head. `pages`: the larger of the two shares.
+void write_paged_tail(char* to, uint64_t weight, const PageOwner& pages);
+/// Replaces `out` by the cell's head (paged_cell.h) with this collection.
 void encode_head(std::string& out, Cell& cell, std::string_view collection, uint64_t weight, const PageOwner& pages);
 /// CellView::digest() of a cell whose only value, which is empty, had so many bytes.
 uint64_t digest_with_value(const Cell& cell, size_t bytes);

@@ -11,14 +11,6 @@ bool is_below(const Dot& dot, Stamp floor) {
 
 }  // namespace
 
-bool entry_before(const Dot& a, const Dot& b) {
-    return a.actor != b.actor ? a.actor < b.actor : a.birth < b.birth;
-}
-
-bool same_entry(const Dot& a, const Dot& b) {
-    return a.actor == b.actor && a.birth == b.birth;
-}
-
 const Dot* find_entry(std::span<const Dot> entries, const Dot& dot) {
     const auto at = std::ranges::lower_bound(entries, dot, entry_before);
     return at != entries.end() && same_entry(*at, dot) ? &*at : nullptr;

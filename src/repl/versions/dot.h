@@ -35,8 +35,12 @@ struct Dot {
 };
 
 /// Order of a context's entries: by (actor, birth).
-bool entry_before(const Dot& a, const Dot& b);
-bool same_entry(const Dot& a, const Dot& b);
+inline bool entry_before(const Dot& a, const Dot& b) {
+    return a.actor != b.actor ? a.actor < b.actor : a.birth < b.birth;
+}
+inline bool same_entry(const Dot& a, const Dot& b) {
+    return a.actor == b.actor && a.birth == b.birth;
+}
 /// The entry of the dot's (actor, birth); null when there is none.
 const Dot* find_entry(std::span<const Dot> entries, const Dot& dot);
 

@@ -13,6 +13,7 @@
 #include "node/core/node_core.h"
 #include "repl/cell/cell_patch.h"
 #include "tests/node/cluster_fixture.h"
+#include "types/list/list_value.h"
 
 namespace torc {
 namespace {
@@ -255,6 +256,58 @@ TEST_F(Patches, AnyHistoryEndsInTheSameBytes) {
     EXPECT_GE(compared, 4u);
 }
 
+class Edits : public Patches {
+  protected:
+    void SetUp() override {
+        begin();
+        (void)cost(fmt::format("HSET {} a {:x<200} b {:x<200}", key_, 1, 2));
+    }
+};
+
+TEST_F(Edits, AWriteToASmallCollectionSendsOnlyItsElement) {
+    for (const char* type : {"h", "s", "z", "l"}) {
+        const std::string key = key_with_owners({self, kB, kC}, type);
+        const auto add = [&](int i) {
+            const std::string member = fmt::format("member:{:020}", i);
+            if (*type == 'h') return fmt::format("HSET {} {} v", key, member);
+            if (*type == 'z') return fmt::format("ZADD {} {} {}", key, i % 7, member);
+            return fmt::format("{} {} {}", *type == 's' ? "SADD" : "RPUSH", key, member);
+        };
+        for (int i = 0; i < 20; ++i) (void)cost(add(i));
+        EXPECT_LT(cost(add(20)), 90U) << type;
+        EXPECT_EQ(mine(key), copies_[kB].cells[key]) << type;
+    }
+}
+
+TEST_F(Edits, CellsTravelWholeForASecondAfterOneDidNotFit) {
+    copies_[kB].cells.clear();
+    EXPECT_GT(cost("HSET " + key_ + " c 1"), 400U);
+    EXPECT_EQ(mine(key_), copies_[kB].cells[key_]);
+    EXPECT_GT(cost("HSET " + key_ + " c 2"), 400U);
+    EXPECT_EQ(core().counters.patches_unlike.load(), 1U);
+    pass_ms(1000);
+    EXPECT_LT(cost("HSET " + key_ + " c 3"), 90U);
+}
+
+TEST_F(Edits, OlderMembersAreSentWholeCells) {
+    link(kC, true, 0, PatchMessage::kEditsSince - 1);
+    client_->send_only("HSET " + key_ + " c 1\r\n");
+    EXPECT_THAT(sent_to(kB, BusKind::merge), SizeIs(1));
+    EXPECT_THAT(sent_to(kC, BusKind::merge), SizeIs(1));
+}
+
+TEST_F(Edits, AForwardedWriteKeepsItsReceipt) {
+    ForwardMessage forward;
+    forward.op = 256;
+    forward.session = 1;
+    forward.deadline_ms = clock.wall_ms() + 1000;
+    forward.commands = {{"HSET", key_, "c", "1"}};
+    feed(*link_of(kB, false), frame_of(forward));
+    const std::vector<Sent> merges = sent_to(kB, BusKind::merge);
+    ASSERT_THAT(merges, SizeIs(1));
+    EXPECT_NE(decode_merge(merges[0].body)->receipt, "");
+}
+
 /// The other side: this node is the replica.
 class Patched : public Patches {
   protected:
@@ -327,6 +380,69 @@ TEST_F(Patched, APatchWaitsForALockedShardAndTheNextOneForIt) {
     settle();
     EXPECT_EQ(mine(key_), three_);
     EXPECT_THAT(sent_to(kB, BusKind::ack, false), SizeIs(2));
+}
+
+/// This node is the replica of a small list.
+class Edited : public Patched {
+  protected:
+    void SetUp() override {
+        begin();
+        key_ = key_with_owners({kB, self});
+        (void)push(stamp_now());
+        tell(MergeMessage{1, MergeReason::write, change_of(key_, written_)});
+        expect(1, BusStatus::done);
+    }
+    /// B pushes an element. Returns the changes with the write's edit.
+    std::string push(Stamp stamp) {
+        list_.push_back("element");
+        std::string edit, changes;
+        write_record(written_, std::string(written_), {99, stamp}, ValueType::list, list_.bytes(), kNoExpiry,
+                     {}, &edit);
+        append_patched_change(changes, key_, edit);
+        return changes;
+    }
+    bool has_all() { return change_of(key_, mine(key_)) == change_of(key_, written_); }
+
+    ListValue list_;
+    std::string written_;
+};
+
+TEST_F(Edited, AnEditIsStoredCountedAndLogged) {
+    const uint64_t root = core().forest.root(shard_of_key(key_)) ^ entry_hash(key_, cell_digest(written_));
+    tell(PatchMessage{2, push(stamp_now() + 1)});
+    expect(2, BusStatus::done);
+    EXPECT_TRUE(has_all());
+    EXPECT_EQ(core().forest.root(shard_of_key(key_)), root ^ entry_hash(key_, cell_digest(written_)));
+    stop_cluster(false);
+    start_node();
+    while (node->core().store->warm_step(100)) {
+    }
+    EXPECT_TRUE(has_all());
+}
+
+TEST_F(Edited, AnEditThatSkipsOneOrLiesInTheFarFutureChangesNothing) {
+    const std::string before = mine(key_);
+    tell(PatchMessage{2, push(stamp_now(2 * StampClock::kAcceptAheadMs))});
+    expect(2, BusStatus::refused);
+    tell(PatchMessage{3, push(stamp_now(3 * StampClock::kAcceptAheadMs))});
+    expect(3, BusStatus::unlike);
+    EXPECT_EQ(mine(key_), before);
+}
+
+TEST_F(Edited, EditsWaitForALockedShardInTheirOrder) {
+    ShardLock& lock = node->core().store->shard_lock(shard_of_key(key_));
+    ASSERT_TRUE(lock.try_lock());
+    tell(PatchMessage{2, push(stamp_now() + 1)});
+    lock.unlock();
+    tell(PatchMessage{3, push(stamp_now() + 2)});
+    EXPECT_TRUE(has_all());
+    EXPECT_THAT(sent_to(kB, BusKind::ack, false), SizeIs(2));
+}
+
+TEST_F(Edited, AnEditUnderAnOlderRingIsNotAcknowledged) {
+    epoch_of_peers = ring.epoch - 1;
+    tell(PatchMessage{2, push(stamp_now() + 1)});
+    expect(2, BusStatus::elsewhere);
 }
 
 }  // namespace

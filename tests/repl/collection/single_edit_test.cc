@@ -7,6 +7,7 @@
 
 #include "base/rng.h"
 #include "repl/cell/cell.h"
+#include "repl/cell/cell_patch.h"
 #include "repl/cell/cell_write.h"
 #include "repl/collection/collection_parts.h"
 #include "types/hash/hash_value.h"
@@ -60,8 +61,11 @@ class SingleEdits : public testing::TestWithParam<Shape> {
         change();
         if (rng_.one_in(20)) stamp_.actor ^= 3;
         stamp_.stamp += 1 + (rng_.next() >> (12 + rng_.below(52)));  // varints of every length
+        if (rng_.one_in(10))
+            expire_at_ms_ = rng_.one_in(2) ? kNoExpiry : static_cast<int64_t>(rng_.below(999));
         before_ = cell_;
-        write_record(cell_, before_, stamp_, GetParam().type, record_, kNoExpiry, incremented_);
+        edit_.clear();
+        write_record(cell_, before_, stamp_, GetParam().type, record_, expire_at_ms_, incremented_, &edit_);
     }
     void begin_anew() {
         cell_ = record_ = "";
@@ -70,7 +74,8 @@ class SingleEdits : public testing::TestWithParam<Shape> {
 
     Rng rng_{3};
     WriteStamp stamp_{1, 1000};
-    std::string before_, cell_, record_, name_;
+    std::string before_, cell_, record_, name_, edit_;
+    int64_t expire_at_ms_ = kNoExpiry;
     Incremented incremented_;
 };
 
@@ -82,15 +87,62 @@ TEST_P(SingleEdits, LeaveWhatTakingAllApartLeavesAndAreRecognizedByAReplica) {
         const CollectedCell old = *read_collected(before_);
         Cell decoded = decode_valid_cell(before_);
         const Dot dot = issue_dot(decoded, stamp_);
-        std::string edited, whole;
-        if (edit_single(edited, old, record_, dot, incremented_)) {
-            ++edits;
-            write_whole_collection(whole, old.collection, old.type, record_, dot, incremented_);
-            ASSERT_TRUE(follows_by_single_edit(old, *read_collected(cell_))) << i;
-        }
-        ASSERT_EQ(edited, whole) << i;
+        const auto entry = continued_entry(old, stamp_.actor, stamp_.stamp);
+        const SingleChange single(old.type, old.record, record_, SingleChange::Source::own);
+        std::string edited, whole, expected;
+        if (!entry || !edit_single(edited, old, {*entry, stamp_.stamp, expire_at_ms_}, single, record_,
+                                   single.come && incremented_ == single.come->name))
+            continue;
+        ++edits;
+        write_whole_collection(whole, old.collection, old.type, record_, dot, incremented_);
+        decoded.collections = {whole};
+        cover_all_but_collection(decoded, dot, expire_at_ms_);
+        encode_cell(expected, decoded);
+        ASSERT_EQ(edited, expected) << i;
+        ASSERT_TRUE(follows_by_single_edit(old, *read_collected(cell_))) << i;
     }
     EXPECT_GT(edits, 900);
+}
+
+TEST_P(SingleEdits, AnEditLeadsFromItsOwnCellToTheWrittenOneAndFitsNoOther) {
+    int edits = 0;
+    for (int i = 0; i < 1000; ++i) {
+        if (i % 60 == 0) begin_anew();
+        const std::string earlier = before_.empty() ? cell_ : before_;
+        write();
+        if (edit_.empty()) continue;
+        ++edits;
+        std::string made;
+        ASSERT_TRUE(apply_edit(made, *read_collected(before_), edit_)) << i;
+        ASSERT_EQ(made, cell_) << i;
+        ASSERT_LT(edit_.size(), 56U);
+        ASSERT_FALSE(apply_edit(made, *read_collected(cell_), edit_)) << i;
+        ASSERT_TRUE(earlier == before_ || !apply_edit(made, *read_collected(earlier), edit_)) << i;
+    }
+    const bool holds_integers = GetParam().prefix == std::string_view("-");
+    EXPECT_TRUE(holds_integers ? edits == 0 : edits > 300) << edits;
+}
+
+/// A peer could send any edit with the right hash.
+TEST_P(SingleEdits, AnyEditThatIsTakenLeavesASoundCell) {
+    begin_anew();
+    for (int i = 0; i < 40; ++i) {
+        write();
+        const CollectedCell old = *read_collected(before_);
+        for (size_t bit = 8 * 9; bit < 8 * edit_.size(); ++bit) {
+            std::string spoiled = edit_, made;
+            spoiled[bit / 8] = static_cast<char>(spoiled[bit / 8] ^ 1 << bit % 8);
+            (void)apply_edit(made, old, spoiled);
+            if (made.empty()) continue;
+            store_le(&spoiled[1], hash_of_cell(made));
+            ASSERT_TRUE(apply_edit(made, old, spoiled));
+            const auto view = CellView::parse(made);
+            ASSERT_TRUE(view && view->is_sound()) << i << " " << bit;
+        }
+        std::string made;
+        for (size_t size = 0; size < edit_.size(); ++size)
+            ASSERT_FALSE(apply_edit(made, old, edit_.substr(0, size))) << i << " " << size;
+    }
 }
 
 TEST_P(SingleEdits, ASpoiledCellIsJudgedAsWithoutTheOneBefore) {
