@@ -1,0 +1,211 @@
+"""The values and commands of bench/growth.
+
+A command is a template of words. `$n` is the size under test, `$half` is half of it, `$big` is a word of $n bytes,
+and `$i` is a number that no earlier command had. In `Shape.each`, `$i` counts from 1 to $n. The keys `$k` (the value),
+`$k2` (a second one), `$small` and `$t` (scratch) share a slot, and `$far` has another. A `;` separates commands.
+"""
+
+from typing import NamedTuple
+
+
+class Case(NamedTuple):
+    command: str
+    before: str = ""  # runs before each repetition, unmeasured
+    after: str = ""  # runs after each repetition, unmeasured
+    # The command reads or produces the whole value. Torc logs that result where Redis logs the command, so only the
+    # CPU time is compared.
+    whole: bool = False
+
+
+class Shape(NamedTuple):
+    """A value that grows in one dimension, and the commands to run on it."""
+
+    name: str
+    base: int  # the smallest $n
+    cases: list[Case]
+    first: str = ""  # creates the value
+    each: str = ""  # runs $n times
+    last: str = ""
+    settle_seconds: float = 0  # passes before the first case
+    waiter: str = ""  # $n connections block in this command
+
+
+def plain(commands: str) -> list[Case]:
+    return [Case(command.strip()) for command in commands.split(";")]
+
+
+def whole(commands: str) -> list[Case]:
+    return [case._replace(whole=True) for case in plain(commands)]
+
+
+def undone(commands: str, after: str) -> list[Case]:
+    return [case._replace(after=after) for case in plain(commands)]
+
+
+def prepared(before: str, commands: str) -> list[Case]:
+    return [case._replace(before=before) for case in plain(commands)]
+
+
+ANY_KEY = [
+    *plain("""EXISTS $k; TYPE $k; TOUCH $k; TTL $k; PTTL $k; EXPIRETIME $k; PEXPIRETIME $k; OBJECT ENCODING $k;
+           OBJECT REFCOUNT $k; OBJECT IDLETIME $k; MEMORY USAGE $k; SETNX $k v; MSETNX $k v; SET $k v NX;
+           RENAMENX $small $k; COPY $small $k; EXPIRE $k 9$i; PEXPIRE $k 9000$i; EXPIREAT $k 400000$i;
+           PEXPIREAT $k 400000000$i"""),
+    Case("PERSIST $k", before="EXPIRE $k 9000"),
+    Case("WATCH $k", after="UNWATCH"),
+    *undone("RENAME $k $t; RENAMENX $k $t", "RENAME $t $k"),
+    Case("RENAME $k $far", after="RENAME $far $k"),
+    Case("MOVE $k 1", after="SELECT 1; MOVE $k 0; SELECT 0"),
+    Case("COPY $k $t", after="DEL $t", whole=True),
+    *prepared("COPY $k $t REPLACE", "SET $t v; DEL $t; UNLINK $t"),
+    *whole("DUMP $k"),
+]
+
+STRING_PARTS = plain("STRLEN $k; GETRANGE $k 5 9; SUBSTR $k 5 9; GETBIT $k 9; BITCOUNT $k 5 9; BITPOS $k 1;"
+                     "BITFIELD_RO $k GET u8 8")
+STRING_EDITS = plain("APPEND $k x; SETRANGE $k 5 $i; SETBIT $k 8 1; BITFIELD $k INCRBY u8 8 1")
+STRING_WHOLES = [
+    *whole("GET $k; MGET $k; GETEX $k; BITCOUNT $k; DIGEST $k; BITOP NOT $t $k; BITOP AND $t $k $k"),
+    Case("GETEX $k PX 9000$i"),
+    Case("GETEX $k PERSIST", before="EXPIRE $k 9000"),
+    *prepared("COPY $k $t REPLACE", "GETSET $t v; SETEX $t 900 v; PSETEX $t 900000 v; MSET $t v; MSETEX 1 $t v;"
+              "GETDEL $t; DELEX $t"),
+]
+
+LIST_ENDS = [
+    *plain("LLEN $k; LINDEX $k -1; LRANGE $k -1 -1; LSET $k -1 $i; LPOS $k e RANK -1 MAXLEN 1; LTRIM $k 0 -1"),
+    *undone("RPUSH $k e; RPUSHX $k e", "RPOP $k"),
+    *undone("LPUSH $k e; LPUSHX $k e", "LPOP $k"),
+    *prepared("LPUSH $k e", "LPOP $k; BLPOP $k 1; LMPOP 1 $k LEFT; BLMPOP 1 1 $k LEFT; LREM $k 1 e; LTRIM $k 1 -1;"
+              "LMOVE $k $t LEFT LEFT; BLMOVE $k $t LEFT LEFT 1"),
+    *prepared("RPUSH $k e", "RPOP $k; BRPOP $k 1; RPOPLPUSH $k $t; BRPOPLPUSH $k $t 1"),
+    Case("LINSERT $k AFTER e f", before="LPUSH $k e", after="LPOP $k 2"),
+]
+
+# The hash of a name decides whether it shares a page with a large element. Among so many names, some do.
+NAMES = [f"name{number}" for number in range(16)]
+
+HASH_FIELD = [
+    *plain("""HLEN $k; HGET $k f; HMGET $k f g; HEXISTS $k f; HSTRLEN $k f; HTTL $k FIELDS 1 f; HPTTL $k FIELDS 1 f;
+           HEXPIRETIME $k FIELDS 1 f; HPEXPIRETIME $k FIELDS 1 f; HSET $k f $i; HMSET $k f $i; HSETNX $k f 1;
+           HINCRBY $k f 1; HINCRBYFLOAT $k f 1"""),
+    Case("HSET $k g v", after="HDEL $k g"),
+    *prepared("HSET $k g v", "HDEL $k g; HGETDEL $k FIELDS 1 g"),
+    *plain("""HEXPIRE $k 9$i FIELDS 1 f; HPEXPIRE $k 9000$i FIELDS 1 f; HEXPIREAT $k 400000$i FIELDS 1 f;
+           HPEXPIREAT $k 400000000$i FIELDS 1 f; HGETEX $k EX 9$i FIELDS 1 f; HSETEX $k EX 9$i FIELDS 1 f 1"""),
+    Case("HPERSIST $k FIELDS 1 f", before="HEXPIRE $k 9000 FIELDS 1 f"),
+]
+
+SET_MEMBER = [
+    *plain("SCARD $k; SISMEMBER $k 7; SMISMEMBER $k 7 8; SINTER $k $small; SINTERCARD 2 $k $small; SDIFF $small $k;"
+           "SINTERSTORE $t $k $small; SDIFFSTORE $t $small $k"),
+    Case("SADD $k 0", after="SREM $k 0"),
+    *prepared("DEL $t; SADD $k 0", "SREM $k 0; SMOVE $k $t 0"),
+]
+
+ZSET_MEMBER = [
+    *plain("""ZCARD $k; ZSCORE $k m; ZMSCORE $k m n; ZRANK $k m; ZREVRANK $k m; ZCOUNT $k -inf +inf; ZADD $k $i m;
+           ZINCRBY $k 1 m; ZINTER 2 $k $small; ZINTERCARD 2 $k $small; ZINTERSTORE $t 2 $k $small; ZDIFF 2 $small $k;
+           ZDIFFSTORE $t 2 $small $k"""),
+    Case("ZADD $k $half n", after="ZREM $k n"),
+    *prepared("ZADD $k -1 n", "ZREM $k n; ZPOPMIN $k; BZPOPMIN $k 1; ZMPOP 1 $k MIN; BZMPOP 1 1 $k MIN;"
+              "ZREMRANGEBYRANK $k 0 0; ZREMRANGEBYSCORE $k -1 -1"),
+    *prepared("ZADD $k inf n", "ZPOPMAX $k; BZPOPMAX $k 1"),
+]
+
+ADD_ENTRY = "XADD $k 1-$i f v"
+DELIVER = ADD_ENTRY + "; XREADGROUP GROUP g c STREAMS $k >"
+NEW_STREAM = "XGROUP CREATE $k g 0 MKSTREAM"
+STREAM_ENTRY = [
+    *plain(ADD_ENTRY + "; XLEN $k; XREVRANGE $k + - COUNT 1; XRANGE $k 1-0 + COUNT 1; XREAD COUNT 1 STREAMS $k 1-0;"
+           "XTRIM $k MINID 0; XSETID $k 1-$i"),
+    *prepared(ADD_ENTRY, "XDEL $k 1-$i; XDELEX $k IDS 1 1-$i"),
+    Case("XREADGROUP GROUP g c STREAMS $k >", before="XGROUP SETID $k g $$; " + ADD_ENTRY, after="XACK $k g 1-$i"),
+    *prepared(DELIVER, """XACK $k g 1-$i; XACKDEL $k g IDS 1 1-$i; XCLAIM $k g d 0 1-$i; XPENDING $k g 1-0 + 1;
+              XAUTOCLAIM $k g d 0 1-$i COUNT 1; XPENDING $k g - + 1 c; XREADGROUP GROUP g c COUNT 1 STREAMS $k 0;
+              XGROUP DELCONSUMER $k g c; XGROUP SETID $k g 1-$i"""),
+    *plain("XPENDING $k g; XINFO STREAM $k; XINFO GROUPS $k; XINFO CONSUMERS $k g; XGROUP CREATECONSUMER $k g n$i"),
+    Case("XGROUP CREATE $k h 0", after="XGROUP DESTROY $k h"),
+    Case("XGROUP DESTROY $k h", before="XGROUP CREATE $k h 0"),
+]
+
+SHAPES = [
+    Shape("string, bytes", 20_000, first="SET $k $big", cases=[
+        *STRING_PARTS, *STRING_WHOLES, *ANY_KEY, *STRING_EDITS, Case("SET $t $big")]),
+    Shape("edited string, bytes", 20_000, first="SET $k $big; APPEND $k x", cases=[
+        *STRING_PARTS, *STRING_EDITS, *STRING_WHOLES, *ANY_KEY]),
+    Shape("HyperLogLog, elements", 200, each="PFADD $k $i", cases=plain("PFCOUNT $k; PFADD $k n$i; PFMERGE $t $k")),
+    Shape("database, keys", 500, each="SET key:$i v", cases=[
+        *plain("""SET $k 1; GET $k; INCR $k; DECR $k; INCRBY $k 2; DECRBY $k 2; INCRBYFLOAT $k 1; LCS $k $k; DBSIZE;
+               RANDOMKEY; SCAN 0 COUNT 10"""),
+        *whole("KEYS none*")]),
+
+    Shape("list, elements", 500, each="RPUSH $k element:$i", cases=[
+        *LIST_ENDS, *plain("LINDEX $k $half; LSET $k $half e$i; LRANGE $k $half $half"), *ANY_KEY,
+        *whole("LRANGE $k 0 -1; LPOS $k none; LREM $k 0 none; SORT $k ALPHA LIMIT 0 1; SORT_RO $k BY nosort")]),
+    Shape("list, bytes of another element", 5000, first="RPUSH $k a $big z", cases=LIST_ENDS),
+
+    Shape("hash, fields", 500, first="HSET $k f 1", each="HSET $k field:$i value:$i", cases=[
+        *plain("HRANDFIELD $k; HRANDFIELD $k 5; HSCAN $k 0 COUNT 10"), *whole("HGETALL $k; HKEYS $k; HVALS $k"),
+        *ANY_KEY, *HASH_FIELD]),
+    Shape("hash, bytes of another field", 5000, first="HSET $k f 1 big $big", cases=[
+        *plain("HSTRLEN $k big; HEXISTS $k big; HKEYS $k; PEXPIRE $k 9000$i"), *HASH_FIELD,
+        Case("HSET $k " + " ".join(name + " $i" for name in NAMES)), Case("HEXPIRE $k 9$i FIELDS 1 big")]),
+    Shape("hash, expiring fields", 500, first="HSET $k f 1", each="HSETEX $k EX 9000 FIELDS 1 field:$i v",
+          cases=[*plain("HRANDFIELD $k; HSCAN $k 0 COUNT 10; PEXPIRE $k 9000$i"), *HASH_FIELD]),
+    Shape("hash, expired fields", 200, first="HSET $k f 1", each="HSETEX $k PX 500 FIELDS 1 field:$i v",
+          settle_seconds=1, cases=[*plain("HGETALL $k; HKEYS $k; HRANDFIELD $k; HSCAN $k 0; DUMP $k"), *HASH_FIELD]),
+
+    Shape("set, members", 500, first="SADD $small a b", each="SADD $k member:$i; SADD $k2 member:${i}0", cases=[
+        *SET_MEMBER, *plain("SRANDMEMBER $k; SRANDMEMBER $k 5; SSCAN $k 0 COUNT 10; SPOP $k; SPOP $k 2"), *ANY_KEY,
+        *whole("SMEMBERS $k; SINTER $k $k2; SUNION $k $small; SUNIONSTORE $t $k $small; SDIFF $k $small")]),
+    Shape("set, integers", 500, first="SADD $small 1 2", each="SADD $k $i", cases=SET_MEMBER),
+    Shape("set, bytes of another member", 5000, first="SADD $small a b; SADD $k a $big", cases=[
+        *SET_MEMBER, Case("SADD $k " + " ".join(NAMES), after="SREM $k " + " ".join(NAMES))]),
+
+    Shape("sorted set, members", 500, first="ZADD $small 1 a; ZADD $k 1 m", each="ZADD $k $i member:$i", cases=[
+        *ZSET_MEMBER, *ANY_KEY,
+        *plain("""ZRANGE $k $half $half; ZREVRANGE $k $half $half; ZRANGEBYSCORE $k $half +inf LIMIT 0 5;
+               ZREVRANGEBYSCORE $k $half -inf LIMIT 0 5; ZRANGESTORE $t $k 0 4; ZRANDMEMBER $k; ZRANDMEMBER $k 5;
+               ZSCAN $k 0 COUNT 10"""),
+        *whole("ZRANGE $k 0 -1; ZUNION 2 $k $small; ZUNIONSTORE $t 2 $k $small")]),
+    Shape("sorted set, members with one score", 500, each="ZADD $k 0 member:$i", cases=[
+        *plain("""ZLEXCOUNT $k - +; ZRANGEBYLEX $k [member:5 + LIMIT 0 5; ZREVRANGEBYLEX $k [member:5 - LIMIT 0 5;
+               ZRANK $k member:$half; ZADD $k 0 member:5$i"""),
+        Case("ZREMRANGEBYLEX $k [member:5x [member:5x", before="ZADD $k 0 member:5x")]),
+    Shape("sorted set, bytes of another member", 5000, first="ZADD $small 1 a; ZADD $k 1 m 2 $big", cases=ZSET_MEMBER),
+    Shape("geo index, distant members", 500, first="GEOADD $k 9 9 a 9.001 9 b", each="GEOADD $k 50.$i 50.$i m$i",
+          cases=plain("""GEOADD $k 20.$i 20 c; GEODIST $k a b; GEOHASH $k a; GEOPOS $k a; GEORADIUS $k 9 9 1 km;
+                      GEORADIUS_RO $k 9 9 1 km; GEORADIUSBYMEMBER $k a 1 km; GEORADIUSBYMEMBER_RO $k a 1 km;
+                      GEOSEARCH $k FROMMEMBER a BYBOX 1 1 km; GEOSEARCHSTORE $t $k FROMMEMBER a BYRADIUS 1 km""")),
+
+    Shape("stream, entries", 500, first=NEW_STREAM, each="XADD $k 0-$i f v", cases=[
+        *STREAM_ENTRY, *plain("XADD $k MAXLEN $n 1-$i f v; XRANGE $k 0-$half + COUNT 1"), *ANY_KEY,
+        *whole("XRANGE $k - +")]),
+    Shape("stream, bytes of another entry", 5000, first=NEW_STREAM + "; XADD $k 0-1 f v; XADD $k 0-2 f $big",
+          cases=STREAM_ENTRY),
+    Shape("stream, groups", 10, first=NEW_STREAM, each="XGROUP CREATE $k group:$i 0", cases=STREAM_ENTRY),
+    Shape("stream, consumers", 20, first=NEW_STREAM, each="XGROUP CREATECONSUMER $k g consumer:$i",
+          cases=[*STREAM_ENTRY, Case("PEXPIRE $k 9000$i")]),
+    Shape("stream, pending entries", 200, first=NEW_STREAM, each="XADD $k 0-$i f v",
+          last="XREADGROUP GROUP g other STREAMS $k >", cases=STREAM_ENTRY),
+
+    Shape("list, waiting clients", 3, waiter="BLPOP $k 0", cases=plain("RPUSH $k e; RPUSH $t e; SET $k2 v")),
+    Shape("list, clients waiting for other keys", 3, waiter="BLPOP key:$i 0", cases=plain("RPUSH $k e; RPUSH key:1 e")),
+    Shape("sorted set, waiting clients", 3, waiter="BZPOPMIN $k 0", cases=plain("ZADD $k 1 m")),
+    Shape("stream, waiting readers", 3, waiter="XREAD BLOCK 0 STREAMS $k $$", cases=plain(ADD_ENTRY)),
+    Shape("stream, waiting consumers", 3, first=NEW_STREAM, waiter="XREADGROUP GROUP g c$i BLOCK 0 STREAMS $k >",
+          cases=plain(ADD_ENTRY + "; XACK $k g 0-1")),
+]
+
+# Commands with keys or a data category that have no case, and why.
+LEFT_OUT = {
+    "costs what the commands inside it cost": "eval eval_ro evalsha evalsha_ro fcall fcall_ro torc.with",
+    "has no value to grow": """function|delete function|flush function|load function|restore lolwut object|help
+                               spublish ssubscribe sunsubscribe""",
+    "works on whole databases": "flushall flushdb swapdb",
+    "replaces the value with its argument": "restore restore-asking torc.set",
+    "has no counterpart in Redis": "torc.get torc.siblings",
+    "needs a second server": "migrate",
+    "needs an LFU policy": "object|freq",
+}
