@@ -2,10 +2,12 @@
 // them on when a value gets another name. Beside commands/keyspace.h, for the few who need it.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "commands/keyspace.h"
 #include "types/common/page_set.h"
+#include "types/large_string.h"
 
 namespace torc {
 
@@ -30,6 +32,16 @@ inline PageSet* pages_of_value(Keyspace& keys, std::string_view key, std::string
 /// For who only reads: null when the record doesn't name any.
 inline PageSet* named_pages(Keyspace& keys, std::string_view key, std::string_view record) {
     return names_pages(record) ? pages_of_value(keys, key, record) : nullptr;
+}
+
+/// As Keyspace::look(), for a command that doesn't use the bytes: it reads no page of a string.
+inline std::optional<Value> look_without_bytes(Keyspace& keys, std::string_view key, unsigned traces) {
+    auto value = keys.look(key, traces | kInParts);
+    if (value && value->type == kLargeString) value = Value{ValueType::string, {}, value->expire_at_ms};
+    return value;
+}
+inline bool has_key(Keyspace& keys, std::string_view key, unsigned traces = Keyspace::kNoTrace) {
+    return keys.look(key, traces | kInParts).has_value();
 }
 
 /// For RENAME, COPY and MOVE.

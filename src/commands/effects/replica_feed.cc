@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "commands/large_values.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -41,7 +42,7 @@ void replicate_verbatim(ReplicaFeed& feed) {
 
 void replicate_expiry(ReplicaFeed& feed) {
     for (const KeyChange* const change : feed.changes()) {
-        const auto value = feed.ran().keys.peek(change->key);
+        const auto value = look_without_bytes(feed.ran().keys, change->key, Keyspace::kNoTrace);
         if (!value)
             feed.send({"DEL", change->key});
         else if (value->expire_at_ms == kNoExpiry)

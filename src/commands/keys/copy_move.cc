@@ -31,10 +31,9 @@ void copy(Call& call) {
     const std::string_view to = call.args[2];
     if (target_db == call.keys.db() && from == to) return call.reply.error(errors::kSameObject);
 
-    const auto value = call.keys.find(from);
-    if (!value) return call.reply.integer(0);
+    if (!has_key(call.keys, from, Keyspace::kCounted | Keyspace::kUsed)) return call.reply.integer(0);
     Keyspace& target = call.keys.in_db(target_db);
-    if (!replace && target.peek(to)) return call.reply.integer(0);
+    if (!replace && has_key(target, to)) return call.reply.integer(0);
     copy_value(call.keys, from, target, to);
     call.reply.integer(1);
 }
@@ -45,10 +44,9 @@ void move(Call& call) {
     if (*db == call.keys.db()) return call.reply.error(errors::kSameObject);
 
     const std::string_view key = call.args[1];
-    const auto value = call.keys.find_to_change(key);
-    if (!value) return call.reply.integer(0);
+    if (!has_key(call.keys, key, Keyspace::kUsed)) return call.reply.integer(0);
     Keyspace& target = call.keys.in_db(*db);
-    if (target.peek(key)) return call.reply.integer(0);
+    if (has_key(target, key)) return call.reply.integer(0);
     copy_value(call.keys, key, target, key);
     call.keys.erase(key);
     call.reply.integer(1);

@@ -68,7 +68,7 @@ void restore(Call& call) {
     const auto options = restore_options(call);
     if (!options) return;
     const std::string_view key = call.args[1];
-    const bool exists = call.keys.peek(key).has_value();
+    const bool exists = has_key(call.keys, key);
     if (exists && !options->replace) return call.reply.error("BUSYKEY Target key name already exists.");
     const auto ttl = parse_integer(call.args[2]);
     if (!ttl) return call.reply.error(errors::kNotInteger);

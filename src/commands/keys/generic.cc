@@ -26,7 +26,7 @@ void exists(Call& call) {
 
 void touch(Call& call) {
     int64_t found = 0;
-    for (const std::string_view key : call.args.subspan(1)) found += call.keys.find(key).has_value();
+    for (const std::string_view key : call.args.subspan(1)) found += has_key(call.keys, key, Keyspace::kCounted | Keyspace::kUsed);
     call.reply.integer(found);
 }
 
@@ -40,13 +40,12 @@ void type(Call& call) {
 bool rename_key(Call& call, bool only_new) {
     const std::string_view from = call.args[1];
     const std::string_view to = call.args[2];
-    const auto value = call.keys.find_to_change(from);
-    if (!value) {
+    if (!has_key(call.keys, from, Keyspace::kUsed)) {
         call.reply.error(errors::kNoSuchKey);
         return false;
     }
     const bool same = from == to;
-    if (only_new && (same || call.keys.peek(to))) {
+    if (only_new && (same || has_key(call.keys, to))) {
         call.reply.integer(0);
         return false;
     }

@@ -6,6 +6,7 @@
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/keys/expiry_argument.h"
+#include "commands/large_values.h"
 #include "commands/string/value_condition.h"
 #include "resp/number.h"
 
@@ -24,7 +25,7 @@ void delex(Call& call) {
     const std::string_view key = call.args[1];
     if (call.args.size() != 2 && call.args.size() != 4)
         return call.reply.error("ERR wrong number of arguments for 'delex' command");
-    const auto value = call.keys.find_to_change(key);
+    const auto value = look_without_bytes(call.keys, key, Keyspace::kUsed);
     if (!value) return call.reply.integer(0);
     if (call.args.size() == 4) {
         if (value->type != ValueType::string)
@@ -76,10 +77,11 @@ void msetex(Call& call) {
     const auto at_ms = options->expiry.time_ms(call);
     if (!at_ms) return;
     for (size_t i = 2; (options->if_absent || options->if_present) && i < end; i += 2)
-        if (call.keys.find_to_change(call.args[i]).has_value() != options->if_present)
+        if (has_key(call.keys, call.args[i], Keyspace::kUsed) != options->if_present)
             return call.reply.integer(0);
     for (size_t i = 2; i < end; i += 2) {
-        const auto old = options->keep_ttl ? call.keys.find_to_change(call.args[i]) : std::nullopt;
+        const auto old =
+            options->keep_ttl ? look_without_bytes(call.keys, call.args[i], Keyspace::kUsed) : std::nullopt;
         call.keys.put(call.args[i], ValueType::string, call.args[i + 1], old ? old->expire_at_ms : *at_ms);
     }
     call.reply.integer(1);

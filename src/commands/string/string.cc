@@ -80,7 +80,9 @@ void set(Call& call) {
     if (!options) return;
     const auto at_ms = options->expiry.time_ms(call);
     if (!at_ms) return;
-    const auto old = options->get ? call.keys.find(key) : call.keys.find_to_change(key);
+    const auto old = options->get                    ? call.keys.find(key)
+                     : options->condition.is_given() ? call.keys.find_to_change(key)
+                                                     : look_without_bytes(call.keys, key, Keyspace::kUsed);
     if ((options->get || options->condition.is_given()) && old && old->type != ValueType::string)
         return call.reply.error(errors::kWrongType);
     if (!options->condition.is_valid(call)) return;
@@ -95,7 +97,7 @@ void set(Call& call) {
 }
 
 void setnx(Call& call) {
-    if (call.keys.find_to_change(call.args[1])) return call.reply.integer(0);
+    if (has_key(call.keys, call.args[1], Keyspace::kUsed)) return call.reply.integer(0);
     store(call, call.args[1], call.args[2]);
     call.reply.integer(1);
 }
@@ -185,7 +187,7 @@ void mset(Call& call) {
 void msetnx(Call& call) {
     if (!pairs_complete(call)) return;
     for (size_t i = 1; i < call.args.size(); i += 2)
-        if (call.keys.find_to_change(call.args[i])) return call.reply.integer(0);
+        if (has_key(call.keys, call.args[i], Keyspace::kUsed)) return call.reply.integer(0);
     store_pairs(call);
     call.reply.integer(1);
 }
