@@ -93,9 +93,11 @@ Result<RecoveryReport> Store::load() {
         im.change_index(w, [&](HashIndex::Context& context) { w.table.reserve(keys, context); });
     };
     std::vector<LogAddress> unclassified;
-    auto on_key = [&im, &unclassified](const RecoveredKey& key) {
+    std::vector<RecoveredKey> homes;
+    auto on_key = [&im, &unclassified, &homes](const RecoveredKey& key) {
         if (__builtin_expect(holds_pages(key.db) && key.type == kCondemnedType, 0))
             im.note_condemned({key.db, key.slot, key.hash, {}, 0});
+        if (__builtin_expect(holds_pages(key.db) && key.type == kHomeType, 0)) homes.push_back(key);
         const Impl::Where w = im.where(key.db, key.slot);
         im.change_index(w, [&](HashIndex::Context& context) {
             w.table.insert(key.hash, IndexEntry::cold(key.address), context);
@@ -111,6 +113,8 @@ Result<RecoveryReport> Store::load() {
     auto report = im.segments->recover(expected, on_key, on_progress);
     if (!report) return fail(report.error());
     im.count_expiring_by_fields(std::move(unclassified));
+    for (const RecoveredKey& home : homes)
+        if (auto loaded = load_home_record(home); !loaded) return fail(loaded.error());
     for (size_t i = 0; i < report->databases.size() && i < im.physical.size(); ++i) {
         im.physical[i].store(report->databases[i], std::memory_order_relaxed);
         im.logged_physical[i] = report->databases[i];

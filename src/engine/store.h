@@ -12,6 +12,7 @@
 // hides it, and may erase it. The engine itself removes expired records only in expire_step().
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -26,6 +27,7 @@
 #include "base/types.h"
 #include "engine/format/space.h"
 #include "engine/format/address.h"
+#include "engine/held_pages.h"
 #include "engine/index/expiry_wheel.h"
 #include "engine/log/log.h"
 #include "engine/log/log_batch.h"
@@ -38,6 +40,7 @@ namespace torc {
 class EvictionChoice;
 class HashIndex;
 struct RecordHead;
+struct RecoveredKey;
 struct RecordView;
 
 enum class MaxmemoryPolicy : uint8_t {
@@ -114,7 +117,7 @@ struct StoreStats {  // sums over all shards; cheap enough for INFO, not for a c
 
 class Store {
   public:
-    /// `moved`: its pages belong to another key of the slot now.
+    /// `moved`: its pages belong to another key now.
     enum class Removal : uint8_t { deleted, expired, evicted, moved };
 
     struct Options {
@@ -157,6 +160,18 @@ class Store {
     /// for a command that deletes or overwrites the key. False when the entry is gone.
     bool erase_cold(WriteBatch& batch, SpaceId db, const KeyRef& key, LogAddress address,
                     const StoredRecord& stored, Removal why);
+
+    // ---- pages in another slot than their key (format/pages.h). `db` and `slot` are the key's.
+    /// False if no key's pages have been in another slot since the start. Any lock held.
+    bool has_moved_pages() const { return has_moved_pages_.load(std::memory_order_relaxed); }
+    /// The slot of the collection's pages.
+    SlotId home_of_pages(SpaceId db, SlotId slot, uint64_t collection) {
+        return has_moved_pages() ? find_home(pages_of(db), slot, collection) : slot;
+    }
+    /// The slot of the key's pages; its own slot if it has none, or isn't in RAM.
+    SlotId home_of_key(SpaceId db, const KeyRef& key);
+    /// A key in slot `to` names the collection from now on, instead of one in `from`. Both are locked.
+    void pass_pages_on(WriteBatch& batch, SpaceId db, SlotId from, SlotId to, uint64_t collection);
 
     // ---- changes. `old`: what lookup() returned for the key just now, resident or null (absent).
     void begin(WriteBatch& batch, int64_t now_ms);
@@ -277,6 +292,10 @@ class Store {
     void mark_unnamed_pages(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner);
     /// Leaves marked pages to free_pages_step(). Any thread, no lock.
     void free_unnamed_pages(SpaceId db, SlotId slot, const PageOwner& owner);
+    /// The collection's pages aren't freed until release_pages() is called as often, unless their database is
+    /// flushed. Call hold_pages() while a key names them, under their lock; release_pages() from any thread.
+    void hold_pages(uint64_t collection) { held_pages_.hold(collection); }
+    void release_pages(uint64_t collection);
     /// Memory is about to be given back by that. Any thread, no lock.
     bool frees_pages() const;
     /// Switching the log: on writes a base of everything before it returns, blocking on the disk; not
@@ -313,8 +332,16 @@ class Store {
     /// The pages belong to no key any more.
     void condemn(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner);
 
+    SlotId find_home(SpaceId pages, SlotId slot, uint64_t collection);
+    Record* home_record(SpaceId pages, SlotId slot, uint64_t collection);
+    void note_home_record(SlotId slot);
+    Result<void> load_home_record(const RecoveredKey& key);
+
     struct Impl;
     std::unique_ptr<Impl> impl_;
+    std::atomic<bool> has_moved_pages_{false};
+    std::array<bool, kShards> has_home_records_{};  // now or earlier; each under its shard's lock
+    HeldPages held_pages_;
 };
 
 }  // namespace torc

@@ -185,6 +185,11 @@ static bool is_position_name(std::string_view name) {
     return name.size() == PageName::kBytes && load_le<uint64_t>(name.data()) == kPositionCollection;
 }
 
+static bool is_home_record(const Record& record) {
+    return record.type() == kHomeType && record.key().size() == PageName::kBytes &&
+           load_le<PageNumber>(record.key().data() + sizeof(uint64_t)) == PageName::kHome;
+}
+
 bool Store::Impl::may_unload(const Record* record) const {
     return record->address() && log->is_written(record->address());
 }
@@ -195,6 +200,7 @@ EvictionChoice::Verdict Store::Impl::judge(const Pressure& pressure, SlotId slot
     using Fate = EvictionChoice::Fate;
     // The position of a consensus group is pinned for good. Waiting for it would never refuse a write.
     if (record.pinned() && is_position_name(record.key())) return {};
+    if (record.pinned() && is_home_record(record)) return {};  // so is the home of a renamed key's pages
     // For a moment only: by a command that was fetched for, or is being logged.
     if (record.pinned() || record.pending()) return {Fate::busy, false, kNoExpiry};
     if (pressure.policy == MaxmemoryPolicy::noeviction) return {Fate::unloads, false, record.expire_at_ms()};

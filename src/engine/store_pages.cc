@@ -27,7 +27,12 @@ void Store::mark_unnamed_pages(WriteBatch& batch, SpaceId db, SlotId slot, const
 }
 
 void Store::free_unnamed_pages(SpaceId db, SlotId slot, const PageOwner& owner) {
-    impl_->note_condemned({pages_of(db), slot, {}, owner, 0});
+    if (!held_pages_.defer({db, slot, owner})) impl_->note_condemned({pages_of(db), slot, {}, owner, 0});
+}
+
+void Store::release_pages(uint64_t collection) {
+    if (const auto garbage = held_pages_.release(collection))
+        free_unnamed_pages(garbage->db, garbage->slot, garbage->owner);
 }
 
 void Store::Impl::note_condemned(const Condemned& condemned) {
@@ -158,6 +163,11 @@ bool Store::free_pages_step(int64_t now_ms) {
     }
     const bool pages_left = next.next < next.owner.bound;
     const PageNumber end = pages_left ? std::min(next.owner.bound, next.next + kPagesPerHold) : 0;
+    const SlotId slot_of_key = next.slot;
+    if (pages_left && has_moved_pages()) {
+        const std::lock_guard guard(im.shards[shard_of(slot_of_key)].lock);
+        next.slot = find_home(next.db, slot_of_key, next.owner.collection);
+    }
     std::vector<Impl::ColdPage> cold;
     {
         const std::lock_guard guard(im.shards[shard_of(next.slot)].lock);
@@ -166,11 +176,14 @@ bool Store::free_pages_step(int64_t now_ms) {
         for (PageNumber number = next.next; number < end; ++number)
             im.free_page(*this, im.page_batch, next, number, cold);
         // What condemned them stays until all of them have gone.
-        if (!pages_left && !next.has_unread)
+        if (!pages_left && !next.has_unread) {
+            im.free_page(*this, im.page_batch, next, PageName::kHome, cold);
             im.free_page(*this, im.page_batch, next, PageName::kCondemned, cold);
+        }
         commit(im.page_batch);
     }
     const bool moved = !cold.empty() && !im.free_cold_pages(*this, im.page_batch, next, cold, now_ms);
+    next.slot = slot_of_key;
     if (!pages_left && !moved) {
         if (next.has_unread) im.postpone(next, now_ms);
         return true;

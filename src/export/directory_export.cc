@@ -44,7 +44,8 @@ Result<DirectoryExport> export_directory(Disk& disk, const std::string& director
     const int64_t now_ms = system_clock().wall_ms();
     out.begin(now_ms);
     for (const std::string& source : *functions) out.add_function(source);
-    const auto snapshot = std::make_unique<Snapshot>(**store);
+    const auto pages = std::make_unique<PageSnapshots>();
+    const auto snapshot = std::make_unique<Snapshot>(**store, *pages);
     snapshot->begin({&out, *databases, now_ms, true, true});
     while (snapshot->step(kBucketsAtOnce) == Snapshot::State::goes_on && !out.failed())
         progress(snapshot->progress());

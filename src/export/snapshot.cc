@@ -1,5 +1,7 @@
 #include "export/snapshot.h"
 
+#include <utility>
+
 #include "base/log.h"
 #include "cluster/wire/slots.h"
 #include "engine/log/segment_set.h"
@@ -34,9 +36,12 @@ Snapshot::Names& Snapshot::names_of(unsigned db, ShardId shard) {
     return by_db[db];
 }
 
-std::optional<DumpedKey> Snapshot::dump(const StoredKey& key, std::string_view name) {
+std::optional<DumpedKey> Snapshot::dump(const StoredKey& key, std::string_view name,
+                                        const FrozenValue* frozen) {
     if (key.expire_at_ms != kNoExpiry && key.expire_at_ms <= terms_.now_ms) return std::nullopt;
-    auto dumped = dump_stored(store_, key, terms_.now_ms, terms_.compress);
+    auto dumped = frozen != nullptr ? frozen->dump(terms_.now_ms, terms_.compress)
+                                    : dump_stored(key, nullptr, terms_.now_ms, terms_.compress);
+    if (spoiled_) return std::nullopt;  // a flush may have removed its pages
     if (!dumped) {
         if (unreadable_.fetch_add(1) == 0)
             log_warning("Export: {:?} can't be read and is left out; others may be, too", name);
@@ -53,11 +58,34 @@ std::optional<DumpedKey> Snapshot::dump(const StoredKey& key, std::string_view n
     return dumped;
 }
 
-void Snapshot::write(const StoredKey& key, std::string_view name) {
-    const auto dumped = dump(key, name);
-    if (!dumped) return;
+bool Snapshot::freeze(const StoredKey& key, std::string_view name) {
+    if (!page_owner(key.type, key.value)) return false;
+    Frozen frozen{std::string(name), FrozenValue(store_, pages_, key)};
     const std::lock_guard guard(mutex_);
-    terms_.out->add_key(logical_[key.db], name, dumped->payload, dumped->expire_at_ms);
+    frozen_.push_back(std::move(frozen));
+    return true;
+}
+
+void Snapshot::add_key(unsigned db, std::string_view name, const DumpedKey& value) {
+    const std::lock_guard guard(out_mutex_);
+    terms_.out->add_key(db, name, value.payload, value.expire_at_ms);
+}
+
+void Snapshot::write(StoredKey key, std::string_view name, Names& seen) {
+    const auto [place, is_new] = seen.emplace(name);
+    if (!is_new) return;
+    const ShardId shard = shard_of(key.slot);
+    if (const auto owner = page_owner(key.type, key.value))
+        key.slot = store_.home_of_pages(key.db, key.slot, owner->collection);
+    std::unique_lock home(store_.shard_lock(shard_of(key.slot)), std::defer_lock);
+    // Waiting with a lock held could deadlock with a script.
+    if (shard_of(key.slot) != shard && !home.try_lock()) {
+        seen.erase(place);
+        missed_lock_ = shard_of(key.slot);
+        return;
+    }
+    if (freeze(key, name)) return;
+    if (const auto dumped = dump(key, name)) add_key(logical_[key.db], name, *dumped);
 }
 
 void Snapshot::write_cold(DbId physical, LogAddress address, Names& seen) {
@@ -67,8 +95,7 @@ void Snapshot::write_cold(DbId physical, LogAddress address, Names& seen) {
             log_warning("Export: a key that is only on disk can't be read and is left out");
         return;
     }
-    if (seen.emplace(stored->key).second)
-        write({physical, stored->slot, stored->type, stored->value, stored->expire_at_ms}, stored->key);
+    write({physical, stored->slot, stored->type, stored->value, stored->expire_at_ms}, stored->key, seen);
 }
 
 /// One bucket of the index. False at the end of the walk.
@@ -82,12 +109,17 @@ bool Snapshot::walk_bucket() {
     }
     const DbId physical = store_.physical_db(db_);
     Names& seen = names_of(db_, shard);
-    cursor_ = store_.scan_bucket(physical, cursor_, [&](Record* record, LogAddress address) {
+    const uint64_t next = store_.scan_bucket(physical, cursor_, [&](Record* record, LogAddress address) {
         if (record == nullptr) return write_cold(physical, address, seen);
-        if (!seen.emplace(record->key()).second) return;
         write({physical, key_slot(record->key()), record->type(), record->value(), record->expire_at_ms()},
-              record->key());
+              record->key(), seen);
     });
+    if (const auto missed = std::exchange(missed_lock_, std::nullopt)) {
+        lock.unlock();
+        const std::lock_guard wait(store_.shard_lock(*missed));
+        return true;  // the same bucket again
+    }
+    cursor_ = next;
     const bool db_ends = cursor_ == 0;
     if (db_ends || Store::scan_shard(cursor_) != shard) {
         // From here on its keys of this database may change as they like.
@@ -100,19 +132,30 @@ bool Snapshot::walk_bucket() {
 }
 
 void Snapshot::write_kept() {
-    for (const Kept& each : kept_)
-        terms_.out->add_key(each.db, each.key, each.value.payload, each.value.expire_at_ms);
-    kept_.clear();
+    std::unique_lock lock(mutex_);
+    const std::vector<Kept> kept = std::exchange(kept_, {});
     kept_bytes_ = 0;
+    lock.unlock();
+    for (const Kept& each : kept) add_key(each.db, each.key, each.value);
+}
+
+void Snapshot::write_frozen() {
+    std::unique_lock lock(mutex_);
+    std::vector<Frozen> frozen = std::exchange(frozen_, {});
+    lock.unlock();
+    for (Frozen& each : frozen) {
+        const StoredKey key = each.value.key();
+        const auto dumped = spoiled_ ? std::nullopt : dump(key, each.key, &each.value);
+        each.value.release();
+        if (dumped) add_key(logical_[key.db], each.key, *dumped);
+    }
 }
 
 Snapshot::State Snapshot::step(unsigned budget) {
     bool more = true;
     for (unsigned buckets = 0; more && buckets < budget; ++buckets) more = walk_bucket();
-    {
-        const std::lock_guard guard(mutex_);
-        write_kept();
-    }
+    write_kept();
+    write_frozen();
     if (more && !spoiled_) return State::goes_on;
     end();
     return spoiled_ ? State::spoiled : State::done;
@@ -127,8 +170,8 @@ void Snapshot::end() {
         std::vector<Names>().swap(seen_[shard]);
         lock.unlock();
     }
-    const std::lock_guard guard(mutex_);
     write_kept();
+    write_frozen();
 }
 
 void Snapshot::keep(DbId physical, const KeyRef& key) {
@@ -139,12 +182,17 @@ void Snapshot::keep(DbId physical, const KeyRef& key) {
     const Lookup found = store_.lookup(physical, key);
     if (found.state != Lookup::State::resident) return;  // there is none, so far
     const Record& record = *found.record;
-    auto dumped = dump({physical, key.slot, record.type(), record.value(), record.expire_at_ms()}, key.bytes);
+    const StoredKey stored{physical, store_.home_of_key(physical, key), record.type(), record.value(),
+                           record.expire_at_ms()};
+    if (freeze(stored, key.bytes)) return;
+    auto dumped = dump(stored, key.bytes);
     if (!dumped) return;
-    const std::lock_guard guard(mutex_);
+    std::unique_lock lock(mutex_);
     kept_bytes_ += dumped->payload.size();
     kept_.push_back({db, std::string(key.bytes), std::move(*dumped)});
-    if (kept_bytes_ > kMostKeptBytes) write_kept();
+    const bool is_full = kept_bytes_ > kMostKeptBytes;
+    lock.unlock();
+    if (is_full) write_kept();
 }
 
 }  // namespace torc

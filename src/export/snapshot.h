@@ -5,6 +5,9 @@
 //   step()    walks the index shard by shard and writes what it finds
 //   keep()    a key that the walk hasn't reached is about to change: it's written first, as it was
 //
+// A value in pages is never dumped under its shard's lock. The walk or keep() freezes it (frozen_value.h),
+// and step() dumps it afterwards.
+//
 // What was written out of turn is remembered by name until the walk has passed its shard, so that nothing is
 // written twice. Keys that expire or are evicted before the walk reaches them are left out; so is what can't
 // be read, which the log names. A value is dumped whole: the largest one bounds the memory this takes.
@@ -19,6 +22,7 @@
 #include <vector>
 
 #include "engine/store.h"
+#include "export/frozen_value.h"
 #include "export/stored_value.h"
 #include "keyspace/past_values.h"
 #include "rdb/rdb_writer.h"
@@ -27,7 +31,8 @@ namespace torc {
 
 class Snapshot final : public PastValues {
   public:
-    explicit Snapshot(Store& store) : store_(store) {}
+    /// Commands must report their changes of pages to `pages`.
+    Snapshot(Store& store, PageSnapshots& pages) : store_(store), pages_(pages) {}
 
     struct Terms {
         RdbWriter* out = nullptr;  // begun; this writes keys only. Lives until the end.
@@ -45,7 +50,10 @@ class Snapshot final : public PastValues {
     /// locks; one thread at a time. After another answer than goes_on nothing need be told any more.
     State step(unsigned budget);
     /// Instead of more steps.
-    void give_up() { end(); }
+    void give_up() {
+        spoil();
+        end();
+    }
     /// Of all keys that there were, 0 to 1. Any thread.
     double progress() const;
     uint64_t unreadable() const { return unreadable_.load(std::memory_order_relaxed); }
@@ -62,6 +70,10 @@ class Snapshot final : public PastValues {
         std::string key;
         DumpedKey value;
     };
+    struct Frozen {
+        std::string key;
+        FrozenValue value;
+    };
 
     /// In the order of the walk; a shard that lies before it is done with.
     static uint32_t place_of(unsigned db, ShardId shard) { return db * kShards + shard; }
@@ -69,22 +81,32 @@ class Snapshot final : public PastValues {
     bool walk_bucket();
     void end();
     /// As it's to be written; nothing for what has expired or can't be read.
-    std::optional<DumpedKey> dump(const StoredKey& key, std::string_view name);
-    void write(const StoredKey& key, std::string_view name);
+    std::optional<DumpedKey> dump(const StoredKey& key, std::string_view name,
+                                  const FrozenValue* frozen = nullptr);
+    /// Returns false, and does nothing, if the value has no pages.
+    bool freeze(const StoredKey& key, std::string_view name);
+    void add_key(unsigned db, std::string_view name, const DumpedKey& value);
+    /// For the walk. `key.slot` is the key's own.
+    void write(StoredKey key, std::string_view name, Names& seen);
     void write_cold(DbId physical, LogAddress address, Names& seen);
     void write_kept();
+    void write_frozen();
 
     Store& store_;
+    PageSnapshots& pages_;
     Terms terms_;
     std::array<unsigned, 256> logical_{};
     std::array<std::vector<Names>, kShards> seen_;  // by logical database; under the shard's lock
     std::atomic<uint32_t> place_{0};                // where the walk is
     std::atomic<bool> running_{false}, spoiled_{false};
-    unsigned db_ = 0;  // logical; the walk's own, as the next
+    unsigned db_ = 0;  // logical; the walk's own, as the next two
     uint64_t cursor_ = 0;
+    std::optional<ShardId> missed_lock_;  // of the pages of a key in the bucket that is being walked
     std::atomic<uint64_t> unreadable_{0}, without_expiry_{0};
 
-    std::mutex mutex_;  // guards what follows, and terms_.out
+    std::mutex out_mutex_;  // guards terms_.out
+    std::mutex mutex_;      // guards what follows; never held while the file is written
+    std::vector<Frozen> frozen_;
     std::vector<Kept> kept_;
     size_t kept_bytes_ = 0;
 };

@@ -1,7 +1,4 @@
-// A key's value as DUMP gives it, taken from the store itself: for who copies data without running commands.
-// Pages that are only on disk are read without being brought into RAM.
-//
-// The key's shard is locked throughout.
+// A key's value as DUMP gives it, made from its record and pages without running a command.
 #pragma once
 
 #include <cstdint>
@@ -10,14 +7,14 @@
 #include <string_view>
 
 #include "base/types.h"
-#include "engine/store.h"
+#include "types/common/read_only_pages.h"
 
 namespace torc {
 
 /// As an index entry and its record say.
 struct StoredKey {
-    DbId db = 0;  // physical
-    SlotId slot = 0;
+    DbId db = 0;      // physical
+    SlotId slot = 0;  // of its pages, if it has any
     ValueType type{};
     std::string_view value;
     int64_t expire_at_ms = kNoExpiry;
@@ -28,7 +25,9 @@ struct DumpedKey {
     int64_t expire_at_ms = kNoExpiry;
 };
 
-/// Nothing when a part of it can't be read any more. Fields that have expired by `now_ms` are left out.
-std::optional<DumpedKey> dump_stored(Store& store, const StoredKey& key, int64_t now_ms, bool compress);
+/// `pages` is null if the record names none. Returns nothing when a page can't be read any more. Fields that
+/// have expired by `now_ms` are left out.
+std::optional<DumpedKey> dump_stored(const StoredKey& key, ReadOnlyPages* pages, int64_t now_ms,
+                                     bool compress);
 
 }  // namespace torc

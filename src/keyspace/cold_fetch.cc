@@ -7,7 +7,13 @@
 
 namespace torc {
 
+void ColdFetch::note_page(SpaceId db, const KeyRef& key) {
+    if (holds_pages(db) && std::ranges::find(page_shards_, key.shard()) == page_shards_.end())
+        page_shards_.push_back(key.shard());
+}
+
 void ColdFetch::want_key(SpaceId db, const KeyRef& wanted, LogAddress address) {
+    note_page(db, wanted);
     Key key;
     key.db = db;
     key.slot = wanted.slot;
@@ -59,6 +65,7 @@ std::vector<ColdFetch::Key> ColdFetch::take_keys() {
 
 void ColdFetch::pin(SpaceId db, const KeyRef& key, size_t value_bytes) {
     if (holds_pages(db)) page_bytes += value_bytes;
+    note_page(db, key);
     pins_.push_back({db, key.slot, std::string(key.bytes)});
 }
 
@@ -77,6 +84,7 @@ void ColdFetch::clear() {
     names_.clear();
     not_these_.clear();
     pins_.clear();
+    page_shards_.clear();
     page_bytes = luck = reads_in_place = misses_ = 0;
     wanted_keys_.clear();
     wanted_names_.clear();

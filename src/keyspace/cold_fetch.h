@@ -61,7 +61,9 @@ class ColdFetch {
     };
     std::vector<Pin>& pins() { return pins_; }
     void pin(SpaceId db, const KeyRef& key, size_t value_bytes);
-    /// Of the pages among them.
+    /// The shards of all pages that were wanted or pinned for this command.
+    const std::vector<ShardId>& page_shards() const { return page_shards_; }
+    /// Of the pages among the pins.
     uint64_t page_bytes = 0;
     /// The command has missed a page, and will run anew.
     void count_miss();
@@ -73,6 +75,8 @@ class ColdFetch {
     bool idle() const { return job_ == nullptr && names_.empty() && not_these_.empty() && pins_.empty(); }
 
   private:
+    void note_page(SpaceId db, const KeyRef& key);
+
     struct Job {
         std::vector<Key> keys;
         std::vector<LogAddress> names;
@@ -88,6 +92,7 @@ class ColdFetch {
     ColdNames names_;
     std::vector<LogAddress> not_these_;
     std::vector<Pin> pins_;
+    std::vector<ShardId> page_shards_;
     unsigned misses_ = 0;
 };
 

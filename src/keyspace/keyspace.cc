@@ -18,6 +18,8 @@ namespace {
 
 /// What an index entry takes of its bucket on average, for MEMORY USAGE.
 constexpr uint64_t kIndexBytesPerKey = 12;
+/// RENAME copies a collection of so few pages to the key's new slot, which saves later commands a second lock.
+constexpr PageNumber kMostPagesCopied = 16;
 
 /// The record of a hash expires with its last field; what was set for the key stands in the value.
 int64_t key_expiry(const Record* record) {
@@ -107,7 +109,10 @@ std::optional<Value> StoreKeyspace::look(std::string_view key, unsigned traces) 
 
 Value StoreKeyspace::shown_string(std::string_view key, const Value& in_parts, unsigned traces) {
     if ((traces & kInParts) != 0) return in_parts;
-    const LargeString text(*pages(key, in_parts.bytes), in_parts.bytes);
+    PageSet& parts = *pages(key, in_parts.bytes);
+    if (LargeString::is_in_one_page(in_parts.bytes))
+        return {ValueType::string, parts.read(0), in_parts.expire_at_ms};
+    const LargeString text(parts, in_parts.bytes);
     // Who only asks about the key needs no more than a part that tells the encoding.
     const uint64_t shown = traces == kCounted ? std::min<uint64_t>(text.size(), LargeString::kPageBytes) : text.size();
     return {ValueType::string, *whole_strings.insert(text.copy(0, shown)).first, in_parts.expire_at_ms};
@@ -230,6 +235,10 @@ void StoreKeyspace::set_expiry(std::string_view key, int64_t at_ms) {
     TORC_CHECK(found != nullptr);
     if (found->type() == ValueType::hash && hash_end(found->value()))
         return put(key, ValueType::hash, std::string(found->value()), at_ms);
+    // An expiry that is changed once is likely to be changed again, and each change would log the whole string.
+    if (found->type() == ValueType::string && found->has_expiry() &&
+        found->value_size() > LargeString::kMostBesideExpiry && run_.store.log_enabled())
+        return put(key, kLargeString, LargeString::store_in_one_page(*pages(key, {}), found->value()), at_ms);
     keep_past(at);
     const bool edited = found->edited();
     cached_record_ = run_.store.set_expiry(run_.batch, physical_, at, found, at_ms);
@@ -240,17 +249,33 @@ void StoreKeyspace::set_expiry(std::string_view key, int64_t at_ms) {
 
 // ---- values larger than a page
 
+// The dispatcher has locked the pages of the keys that a command names. So only a command with
+// Store::kUndeclaredKeys, such as a script, can have to wait in widen().
+
+void StoreKeyspace::tell_past(const KeyRef& key) {
+    if (run_.store.has_moved_pages()) run_.locks.widen(shard_of(run_.store.home_of_key(physical_, key)));
+    run_.past->keep(physical_, key);
+}
+
+PageSet& StoreKeyspace::open_pages(const KeyRef& key, uint64_t collection) {
+    const SlotId home = run_.store.home_of_pages(physical_, key.slot, collection);
+    if (__builtin_expect(home != key.slot, 0)) run_.locks.widen(shard_of(home));
+    return run_.pages.open(physical_, home, collection);
+}
+
 PageSet* StoreKeyspace::pages(std::string_view key, std::string_view record) {
-    const SlotId slot = ref(key).slot;
+    const KeyRef at = ref(key);
     const auto owner = page_owner(ValueType::list, record);
-    return &(owner ? run_.pages.open(physical_, slot, owner->collection) : run_.pages.create(physical_, slot));
+    if (!owner) return &run_.pages.create(physical_, at.slot);
+    keep_past(at);  // pages change in place, before put() is called
+    return &open_pages(at, owner->collection);
 }
 
 /// A copy of the value's record that names a copy of its pages.
 std::string StoreKeyspace::with_own_pages(const KeyRef& from, const PageOwner& owner,
                                           const StoreKeyspace& target, const KeyRef& to) {
     PageSet& copy = run_.pages.create(target.physical_, to.slot);
-    run_.pages.copy(run_.pages.open(physical_, from.slot, owner.collection), owner.bound, copy);
+    run_.pages.copy(open_pages(from, owner.collection), owner.bound, copy);
     std::string record(live_record(from)->value());
     name_pages(record, copy.collection());
     return record;
@@ -276,7 +301,10 @@ void StoreKeyspace::copy(std::string_view from, Keyspace& target, std::string_vi
 void StoreKeyspace::rename(std::string_view from, std::string_view to) {
     const Record* const source = existing(from);
     const KeyRef at = ref(from);
-    if (!page_owner(source->type(), source->value()) || at.slot != ref(to).slot) {
+    const SlotId new_slot = ref(to).slot;
+    const auto owner = page_owner(source->type(), source->value());
+    const bool is_few = owner && owner->bound <= kMostPagesCopied && source->type() != kLargeString;
+    if (!owner || (is_few && at.slot != new_slot)) {
         copy(from, *this, to);
         erase(from);
         return;
@@ -284,6 +312,7 @@ void StoreKeyspace::rename(std::string_view from, std::string_view to) {
     keep_past(at);
     if (source->type() == ValueType::stream) note_ready(from);
     put(to, source->type(), source->value(), key_expiry(source));
+    run_.store.pass_pages_on(run_.batch, physical_, at.slot, new_slot, owner->collection);
     run_.store.erase(run_.batch, physical_, at, record(at), Store::Removal::moved);
     cached_ = at;
     cached_record_ = nullptr;
@@ -313,7 +342,7 @@ uint64_t StoreKeyspace::memory_usage(std::string_view key) {
     const auto owner = page_owner(found->type(), found->value());
     if (!owner) return bytes;
     // Of many pages some tell for all.
-    PageSet& pages = run_.pages.open(physical_, ref(key).slot, owner->collection);
+    PageSet& pages = open_pages(ref(key), owner->collection);
     const uint64_t samples = std::min<uint64_t>(owner->bound, 64);
     uint64_t sampled = 0;
     for (uint64_t i = 0; i < samples; ++i) {

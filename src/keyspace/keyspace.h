@@ -208,8 +208,11 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     /// Before the first change of any kind.
     void keep_past(const KeyRef& key) {
         if (__builtin_expect(run_.news.any_wish(), 0) && run_.past != nullptr && run_.news.wishes_past())
-            run_.past->keep(physical_, key);
+            tell_past(key);
     }
+    void tell_past(const KeyRef& key);
+    /// The pages of a key's value, in whichever slot they are.
+    PageSet& open_pages(const KeyRef& key, uint64_t collection);
     /// Name and type of an entry, or nothing when it's expired or still has to be read.
     virtual std::optional<ColdName> name_of(Record* record, LogAddress address);
     /// KEYS, which has all locks, needs one step; EXEC has them too, but can't wait for the disk.

@@ -37,6 +37,17 @@ bool HeldLocks::holds(ShardId shard) const {
     return all_ || one_ == shard || std::ranges::find(several_, shard) != several_.end();
 }
 
+bool HeldLocks::try_add(ShardId shard) {
+    if (holds(shard)) return true;
+    if (!store_.shard_lock(shard).try_lock()) {
+        release();
+        blocked_by_ = shard;
+        return false;
+    }
+    several_.push_back(shard);
+    return true;
+}
+
 void HeldLocks::widen(ShardId shard) {
     if (holds(shard)) return;
     while (!store_.shard_lock(shard).try_lock()) std::this_thread::yield();

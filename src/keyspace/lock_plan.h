@@ -63,6 +63,8 @@ class HeldLocks {
         one_ = shard;
         return true;
     }
+    /// One shard more. If it's taken, all are released, as after a failed try_take().
+    bool try_add(ShardId shard);
     void release();
     /// release() ends it first. Null: there's nothing any more.
     void end_first(Unfinished* unfinished) { unfinished_ = unfinished; }

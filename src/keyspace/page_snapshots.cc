@@ -32,12 +32,13 @@ void PageSnapshots::expire(Store& store, int64_t now_ms) {
     }
 }
 
-void PageSnapshots::preserve(Store& store, SlotId slot, uint64_t collection, PageNumber page) {
+void PageSnapshots::copy_page(Store& store, SlotId slot, uint64_t collection, PageNumber page) {
     for (PageSnapshot& snapshot : shards_[shard_of(slot)]) {
         const PageOwner owner = snapshot.owner();
         if (owner.collection != collection || page >= owner.bound || snapshot.earlier.contains(page))
             continue;
-        const PageCopy& copy = snapshot.earlier[page] = StoredPages(store, slot, collection).copy(page);
+        const PageCopy& copy = snapshot.earlier[page] =
+            StoredPages(store, slot, collection, nullptr, snapshot.db).copy(page);
         const auto bytes = static_cast<int64_t>(sizeof(PageCopies::value_type) + copy.bytes.size());
         snapshot.bytes += bytes;
         store.count_bytes(bytes);

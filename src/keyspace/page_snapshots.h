@@ -1,5 +1,6 @@
-// Collections in pages as they were when another replica began to fetch them (collection_fetch.h). Nothing is
-// copied until a page is about to change, so a snapshot costs what is written while it lives.
+// Values in pages as they were when another replica began to fetch them (collection_fetch.h), or when an RDB
+// snapshot began (export/frozen_value.h). Nothing is copied until a page is about to change, so a snapshot
+// costs what is written while it lives.
 //
 // Thread rule: each call, and each use of a snapshot, under the lock of its shard; but for expire().
 #pragma once
@@ -22,9 +23,11 @@ struct PageSnapshot {
     int64_t used_ms = 0;
     PageCheck check = {};
     PageCopies earlier = {};
-    int64_t bytes = 0;  // counted in the store's memory
+    int64_t bytes = 0;                 // counted in the store's memory
+    DbId db = 0;                       // physical
+    ValueType type = ValueType::cell;  // of `head`
 
-    PageOwner owner() const { return *page_owner(ValueType::cell, head); }
+    PageOwner owner() const { return *page_owner(type, head); }
 };
 
 class PageSnapshots {
@@ -39,9 +42,13 @@ class PageSnapshots {
     void expire(Store& store, int64_t now_ms);
 
     /// Before a page is changed, made or erased.
-    void preserve(Store& store, SlotId slot, uint64_t collection, PageNumber page);
+    void preserve(Store& store, SlotId slot, uint64_t collection, PageNumber page) {
+        if (!shards_[shard_of(slot)].empty()) copy_page(store, slot, collection, page);
+    }
 
   private:
+    void copy_page(Store& store, SlotId slot, uint64_t collection, PageNumber page);
+
     std::array<std::list<PageSnapshot>, kShards> shards_;
     std::atomic<uint64_t> opened_{0}, closed_{0};
 };

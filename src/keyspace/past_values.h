@@ -10,7 +10,7 @@ class PastValues {
   public:
     virtual ~PastValues() = default;
 
-    /// The key is about to come, change or go; its shard is locked. `physical`: as the store counts
+    /// The key is about to come, change or go; it and its pages are locked. `physical`: as the store counts
     /// databases.
     virtual void keep(DbId physical, const KeyRef& key) = 0;
     /// Whole databases are about to be emptied or exchanged; all shards are locked.

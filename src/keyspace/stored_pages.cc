@@ -12,7 +12,7 @@ PageCopy StoredPages::copy(PageNumber page) const {
     const PageName name(collection_, page);
     const KeyRef key = name.ref(slot_, store_.hash_seed());
     for (std::vector<LogAddress> of_others;;) {
-        const Lookup found = store_.lookup_except(pages_of(0), key, of_others);
+        const Lookup found = store_.lookup_except(pages_of(db_), key, of_others);
         if (found.state == Lookup::State::absent) return {};
         if (found.record != nullptr) return {PageCopy::State::found, std::string(found.record->value())};
         // One that shows no name may be this page.

@@ -1,4 +1,4 @@
-// Reads a cell's pages without bringing them into RAM: repair looks at each once.
+// Reads a value's pages without bringing them into RAM: repair looks at each once.
 //
 // Thread rule: under the lock of their shard. Waits for the disk.
 #pragma once
@@ -23,9 +23,10 @@ using PageCopies = std::unordered_map<PageNumber, PageCopy>;
 /// For one hold of the lock: it keeps what read() has returned.
 class StoredPages final : public ReadOnlyPages {
   public:
-    /// `earlier`: count instead of what the store has; may be null.
-    StoredPages(Store& store, SlotId slot, uint64_t collection, const PageCopies* earlier = nullptr)
-        : store_(store), slot_(slot), collection_(collection), earlier_(earlier) {}
+    /// `earlier`: count instead of what the store has; may be null. `db`: the physical database of the key.
+    StoredPages(Store& store, SlotId slot, uint64_t collection, const PageCopies* earlier = nullptr,
+                DbId db = 0)
+        : store_(store), slot_(slot), collection_(collection), earlier_(earlier), db_(db) {}
 
     std::string_view read(PageNumber page) override;
     PageCopy copy(PageNumber page) const;
@@ -35,6 +36,7 @@ class StoredPages final : public ReadOnlyPages {
     SlotId slot_;
     uint64_t collection_;
     const PageCopies* earlier_;
+    DbId db_;
     PageCopies copies_;
 };
 

@@ -48,6 +48,7 @@ WorkerCore::WorkerCore(NodeCore& node_core, WorkerHost& worker_host, unsigned wo
     run.element_waits = &node.key_waits.count();
     run.news.wishes = &node.news_wishes;
     run.past = node.snapshots.get();
+    if (node.cluster == nullptr && node.snapshots != nullptr) run.pages.snapshots = &node.snapshots->pages;
     now_ms = node.environment.clock.wall_ms();
     std::lock_guard guard(node.workers_mutex);
     node.workers.push_back(this);

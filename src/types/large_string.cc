@@ -19,6 +19,16 @@ LargeString::LargeString(PageSet& pages, std::string_view record, size_t page_by
     TORC_CHECK(record.size() == kRecordBytes);
     bound_ = load_le<PageNumber>(record.data() + 9);
     size_ = load_le<uint64_t>(record.data() + 13);
+    if (is_in_one_page(record)) page_bytes_ = size_;
+}
+
+std::string LargeString::store_in_one_page(PageSet& pages, std::string_view bytes) {
+    LargeString text(pages);
+    pages.make(text.bound_++) = bytes;
+    text.size_ = bytes.size();
+    std::string record = text.record();
+    record[0] = kOnePageLayout;
+    return record;
 }
 
 std::string LargeString::record() const {

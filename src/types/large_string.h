@@ -6,6 +6,9 @@
 //
 // Such a string becomes one by APPEND, SETRANGE, SETBIT or BITFIELD; what is SET is one record, whatever its
 // size. Strings never shrink but by being replaced.
+//
+// With bit 1 of the layout, page 0 holds the whole string. This form only separates a string from its expiry,
+// so that changing the expiry logs a short record. It is read without a copy, and never written to.
 #pragma once
 
 #include <algorithm>
@@ -28,6 +31,13 @@ class LargeString {
   public:
     static constexpr size_t kMostInRecord = 8000;
     static constexpr size_t kPageBytes = 1000;  // with its name and header a record of 1024
+
+    /// A longer string leaves its key's record when its expiry is changed.
+    static constexpr size_t kMostBesideExpiry = size_t{16} * 1024;
+
+    /// Stores `bytes` as the only page of the empty `pages`, and returns the record for the key.
+    static std::string store_in_one_page(PageSet& pages, std::string_view bytes);
+    static bool is_in_one_page(std::string_view record) { return record[0] == kOnePageLayout; }
 
     /// An empty one.
     explicit LargeString(PageSet& pages, size_t page_bytes = kPageBytes)
@@ -53,10 +63,12 @@ class LargeString {
         }
     }
     std::string copy(uint64_t first, uint64_t end) const;
-    /// Puts bytes at a place, which may be behind the end: zeros come between.
+    /// Puts bytes at a place, which may be behind the end: zeros come between. Not for a string in one page.
     void write(uint64_t at, std::string_view bytes);
 
   private:
+    static constexpr char kOnePageLayout = 3;
+
     static std::string_view zeros();
     std::string_view read(PageNumber page, uint64_t end) const;
 

@@ -107,6 +107,107 @@ TEST_F(SnapshotTest, IsOfOneMomentWhateverChangesMeanwhile) {
     EXPECT_NE(dumped(client, names), before);
 }
 
+class PagedSnapshotTest : public SnapshotTest {
+  protected:
+    void fill(Connection& client) {
+        client("SELECT 3");
+        for (int i = 0; i < 150; ++i) {
+            const std::string element = std::to_string(i) + std::string(100, 'x');
+            client("HSET hash " + element + " 1");
+            client("ZADD zset " + std::to_string(i) + " " + element);
+            client("SADD set " + element);
+            client("RPUSH list " + element);
+        }
+        client("HSET hash counter 1");
+        client("SETRANGE text 30000 end");
+    }
+    void finish() {
+        while (step(256) == Snapshot::State::goes_on) {
+        }
+    }
+    uint64_t pages() {
+        Store& store = *node->core().store;
+        while (store.free_pages_step(clock.wall_ms())) {
+        }
+        return store.db_size(pages_of(3));
+    }
+
+    const std::vector<std::string> names{"3:hash", "3:zset", "3:set", "3:list", "3:text"};
+};
+
+// These commands change pages in place before they store the key's record.
+TEST_F(PagedSnapshotTest, DoesNotShowTheFirstChangeOfAPage) {
+    start({"--rdbcompression", "no"});
+    Connection& client = connect();
+    fill(client);
+    const auto before = dumped(client, names);
+    begin();
+    client("SELECT 3");
+    for (const char* command :
+         {"HINCRBY hash counter 1", "ZPOPMIN zset", "SADD set new", "LSET list 70 other",
+          "SETRANGE text 30000 END", "RENAME zset {zset}2", "ZPOPMAX {zset}2"})
+        EXPECT_FALSE(client(command).starts_with('-')) << command;
+    finish();
+    EXPECT_EQ(written(), before);
+}
+
+TEST_F(PagedSnapshotTest, DeletedValuesKeepTheirPagesUntilTheyAreWritten) {
+    start({"--rdbcompression", "no"});
+    Connection& client = connect();
+    fill(client);
+    const auto before = dumped(client, names);
+    const uint64_t all_pages = pages();
+    begin();
+    client("SELECT 3");
+    client("DEL hash zset set list");
+    client("SET text short");
+    EXPECT_GE(pages(), all_pages);
+    finish();
+    EXPECT_EQ(written(), before);
+    EXPECT_EQ(pages(), 0u);
+}
+
+TEST_F(PagedSnapshotTest, FindsPagesThatStayedInAnotherSlot) {
+    start({"--rdbcompression", "no"});
+    Connection& client = connect();
+    fill(client);
+    client(
+        "COPY text text2\nCOPY text text3\nRENAME text walked\nRENAME text2 changed\nRENAME text3 deleted");
+    const std::vector<std::string> all{"3:hash",   "3:zset",    "3:set",    "3:list",
+                                       "3:walked", "3:changed", "3:deleted"};
+    const auto before = dumped(client, all);
+    ASSERT_TRUE(node->core().store->has_moved_pages());
+    begin();
+    client("SELECT 3\nSETRANGE changed 30000 END\nEVAL \"redis.call('DEL', 'deleted')\" 0");
+    pages();
+    finish();
+    EXPECT_EQ(written(), before);
+}
+
+TEST_F(PagedSnapshotTest, AWriteReadsOnlyThePageThatItChanges) {
+    start();
+    fill(connect());
+    stop();
+    start();  // nothing is in RAM
+    Connection& client = connect();
+    client("SELECT 3\nSETRANGE text 0 a");
+    begin();
+    const uint64_t reads = disk->read_operations();
+    client("SETRANGE text 0 b");
+    EXPECT_EQ(disk->read_operations(), reads);
+    finish();
+}
+
+TEST_F(PagedSnapshotTest, GivingUpReleasesDeletedValues) {
+    start();
+    Connection& client = connect();
+    fill(client);
+    begin();
+    client("DEL hash zset set list text");
+    node->core().snapshots->for_followers.give_up();
+    EXPECT_EQ(pages(), 0u);
+}
+
 TEST_F(SnapshotTest, ReadsWhatIsOnlyOnDisk) {
     start({"--rdbcompression", "no", "--maxmemory-policy", "noeviction"});
     std::vector<std::string> names;

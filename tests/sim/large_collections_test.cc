@@ -176,6 +176,17 @@ TEST_F(LargeCollections, ALargeStringChangesByPartsAndRacesAsAWhole) {
     EXPECT_EQ(pages(0) + pages(1) + pages(2), 0U);
 }
 
+TEST_F(LargeCollections, AStringWhoseExpiryKeepsChangingIsNotLoggedAgain) {
+    begin();
+    call(0, "EVAL \"redis.call('SET', KEYS[1], string.rep('x', 100000), 'EX', 100)\" 1 {0}");
+    call(0, "TORC.WITH W all EXPIRE {0} 200");
+    const uint64_t logged[] = {store(0).log().appended_bytes(), store(1).log().appended_bytes()};
+    expect_cheap({"PEXPIRE {0} 300000", "PERSIST {0}", "EXPIREAT {0} 4000000000"}, "GET {0}");
+    for (const unsigned machine : {0U, 1U})
+        EXPECT_LT(store(machine).log().appended_bytes() - logged[machine], 2000U);
+    EXPECT_EQ(on_all("EXPIRETIME {0}"), ":4000000000\r\n");
+}
+
 TEST_F(LargeCollections, AStringMovesIntoPagesWhileAMemberIsDown) {
     begin();
     cluster_.crash(2);

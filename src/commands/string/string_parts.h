@@ -16,10 +16,11 @@ struct StringInParts {
     int64_t expire_at_ms = kNoExpiry;
 };
 
-/// Null when the key holds no such string.
+/// Null when the key holds no such string. A string in one page is read and replaced like a plain one.
 inline std::optional<StringInParts> find_in_parts(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, kInParts);
-    if (!value || value->type != kLargeString) return std::nullopt;
+    if (!value || value->type != kLargeString || LargeString::is_in_one_page(value->bytes))
+        return std::nullopt;
     call.keys.look(key, traces | kInParts);
     return StringInParts{LargeString(*pages_of_value(call.keys, key, value->bytes), value->bytes),
                          value->expire_at_ms};

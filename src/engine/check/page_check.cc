@@ -49,7 +49,7 @@ class PageCounter {
                 named[collection_in(name, newest.collection)] = true;
         PageCount sum;
         for (const auto& [name, newest] : pages_) {
-            if (!is_live(name, newest) || newest.number == PageName::kCondemned ||
+            if (!is_live(name, newest) || newest.number >= PageName::kHome ||
                 newest.collection == kPositionCollection)
                 continue;
             ++sum.pages;

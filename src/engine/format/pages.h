@@ -10,6 +10,9 @@
 // When a key's record goes or is replaced by one that doesn't name the collection any more, the same frame of
 // the log condemns the collection: a record under the number kCondemned that bears the bound. Its pages are
 // freed in the background, and the record that condemned them last (Store::free_pages_step).
+//
+// RENAME leaves the pages in their slot, their *home*. A record under the number kHome, in the key's new
+// slot, then holds the home's number (2 bytes). A command on such a key holds the locks of both slots.
 #pragma once
 
 #include <array>
@@ -30,6 +33,7 @@ using PageNumber = uint32_t;
 class PageName {
   public:
     static constexpr PageNumber kCondemned = UINT32_MAX;
+    static constexpr PageNumber kHome = UINT32_MAX - 1;
     static constexpr size_t kBytes = 12;
 
     PageName(uint64_t collection, PageNumber number) {
@@ -47,9 +51,10 @@ class PageName {
 /// No value has this number. Its records are the positions of consensus groups (keyspace/entries).
 inline constexpr uint64_t kPositionCollection = UINT64_MAX;
 
-/// Types of the records in a space of pages; page_owner() finds nothing in either.
+/// Types of the records in a space of pages; page_owner() finds nothing in them.
 inline constexpr ValueType kPageType = ValueType::string;
 inline constexpr ValueType kCondemnedType = ValueType::cell;
+inline constexpr ValueType kHomeType = ValueType::list;
 
 /// What a key's record says of its pages.
 struct PageOwner {

@@ -344,7 +344,11 @@ bool CellKeyspace::erase(std::string_view key) {
 void CellKeyspace::set_expiry(std::string_view key, int64_t at_ms) {
     settle(key);
     const KeyRef at = ref(key);
-    TORC_CHECK(visible(at).has_value());
+    const auto value = visible(at);
+    TORC_CHECK(value.has_value());
+    // As on a single server, a string whose expiry is changed moves to pages.
+    if (value->type == ValueType::string && value->expire_at_ms != kNoExpiry && run_.store.log_enabled())
+        page_string(at);
     const std::string_view old = bytes_of(at);
     if (is_paged_cell(old)) return put_paged(at, visible(at)->bytes, at_ms, false);
     write_expiry(out_, old, stamp(old), at_ms);

@@ -184,14 +184,15 @@ class Loader {
     Result<void> check_weight(const Large& large) {
         const KeyRef key = make_key_ref(large.key, store_.hash_seed());
         const std::lock_guard guard(store_.shard_lock(key.shard()));
+        const uint64_t collection = page_owner(large.type, large.record)->collection;
+        const SlotId home = store_.home_of_pages(large.db, key.slot, collection);
+        const auto home_lock = lock_if_other(home, key);
         WriteBatch batch;
         PageOverlay overlay(store_, batch, now_ms_);
         overlay.cold.read_in_place = true;
         uint64_t weight = 0;
         try {
-            const Elements elements(
-                large.type, large.record,
-                &overlay.open(large.db, key.slot, page_owner(large.type, large.record)->collection));
+            const Elements elements(large.type, large.record, &overlay.open(large.db, home, collection));
             for (const Element& element : elements.all())
                 weight += element.name.size() + element.value.size() + kElementWeight;
         } catch (const PageIsDamaged&) {
@@ -236,11 +237,19 @@ class Loader {
         return {};
     }
 
+    /// Locks the pages of a locked key. No command runs yet, so waiting can't deadlock.
+    std::unique_lock<ShardLock> lock_if_other(SlotId home, const KeyRef& key) {
+        if (shard_of(home) == key.shard()) return {};
+        return std::unique_lock(store_.shard_lock(shard_of(home)));
+    }
+
     /// A cell is made of the whole value.
     void leave_pages(WriteBatch& batch, DbId db, const KeyRef& key, Record* record, const PageOwner& owner) {
         PageOverlay overlay(store_, batch, now_ms_);
         overlay.cold.read_in_place = true;
-        PageSet& pages = overlay.open(db, key.slot, owner.collection);
+        const SlotId home = store_.home_of_pages(db, key.slot, owner.collection);
+        const auto home_lock = lock_if_other(home, key);
+        PageSet& pages = overlay.open(db, home, owner.collection);
         if (record->type() == kLargeString) {
             const LargeString text(pages, record->value());
             store_.put(batch, db, key, record, ValueType::string, text.copy(0, text.size()),

@@ -72,4 +72,28 @@ bool keys_are_resident(WorkerCore& worker, ClientCore& client, bool other_dbs) {
     return !client.fetch.wants();
 }
 
+bool lock_page_homes(WorkerCore& worker, DbId db, Lsn& seen) {
+    Store& store = worker.run.store;
+    for (const KeyRef& key : worker.run.known) {
+        const ShardId home = shard_of(store.home_of_key(db, key));
+        if (home == key.shard()) continue;
+        if (!worker.locks.try_add(home)) return false;
+        seen = std::max(seen, store.shard_lsn(home));
+    }
+    return true;
+}
+
+bool lock_page_homes(WorkerCore& worker, ClientCore& client, bool other_dbs) {
+    if (worker.run.cells != nullptr) return true;
+    if (!other_dbs) return lock_page_homes(worker, stored_db(worker, *client.state), client.seen_lsn);
+    for (unsigned db = 0; db < worker.keyspaces.size(); ++db)
+        if (!lock_page_homes(worker, worker.run.store.physical_db(db), client.seen_lsn)) return false;
+    return true;
+}
+
+bool lock_fetched_pages(WorkerCore& worker, const ColdFetch& fetch) {
+    return std::ranges::all_of(fetch.page_shards(),
+                               [&](ShardId shard) { return worker.locks.try_add(shard); });
+}
+
 }  // namespace torc

@@ -27,4 +27,16 @@ bool make_plan(WorkerCore& worker, const ClientCore& client, const CommandSpec& 
 /// True when all known keys are in memory, or absent. Others are what the client's fetch wants then.
 bool keys_are_resident(WorkerCore& worker, ClientCore& client, bool other_dbs);
 
+// RENAME leaves pages in their slot (engine/format/pages.h). A command learns that it needs that slot's lock
+// only once it holds its keys' locks. If another thread holds it, these functions release all locks and
+// return false, and HeldLocks::blocked_by() names the shard.
+
+/// Locks the pages of the known keys, which must be in RAM, in one physical database. Raises `seen` to the
+/// last change under these locks, which a reply has to wait for.
+bool lock_page_homes(WorkerCore& worker, DbId db, Lsn& seen);
+/// Does that for each database in which the client's command may look at its keys.
+bool lock_page_homes(WorkerCore& worker, ClientCore& client, bool other_dbs);
+/// Locks the pages that were read from disk for the command so far. Their keys may have changed meanwhile.
+bool lock_fetched_pages(WorkerCore& worker, const ColdFetch& fetch);
+
 }  // namespace torc

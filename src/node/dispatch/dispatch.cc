@@ -315,6 +315,8 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
     bool other_dbs = false;
     if (__builtin_expect(!lock_keys(worker, client, command, args, other_dbs), 0))
         return park(worker, client, command);
+    const bool has_moved_pages = __builtin_expect(run.store.has_moved_pages(), 0);
+    if (has_moved_pages && !lock_fetched_pages(worker, client.fetch)) return park(worker, client, command);
 
     const size_t mark = client.reply.position();
     const uint64_t errors_before = client.reply.errors();
@@ -336,6 +338,7 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
     }
     if (!run.known.empty() && !keys_are_resident(worker, client, other_dbs))
         return start_fetch(worker, client);
+    if (has_moved_pages && !lock_page_homes(worker, client, other_dbs)) return park(worker, client, command);
     if (__builtin_expect(client.cluster.entry.is_set(), 0) && !worker.coordinator->begin_entry(client))
         return route_again(worker, client);
     if (__builtin_expect(command.same_key != 0, 0)) prefetch_pages(worker, command);

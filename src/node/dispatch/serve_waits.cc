@@ -15,6 +15,7 @@
 #include "node/clients/client_core.h"
 #include "node/clients/key_waits.h"
 #include "node/core/worker_core.h"
+#include "node/dispatch/command_keys.h"
 #include "node/dispatch/effects.h"
 #include "node/dispatch/fetched_keys.h"
 #include "node/dispatch/gates.h"
@@ -133,6 +134,9 @@ Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     if (!worker.locks.try_take(worker.plan)) return Attempt::locked;
     // All but the target of a move are in RAM: they have just been written, or aren't there.
     for (const KeyRef& each : run.known) load_in_place(run.store, run.store.physical_db(wait.db), each);
+    Lsn seen = 0;
+    if (run.store.has_moved_pages() && !lock_page_homes(worker, run.store.physical_db(wait.db), seen))
+        return Attempt::locked;
     if (is_gone(worker, wait, key)) {
         wait.state.store(State::waiting);  // under the locks: the next write sees it
         worker.locks.release();
@@ -145,7 +149,7 @@ Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     ClientState stand_in;
     stand_in.db = wait.db;
     const size_t ready_before = run.ready.size();
-    wait.lsn = run_woken(worker, wait, args, stand_in);
+    wait.lsn = std::max(seen, run_woken(worker, wait, args, stand_in));
     const bool waits = stand_in.block.kind != Block::Kind::none || met_another_type(worker, wait, key);
     if (waits) {
         wait.again_ms = again_ms(stand_in.block);

@@ -10,8 +10,8 @@ namespace torc {
 
 Snapshots::Snapshots(Store& store, const Config& config, const Clock& clock, const Functions& functions,
                      std::atomic<unsigned>& wishes)
-    : for_followers(store),
-      for_save(store),
+    : for_followers(store, pages),
+      for_save(store, pages),
       config_(config),
       clock_(clock),
       functions_(functions),

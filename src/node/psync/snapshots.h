@@ -19,6 +19,8 @@ class Snapshots final : public PastValues {
     Snapshots(Store& store, const Config& config, const Clock& clock, const Functions& functions,
               std::atomic<unsigned>& wishes);
 
+    /// Each PageOverlay that changes values of a single server must report to it.
+    PageSnapshots pages;
     Snapshot for_followers, for_save;
 
     /// Writes the file's head and the functions to `out`, and begins `snapshot`, one of the two above. All

@@ -1,0 +1,75 @@
+#include "export/frozen_value.h"
+
+#include <mutex>
+
+#include "engine/log/segment_set.h"
+
+namespace torc {
+namespace {
+
+class FrozenPages final : public ReadOnlyPages {
+  public:
+    FrozenPages(Store& store, SlotId slot, const PageSnapshot& snapshot)
+        : store_(store), slot_(slot), snapshot_(snapshot), collection_(snapshot.owner().collection) {}
+
+    std::string_view read(PageNumber page) override {
+        const auto [at, is_new] = copies_.try_emplace(page);
+        if (is_new) at->second = copy(page);
+        if (at->second.state != PageCopy::State::found) throw Missing{};
+        return at->second.bytes;
+    }
+
+  private:
+    PageCopy copy(PageNumber page) const {
+        const PageName name(collection_, page);
+        std::unique_lock lock(store_.shard_lock(shard_of(slot_)));
+        const Lookup found = store_.lookup(pages_of(snapshot_.db), name.ref(slot_, store_.hash_seed()));
+        if (found.state == Lookup::State::cold) {
+            // Commands shouldn't wait for this read. If the page has moved or changed meanwhile, it's read
+            // again.
+            lock.unlock();
+            const auto stored = store_.segments().read(found.address, 0);
+            lock.lock();
+            if (stored && stored->key == name.bytes() && !stored->value_damaged &&
+                !snapshot_.earlier.contains(page))
+                return {PageCopy::State::found, std::string(stored->value)};
+        }
+        return StoredPages(store_, slot_, collection_, &snapshot_.earlier, snapshot_.db).copy(page);
+    }
+
+    Store& store_;
+    SlotId slot_;
+    const PageSnapshot& snapshot_;
+    uint64_t collection_;
+    PageCopies copies_;  // views of them are in use until the value is dumped
+};
+
+}  // namespace
+
+FrozenValue::FrozenValue(Store& store, PageSnapshots& snapshots, const StoredKey& key)
+    : store_(&store),
+      snapshots_(&snapshots),
+      snapshot_(&snapshots.open(shard_of(key.slot), key.value, 0)),
+      slot_(key.slot),
+      expire_at_ms_(key.expire_at_ms) {
+    snapshot_->db = key.db;
+    snapshot_->type = key.type;
+    store.hold_pages(snapshot_->owner().collection);
+}
+
+StoredKey FrozenValue::key() const {
+    return {snapshot_->db, slot_, snapshot_->type, snapshot_->head, expire_at_ms_};
+}
+
+std::optional<DumpedKey> FrozenValue::dump(int64_t now_ms, bool compress) const {
+    FrozenPages pages(*store_, slot_, *snapshot_);
+    return dump_stored(key(), &pages, now_ms, compress);
+}
+
+void FrozenValue::release() {
+    const std::lock_guard guard(store_->shard_lock(shard_of(slot_)));
+    store_->release_pages(snapshot_->owner().collection);
+    snapshots_->close(*store_, shard_of(slot_), *snapshot_);
+}
+
+}  // namespace torc

@@ -1,0 +1,34 @@
+// A value in pages as it was at one moment, readable while commands go on changing or deleting it. Freezing
+// copies only the key's record. A page is copied when a command first changes it (keyspace/page_snapshots.h).
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "export/stored_value.h"
+#include "keyspace/page_snapshots.h"
+
+namespace torc {
+
+class FrozenValue {
+  public:
+    /// `key` must own pages, and the caller holds their lock. Call release() once afterwards.
+    FrozenValue(Store& store, PageSnapshots& snapshots, const StoredKey& key);
+
+    /// The key's record as it was. The view lives as long as this object.
+    StoredKey key() const;
+    /// As dump_stored(). Takes the shard's lock briefly for each page, so the caller must hold no lock.
+    std::optional<DumpedKey> dump(int64_t now_ms, bool compress) const;
+    /// Frees the copied pages, and lets the store free a deleted value. The caller must hold no lock.
+    void release();
+
+  private:
+    Store* store_;
+    PageSnapshots* snapshots_;
+    PageSnapshot* snapshot_;
+    SlotId slot_;
+    int64_t expire_at_ms_;
+};
+
+}  // namespace torc
