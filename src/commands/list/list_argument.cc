@@ -29,9 +29,12 @@ constexpr size_t kFewBytes = ListValue::kMostInRecord - 64;
 
 bool exceeds(const ListValue& list, const PackLimits& limits) {
     if (limits.elements != 0 && list.size() > limits.elements) return true;
-    // An element takes at most 3 bytes more there than here, where it then has 7 or more; so most lists
-    // needn't be walked.
     const size_t bytes = list.bytes().size();
+    // Most lists needn't be walked. A varint takes at most twice as much there, and at least a byte more.
+    if (list.begins_with_numbers())
+        return kListpackFrame + 2 * bytes > limits.bytes &&
+               (bytes + list.size() > limits.bytes || list.listpack_bytes() > limits.bytes);
+    // Other elements take at most 3 bytes more there than here, where they then have 7 or more.
     if (kListpackFrame + bytes + 3 * std::min(list.size(), bytes / 7) <= limits.bytes) return false;
     // And none less than a third.
     if (bytes > 3 * limits.bytes) return true;
@@ -61,6 +64,7 @@ void store_list(Call& call, std::string_view key, FoundList& found, bool grown) 
     if (!grown) found.list.leave_pages(std::min(limits.bytes / 2, kFewBytes));
     if (found.list.is_paged())
         return call.keys.put(key, ValueType::list, found.list.bytes(), found.expire_at_ms);
+    if (!found.exists && call.node.cluster() == nullptr) found.list.pack_numbers();
     if (grown && !found.list.is_large())
         found.list.set_large(exceeds(found.list, limits));
     else if (!grown && found.list.is_large())

@@ -30,9 +30,12 @@ bool store_zset(Call& call, std::string_view key, ZsetValue& value, int64_t expi
     value.note_compact_limits(
         static_cast<uint64_t>(live.zset_listpack_entries.load(std::memory_order_relaxed)),
         static_cast<uint64_t>(live.zset_listpack_value_bytes.load(std::memory_order_relaxed)));
-    if (!collection_fits(call, value.bytes().size())) return false;
-    if (value.wants_pages())
-        if (PageSet* const pages = pages_of_value(call.keys, key, {})) value.move_to_pages(*pages);
+    if (!value.is_paged()) {
+        if (!collection_fits(call, value.bytes().size())) return false;
+        if (call.node.cluster() == nullptr) value.narrow_ends();
+        if (PageSet* const pages = value.wants_pages() ? pages_of_value(call.keys, key, {}) : nullptr)
+            value.move_to_pages(*pages);
+    }
     if (incremented)
         call.keys.put_incremented(key, ValueType::zset, value.bytes(), expire_at_ms, *incremented);
     else

@@ -12,6 +12,7 @@
 #include "keyspace/page_overlay.h"
 #include "repl/paged/paged_cell.h"
 #include "types/hash/hash_value.h"
+#include "types/single_server_layouts.h"
 
 namespace torc {
 
@@ -212,6 +213,8 @@ Record* CellStore::adopt(WriteBatch& batch, const KeyRef& key, Record* old, cons
     const int64_t expire_at_ms = end ? end->key_expire_at_ms : plain->expire_at_ms();
     if (plain->type() == ValueType::string)
         write_value(cell, {}, stamp, plain->value(), expire_at_ms);
+    else if (const auto converted = in_cluster_layout(plain->type(), plain->value()))
+        write_record(cell, {}, stamp, plain->type(), *converted, expire_at_ms);
     else
         write_record(cell, {}, stamp, plain->type(), plain->value(), expire_at_ms);
     if (wants_pages(CellView::of_valid(cell), cluster_.least_paged)) cell = store_pages(batch, key, cell);
@@ -228,7 +231,8 @@ void CellStore::count_damaged(const KeyRef& key, size_t bytes) {
     const CellFacts facts = facts_of_damaged(key, bytes);
     account(key, nullptr, &facts);
     // Otherwise a state transfer would find this copy equal to one that lacks the key.
-    if (is_linearizable_cell(*cluster_.topology()->ring, key.bytes)) cluster_.forest.spoil(key.slot, key.bytes);
+    if (is_linearizable_cell(*cluster_.topology()->ring, key.bytes))
+        cluster_.forest.spoil(key.slot, key.bytes);
 }
 
 }  // namespace torc

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/varint.h"
 #include "types/common/element_journal.h"
 #include "types/list/listpack.h"
 #include "types/list/packed_list.h"
@@ -28,10 +29,21 @@ bool has(std::string_view bytes, unsigned char flag) {
 /// The page with this element.
 void ListCursor::enter(size_t index) {
     const PagedList::Run run = pages_->run_at(index, backwards_ ? 0 : left_);
-    at_ =
-        run.entries.data() + packed_list::offset_of(run.entries, run.count, run.index + (backwards_ ? 1 : 0));
-    left_here_ = backwards_ ? run.index + 1 : run.count - run.index;
+    enter(run.entries, run.count, run.index);
     next_page_ = backwards_ ? index - left_here_ : index + left_here_;
+}
+
+void ListCursor::enter(std::string_view run, size_t count, size_t index) {
+    in_numbers_ = list_run::has_numbers(run);
+    at_ = run.data() + list_run::offset_of(run, count, index + (backwards_ ? 1 : 0));
+    left_here_ = backwards_ ? index + 1 : count - index;
+}
+
+void ListCursor::read_number() {
+    const char* const begin = backwards_ ? list_run::number_before(at_) : at_;
+    const char* end = begin;
+    const uint64_t number = read_varint(end);
+    std::construct_at(&found_, number, static_cast<size_t>(end - begin));
 }
 
 ListCursor ListValue::from(size_t index, bool backwards) const {
@@ -44,9 +56,7 @@ ListCursor ListValue::from(size_t index, bool backwards) const {
         cursor.pages_ = paged_.get();
         cursor.enter(index);
     } else {
-        cursor.left_here_ = cursor.left_;
-        cursor.at_ =
-            elements().data() + packed_list::offset_of(elements(), count, index + (backwards ? 1 : 0));
+        cursor.enter(elements(), count, index);
     }
     cursor.read();
     return cursor;
@@ -82,16 +92,30 @@ char* ListValue::splice(size_t offset, size_t removed, size_t added) {
     return record_.splice(offset, removed, added);
 }
 
+list_run::Editor ListValue::editor() {
+    if (record_.size() == 0) set_size(0);
+    return {record_, kHead, size()};
+}
+
+void ListValue::pack_numbers() {
+    editor().pack_numbers();
+}
+
+bool ListValue::begins_with_numbers() const {
+    return list_run::has_numbers(paged_ != nullptr ? paged_->run_at(0).entries : elements());
+}
+
 void ListValue::set_size(size_t size) {
     store_le(splice(1, sizeof(uint32_t), sizeof(uint32_t)), static_cast<uint32_t>(size));
 }
 
 size_t ListValue::offset_of(size_t index) const {
-    return kHead + packed_list::offset_of(elements(), size(), index);
+    return kHead + list_run::offset_of(elements(), size(), index);
 }
 
 void ListValue::move_to_pages(PageSet& pages) {
     auto paged = std::make_unique<PagedList>(pages);
+    if (list_run::has_numbers(elements())) paged->begin_with_numbers();
     for (ListCursor cursor = from(0); !cursor.at_end(); cursor.next()) paged->push_back(cursor.element());
     paged_is_large_ = is_large();
     paged_ = std::move(paged);
@@ -103,11 +127,13 @@ void ListValue::leave_pages(size_t most_bytes) {
     for (ListCursor cursor = from(0); !cursor.at_end(); cursor.next())
         packed_list::append(entries, cursor.element());
     const size_t count = size();
+    const bool had_numbers = count != 0 && begins_with_numbers();
     paged_ = nullptr;
     record_ = ValueBytes({});
     entries.copy(splice(kHead, 0, entries.size()), entries.size());
     set_size(count);
     set_large(paged_is_large_);
+    if (had_numbers) pack_numbers();
 }
 
 // ---- changes
@@ -121,8 +147,7 @@ void ListValue::push_back(std::string_view element) {
 void ListValue::insert(size_t index, std::string_view element) {
     if (journal_ != nullptr) journal_->insert(index, {{}, element});
     if (paged_ != nullptr) return paged_->insert(index, element);
-    const packed_list::Entry entry(element);
-    entry.write(splice(offset_of(index), 0, entry.bytes()));
+    editor().insert(index, element);
     set_size(size() + 1);
 }
 
@@ -132,20 +157,15 @@ void ListValue::replace(size_t index, std::string_view element) {
         journal_->insert(index, {{}, element});
     }
     if (paged_ != nullptr) return paged_->replace(index, element);
-    const size_t offset = offset_of(index);
-    const packed_list::Entry entry(element);
-    entry.write(splice(offset, packed_list::entry_bytes_at(record_.data() + offset), entry.bytes()));
+    editor().replace(index, element);
 }
 
 void ListValue::erase(size_t index, size_t count) {
     if (count == 0) return;
     if (journal_ != nullptr) journal_->erase_run(index, count);
     if (paged_ != nullptr) return paged_->erase(index, count);
-    const size_t before = size();
-    const size_t begin = offset_of(index);
-    const size_t end = offset_of(index + count);
-    splice(begin, end - begin, 0);
-    set_size(before - count);
+    editor().erase(index, count);
+    set_size(size() - count);
 }
 
 size_t ListValue::remove(const Removal& removal) {
@@ -169,7 +189,7 @@ size_t ListValue::remove(const Removal& removal) {
         if (removed < most && cursor.element() == removal.element)
             ++removed;
         else
-            packed_list::append(kept, cursor.element());
+            kept.append(cursor.at_, cursor.found_.entry_bytes());
     }
     if (removed == 0) return 0;
     const size_t left = size() - removed;
@@ -204,6 +224,12 @@ void ListValue::set_large(bool large) {
 
 size_t ListValue::listpack_bytes() const {
     size_t total = kListpackFrame;
+    if (paged_ == nullptr && list_run::has_numbers(elements())) {
+        const char* at = record_.data() + offset_of(0);
+        for (size_t left = size(); left > 0; --left)
+            total += listpack_entry_bytes(static_cast<int64_t>(read_varint(at)));
+        return total;
+    }
     for (ListCursor cursor = from(0); !cursor.at_end(); cursor.next())
         total += listpack_entry_bytes(cursor.element());
     return total;

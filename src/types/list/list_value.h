@@ -1,7 +1,7 @@
 // A list as its key's record holds it: all elements in the record, or, when they're many, in pages that it
 // names.
 //
-//   [layout 1][count 4][packed elements]      types/list/packed_list.h
+//   [layout 1][count 4][elements]             types/list/list_run.h
 //   types/list/paged_list.h                        when bit 0 of the layout is set
 //
 // Reading looks at the record's bytes and copies nothing but numbers; the first change copies them. Views of
@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "types/common/value_bytes.h"
+#include "types/list/list_run.h"
 #include "types/list/packed_list.h"
 #include "types/list/paged_list.h"
 
@@ -39,7 +40,10 @@ class ListCursor {
   private:
     friend class ListValue;
     void enter(size_t index);
+    void enter(std::string_view run, size_t count, size_t index);
+    void read_number();
     void read() {
+        if (in_numbers_) return read_number();
         const size_t bytes =
             backwards_ ? packed_list::entry_bytes_before(at_) : packed_list::entry_bytes_at(at_);
         // In place: copying what was just written in parts stalls.
@@ -53,6 +57,7 @@ class ListCursor {
     const PagedList* pages_ = nullptr;  // null: there's but one run of elements
     size_t next_page_ = 0;              // index of its nearest element
     bool backwards_ = false;
+    bool in_numbers_ = false;  // the present run is one of numbers
 };
 
 class ListValue {
@@ -92,6 +97,12 @@ class ListValue {
     /// Bytes that redis-server's listpack would take for it.
     size_t listpack_bytes() const;
 
+    /// Stores the elements as varints if all are numbers, and so will later ones while they are. Not for a
+    /// list in pages, and not on a cluster.
+    void pack_numbers();
+    /// Whether the record, or the first leaf, is a run of numbers. The list is not empty.
+    bool begins_with_numbers() const;
+
     bool is_paged() const { return paged_ != nullptr; }
     /// For who keeps more in the same pages; null: there are none.
     PageNumbers* page_numbers() { return paged_ == nullptr ? nullptr : &paged_->numbers(); }
@@ -106,6 +117,7 @@ class ListValue {
     size_t offset_of(size_t index) const;
     std::string_view elements() const;
     char* splice(size_t offset, size_t removed, size_t added);
+    list_run::Editor editor();
     void set_size(size_t size);
 
     ValueBytes record_{{}};  // unless it is in pages

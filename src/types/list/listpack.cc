@@ -89,6 +89,10 @@ size_t listpack_entry_bytes(std::string_view element) {
     return size + backward_length_bytes(size);
 }
 
+size_t listpack_entry_bytes(int64_t number) {
+    return number_bytes(number) + 1;
+}
+
 void ListpackWriter::add(std::string_view element) {
     const size_t before = bytes_.size();
     if (const auto number = parse_integer(element))

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +21,7 @@ inline constexpr size_t kListpackFrame = 7;  // bytes of an empty one
 
 /// What an element takes in a listpack.
 size_t listpack_entry_bytes(std::string_view element);
+size_t listpack_entry_bytes(int64_t number);
 
 /// Puts a listpack together.
 class ListpackWriter {

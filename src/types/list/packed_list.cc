@@ -58,7 +58,10 @@ Entry::Entry(std::string_view element) : element_(element), number_(number_of(el
 }
 
 void Found::read_digits(const char* entry) {
-    const uint64_t number = read_number(entry + 1, entry_bytes_ - 2);
+    set_digits(read_number(entry + 1, entry_bytes_ - 2));
+}
+
+void Found::set_digits(uint64_t number) {
     const char* const end = std::to_chars(digits_.data(), digits_.data() + digits_.size(), number).ptr;
     size_ = static_cast<size_t>(end - digits_.data());
 }

@@ -72,6 +72,8 @@ class Found {
         text_ = entry + head;
         size_ = entry_bytes - 2 * head;
     }
+    /// A number that was stored in another way (list_run.h).
+    Found(uint64_t number, size_t entry_bytes) : entry_bytes_(entry_bytes) { set_digits(number); }
 
     size_t entry_bytes() const { return entry_bytes_; }
     bool is_number() const { return text_ == nullptr; }
@@ -82,6 +84,7 @@ class Found {
 
   private:
     void read_digits(const char* entry);
+    void set_digits(uint64_t number);
 
     const char* text_ = nullptr;  // null: a number
     size_t size_ = 0;

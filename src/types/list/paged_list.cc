@@ -7,6 +7,8 @@
 #include "base/allocation.h"
 #include "base/check.h"
 #include "base/coding.h"
+#include "base/varint.h"
+#include "types/list/list_run.h"
 #include "types/list/packed_list.h"
 
 namespace torc {
@@ -75,24 +77,29 @@ PagedList::Run PagedList::run_at(size_t index, size_t ahead) const {
     return run(place.leaf, index - place.skipped);
 }
 
+ValueBytes PagedList::bytes_of(const Leaf& leaf) {
+    ValueBytes bytes(pages_.read(leaf.page));
+    bytes.change_in(pages_, leaf.page);
+    return bytes;
+}
+
 void PagedList::add_to_leaf(Leaf& leaf, size_t index, std::string_view element) {
-    const size_t offset = packed_list::offset_of(pages_.read(leaf.page), leaf.count, index);
-    const packed_list::Entry entry(element);
-    entry.write(pages_.splice(leaf.page, offset, 0, entry.bytes()));
-    ++leaf.count;
+    ValueBytes bytes = bytes_of(leaf);
+    list_run::Editor(bytes, 0, leaf.count++).insert(index, element);
 }
 
 PagedList::Leaf PagedList::split(Leaf& leaf) {
-    const std::string_view entries = pages_.read(leaf.page);
+    const std::string_view run = pages_.read(leaf.page);
+    const size_t first = list_run::offset_of(run, leaf.count, 0);
     size_t kept = 0;
-    size_t offset = 0;
-    while (kept + 1 < leaf.count && (kept == 0 || offset < entries.size() / 2)) {
-        offset += packed_list::entry_bytes_at(entries.data() + offset);
+    size_t offset = first;
+    while (kept + 1 < leaf.count && (kept == 0 || offset < run.size() / 2)) {
+        offset = list_run::offset_after(run, offset);
         ++kept;
     }
     const Leaf second{numbers_.take(pages_), leaf.count - kept};
-    pages_.write(second.page, entries.substr(offset));
-    pages_.splice(leaf.page, offset, entries.size() - offset, 0);
+    pages_.make(second.page).append(run.substr(0, first)).append(run.substr(offset));
+    pages_.splice(leaf.page, offset, run.size() - offset, 0);
     leaf.count = kept;
     return second;
 }
@@ -115,18 +122,47 @@ bool PagedList::takes_more(size_t size, size_t added) const {
 
 void PagedList::push(End end, std::string_view element) {
     Leaf& leaf = end == End::head ? head_ : tail_;
-    const packed_list::Entry entry(element);
-    if (leaf.count != 0) {
-        const size_t size = pages_.read(leaf.page).size();
-        if (takes_more(size, entry.bytes())) {
-            entry.write(pages_.splice(leaf.page, end == End::head ? 0 : size, 0, entry.bytes()));
-            ++leaf.count;
-            return;
-        }
-        pass_on(end);
+    if (leaf.count == 0) {
+        const Leaf& other = end == End::head ? tail_ : head_;
+        return begin_end(end, element,
+                         other.count == 0 ? begins_with_numbers_
+                                          : pages_.is_at_hand(other.page) &&
+                                                list_run::has_numbers(pages_.read(other.page)));
     }
-    leaf = {numbers_.take(pages_), 1};
-    packed_list::append(pages_.make(leaf.page), element);
+    const std::string_view run = pages_.read(leaf.page);
+    const bool has_numbers = list_run::has_numbers(run);
+    if (has_numbers) {
+        if (push_number(end, run, element)) return;
+    } else if (const packed_list::Entry entry(element); takes_more(run.size(), entry.bytes())) {
+        entry.write(pages_.splice(leaf.page, end == End::head ? 0 : run.size(), 0, entry.bytes()));
+        ++leaf.count;
+        return;
+    }
+    pass_on(end);
+    begin_end(end, element, has_numbers);
+}
+
+/// Returns false if the end, which is this run of numbers, has no room for the element.
+bool PagedList::push_number(End end, std::string_view run, std::string_view element) {
+    Leaf& leaf = end == End::head ? head_ : tail_;
+    const auto number = list_run::as_number(element);
+    // Another kind of element turns the run into a packed list, where a number takes up to five times as
+    // much.
+    constexpr size_t kMostGrowth = 5;
+    const bool fits = number ? takes_more(run.size(), varint_size(*number))
+                             : run.size() * kMostGrowth + element.size() <= limits_.leaf_bytes;
+    if (fits) add_to_leaf(leaf, end == End::head ? 0 : leaf.count, element);
+    return fits;
+}
+
+void PagedList::begin_end(End end, std::string_view element, bool beside_numbers) {
+    const PageNumber page = numbers_.take(pages_);
+    (end == End::head ? head_ : tail_) = {page, 1};
+    std::string& run = pages_.make(page);
+    if (const auto number = beside_numbers ? list_run::as_number(element) : std::nullopt)
+        append_varint(run.append(list_run::kNumbersMark), *number);
+    else
+        packed_list::append(run, element);
 }
 
 /// A full end becomes the other end if there is none, or else a leaf of the tree.
@@ -179,13 +215,10 @@ void PagedList::insert(size_t index, std::string_view element) {
 
 void PagedList::replace(size_t index, std::string_view element) {
     const auto in_leaf = [&](const Leaf& leaf, size_t at) {
-        const std::string_view entries = pages_.read(leaf.page);
-        const size_t offset = packed_list::offset_of(entries, leaf.count, at);
-        const size_t old = packed_list::entry_bytes_at(entries.data() + offset);
-        const packed_list::Entry entry(element);
-        entry.write(pages_.splice(leaf.page, offset, old, entry.bytes()));
-        return entry.bytes() > old && entries.size() - old + entry.bytes() > limits_.leaf_bytes &&
-               leaf.count > 1;
+        ValueBytes bytes = bytes_of(leaf);
+        const size_t before = bytes.size();
+        list_run::Editor(bytes, 0, leaf.count).replace(at, element);
+        return bytes.size() > std::max(before, limits_.leaf_bytes) && leaf.count > 1;
     };
     bool too_long = false;
     if (index < head_.count) {
@@ -210,10 +243,8 @@ size_t PagedList::erase_from(Leaf& leaf, size_t index, size_t count) {
         leaf = {};
         return count;
     }
-    const std::string_view entries = pages_.read(leaf.page);
-    const size_t begin = packed_list::offset_of(entries, leaf.count, index);
-    const size_t end = begin + packed_list::offset_of(entries.substr(begin), leaf.count - index, count);
-    pages_.splice(leaf.page, begin, end - begin, 0);
+    ValueBytes bytes = bytes_of(leaf);
+    list_run::Editor(bytes, 0, leaf.count).erase(index, count);
     leaf.count -= count;
     return count;
 }
@@ -258,8 +289,10 @@ void PagedList::join(const CountedTree::Place& place) {
     if (end >= tree_.size()) return;
     const CountedTree::Place next = tree_.find(end);
     if (!pages_.is_at_hand(next.leaf.page)) return;
-    const std::string_view more = pages_.read(next.leaf.page);
+    std::string_view more = pages_.read(next.leaf.page);
     if (size + more.size() > limits_.leaf_bytes * 3 / 4) return;
+    if (list_run::has_numbers(more) != list_run::has_numbers(pages_.read(place.leaf.page))) return;
+    more.remove_prefix(list_run::offset_of(more, next.leaf.count, 0));
     std::memcpy(pages_.splice(place.leaf.page, size, 0, more.size()), more.data(), more.size());
     numbers_.give_back(pages_, next.leaf.page);
     tree_.erase(next);

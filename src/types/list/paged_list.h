@@ -4,7 +4,7 @@
 //
 //   record   [layout 1][collection 8][bound 4][free page 4][head page 4, count 4][tail page 4, count 4]
 //            [top page 4][elements in the tree 8][height 1]
-//   leaf     packed_list.h
+//   leaf     list_run.h
 //
 // While the tree has leaves, so have both ends. An end that is full goes into the tree as it is, and one that
 // is empty is replaced by the tree's next leaf, so no element is copied from one page to another.
@@ -20,6 +20,7 @@
 #include "types/common/page_numbers.h"
 #include "types/common/page_set.h"
 #include "types/common/reused_memory.h"
+#include "types/common/value_bytes.h"
 
 namespace torc {
 
@@ -57,6 +58,8 @@ class PagedList final : public ReusedMemory<PagedList> {
     /// `ahead`: of the elements behind it so many will be read, too (when backwards: none).
     Run run_at(size_t index, size_t ahead = 0) const;
 
+    /// A new end is a run of numbers if the leaf beside it is. This asks for one in a list that is empty.
+    void begin_with_numbers() { begins_with_numbers_ = true; }
     void push_front(std::string_view element);
     void push_back(std::string_view element);
     void insert(size_t index, std::string_view element);
@@ -69,6 +72,7 @@ class PagedList final : public ReusedMemory<PagedList> {
   private:
     using Leaf = CountedTree::Child;
 
+    ValueBytes bytes_of(const Leaf& leaf);
     void add_to_leaf(Leaf& leaf, size_t index, std::string_view element);
     /// Cuts the leaf where it has about half of its bytes; returns the second half.
     Leaf split(Leaf& leaf);
@@ -77,6 +81,8 @@ class PagedList final : public ReusedMemory<PagedList> {
     enum class End : uint8_t { head, tail };
     bool takes_more(size_t size, size_t added) const;
     void push(End end, std::string_view element);
+    bool push_number(End end, std::string_view run, std::string_view element);
+    void begin_end(End end, std::string_view element, bool beside_numbers);
     void pass_on(End end);
     void refill(End end);
     void settle_ends();
@@ -87,6 +93,7 @@ class PagedList final : public ReusedMemory<PagedList> {
     PageNumbers numbers_;
     Leaf head_, tail_;  // without a page: empty
     CountedTree tree_;
+    bool begins_with_numbers_ = false;
     mutable std::array<char, kRecordBytes> record_;
 };
 

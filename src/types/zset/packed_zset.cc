@@ -25,12 +25,16 @@ void write_score(char* to, size_t bytes, double score) {
     std::memcpy(to, &score, sizeof score);
 }
 
+using NarrowEnds = uint8_t __attribute__((vector_size(16)));
 using ShortEnds = uint16_t __attribute__((vector_size(16)));
 using WideEnds = uint32_t __attribute__((vector_size(16)));
+template <class End>
+using SomeEnds = std::conditional_t<sizeof(End) == 1, NarrowEnds,
+                                    std::conditional_t<sizeof(End) == 2, ShortEnds, WideEnds>>;
 
 template <class End>
 void shift_ends(char* from, size_t count, End by) {
-    using Some = std::conditional_t<sizeof(End) == 2, ShortEnds, WideEnds>;
+    using Some = SomeEnds<End>;
     constexpr size_t kSome = sizeof(Some) / sizeof(End);
     for (; count >= kSome; count -= kSome, from += sizeof(Some)) {
         Some ends;
@@ -53,7 +57,7 @@ template <class End>
 bool all_have_length(const char* ends, size_t first, size_t count, size_t length) {
     if (first == count) return true;
     if (start_in<End>(ends, first + 1) - start_in<End>(ends, first) != length) return false;
-    using Some = std::conditional_t<sizeof(End) == 2, ShortEnds, WideEnds>;
+    using Some = SomeEnds<End>;
     constexpr size_t kSome = sizeof(Some) / sizeof(End);
     const char* at = ends + first * sizeof(End);
     size_t left = count - first - 1;
@@ -110,7 +114,7 @@ void PackedZset::insert(size_t rank, const ZsetElement& element, uint8_t print) 
     const ZsetColumns old = columns();
     const size_t count = old.size(), length = element.member.size(), score_bytes = old.score_bytes();
     const bool fits = count != 0 && bytes_for(element.score) <= score_bytes &&
-                      (old.end_bytes() == 4 || bytes_.size() - old.members_at() + length <= kShortEndMax);
+                      (bytes_.size() - old.members_at() + length) >> (8 * old.end_bytes()) == 0;
     if (!fits) return replace_widening(rank, 0, element);
     if (length != 0)
         std::memcpy(bytes_.splice(old.members_at() + old.start_of(rank), 0, length), element.member.data(),
@@ -119,6 +123,8 @@ void PackedZset::insert(size_t rank, const ZsetElement& element, uint8_t print) 
                 element.score);
     if (old.end_bytes() == 2)
         insert_end<uint16_t>(old.ends_at(), count, rank, length);
+    else if (old.end_bytes() == 1)
+        insert_end<uint8_t>(old.ends_at(), count, rank, length);
     else
         insert_end<uint32_t>(old.ends_at(), count, rank, length);
     *bytes_.splice(kColumnsAt + rank, 0, 1) = static_cast<char>(print);
@@ -134,6 +140,8 @@ void PackedZset::erase(size_t first, size_t end) {
     bytes_.splice(old.scores_at() + first * old.score_bytes(), removed * old.score_bytes(), 0);
     if (old.end_bytes() == 2)
         erase_ends<uint16_t>(old.ends_at(), count, first, end);
+    else if (old.end_bytes() == 1)
+        erase_ends<uint8_t>(old.ends_at(), count, first, end);
     else
         erase_ends<uint32_t>(old.ends_at(), count, first, end);
     if (first == 0) {
@@ -209,6 +217,15 @@ void PackedZset::assign(std::span<const ZsetElement> elements) {
         std::memcpy(bytes_.splice(0, bytes_.size(), size), head, size);
     else
         bytes_ = std::move(packed);
+}
+
+void PackedZset::narrow_ends() {
+    const ZsetColumns old = columns();
+    if (old.end_bytes() != 2 || bytes_.size() - old.members_at() > UINT8_MAX) return;
+    char* const ends = bytes_.writable(old.ends_at(), 2 * old.size());
+    for (size_t i = 0; i < old.size(); ++i) ends[i] = ends[2 * i];
+    bytes_.splice(old.ends_at() + old.size(), old.size(), 0);
+    *bytes_.writable(0, 1) |= ZsetColumns::kNarrowEnds;
 }
 
 void PackedZset::mark_outgrown() {

@@ -43,6 +43,8 @@ class PackedZset {
     void assign(std::span<const ZsetElement> elements);
     /// Sets ZsetColumns::outgrown(). There must be bytes.
     void mark_outgrown();
+    /// Gives each end one byte, if the members are short enough. There must be bytes.
+    void narrow_ends();
 
   private:
     void replace_widening(size_t rank, size_t removed, const ZsetElement& element);

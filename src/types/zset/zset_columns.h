@@ -1,6 +1,6 @@
 // Reads a sorted set that lies in one record or one page. Its elements stand in four columns:
 //
-//   [layout 1][count 4][fingerprints 1 x n][ends 2 or 4 x n][scores 2, 4 or 8 x n][members]
+//   [layout 1][count 4][fingerprints 1 x n][ends 1, 2 or 4 x n][scores 2, 4 or 8 x n][members]
 //
 // A member is found by its fingerprint (a byte of its hash; memchr runs over them), a score by binary search,
 // and a rank directly. `ends` says where each member ends, counted from the first one. Scores that are all
@@ -10,6 +10,7 @@
 //   bit 1  redis-server would have left its compact encoding: stays once it is set
 //   2, 3   bytes of a score: 0: 2, 1: 4 (signed integers), 2: 8 (IEEE double)
 //   bit 4  an end has 4 bytes rather than 2
+//   bit 5  an end has 1 byte: never in a page, and never on a cluster (types/single_server_layouts.h)
 //
 // This is a view: it allocates nothing, checks nothing and lives as long as the bytes. Ranks must be in
 // range.
@@ -41,7 +42,7 @@ inline bool operator<(const ZsetElement& a, const ZsetElement& b) {
 class ZsetColumns {
   public:
     static constexpr size_t kHeadBytes = 5;
-    static constexpr uint8_t kOutgrown = 1 << 1, kWideEnds = 1 << 4;
+    static constexpr uint8_t kOutgrown = 1 << 1, kWideEnds = 1 << 4, kNarrowEnds = 1 << 5;
     static constexpr unsigned kScoreShift = 2;
 
     /// Has none of the bits of scan_place(), which the members of a page have in common.
@@ -51,7 +52,9 @@ class ZsetColumns {
     explicit ZsetColumns(std::string_view record)
         : record_(record.empty() ? kEmpty : record.data()),
           size_(load_le<uint32_t>(record_ + 1)),
-          end_bytes_((record_[0] & kWideEnds) != 0 ? 4 : 2),
+          end_bytes_((record_[0] & kWideEnds) != 0     ? 4
+                     : (record_[0] & kNarrowEnds) != 0 ? 1
+                                                       : 2),
           score_bytes_(size_t{2} << (record_[0] >> kScoreShift & 3)),
           scores_at_(kHeadBytes + size_ * (1 + end_bytes_)),
           members_at_(scores_at_ + size_ * score_bytes_) {}
@@ -69,7 +72,8 @@ class ZsetColumns {
     size_t start_of(size_t rank) const { return rank == 0 ? 0 : end_of(rank - 1); }
     size_t end_of(size_t rank) const {
         const char* const at = record_ + ends_at() + rank * end_bytes_;
-        return end_bytes_ == 2 ? load_le<uint16_t>(at) : load_le<uint32_t>(at);
+        if (end_bytes_ == 2) return load_le<uint16_t>(at);
+        return end_bytes_ == 1 ? static_cast<uint8_t>(*at) : load_le<uint32_t>(at);
     }
 
     uint8_t fingerprint_at(size_t rank) const { return static_cast<uint8_t>(record_[kHeadBytes + rank]); }

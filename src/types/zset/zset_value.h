@@ -120,6 +120,11 @@ class ZsetValue {
     /// As OBJECT ENCODING tells it.
     std::string_view encoding() const { return outgrown() ? "skiplist" : "listpack"; }
 
+    /// Saves a byte per element if the members are few and short. Not on a cluster.
+    void narrow_ends() {
+        if (paged_ == nullptr && changed_) packed_.narrow_ends();
+    }
+
     bool is_paged() const { return paged_ != nullptr; }
     /// From a size on at which a change costs less in pages.
     bool wants_pages() const {

@@ -61,6 +61,22 @@ TEST_F(Loading, APlainDirectoryIsAdopted) {
     EXPECT_EQ(client("EXISTS gone"), ":0\r\n");
 }
 
+TEST_F(Loading, TheDenseLayoutsOfASingleServerAreConverted) {
+    start();
+    connect()("RPUSH numbers 7 20000");
+    connect()("ZADD scores 1 a 2 b");
+    stop();
+    begin_cluster();
+    stop_cluster();
+    begin_cluster();  // a start checks the layout of each cell
+    expect_recount(*node->core().store, core());
+    Connection& client = connect();
+    EXPECT_EQ(client("RPUSH numbers 3"), ":3\r\n");
+    EXPECT_EQ(client("LRANGE numbers 0 -1"), "*3\r\n$1\r\n7\r\n$5\r\n20000\r\n$1\r\n3\r\n");
+    EXPECT_EQ(client("ZADD scores 0 c"), ":1\r\n");
+    EXPECT_EQ(client("ZRANGE scores 0 -1"), "*3\r\n$1\r\nc\r\n$1\r\na\r\n$1\r\nb\r\n");
+}
+
 TEST_F(Loading, ARestartFindsCountsAndTreesAsTheyWere) {
     fill_plain(50);
     begin_cluster();
@@ -162,8 +178,10 @@ TEST_F(Loading, DatabasesBeyondTheConfiguredNumberAreRefused) {
 TEST_F(Loading, CollectionsComeAlongAlsoThoseInPages) {
     start();
     Connection& client = connect();
-    client("RPUSH list a b\nHSET hash f v\nSADD set 3 1 2\nZADD zset 1 m\nXADD stream 1-1 f v\nEXPIRE hash 100");
-    for (const char* name : {"HSET large-hash ", "SADD large-set ", "ZADD large-zset ", "RPUSH large-list "}) {
+    client(
+        "RPUSH list a b\nHSET hash f v\nSADD set 3 1 2\nZADD zset 1 m\nXADD stream 1-1 f v\nEXPIRE hash 100");
+    for (const char* name :
+         {"HSET large-hash ", "SADD large-set ", "ZADD large-zset ", "RPUSH large-list "}) {
         std::string words = name;
         for (int i = 0; i < 600; ++i) {
             if (words[0] == 'Z') words += std::to_string(i) + " ";

@@ -110,6 +110,32 @@ TEST(ListValue, InPagesItIsTheSame) {
     expect_a_deque(true);
 }
 
+TEST(ListValue, NumbersStayPackedInPagesAndBack) {
+    MapPages pages;
+    ListValue list;
+    Model model;
+    for (int i = 0; i < 600; ++i) list.push_back(model.emplace_back(std::to_string(i % 100 * 1'000'003)));
+    const size_t listpack_bytes = list.listpack_bytes();
+    list.pack_numbers();
+    EXPECT_LE(list.bytes().size(), 600 * 4U);
+    EXPECT_EQ(list.listpack_bytes(), listpack_bytes);
+    EXPECT_EQ(list.remove({"1000003", 0, false}), std::erase(model, "1000003"));
+    list.move_to_pages(pages);
+    for (int i = 0; i < 1200; ++i) {
+        list.push_front(model.emplace_front(std::to_string(10'000'000 + i)));
+        list.push_back(model.emplace_back(std::to_string(20'000'000 + i)));
+    }
+    EXPECT_LE(pages.changed_bytes(), model.size() * 4 + 100);
+    list.push_back(model.emplace_back("no number"));
+    EXPECT_EQ(contents(list), model);
+    EXPECT_EQ(contents(list, true), model);
+    list.erase(10, model.size() - 10);
+    model.resize(10);
+    list.leave_pages(3000);
+    EXPECT_EQ(list.bytes().size(), 5 + 2 + 10 * 4U);
+    EXPECT_EQ(contents(list), model);
+}
+
 TEST(ListValue, RemembersThatItIsLarge) {
     ListValue list;
     list.push_back("a");

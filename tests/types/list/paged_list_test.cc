@@ -8,33 +8,37 @@
 
 #include "base/allocation.h"
 #include "base/rng.h"
+#include "base/varint.h"
 #include "tests/types/map_pages.h"
+#include "types/list/list_run.h"
 #include "types/list/packed_list.h"
 
 namespace torc {
 namespace {
 namespace paged_list_test {
 
+std::string element_in(std::string_view run, size_t offset) {
+    const char* at = run.data() + offset;
+    if (list_run::has_numbers(run)) return std::to_string(read_varint(at));
+    return std::string(packed_list::element_at(at).element());
+}
+
 std::vector<std::string> elements_of(const PagedList& list) {
     std::vector<std::string> found;
     while (found.size() < list.size()) {
         const PagedList::Run run = list.run_at(found.size(), 5);
         EXPECT_EQ(run.index, 0U);
-        const char* at = run.entries.data();
-        for (size_t i = 0; i < run.count; ++i) {
-            const packed_list::Found element = packed_list::element_at(at);
-            found.emplace_back(element.element());
-            at += element.entry_bytes();
-        }
-        EXPECT_EQ(at, run.entries.data() + run.entries.size());
+        size_t offset = list_run::offset_of(run.entries, run.count, 0);
+        for (size_t i = 0; i < run.count; ++i, offset = list_run::offset_after(run.entries, offset))
+            found.push_back(element_in(run.entries, offset));
+        EXPECT_EQ(offset, run.entries.size());
     }
     return found;
 }
 
 std::string element_at(const PagedList& list, size_t index) {
     const PagedList::Run run = list.run_at(index);
-    const size_t offset = packed_list::offset_of(run.entries, run.count, run.index);
-    return std::string(packed_list::element_at(run.entries.data() + offset).element());
+    return element_in(run.entries, list_run::offset_of(run.entries, run.count, run.index));
 }
 
 /// A list whose every change is a command of its own: loaded from its record, run, saved.
@@ -45,6 +49,7 @@ class Subject {
         for (;;) {
             try {
                 PagedList list(pages, record, limits);
+                if (of_numbers) list.begin_with_numbers();
                 change(list);
                 record = std::string(list.record(0));
                 pages.commit();
@@ -56,6 +61,7 @@ class Subject {
     }
 
     ListLimits limits{.leaf_bytes = 24, .node_children = 4};
+    bool of_numbers = false;
     MapPages pages;
     std::string record{PagedList(pages, limits).record(0)};
 };
@@ -65,13 +71,17 @@ class ListModel : public testing::TestWithParam<unsigned> {};
 TEST_P(ListModel, DoesWhatADequeDoes) {
     Rng random(GetParam());
     Subject subject;
+    subject.of_numbers = GetParam() % 2 == 0;
     std::deque<std::string> model;
     // Phases of growth and of shrinking, so that pages split and join on every level.
     for (unsigned step = 0; step < 3000; ++step) {
         const bool grows = (step / 600) % 2 == 0;
-        const std::string element = random.one_in(3) ? std::to_string(random.next() >> random.below(64))
-                                                     : std::string(random.below(random.one_in(20) ? 300 : 9),
-                                                                   static_cast<char>('a' + step % 26));
+        const bool is_number = subject.of_numbers ? step < 500 || !random.one_in(40) : random.one_in(3);
+        const unsigned fewest_shifted = subject.of_numbers ? 5 : 0;  // leaves at most 18 digits
+        const std::string element =
+            is_number
+                ? std::to_string(random.next() >> fewest_shifted >> random.below(64))
+                : std::string(random.below(random.one_in(20) ? 300 : 9), static_cast<char>('a' + step % 26));
         const size_t size = model.size();
         const size_t at = size == 0 ? 0 : random.below(size);
         const size_t some =

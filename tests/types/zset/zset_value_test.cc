@@ -64,11 +64,29 @@ TEST(ZsetValue, AgreesWithAMap) {
                     model[member] = score;
                 }
             }
+            if (seed % 2 == 0) value.narrow_ends();
             record = value.bytes();
             expect_same(ZsetValue(record), model);
             if (HasFatalFailure()) FAIL() << "seed " << seed << ", step " << step;
         }
     }
+}
+
+TEST(ZsetValue, EndsHaveOneByteUntilTheMembersPassIt) {
+    ZsetValue value;
+    Model model;
+    const auto end_bytes_after = [&](const std::string& member, double score) {
+        value.put(member, model[member] = score);
+        value.narrow_ends();
+        expect_same(value, model);
+        return ZsetColumns(value.bytes()).end_bytes();
+    };
+    for (int i = 0; i < 51; ++i) EXPECT_EQ(end_bytes_after(std::to_string(10'000 + i), i % 7), 1U);
+    EXPECT_EQ(end_bytes_after("", 3), 1U);
+    EXPECT_EQ(end_bytes_after("x", 3), 2U);
+    value.erase("10020");
+    model.erase("10020");
+    EXPECT_EQ(end_bytes_after("x", 0.5), 1U);
 }
 
 TEST(ZsetValue, RangesOfRanksGo) {
