@@ -23,19 +23,6 @@ constexpr size_t kMostNameBytes = 512 << 20;
 
 using Words = std::vector<std::string_view>;
 
-struct PayloadEntry {
-    StreamId id;
-    Words words;  // names and values in turn
-
-    size_t fields() const { return words.size() / 2; }
-    bool has_fields_of(const PayloadEntry& other) const {
-        if (words.size() != other.words.size()) return false;
-        for (size_t i = 0; i < words.size(); i += 2)
-            if (words[i] != other.words[i]) return false;
-        return true;
-    }
-};
-
 void append_payload_id(std::string& out, StreamId id) {
     append_length(out, id.ms);
     append_length(out, id.sequence);
@@ -58,56 +45,56 @@ void add_number(ListpackWriter& to, int64_t number) {
     to.add({digits, format_integer(digits, number)});
 }
 
-void add_entry(ListpackWriter& to, const PayloadEntry& entry, const PayloadEntry& first) {
-    const bool same = entry.has_fields_of(first);
+bool have_same_fields(const Words& one, const Words& other) {
+    if (one.size() != other.size()) return false;
+    for (size_t i = 0; i < one.size(); i += 2)
+        if (one[i] != other[i]) return false;
+    return true;
+}
+
+/// `same`: it has the fields of the node's first entry.
+void add_entry(ListpackWriter& to, StreamId id, StreamId first, const Words& words, bool same) {
+    const size_t fields = words.size() / 2;
     add_number(to, same ? kSameFields : 0);
-    add_number(to, static_cast<int64_t>(entry.id.ms - first.id.ms));
-    add_number(to, static_cast<int64_t>(entry.id.sequence - first.id.sequence));
-    if (!same) add_number(to, static_cast<int64_t>(entry.fields()));
-    for (size_t i = 0; i < entry.words.size(); ++i)
-        if (!same || i % 2 == 1) to.add(entry.words[i]);
-    const size_t elements = 3 + (same ? entry.fields() : 1 + entry.words.size());
-    add_number(to, static_cast<int64_t>(elements));
+    add_number(to, static_cast<int64_t>(id.ms - first.ms));
+    add_number(to, static_cast<int64_t>(id.sequence - first.sequence));
+    if (!same) add_number(to, static_cast<int64_t>(fields));
+    for (size_t i = 0; i < words.size(); ++i)
+        if (!same || i % 2 == 1) to.add(words[i]);
+    add_number(to, static_cast<int64_t>(3 + (same ? fields : 1 + words.size())));
 }
 
-std::string node_of(std::span<const PayloadEntry> entries) {
-    const PayloadEntry& first = entries.front();
+/// Writes the entries from the cursor on that make one node. Its head has their number, so they are counted
+/// first.
+void append_node(std::string& out, StreamCursor& cursor, bool compress) {
+    Words words;
+    size_t count = 0, bytes = 0;
+    for (StreamCursor ahead = cursor; !ahead.at_end() && count < kNodeEntries; ahead.next(), ++count) {
+        ahead.read_words(words);
+        for (const std::string_view word : words) bytes += word.size();
+        if (count != 0 && bytes >= kStreamNodeBytes) break;
+    }
+    const StreamCursor first = cursor;
+    const Words first_words = first.words();
     ListpackWriter node;
-    add_number(node, static_cast<int64_t>(entries.size()));
+    add_number(node, static_cast<int64_t>(count));
     add_number(node, 0);
-    add_number(node, static_cast<int64_t>(first.fields()));
-    for (size_t i = 0; i < first.words.size(); i += 2) node.add(first.words[i]);
+    add_number(node, static_cast<int64_t>(first_words.size() / 2));
+    for (size_t i = 0; i < first_words.size(); i += 2) node.add(first_words[i]);
     add_number(node, 0);
-    for (const PayloadEntry& entry : entries) add_entry(node, entry, first);
-    return node.finish();
-}
-
-size_t bytes_of(const PayloadEntry& entry) {
-    size_t bytes = 0;
-    for (const std::string_view word : entry.words) bytes += word.size();
-    return bytes;
+    for (; count != 0; --count, cursor.next()) {
+        cursor.read_words(words);
+        add_entry(node, cursor.id(), first.id(), words, have_same_fields(words, first_words));
+    }
+    append_string(out, raw_id(first.id()), compress);
+    append_string(out, node.finish(), compress);
 }
 
 void append_entries(std::string& out, const StreamValue& stream, bool compress) {
     std::string nodes;
-    size_t count = 0, bytes = 0;
-    std::vector<PayloadEntry> node;
-    const auto end_node = [&] {
-        if (node.empty()) return;
-        append_string(nodes, raw_id(node.front().id), compress);
-        append_string(nodes, node_of(node), compress);
-        ++count;
-        bytes = 0;
-        node.clear();
-    };
-    for (StreamCursor cursor = stream.first(); !cursor.at_end(); cursor.next()) {
-        PayloadEntry entry{cursor.id(), cursor.words()};
-        const size_t size = bytes_of(entry);
-        if (node.size() >= kNodeEntries || bytes + size >= kStreamNodeBytes) end_node();
-        bytes += size;
-        node.push_back(std::move(entry));
-    }
-    end_node();
+    size_t count = 0;
+    for (StreamCursor cursor = stream.first(); !cursor.at_end(); ++count)
+        append_node(nodes, cursor, compress);
     append_length(out, count);
     out += nodes;
 }

@@ -148,7 +148,7 @@ void xadd(Call& call) {
     Trim trim;
     bool only_if_there = false;
     size_t i = 2;
-    for (; i < call.args.size(); ++i) {
+    for (; i < call.args.size() && call.args[i] != "*"; ++i) {
         if (word_is(call.args[i], "nomkstream")) {
             only_if_there = true;
             continue;
@@ -175,7 +175,7 @@ void xadd(Call& call) {
     const int64_t trimmed = apply_trim(found->stream, trim);
     store_stream(call, key, *found);
     if (trimmed != 0) call.keys.add_event(key, "xtrim");
-    call.reply.bulk(id->text());
+    reply_id(call, *id);
 }
 
 void xtrim(Call& call) {

@@ -3,6 +3,7 @@
 #include <charconv>
 #include <vector>
 
+#include "base/scratch.h"
 #include "commands/errors.h"
 #include "commands/large_values.h"
 
@@ -32,7 +33,8 @@ std::optional<FoundStream> find_stream(Call& call, std::string_view key, unsigne
 void store_stream(Call& call, std::string_view key, FoundStream& found) {
     found.stream.leave_pages();
     if (found.stream.wants_pages())
-        if (PageSet* const pages = pages_of_value(call.keys, key, {})) found.stream.move_to_pages(*pages);
+        if (PageSet* const pages = pages_of_value(call.keys, key, {}))
+            found.stream.move_to_compact_pages(*pages);
     call.keys.put(key, ValueType::stream, found.stream.bytes(), found.expire_at_ms);
 }
 
@@ -76,16 +78,23 @@ std::optional<StreamRange> stream_range_argument(Call& call, std::string_view fi
     return range;
 }
 
+void reply_id(Call& call, StreamId id) {
+    StreamId::Text text;
+    call.reply.bulk(id.write_text(text));
+}
+
 void reply_entry(Call& call, const StreamCursor& entry) {
     call.reply.array(2);
     reply_entry_parts(call, entry);
 }
 
 void reply_entry_parts(Call& call, const StreamCursor& entry) {
-    call.reply.bulk(entry.id().text());
-    const std::vector<std::string_view> words = entry.words();
+    static thread_local std::vector<std::string_view> words;
+    reply_id(call, entry.id());
+    entry.read_words(words);
     call.reply.array(words.size());
     for (const std::string_view word : words) call.reply.bulk(word);
+    release_if_large(words);
 }
 
 }  // namespace torc

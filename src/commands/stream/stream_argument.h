@@ -41,6 +41,7 @@ struct StreamRange {
 };
 std::optional<StreamRange> stream_range_argument(Call& call, std::string_view first, std::string_view last);
 
+void reply_id(Call& call, StreamId id);
 /// [id, [name, value, ...]]
 void reply_entry(Call& call, const StreamCursor& entry);
 /// The same without the array around it.

@@ -11,7 +11,8 @@
 //   [1][snapshot 8][about ranges]            of the ranges
 //   [2][snapshot 8][first page 4]            for each page from there on: [0], or [1][text]
 //
-// A released version ends its first question after the [0], and gets a stream's head in the form that it knows.
+// A released version ends its first question after the [0], and gets a stream's head in the form that it
+// knows.
 //
 // Thread rule: on a thread that may block, one at a time. Each call locks the key's shard.
 #pragma once

@@ -90,7 +90,8 @@ class KeyWaits {
     void remove(const KeyWait& wait);
     /// The first wait in each queue of a key.
     std::vector<std::shared_ptr<KeyWait>> firsts(DbId db, std::string_view key) const;
-    /// The wait that follows `wait` in its queue of this key, even if it has been removed; null: there's none.
+    /// The wait that follows `wait` in its queue of this key, even if it has been removed; null: there's
+    /// none.
     std::shared_ptr<KeyWait> next(std::string_view key, const KeyWait& wait) const;
     /// The ticket of who came last.
     uint64_t newest() const;

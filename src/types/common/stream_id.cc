@@ -25,13 +25,16 @@ std::optional<StreamId> StreamId::previous() const {
     return StreamId{ms - 1, std::numeric_limits<uint64_t>::max()};
 }
 
-std::string StreamId::text() const {
+std::string_view StreamId::write_text(Text& buffer) const {
     constexpr size_t kMostDigits = 20;
-    char text[2 * kMostDigits + 1];
-    char* end = std::to_chars(text, text + kMostDigits, ms).ptr;
+    char* end = std::to_chars(buffer.data(), buffer.data() + kMostDigits, ms).ptr;
     *end++ = '-';
-    end = std::to_chars(end, end + kMostDigits, sequence).ptr;
-    return {text, end};
+    return {buffer.data(), std::to_chars(end, end + kMostDigits, sequence).ptr};
+}
+
+std::string StreamId::text() const {
+    Text buffer;
+    return std::string(write_text(buffer));
 }
 
 }  // namespace torc

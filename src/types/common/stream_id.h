@@ -1,11 +1,13 @@
 // The id of a stream's entry: a time and a number within it.
 #pragma once
 
+#include <array>
 #include <compare>
 #include <cstdint>
 #include <limits>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/coding.h"
 
@@ -26,6 +28,9 @@ struct StreamId {
     std::optional<StreamId> next_of(uint64_t least) const;
     std::optional<StreamId> previous() const;
     std::string text() const;  // "1526919030474-55"
+    /// Returns a view of `buffer`, and allocates nothing.
+    using Text = std::array<char, 41>;
+    std::string_view write_text(Text& buffer) const;
 };
 
 /// Reads an id from 16 bytes: the time, then the sequence, both little-endian.

@@ -2,14 +2,10 @@
 // and thus in pages when they are many; behind them the consumer groups and the stream's counters.
 //
 //   [list of entries][names of fields, see stream_names.h][groups, see stream_groups.h]
-//   [last id 16][highest deleted id 16][entries added 8][bytes of groups 4][bytes of names 2]
+//   [base of the compact coding 8, if the entries have it][last id 16][highest deleted id 16][entries added
+//   8] [bytes of groups 4][bytes of names 2, plus 2^15 for the compact coding]
 //
-//   entry: [milliseconds][sequence][number of a set of names, then length, value for each; or 0][number of
-//   words]
-//          [length, word]...
-//
-// An entry's numbers are varints of 7 bits a byte; the others are little-endian. Names get a set when two
-// entries in succession have them.
+// Entries are as in entry_coding.h. Names get a set when two entries in succession have them.
 //
 // Thread rule: one thread. Views of entries live until the next change.
 #pragma once
@@ -25,6 +21,7 @@
 
 #include "types/common/stream_id.h"
 #include "types/list/list_value.h"
+#include "types/stream/entry_coding.h"
 #include "types/stream/stream_groups.h"
 
 namespace torc {
@@ -34,19 +31,24 @@ class StreamCursor {
   public:
     StreamCursor() = default;  // at the end
     bool at_end() const { return at_.at_end(); }
-    StreamId id() const;
-    /// Names and values in turn.
+    StreamId id() const { return coding_.id_of(at_.element()); }
+    /// Names and values in turn. The views are valid until this cursor's next call for words, or its end.
     std::vector<std::string_view> words() const;
-    /// The same in the place of what `all` had, for who walks many.
-    void read_words(std::vector<std::string_view>& all) const;
+    /// Replaces `all` by the words, which saves an allocation for each entry of a walk.
+    void read_words(std::vector<std::string_view>& all) const {
+        coding_.read(at_.element(), names_, all, unpacked_);
+    }
     void next() { at_.next(); }
 
   private:
     friend class StreamValue;
-    StreamCursor(const ListCursor& at, std::string_view names) : at_(at), names_(names) {}
+    StreamCursor(const ListCursor& at, std::string_view names, const EntryCoding& coding)
+        : at_(at), names_(names), coding_(coding) {}
 
     ListCursor at_;
     std::string_view names_;
+    EntryCoding coding_;
+    mutable std::string unpacked_;
 };
 
 class StreamValue {
@@ -75,7 +77,7 @@ class StreamValue {
     /// The number of entries with lower ids.
     size_t index_of(StreamId id) const;
     /// The entry that has so many others before it.
-    StreamCursor at(size_t index) const { return {entries_.from(index), names()}; }
+    StreamCursor at(size_t index) const { return {entries_.from(index), names(), coding_}; }
     StreamCursor first() const { return at(0); }
     StreamCursor last() const { return from(StreamId::highest(), true); }
     bool contains(StreamId id) const;
@@ -94,17 +96,26 @@ class StreamValue {
     const StreamGroups& groups() const { return groups_; }
 
     bool wants_pages() const;
+    /// The entries keep the plain coding, as on a cluster.
     void move_to_pages(PageSet& pages);
+    /// For a single node, whose pages never cross the bus.
+    void move_to_compact_pages(PageSet& pages);
     /// Becomes one record again when little is left.
     void leave_pages();
 
   private:
     std::string_view write_record();
+    bool is_before(size_t index, StreamId id) const {
+        return coding_.id_of(entries_.from(index).element()) < id;
+    }
+    /// Appends all entries to `list` in this coding.
+    void recode(ListValue& list, const EntryCoding& coding) const;
     std::string_view names() const { return changed_names_ ? std::string_view(*changed_names_) : names_; }
     /// 0: none has them.
     size_t set_of_names(std::span<const std::string_view> words);
 
     ListValue entries_;
+    EntryCoding coding_;
     ElementJournal* journal_ = nullptr;
     StreamId last_id_, highest_deleted_id_;
     uint64_t entries_added_ = 0;

@@ -97,7 +97,7 @@ TEST(StreamValue, AnEmptyOneKeepsItsCounters) {
     EXPECT_EQ(read.highest_deleted_id(), StreamId{});
 }
 
-TEST(StreamValue, InPagesItIsTheSameStream) {
+void compare_with_model(void (StreamValue::*move_to_pages)(PageSet&)) {
     MapPages pages;
     std::map<uint64_t, std::string> model;
     std::string record;
@@ -108,7 +108,7 @@ TEST(StreamValue, InPagesItIsTheSameStream) {
         const uint64_t luck = rng.below(100);
         const uint64_t ms = 1 + rng.below(next);
         if (luck < 70) {
-            const std::string value(rng.below(60), 'v');
+            const std::string value(rng.below(60), step % 2 == 0 ? 'v' : '7');
             const std::array<std::string_view, 2> words{"n", value};
             stream.append({next, 0}, words);
             model[next++] = value;
@@ -127,7 +127,7 @@ TEST(StreamValue, InPagesItIsTheSameStream) {
                 EXPECT_EQ(found.words()[1], expected->second);
             }
         }
-        if (stream.wants_pages()) stream.move_to_pages(pages);
+        if (stream.wants_pages()) (stream.*move_to_pages)(pages);
         ASSERT_EQ(stream.size(), model.size());
         record = stream.bytes();
     }
@@ -135,6 +135,54 @@ TEST(StreamValue, InPagesItIsTheSameStream) {
     std::vector<uint64_t> expected;
     for (const auto& [ms, value] : model) expected.push_back(ms);
     EXPECT_EQ(times_from(StreamValue(record, &pages), {}), expected);
+}
+
+TEST(StreamValue, InPagesItIsTheSameStream) {
+    compare_with_model(&StreamValue::move_to_pages);
+}
+
+TEST(StreamValue, InCompactPagesItIsTheSameStream) {
+    compare_with_model(&StreamValue::move_to_compact_pages);
+}
+
+TEST(StreamValue, CompactEntriesAreReadBackAndLeaveThePagesPlain) {
+    const std::string digits(301, '9');
+    const std::vector<std::string_view> words = {"",
+                                                 "0",
+                                                 "007",
+                                                 "-1.5",
+                                                 "2024/01/02 03:04:05+06",
+                                                 "12x",
+                                                 "\xff"
+                                                 "1",
+                                                 digits};
+    StreamValue plain, compact;
+    MapPages pages;
+    plain.append({1000, 0}, words);
+    compact.append({1000, 0}, words);
+    compact.move_to_compact_pages(pages);
+    for (StreamValue* const stream : {&plain, &compact}) {
+        stream->erase_oldest(1);
+        stream->set_last_id({});
+        stream->append({5, 0}, words);  // below the base
+        stream->append(StreamId::highest(), kWords);
+    }
+    const std::string record(compact.bytes());
+    StreamValue read(record, &pages);
+    EXPECT_EQ(read.first().id(), (StreamId{5, 0}));
+    EXPECT_EQ(read.first().words(), words);
+    read.leave_pages();
+    EXPECT_EQ(read.bytes(), plain.bytes());
+}
+
+TEST(StreamValue, CompactEntriesOfNumbersTakeLessThanTheirText) {
+    StreamValue stream;
+    MapPages pages;
+    stream.append({1'700'000'000'000, 0}, kWords);
+    stream.move_to_compact_pages(pages);
+    for (uint64_t i = 1; i <= 1000; ++i)
+        stream.append({1'700'000'000'000 + i, 0}, std::array<std::string_view, 2>{"time", "1700000000000"});
+    EXPECT_LT(pages.changed_bytes(), 1000u * 15);  // the plain coding takes 24
 }
 
 TEST(StreamValue, AGuessIsOnlyAGuess) {
