@@ -67,6 +67,10 @@ class Keyspace {
                                  std::string_view /*element*/) {
         put(key, type, bytes, expire_at_ms);
     }
+    /// As put(), for a change that can't serve any command that waits for the key: none of them is run.
+    virtual void put_unannounced(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) {
+        put(key, type, bytes, expire_at_ms);
+    }
     /// The bytes of an existing string to change in place, without changing their number or the expiry. The
     /// change is logged when the command ends.
     virtual std::span<char> edit(std::string_view key) = 0;
@@ -90,6 +94,10 @@ class Keyspace {
     virtual void add_event(std::string_view /*key*/, std::string_view /*event*/) {}
     /// An expired field that the command has cleared out of the hash that it changes.
     virtual void note_dropped_field(std::string_view /*name*/) {}
+    /// True while Redis replicas are attached.
+    virtual bool is_followed() const { return false; }
+    /// A command that repeats a part of the running one, for its row's ReplicateFn (ReplicaFeed::notes()).
+    virtual void note_for_replicas(std::span<const std::string_view> /*words*/) {}
 
     /// LRU/LFU facts about an existing key, and setting them (RESTORE ... IDLETIME / FREQ).
     virtual uint64_t idle_seconds(std::string_view key) = 0;

@@ -29,9 +29,11 @@ struct KeyNews {
     std::vector<KeyChange> changes;
     size_t settled = 0;  // so many of `changes` have their events, and can't be taken back
     std::vector<KeyEvent> events;
-    std::vector<std::string> dropped_fields;  // of the running command's hash, for followers
+    std::vector<std::string> dropped_fields;             // of the running command's hash, for followers
+    std::vector<std::vector<std::string>> for_replicas;  // commands that the running one has noted
 
     bool any_wish() const { return wishes->load(std::memory_order_relaxed) != 0; }
+    bool is_followed() const { return (wishes->load(std::memory_order_relaxed) & kFollowed) != 0; }
     bool wishes_past() const { return (wishes->load(std::memory_order_relaxed) & kPast) != 0; }
     void note(KeyChange::What what, DbId db, std::string_view key) {
         if (__builtin_expect(any_wish(), 0)) changes.push_back({what, db, std::string(key)});
@@ -41,7 +43,7 @@ struct KeyNews {
             changes.push_back({KeyChange::What::missed, db, std::string(key)});
     }
     void note_dropped_field(std::string_view name) {
-        if ((wishes->load(std::memory_order_relaxed) & kFollowed) != 0) dropped_fields.emplace_back(name);
+        if (is_followed()) dropped_fields.emplace_back(name);
     }
     /// The command runs anew, or has failed in the middle. What expired on the way stays so.
     void take_back() {
@@ -52,11 +54,13 @@ struct KeyNews {
                                                 one.what != KeyChange::What::last_field_expired;
                                      }),
                       changes.end());
+        for_replicas.clear();
     }
     void clear() {
         changes.clear();
         events.clear();
         dropped_fields.clear();
+        for_replicas.clear();
         settled = 0;
     }
 };

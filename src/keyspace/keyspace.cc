@@ -168,6 +168,17 @@ void StoreKeyspace::note_ready(std::string_view key) {
     run_.ready.emplace_back(awaited.db, awaited.key);
 }
 
+void StoreKeyspace::put_unannounced(std::string_view key, ValueType type, std::string_view bytes,
+                                    int64_t expire_at_ms) {
+    const size_t announced = run_.ready.size();
+    put(key, type, bytes, expire_at_ms);
+    run_.ready.resize(announced);
+}
+
+void StoreKeyspace::note_for_replicas(std::span<const std::string_view> words) {
+    if (is_followed()) run_.news.for_replicas.emplace_back(words.begin(), words.end());
+}
+
 std::span<char> StoreKeyspace::edit(std::string_view key) {
     Record* found = existing(key);
     if (found->type() == kLargeString) {

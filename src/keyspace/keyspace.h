@@ -145,6 +145,9 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     void set_expiry(std::string_view key, int64_t at_ms) override;
     void add_event(std::string_view key, std::string_view event) override;
     void note_dropped_field(std::string_view name) override { run_.news.note_dropped_field(name); }
+    void put_unannounced(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) override;
+    bool is_followed() const override { return run_.news.is_followed(); }
+    void note_for_replicas(std::span<const std::string_view> words) override;
     PageSet* pages(std::string_view key, std::string_view record) override;
     void rename(std::string_view from, std::string_view to) override;
     void copy(std::string_view from, Keyspace& target, std::string_view to) override;

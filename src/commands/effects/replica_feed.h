@@ -39,6 +39,8 @@ class ReplicaFeed {
     virtual std::span<const KeyChange* const> changes() const = 0;
     /// The expired fields that the command has cleared out of its hash.
     virtual std::span<const std::string> dropped_fields() const = 0;
+    /// The commands that it has passed to Keyspace::note_for_replicas().
+    virtual std::span<const std::vector<std::string>> notes() const = 0;
     /// True if replicas accept HPEXPIREAT (repl-field-expiry).
     virtual bool knows_field_expiry() const = 0;
 

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string_view>
 
+#include "commands/stream/group_replication.h"
 #include "commands/stream/stream_argument.h"
 
 namespace torc {
@@ -13,26 +14,35 @@ struct FoundGroup {
     StreamGroup group;
 
     /// Puts everything back under the key.
-    void store(Call& call, std::string_view key) {
+    void store(Call& call, std::string_view key, BlockedReaders readers) {
         found.stream.groups().put(group);
-        store_stream(call, key, found);
+        store_stream(call, key, found, readers);
     }
 };
 
-/// Returns the consumer, which has been seen now, and makes it if there is none. `is_active`: it gets
-/// entries.
-inline StreamConsumer consumer_of(Call& call, std::string_view key, StreamGroup& group, std::string_view name,
-                                  bool is_active = false) {
-    auto [consumer, is_new] = group.consumer(name);
-    if (is_new) call.keys.add_event(key, "xgroup-createconsumer");
-    consumer.name = name;  // outlives changes of the group
-    consumer.seen_ms = call.now_ms;
-    if (is_active) consumer.active_ms = call.now_ms;
-    group.set_times(consumer);
-    return consumer;
-}
-
 /// Null, with the error replied: another type, or no such key or group.
 std::optional<FoundGroup> find_group(Call& call, std::string_view key, std::string_view name);
+
+/// The consumer for which a command reads or claims entries. It changes the group and notes that for
+/// replicas.
+class ActingConsumer {
+  public:
+    /// Makes the consumer if there is none of this name. The arguments must outlive this.
+    ActingConsumer(Call& call, std::string_view key, StreamGroup& group, std::string_view name);
+
+    const StreamConsumer& consumer() const { return consumer_; }
+    /// The entry, which is in the stream, is pending for this consumer from now on.
+    void take(StreamId id, int64_t delivered_ms, uint64_t deliveries);
+    /// The entry has been deleted from the stream, and is pending for nobody from now on.
+    void drop(StreamId id);
+    /// Must be called last. The consumer was seen now. `is_active`: it got entries.
+    void finish(bool is_active);
+
+  private:
+    StreamGroup& group_;
+    StreamNotes notes_;
+    StreamConsumer consumer_;
+    int64_t now_ms_;
+};
 
 }  // namespace torc

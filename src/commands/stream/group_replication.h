@@ -1,13 +1,39 @@
-// Replicates commands that deliver a stream's entries to consumers. Their result depends on the clock, so
-// replicas get the resulting state of the group, as XCLAIM and XGROUP commands.
+// What Redis replicas are sent for commands that hand out or remove a stream's entries. Which entries these
+// are depends on the clock and on the groups, and Redis 7.0 lacks some of the commands. So each command notes
+// what it does as it goes, in commands that any replica can run: XCLAIM with FORCE, XACK, XDEL and XGROUP.
 #pragma once
 
-#include "commands/effects/replica_feed.h"
+#include <initializer_list>
+#include <string_view>
+
+#include "commands/call.h"
+#include "types/stream/stream_group.h"
 
 namespace torc {
 
-void replicate_xreadgroup(ReplicaFeed& feed);
-void replicate_xautoclaim(ReplicaFeed& feed);
-void replicate_xclaim(ReplicaFeed& feed);
+class ReplicaFeed;
+
+/// Does nothing while no replica is attached. The key must outlive it.
+class StreamNotes {
+  public:
+    StreamNotes(Call& call, std::string_view key)
+        : keys_(call.keys.is_followed() ? &call.keys : nullptr), key_(key) {}
+
+    void consumer(std::string_view group, std::string_view name) const;
+    /// The entry must be in the stream, or the replica would drop it from the group.
+    void given(std::string_view group, std::string_view consumer, const PendingEntry& entry) const;
+    void acknowledged(std::string_view group, StreamId id) const;
+    void position(const StreamGroup& group) const;
+    void deleted(StreamId id) const;
+
+  private:
+    void note(std::initializer_list<std::string_view> words) const;
+
+    Keyspace* keys_;  // null: no replica is attached
+    std::string_view key_;
+};
+
+/// Sends what the command has noted.
+void replicate_notes(ReplicaFeed& feed);
 
 }  // namespace torc

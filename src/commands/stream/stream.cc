@@ -77,9 +77,10 @@ Parsed parse_limit(Call& call, size_t& i, Trim& trim) {
 }
 
 /// The oldest go first; with ACKED those that a group still wants are passed by.
-int64_t trim_with_references(StreamValue& stream, const Trim& trim, int64_t most) {
+int64_t trim_with_references(Call& call, StreamValue& stream, const Trim& trim, int64_t most) {
     if (most == 0) return 0;
-    GroupReferences groups(stream.groups());
+    const StreamNotes notes(call, call.args[1]);
+    GroupReferences groups(stream.groups(), notes);
     std::vector<StreamId> ids;
     for (StreamCursor cursor = stream.first(); !cursor.at_end() && static_cast<int64_t>(ids.size()) < most;
          cursor.next()) {
@@ -89,13 +90,14 @@ int64_t trim_with_references(StreamValue& stream, const Trim& trim, int64_t most
     for (const StreamId id : ids) {
         if (trim.references == References::remove) groups.forget(id);
         stream.erase(id);
+        notes.deleted(id);
     }
     groups.put_back();
     return static_cast<int64_t>(ids.size());
 }
 
 /// How many entries went.
-int64_t apply_trim(StreamValue& stream, const Trim& trim) {
+int64_t apply_trim(Call& call, StreamValue& stream, const Trim& trim) {
     const auto size = static_cast<int64_t>(stream.size());
     int64_t count = 0;
     if (trim.by == Trim::By::length) {
@@ -106,7 +108,7 @@ int64_t apply_trim(StreamValue& stream, const Trim& trim) {
     if (trim.most != 0) count = std::min(count, trim.most);
     // redis-server removes whole nodes then.
     if (trim.roughly && count != size) count -= count % kEntriesPerNode;
-    if (trim.references != References::keep) return trim_with_references(stream, trim, count);
+    if (trim.references != References::keep) return trim_with_references(call, stream, trim, count);
     stream.erase_oldest(static_cast<size_t>(count));
     return count;
 }
@@ -172,7 +174,7 @@ void xadd(Call& call) {
     const auto id = new_id(call, id_word, found->stream.last_id());
     if (!id) return;
     found->stream.append(*id, call.args.subspan(i + 1));
-    const int64_t trimmed = apply_trim(found->stream, trim);
+    const int64_t trimmed = apply_trim(call, found->stream, trim);
     store_stream(call, key, *found);
     if (trimmed != 0) call.keys.add_event(key, "xtrim");
     reply_id(call, *id);
@@ -190,8 +192,8 @@ void xtrim(Call& call) {
         return call.reply.error("ERR syntax error, XTRIM must be called with MAXLEN or MINID");
     auto found = find_stream_to_change(call, call.args[1]);
     if (!found) return;
-    const int64_t removed = apply_trim(found->stream, trim);
-    if (removed != 0) store_stream(call, call.args[1], *found);
+    const int64_t removed = apply_trim(call, found->stream, trim);
+    if (removed != 0) store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);
     call.reply.integer(removed);
 }
 
@@ -249,7 +251,7 @@ void xdel(Call& call) {
     }
     int64_t removed = 0;
     for (const StreamId id : ids) removed += found->stream.erase(id) ? 1 : 0;
-    if (removed != 0) store_stream(call, call.args[1], *found);
+    if (removed != 0) store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);
     call.reply.integer(removed);
 }
 
@@ -311,7 +313,7 @@ void send_length(ReplicaFeed& feed) {
 }
 
 void replicate_xtrim(ReplicaFeed& feed) {
-    if (trims_by_references(feed.args().subspan(2))) return feed.send_values();
+    if (trims_by_references(feed.args().subspan(2))) return replicate_notes(feed);
     send_length(feed);
 }
 
@@ -335,9 +337,8 @@ void replicate_xadd(ReplicaFeed& feed) {
             break;
         }
     }
-    if (trims && trims_by_references(args.subspan(2, at - 2))) return feed.send_values();
     feed.send_with_rest({"XADD", args[1], ids[0]}, at + 1);
-    if (trims) send_length(feed);
+    if (trims) trims_by_references(args.subspan(2, at - 2)) ? replicate_notes(feed) : send_length(feed);
 }
 
 constexpr std::string_view kTrimNotes = "May also remove entries, if MAXLEN or MINID is given";

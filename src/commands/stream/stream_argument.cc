@@ -30,12 +30,15 @@ std::optional<FoundStream> find_stream(Call& call, std::string_view key, unsigne
                        value->expire_at_ms};
 }
 
-void store_stream(Call& call, std::string_view key, FoundStream& found) {
+void store_stream(Call& call, std::string_view key, FoundStream& found, BlockedReaders readers) {
     found.stream.leave_pages();
     if (found.stream.wants_pages())
         if (PageSet* const pages = pages_of_value(call.keys, key, {}))
             found.stream.move_to_compact_pages(*pages);
-    call.keys.put(key, ValueType::stream, found.stream.bytes(), found.expire_at_ms);
+    if (readers == BlockedReaders::may_be_served)
+        call.keys.put(key, ValueType::stream, found.stream.bytes(), found.expire_at_ms);
+    else
+        call.keys.put_unannounced(key, ValueType::stream, found.stream.bytes(), found.expire_at_ms);
 }
 
 std::optional<StreamId> parse_stream_id(std::string_view word, uint64_t sequence) {

@@ -26,8 +26,11 @@ std::optional<FoundStream> find_stream(Call& call, std::string_view key,
 inline std::optional<FoundStream> find_stream_to_change(Call& call, std::string_view key) {
     return find_stream(call, key, Keyspace::kUsed);
 }
+/// Whether a change may give blocked readers something. Only then are they run, since there may be thousands.
+enum class BlockedReaders : uint8_t { keep_waiting, may_be_served };
 /// A stream without entries is a key all the same.
-void store_stream(Call& call, std::string_view key, FoundStream& found);
+void store_stream(Call& call, std::string_view key, FoundStream& found,
+                  BlockedReaders readers = BlockedReaders::may_be_served);
 
 /// `5-3`, or `5` with this sequence number. Absent when it's neither.
 std::optional<StreamId> parse_stream_id(std::string_view word, uint64_t sequence = 0);

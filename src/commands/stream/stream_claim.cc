@@ -135,11 +135,6 @@ std::optional<ClaimOptions> claim_options(Call& call, size_t i) {
     return options;
 }
 
-void note_active(Call& call, StreamGroup& group, StreamConsumer& consumer) {
-    consumer.active_ms = call.now_ms;
-    group.set_times(consumer);
-}
-
 void reply_claimed(Call& call, const StreamCursor& cursor, bool only_ids) {
     only_ids ? call.reply.bulk(cursor.id().text()) : reply_entry(call, cursor);
 }
@@ -162,7 +157,7 @@ void xclaim(Call& call) {
 
     StreamGroup& group = found->group;
     if (options->last_id && *options->last_id > group.last_id) group.last_id = *options->last_id;
-    StreamConsumer consumer = consumer_of(call, call.args[1], group, call.args[3]);
+    ActingConsumer consumer(call, call.args[1], group, call.args[3]);
     const size_t mark = call.reply.begin_deferred();
     size_t claimed = 0;
     for (const StreamId id : ids) {
@@ -170,7 +165,7 @@ void xclaim(Call& call) {
         const StreamCursor cursor = found->found.stream.from(id);
         const bool exists = !cursor.at_end() && cursor.id() == id;
         if (!exists) {
-            if (entry) group.acknowledge(id);  // deleted: nobody can have it
+            consumer.drop(id);
             continue;
         }
         if (!entry) {
@@ -179,19 +174,20 @@ void xclaim(Call& call) {
         } else if (*min_idle > 0 && call.now_ms - entry->delivered_ms < *min_idle) {
             continue;
         }
-        entry->consumer = consumer.number;
-        entry->delivered_ms = options->delivered_ms.value_or(call.now_ms);
         if (options->deliveries)
             entry->deliveries = static_cast<uint64_t>(*options->deliveries);
         else if (!options->only_ids)
             ++entry->deliveries;
-        group.give(*entry);
+        consumer.take(id, options->delivered_ms.value_or(call.now_ms), entry->deliveries);
         reply_claimed(call, cursor, options->only_ids);
         ++claimed;
     }
     call.reply.end_deferred_array(mark, claimed);
-    if (claimed != 0) note_active(call, group, consumer);
-    found->store(call, call.args[1]);
+    consumer.finish(claimed != 0);
+    // An entry that is dated back, or pending anew, may be due for a reader that waits with CLAIM.
+    const bool may_be_due = options->delivered_ms || options->force;
+    found->store(call, call.args[1],
+                 may_be_due ? BlockedReaders::may_be_served : BlockedReaders::keep_waiting);
 }
 
 // ---- XAUTOCLAIM
@@ -220,7 +216,7 @@ void xautoclaim(Call& call) {
     auto found = find_group(call, call.args[1], call.args[2]);
     if (!found) return;
     StreamGroup& group = found->group;
-    StreamConsumer consumer = consumer_of(call, call.args[1], group, call.args[3]);
+    ActingConsumer consumer(call, call.args[1], group, call.args[3]);
 
     std::vector<std::pair<PendingEntry, StreamCursor>> claimed;
     std::vector<StreamId> deleted;
@@ -239,17 +235,17 @@ void xautoclaim(Call& call) {
             claimed.emplace_back(entry, cursor);
         return true;
     });
-    for (const StreamId id : deleted) group.acknowledge(id);
+    for (const StreamId id : deleted) consumer.drop(id);
     for (const auto& [entry, cursor] : claimed)
-        group.give({entry.id, call.now_ms, entry.deliveries + (only_ids ? 0 : 1), consumer.number});
-    if (!claimed.empty()) note_active(call, group, consumer);
+        consumer.take(entry.id, call.now_ms, entry.deliveries + (only_ids ? 0 : 1));
+    consumer.finish(!claimed.empty());
     call.reply.array(3);
     call.reply.bulk(next.text());
     call.reply.array(claimed.size());
     for (const auto& [entry, cursor] : claimed) reply_claimed(call, cursor, only_ids);
     call.reply.array(deleted.size());
     for (const StreamId id : deleted) call.reply.bulk(id.text());
-    found->store(call, call.args[1]);
+    found->store(call, call.args[1], BlockedReaders::keep_waiting);
 }
 
 constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
@@ -259,8 +255,8 @@ constexpr uint64_t kWriteFast = kCatWrite | kCatStream | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
     on_write({"xautoclaim", -6, kWrite | kFast, kWriteFast, kDeletes, xautoclaim}, {'t', kNoEvent},
-             replicate_xautoclaim),
-    on_write({"xclaim", -6, kWrite | kFast, kWriteFast, kUpdates, xclaim}, {'t', kNoEvent}, replicate_xclaim),
+             replicate_notes),
+    on_write({"xclaim", -6, kWrite | kFast, kWriteFast, kUpdates, xclaim}, {'t', kNoEvent}, replicate_notes),
     {"xpending", -3, kReadonly, kCatRead | kCatStream | kCatSlow, kReads, xpending},
 };
 

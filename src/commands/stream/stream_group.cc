@@ -10,17 +10,6 @@
 
 namespace torc {
 
-std::optional<FoundGroup> find_group(Call& call, std::string_view key, std::string_view name) {
-    auto stream = find_stream(call, key);
-    if (!stream) return std::nullopt;
-    auto group = stream->stream.groups().find(name);
-    if (!group) {
-        call.reply.error(fmt::format("NOGROUP No such key '{}' or consumer group '{}'", key, name));
-        return std::nullopt;
-    }
-    return FoundGroup{std::move(*stream), std::move(*group)};
-}
-
 namespace {
 namespace stream_group_cc {
 
@@ -78,7 +67,7 @@ void create(Call& call) {
     group.last_id = *id;
     group.entries_read = options->entries_read;
     found->stream.groups().put(group);
-    store_stream(call, key, *found);
+    store_stream(call, key, *found, BlockedReaders::keep_waiting);
     call.reply.ok();
 }
 
@@ -110,7 +99,7 @@ void setid(Call& call) {
     if (!id) return;
     found->group.last_id = *id;
     found->group.entries_read = options->entries_read;
-    found->store(call, call.args[2]);
+    found->store(call, call.args[2], BlockedReaders::may_be_served);
     call.reply.ok();
 }
 
@@ -130,7 +119,7 @@ void createconsumer(Call& call) {
     if (is_new) {
         consumer.seen_ms = call.now_ms;
         found->group.set_times(consumer);
-        found->store(call, call.args[2]);
+        found->store(call, call.args[2], BlockedReaders::keep_waiting);
     }
     call.reply.integer(is_new ? 1 : 0);
 }
@@ -140,7 +129,7 @@ void delconsumer(Call& call) {
     if (!found) return;
     const auto pending = found->group.remove_consumer(call.args[4]);
     if (!pending) return call.reply.integer(0);
-    found->store(call, call.args[2]);
+    found->store(call, call.args[2], BlockedReaders::keep_waiting);
     call.reply.integer(static_cast<int64_t>(*pending));
 }
 
@@ -177,7 +166,7 @@ void xack(Call& call) {
     for (const StreamId id : ids) known += group->acknowledge(id) ? 1 : 0;
     if (known != 0) {
         found->stream.groups().put(*group);
-        store_stream(call, call.args[1], *found);
+        store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);
     }
     call.reply.integer(known);
 }

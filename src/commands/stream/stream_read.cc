@@ -7,6 +7,7 @@
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
 #include "commands/families.h"
+#include "commands/node_view.h"
 #include "commands/stream/group_access.h"
 #include "commands/stream/group_replication.h"
 #include "commands/stream/stream_progress.h"
@@ -152,29 +153,31 @@ bool read_after(Call& call, std::string_view key, const StreamValue& stream, Str
 void read_history(Call& call, std::string_view key, FoundStream& found, const ReadRequest& request,
                   StreamId after) {
     StreamGroup group = *found.stream.groups().find(request.group);
-    const StreamConsumer consumer = consumer_of(call, key, group, request.consumer);
+    ActingConsumer reader(call, key, group, request.consumer);
     std::vector<PendingEntry> given;
     const auto from = after.next();
     if (from)
-        group.walk_pending(consumer, *from, [&](const PendingEntry& entry) {
+        group.walk_pending(reader.consumer(), *from, [&](const PendingEntry& entry) {
             given.push_back(entry);
             return request.most == 0 || std::cmp_less(given.size(), request.most);
         });
     begin_stream(call, key);
     call.reply.array(given.size());
     for (const PendingEntry& entry : given) {
-        group.give({entry.id, call.now_ms, entry.deliveries + 1, entry.consumer});
         const StreamCursor cursor = found.stream.from(entry.id);
         if (!cursor.at_end() && cursor.id() == entry.id) {
+            reader.take(entry.id, call.now_ms, entry.deliveries + 1);
             reply_entry(call, cursor);
         } else {
+            group.give({entry.id, call.now_ms, entry.deliveries + 1, entry.consumer});
             call.reply.array(2);  // deleted since
             call.reply.bulk(entry.id.text());
             call.reply.null_array();
         }
     }
+    reader.finish(false);
     found.stream.groups().put(group);
-    store_stream(call, key, found);
+    store_stream(call, key, found, BlockedReaders::keep_waiting);
 }
 
 /// With CLAIM each entry tells how long it had been pending, and how often it was given to somebody.
@@ -185,12 +188,11 @@ void reply_delivery(Call& call, const StreamCursor& entry, int64_t idle_ms, uint
     call.reply.integer(static_cast<int64_t>(deliveries));
 }
 
-/// Pending entries that have waited for so long, the longest first. Those on the way that have been deleted
-/// from the stream are pending no more.
-std::vector<PendingEntry> take_idle(Call& call, const StreamValue& stream, StreamGroup& group,
-                                    const ReadRequest& request) {
+/// Pending entries that have waited for so long, the longest first. Those on the way that the stream has no
+/// more go into `deleted` instead.
+std::vector<PendingEntry> find_idle(Call& call, const StreamValue& stream, StreamGroup& group,
+                                    const ReadRequest& request, std::vector<StreamId>& deleted) {
     std::vector<PendingEntry> idle;
-    std::vector<StreamId> deleted;
     group.index_by_time();
     group.walk_by_time([&](const PendingEntry& entry) {
         if (group.is_late(entry)) return true;
@@ -201,15 +203,14 @@ std::vector<PendingEntry> take_idle(Call& call, const StreamValue& stream, Strea
             deleted.push_back(entry.id);
         return request.most == 0 || std::cmp_less(idle.size(), request.most);
     });
-    for (const StreamId id : deleted) group.acknowledge(id);
     return idle;
 }
 
-void claim(Call& call, const StreamValue& stream, StreamGroup& group, uint32_t consumer,
+void claim(Call& call, const StreamValue& stream, ActingConsumer& reader,
            const std::vector<PendingEntry>& entries) {
     for (const PendingEntry& entry : entries) {
         reply_delivery(call, stream.from(entry.id), call.now_ms - entry.delivered_ms, entry.deliveries);
-        group.give({entry.id, call.now_ms, entry.deliveries + 1, consumer});
+        reader.take(entry.id, call.now_ms, entry.deliveries + 1);
     }
 }
 
@@ -230,30 +231,36 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
     const uint64_t read =
         static_cast<uint64_t>(group.entries_read) + found.stream.size() - found.stream.entries_added();
     StreamCursor cursor = from ? found.stream.from_near(*from, read) : StreamCursor();
-    const std::vector<PendingEntry> idle =
-        request.claim_idle_ms ? take_idle(call, found.stream, group, request) : std::vector<PendingEntry>();
+    std::vector<StreamId> deleted;
+    std::vector<PendingEntry> idle;
+    if (request.claim_idle_ms) idle = find_idle(call, found.stream, group, request, deleted);
     const size_t most = request.most == 0 ? SIZE_MAX : static_cast<size_t>(request.most);
     const std::vector<StreamId> late = take_late(found.stream, group, most - idle.size());
+    ActingConsumer reader(call, key, group, request.consumer);
+    for (const StreamId id : deleted) reader.drop(id);
     const bool any = !cursor.at_end() || !idle.empty() || !late.empty();
-    const StreamConsumer consumer = consumer_of(call, key, group, request.consumer, any);
+    size_t count = idle.size() + late.size();
     if (any) {
         begin_stream(call, key);
         const size_t mark = call.reply.begin_deferred();
-        claim(call, found.stream, group, consumer.number, idle);
+        claim(call, found.stream, reader, idle);
         const auto deliver = [&](const StreamCursor& entry) {
             request.claim_idle_ms ? reply_delivery(call, entry, 0, 0) : reply_entry(call, entry);
-            if (!request.no_ack) group.give({entry.id(), call.now_ms, 1, consumer.number});
+            if (!request.no_ack) reader.take(entry.id(), call.now_ms, 1);
         };
         for (const StreamId id : late) deliver(found.stream.from(id));
-        size_t count = idle.size() + late.size();
         for (; !cursor.at_end() && count < most; cursor.next(), ++count) {
             deliver(cursor);
             advance(group, found.stream, cursor.id());
         }
         call.reply.end_deferred_array(mark, count);
     }
+    reader.finish(any);
+    // A cluster calls one waiting reader of a group at a time, so each passes on what it leaves.
+    const bool passes_on = call.node.cluster() != nullptr && count == most &&
+                           (!cursor.at_end() || group.find_consumer(StreamGroup::kKeeperOfLate));
     found.stream.groups().put(group);
-    store_stream(call, key, found);
+    store_stream(call, key, found, passes_on ? BlockedReaders::may_be_served : BlockedReaders::keep_waiting);
     return any;
 }
 
@@ -336,7 +343,7 @@ constexpr CommandSpec kCommands[] = {
     {"xread", -4, kReadonly | kBlocking | kMovableKeys, kCatRead | kWaits, kReads, xread},
     on_write(
         {"xreadgroup", -7, kWrite | kBlocking | kMovableKeys, kCatWrite | kWaits, kReadsOfGroup, xreadgroup},
-        {'t', kNoEvent}, replicate_xreadgroup),
+        {'t', kNoEvent}, replicate_notes),
 };
 
 }  // namespace stream_read_cc

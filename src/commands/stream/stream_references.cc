@@ -29,8 +29,11 @@ bool GroupReferences::want(StreamId id) {
 }
 
 void GroupReferences::forget(StreamId id) {
-    for (StreamGroup& group : all())
-        if (group.acknowledge(id)) changed_.insert(&group);
+    for (StreamGroup& group : all()) {
+        if (!group.acknowledge(id)) continue;
+        changed_.insert(&group);
+        notes_.acknowledged(group.name(), id);
+    }
 }
 
 void GroupReferences::put_back() {
@@ -72,10 +75,11 @@ std::optional<Removal> removal_arguments(Call& call, size_t i) {
 constexpr int64_t kNotThere = -1, kRemoved = 1, kKept = 2;
 
 /// The entry is in the stream.
-int64_t remove(StreamValue& stream, GroupReferences& groups, References references, StreamId id) {
+int64_t remove(StreamValue& stream, GroupReferences& groups, const StreamNotes& notes, References references,
+               StreamId id) {
     if (references == References::respect && groups.want(id)) return kKept;
     if (references == References::remove) groups.forget(id);
-    stream.erase(id);
+    if (stream.erase(id)) notes.deleted(id);
     return kRemoved;
 }
 
@@ -91,14 +95,16 @@ void xdelex(Call& call) {
     if (!removal) return;
     auto found = find_stream_to_change(call, call.args[1]);
     if (!found) return;
-    GroupReferences groups(found->stream.groups());
+    const StreamNotes notes(call, call.args[1]);
+    GroupReferences groups(found->stream.groups(), notes);
     std::vector<int64_t> outcomes;
     for (const StreamId id : removal->ids)
-        outcomes.push_back(found->stream.contains(id) ? remove(found->stream, groups, removal->references, id)
-                                                      : kNotThere);
+        outcomes.push_back(found->stream.contains(id)
+                               ? remove(found->stream, groups, notes, removal->references, id)
+                               : kNotThere);
     if (std::ranges::find(outcomes, kRemoved) != outcomes.end()) {
         groups.put_back();
-        store_stream(call, call.args[1], *found);
+        store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);
     }
     report(call, outcomes);
 }
@@ -115,11 +121,13 @@ void xackdel(Call& call) {
         if (group->acknowledge(removal->ids[i])) acknowledged.push_back(i);
     if (!acknowledged.empty()) {
         found->stream.groups().put(*group);
-        GroupReferences groups(found->stream.groups());
+        const StreamNotes notes(call, call.args[1]);
+        for (const size_t i : acknowledged) notes.acknowledged(call.args[2], removal->ids[i]);
+        GroupReferences groups(found->stream.groups(), notes);
         for (const size_t i : acknowledged)
-            outcomes[i] = remove(found->stream, groups, removal->references, removal->ids[i]);
+            outcomes[i] = remove(found->stream, groups, notes, removal->references, removal->ids[i]);
         groups.put_back();
-        store_stream(call, call.args[1], *found);
+        store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);
     }
     report(call, outcomes);
 }
@@ -129,8 +137,8 @@ constexpr uint64_t kWriteFast = kCatWrite | kCatStream | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
     on_write({"xackdel", -6, kWrite | kFast, kWriteFast, kDeletes, xackdel}, {'t', kNoEvent},
-             replicate_values),
-    on_write({"xdelex", -5, kWrite | kFast, kWriteFast, kDeletes, xdelex}, {'t', kNoEvent}, replicate_values),
+             replicate_notes),
+    on_write({"xdelex", -5, kWrite | kFast, kWriteFast, kDeletes, xdelex}, {'t', kNoEvent}, replicate_notes),
 };
 
 }  // namespace stream_references_cc

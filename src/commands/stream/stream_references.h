@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "commands/stream/group_replication.h"
 #include "types/stream/stream_groups.h"
 #include "types/stream/stream_value.h"
 
@@ -24,7 +25,7 @@ std::optional<References> references_option(std::string_view word);
 /// All groups of a stream, for a command that removes entries. They are read only if a method needs them.
 class GroupReferences {
   public:
-    explicit GroupReferences(StreamGroups& groups) : groups_(groups) {}
+    GroupReferences(StreamGroups& groups, const StreamNotes& notes) : groups_(groups), notes_(notes) {}
 
     /// True if some group has the id pending, or is still to be given it.
     bool want(StreamId id);
@@ -37,6 +38,7 @@ class GroupReferences {
     std::vector<StreamGroup>& all();
 
     StreamGroups& groups_;
+    StreamNotes notes_;
     std::optional<std::vector<StreamGroup>> all_;
     std::set<StreamGroup*> changed_;
 };

@@ -23,6 +23,11 @@ void ClusterDatabase::put_incremented(std::string_view key, ValueType type, std:
     cells_.put_incremented(CellName(db_, key).view(), type, bytes, expire_at_ms, element);
 }
 
+void ClusterDatabase::put_unannounced(std::string_view key, ValueType type, std::string_view bytes,
+                                      int64_t expire_at_ms) {
+    cells_.put_unannounced(CellName(db_, key).view(), type, bytes, expire_at_ms);
+}
+
 std::span<char> ClusterDatabase::edit(std::string_view key) {
     return cells_.edit(CellName(db_, key).view());
 }
@@ -51,6 +56,14 @@ void ClusterDatabase::add_event(std::string_view key, std::string_view event) {
 
 void ClusterDatabase::note_dropped_field(std::string_view name) {
     cells_.note_dropped_field(name);
+}
+
+bool ClusterDatabase::is_followed() const {
+    return cells_.is_followed();
+}
+
+void ClusterDatabase::note_for_replicas(std::span<const std::string_view> words) {
+    cells_.note_for_replicas(words);
 }
 
 uint64_t ClusterDatabase::idle_seconds(std::string_view key) {

@@ -21,6 +21,8 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
     void put(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) override;
     void put_incremented(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms,
                          std::string_view element) override;
+    void put_unannounced(std::string_view key, ValueType type, std::string_view bytes,
+                         int64_t expire_at_ms) override;
     std::span<char> edit(std::string_view key) override;
     void add(std::string_view key, int64_t amount, std::string_view result, int64_t expire_at_ms) override;
     void add_decimal(std::string_view key, long double amount, std::string_view result,
@@ -29,6 +31,8 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
     void set_expiry(std::string_view key, int64_t at_ms) override;
     void add_event(std::string_view key, std::string_view event) override;
     void note_dropped_field(std::string_view name) override;
+    bool is_followed() const override;
+    void note_for_replicas(std::span<const std::string_view> words) override;
 
     uint64_t idle_seconds(std::string_view key) override;
     unsigned frequency(std::string_view key) override;

@@ -28,11 +28,13 @@ class DraftFeed final : public ReplicaFeed {
         : ReplicaFeed(ran),
           changes_(changes),
           dropped_fields_(news.dropped_fields),
+          notes_(news.for_replicas),
           config_(config),
           draft_(draft) {}
 
     std::span<const KeyChange* const> changes() const override { return changes_; }
     std::span<const std::string> dropped_fields() const override { return dropped_fields_; }
+    std::span<const std::vector<std::string>> notes() const override { return notes_; }
     bool knows_field_expiry() const override { return config_.text("repl-field-expiry") == "yes"; }
     void send_words(Args words) override { draft_.add(static_cast<DbId>(ran().keys.db()), words); }
     void send_values() override {
@@ -44,6 +46,7 @@ class DraftFeed final : public ReplicaFeed {
 
     std::span<const KeyChange* const> changes_;
     std::span<const std::string> dropped_fields_;
+    std::span<const std::vector<std::string>> notes_;
     const Config& config_;
     ChangeDraft& draft_;
 };
@@ -114,6 +117,7 @@ void note_effects(WorkerCore& worker, const CommandThatRan& ran) {
     }
     pages.cold.read_in_place = read_in_place;
     worker.run.news.dropped_fields.clear();
+    worker.run.news.for_replicas = {};
 }
 
 uint64_t publish_effects(WorkerCore& worker) {

@@ -107,12 +107,30 @@ TEST_F(Effects, OfXaddLeaveOutItsReferenceOption) {
                 ElementsAre("MULTI", "XADD x 3-1 acked delref", "XTRIM x MAXLEN = 2", "EXEC"));
 }
 
-TEST_F(Effects, OfATrimByReferencesAreTheWholeStream) {
-    for (int i = 0; i < 4; ++i) (*client)("XADD x * f v");
+TEST_F(Effects, OfRemovalsByReferencesAreTheEntriesThatWent) {
+    for (int i = 1; i <= 7; ++i) (*client)("XADD x " + std::to_string(i) + "-0 f v");
+    (*client)("XGROUP CREATE x g 0");
+    (*client)("XREADGROUP GROUP g c STREAMS x >");
+    (*client)("XACK x g 4-0");
     effects();
-    EXPECT_THAT(of("XTRIM x MAXLEN 3 KEEPREF"), ElementsAre("XTRIM x MAXLEN = 3"));
-    EXPECT_THAT(of("XTRIM x MAXLEN 2 DELREF"), ElementsAre(StartsWith("RESTORE x 0 ")));
-    EXPECT_THAT(of("XADD x MAXLEN 1 ACKED * f v"), ElementsAre(StartsWith("RESTORE x 0 ")));
+    EXPECT_THAT(of("XTRIM x MAXLEN 6 KEEPREF"), ElementsAre("XTRIM x MAXLEN = 6"));
+    EXPECT_THAT(of("XTRIM x MAXLEN 5 DELREF"), ElementsAre("MULTI", "XACK x g 2-0", "XDEL x 2-0", "EXEC"));
+    EXPECT_THAT(of("XADD x MAXLEN 5 ACKED 8-0 f v"),
+                ElementsAre("MULTI", "XADD x 8-0 f v", "XDEL x 4-0", "EXEC"));
+    EXPECT_THAT(of("XDELEX x IDS 2 5-0 9-0"), ElementsAre("XDEL x 5-0"));
+    EXPECT_THAT(of("XACKDEL x g ACKED IDS 1 6-0"),
+                ElementsAre("MULTI", "XACK x g 6-0", "XDEL x 6-0", "EXEC"));
+}
+
+TEST_F(Effects, OfAClaimLeaveOutOtherPendingEntries) {
+    for (int i = 1; i <= 3; ++i) (*client)("XADD x " + std::to_string(i) + "-0 f v");
+    (*client)("XGROUP CREATE x g 0");
+    (*client)("XREADGROUP GROUP g c STREAMS x >");
+    (*client)("XDEL x 1-0");
+    effects();
+    EXPECT_THAT(of("XAUTOCLAIM x g c 0 0 COUNT 2"),
+                ElementsAre("MULTI", "XGROUP CREATECONSUMER x g c", "XACK x g 1-0",
+                            StartsWith("XCLAIM x g c 0 2-0 "), StartsWith("XGROUP SETID x g 3-0 "), "EXEC"));
 }
 
 TEST_F(Effects, OfATransactionOrScriptStayTogether) {

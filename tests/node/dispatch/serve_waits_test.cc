@@ -111,6 +111,54 @@ TEST_F(ServeWaits, WhoClaimsIsServedOnceAnEntryHasBeenPendingLongEnough) {
     EXPECT_THAT(claims.take(), HasSubstr("1-1"));
 }
 
+/// Each reader that is run notes when it was seen, even if it gets nothing.
+size_t consumers_seen_now(Connection& client, const std::string& group) {
+    const std::string reply = client("XINFO CONSUMERS jobs " + group);
+    constexpr std::string_view kNotIdle = "idle\r\n:0\r\n";
+    size_t count = 0;
+    for (size_t at = reply.find(kNotIdle); at != std::string::npos; at = reply.find(kNotIdle, at + 1))
+        ++count;
+    return count;
+}
+
+TEST_F(ServeWaits, AnEntryRunsNoMoreThanOneReaderOfEachGroupInVain) {
+    start();
+    Connection& client = connect();
+    std::vector<Connection*> readers;
+    for (const std::string group : {"g", "h"}) {
+        client("XGROUP CREATE jobs " + group + " $ MKSTREAM");
+        for (int i = 0; i < 20; ++i)
+            readers.push_back(
+                &waiting("XREADGROUP GROUP " + group + " c" + std::to_string(i) + " BLOCK 0 STREAMS jobs >"));
+    }
+    for (size_t turn = 0; turn < 2; ++turn) {
+        pass_ms(10);
+        client("XADD jobs * f v");
+        settle();
+        for (size_t i = 0; i < readers.size(); ++i)
+            EXPECT_EQ(readers[i]->take().empty(), i % 20 != turn) << i;
+        EXPECT_EQ(consumers_seen_now(client, "g"), 2U);
+        EXPECT_EQ(consumers_seen_now(client, "h"), 2U);
+    }
+}
+
+TEST_F(ServeWaits, AChangeThatAddsNoEntryRunsNoReader) {
+    start();
+    Connection& client = connect();
+    client("XADD jobs 1-1 f v");
+    client("XGROUP CREATE jobs done $");
+    Connection& reader = waiting("XREADGROUP GROUP done c BLOCK 0 STREAMS jobs >");
+    pass_ms(10);
+    for (const char* command : {"XGROUP CREATE jobs busy 0", "XREADGROUP GROUP busy c STREAMS jobs >",
+                                "XCLAIM jobs busy d 0 1-1", "XACK jobs busy 1-1"}) {
+        EXPECT_FALSE(client(command).starts_with('-'));
+        EXPECT_EQ(consumers_seen_now(client, "done"), 0U) << command;
+    }
+    client("XGROUP SETID jobs done 0");
+    settle();
+    EXPECT_THAT(reader.take(), HasSubstr("1-1"));
+}
+
 TEST_F(ServeWaits, InfoCountsTheKeysThatAreWaitedFor) {
     start();
     waiting("BLPOP a b 0");

@@ -1,0 +1,44 @@
+#include "commands/stream/group_access.h"
+
+#include <fmt/format.h>
+
+namespace torc {
+
+std::optional<FoundGroup> find_group(Call& call, std::string_view key, std::string_view name) {
+    auto stream = find_stream(call, key);
+    if (!stream) return std::nullopt;
+    auto group = stream->stream.groups().find(name);
+    if (!group) {
+        call.reply.error(fmt::format("NOGROUP No such key '{}' or consumer group '{}'", key, name));
+        return std::nullopt;
+    }
+    return FoundGroup{std::move(*stream), std::move(*group)};
+}
+
+ActingConsumer::ActingConsumer(Call& call, std::string_view key, StreamGroup& group, std::string_view name)
+    : group_(group), notes_(call, key), now_ms_(call.now_ms) {
+    const auto [consumer, is_new] = group.consumer(name);
+    if (is_new) call.keys.add_event(key, "xgroup-createconsumer");
+    consumer_ = consumer;
+    consumer_.name = name;  // outlives changes of the group
+    notes_.consumer(group.name(), name);
+}
+
+void ActingConsumer::take(StreamId id, int64_t delivered_ms, uint64_t deliveries) {
+    const PendingEntry entry{id, delivered_ms, deliveries, consumer_.number};
+    group_.give(entry);
+    notes_.given(group_.name(), consumer_.name, entry);
+}
+
+void ActingConsumer::drop(StreamId id) {
+    if (group_.acknowledge(id)) notes_.acknowledged(group_.name(), id);
+}
+
+void ActingConsumer::finish(bool is_active) {
+    consumer_.seen_ms = now_ms_;
+    if (is_active) consumer_.active_ms = now_ms_;
+    group_.set_times(consumer_);
+    notes_.position(group_);
+}
+
+}  // namespace torc
