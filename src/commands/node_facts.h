@@ -89,7 +89,7 @@ struct TrafficFacts {
     uint64_t input_bytes = 0, output_bytes = 0;
     uint64_t commands_per_second = 0;  // now
     double input_kbps = 0, output_kbps = 0;
-    uint64_t expired_keys = 0, evicted_keys = 0, unloaded_keys = 0, evicted_clients = 0;
+    uint64_t expired_keys = 0, expired_fields = 0, evicted_keys = 0, unloaded_keys = 0, evicted_clients = 0;
     uint64_t expire_cycle_ms = 0;
     uint64_t query_buffer_limit_disconnections = 0, output_buffer_limit_disconnections = 0;
     uint64_t hits = 0, misses = 0;

@@ -103,11 +103,15 @@ Result<RecoveryReport> Store::load() {
             w.table.insert(key.hash, IndexEntry::cold(key.address), context);
         });
         w.part.keys.add(1);
+        im.has_unknown_hashes |= key.fields == RecoveredKey::Fields::unknown;
+        // Due at once, since only the record tells when its first field expires.
+        if (key.fields == RecoveredKey::Fields::expire) im.note_expiry(w.shard, key.db, key.slot, key.hash, 0);
         if (key.expire_at_ms == kNoExpiry) return;
         w.part.expires.add(1);
         if (key.expiry == RecoveredKey::Expiry::fields) w.part.expires_by_fields.add(1);
         if (key.expiry == RecoveredKey::Expiry::unknown) unclassified.push_back(key.address);
-        im.note_expiry(w.shard, key.db, key.slot, key.hash, key.expire_at_ms);
+        if (key.fields != RecoveredKey::Fields::expire)
+            im.note_expiry(w.shard, key.db, key.slot, key.hash, key.expire_at_ms);
     };
     auto on_progress = [&im](double done) { im.progress.store(done, std::memory_order_relaxed); };
     auto report = im.segments->recover(expected, on_key, on_progress);
@@ -207,6 +211,7 @@ bool Store::install(SpaceId db, const KeyRef& key, LogAddress address, const Sto
     record->set_access(impl_->fresh_access(impl_->clock.wall_ms()));
     HashIndex::replace(place, IndexEntry::resident(record));
     impl_->account_record(w, record, +1);
+    if (impl_->has_unknown_hashes) impl_->note_field_expiry(db, key.slot, key.hash, *record);
     w.shard.cold_reads.add(1);
     return true;
 }

@@ -99,6 +99,8 @@ struct ExpiredKey {
     ValueType type;
     std::string_view value;
     int64_t expire_at_ms;
+    /// The key stays, but fields of its hash have expired. It is reported again until the caller removes them.
+    bool only_fields = false;
 };
 using OnExpired = std::function<void(DbId, const ExpiredKey&)>;
 

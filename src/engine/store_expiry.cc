@@ -17,6 +17,13 @@ constexpr unsigned kPerHold = 64;         // references judged under one hold of
 constexpr size_t kWorthReading = 1 << 14;
 constexpr int64_t kColdExpiryDelayMs = 1000;
 
+// A hash with expired fields comes up again after so long, in case they haven't been removed.
+constexpr int64_t kFieldsAgainMs = 200, kColdFieldsAgainMs = 5000;
+
+bool has_expired(const Record& record, int64_t now_ms) {
+    return record.has_expiry() && record.expire_at_ms() <= now_ms;
+}
+
 }  // namespace
 
 void Store::Impl::note_expiry(Shard& shard, DbId db, SlotId slot, uint64_t hash, int64_t at_ms) {
@@ -28,6 +35,12 @@ void Store::Impl::note_expiry(Shard& shard, DbId db, SlotId slot, uint64_t hash,
     report(shard, static_cast<int64_t>(sizeof(ExpiryWheel::Ref)) *
                       (static_cast<int64_t>(shard.wheel->size()) - static_cast<int64_t>(before)));
     shard.next_due.store(shard.wheel->next_due_ms(), std::memory_order_relaxed);
+}
+
+/// For a record that has just come into RAM, if older hint files didn't say which hashes have such fields.
+void Store::Impl::note_field_expiry(SpaceId db, SlotId slot, uint64_t hash, const Record& record) {
+    if (const int64_t at_ms = first_field_expiry_ms(record.type(), record.value()); at_ms != kNoExpiry)
+        note_expiry(shards[shard_of(slot)], static_cast<DbId>(db), slot, hash, at_ms);
 }
 
 /// At the start: reads the expiring hashes whose hint files don't say whether their keys have a TTL.
@@ -71,8 +84,8 @@ Store::Impl::DueKey Store::Impl::judge(const ExpiryWheel::Ref& ref, int64_t now_
             return false;
         }
         Record* const record = entry.record();
-        if (!record->has_expiry() || hash64(record->key(), hash_seed) != ref.hash) return false;
-        const int64_t at = record->expire_at_ms();
+        const int64_t at = first_expiry_ms(*record);
+        if (at == kNoExpiry || hash64(record->key(), hash_seed) != ref.hash) return false;
         if (at > now_ms)
             key = {Due::ahead, at, nullptr, {}};
         else
@@ -139,9 +152,12 @@ bool Store::expire_one_cold(WriteBatch& batch, int64_t now_ms, const ExpiryWheel
         return false;
     }
     // What can't be read stays: a damaged entry never just goes.
-    if (head == nullptr || head->expire_at_ms == kNoExpiry) return false;
-    if (head->expire_at_ms > now_ms) {
-        im.note_expiry(shard, ref.db(), ref.slot(), ref.hash, head->expire_at_ms);
+    const int64_t due_ms = head == nullptr ? kNoExpiry : first_expiry_ms(head->type, head->value, head->expire_at_ms);
+    if (due_ms == kNoExpiry) return false;
+    if (head->expire_at_ms == kNoExpiry || head->expire_at_ms > now_ms) {
+        const bool has_due_fields = due_ms <= now_ms;
+        im.note_expiry(shard, ref.db(), ref.slot(), ref.hash, has_due_fields ? now_ms + kColdFieldsAgainMs : due_ms);
+        if (has_due_fields) on_expired(ref.db(), {head->key, head->type, head->value, due_ms, true});
         return false;
     }
     StoredRecord stored;
@@ -214,6 +230,9 @@ unsigned Store::expire_step(WriteBatch& batch, int64_t now_ms, unsigned part, un
                 const Impl::DueKey key = im.judge(ref, now_ms);
                 if (key.what == Impl::Due::ahead) {
                     shard.wheel->add(ExpiryWheel::Ref::of(ref.db(), ref.slot(), ref.hash, key.at_ms));
+                } else if (key.what == Impl::Due::due && !has_expired(*key.record, now_ms)) {
+                    shard.wheel->add(ExpiryWheel::Ref::of(ref.db(), ref.slot(), ref.hash, now_ms + kFieldsAgainMs));
+                    on_expired(ref.db(), {key.record->key(), key.record->type(), key.record->value(), key.at_ms, true});
                 } else if (key.what == Impl::Due::due) {
                     on_expired(ref.db(), {key.record->key(), key.record->type(), key.record->value(),
                                           key.record->expire_at_ms()});

@@ -149,6 +149,7 @@ struct Store::Impl {
 
     // store_expiry.cc
     void note_expiry(Shard& shard, DbId db, SlotId slot, uint64_t hash, int64_t at_ms);
+    void note_field_expiry(SpaceId db, SlotId slot, uint64_t hash, const Record& record);
     void count_expiring_by_fields(std::vector<LogAddress> hashes);
     void sweep_wheel(Shard& shard);
     enum class Due : uint8_t { stale, ahead, due, cold };
@@ -239,6 +240,7 @@ struct Store::Impl {
     std::mutex switch_mutex;                    // one set_log_enabled() at a time
     std::atomic<bool> unlogged_changes{false};  // the log holds records that are gone or replaced since
     std::atomic<double> progress{0};
+    bool has_unknown_hashes = false;  // set by load(): see RecoveredKey::Fields
 
     std::array<std::atomic<DbSpace*>, 2 * kPagesOf> spaces{};  // by SpaceId
     std::array<Shard, kShards> shards;

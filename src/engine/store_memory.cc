@@ -233,11 +233,11 @@ void Store::Impl::sample(SpaceId db, ShardId shard, Pressure& pressure) {
         pool.offer({score, hash64(record->key(), hash_seed), slot, db});
     };
     if (pressure.only_volatile()) {
-        // The wheel lists the keys with a TTL, and hashes that expire by their fields. The more of those there
+        // The wheel lists the keys with a TTL, and hashes with fields that expire. The more of those there
         // are, the more tries it takes to find a key that may be evicted.
         const ExpiryWheel* wheel = shards[shard].wheel.get();
         const Part& part = s->parts[shard];
-        const uint64_t dilution = part.expires.count() / std::max<uint64_t>(part.keys_with_ttl(), 1);
+        const uint64_t dilution = (wheel == nullptr ? 0 : wheel->size()) / std::max<uint64_t>(part.keys_with_ttl(), 1);
         const uint64_t tries = 2 * uint64_t{wanted} * std::clamp<uint64_t>(dilution, 1, kMostDilution);
         for (uint64_t i = 0; wheel != nullptr && i < tries && seen < wanted; ++i) {
             const ExpiryWheel::Ref* ref = wheel->sample(rng.next());

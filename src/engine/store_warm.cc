@@ -129,6 +129,7 @@ bool Store::warm_step(unsigned budget, WorthMemory is_worth) {
                 record->set_access(im.fresh_access(im.clock.wall_ms()));
                 HashIndex::replace(place, IndexEntry::resident(record));
                 im.account_record(w, record, +1);
+                if (im.has_unknown_hashes) im.note_field_expiry(view.db, slot, hash, *record);
                 --budget;
             }
         }

@@ -82,6 +82,8 @@ Record* Store::put(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* old
     }
     const bool expires = expire_at_ms != kNoExpiry;
     const int64_t old_expiry = old != nullptr ? old->expire_at_ms() : kNoExpiry;
+    const int64_t due_ms = first_expiry_ms(type, value, expire_at_ms);
+    const int64_t old_due_ms = due_ms != kNoExpiry && old != nullptr ? first_expiry_ms(*old) : kNoExpiry;
     if (expires && expires_by_fields(type, value, expire_at_ms)) w.part.expires_by_fields.add(1);
     if (old_expiry != kNoExpiry && expires_by_fields(*old)) w.part.expires_by_fields.add(-1);
     Record* record = old;
@@ -114,8 +116,8 @@ Record* Store::put(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* old
         }
     }
     if (expires != (old_expiry != kNoExpiry)) w.part.expires.add(expires ? 1 : -1);
-    if (expires && (old_expiry == kNoExpiry || expire_at_ms < old_expiry))
-        im.note_expiry(w.shard, db, key.slot, key.hash, expire_at_ms);
+    if (due_ms != kNoExpiry && (old_due_ms == kNoExpiry || due_ms < old_due_ms))
+        im.note_expiry(w.shard, db, key.slot, key.hash, due_ms);
     if (!again) im.note_logged(batch, db, key.slot, record);
     return record;
 }

@@ -32,7 +32,7 @@ struct Topology;
 
 /// Counters of one worker; summed over the workers for INFO. Written by the worker only.
 struct KeyspaceCounters {
-    std::atomic<uint64_t> hits{0}, misses{0}, changes{0}, expired{0}, evicted{0};
+    std::atomic<uint64_t> hits{0}, misses{0}, changes{0}, expired{0}, expired_fields{0}, evicted{0};
 
     static void add(std::atomic<uint64_t>& counter, uint64_t n = 1) {
         counter.store(counter.load(std::memory_order_relaxed) + n, std::memory_order_relaxed);
@@ -144,7 +144,10 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     bool erase(std::string_view key) override;
     void set_expiry(std::string_view key, int64_t at_ms) override;
     void add_event(std::string_view key, std::string_view event) override;
-    void note_dropped_field(std::string_view name) override { run_.news.note_dropped_field(name); }
+    void note_dropped_field(std::string_view name) override {
+        KeyspaceCounters::add(run_.counters.expired_fields);
+        run_.news.note_dropped_field(name);
+    }
     void put_unannounced(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) override;
     bool is_followed() const override { return run_.news.is_followed(); }
     void note_for_replicas(std::span<const std::string_view> words) override;

@@ -43,6 +43,7 @@ NodeFaces::Sums NodeFaces::sums() const {
             sums.totals.hits += worker->counters.hits.load();
             sums.totals.misses += worker->counters.misses.load();
             sums.totals.expired += worker->counters.expired.load();
+            sums.totals.expired_fields += worker->counters.expired_fields.load();
             sums.totals.evicted += worker->counters.evicted.load();
             sums.changes += worker->counters.changes.load();
             sums.reads += worker->traffic.reads.load();
@@ -292,6 +293,7 @@ TrafficFacts NodeFaces::traffic_facts(const Sums& now, int64_t now_ms) const {
     traffic.hits = now.totals.hits - baseline_.hits;
     traffic.misses = now.totals.misses - baseline_.misses;
     traffic.expired_keys = now.totals.expired - baseline_.expired;
+    traffic.expired_fields = now.totals.expired_fields - baseline_.expired_fields;
     traffic.evicted_keys = now.totals.evicted - baseline_.evicted;
     traffic.unloaded_keys = now.totals.unloaded - baseline_.unloaded;
     const ClientMemory& limits = node_.client_memory;

@@ -8,6 +8,7 @@
 #include "commands/node_view.h"
 #include "commands/persistence.h"
 #include "keyspace/cells/cell_keyspace.h"
+#include "node/cleanup/field_expirer.h"
 #include "node/clients/client_core.h"
 #include "node/coordinator.h"
 #include "node/dispatch/serve_waits.h"
@@ -25,6 +26,9 @@ constexpr size_t kClientsPerTick = 256;  // looked at for memory they don't need
 
 struct Worker::Impl : WorkerCore {
     using WorkerCore::WorkerCore;
+
+    /// For a single node. A cluster's Expirer has its own.
+    FieldExpirer fields{*this, [this](std::string_view) { return expiry.is_on(); }};
 };
 
 WorkerCore::WorkerCore(NodeCore& node_core, WorkerHost& worker_host, unsigned worker_index, unsigned workers)
@@ -182,8 +186,7 @@ void WorkerCore::on_timer() {
     }
     if (coordinator != nullptr) {
         coordinator->on_timer();
-    } else if (node.active_expire.load() && !node.pause.holds(true, now_ms) && node.follow.epoch() == 0 &&
-               !node.importing.load()) {
+    } else if (expiry.is_on()) {
         expiry.on_timer();
     }
     if (is_above_maxmemory()) make_room();
@@ -287,7 +290,9 @@ void WorkerCore::wake_listeners_for_new_rules() {
 }
 
 Worker::Worker(Node& node, WorkerHost& host, unsigned index, unsigned workers)
-    : impl_(std::make_unique<Impl>(node.core(), host, index, workers)) {}
+    : impl_(std::make_unique<Impl>(node.core(), host, index, workers)) {
+    impl_->expiry.hand_hashes_to(impl_->fields);
+}
 Worker::~Worker() = default;
 
 void Worker::begin_turn() {
@@ -298,6 +303,7 @@ void Worker::end_turn() {
 }
 void Worker::on_timer() {
     impl_->on_timer();
+    impl_->fields.on_timer();
 }
 void Worker::going_idle() {
     impl_->node.store->offline(impl_->index);

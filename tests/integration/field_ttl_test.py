@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """A hash whose fields all expire has no TTL of its own: volatile-* policies spare it, and INFO doesn't count it.
+A cluster removes expired fields in the background.
 
 usage: field_ttl_test.py TORC_SERVER
 """
@@ -89,6 +90,30 @@ class FieldTtl(unittest.TestCase):
         wait_for("all copies are counted", lambda: all(counts(node)[0] == HASHES + WITH_TTL for node in cluster.nodes))
         self.assertEqual(counts(cluster.nodes[0]), (HASHES + WITH_TTL, WITH_TTL))
         self.check_eviction(cluster.nodes, "volatile-lru")
+
+    def check_removal(self, *options):
+        cluster = Cluster(BINARY, self.root, [*PATIENT, "--notify-keyspace-events", "Eh", *options])
+        self.addCleanup(lambda: [node.kill() for node in cluster.nodes])
+        cluster.form(3)
+        listener = self.enterContext(cluster.nodes[1].client(30))
+        listener.call("SUBSCRIBE", "__keyevent@2__:hexpired")
+        with cluster.nodes[0].client(30) as client:
+            client.call("SELECT", 2)
+            for key, count in (("small", 3), ("paged", 1000)):
+                client.call("HSET", key, "stays", 1)
+                pairs = [word for n in range(count) for word in (f"f{n}", "v" * 20)]
+                client.call("HSETEX", key, "PX", 1000, "FIELDS", count, *pairs)
+            wait_for("the fields are removed, each by one node",
+                     lambda: sum(int(node.info("stats")["expired_subkeys"]) for node in cluster.nodes) == 1003)
+            self.assertEqual([client.call("HLEN", key) for key in ("small", "paged")], [1, 1])
+            self.assertLess(client.call("MEMORY", "USAGE", "paged"), 4000)
+        self.assertIn(listener.read()[2], (b"small", b"paged"))
+
+    def test_a_leaderless_cluster_removes_expired_fields(self):
+        self.check_removal()
+
+    def test_a_linearizable_cluster_removes_expired_fields(self):
+        self.check_removal("--cluster-linearizable", "yes")
 
 
 if __name__ == "__main__":

@@ -298,6 +298,15 @@ class Followers(unittest.TestCase):
         write("late")
         self.wait_for("expiry by the stream", lambda: expiry("late") == [at_ms, -1])
 
+    def test_expired_fields_leave_a_replica_that_knows_no_field_expiry(self):
+        torc = self.torc()
+        follower = self.redis("--replicaof", "127.0.0.1", str(torc.port))
+        torc.hset("h", mapping={f"f{n}": "v" * 20 for n in range(1000)})
+        self.wait_for("first copy", lambda: follower.hlen("h") == 1000)
+        torc.execute_command("HPEXPIRE", "h", 100, "FIELDS", 999, *(f"f{n}" for n in range(1, 1000)))
+        self.wait_for("removal", lambda: follower.hlen("h") == 1)
+        self.assertTrue(follower.hexists("h", "f0"))
+
     def test_a_file_of_functions(self):
         torc, path = self.torc(), f"{self.root}/functions.rdb"
         torc.execute_command("FUNCTION", "LOAD", FUNCTION)

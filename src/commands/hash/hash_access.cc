@@ -9,6 +9,15 @@
 #include "commands/node_view.h"
 
 namespace torc {
+namespace {
+
+/// Comes before the change itself, so that `hexpired` precedes the command's own event.
+void note_dropped_fields(Call& call, std::string_view key, const HashValue& hash) {
+    call.keys.add_event(key, "hexpired");
+    for (const std::string& name : hash.dropped()) call.keys.note_dropped_field(name);
+}
+
+}  // namespace
 
 std::optional<FoundHash> find_hash(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, traces);
@@ -42,6 +51,7 @@ bool put_field(Call& call, HashValue& hash, std::string_view name, std::string_v
 bool store_hash(Call& call, std::string_view key, HashValue& hash, int64_t expire_at_ms,
                 std::optional<std::string_view> incremented) {
     if (hash.empty()) {
+        if (!hash.dropped().empty()) note_dropped_fields(call, key, hash);
         call.keys.erase(key);
         return true;
     }
@@ -51,11 +61,11 @@ bool store_hash(Call& call, std::string_view key, HashValue& hash, int64_t expir
         hash.move_to_pages(*pages);
         bytes = hash.bytes();
     }
+    if (!hash.dropped().empty()) note_dropped_fields(call, key, hash);
     if (incremented)
         call.keys.put_incremented(key, ValueType::hash, bytes, expire_at_ms, *incremented);
     else
         call.keys.put(key, ValueType::hash, bytes, expire_at_ms);
-    for (const std::string& name : hash.dropped()) call.keys.note_dropped_field(name);
     return true;
 }
 

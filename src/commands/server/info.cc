@@ -216,6 +216,7 @@ void stats(const InfoSource& from, InfoText& out) {
     out.field("sync_full", followers.full_syncs);
     out.field("sync_partial_ok", followers.partial_syncs);
     out.field("sync_partial_err", followers.refused_partial_syncs);
+    out.field("expired_subkeys", traffic.expired_fields);
     out.field("expired_keys", traffic.expired_keys);
     out.field("expired_stale_perc", "0.00");
     out.field("expired_time_cap_reached_count", 0);

@@ -106,6 +106,9 @@ inline constexpr uint8_t kHintPage = 0x40;          // as kIsPage
 // A hash whose record expires has one of these (key_ttl.h). Older hint files have neither.
 inline constexpr uint8_t kHintKeyHasTtl = 0x20;
 inline constexpr uint8_t kHintExpiresByFields = 0x10;
+// Every hash has one of these. Older hint files have neither.
+inline constexpr uint8_t kHintSomeFieldExpires = 0x08;
+inline constexpr uint8_t kHintNoFieldExpires = 0x04;
 inline uint16_t HintEntry::space() const {
     return static_cast<uint16_t>(db | ((flags & kHintPage) != 0 ? kPagesOf : 0));
 }

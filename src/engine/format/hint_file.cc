@@ -84,6 +84,10 @@ HintEntry hint_entry_for(const RecordView& record, uint64_t offset, uint64_t has
         const bool by_fields = expires_by_fields(record.type, record.value, record.expire_at_ms);
         entry.flags |= by_fields ? format::kHintExpiresByFields : format::kHintKeyHasTtl;
     }
+    if (record.type == ValueType::hash) {
+        const bool has_first = first_field_expiry_ms(record.type, record.value) != kNoExpiry;
+        entry.flags |= has_first ? format::kHintSomeFieldExpires : format::kHintNoFieldExpires;
+    }
     const bool keyless = record.kind == format::RecordKind::flush || record.kind == format::RecordKind::swap;
     entry.slot = keyless ? kNoSlot : record.slot;
     if (!keyless) {

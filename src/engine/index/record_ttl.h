@@ -15,4 +15,9 @@ inline bool expires_by_fields(const Record& record) {
            expires_by_fields(ValueType::hash, record.value(), record.expire_at_ms());
 }
 
+inline int64_t first_expiry_ms(const Record& record) {
+    if (record.type() != ValueType::hash) return record.expire_at_ms();
+    return first_expiry_ms(ValueType::hash, record.value(), record.expire_at_ms());
+}
+
 }  // namespace torc

@@ -251,6 +251,10 @@ void Recovery::emit(const HintEntry& entry, size_t input, const OnKey& on_key) {
         key.expiry = RecoveredKey::Expiry::fields;
     else if (static_cast<ValueType>(entry.type) == ValueType::hash && (entry.flags & format::kHintKeyHasTtl) == 0)
         key.expiry = RecoveredKey::Expiry::unknown;
+    if ((entry.flags & format::kHintSomeFieldExpires) != 0)
+        key.fields = RecoveredKey::Fields::expire;
+    else if (static_cast<ValueType>(entry.type) == ValueType::hash && (entry.flags & format::kHintNoFieldExpires) == 0)
+        key.fields = RecoveredKey::Fields::unknown;
     key.address = LogAddress::of(source.ticket.place, offset);
     key.padded_size = static_cast<uint32_t>(size);
     key.slot = entry.slot;

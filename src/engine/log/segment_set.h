@@ -52,6 +52,8 @@ struct RecoveredKey {
     bool damaged;  // reads must fail; nothing older may show
     /// Why the record expires, if it does (key_ttl.h). unknown: only the record itself tells.
     enum class Expiry : uint8_t { key_ttl, fields, unknown } expiry;
+    /// Whether it's a hash with a field that expires. unknown: only the record itself tells.
+    enum class Fields : uint8_t { stay, expire, unknown } fields;
 };
 
 struct SegmentInfo {

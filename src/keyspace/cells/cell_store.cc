@@ -8,6 +8,7 @@
 #include "base/hash.h"
 #include "cluster/ring/cell_levels.h"
 #include "cluster/wire/cell_name.h"
+#include "engine/format/key_ttl.h"
 #include "keyspace/load_in_place.h"
 #include "keyspace/page_overlay.h"
 #include "repl/paged/paged_cell.h"
@@ -19,13 +20,15 @@ namespace torc {
 CellFacts cell_facts(std::string_view key, const CellView& cell) {
     CellFacts facts;
     facts.exists = cell.exists();
-    facts.has_expiry = facts.exists && cell.expire_at_ms() != kNoExpiry;
+    const auto hash = cell.type() == ValueType::hash ? cell.plain_value() : std::nullopt;
+    const int64_t expiry_ms = hash ? first_expiry_ms(ValueType::hash, *hash, cell.expire_at_ms()) : cell.expire_at_ms();
+    facts.has_expiry = facts.exists && expiry_ms != kNoExpiry;
     facts.has_ttl = facts.exists && cell.key_expire_at_ms() != kNoExpiry;
     facts.has_siblings = cell.siblings() > 1;
     if (!facts.exists)
         facts.due_ms = stamp_ms(cell.newest());
     else if (facts.has_expiry)
-        facts.due_ms = cell.expire_at_ms();
+        facts.due_ms = expiry_ms;
     facts.entry = entry_hash(key, cell.digest());
     facts.bytes = key.size() + cell_weight(cell.bytes());
     return facts;

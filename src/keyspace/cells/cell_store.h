@@ -20,10 +20,10 @@ namespace torc {
 /// What is counted of a cell.
 struct CellFacts {
     bool exists = false;
-    bool has_expiry = false;
+    bool has_expiry = false;  // of the key, or of a field
     bool has_ttl = false;  // the key's own: a hash also expires with its last field
     bool has_siblings = false;
-    int64_t due_ms = 0;  // when it was deleted, or when it expires
+    int64_t due_ms = 0;  // when it was deleted, or when it or its first field expires
     uint64_t entry = 0;  // entry_hash() for the Merkle tree
     size_t bytes = 0;
 };

@@ -11,6 +11,7 @@
 #include "bus/patched_changes.h"
 #include "commands/call.h"
 #include "commands/client_state.h"
+#include "commands/hash/field_removal.h"
 #include "commands/node_view.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/merge_guard.h"
@@ -233,7 +234,7 @@ constexpr CommandSpec kRelogCommand{"relog", -2, kWrite | kQuiet, 0, kChanges, r
 
 bool is_replicated(const CommandSpec& spec) {
     return (spec.flags & kInternal) == 0 || &spec == &kFlushShardCommand || &spec == &kExpireCommand ||
-           &spec == &kEvictCommand || &spec == &kTrimCommand;
+           &spec == &kEvictCommand || &spec == &kTrimCommand || &spec == &kRemoveFieldsCommand;
 }
 
 const CommandSpec* errand_command(std::string_view name) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "cluster/ring/cell_levels.h"
+#include "cluster/wire/slots.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/core/node_core.h"
@@ -18,19 +19,31 @@ constexpr size_t kMostReading = 64;  // shards
 /// What can't be read, or was refused, comes again.
 constexpr int64_t kAgainMs = 5'000;
 
+/// For a cell that is due: true if the key itself stays.
+bool outlives_fields(std::string_view cell, int64_t now_ms) {
+    const CellView view = CellView::of_valid(cell);
+    return view.type() == ValueType::hash &&
+           (view.expire_at_ms() == kNoExpiry || view.expire_at_ms() > now_ms);
+}
+
 }  // namespace
 
-Expirer::Expirer(PeerLayer& peers, CellCopy& copy)
-    : peers_(peers), cluster_(peers.cluster), copy_(copy), next_shard_(peers.local.thread()) {}
+Expirer::Expirer(WorkerCore& worker, PeerLayer& peers, CellCopy& copy)
+    : peers_(peers),
+      cluster_(peers.cluster),
+      copy_(copy),
+      fields_(worker, [this](std::string_view key) { return expires_fields_of(key); }),
+      next_shard_(peers.local.thread()) {}
 
 void Expirer::on_timer() {
     const LocalReplica& local = peers_.local;
     if (!local.expires_actively() || local.writes_are_paused()) return;
     local.release_locks();
+    fields_.on_timer();
     std::erase_if(reading_, [this](Batch& batch) { return expire(batch); });
     size_t taken = 0;
     for (unsigned n = 0; n < kShards / local.threads(); ++n) {
-        if (taken >= kKeysPerTick || reading_.size() >= kMostReading) return;
+        if (taken >= kKeysPerTick || reading_.size() >= kMostReading || fields_.is_full()) return;
         Batch batch{static_cast<ShardId>(next_shard_), peers_.clock.now_ms(), {}};
         next_shard_ += local.threads();
         if (next_shard_ >= kShards) next_shard_ = local.thread();
@@ -47,6 +60,14 @@ bool Expirer::expires_leaderless(ShardId shard) const {
 
 bool Expirer::expires_linearizable(ShardId shard) const {
     return serves_group_of(peers_.plans.ring(), cluster_, shard);
+}
+
+bool Expirer::expires_fields_of(std::string_view key) const {
+    const RingTable& ring = peers_.plans.ring();
+    if (!peers_.local.expires_actively() || peers_.local.writes_are_paused() || is_switching_cell(ring, key))
+        return false;
+    const ShardId shard = shard_of(key_slot(key));
+    return is_linearizable_cell(ring, key) ? expires_linearizable(shard) : expires_leaderless(shard);
 }
 
 bool Expirer::take_due(Batch& batch) {
@@ -67,8 +88,9 @@ bool Expirer::expire(Batch& batch) {
     const RingTable& ring = peers_.plans.ring();
     std::vector<std::string> leaderless = {"expire"}, linearizable = {"expire"};
     copy_.visit_due(batch.shard, cluster_.dues[batch.shard].expiries, batch.refs,
-                    [&](std::string_view key, std::string_view) {
+                    [&](std::string_view key, std::string_view cell) {
                         if (is_switching_cell(ring, key)) return;
+                        if (outlives_fields(cell, peers_.local.wall_ms())) return fields_.add(0, key);
                         (is_linearizable_cell(ring, key) ? linearizable : leaderless).emplace_back(key);
                     });
     const auto run = [this](const std::vector<std::string>& words) {

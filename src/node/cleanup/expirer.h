@@ -1,7 +1,7 @@
 // Keys whose time has passed are deleted, on a cluster, by the node that decides for them: a write that the
 // other replicas are sent. Which keys, an index tells (keyspace/cluster_state/due_index.h): those on the disk
 // are read when their time has come, and nothing else is. Linearizable keys are deleted by their group's
-// leader, in an entry.
+// leader, in an entry. The index also lists hashes by their first field's time; field_expirer.h gets those.
 //
 // On its worker's thread.
 #pragma once
@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "node/cleanup/field_expirer.h"
 #include "node/peers/peer_layer.h"
 #include "node/transfer/cell_copy.h"
 
@@ -16,7 +17,7 @@ namespace torc {
 
 class Expirer {
   public:
-    Expirer(PeerLayer& peers, CellCopy& copy);
+    Expirer(WorkerCore& worker, PeerLayer& peers, CellCopy& copy);
 
     void on_timer();
 
@@ -28,12 +29,14 @@ class Expirer {
     };
     bool expires_leaderless(ShardId shard) const;
     bool expires_linearizable(ShardId shard) const;
+    bool expires_fields_of(std::string_view key) const;
     bool take_due(Batch& batch);
     bool expire(Batch& batch);
 
     PeerLayer& peers_;
     ClusterCore& cluster_;
     CellCopy& copy_;
+    FieldExpirer fields_;
     std::vector<Batch> reading_;
     unsigned next_shard_ = 0;
 };

@@ -1,5 +1,9 @@
 #include "node/core/active_expiry.h"
 
+#include <string>
+#include <utility>
+#include <vector>
+
 #include "keyspace/expired_as.h"
 #include "node/core/worker_core.h"
 
@@ -18,30 +22,60 @@ void tell(NodeCore& node, DbId physical, const ExpiredKey& key) {
                           key.name);
 }
 
-void expire_cold(NodeCore& node) {
-    const unsigned removed = node.store->expire_cold(
-        node.environment.clock.wall_ms(), [&node](DbId db, const ExpiredKey& key) { tell(node, db, key); });
+using HashNames = std::vector<std::pair<DbId, std::string>>;
+
+/// Returns the hashes in which only some fields have expired.
+HashNames expire_cold(NodeCore& node) {
+    HashNames hashes;
+    const unsigned removed =
+        node.store->expire_cold(node.environment.clock.wall_ms(), [&](DbId db, const ExpiredKey& key) {
+            if (key.only_fields)
+                hashes.emplace_back(node.logical_db(db), key.name);
+            else
+                tell(node, db, key);
+        });
     node.expired_cold.fetch_add(removed, std::memory_order_relaxed);
     node.expiring_cold.store(false, std::memory_order_release);
+    return hashes;
 }
 
 }  // namespace
 
+bool ActiveExpiry::is_on() const {
+    const NodeCore& node = worker_.node;
+    return node.active_expire.load() && !node.pause.holds(true, worker_.now_ms) && node.follow.epoch() == 0 &&
+           !node.importing.load();
+}
+
 void ActiveExpiry::on_timer() {
     if (!posted_) run_slice();
     NodeCore& node = worker_.node;
-    if (node.store->cold_expiries_wait(worker_.now_ms) && !node.expiring_cold.exchange(true))
-        worker_.host.run_blocking([&node] { expire_cold(node); });
+    if (!hashes_->is_full() && node.store->cold_expiries_wait(worker_.now_ms) &&
+        !node.expiring_cold.exchange(true))
+        start_cold_task();
+}
+
+void ActiveExpiry::start_cold_task() {
+    worker_.host.run_blocking(
+        [this, &node = worker_.node, &host = worker_.host, lives = std::weak_ptr(lives_)] {
+            HashNames hashes = expire_cold(node);
+            if (hashes.empty()) return;
+            host.post([this, lives, hashes = std::move(hashes)] {
+                if (lives.expired()) return;
+                for (const auto& [db, key] : hashes) hashes_->add(db, key);
+            });
+        });
 }
 
 void ActiveExpiry::run_slice() {
     posted_ = false;
     if (worker_.scripting != nullptr) return;  // the next tick goes on
     NodeCore& node = worker_.node;
-    if (node.follow.epoch() != 0) return;
+    if (node.follow.epoch() != 0 || hashes_->is_full()) return;
     const unsigned looked_at =
         node.store->expire_step(worker_.batch, worker_.now_ms, worker_.index, worker_.count, kKeysPerSlice,
                                 [&](DbId db, const ExpiredKey& key) {
+                                    if (key.only_fields) return hashes_->add(node.logical_db(db), key.name);
                                     tell(node, db, key);
                                     KeyspaceCounters::add(worker_.counters.expired);
                                 });

@@ -171,7 +171,7 @@ bool ClientCore::run_retry() {
 }
 
 bool ClientCore::run_one(const Prepared& command) {
-    if (__builtin_expect(worker.coordinator == nullptr, 1))
+    if (__builtin_expect(worker.coordinator == nullptr && feeder == nullptr, 1))
         return after(dispatch(worker, *this, command), command);
     if (feeder != nullptr) refresh_bounds();  // each of its commands may come from elsewhere
     const size_t mark = output.size();

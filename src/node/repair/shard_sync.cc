@@ -121,7 +121,7 @@ ShardSync::ShardSync(WorkerCore& worker, PeerLayer& peers, Reconciler& reconcile
       copy_(worker, peers, reconciler),
       reaper_(peers, copy_),
       trimmer_(peers, copy_),
-      expirer_(peers, copy_),
+      expirer_(worker, peers, copy_),
       catch_up_(peers,
                 [this](ShardId shard, NodeId owner, std::function<void(bool)> done) {
                     local_.release_locks();

@@ -77,6 +77,12 @@ void HashValue::begin_change() {
     if (stale_) drop_expired();
 }
 
+bool HashValue::remove_expired(DropLimit limit) {
+    if (paged_ != nullptr) return expiries_ != nullptr && drop_in_pages(limit);
+    if (stale_) begin_change();
+    return false;
+}
+
 void HashValue::drop_expired() {
     size_t kept = begin();
     int64_t dropped = 0;

@@ -77,6 +77,13 @@ class HashValue {
     /// Of a field that is there.
     void set_expiry(std::string_view name, int64_t at_ms);
     bool erase(std::string_view name);
+    /// Removal stops as soon as it has reached either number.
+    struct DropLimit {
+        size_t fields, bytes;
+    };
+    /// Removes expired fields, the oldest first; all of them if the hash isn't in pages. Returns true if more
+    /// are left.
+    bool remove_expired(DropLimit limit);
     /// The expired fields that these changes have cleared away.
     std::span<const std::string> dropped() const { return dropped_; }
 
@@ -183,7 +190,7 @@ class HashValue {
     bool put_in_pages(const HashField& field);
     int64_t set_expiry_in_pages(std::string_view name, int64_t at_ms);
     bool erase_in_pages(std::string_view name);
-    void drop_some_expired();
+    bool drop_in_pages(DropLimit limit);
     std::vector<HashField> choose_in_pages(std::span<const uint64_t> places) const;
 
     std::unique_ptr<FieldExpiries> expiries_;  // of one in pages, from its first expiry on

@@ -8,7 +8,7 @@ namespace torc {
 namespace {
 
 /// By each change: more than it can add, and little enough that no command pays for many others.
-constexpr size_t kMostDropped = 4;
+constexpr HashValue::DropLimit kDroppedByChange{.fields = 4, .bytes = SIZE_MAX};
 
 }  // namespace
 
@@ -71,7 +71,7 @@ int64_t HashValue::set_expiry_in_pages(std::string_view name, int64_t at_ms) {
         paged_ = std::make_unique<Pages>(expiries_->field_pages(), paged_->state());
     }
     const int64_t before_ms = expiries_->set(name, at_ms);
-    drop_some_expired();
+    drop_in_pages(kDroppedByChange);
     return before_ms;
 }
 
@@ -84,13 +84,20 @@ bool HashValue::erase_in_pages(std::string_view name) {
     return true;
 }
 
-void HashValue::drop_some_expired() {
-    for (size_t left = std::min(expiries_->expired_by(now_ms_), kMostDropped); left != 0; --left) {
+bool HashValue::drop_in_pages(DropLimit limit) {
+    size_t left = expiries_->expired_by(now_ms_);
+    for (size_t fields = 0, bytes = 0; left != 0 && fields < limit.fields && bytes < limit.bytes;
+         ++fields, --left) {
         const std::string& name = dropped_.emplace_back(expiries_->first_name());
-        paged_->change(name, [&](FieldPage& page) { return page.erase(name); });
+        bytes += paged_->change(name, [&](FieldPage& page) {
+            const size_t before = page.bytes().size();
+            page.erase(name);
+            return before - page.bytes().size();
+        });
         expiries_->set(name, kNoExpiry);
         if (journal_ != nullptr) journal_->erase(name);
     }
+    return left != 0;
 }
 
 std::vector<HashField> HashValue::choose_in_pages(std::span<const uint64_t> places) const {

@@ -9,11 +9,12 @@ namespace {
 
 class KeyTtlTest : public StoreTest {
   protected:
-    /// The head of a hash whose last field expires in 100 s. `ttl_ms` of the key; 0: none.
+    /// The head of a hash whose fields expire in 50 to 100 s. `ttl_ms` of the key; 0: none.
     void set_hash(const std::string& key, int64_t ttl_ms) {
         const int64_t last_field_ms = clock_.now_ms + 100'000;
         std::string bytes(100, '\0');
         bytes[0] = 4;
+        store_le<int64_t>(bytes.data() + 5, last_field_ms - 50'000);
         store_le<int64_t>(bytes.data() + 13, last_field_ms);
         store_le<int64_t>(bytes.data() + 21, ttl_ms == 0 ? kNoExpiry : clock_.now_ms + ttl_ms);
         with(key, [&](const KeyRef& k, Record* old) {
@@ -75,6 +76,26 @@ TEST_F(KeyTtlTest, ColdHashesAreCountedAndExpire) {
     fill(0, 37);
     for (int i = 0; i < 30; ++i) set_hash("stays" + std::to_string(i), 500'000);
     EXPECT_EQ(store_->db_expires(0), 67u);
+}
+
+TEST_F(KeyTtlTest, ExpiredFieldsAreReportedWhateverTheHintFilesSay) {
+    open(true);
+    fill(3, 0);
+    reopen();
+    clock_.now_ms += 60'000;
+    for (const bool has_old_hints : {false, true}) {
+        if (has_old_hints) {
+            strip_hint_flags();
+            reopen();
+            store_->warm_step(100);
+        }
+        size_t reported = 0;
+        const auto count = [&](DbId, const ExpiredKey& key) { reported += key.only_fields ? 1 : 0; };
+        store_->expire_step(batch_, clock_.now_ms + 200, 0, 1, 1000, count);
+        store_->expire_cold(clock_.now_ms, count);
+        EXPECT_EQ(reported, 3u) << has_old_hints;
+        EXPECT_EQ(store_->db_size(0), 3u);
+    }
 }
 
 }  // namespace
