@@ -230,34 +230,31 @@ void append_message(std::string& frame, const ReadReply& message) {
 }
 
 void append_message(std::string& frame, const ForwardMessage& message) {
-    const MessageScope scope(frame, BusKind::forward);
-    char head[kForwardHead];
-    store_le(head, message.op);
-    store_le(head + 8, message.session);
-    store_le(head + 16, message.deadline_ms);
-    store_le(head + 24, message.stamp);
-    head[32] = static_cast<char>((message.resp3 ? 1 : 0) | (message.readonly ? 2 : 0) |
-                                 (message.joined ? 4 : 0) | (message.transaction ? 8 : 0) |
-                                 (message.watches ? 16 : 0) | (message.relayed ? 32 : 0) |
-                                 (message.local ? 64 : 0) | (message.user ? 128 : 0));
-    head[33] = static_cast<char>(message.read_level);
-    head[34] = static_cast<char>(message.write_level);
-    frame.append(head, sizeof head);
-    if (message.user) append_string(frame, *message.user);
-    if (const DbId db = message.packed != nullptr ? message.packed->db : message.db; db != 0) {
-        append_le<uint32_t>(frame, kDatabaseFollows);
-        append_u8(frame, db);
+    PackedCommands unpacked;
+    unpacked.db = message.db;
+    if (message.packed == nullptr)
+        for (const auto& words : message.commands) unpacked.add(words);
+    const PackedCommands& commands = message.packed != nullptr ? *message.packed : unpacked;
+    const size_t body = kForwardHead + (message.user ? 4 + message.user->size() : 0) +
+                        (commands.db != 0 ? 5 : 0) + 4 + commands.bytes().size();
+    ByteWriter to(frame, kMessageHead + body);
+    begin_message(to, BusKind::forward, body, message.op);
+    to.fixed(message.session);
+    to.fixed(message.deadline_ms);
+    to.fixed(message.stamp);
+    to.fixed(static_cast<uint8_t>((message.resp3 ? 1 : 0) | (message.readonly ? 2 : 0) |
+                                  (message.joined ? 4 : 0) | (message.transaction ? 8 : 0) |
+                                  (message.watches ? 16 : 0) | (message.relayed ? 32 : 0) |
+                                  (message.local ? 64 : 0) | (message.user ? 128 : 0)));
+    to.fixed(message.read_level);
+    to.fixed(message.write_level);
+    if (message.user) write_string(to, *message.user);
+    if (commands.db != 0) {
+        to.fixed(kDatabaseFollows);
+        to.fixed(static_cast<uint8_t>(commands.db));
     }
-    if (message.packed != nullptr) {
-        append_le<uint32_t>(frame, message.packed->count());
-        frame.append(message.packed->bytes());
-    } else {
-        append_le<uint32_t>(frame, static_cast<uint32_t>(message.commands.size()));
-        for (const auto& words : message.commands) {
-            append_le<uint32_t>(frame, static_cast<uint32_t>(words.size()));
-            for (const std::string_view word : words) append_string(frame, word);
-        }
-    }
+    to.fixed(commands.count());
+    to.bytes(commands.bytes());
 }
 
 void append_message(std::string& frame, const ForwardReply& message) {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/byte_writer.h"
 #include "base/coding.h"
 #include "base/types.h"
 
@@ -22,11 +23,11 @@ class PackedCommands {
     void add(const Words& words) {
         size_t bytes = 4;
         for (const std::string_view word : words) bytes += 4 + word.size();
-        bytes_.reserve(bytes_.size() + bytes);
-        append_le<uint32_t>(bytes_, static_cast<uint32_t>(words.size()));
+        ByteWriter to(bytes_, bytes);
+        to.fixed(static_cast<uint32_t>(words.size()));
         for (const std::string_view word : words) {
-            append_le<uint32_t>(bytes_, static_cast<uint32_t>(word.size()));
-            bytes_.append(word);
+            to.fixed(static_cast<uint32_t>(word.size()));
+            to.bytes(word);
         }
         ++count_;
         words_ += words.size();

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/coding.h"
 #include "base/config/consistency.h"
 #include "cluster/wire/node_id.h"
 
@@ -37,6 +38,10 @@ struct WriteAuthor {
 };
 
 void append_write_receipt(std::string& bytes, const WriteReceipt& receipt);
+/// The receipt's origin, without decoding the rest; 0 if there are too few bytes.
+inline NodeId origin_of_receipt(std::string_view bytes) {
+    return bytes.size() < sizeof(NodeId) ? 0 : load_le<NodeId>(bytes.data());
+}
 std::optional<WriteReceipt> decode_write_receipt(std::string_view bytes);
 
 std::string encode_write_author(const WriteAuthor& author);

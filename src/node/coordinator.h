@@ -76,7 +76,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
         return worker_.run.is_linearizable ? 0 : peers_.plans.min_stream_sequence(shard);
     }
     bool run_on_peers(ClientCore& client, Args words, std::string reply) override {
-        return forwarder_.run_on_peers(client, words, std::move(reply));
+        return forwarder_.run_on_peers(client, words, reply);
     }
 
     void relay_events(std::span<const KeyEvent> events) override { peers_.events.relay(events); }

@@ -6,10 +6,10 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/types.h"
 
@@ -21,22 +21,22 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
   public:
     explicit ReplyQueue(ClientCore& client) : client_(&client) {}
 
-    bool empty() const { return slots_.empty(); }
-    size_t size() const { return slots_.size(); }
+    bool empty() const { return size_ == 0; }
+    size_t size() const { return size_; }
     size_t bytes() const { return bytes_; }
     /// So much is to come that the connection's next command waits.
-    bool full() const { return slots_.size() >= kMost || bytes_ > kMostBytes; }
+    bool full() const { return size_ >= kMost || bytes_ > kMostBytes; }
     static constexpr size_t kMost = 4096;
     static constexpr size_t kMostBytes = 32u << 20;
     /// A place for a reply to come. `bytes`: kept for whoever completes it with what is there. `muted`: the
     /// client doesn't want it, whatever it will be (CLIENT REPLY).
-    uint64_t push_pending(std::string bytes, Lsn seen, Lsn own, bool muted = false);
+    uint64_t push_pending(std::string_view bytes, Lsn seen, Lsn own, bool muted = false);
     void push_ready(std::string bytes, Lsn seen, Lsn own, uint32_t replies);
     /// With the bytes it was pushed with; so many, one behind the other.
     void complete(uint64_t number, uint32_t count = 1);
     void complete(uint64_t number, std::string_view bytes);
     /// Of the next one that is pushed.
-    uint64_t next_number() const { return first_ + slots_.size(); }
+    uint64_t next_number() const { return first_ + size_; }
     /// Those from this one on were pushed before their changes had an LSN (shared_frame.h).
     void logged_from(uint64_t number, Lsn lsn);
     /// The connection dies.
@@ -51,13 +51,17 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
         Lsn seen = 0, own = 0;
         std::string bytes;
     };
+    Slot& slot_of(uint64_t number) { return ring_[number & (ring_.size() - 1)]; }
+    Slot& push(size_t bytes, Lsn seen, Lsn own);
+    void grow();
     Slot* at(uint64_t number);
     void drain();
 
     ClientCore* client_;
-    std::deque<Slot> slots_;
+    std::vector<Slot> ring_;  // a power of two of them, or none; those that aren't in use have no bytes
+    size_t size_ = 0;         // slots in use
     size_t bytes_ = 0;    // in them
-    uint64_t first_ = 1;  // number of slots_.front(); 0 is none
+    uint64_t first_ = 1;  // number of the first one; 0 is none
 };
 
 class ReplyTicket {

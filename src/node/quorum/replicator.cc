@@ -18,8 +18,8 @@ namespace {
 
 /// Moves the reply from the output into the client's queue. It leaves when the returned number is completed.
 uint64_t hold_reply(ClientCore& client, const Replicator::Reply& reply) {
-    const uint64_t number = client.replies->push_pending(std::string(client.output.view().substr(reply.mark)),
-                                                         reply.lsn, reply.own, client.reply_is_muted);
+    const uint64_t number = client.replies->push_pending(client.output.view().substr(reply.mark), reply.lsn,
+                                                         reply.own, client.reply_is_muted);
     client.output.truncate(reply.mark);
     client.reply_is_pending = true;
     return number;

@@ -92,8 +92,9 @@ bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
 }
 
 void ReplicaServer::pass_receipt(NodeId from, std::string_view receipt_bytes, std::string_view merge) {
+    if (origin_of_receipt(receipt_bytes) != peers_.cluster.self) return;
     const auto receipt = decode_write_receipt(receipt_bytes);
-    if (!receipt || receipt->origin != peers_.cluster.self) return;
+    if (!receipt) return;
     if (BusOp* const op = peers_.ops.find(receipt->op)) op->on_receipt(from, receipt->stamp, merge);
 }
 

@@ -28,9 +28,9 @@ bool has_slow_coordinator(const Topology& topology, const ShardPlan& plan, bool 
 }
 
 /// Reserves the place of the current command's reply.
-ReplyTicket reserve_reply(ClientCore& client, std::string reply = {}) {
+ReplyTicket reserve_reply(ClientCore& client, std::string_view reply = {}) {
     client.reply_is_pending = true;
-    return {client.replies, client.replies->push_pending(std::move(reply), 0, 0, client.reply_is_muted)};
+    return {client.replies, client.replies->push_pending(reply, 0, 0, client.reply_is_muted)};
 }
 
 /// The client's next commands wait, since the reply decides which database they run in.
@@ -216,12 +216,12 @@ bool Forwarder::refuse_if_no_longer_permitted(ForwardedRequest& request) {
 
 /// Clients send SCRIPT LOAD only to the nodes that they take for primaries, and redis-py takes just one for
 /// that. A peer that misses the script answers NOSCRIPT later, and clients then load it again.
-bool Forwarder::run_on_peers(ClientCore& client, Args words, std::string reply) {
+bool Forwarder::run_on_peers(ClientCore& client, Args words, std::string_view reply) {
     std::vector<NodeId> alive;
     for (const Peer& peer : peers_.plans.topology().peers)
         if (peer.liveness == Liveness::alive) alive.push_back(peer.id);
     if (alive.empty()) return false;
-    const ReplyTicket ticket = reserve_reply(client, std::move(reply));
+    const ReplyTicket ticket = reserve_reply(client, reply);
     const auto missing = std::make_shared<size_t>(alive.size());
     for (const NodeId peer : alive) {
         ForwardedRequest request;

@@ -39,7 +39,7 @@ class Forwarder {
     SpareBuffers& buffers() { return buffers_; }
 
     /// See ClusterHooks for these three.
-    bool run_on_peers(ClientCore& client, Args words, std::string reply);
+    bool run_on_peers(ClientCore& client, Args words, std::string_view reply);
     void end_watch(ClientCore& client);
     void forget(ClientCore& client);
 

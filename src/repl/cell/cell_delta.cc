@@ -1,7 +1,6 @@
 #include "repl/cell/cell_delta.h"
 
-#include <array>
-
+#include "base/byte_writer.h"
 #include "base/scratch.h"
 #include "repl/versions/cell_codec.h"
 #include "types/stream/stream_value.h"
@@ -15,9 +14,13 @@ constexpr size_t kDeltaHead = 1 + kDotSize + 2 * sizeof(uint64_t);
 /// No longer text is a number that amounts are added to (decimal.h).
 constexpr size_t kLongestNumber = 64;
 
-void append_contents(std::string& to, const Element& element) {
-    append_text(to, element.value);
-    append_le(to, element.number);
+size_t most_bytes_of(const Element& element) {
+    return 3 * kLongestVarint + element.name.size() + element.value.size();
+}
+
+void write_contents(ByteWriter& to, const Element& element) {
+    to.text(element.value);
+    to.fixed(element.number);
 }
 
 void read_contents(ByteReader& from, Element& element) {
@@ -27,7 +30,7 @@ void read_contents(ByteReader& from, Element& element) {
 
 }  // namespace
 
-std::optional<CellDelta> read_delta(std::string_view bytes) {
+[[gnu::flatten]] std::optional<CellDelta> read_delta(std::string_view bytes) {
     if (!is_delta(bytes) || bytes.size() <= kDeltaHead) return std::nullopt;
     CellDelta delta;
     delta.dot = load_dot(bytes.data() + 1);
@@ -43,19 +46,17 @@ std::optional<CellDelta> read_delta(std::string_view bytes) {
 }
 
 void write_delta(std::string& out, const CellDelta& delta) {
-    std::array<char, kDeltaHead> head{static_cast<char>(kDeltaForm)};
-    char* at = head.data() + 1;
+    out.clear();
+    ByteWriter to(out, kDeltaHead + kLongestVarint + delta.changes.size());
+    to.fixed(kDeltaForm);
     for (const uint64_t number :
-         {delta.dot.actor, delta.dot.birth, delta.dot.stamp, delta.digest_before, delta.digest_after}) {
-        store_le(at, number);
-        at += sizeof number;
-    }
-    out.assign(head.data(), head.size());
-    append_varint(out, static_cast<uint64_t>(delta.expire_at_ms + 1));
-    out += delta.changes;
+         {delta.dot.actor, delta.dot.birth, delta.dot.stamp, delta.digest_before, delta.digest_after})
+        to.fixed(number);
+    to.varint(static_cast<uint64_t>(delta.expire_at_ms + 1));
+    to.bytes(delta.changes);
 }
 
-bool read_change(ByteReader& from, ElementChange& change) {
+[[gnu::flatten]] bool read_change(ByteReader& from, ElementChange& change) {
     if (from.left() == 0) return false;
     // Member by member: clearing all of it at once costs as much as reading it.
     change.index = change.count = 0;
@@ -95,15 +96,19 @@ bool read_change(ByteReader& from, ElementChange& change) {
 
 void DeltaRecorder::put(const Element& element, const std::optional<Element>& before) {
     put_begin_ = changes_.size();
-    changes_ += static_cast<char>(ChangeKind::put);
-    append_text(changes_, element.name);
-    append_contents(changes_, element);
+    {
+        ByteWriter to(changes_, 1 + most_bytes_of(element));
+        to.fixed(static_cast<uint8_t>(ChangeKind::put));
+        to.text(element.name);
+        write_contents(to, element);
+    }
     put_end_ = 0;
     if (before && before->value.size() > kLongestNumber) return;
     put_end_ = changes_.size();
     replaced_.clear();
-    replaced_ += before ? '\1' : '\0';
-    if (before) append_contents(replaced_, *before);
+    ByteWriter to(replaced_, 1 + (before ? most_bytes_of(*before) : 0));
+    to.fixed(static_cast<uint8_t>(before.has_value()));
+    if (before) write_contents(to, *before);
 }
 
 void DeltaRecorder::mark_increment() {
@@ -119,10 +124,11 @@ void DeltaRecorder::erase(std::string_view name) {
 }
 
 void DeltaRecorder::insert(size_t index, const Element& element) {
-    changes_ += static_cast<char>(ChangeKind::insert);
-    append_varint(changes_, index);
-    append_text(changes_, element.name);
-    append_text(changes_, element.value);
+    ByteWriter to(changes_, 1 + most_bytes_of(element));
+    to.fixed(static_cast<uint8_t>(ChangeKind::insert));
+    to.varint(index);
+    to.text(element.name);
+    to.text(element.value);
 }
 
 void DeltaRecorder::erase_run(size_t index, size_t count) {

@@ -40,6 +40,21 @@ class Replies : public NodeFixture {
     std::shared_ptr<ReplyQueue> queue_;
 };
 
+TEST_F(Replies, KeepTheirOrderWhileTheQueueGrowsAndIsUsedAgain) {
+    for (const size_t count : {3, 3, 7, 200, 5}) {
+        std::string expected;
+        const uint64_t first = queue_->next_number();
+        for (size_t i = 0; i < count; ++i) {
+            const std::string reply = std::string(i % 40, 'x') + std::to_string(i);
+            queue_->push_pending(reply, 0, 0);
+            expected += reply;
+        }
+        for (size_t i = count; i-- > 0;) queue_->complete(first + i);
+        EXPECT_EQ(take(), expected);
+        EXPECT_EQ(queue_->bytes(), 0U);
+    }
+}
+
 TEST_F(Replies, LeaveInTheOrderOfTheirCommands) {
     const ReplyTicket first(queue_, queue_->push_pending("a", 1, 1));
     queue_->push_ready("b", 7, 0, 1);
