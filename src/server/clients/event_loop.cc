@@ -19,8 +19,11 @@
 namespace torc {
 namespace {
 
-/// More handlers of the bus in one turn would make the first of them wait too long for its reply.
+/// More handlers in one turn would make the first of them wait too long for its reply.
 constexpr unsigned kHandlersPerTurn = 256;
+/// A look at the poller pays if it finds a request one time in three. After so many empty ones the loop stops
+/// looking, until it wakes up to several requests.
+constexpr unsigned kMostEmptyLooks = 3;
 /// What one thread frees of another's heap, only that one can use again: fewer heaps, less that lies idle.
 constexpr unsigned kLoopsPerHeap = 4;
 
@@ -32,7 +35,8 @@ std::string loop_name(unsigned index) {
 
 }  // namespace
 
-// UNSAFE_IO: only the loop's own thread touches this context, so Asio need not lock per event.
+// UNSAFE_IO: sockets and timers of this context are touched by its own thread only, so Asio need not lock per
+// event; posting from other threads stays safe.
 EventLoop::EventLoop(Node& node, DiskPool& disk_pool, unsigned index, unsigned loops, BusControl* control,
                      const TlsContexts* bus_tls)
     : node_(node),
@@ -41,18 +45,18 @@ EventLoop::EventLoop(Node& node, DiskPool& disk_pool, unsigned index, unsigned l
       bus_tls_(bus_tls),
       context_(BOOST_ASIO_CONCURRENCY_HINT_UNSAFE_IO),
       work_(context_.get_executor()),
+      timer_(context_.get_executor()),
+      poller_watch_(context_.get_executor(), poller_.fd()),
       bus_(control == nullptr ? nullptr
                               : std::make_unique<LoopBus>(*this, loop_name(index), *control,
                                                           static_cast<BusLane>(index + 1))),
       worker_(std::make_unique<Worker>(node, *this, index, loops)) {
-    if (!bus_) return;
-    bus_->announce_to(worker_->bus_user());
-    poller_watch_.emplace(context_.get_executor(), poller_.fd());
+    if (bus_) bus_->announce_to(worker_->bus_user());
 }
 
 EventLoop::~EventLoop() {
     close_sessions();
-    if (poller_watch_) poller_watch_->release();
+    poller_watch_.release();
 }
 
 void EventLoop::close_sessions() {
@@ -69,13 +73,10 @@ void EventLoop::run() {
     name_this_thread(loop_name(index_).c_str(), index_ / kLoopsPerHeap);
     open_ring();
     arm_timer();
-    if (bus_) {
-        await_poller();
-        bus_->start();
-    }
+    if (bus_) bus_->start();
     while (!stopping_.load(std::memory_order_acquire)) {
         gather_events(!own_waiting_ && held_.empty() && !poller_.has_work());
-        serve_events();
+        serve_clients();
         run_own();
         worker_->end_turn();
         poller_.flush();
@@ -95,46 +96,55 @@ void EventLoop::open_ring() {
                opened.error().message);
 }
 
-void EventLoop::await_poller() {
-    poller_watch_->async_wait(Descriptor::wait_read, [this](const IoError&) { poller_is_ready_ = true; });
+void EventLoop::watch_poller() {
+    if (watch_ != Watch::none) return;
+    watch_ = Watch::waiting;
+    poller_watch_.async_wait(Descriptor::wait_read, [this](const IoError&) { watch_ = Watch::ready; });
 }
 
-/// Begins the turn, runs the handlers of the bus, and has the poller note its events.
+/// Begins the turn, runs Asio's handlers, and has the poller note its events.
+///
+/// Learning of a request through Asio takes three system calls, and asking the poller one. So a busy loop asks
+/// the poller first. Without a bus, Asio then has only the inbox and the timer, which need no call to check.
 void EventLoop::gather_events(bool may_sleep) {
+    const bool is_nested = in_turn_;
+    if (bus_) {
+        watch_poller();
+    } else if (!may_sleep || empty_looks_ < kMostEmptyLooks) {
+        empty_looks_ = poller_.poll() != 0 ? 0 : std::min(empty_looks_ + 1, kMostEmptyLooks);
+        may_sleep = may_sleep && !poller_.has_work();
+    }
     if (may_sleep) {
+        watch_poller();
         worker_->going_idle();
         idle_ = true;
+        context_.run_one();  // sleeps; a handler that touches the node calls enter_turn()
     }
-    if (!bus_) {
-        poller_.poll(may_sleep);
-        return enter_turn();
-    }
-    const bool is_nested = in_turn_;
-    if (may_sleep) context_.run_one();  // whatever it runs calls enter_turn()
     enter_turn();
-    for (unsigned n = 1; n < kHandlersPerTurn && context_.poll_one() != 0; ++n) {
-        // Within a handler, Asio counts new work with that handler, and finished work at once. It would soon
-        // find nothing to do and stop for good. Counting too much is harmless: the loop's end doesn't depend on it.
-        if (is_nested) context_.get_executor().on_work_started();
-    }
-    if (!std::exchange(poller_is_ready_, false)) return;
-    poller_.poll(false);
-    await_poller();
+    if (bus_ || (!may_sleep && (!inbox_.empty() || LoopTimer::clock_type::now() >= timer_.expiry())))
+        run_handlers(is_nested);
+    if (watch_ != Watch::ready) return;
+    watch_ = Watch::none;
+    if (poller_.poll() > 1) empty_looks_ = 0;
 }
 
-void EventLoop::serve_events() {
-    if (poller_.take_wake()) {
-        run_inbox();
-        poller_.flush();  // replies that waited for the log needn't wait for new commands as well
-    }
-    if (poller_.take_timer()) on_timer();
+/// Within a handler, Asio counts new work with that handler, and finished work at once. It would soon find that
+/// there's nothing to do, and stop for good: so each nested handler is counted twice. Too many don't matter, since
+/// the loop's end doesn't depend on them.
+void EventLoop::run_handlers(bool is_nested) {
+    for (unsigned n = 1; n < kHandlersPerTurn && context_.poll_one() != 0; ++n)
+        if (is_nested) context_.get_executor().on_work_started();
+}
+
+void EventLoop::serve_clients() {
+    poller_.flush();  // replies that waited for the log needn't wait for new commands as well
     poller_.serve();
 }
 
 bool EventLoop::serve_meanwhile() {
     is_held_ = bus_ != nullptr;
     gather_events(false);
-    serve_events();
+    serve_clients();
     run_inbox();
     run_own();
     worker_->end_turn();
@@ -185,7 +195,7 @@ void EventLoop::submit(LoopTask& task) {
         own_waiting_ = true;
         return;
     }
-    if (inbox_.push(task)) poller_.wake();
+    if (inbox_.push(task)) asio::post(context_, [this] { run_inbox(); });
 }
 
 void EventLoop::after_hold(std::function<void()> task) {
@@ -211,6 +221,7 @@ void EventLoop::run_all(TaskList& tasks) {
 }
 
 void EventLoop::run_inbox() {
+    enter_turn();
     run_all(inbox_under_way_);
     inbox_under_way_ = inbox_.take();
     run_all(inbox_under_way_);
@@ -294,10 +305,14 @@ void EventLoop::free_retired() {
 
 void EventLoop::arm_timer() {
     const int64_t hz = std::clamp<int64_t>(node_.config().live.hz.load(std::memory_order_relaxed), 1, 500);
-    poller_.set_timer(std::chrono::microseconds(1'000'000 / hz));
+    timer_.expires_after(std::chrono::microseconds(1'000'000 / hz));
+    timer_.async_wait([this](const IoError& error) {
+        if (!error) on_timer();
+    });
 }
 
 void EventLoop::on_timer() {
+    enter_turn();
     worker_->on_timer();
     const auto hz = std::max<int64_t>(node_.config().live.hz.load(std::memory_order_relaxed), 1);
     if (++ticks_ % static_cast<uint64_t>(hz) == 0) check_sessions();

@@ -1,12 +1,12 @@
-// One I/O thread: a Poller, the node's Worker, and the sessions that live here for good.
+// One I/O thread: an io_context, the node's Worker on it, and the sessions that live here for good.
 //
 // A turn: sleep until something is ready -> begin_turn() -> work from other threads, the timer, the sessions'
 // input -> end_turn(), which flushes the log once -> the replies are sent -> sessions that ended are freed.
-// Nothing is freed inside a turn, so the node may hold on to clients until end_turn().
+// Nothing is freed inside a turn, so the node may hold on to clients until end_turn(). The sessions' sockets are
+// in a Poller, which the io_context watches.
 //
 // On a clustered node the loop also has its part of the bus: the links that its worker dials, and those that
 // the control thread accepted for it. What the worker sent on them in a turn is written at its end, once.
-// The links use Asio, so such a loop sleeps in the io_context, which also watches the poller.
 //
 // Thread rule: all on the loop's own thread, except post(), run_blocking(), submit(), adopt(), adopt_link(),
 // stop() and sessions().
@@ -17,7 +17,6 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "commands/client_state.h"
@@ -89,9 +88,10 @@ class EventLoop final : public WorkerHost, public BusLoop {
     class LinkArrival;
 
     void open_ring();
-    void await_poller();
+    void watch_poller();
     void gather_events(bool may_sleep);
-    void serve_events();
+    void run_handlers(bool is_nested);
+    void serve_clients();
     void begin_turn();
     void run_all(TaskList& tasks);
     void run_inbox();
@@ -108,8 +108,9 @@ class EventLoop final : public WorkerHost, public BusLoop {
     const TlsContexts* const bus_tls_;
     asio::io_context context_;
     asio::executor_work_guard<IoExecutor> work_;
+    LoopTimer timer_;
     Poller poller_;
-    std::optional<Descriptor> poller_watch_;  // with a bus: the poller's descriptor, which it doesn't own
+    Descriptor poller_watch_;  // the poller's descriptor, which it doesn't own
     std::unique_ptr<LoopBus> bus_;  // null without a cluster
     std::unique_ptr<Worker> worker_;
 
@@ -118,7 +119,8 @@ class EventLoop final : public WorkerHost, public BusLoop {
     TaskList inbox_under_way_, own_under_way_;  // taken out; a turn within the turn goes on with them
     std::deque<LoopTask*> held_;                // until a slow script on a cluster has ended
     bool is_held_ = false;
-    bool poller_is_ready_ = false;
+    enum class Watch : uint8_t { none, waiting, ready } watch_ = Watch::none;  // of poller_watch_
+    unsigned empty_looks_ = 0;  // at the poller before sleeping, in a row
     bool in_turn_ = false;
     bool idle_ = false;
     bool own_waiting_ = false;

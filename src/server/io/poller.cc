@@ -1,13 +1,12 @@
 #include "server/io/poller.h"
 
 #include <sys/epoll.h>
-#include <sys/eventfd.h>
-#include <sys/timerfd.h>
 
 #include <algorithm>
 #include <boost/container/static_vector.hpp>
 #include <cerrno>
 #include <system_error>
+#include <utility>
 
 #include "base/check.h"
 
@@ -19,11 +18,6 @@ constexpr size_t kSocketsPerServe = 256;
 
 template <class T>
 using PerTransfer = boost::container::static_vector<T, SocketBatch::kMostTransfers>;
-
-int succeeded(int result, const char* call) {
-    if (result < 0) throw std::system_error(errno, std::generic_category(), call);
-    return result;
-}
 
 bool is_transient(ssize_t result) {
     return result == -EAGAIN || result == -EINTR;
@@ -106,40 +100,18 @@ void PolledSocket::enqueue_if_due() {
 
 // ---- the set
 
-Poller::Poller()
-    : epoll_(succeeded(::epoll_create1(EPOLL_CLOEXEC), "epoll_create1")),
-      wake_fd_(succeeded(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK), "eventfd")),
-      timer_fd_(succeeded(::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK), "timerfd_create")) {
-    // Each write and each expiry is an edge, so neither descriptor is ever read.
-    for (OwnedFd* const own : {&wake_fd_, &timer_fd_}) {
-        epoll_event event{EPOLLET | EPOLLIN, {.ptr = own}};
-        succeeded(::epoll_ctl(fd(), EPOLL_CTL_ADD, own->get(), &event), "epoll_ctl");
-    }
+Poller::Poller() : epoll_(::epoll_create1(EPOLL_CLOEXEC)) {
+    if (fd() < 0) throw std::system_error(errno, std::generic_category(), "epoll_create1");
 }
 
-void Poller::wake() {
-    (void)::eventfd_write(wake_fd_.get(), 1);
-}
-
-void Poller::set_timer(std::chrono::microseconds delay) {
-    const int64_t us = std::max<int64_t>(delay.count(), 1);  // zero would stop the timer
-    const itimerspec once{{}, {us / 1'000'000, us % 1'000'000 * 1000}};
-    TORC_CHECK(::timerfd_settime(timer_fd_.get(), 0, &once, nullptr) == 0);
-}
-
-void Poller::poll(bool may_sleep) {
+size_t Poller::poll() {
     epoll_event events[kSocketsPerServe];
-    const int count = ::epoll_wait(fd(), events, kSocketsPerServe, may_sleep ? -1 : 0);
+    const int count = ::epoll_wait(fd(), events, kSocketsPerServe, 0);
     TORC_CHECK(count >= 0 || errno == EINTR);
-    for (int i = 0; i < count; ++i) {
-        void* const source = events[i].data.ptr;
-        if (source == &wake_fd_)
-            is_woken_ = true;
-        else if (source == &timer_fd_)
-            timer_expired_ = true;
-        else
-            static_cast<PolledSocket*>(source)->note_events(events[i].events);
-    }
+    const std::span found(events, static_cast<size_t>(std::max(count, 0)));
+    for (const epoll_event& event : found)
+        static_cast<PolledSocket*>(event.data.ptr)->note_events(event.events);
+    return found.size();
 }
 
 void Poller::serve() {

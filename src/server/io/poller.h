@@ -1,6 +1,7 @@
-// The client sockets of one event loop, with its timer and its wake-up, on an edge-triggered epoll set.
+// The client sockets of one event loop. They are in an epoll set of their own, which Asio watches as one
+// descriptor, because Asio would read and write each socket with a system call of its own.
 //
-//   poll()    notes which sockets are ready, and calls nobody
+//   poll()    notes which sockets are ready; it neither sleeps nor calls a user
 //   serve()   reads from the ready sockets together, then tells their users one by one
 //   flush()   sends for all sockets that have asked, together
 //
@@ -8,17 +9,15 @@
 // read that finds nothing. A user may call poll(), serve() and flush() from within a call of serve(); the
 // inner serve() goes on with the sockets that the outer one has read.
 //
-// Thread rule: the loop's thread, except wake().
+// Thread rule: the loop's thread.
 #pragma once
 
 #include <sys/types.h>
 
-#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <span>
 #include <string_view>
-#include <utility>
 #include <vector>
 
 #include "base/owned_fd.h"
@@ -98,19 +97,12 @@ class Poller {
     /// Readable when poll() would find something.
     int fd() const { return epoll_.get(); }
 
-    void poll(bool may_sleep);
+    /// Returns the number of sockets that had events.
+    size_t poll();
     void serve();
     void flush();
     /// Some sockets are left for serve() or flush(), whatever poll() finds.
     bool has_work() const { return !due_.empty() || !senders_.empty(); }
-
-    /// Any thread: ends the sleep of poll(), or prevents the next one.
-    void wake();
-    /// Whether poll() has seen a wake() since the last call.
-    bool take_wake() { return std::exchange(is_woken_, false); }
-    /// The timer expires once.
-    void set_timer(std::chrono::microseconds delay);
-    bool take_timer() { return std::exchange(timer_expired_, false); }
 
   private:
     friend class PolledSocket;
@@ -127,14 +119,12 @@ class Poller {
     void send_some(size_t begin, size_t end);
     void forget(PolledSocket& socket);
 
-    OwnedFd epoll_, wake_fd_, timer_fd_;
+    OwnedFd epoll_;
     SocketBatch batch_;
     std::deque<PolledSocket*> due_;  // they have what they wait for
     std::vector<Notice> notices_;
     size_t next_notice_ = 0;
     std::vector<PolledSocket*> senders_;  // null: closed meanwhile
-    bool is_woken_ = false;
-    bool timer_expired_ = false;
 };
 
 }  // namespace torc

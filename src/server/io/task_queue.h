@@ -49,9 +49,11 @@ class TaskQueue {
         return head == nullptr;
     }
 
+    bool empty() const { return head_.load(std::memory_order_relaxed) == nullptr; }
+
     /// The loop's thread.
     TaskList take() {
-        if (head_.load(std::memory_order_relaxed) == nullptr) return TaskList(nullptr);
+        if (empty()) return TaskList(nullptr);
         LoopTask* newest = head_.exchange(nullptr, std::memory_order_acquire);
         LoopTask* oldest = nullptr;
         while (newest != nullptr) {

@@ -49,6 +49,22 @@ TEST_F(EventLoopTest, TheTimerTicks) {
     EXPECT_TRUE(eventually([this] { return fake_.timer_ticks >= 3; }));
 }
 
+TEST_F(EventLoopTest, ALoopThatNeverSleepsStillHasItsTimerItsInboxAndItsClients) {
+    std::atomic<bool> is_done{false};
+    std::function<void()> again = [&] {
+        if (!is_done) loop_->post(again);
+    };
+    loop_->post(again);
+    const int ticks = fake_.timer_ticks;
+    EXPECT_TRUE(eventually([&] { return fake_.timer_ticks >= ticks + 3; }));
+    const auto peer = connect();  // by way of the inbox
+    EXPECT_TRUE(eventually([this] { return fake_.live_clients == 1; }));
+    peer->close();
+    EXPECT_TRUE(no_clients_left());
+    is_done = true;
+    stop();
+}
+
 TEST_F(EventLoopTest, SaysWhenItSleeps) {
     EXPECT_TRUE(eventually([this] { return fake_.idle.load(); }));
     std::promise<bool> idle_inside;

@@ -47,7 +47,7 @@ class PollerTest : public testing::Test {
         return *users_.emplace_back(std::make_unique<NotingUser>(poller_, ends[0], ends[1]));
     }
     void turn() {
-        poller_.poll(false);
+        poller_.poll();
         poller_.serve();
         poller_.flush();
     }
@@ -151,19 +151,6 @@ TEST_F(PollerTest, AFullSocketIsReportedOnceWhenItHasRoom) {
     std::string sink(64 << 10, '\0');
     while (::recv(user.peer.get(), sink.data(), sink.size(), MSG_DONTWAIT) > 0) turn();
     EXPECT_EQ(user.noted, "writable|");
-}
-
-TEST_F(PollerTest, EachWakeAndEachExpiryEndsOneSleep) {
-    for (int i = 0; i < 3; ++i) {
-        poller_.wake();
-        poller_.poll(true);
-        EXPECT_TRUE(poller_.take_wake());
-        poller_.set_timer(std::chrono::microseconds(0));
-        poller_.poll(true);
-        EXPECT_TRUE(poller_.take_timer());
-        poller_.poll(false);
-        EXPECT_FALSE(poller_.take_wake() || poller_.take_timer());
-    }
 }
 
 }  // namespace

@@ -1,10 +1,15 @@
 #include "server/io/socket_batch.h"
 
 #include <gtest/gtest.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 
 #include <array>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "base/owned_fd.h"
@@ -76,6 +81,43 @@ TEST_P(SocketBatchTest, FullBatchesFollowEachOther) {
     }
 }
 
+/// Makes a system call fail in this thread, as a container's profile does. False: the kernel has no such
+/// filters.
+bool forbid_in_this_thread(unsigned call, unsigned error) {
+    sock_filter steps[] = {
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | error),
+        BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+    };
+    const sock_fprog filter{std::size(steps), steps};
+    return ::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
+           ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0;
+}
+
+/// The parameter: whether the refusal comes only with the first transfer.
+class RefusedRingTest : public SocketBatchTest {};
+
+TEST_P(RefusedRingTest, EachByteIsSentOnceAllTheSame) {
+    std::thread([this] {
+        const bool is_late = GetParam();
+        if (!forbid_in_this_thread(is_late ? SYS_io_uring_enter : SYS_io_uring_setup,
+                                   is_late ? ENOSYS : EPERM))
+            GTEST_SKIP() << "no seccomp filters here";
+        SocketBatch batch;
+        EXPECT_EQ(batch.open_ring().has_value(), is_late);
+        std::string byte = "x";
+        std::array transfers{connected(byte), connected(byte)};
+        batch.send(transfers);
+        batch.send(transfers);
+        for (const OwnedFd& peer : peers_) {
+            char bytes[16];
+            EXPECT_EQ(::recv(peer.get(), bytes, sizeof bytes, MSG_DONTWAIT), 2);
+        }
+    }).join();
+}
+
+INSTANTIATE_TEST_SUITE_P(Late, RefusedRingTest, testing::Bool());
 INSTANTIATE_TEST_SUITE_P(Ring, SocketBatchTest, testing::Bool());
 
 }  // namespace
