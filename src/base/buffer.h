@@ -71,7 +71,7 @@ class Buffer {
     }
 
   private:
-    void grow(size_t n) {
+    [[gnu::noinline]] void grow(size_t n) {
         const size_t used = end_ - begin_;
         if (begin_ != 0 && capacity_ - used >= n && begin_ >= used / 2) {
             std::memmove(data_, data_ + begin_, used);

@@ -17,7 +17,7 @@ class Scripts {
     virtual ~Scripts() = default;
 
     struct Request {
-        std::string_view name = {};                   // SHA-1 of the source, in any case
+        std::string_view name = {};                   // SHA-1 of the source; without it, in any case
         std::optional<std::string_view> source = {};  // kept when it runs for the first time
         Args keys = {}, arguments = {};
         bool read_only = false;

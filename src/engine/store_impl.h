@@ -65,9 +65,10 @@ struct Store::Impl {
         std::array<Part, kShards> parts;
     };
     struct alignas(64) Shard {
+        // These two and the lock's state share a cache line, the one that is prefetched for a command.
+        std::atomic<Lsn> lsn{0};
+        int64_t unreported = 0;  // bytes not yet in used_
         ShardLock lock;
-        alignas(64) std::atomic<Lsn> lsn{0};
-        int64_t unreported = 0;                    // bytes not yet in used_
         std::atomic<int64_t> next_due{INT64_MAX};  // of the wheel
         std::unique_ptr<ExpiryWheel> wheel;        // made with the first TTL
         Counter expired, evicted, unloaded, cold_reads, damaged_reads;

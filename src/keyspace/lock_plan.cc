@@ -69,7 +69,7 @@ void HeldLocks::widen_to_all() {
 void HeldLocks::release() {
     if (__builtin_expect(unfinished_ != nullptr, 0)) std::exchange(unfinished_, nullptr)->end();
     if (one_ != kNone) {
-        store_.shard_lock(static_cast<ShardId>(one_)).unlock();
+        one_lock_->unlock();
         one_ = kNone;
     }
     // Downwards, so that a waiter woken by the first release finds the rest free soon.

@@ -55,8 +55,14 @@ class HeldLocks {
     /// One shard, for commands of one key and for walkers; keeps it when it's held already.
     bool try_take_one(ShardId shard) {
         if (one_ == shard) return true;
-        release();
-        if (!store_.shard_lock(shard).try_lock()) {
+        if (one_ != kNone && unfinished_ == nullptr && several_.empty()) {
+            one_lock_->unlock();  // the usual case in a pipeline, without a call
+            one_ = kNone;
+        } else {
+            release();
+        }
+        one_lock_ = &store_.shard_lock(shard);
+        if (!one_lock_->try_lock()) {
             blocked_by_ = shard;
             return false;
         }
@@ -83,6 +89,7 @@ class HeldLocks {
     Store& store_;
     Unfinished* unfinished_ = nullptr;
     int one_ = kNone;
+    ShardLock* one_lock_ = nullptr;  // of one_
     std::vector<ShardId> several_;
     bool all_ = false;
     ShardId blocked_by_ = 0;

@@ -14,61 +14,61 @@ namespace {
 // Offsets of a huge request aren't kept for the next one.
 constexpr size_t kKeptParts = 1024;
 
-// Reads the usual form of a header's number, up to nine digits and CRLF, and returns where the next thing
+/// The shortest argument: "$0", CRLF, CRLF. So many bytes may be read without a further check.
+constexpr ptrdiff_t kLeastBulkBytes = 6;
+
+inline unsigned digit_at(const char* at) {
+    return static_cast<unsigned char>(*at) - unsigned{'0'};
+}
+
+// Reads the usual form of a header, up to nine digits behind `kind` and CRLF, and returns where the next thing
 // begins. Null when it isn't that, or not all here: the careful path finds out which.
-inline char* read_count(char* at, char* end, int64_t& value) {
-    if (end - at < 3) return nullptr;
-    const auto first = static_cast<unsigned char>(*at - '0');
-    if (first > 9) return nullptr;
-    if (at[1] == '\r') {
-        value = first;
-        return at + 3;
+[[gnu::always_inline]] inline const char* read_count(const char* at, const char* end, char kind, int64_t& value) {
+    if (end - at < kLeastBulkBytes || at[0] != kind) return nullptr;
+    value = digit_at(at + 1);
+    if (value > 9) return nullptr;
+    if (at[2] == '\r') return at + 4;
+    if (value == 0 || digit_at(at + 2) > 9) return nullptr;
+    value = value * 10 + digit_at(at + 2);
+    if (at[3] == '\r') return at + 5;
+    const char* const last = at + std::min<ptrdiff_t>(end - at - 2, 10);  // for the CR
+    for (at += 3; at < last && digit_at(at) <= 9; ++at) value = value * 10 + digit_at(at);
+    return *at == '\r' ? at + 2 : nullptr;
+}
+
+// The hot loop: a command that lies in the input as a whole, written as every client library writes it.
+// Returns its end. Null: it is something else, and `args` may have got some of its words.
+[[gnu::always_inline]] inline const char* parse_whole(const char* at, const char* end, int64_t max_bulk_bytes,
+                                                      std::vector<std::string_view>& args) {
+    int64_t count = 0;
+    at = read_count(at, end, '*', count);
+    if (at == nullptr || count == 0) return nullptr;
+    for (; count > 0; --count) {
+        int64_t size = 0;
+        const char* const bulk = read_count(at, end, '$', size);
+        if (bulk == nullptr || size > max_bulk_bytes || end - bulk < size + 2) return nullptr;
+        args.push_back({bulk, static_cast<size_t>(size)});
+        at = bulk + size + 2;
     }
-    if (first == 0) return nullptr;
-    uint32_t number = first;
-    char* const limit = std::min(end - 1, at + 9);
-    for (++at; at < limit; ++at) {
-        const auto digit = static_cast<unsigned char>(*at - '0');
-        if (digit > 9) break;
-        number = number * 10 + digit;
-    }
-    if (end - at < 2 || *at != '\r') return nullptr;
-    value = number;
-    return at + 2;
+    return at;
 }
 
 }  // namespace
 
-// The hot loop: a command that lies in the input as a whole, written as every client library writes it.
-// Anything else is left to parse_array(), from the start.
-inline bool RequestParser::parse_whole(std::span<char>& rest, const ParseLimits& limits,
-                                       std::vector<std::string_view>& args) {
-    char* const end = rest.data() + rest.size();
-    int64_t count = 0;
-    char* at = read_count(rest.data() + 1, end, count);
-    if (at == nullptr || count == 0) return false;
-    if (!limits.authenticated && count > kMaxArgumentsUnauthenticated) return false;
-    const int64_t max_bulk = limits.authenticated
-                                 ? limits.max_bulk_bytes
-                                 : std::min(limits.max_bulk_bytes, kMaxBulkBytesUnauthenticated);
-    const size_t before = args.size();
-    for (; count > 0; --count) {
-        int64_t size = 0;
-        char* bulk = nullptr;
-        if (at != end && *at == '$') bulk = read_count(at + 1, end, size);
-        if (bulk == nullptr || size > max_bulk || end - bulk < size + 2) {
-            args.resize(before);
-            return false;
-        }
-        args.emplace_back(bulk, static_cast<size_t>(size));
-        at = bulk + size + 2;
-    }
-    rest = {at, end};
-    return true;
-}
-
 ParseResult RequestParser::parse(std::span<char> input, const ParseLimits& limits,
                                  std::vector<std::string_view>& args) {
+    if (!pending_ && limits.authenticated) {
+        const size_t before = args.size();
+        if (const char* const end =
+                parse_whole(input.data(), input.data() + input.size(), limits.max_bulk_bytes, args))
+            return {ParseStatus::command, static_cast<size_t>(end - input.data())};
+        args.resize(before);
+    }
+    return parse_carefully(input, limits, args);
+}
+
+[[gnu::noinline]] ParseResult RequestParser::parse_carefully(std::span<char> input, const ParseLimits& limits,
+                                                             std::vector<std::string_view>& args) {
     std::span<char> rest = input;
     const auto consumed = [&] { return input.size() - rest.size(); };
     for (;;) {
@@ -77,8 +77,6 @@ ParseResult RequestParser::parse(std::span<char> input, const ParseLimits& limit
             return {ParseStatus::incomplete, consumed()};
         }
         const bool array = rest[0] == '*';
-        if (array && !pending_ && parse_whole(rest, limits, args)) return {ParseStatus::command, consumed()};
-
         const size_t before = args.size();
         const Step step = array ? parse_array(rest, limits) : parse_inline(rest, args);
         if (step == Step::error) return {ParseStatus::error, consumed()};

@@ -60,7 +60,8 @@ class RequestParser {
   private:
     enum class Step : uint8_t { done, incomplete, error };
 
-    bool parse_whole(std::span<char>& rest, const ParseLimits& limits, std::vector<std::string_view>& args);
+    ParseResult parse_carefully(std::span<char> input, const ParseLimits& limits,
+                                std::vector<std::string_view>& args);
     Step parse_array(std::span<char> input, const ParseLimits& limits);
     Step parse_inline(std::span<char> input, std::vector<std::string_view>& args);
     Step read_header(std::string_view input, std::string_view too_long, std::string_view& digits);

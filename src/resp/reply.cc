@@ -7,15 +7,19 @@
 namespace torc {
 namespace {
 
-// Kind, number, CR and LF. Most headers are of one or two digits.
+// Kind, number, CR and LF. Most headers are of one to three digits.
 constexpr size_t kMaxHeader = 1 + kMaxIntegerChars + 2;
 
-inline char* write_header(char* to, char kind, int64_t number) {
+[[gnu::always_inline]] inline char* write_header(char* to, char kind, int64_t number) {
     *to++ = kind;
     if (static_cast<uint64_t>(number) < 10) {
         *to++ = static_cast<char>('0' + number);
     } else if (static_cast<uint64_t>(number) < 100) {
         *to++ = static_cast<char>('0' + number / 10);
+        *to++ = static_cast<char>('0' + number % 10);
+    } else if (static_cast<uint64_t>(number) < 1000) {
+        *to++ = static_cast<char>('0' + number / 100);
+        *to++ = static_cast<char>('0' + number / 10 % 10);
         *to++ = static_cast<char>('0' + number % 10);
     } else {
         to += format_integer(to, number);
@@ -28,6 +32,21 @@ inline char* write_header(char* to, char kind, int64_t number) {
 inline char* write_bytes(char* to, std::string_view bytes) {
     if (!bytes.empty()) std::memcpy(to, bytes.data(), bytes.size());
     return to + bytes.size();
+}
+
+/// Copies 1 to 16 bytes without a call, as two parts that may overlap.
+[[gnu::always_inline]] inline void copy_short(char* to, const char* from, size_t size) {
+    if (size >= 8) {
+        std::memcpy(to, from, 8);
+        std::memcpy(to + size - 8, from + size - 8, 8);
+    } else if (size >= 4) {
+        std::memcpy(to, from, 4);
+        std::memcpy(to + size - 4, from + size - 4, 4);
+    } else {
+        to[0] = from[0];
+        to[size / 2] = from[size / 2];
+        to[size - 1] = from[size - 1];
+    }
 }
 
 }  // namespace
@@ -82,14 +101,25 @@ void ReplyWriter::integer(int64_t value) {
     header(':', value);
 }
 
+// Most elements of collections are short. Their path makes no call, so it saves no registers either.
 void ReplyWriter::bulk(std::string_view bytes) {
+    constexpr size_t kShort = 16, kRoom = kMaxHeader + kShort + 2;
+    const size_t size = bytes.size();
+    if (size == 0 || size > kShort || out_.room() < kRoom || out_.size() + kRoom > end_) return any_bulk(bytes);
+    char* const start = out_.prepare(kRoom);
+    char* const to = write_header(start, '$', static_cast<int64_t>(size));
+    copy_short(to, bytes.data(), size);
+    std::memcpy(to + size, "\r\n", 2);
+    out_.commit(static_cast<size_t>(to - start) + size + 2);
+}
+
+[[gnu::noinline]] void ReplyWriter::any_bulk(std::string_view bytes) {
     if (!fits(kMaxHeader + bytes.size() + 2)) return;
     char* const start = out_.prepare(kMaxHeader + bytes.size() + 2);
-    char* to = write_header(start, '$', static_cast<int64_t>(bytes.size()));
-    to = write_bytes(to, bytes);
-    *to++ = '\r';
-    *to++ = '\n';
-    out_.commit(static_cast<size_t>(to - start));
+    char* const to = write_header(start, '$', static_cast<int64_t>(bytes.size()));
+    std::memcpy(to + bytes.size(), "\r\n", 2);
+    out_.commit(static_cast<size_t>(to - start) + bytes.size() + 2);
+    write_bytes(to, bytes);
 }
 
 void ReplyWriter::bulk_integer(int64_t value) {

@@ -73,6 +73,7 @@ class ReplyWriter {
         overflow();
         return false;
     }
+    void any_bulk(std::string_view bytes);
     void header(char kind, int64_t number);
     void insert_header(size_t mark, char kind, size_t count);
 

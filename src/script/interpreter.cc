@@ -1,9 +1,11 @@
 #include "script/interpreter.h"
 
+#include "base/check.h"
+
 namespace torc {
 namespace {
 
-constexpr const char* kScripts = "torc.scripts";  // in the registry: functions by their names
+RegistryPlace compiled_scripts;
 
 }  // namespace
 
@@ -14,36 +16,31 @@ Interpreter::Interpreter(size_t most_bytes) : machine_(most_bytes, ScriptKind::s
 void Interpreter::clear() {
     lua_State* const lua = machine_.lua();
     lua_newtable(lua);
-    lua_setfield(lua, LUA_REGISTRYINDEX, kScripts);
+    compiled_scripts.set(lua);
+    functions_ = decltype(functions_)();  // frees the buckets too
     machine_.collect_garbage();
 }
 
 void Interpreter::forget(std::string_view name) {
+    const auto found = functions_.find(name);
+    if (found == functions_.end()) return;
     lua_State* const lua = machine_.lua();
-    lua_getfield(lua, LUA_REGISTRYINDEX, kScripts);
-    push_string(lua, name);
-    lua_pushnil(lua);
-    lua_rawset(lua, -3);
+    compiled_scripts.push(lua);
+    luaL_unref(lua, -1, found->second);
     lua_pop(lua, 1);
+    functions_.erase(found);
 }
 
 void Interpreter::limit_garbage() {
     if (!machine_.has_much_garbage()) return;
-    for (const char* name : {"KEYS", "ARGV"}) {
-        lua_pushnil(machine_.lua());
-        set_script_global(machine_.lua(), name);
-    }
-    machine_.collect_garbage();
-}
-
-bool Interpreter::knows(std::string_view name) {
     lua_State* const lua = machine_.lua();
-    lua_getfield(lua, LUA_REGISTRYINDEX, kScripts);
-    push_string(lua, name);
-    lua_rawget(lua, -2);
-    const bool known = lua_isfunction(lua, -1);
-    lua_pop(lua, 2);
-    return known;
+    push_real_globals(lua);
+    for (const char* name : {"KEYS", "ARGV"}) {
+        lua_pushnil(lua);
+        lua_setfield(lua, -2, name);
+    }
+    lua_pop(lua, 1);
+    machine_.collect_garbage();
 }
 
 std::optional<std::string> Interpreter::load(std::string_view name, std::string_view source) {
@@ -52,11 +49,11 @@ std::optional<std::string> Interpreter::load(std::string_view name, std::string_
         limit_garbage();
         return why;
     }
-    lua_getfield(lua, LUA_REGISTRYINDEX, kScripts);
-    push_string(lua, name);
-    lua_pushvalue(lua, -3);
-    lua_rawset(lua, -3);
-    lua_pop(lua, 2);
+    forget(name);
+    compiled_scripts.push(lua);
+    lua_insert(lua, -2);
+    functions_.emplace(name, luaL_ref(lua, -2));
+    lua_pop(lua, 1);
     limit_garbage();
     return std::nullopt;
 }
@@ -64,13 +61,16 @@ std::optional<std::string> Interpreter::load(std::string_view name, std::string_
 void Interpreter::run(std::string_view name, std::span<const std::string_view> keys,
                       std::span<const std::string_view> arguments, ScriptHost& host, ReplyWriter& reply) {
     lua_State* const lua = machine_.lua();
+    const auto found = functions_.find(name);
+    TORC_CHECK(found != functions_.end());
+    push_real_globals(lua);
     machine_.push_words(keys);
-    set_script_global(lua, "KEYS");
+    lua_setfield(lua, -2, "KEYS");
     machine_.push_words(arguments);
-    set_script_global(lua, "ARGV");
-    lua_getfield(lua, LUA_REGISTRYINDEX, kScripts);
-    push_string(lua, name);
-    lua_rawget(lua, -2);
+    lua_setfield(lua, -2, "ARGV");
+    lua_pop(lua, 1);
+    compiled_scripts.push(lua);
+    lua_rawgeti(lua, -1, found->second);
     lua_remove(lua, -2);
     machine_.run(name, 0, host, reply);
     limit_garbage();

@@ -8,6 +8,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
 #include "script/lua_machine.h"
 
@@ -19,7 +20,7 @@ class Interpreter {
 
     /// `name`: sha1_hex of the source. The reason, as Redis words it, when it can't be compiled.
     std::optional<std::string> load(std::string_view name, std::string_view source);
-    bool knows(std::string_view name);
+    bool knows(std::string_view name) const { return functions_.contains(name); }
     void forget(std::string_view name);
     /// Forgets all scripts.
     void clear();
@@ -31,9 +32,15 @@ class Interpreter {
     size_t used_bytes() const { return machine_.used_bytes(); }
 
   private:
+    struct NameHash : std::hash<std::string_view> {
+        using is_transparent = void;
+    };
+
     void limit_garbage();
 
     LuaMachine machine_;
+    /// By name, each script's index in a Lua table. Lua hashes a name of this length slowly (string_hash.h).
+    std::unordered_map<std::string, int, NameHash, std::equal_to<>> functions_;
 };
 
 }  // namespace torc

@@ -1,12 +1,15 @@
 #include "script/interruption.h"
 
+#include <utility>
+
 #include "script/sandbox.h"
 
 namespace torc {
 namespace {
 
-constexpr const char* kHost = "torc.host";  // in the registry
 constexpr int kInstructionsBetweenPolls = 100'000;
+
+thread_local ScriptHost* polled_host = nullptr;
 
 void polling_hook(lua_State* lua, lua_Debug*) {
     poll_host(lua);
@@ -14,21 +17,18 @@ void polling_hook(lua_State* lua, lua_Debug*) {
 
 }  // namespace
 
-HostPolling::HostPolling(lua_State* lua, ScriptHost& host) : lua_(lua) {
-    lua_pushlightuserdata(lua_, &host);
-    lua_setfield(lua_, LUA_REGISTRYINDEX, kHost);
+HostPolling::HostPolling(lua_State* lua, ScriptHost& host)
+    : lua_(lua), outer_host_(std::exchange(polled_host, &host)) {
     lua_sethook(lua_, polling_hook, LUA_MASKCOUNT, kInstructionsBetweenPolls);
 }
 
 HostPolling::~HostPolling() {
     lua_sethook(lua_, nullptr, 0, 0);
+    polled_host = outer_host_;
 }
 
 void poll_host(lua_State* lua) {
-    lua_getfield(lua, LUA_REGISTRYINDEX, kHost);
-    auto* const host = static_cast<ScriptHost*>(lua_touserdata(lua, -1));
-    lua_pop(lua, 1);
-    if (const char* const why = reason_to_stop(*host)) {
+    if (const char* const why = reason_to_stop(*polled_host)) {
         // From now on each line raises the error again, so that catching it gains nothing.
         lua_sethook(lua, polling_hook, LUA_MASKLINE, 0);
         raise_error(lua, why);

@@ -16,6 +16,7 @@ class HostPolling {
 
   private:
     lua_State* lua_;
+    ScriptHost* outer_host_;  // of a slow script that lets this thread serve others
 };
 
 /// Polls the host now, and raises its error if the script is to stop. Only while a HostPolling lives.

@@ -25,6 +25,21 @@ inline std::string_view string_at(lua_State* lua, int index) {
     return bytes == nullptr ? std::string_view() : std::string_view(bytes, size);
 }
 
+/// A place in Lua's registry, named by this object's address. Lua would hash a string at each use.
+class RegistryPlace {
+  public:
+    void push(lua_State* lua) {
+        lua_pushlightuserdata(lua, this);
+        lua_rawget(lua, LUA_REGISTRYINDEX);
+    }
+    /// Takes the value on top of the stack.
+    void set(lua_State* lua) {
+        lua_pushlightuserdata(lua, this);
+        lua_insert(lua, -2);
+        lua_rawset(lua, LUA_REGISTRYINDEX);
+    }
+};
+
 /// Towards zero; what no integer can hold becomes the lowest one, as scripts know it from redis-server.
 inline int64_t integer_of(double number) {
     constexpr double kEnd = 9223372036854775808.0;  // 2^63

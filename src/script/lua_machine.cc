@@ -13,7 +13,10 @@
 namespace torc {
 namespace {
 
-constexpr unsigned kCallsBetweenCollections = 50;
+/// Lua collects by itself while scripts allocate. These steps are for garbage that it would leave lying, and each
+/// costs a whole cycle of a small state.
+constexpr unsigned kCallsBetweenCollections = 500;
+constexpr int kCollectionStepKb = 50;
 /// Garbage that may wait for the incremental collector, beyond as much as is alive. It counts against
 /// maxmemory.
 constexpr size_t kToleratedGarbageBytes = 2 << 20;
@@ -64,6 +67,8 @@ LuaMachine::LuaMachine(size_t most_bytes, ScriptKind kind)
     // Lua creates this text after its pcall has ended, where a refused allocation would not be caught.
     lua_pushboolean(lua_, 1);
     lua_setfield(lua_, LUA_REGISTRYINDEX, "error in error handling");
+    lua_pushcfunction(lua_, describe_error);
+    error_handler_ = luaL_ref(lua_, LUA_REGISTRYINDEX);
     fill_secure_random(std::as_writable_bytes(std::span(state_.random)));
     build_sandbox(lua_, state_, kind);
     live_bytes_ = used_bytes();
@@ -98,7 +103,7 @@ std::optional<LuaMachine::Failure> LuaMachine::call(int arguments, int results, 
     state_.protocol = 2;
     const HostPolling polling(lua_, host);
     const int function = lua_gettop(lua_) - arguments;
-    lua_pushcfunction(lua_, describe_error);
+    lua_rawgeti(lua_, LUA_REGISTRYINDEX, error_handler_);
     lua_insert(lua_, function);
     memory_.enforce_limit(true);
     const bool failed = lua_pcall(lua_, arguments, results, function) != 0;
@@ -136,7 +141,7 @@ void LuaMachine::tidy(bool failed) {
     if (failed && used_bytes() > memory_.limit_bytes() / 2)
         collect_garbage();
     else if (++calls_ % kCallsBetweenCollections == 0)
-        lua_gc(lua_, LUA_GCSTEP, kCallsBetweenCollections);
+        lua_gc(lua_, LUA_GCSTEP, kCollectionStepKb);
 }
 
 bool LuaMachine::has_much_garbage() const {

@@ -55,6 +55,7 @@ class LuaMachine {
     ScriptMemory memory_;
     lua_State* lua_ = nullptr;
     ScriptState state_;
+    int error_handler_ = 0;  // in the registry
     unsigned calls_ = 0;
     size_t live_bytes_ = 0;  // after the last collect_garbage()
 };

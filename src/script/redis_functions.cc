@@ -1,9 +1,9 @@
 // The `redis` table: how scripts run commands, and what else Redis gives them.
 #include <fmt/format.h>
 
+#include <boost/container/small_vector.hpp>
 #include <cmath>
 #include <string>
-#include <vector>
 
 #include "base/sha1.h"
 #include "base/version.h"
@@ -37,7 +37,7 @@ class CallWords {
         if (why != nullptr) push_error(lua, why);
         return why == nullptr;
     }
-    std::span<const std::string_view> words() const { return words_; }
+    std::span<const std::string_view> words() const { return {words_.data(), words_.size()}; }
 
   private:
     const char* refusal(lua_State* lua) {
@@ -46,9 +46,10 @@ class CallWords {
         words_.reserve(static_cast<size_t>(count));
         size_t bytes = 0;
         for (int i = 1; i <= count; ++i) {
-            if (lua_isstring(lua, i) == 0)
+            const int type = lua_type(lua, i);
+            const bool is_number = type == LUA_TNUMBER;
+            if (!is_number && type != LUA_TSTRING)
                 return "ERR Lua redis lib command arguments must be strings or integers";
-            const bool is_number = lua_type(lua, i) == LUA_TNUMBER;
             if (is_number) numbers_.reserve(static_cast<size_t>(count));  // so that none moves later
             words_.push_back(is_number ? numbers_.emplace_back(word_of_number(lua_tonumber(lua, i)))
                                        : string_at(lua, i));
@@ -60,8 +61,8 @@ class CallWords {
         return nullptr;
     }
 
-    std::vector<std::string_view> words_;
-    std::vector<std::string> numbers_;
+    boost::container::small_vector<std::string_view, 8> words_;
+    boost::container::small_vector<std::string, 8> numbers_;
 };
 
 /// Lua would swallow an exception (lua.h), so one ends the process.

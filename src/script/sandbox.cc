@@ -14,8 +14,7 @@ extern "C" {
 namespace torc {
 namespace {
 
-constexpr const char* kRealGlobals = "torc.globals";  // in the registry, as the next
-constexpr const char* kLibraryGlobals = "torc.library_globals";
+RegistryPlace real_globals, library_globals;
 
 int refuse_change(lua_State* lua) {
     return luaL_error(lua, "Attempt to modify a readonly table");
@@ -245,13 +244,13 @@ void make_library_globals(lua_State* lua, ScriptState& state) {
     seal(lua);
     lua_setfield(lua, -2, "redis");
     refuse_unknown_fields(lua);
-    lua_setfield(lua, LUA_REGISTRYINDEX, kLibraryGlobals);
+    library_globals.set(lua);
 }
 
 /// The table that shows itself as the globals shows this one instead.
-void show_globals(lua_State* lua, const char* which) {
+void show_globals(lua_State* lua, RegistryPlace& which) {
     lua_getmetatable(lua, LUA_GLOBALSINDEX);
-    lua_getfield(lua, LUA_REGISTRYINDEX, which);
+    which.push(lua);
     lua_setfield(lua, -2, "__index");
     lua_pop(lua, 1);
 }
@@ -289,7 +288,7 @@ void build_sandbox(lua_State* lua, ScriptState& state, ScriptKind kind) {
     lua_pushvalue(lua, LUA_GLOBALSINDEX);
     refuse_unknown_fields(lua);
     lua_pushvalue(lua, -1);
-    lua_setfield(lua, LUA_REGISTRYINDEX, kRealGlobals);
+    real_globals.set(lua);
     lua_pushvalue(lua, -1);
     seal(lua);
     lua_pushvalue(lua, -1);
@@ -299,18 +298,15 @@ void build_sandbox(lua_State* lua, ScriptState& state, ScriptKind kind) {
     if (kind == ScriptKind::function) make_library_globals(lua, state);
 }
 
-void set_script_global(lua_State* lua, const char* name) {
-    lua_getfield(lua, LUA_REGISTRYINDEX, kRealGlobals);
-    lua_insert(lua, -2);
-    lua_setfield(lua, -2, name);
-    lua_pop(lua, 1);
+void push_real_globals(lua_State* lua) {
+    real_globals.push(lua);
 }
 
 void enter_library_globals(lua_State* lua) {
-    show_globals(lua, kLibraryGlobals);
+    show_globals(lua, library_globals);
 }
 void leave_library_globals(lua_State* lua) {
-    show_globals(lua, kRealGlobals);
+    show_globals(lua, real_globals);
 }
 
 }  // namespace torc

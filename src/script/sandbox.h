@@ -50,8 +50,8 @@ void guard_libraries(lua_State* lua, ScriptState& state);
 /// that `source` is no bytecode.
 bool compile_source(lua_State* lua, std::string_view source, const char* chunk_name);
 
-/// KEYS and ARGV: takes the value on top of the stack.
-void set_script_global(lua_State* lua, const char* name);
+/// Pushes the writable table behind the read-only globals, which holds KEYS and ARGV.
+void push_real_globals(lua_State* lua);
 
 /// While a library of functions loads, all it finds is a `redis` table of its own.
 void enter_library_globals(lua_State* lua);

@@ -18,7 +18,7 @@ void* ScriptMemory::allocate(void* self, void* old, size_t old_size, size_t size
         std::free(old);
     } else {
         if (memory.is_enforced_ && size > old_size && others + size > memory.limit_bytes_) return nullptr;
-        block = std::realloc(old, size);
+        block = old == nullptr ? std::malloc(size) : std::realloc(old, size);  // malloc has a fast path
         if (block == nullptr) return nullptr;
     }
     memory.used_bytes_.store(others + size, std::memory_order_relaxed);

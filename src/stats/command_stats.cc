@@ -14,10 +14,6 @@ struct CommandStats::Sums {
 
 namespace {
 
-void add(std::atomic<uint64_t>& number, uint64_t amount) {
-    number.store(number.load(std::memory_order_relaxed) + amount, std::memory_order_relaxed);
-}
-
 uint64_t get(const std::atomic<uint64_t>& number) {
     return number.load(std::memory_order_relaxed);
 }
@@ -43,17 +39,10 @@ CommandStats::Counter::Row& CommandStats::Counter::row(const CommandSpec& spec) 
     return rows_[stats_.index_of(&spec)];
 }
 
-void CommandStats::Counter::called(const CommandSpec& spec, uint64_t ns, bool track, uint64_t times) {
-    Row& counts = row(spec);
-    add(counts.calls, times);
-    add(counts.nanoseconds, ns * times);
-    if (!track) return;
-    LatencyHistogram* latency = counts.latency.load(std::memory_order_relaxed);
-    if (latency == nullptr) {
-        latency = new LatencyHistogram;
-        counts.latency.store(latency, std::memory_order_release);
-    }
-    latency->count(ns, times);
+LatencyHistogram& CommandStats::Counter::add_histogram(Row& counts) {
+    auto* const latency = new LatencyHistogram;
+    counts.latency.store(latency, std::memory_order_release);
+    return *latency;
 }
 
 void CommandStats::Counter::rejected(const CommandSpec& spec) {

@@ -29,7 +29,18 @@ class CommandStats final : public CommandStatsView {
 
         /// `spec`: the row that ran (a subcommand's own). `times`: for a run of equal commands timed
         /// together, ns is the time of each. Latencies are kept while `track` (latency-tracking).
-        void called(const CommandSpec& spec, uint64_t ns, bool track, uint64_t times = 1);
+        void called(const CommandSpec& spec, uint64_t ns, bool track, uint64_t times = 1) {
+            if (&spec != last_spec_) [[unlikely]] {
+                last_row_ = &row(spec);
+                last_spec_ = &spec;
+            }
+            Row& counts = *last_row_;
+            add(counts.calls, times);
+            add(counts.nanoseconds, ns * times);
+            if (!track) return;
+            LatencyHistogram* const latency = counts.latency.load(std::memory_order_relaxed);
+            (latency != nullptr ? *latency : add_histogram(counts)).count(ns, times);
+        }
         void rejected(const CommandSpec& spec);
         void failed(const CommandSpec& spec);
 
@@ -42,9 +53,15 @@ class CommandStats final : public CommandStatsView {
         };
         explicit Counter(const CommandStats& stats);
         Row& row(const CommandSpec& spec);
+        static LatencyHistogram& add_histogram(Row& counts);
+        static void add(Number& number, uint64_t amount) {
+            number.store(number.load(std::memory_order_relaxed) + amount, std::memory_order_relaxed);
+        }
 
         const CommandStats& stats_;
         std::unique_ptr<Row[]> rows_;
+        const CommandSpec* last_spec_ = nullptr;  // of the last call, with its row
+        Row* last_row_ = nullptr;
     };
 
     /// `commands`: as CommandTable::all(); subcommands are found in them.

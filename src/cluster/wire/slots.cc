@@ -1,7 +1,9 @@
 #include "cluster/wire/slots.h"
 
 #include <array>
+#include <bit>
 
+#include "base/coding.h"
 #include "base/types.h"
 
 namespace torc {
@@ -28,17 +30,28 @@ constexpr std::array<std::array<uint16_t, 256>, kSlices> make_tables() {
 
 constexpr auto kTables = make_tables();
 
+/// Advances the CRC by eight bytes, of which the first is the lowest in `bytes`.
+[[gnu::always_inline]] inline uint16_t crc_of_eight(uint16_t crc, uint64_t bytes) {
+    bytes ^= std::byteswap(crc);
+    uint16_t next = 0;
+#pragma GCC unroll 8
+    for (size_t i = 0; i < kSlices; ++i) next ^= kTables[kSlices - 1 - i][(bytes >> (8 * i)) & 0xff];
+    return next;
+}
+
 }  // namespace
 
 uint16_t crc16(std::string_view bytes) {
     uint16_t crc = 0;
-    const auto* at = reinterpret_cast<const uint8_t*>(bytes.data());
-    size_t left = bytes.size();
-    for (; left >= kSlices; left -= kSlices, at += kSlices)
-        crc = static_cast<uint16_t>(kTables[7][at[0] ^ (crc >> 8)] ^ kTables[6][at[1] ^ (crc & 0xff)] ^
-                                    kTables[5][at[2]] ^ kTables[4][at[3]] ^ kTables[3][at[4]] ^
-                                    kTables[2][at[5]] ^ kTables[1][at[6]] ^ kTables[0][at[7]]);
-    for (; left > 0; --left, ++at) crc = static_cast<uint16_t>((crc << 8) ^ kTables[0][(crc >> 8) ^ *at]);
+    if (bytes.size() < kSlices) {
+        for (const char byte : bytes)
+            crc = static_cast<uint16_t>((crc << 8) ^ kTables[0][(crc >> 8) ^ static_cast<uint8_t>(byte)]);
+        return crc;
+    }
+    // Leading zeros don't change this CRC, so the odd bytes are taken first, padded in front.
+    size_t at = bytes.size() % kSlices;
+    if (at != 0) crc = crc_of_eight(0, load_le<uint64_t>(bytes.data()) << (8 * (kSlices - at)));
+    for (; at < bytes.size(); at += kSlices) crc = crc_of_eight(crc, load_le<uint64_t>(bytes.data() + at));
     return crc;
 }
 

@@ -90,18 +90,17 @@ void HashIndex::prefetch_record(uint64_t hash) const {
     if (bucket == nullptr) return;
     const uint64_t meta = bucket->meta.load(std::memory_order_relaxed);
     const uint64_t tag = tag_for(hash, base_of(meta));
-    bool found = false;
+    // Without branches: which entry has the tag can't be predicted.
+    uint64_t found = 0;
+#pragma GCC unroll 7
     for (const std::atomic<uint64_t>& entry : bucket->entry) {
-        const uint64_t word = entry.load(std::memory_order_relaxed);
-        if (((word ^ tag) & IndexEntry::kTagMask) != 0 || (word & IndexEntry::kColdBit) != 0) continue;
-        // As a number: an empty entry whose tag fits is a null pointer, which prefetching forgives.
-        const auto record = reinterpret_cast<uintptr_t>(IndexEntry(word).record());
-        __builtin_prefetch(reinterpret_cast<const void*>(record));
-        __builtin_prefetch(reinterpret_cast<const void*>(record + 64));
-        __builtin_prefetch(reinterpret_cast<const void*>(record + 128));
-        found = true;
+        const uint64_t word = entry.load(std::memory_order_relaxed) ^ tag;
+        found |= word <= IndexEntry::kValueMask ? word : 0;  // the tag fits, and the entry isn't cold
     }
-    if (!found) __builtin_prefetch(overflow_of(meta));
+    if (found == 0) return __builtin_prefetch(overflow_of(meta));
+    // As a number: if two tags fit, the address means nothing, which prefetching forgives.
+    const auto record = reinterpret_cast<uintptr_t>(IndexEntry(found).record());
+    for (const uintptr_t offset : {0, 64, 128}) __builtin_prefetch(reinterpret_cast<const void*>(record + offset));
 }
 
 // ---- storage

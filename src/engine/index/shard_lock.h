@@ -39,7 +39,7 @@ class ShardLock {
 
     void unlock() {
         ++hold_;
-        const uint32_t before = state_.fetch_and(~kLocked, std::memory_order_release);
+        const uint32_t before = state_.fetch_sub(kLocked, std::memory_order_release);  // fetch_and would be a loop
         if (__builtin_expect((before & kWaiters) != 0, 0)) wake_all();
     }
 

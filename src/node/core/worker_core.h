@@ -32,9 +32,21 @@ struct Prepared {
     const CommandSpec* container = nullptr;  // as found by its name; null: unknown
     const CommandSpec* spec = nullptr;       // the row that runs; null: unknown (sub)command
     bool one_key = false;                    // the usual case, planned without a LockPlan
+    bool repeats_key = false;                // of the one before it
     bool has_neighbour = false;              // the next one locks the same shard: see SharedFrame
     uint8_t same_key = 0;                    // so many after it name its key; set in the first of them only
     KeyRef key;
+};
+
+/// The gates that were checked once for several commands of a batch (dispatch/short_path.h).
+struct ShortPath {
+    const ClientCore* open_for = nullptr;
+    uint64_t ticks = 0;  // of the Stopwatch: the end of the last command, which counts as the start of the next
+    uint64_t maxmemory_bytes = 0;
+    uint64_t max_entry_bytes = 0;
+    const Log* log = nullptr;  // null: it is off
+
+    void close() { open_for = nullptr; }
 };
 
 struct WorkerCore : ClientThread {
@@ -49,6 +61,7 @@ struct WorkerCore : ClientThread {
     // ---- this turn
     std::vector<std::string_view> words;  // of the batch being parsed
     std::vector<Prepared> prepared;
+    ShortPath short_path;
 
     // ---- the running command
     WriteBatch batch;

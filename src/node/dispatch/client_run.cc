@@ -92,11 +92,10 @@ bool ClientCore::parse_batch() {
         const ParseResult result = parser.parse({input.data() + at, input.size() - at}, limits, worker.words);
         at += result.consumed;
         if (result.status == ParseStatus::command) {
-            Prepared command;
+            Prepared& command = worker.prepared.emplace_back();
             command.first_word = static_cast<uint32_t>(first);
             command.word_count = static_cast<uint32_t>(worker.words.size() - first);
             command.end = at;
-            worker.prepared.push_back(command);
             // An inline command has been unquoted in place: if it or one before it has to wait, what was
             // parsed after it would be parsed a second time. Before AUTH has run, its limits hold for one
             // command only.
@@ -120,16 +119,14 @@ bool ClientCore::run_batch() {
         if (parse_failed) protocol_error(parser.error());
         return false;
     }
-    for (Prepared& command : worker.prepared) prepare(worker, *state, command);
-    if (worker.prepared.size() > 1) {
-        for (const Prepared& command : worker.prepared) prefetch_bucket(worker, *state, command);
-        for (const Prepared& command : worker.prepared) prefetch_record(worker, *state, command);
-        find_neighbours(worker.prepared);
-    }
-    for (const Prepared& command : worker.prepared) {
+    prepare_batch(worker, *state, worker.prepared);
+    const std::span<const Prepared> batch = worker.prepared;
+    for (const Prepared& command : batch) {
+        const auto index = static_cast<size_t>(&command - batch.data());
+        if (index + kRecordsAhead < batch.size()) prefetch_record(worker, *state, batch[index + kRecordsAhead]);
         if (__builtin_expect(run_one(command), 1)) continue;
         release_batch(worker);
-        ahead = static_cast<size_t>(&command - worker.prepared.data()) + 1;
+        ahead = index + 1;
         consume_input(command.end);
         if (unparsed_from != command.end) parser = RequestParser();
         return false;

@@ -8,7 +8,6 @@
 #include "base/log.h"
 #include "bus/bus.h"
 #include "commands/call.h"
-#include "commands/cluster/torc_with.h"
 #include "commands/node_view.h"
 #include "commands/transactions.h"
 #include "node/dispatch/accounting.h"
@@ -21,6 +20,7 @@
 #include "node/dispatch/reply_room.h"
 #include "node/dispatch/script_retry.h"
 #include "node/dispatch/serve_waits.h"
+#include "node/dispatch/short_path.h"
 #include "node/dispatch/sibling_policy.h"
 #include "node/dispatch/transaction.h"
 #include "node/core/spec_cache.h"
@@ -56,7 +56,7 @@ Outcome route_again(WorkerCore& worker, ClientCore& client) {
     return Outcome::again;
 }
 
-// ---- running
+// ---- running. With kShort, these steps leave out what the short path has excluded (short_path.h).
 
 thread_local bool queue_is_running = false;
 
@@ -68,19 +68,20 @@ bool followers_need_reply(const WorkerCore& worker, const CommandSpec& spec) {
 
 /// The row itself, under its locks; then the batch goes to the log. `is_own_name`: the command has one key,
 /// which is stored under the name that the client gave.
-void run_row(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args, ReplyRoom room,
-             bool is_own_name = false) {
+template <bool kShort>
+[[gnu::always_inline]] inline void run_row(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args,
+                                           ReplyRoom room, bool is_own_name = false) {
     StoreKeyspace& stored = stored_keyspace(worker, *client.state);
     stored.begin();
     // The keys of internal commands are cell names already.
     Keyspace& keys = is_own_name || (spec.flags & kInternal) != 0 ? stored : selected_keyspace(worker, *client.state);
-    if (__builtin_expect(worker.run.siblings.may_ask(), 0) &&
+    if (!kShort && __builtin_expect(worker.run.siblings.may_ask(), 0) &&
         answers_with_siblings(worker, keys, spec, args, client.reply))
         return;
     int64_t longest = worker.node.config.live.proto_max_bulk_bytes.load(std::memory_order_relaxed);
     int64_t largest = longest;
     uint64_t least_sequence = 0;
-    if (worker.coordinator != nullptr) {
+    if (!kShort && worker.coordinator != nullptr) {
         if (std::string why; !fits_one_cell(worker, selected_db(*client.state), spec, args, why))
             return client.reply.error(why);
         longest = std::min<int64_t>(longest, kMostCommandBytes);
@@ -93,26 +94,26 @@ void run_row(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Ar
               least_sequence};
     call.expiry_now_ms = worker.run.expiry_now_ms();
     call.max_entry_bytes = worker.node.config.live.max_entry_bytes.load(std::memory_order_relaxed);
-    if (__builtin_expect((spec.flags & kInternal) != 0, 0)) room = {};
+    if (!kShort && __builtin_expect((spec.flags & kInternal) != 0, 0)) room = {};
     const bool is_followed = __builtin_expect(followers_need_reply(worker, spec), 0);
     const bool is_whole = run_bounded(call, is_followed ? std::max(room.bytes, client.bounds.reply_bytes) : room.bytes);
     // A cell that was edited changes at the end.
-    if (__builtin_expect(worker.run.cells != nullptr && worker.run.news.any_wish(), 0)) stored.finish();
+    if (!kShort && __builtin_expect(worker.run.cells != nullptr && worker.run.news.any_wish(), 0)) stored.finish();
     if (__builtin_expect(worker.run.news.any_wish(), 0))
         note_effects(worker, {spec, args, client.output.view().substr(mark), worker.now_ms, keys});
     if (__builtin_expect(!is_whole, 0) && is_followed && worker.run.news.changes.size() > worker.run.news.settled)
         worker.node.followers.break_off();
     if (__builtin_expect(!is_whole, 0) || (is_followed && client.reply.position() - mark > room.bytes))
         drop_large_reply(client, spec, mark, room);
-    if (__builtin_expect(spec.keys.empty(), 0)) client.refresh_bounds();  // AUTH, SUBSCRIBE, CONFIG SET ...
+    if (!kShort && __builtin_expect(spec.keys.empty(), 0)) client.refresh_bounds();  // AUTH, SUBSCRIBE, CONFIG SET ...
     if (__builtin_expect(!worker.run.news.changes.empty(), 0))
         name_events(spec, args, worker.now_ms, worker.run.news);
-    if (__builtin_expect(client.state->tracking.on.load(std::memory_order_relaxed), 0))
+    if (!kShort && __builtin_expect(client.state->tracking.on.load(std::memory_order_relaxed), 0))
         worker.node.tracking.ran(*client.state, spec, args, queue_is_running);
 }
 
 /// Returns what the reply waits for; 0 also while the changes wait for the next command's.
-Lsn commit(WorkerCore& worker, ClientCore& client, const Prepared& command) {
+[[gnu::always_inline]] inline Lsn commit(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     // One branch: most commands leave nothing of either.
     const bool nothing_left = (static_cast<int>(worker.run.edited.empty()) & static_cast<int>(worker.run.pages.empty())) != 0;
     if (__builtin_expect(!nothing_left || worker.run.cells != nullptr, 0)) {
@@ -125,7 +126,7 @@ Lsn commit(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     return worker.run.store.commit(worker.batch);
 }
 
-Lsn seen_lsn(const WorkerCore& worker, const Prepared& command) {
+[[gnu::always_inline]] inline Lsn seen_lsn(const WorkerCore& worker, const Prepared& command) {
     if ((command.spec->flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0)
         return worker.run.store.log().last_lsn();
     if (command.one_key) return worker.run.store.shard_lsn(command.key.shard());
@@ -251,13 +252,15 @@ Outcome retry_walk(WorkerCore& worker, ClientCore& client, const Prepared& comma
 }
 
 /// Runs the row. Returns false, with nothing changed or replied, if pages have to be read from disk first.
+template <bool kShort>
 [[gnu::always_inline]] inline bool run_if_resident(WorkerCore& worker, ClientCore& client,
                                                    const Prepared& command, Args args, size_t mark) {
     RunningCommand& run = worker.run;
-    const bool is_own_name = command.one_key && is_own_cell_name(selected_db(*client.state), command.key.bytes);
+    const bool is_own_name =
+        kShort || (command.one_key && is_own_cell_name(selected_db(*client.state), command.key.bytes));
     client.reply_begin = mark;
     try {
-        run_row(worker, client, *command.spec, args, room_of_reply(client), is_own_name);
+        run_row<kShort>(worker, client, *command.spec, args, room_of_reply(client), is_own_name);
     } catch (const PageIsCold&) {
         run.news.take_back();
         client.reply.rewind(mark);
@@ -307,11 +310,13 @@ Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& com
 }
 
 /// Locks, fetches, runs, commits and publishes. A command that lacks a lock or data ends in `again`.
-Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& command, Args args) {
+template <bool kShort>
+[[gnu::always_inline]] inline Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& command,
+                                                 Args args) {
     const CommandSpec& spec = *command.spec;
     RunningCommand& run = worker.run;
-    TORC_CHECK(worker.scripting == nullptr);
-    const Timing timing{Stopwatch::ticks()};
+    TORC_CHECK(kShort || worker.scripting == nullptr);
+    const Timing timing{kShort ? worker.short_path.ticks : Stopwatch::ticks()};
     bool other_dbs = false;
     if (__builtin_expect(!lock_keys(worker, client, command, args, other_dbs), 0))
         return park(worker, client, command);
@@ -320,14 +325,14 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
 
     const size_t mark = client.reply.position();
     const uint64_t errors_before = client.reply.errors();
-    if (__builtin_expect(!aim_expiry(worker, *client.state), 0)) {
+    if (!kShort && __builtin_expect(!aim_expiry(worker, *client.state), 0)) {
         if (!client.fetch.idle()) end_fetch(worker, client);
         refuse_command(worker, client, command, "ERR This node no longer replicates from that primary");
         return Outcome::done;
     }
     run.now_ms = worker.now_ms;
     run.touch = !client.state->no_touch.load(std::memory_order_relaxed) || (spec.flags & kAlwaysTouches) != 0;
-    if (!client.fetch.idle()) {
+    if (!kShort && !client.fetch.idle()) {
         const Fetched fetched = take_fetched(worker, client, command);
         if (fetched == Fetched::damaged) return ask_others(worker, client, command, args);
         if (fetched == Fetched::refused) {
@@ -336,10 +341,13 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
             return Outcome::done;
         }
     }
-    if (!run.known.empty() && !keys_are_resident(worker, client, other_dbs))
+    const bool is_resident =
+        kShort ? run.look_up(stored_db(worker, *client.state), command.key).state != Lookup::State::cold
+               : run.known.empty();
+    if (!is_resident && !keys_are_resident(worker, client, other_dbs))
         return start_fetch(worker, client);
     if (has_moved_pages && !lock_page_homes(worker, client, other_dbs)) return park(worker, client, command);
-    if (__builtin_expect(client.cluster.entry.is_set(), 0) && !worker.coordinator->begin_entry(client))
+    if (!kShort && __builtin_expect(client.cluster.entry.is_set(), 0) && !worker.coordinator->begin_entry(client))
         return route_again(worker, client);
     if (__builtin_expect(command.same_key != 0, 0)) prefetch_pages(worker, command);
 
@@ -347,13 +355,12 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
         run.store.go_on(worker.batch);
     else
         run.store.begin(worker.batch, worker.now_ms);
-    const bool walks =
-        (spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kRunsCommands)) != 0;
+    const bool walks = !kShort && (spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kRunsCommands)) != 0;
     if (__builtin_expect(walks, 0)) begin_walk(worker, client, spec);
-    if ((spec.flags & kMonitorAfter) == 0) show_to_monitors(worker, *client.state, spec, args);
+    if (!kShort && (spec.flags & kMonitorAfter) == 0) show_to_monitors(worker, *client.state, spec, args);
     const unsigned db = client.state->db.load(std::memory_order_relaxed);
     try {
-        if (__builtin_expect(!run_if_resident(worker, client, command, args, mark), 0))
+        if (__builtin_expect(!run_if_resident<kShort>(worker, client, command, args, mark), 0))
             return start_fetch(worker, client);
     } catch (const NeedsAllSlots&) {
         return retry_script(worker, client, command, mark, db);
@@ -364,12 +371,15 @@ Outcome run_locked(WorkerCore& worker, ClientCore& client, const Prepared& comma
 
     if (__builtin_expect(walks, 0) && !end_walk(run)) return retry_walk(worker, client, command, mark);
     if (__builtin_expect(!client.fetch.idle(), 0)) end_fetch(worker, client);
-    account(worker, client, spec, args, timing, mark, errors_before);
-    apply_reply_mode(client, answers_by_pushes(spec) ? client.reply.position() : mark);
-    if (__builtin_expect(worker.coordinator != nullptr, 0))
+    worker.short_path.ticks = account(worker, client, spec, args, timing, mark, errors_before);
+    if (!kShort) apply_reply_mode(client, answers_by_pushes(spec) ? client.reply.position() : mark);
+    if (!kShort && __builtin_expect(worker.coordinator != nullptr, 0))
         worker.coordinator->ran(client, command, args, mark, seen, appended);
-    if (!command.one_key) worker.locks.release();
-    if (__builtin_expect(!run.ready.empty() || !run.ready_dbs.empty(), 0)) serve_waits(worker);
+    if (!kShort && !command.one_key) worker.locks.release();
+    if (__builtin_expect(!run.ready.empty() || !run.ready_dbs.empty(), 0)) {
+        serve_waits(worker);
+        worker.short_path.close();  // or that time would count for the next command
+    }
     return Outcome::done;
 }
 
@@ -422,40 +432,14 @@ std::optional<Outcome> route(WorkerCore& worker, ClientCore& client, const Prepa
     return Outcome::done;
 }
 
-}  // namespace
-
-/// TORC.WITH: the command behind the prefix, at the levels that the prefix says. Without a cluster every
-/// level is met by the one copy there is.
-Outcome dispatch_with(WorkerCore& worker, ClientCore& client, const Prepared& command) {
-    const Args args = words_of(worker, command);
-    const size_t mark = client.reply.position();
-    const auto refused = [&](std::string_view text) {
-        refuse_command(worker, client, command, text);
-        finish_early_reply(client, mark);
-        return Outcome::done;
-    };
-    const auto prefix = parse_with(args);
-    if (!prefix) return refused(prefix.error());
-    Prepared inner;
-    inner.first_word = command.first_word + static_cast<uint32_t>(prefix->words);
-    inner.word_count = command.word_count - static_cast<uint32_t>(prefix->words);
-    inner.end = command.end;
-    prepare(worker, *client.state, inner);
-    const bool queued =
-        client.state->in_multi && (inner.spec == nullptr || (inner.spec->flags & kControl) == 0);
-    if (queued)
-        return refused(
-            "ERR TORC.WITH is not allowed inside a transaction: TORC.WITH ... EXEC sets the levels of all "
-            "of it");
-    ClusterClient& levels = client.cluster;
-    if (prefix->read) levels.read_level = static_cast<uint8_t>(*prefix->read);
-    if (prefix->write) levels.write_level = static_cast<uint8_t>(*prefix->write);
-    const Outcome outcome = dispatch(worker, client, inner);
-    levels.read_level = levels.write_level = ForwardMessage::kDefaultLevel;
-    return outcome;
+Outcome done_or_blocked(ClientCore& client) {
+    if (__builtin_expect(client.state->block.kind == Block::Kind::none, 1)) return Outcome::done;
+    client.pause = Pause::block;
+    return Outcome::blocked;
 }
 
-Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command) {
+[[gnu::noinline]] Outcome dispatch_through_gates(WorkerCore& worker, ClientCore& client, const Prepared& command) {
+    worker.short_path.close();
     const Args args = words_of(worker, command);
     ClientState& state = *client.state;
     const size_t mark = client.reply.position();
@@ -513,20 +497,30 @@ Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command
         if (ended) return *ended;
     }
     const Outcome outcome =
-        meanwhile ? run_meanwhile(worker, client, spec, args) : run_locked(worker, client, command, args);
+        meanwhile ? run_meanwhile(worker, client, spec, args) : run_locked<false>(worker, client, command, args);
     if (outcome != Outcome::done) return outcome;
     if ((spec.flags & kMonitorAfter) != 0) show_to_monitors(worker, state, spec, args);
     if (!client.reply_is_pending) ++client.unmarked_replies;
     if (__builtin_expect((spec.flags & kEndsMonitor) != 0, 0))
         worker.node.monitors.remove(client.inbox.get());
-    if (__builtin_expect(state.block.kind != Block::Kind::none, 0)) {
-        client.pause = Pause::block;
-        return Outcome::blocked;
-    }
-    return Outcome::done;
+    return done_or_blocked(client);
+}
+
+}  // namespace
+
+Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command) {
+    const Args args = words_of(worker, command);
+    if (!takes_short_path(worker, client, command, args)) return dispatch_through_gates(worker, client, command);
+    client.state->last_command.store(command.spec, std::memory_order_relaxed);
+    client.state->last_container.store(command.container, std::memory_order_relaxed);
+    const Outcome outcome = run_locked<true>(worker, client, command, args);
+    if (outcome != Outcome::done) return outcome;
+    ++client.unmarked_replies;
+    return done_or_blocked(client);
 }
 
 void release_batch(WorkerCore& worker) {
+    worker.short_path.close();
     if (__builtin_expect(worker.scripting == nullptr, 1)) worker.locks.release();
 }
 
@@ -540,8 +534,10 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
     const size_t mark = client.reply.position();
     const uint64_t errors_before = client.reply.errors();
     show_to_monitors(worker, *client.state, spec, args, source);
-    if (worker.coordinator != nullptr && note_inner_command(worker, client, spec, args))
-        return account(worker, client, spec, args, timing, mark, errors_before);
+    if (worker.coordinator != nullptr && note_inner_command(worker, client, spec, args)) {
+        account(worker, client, spec, args, timing, mark, errors_before);
+        return;
+    }
     const bool was_running = std::exchange(queue_is_running, true);
     PageOverlay& pages = worker.run.pages;
     const bool read_in_place = std::exchange(pages.cold.read_in_place, true);
@@ -552,7 +548,7 @@ void run_inside(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
     const ReplyRoom room = source.empty() ? room_of_reply(client) : ReplyRoom{most_bytes};
     const ReplyBound errors_fit(client.reply, SIZE_MAX);
     try {
-        run_row(worker, client, spec, args, room);
+        run_row<false>(worker, client, spec, args, room);
     } catch (const PageIsDamaged&) {
         pages.undo_step();
         worker.run.news.take_back();

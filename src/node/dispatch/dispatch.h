@@ -23,16 +23,18 @@ inline Args words_of(const WorkerCore& worker, const Prepared& command) {
     return {worker.words.data() + command.first_word, command.word_count};
 }
 
-/// First pass over a batch: finds the row and the key, and starts to bring the shard and the key's table into
-/// the cache.
+/// Finds the row and the key, and starts to bring the shard and the key's table into the cache.
 void prepare(WorkerCore& worker, const ClientState& client, Prepared& command);
 /// The same for a command that no table has, or whose row is known (internal_commands.h).
 void prepare_as(WorkerCore& worker, Prepared& command, const CommandSpec& spec);
-/// Second and third pass: what came with the one before says where the bucket is, and then the record.
-void prefetch_bucket(WorkerCore& worker, const ClientState& client, const Prepared& command);
+/// Prepares all commands, finds those that follow each other under one hold of a shard's lock, and prefetches their
+/// buckets and the first kRecordsAhead records.
+void prepare_batch(WorkerCore& worker, const ClientState& client, std::span<Prepared> batch);
+/// A record is prefetched so many commands before its own runs. Prefetching all at once would stall the processor,
+/// which can wait for only a few lines and page table walks at a time.
+inline constexpr size_t kRecordsAhead = 4;
+/// For a command of a prepared batch.
 void prefetch_record(WorkerCore& worker, const ClientState& client, const Prepared& command);
-/// Which commands follow each other under one hold of a shard's lock.
-void find_neighbours(std::span<Prepared> batch);
 /// For the first of several commands on one key, with the key locked and looked up: prefetches the pages that
 /// they will need (commands/lookahead.h).
 void prefetch_pages(WorkerCore& worker, const Prepared& first);
@@ -41,6 +43,9 @@ void prefetch_pages(WorkerCore& worker, const Prepared& first);
 /// after the last. Between the instructions of a slow script it releases nothing: the locks are the script's.
 Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command);
 void release_batch(WorkerCore& worker);
+/// TORC.WITH: dispatches the command behind the prefix, at the levels that the prefix says. Without a cluster every
+/// level is met by the one copy there is.
+Outcome dispatch_with(WorkerCore& worker, ClientCore& client, const Prepared& command);
 
 /// Is this thread inside an EXEC, holding the locks of its whole queue? Then nobody may wait for a shard lock
 /// here.

@@ -1,4 +1,6 @@
 // What is known of a batch's commands before the first one runs.
+#include <algorithm>
+
 #include "commands/command_table.h"
 #include "commands/lookahead.h"
 #include "keyspace/cells/cell_store.h"
@@ -30,9 +32,9 @@ void ask_rows(const WorkerCore& worker, std::span<const Prepared> commands, Look
     }
 }
 
-}  // namespace
-
-void prepare(WorkerCore& worker, const ClientState& client, Prepared& command) {
+/// Sets the row. Returns the command's key if it has exactly one, at a fixed place; else null.
+[[gnu::always_inline]] inline const std::string_view* find_row(WorkerCore& worker, const ClientState& client,
+                                                               Prepared& command) {
     const Args args = words_of(worker, command);
     const SpecCache::Entry& entry = SpecCache::of_this_thread().find(args[0]);
     const CommandSpec* spec = entry.spec;
@@ -40,17 +42,70 @@ void prepare(WorkerCore& worker, const ClientState& client, Prepared& command) {
         spec = worker.node.renamed.meaning(args[0], spec);
     command.container = command.spec = spec;
     command.one_key = false;
-    if (spec == nullptr) return;
+    if (spec == nullptr) return nullptr;
     if (!spec->subcommands.empty() && args.size() > 1) {
         command.spec = CommandTable::find_subcommand(*spec, args[1]);
-        if (command.spec == nullptr) return;
+        if (command.spec == nullptr) return nullptr;
     }
     const int position = command.spec == entry.spec ? entry.one_key : one_key_position(*command.spec);
-    if (position > 0 && static_cast<size_t>(position) < args.size()) {
-        command.one_key = true;
-        command.key = make_key_ref(args[static_cast<size_t>(position)], worker.run.store.hash_seed());
-        worker.run.store.prefetch_table(stored_db(worker, client), command.key);
+    command.one_key = position > 0 && static_cast<size_t>(position) < args.size();
+    return command.one_key ? &args[static_cast<size_t>(position)] : nullptr;
+}
+
+/// Different keys of one length mostly differ in their last byte, which spares the call that compares them.
+bool has_key(const Prepared& command, std::string_view key) {
+    const std::string_view own = command.key.bytes;
+    return command.one_key && own.size() == key.size() && !key.empty() && own.back() == key.back() && own == key;
+}
+
+void find_neighbours(std::span<Prepared> batch) {
+    size_t first = 0;  // of the commands on one key
+    for (size_t i = 1; i < batch.size(); ++i) {
+        Prepared& before = batch[i - 1];
+        before.has_neighbour =
+            before.one_key && batch[i].one_key && before.key.shard() == batch[i].key.shard();
+        if (batch[i].repeats_key && i - first <= kMostPrefetchedCommands)
+            ++batch[first].same_key;
+        else
+            first = i;
     }
+}
+
+}  // namespace
+
+void prepare(WorkerCore& worker, const ClientState& client, Prepared& command) {
+    const std::string_view* const key = find_row(worker, client, command);
+    if (key == nullptr) return;
+    command.key = make_key_ref(*key, worker.run.store.hash_seed());
+    worker.run.store.prefetch_table(stored_db(worker, client), command.key);
+}
+
+void prepare_batch(WorkerCore& worker, const ClientState& client, std::span<Prepared> batch) {
+    if (batch.size() == 1) return prepare(worker, client, batch[0]);
+    constexpr size_t kTablesAhead = 3;  // a table says where the bucket is
+    const Store& store = worker.run.store;
+    const DbId db = stored_db(worker, client);
+    const uint64_t seed = store.hash_seed();
+    const auto prefetch_bucket = [&](const Prepared& command) {
+        if (command.one_key && !command.repeats_key) store.prefetch_bucket(db, command.key);
+    };
+    for (size_t i = 0; i < batch.size(); ++i) {
+        Prepared& command = batch[i];
+        if (const std::string_view* const key = find_row(worker, client, command)) {
+            command.repeats_key = i != 0 && has_key(batch[i - 1], *key);
+            if (command.repeats_key) {
+                command.key = {*key, batch[i - 1].key.hash, batch[i - 1].key.slot};
+            } else {
+                command.key = make_key_ref(*key, seed);
+                store.prefetch_table(db, command.key);
+            }
+        }
+        if (i >= kTablesAhead) prefetch_bucket(batch[i - kTablesAhead]);
+    }
+    for (const Prepared& command : batch.last(std::min(kTablesAhead, batch.size()))) prefetch_bucket(command);
+    find_neighbours(batch);
+    for (const Prepared& command : batch.first(std::min(kRecordsAhead, batch.size())))
+        prefetch_record(worker, client, command);
 }
 
 void prepare_as(WorkerCore& worker, Prepared& command, const CommandSpec& spec) {
@@ -62,20 +117,6 @@ void prepare_as(WorkerCore& worker, Prepared& command, const CommandSpec& spec) 
     command.one_key = position > 0 || (!spec.keys.empty() && args.size() == last);
     const size_t key = position > 0 ? static_cast<size_t>(position) : 1;
     if (command.one_key) command.key = make_key_ref(args[key], worker.run.store.hash_seed());
-}
-
-void find_neighbours(std::span<Prepared> batch) {
-    size_t first = 0;  // of the commands on one key
-    for (size_t i = 1; i < batch.size(); ++i) {
-        Prepared& before = batch[i - 1];
-        before.has_neighbour =
-            before.one_key && batch[i].one_key && before.key.shard() == batch[i].key.shard();
-        if (before.has_neighbour && before.key.hash == batch[i].key.hash &&
-            i - first <= kMostPrefetchedCommands)
-            ++batch[first].same_key;
-        else
-            first = i;
-    }
 }
 
 void prefetch_pages(WorkerCore& worker, const Prepared& first) {
@@ -106,12 +147,8 @@ void prefetch_pages(WorkerCore& worker, const Prepared& first) {
     run.pages.luck = luck;
 }
 
-void prefetch_bucket(WorkerCore& worker, const ClientState& client, const Prepared& command) {
-    if (command.one_key) worker.run.store.prefetch_bucket(stored_db(worker, client), command.key);
-}
-
 void prefetch_record(WorkerCore& worker, const ClientState& client, const Prepared& command) {
-    if (!command.one_key) return;
+    if (!command.one_key || command.repeats_key) return;
     if (worker.coordinator != nullptr) worker.coordinator->prefetch_plan(command.key.shard());
     worker.run.store.prefetch_record(stored_db(worker, client), command.key);
     if (worker.run.cells != nullptr && (command.spec->flags & kWrite) != 0)

@@ -14,7 +14,7 @@
 #include "commands/transactions.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/core/node_core.h"
-#include "node/dispatch/shebang.h"
+#include "commands/script/shebang.h"
 #include "node/core/worker_core.h"
 #include "repl/paged/paged_cell.h"
 
@@ -335,6 +335,13 @@ bool may_run_inside(const GateInput& in, std::string& why) {
 bool may_run_meanwhile(const GateInput& in, std::string& why) {
     return pass_all<authenticated, permitted, allowed_while_listening, allowed_in_transactions, saves_no_half_script,
                     allowed_meanwhile>(in, why);
+}
+
+bool lasting_gates_are_open(const NodeCore& node, const ClientState& client) {
+    return client.authenticated && client.access != nullptr && client.access->is_unrestricted() &&
+           !is_listening(client) && !client.in_multi && client.source_epoch == 0 &&
+           node.config.live.min_replicas_to_write.load(std::memory_order_relaxed) == 0 &&
+           !node.loading.load(std::memory_order_acquire) && !node.importing.load(std::memory_order_relaxed);
 }
 
 bool may_run(const GateInput& in, std::string& why) {

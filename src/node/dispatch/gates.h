@@ -1,5 +1,5 @@
 // What must hold before a command runs: a list of short checks in a written order, the order in which
-// redis-server makes them. A new mode adds a row.
+// redis-server makes them. A new mode adds a row, and a condition to lasting_gates_are_open() or short_path.h.
 #pragma once
 
 #include <string>
@@ -52,7 +52,10 @@ constexpr bool may_change_data(const CommandSpec& spec) {
 /// True when the command may run; otherwise `why` is the error reply. Takes no shard lock for long, but may
 /// evict keys: a shard that the caller holds is passed by.
 bool may_run(const GateInput& in, std::string& why);
-/// The same while a script takes long on this thread: only what needs no data may.
+/// True if no command with one key would be refused for the client's state, the node's state or a setting. Leaves out
+/// the gates that short_path.h checks for each command.
+bool lasting_gates_are_open(const NodeCore& node, const ClientState& client);
+/// As may_run(), while a script takes long on this thread: only what needs no data may.
 bool may_run_meanwhile(const GateInput& in, std::string& why);
 /// On a cluster, under the command's locks: whether what RENAME or COPY would write is small enough to travel whole.
 bool fits_one_cell(const WorkerCore& worker, DbId db, const CommandSpec& spec, Args args, std::string& why);

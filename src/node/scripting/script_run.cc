@@ -15,6 +15,7 @@
 #include "keyspace/key_refused.h"
 #include "node/clients/client_core.h"
 #include "node/core/command_databases.h"
+#include "node/core/spec_cache.h"
 #include "node/core/worker_core.h"
 #include "node/dispatch/dispatch.h"
 #include "node/dispatch/gates.h"
@@ -30,7 +31,7 @@ constexpr const char* kTooLongForCluster =
     "ERR Script killed: the other nodes of a cluster wait for it for 60 s at most";
 
 const CommandSpec* find_spec(const NodeCore& node, Args words) {
-    const CommandSpec* const spec = node.renamed.meaning(words[0], CommandTable::instance().find(words[0]));
+    const CommandSpec* const spec = node.renamed.meaning(words[0], SpecCache::of_this_thread().find(words[0]).spec);
     if (spec == nullptr || spec->subcommands.empty() || words.size() < 2) return spec;
     return CommandTable::find_subcommand(*spec, words[1]);
 }
@@ -49,9 +50,9 @@ ScriptRun::ScriptRun(NodeCore& node, ClientCore& client, const Terms& terms)
       began_ns_(node.environment.clock.monotonic_ns()),
       lacks_replicas_(node.followers.lacks_replicas()) {}
 
-void ScriptRun::run(NodeCore& node, Call& call, const Terms& terms,
+void ScriptRun::run(ClientCore& client, Call& call, const Terms& terms,
                     const std::function<void(ScriptHost&, ReplyWriter&)>& body) {
-    ClientCore& client = node.clients.core_of(call.client);
+    NodeCore& node = client.worker.node;
     ScriptRun self(node, client, terms);
     if (const std::string why = self.refusal(); !why.empty()) return call.reply.error(why);
     // A script that allows itself more than there is isn't refused its commands either.

@@ -26,8 +26,8 @@ class ScriptRun final : public ScriptHost, public KillableScript {
   public:
     ScriptRun(NodeCore& node, ClientCore& client, const Terms& terms);
 
-    /// Runs `body` as the call's client, which replies what `body` does; or refuses to.
-    static void run(NodeCore& node, Call& call, const Terms& terms,
+    /// Runs `body` as `client`, whose call this is, and replies what `body` does; or refuses to.
+    static void run(ClientCore& client, Call& call, const Terms& terms,
                     const std::function<void(ScriptHost&, ReplyWriter&)>& body);
 
     void run_command(std::span<const std::string_view> words, int protocol, Buffer& reply) override;

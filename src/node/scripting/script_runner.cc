@@ -9,7 +9,7 @@
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/clients/client_core.h"
 #include "node/core/worker_core.h"
-#include "node/dispatch/shebang.h"
+#include "commands/script/shebang.h"
 #include "node/scripting/script_run.h"
 #include "script/interpreter.h"
 
@@ -54,8 +54,9 @@ void ScriptRunner::keep_evictable(const std::string& name, const Compiled& compi
 }
 
 void ScriptRunner::run(Call& call, const Request& request) {
-    InterpreterPool::Lease lease(interpreters_, node_.clients.core_of(call.client).worker.index);
-    const std::string name = lower_case(request.name);
+    ClientCore& client = node_.clients.core_of(call.client);
+    InterpreterPool::Lease lease(interpreters_, client.worker.index);
+    const std::string name = request.source ? std::string(request.name) : lower_case(request.name);
     const auto compiled = compile(lease.interpreter(), name, request.source);
     if (!compiled) return call.reply.error(compiled.error().message);
     // Redis 6 may replicate scripts instead of their effects, and never repeats one after NOSCRIPT.
@@ -64,9 +65,10 @@ void ScriptRunner::run(Call& call, const Request& request) {
     else
         keep_evictable(name, *compiled);
     const ScriptRun::Terms terms{Kind::script, name, call.args, compiled->script->flags, request.read_only};
-    ScriptRun::run(node_, call, terms, [&](ScriptHost& host, ReplyWriter& reply) {
+    const auto body = [&](ScriptHost& host, ReplyWriter& reply) {
         lease.interpreter().run(name, request.keys, request.arguments, host, reply);
-    });
+    };
+    ScriptRun::run(client, call, terms, std::cref(body));  // a reference needs no allocation
 }
 
 void ScriptRunner::load(Call& call, std::string_view source) {

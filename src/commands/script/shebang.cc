@@ -1,4 +1,4 @@
-#include "node/dispatch/shebang.h"
+#include "commands/script/shebang.h"
 
 #include <fmt/format.h>
 
