@@ -78,6 +78,7 @@ struct PersistenceFacts {
     uint64_t log_bytes = 0, log_live_bytes = 0, log_buffered_bytes = 0, log_segments = 0;
     uint64_t disk_free_bytes = 0;  // of the data directory's file system
     uint64_t log_bytes_written = 0, compactions = 0, compaction_bytes = 0;
+    uint64_t dirty_pages = 0, dirty_page_bytes = 0, checkpoints = 0, checkpoint_bytes = 0;
     uint64_t cold_keys = 0;  // live keys whose value is on disk only
     uint64_t cold_reads = 0, damaged_reads = 0;
     uint64_t scrub_rounds = 0, scrub_bytes = 0, scrub_damaged_records = 0, scrub_unreadable_ranges = 0;

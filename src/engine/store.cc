@@ -116,6 +116,7 @@ Result<RecoveryReport> Store::load() {
     auto on_progress = [&im](double done) { im.progress.store(done, std::memory_order_relaxed); };
     auto report = im.segments->recover(expected, on_key, on_progress);
     if (!report) return fail(report.error());
+    if (auto redone = im.redo(*report); !redone) return fail(redone.error());
     im.count_expiring_by_fields(std::move(unclassified));
     for (const RecoveredKey& home : homes)
         if (auto loaded = load_home_record(home); !loaded) return fail(loaded.error());
@@ -123,13 +124,17 @@ Result<RecoveryReport> Store::load() {
         im.physical[i].store(report->databases[i], std::memory_order_relaxed);
         im.logged_physical[i] = report->databases[i];
     }
-    if (im.options.all_types)
-        if (auto admitted = SegmentSetWriter::of(*im.segments).admit_all_types(); !admitted)
-            return fail(admitted.error());
+    if (im.options.all_types) {
+        const auto admitted = SegmentSetWriter::of(*im.segments).admit_all_types();
+        if (!admitted) return fail(admitted.error());
+        im.admits_deltas = *admitted;
+    }
     auto log = Log::open(*im.segments, im.clock, report->highest_lsn + 1, im.options.log);
     if (!log) return fail(log.error());
     im.log = std::move(*log);
     im.log_on.store(im.options.log_enabled, std::memory_order_relaxed);
+    im.logs_deltas.store(im.options.log_enabled && im.admits_deltas, std::memory_order_relaxed);
+    limit_dirty_bytes(UINT64_MAX);
     im.progress.store(1, std::memory_order_relaxed);
     return report;
 }

@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +32,7 @@
 #include "engine/index/expiry_wheel.h"
 #include "engine/log/log.h"
 #include "engine/log/log_batch.h"
+#include "engine/format/page_delta.h"
 #include "engine/format/pages.h"
 #include "engine/index/record.h"
 #include "engine/index/shard_lock.h"
@@ -63,7 +65,7 @@ inline bool is_volatile(MaxmemoryPolicy policy) {
 /// is logged once, as it is when the batch is committed.
 class WriteBatch {
   public:
-    bool empty() const { return log_.empty() && pending_.empty(); }
+    bool empty() const { return log_.empty() && pending_.empty() && edited_count_ == 0; }
     /// Has the running command changed anything? Others may have before it.
     bool is_touched() const { return touched_; }
     /// About what it will add to the log.
@@ -78,12 +80,20 @@ class WriteBatch {
         SpaceId db;
         SlotId slot;
     };
+    struct EditedPage {
+        Record* record = nullptr;  // null: logged whole, erased or flushed later in the batch
+        SlotId slot = 0;
+        ChangedRanges edits;
+    };
     LogBatch log_;
     std::vector<Pending> pending_;  // a pending record's address() is its place in here
     std::vector<ShardId> shards_;   // of the changes that were logged; neighbours differ
     size_t later_bytes_ = 0;        // of the records that commit() encodes, when they were first changed
+    size_t edited_count_ = 0;       // of edited_; the others only keep their memory
     int64_t now_ms_ = 0;
     bool touched_ = false;
+    std::vector<EditedPage> edited_;  // dirty pages for which commit() encodes deltas
+    DeltaWriter delta_;
 };
 
 struct Lookup {
@@ -115,6 +125,13 @@ struct StoreStats {  // sums over all shards; cheap enough for INFO, not for a c
     uint64_t unloaded_keys = 0;  // moved to the log only
     uint64_t cold_reads = 0;
     uint64_t damaged_reads = 0;
+};
+
+struct CheckpointStats {
+    uint64_t dirty_pages = 0;
+    uint64_t dirty_bytes = 0;  // that their images will take in the log
+    uint64_t checkpoints = 0;  // completed since the start
+    uint64_t checkpoint_bytes = 0;
 };
 
 class Store {
@@ -185,6 +202,13 @@ class Store {
     /// The value was changed in place, through record->mutable_value() or splice_value(): logs it. `size_before`:
     /// of the value, when it was last logged.
     void touch_value(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* record, size_t size_before);
+    /// As touch_value() for a page, of which only a delta is logged if that is much smaller. `splices`: in the order
+    /// in which they were made. They must cover every byte that has changed, or a crash loses the change.
+    void touch_page(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* record, size_t size_before,
+                    std::span<const PageSplice> splices);
+    /// As put() for a page, of which only the difference to `old` is logged if that is much smaller. `bytes` must
+    /// not be a view of `old`, and all changes in place must have been passed to touch_page().
+    Record* put_page(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* old, std::string_view bytes);
     /// Changes a part of the value in RAM alone, until touch_value() follows or the change is taken back: `added`
     /// bytes, which the caller then fills, take the place of `removed` ones at `offset`. Returns the record, which
     /// may have moved.
@@ -305,6 +329,21 @@ class Store {
     Result<void> set_log_enabled(bool on);
     bool log_enabled() const;
 
+    // ---- checkpoints: they log dirty pages whole, so that compaction can drop the deltas. No shard lock held.
+    /// Logs some hundred kilobytes of a checkpoint that is due or under way. False when there is none, or the log
+    /// takes nothing. `is_urgent`: any dirty page makes one due. Blocks on the disk and on shard locks.
+    bool checkpoint_step(bool is_urgent);
+    /// A whole checkpoint, likewise. Gives up when the log takes nothing, which loses no data.
+    void checkpoint();
+    /// Makes the next checkpoint due. Any thread.
+    void want_checkpoint();
+    /// A clean page is logged whole if it would take the dirty pages beyond this size, or beyond eight segments.
+    void limit_dirty_bytes(uint64_t bytes);
+    /// Whether recovery may need deltas from this sealed segment. Once false, it stays false; the images that
+    /// replace the deltas are appended then, but may not be synced yet.
+    bool is_needed_for_redo(uint64_t segment_id, Lsn highest_lsn);
+    CheckpointStats checkpoint_stats() const;  // any thread
+
     // ---- compaction: shard locked; `hash`: the index hash of the record's key
     /// The entry of this slot that stands for the record at `from`, in RAM or not, stands for its copy at
     /// `to` from now on, and the live bytes move along. False when there's no such entry: the copy is dead.
@@ -330,6 +369,8 @@ class Store {
     Store();
     bool expire_one_cold(WriteBatch& batch, int64_t now_ms, const ExpiryWheel::Ref& ref, LogAddress address,
                          const RecordHead* head, const OnExpired& on_expired);
+
+    void encode_deltas(WriteBatch& batch);
 
     /// The pages belong to no key any more.
     void condemn(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner);

@@ -35,6 +35,7 @@ struct Store::Impl::Base {
         batch.clear();
         batch.add_put(db, key, record->type(), record->value(), record->expire_at_ms());
         const Lsn lsn = im.log->append(batch, im.clock.wall_ms());
+        if (record->dirty()) im.forget_dirty(nullptr, w.shard, record);
         if (record->address()) im.segments->remove_live(record->address(), padded_size(record));
         record->set_address(batch.change(0).address);
         im.segments->add_live(batch.change(0).address, batch.change(0).size);
@@ -71,7 +72,7 @@ struct Store::Impl::Base {
                 position = w.table.walk(position, [&](IndexEntry entry, HashIndex::Place) {
                     if (entry.is_cold()) {
                         if (everything) cold.push_back(entry.address());
-                    } else if (everything || !entry.record()->address()) {
+                    } else if (everything || (!entry.record()->dirty() && !entry.record()->address())) {
                         write(w, db, slot, entry.record());
                     }
                 });
@@ -103,6 +104,8 @@ Result<void> Store::set_log_enabled(bool on) {
     std::lock_guard switching(im.switch_mutex);
     if (on == im.logging()) return {};
     if (!on) {
+        im.logs_deltas.store(false, std::memory_order_relaxed);
+        checkpoint();
         AllShardsLocked locked(*this);
         im.log_on.store(false, std::memory_order_relaxed);
         return {};
@@ -129,6 +132,8 @@ Result<void> Store::set_log_enabled(bool on) {
         im.log_on.store(false, std::memory_order_relaxed);
         return copied;
     }
+    // Not before: a page that the base hadn't reached would get deltas for an image that the flush record hides.
+    im.logs_deltas.store(im.admits_deltas, std::memory_order_relaxed);
     return {};
 }
 

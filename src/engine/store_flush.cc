@@ -34,6 +34,10 @@ void Store::Impl::flush_space(WriteBatch& batch, SpaceId db, bool lazily) {
         pending.record->set_address({});
         pending.record = nullptr;
     }
+    // Their records keep the flag, which tells free_space() that their live bytes are settled.
+    for (Shard& shard : shards)
+        for (size_t i = shard.dirty.size(); i-- != 0;)
+            if (shard.dirty.at(i).db == db) drop_dirty(&batch, shard, i);
     int64_t bytes = 0;
     for (const Part& part : space->parts) bytes += part.record_bytes.get() + part.index_bytes.get();
     used.fetch_sub(bytes, std::memory_order_relaxed);
@@ -79,7 +83,7 @@ bool Store::Impl::free_space(Flushed& item, uint64_t buckets) {
             item.position = table.walk(item.position, [&](IndexEntry entry, HashIndex::Place) {
                 if (entry.is_cold()) return;
                 Record* const record = entry.record();
-                if (!item.live_settled && record->address())
+                if (!item.live_settled && !record->dirty() && record->address())
                     segments->remove_live(record->address(), padded_size(record));
                 Record::destroy(record);
             });

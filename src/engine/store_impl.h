@@ -3,7 +3,7 @@
 //   DbSpace (one per physical database, made when first written to)
 //       tables[16384]   one HashIndex per slot, four to a cache line: no pointer between a key and its bucket
 //       parts[1024]     counters per shard
-//   Shard[1024]         lock, LSN, expiry wheel
+//   Shard[1024]         lock, LSN, expiry wheel, dirty pages
 //
 // Counters are written under the shard's lock and read anywhere (relaxed). used_bytes() is one number that
 // shards report to when their unreported share exceeds report_above, so that it's never off by more than 1024
@@ -15,6 +15,7 @@
 #include <atomic>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <vector>
 
 #include "base/allocation.h"
@@ -22,6 +23,7 @@
 #include "base/rng.h"
 #include "engine/format/pages.h"
 #include "engine/format/segment_scanner.h"
+#include "engine/index/dirty_pages.h"
 #include "engine/index/eviction.h"
 #include "engine/index/eviction_choice.h"
 #include "engine/index/expiry_wheel.h"
@@ -72,6 +74,7 @@ struct Store::Impl {
         std::atomic<int64_t> next_due{INT64_MAX};  // of the wheel
         std::unique_ptr<ExpiryWheel> wheel;        // made with the first TTL
         Counter expired, evicted, unloaded, cold_reads, damaged_reads;
+        DirtyPages dirty;
     };
     /// One shard's share of one database: what most calls work on.
     struct Where {
@@ -134,7 +137,7 @@ struct Store::Impl {
 
     // store_write.cc
     void move_record(WriteBatch& batch, const Where& w, uint64_t hash, Record* record, Record* moved);
-    void forget_log_copy(WriteBatch& batch, Record* record, size_t logged_value_size);
+    void forget_log_copy(WriteBatch& batch, Shard& shard, Record* record, size_t logged_value_size);
     void note_logged(WriteBatch& batch, SpaceId db, SlotId slot, Record* record);
     void log_at_end(WriteBatch& batch, Record* record);
     void encode_rest(WriteBatch& batch);
@@ -147,6 +150,44 @@ struct Store::Impl {
     uint32_t fresh_access(int64_t now_ms) const {
         return lfu.load(std::memory_order_relaxed) ? lfu_access(kLfuInitial, now_ms) : lru_access(now_ms);
     }
+
+    // store_deltas.cc
+    DirtyPage& make_dirty(SpaceId db, SlotId slot, Record* record, uint32_t image_bytes);
+    /// The page's image and deltas count no more. `batch`: the open one, or null outside of any.
+    void drop_dirty(WriteBatch* batch, Shard& shard, size_t position);
+    /// As drop_dirty(), and leaves the record without an address.
+    void forget_dirty(WriteBatch* batch, Shard& shard, Record* record);
+    ChangedRanges* edits_of(WriteBatch& batch, SpaceId db, SlotId slot, Record* record, size_t size_before);
+
+    // store_checkpoint.cc
+    struct Checkpoints {
+        struct Sweep {
+            Lsn lsn = 0;  // the log's last when it began
+            unsigned shard = 0;
+            size_t left = SIZE_MAX;  // it has still to log that shard's dirty pages below this position
+        };
+        std::atomic<bool> has_new_deltas{false};  // a page has turned dirty since the last sweep began
+        std::atomic<bool> is_wanted{false};
+        std::atomic<uint64_t> count{0}, bytes{0};
+
+        std::mutex mutex;  // of the rest; taken before a shard's lock
+        Lsn redo_lsn = 0;  // each delta up to here is followed by an image or a deletion of its page
+        std::optional<Sweep> sweep;
+        uint64_t counted_from = 0;  // in Log::appended_bytes(): the growth since then makes a checkpoint due
+        Lsn seen_lsn = 0;           // the log's last, and since when it is
+        int64_t seen_at_ns = 0;
+        WriteBatch batch;
+    };
+    /// Adds the page's image to the batch, which holds nothing but such images.
+    static void log_whole(Store& store, WriteBatch& batch, const DirtyPage& page);
+    bool advance_redo_if_clean();
+    bool is_checkpoint_due();
+    void begin_sweep();
+    bool sweep_some(Store& store);
+
+    // store_redo.cc
+    Result<void> redo(RecoveryReport& report);
+    void install_dirty(const RedoPage& wanted, Record* record, uint32_t link);
 
     // store_expiry.cc
     void note_expiry(Shard& shard, DbId db, SlotId slot, uint64_t hash, int64_t at_ms);
@@ -221,6 +262,7 @@ struct Store::Impl {
     Record* find_candidate(const Where& w, uint64_t hash, HashIndex::Place& place) const;
     void unload(const Where& w, Record* record, HashIndex::Place place);
     bool may_unload(const Record* record) const;
+    bool clean_for_unloading(Store& store, const Where& w, Record* record, Pressure& pressure);
 
     // store_warm.cc
     struct Warmer;
@@ -238,6 +280,9 @@ struct Store::Impl {
     std::unique_ptr<Log> log;
     uint64_t hash_seed = 0;
     std::atomic<bool> log_on{false};
+    bool admits_deltas = false;                 // the manifest does
+    std::atomic<bool> logs_deltas{false};       // and the log is on, with an image of every page that has an address
+    std::atomic<uint64_t> dirty_limit{0};       // bytes
     std::mutex switch_mutex;                    // one set_log_enabled() at a time
     std::atomic<bool> unlogged_changes{false};  // the log holds records that are gone or replaced since
     std::atomic<double> progress{0};
@@ -258,7 +303,12 @@ struct Store::Impl {
     std::atomic<bool> lfu{false};
     std::atomic<unsigned> samples{5}, lfu_log_factor{10}, lfu_decay_minutes{1};
 
-    std::mutex evict_mutex;  // of pool and rng
+    alignas(64) std::atomic<uint64_t> dirty_count{0}, dirty_bytes{0};
+    Checkpoints checkpoints;
+    std::vector<uint64_t> segments_of_lost_pages;  // sorted ids; fixed after load()
+
+    std::mutex evict_mutex;  // of pool, rng and evict_batch
+    WriteBatch evict_batch;
     EvictionPool pool;
     Rng rng;
     std::mutex flushed_mutex;

@@ -24,6 +24,10 @@ class StoreLiveIndex final : public LiveIndex {
                   uint32_t padded_size) override {
         return store_.relocate(db, slot, hash, from, to, padded_size);
     }
+    bool is_needed_for_redo(uint64_t segment_id, Lsn highest_lsn) override {
+        return store_.is_needed_for_redo(segment_id, highest_lsn);
+    }
+    void want_checkpoint() override { store_.want_checkpoint(); }
 
   private:
     Store& store_;

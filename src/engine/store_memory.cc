@@ -191,7 +191,17 @@ static bool is_home_record(const Record& record) {
 }
 
 bool Store::Impl::may_unload(const Record* record) const {
-    return record->address() && log->is_written(record->address());
+    return !record->dirty() && record->address() && log->is_written(record->address());
+}
+
+/// Logs a dirty page whole, so that it can be unloaded once that is written. False when the log takes nothing.
+bool Store::Impl::clean_for_unloading(Store& store, const Where& w, Record* record, Pressure& pressure) {
+    pressure.unwritten = true;
+    if (!logging() || !log->has_room() || log->state() != Log::State::ok) return false;
+    store.begin(evict_batch, pressure.now_ms);
+    log_whole(store, evict_batch, w.shard.dirty.of(record));
+    store.commit(evict_batch);
+    return true;
 }
 
 /// What may become of a resident record of the slot, whose shard is locked.
@@ -224,7 +234,7 @@ void Store::Impl::sample(SpaceId db, ShardId shard, Pressure& pressure) {
         pressure.busy |= verdict.fate == Fate::busy;
         if (verdict.fate == Fate::stays || verdict.fate == Fate::busy) return;
         ++seen;
-        if (verdict.fate == Fate::unloads && !may_unload(record)) {
+        if (verdict.fate == Fate::unloads && !record->dirty() && !may_unload(record)) {
             pressure.unwritten = true;
             return;
         }
@@ -335,6 +345,8 @@ bool Store::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
             // Gone, or needed, since it was sampled?
             const Fate fate =
                 victim == nullptr ? Fate::stays : im.judge(pressure, candidate.slot, *victim).fate;
+            if (fate == Fate::unloads && victim->dirty() && im.clean_for_unloading(*this, w, victim, pressure))
+                ++handled;
             const bool gone = fate == Fate::goes || (fate == Fate::unloads && im.may_unload(victim));
             if (gone && fate == Fate::unloads) {
                 im.unload(w, victim, place);

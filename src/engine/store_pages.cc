@@ -111,7 +111,11 @@ void Store::Impl::free_page(Store& store, WriteBatch& batch, const Condemned& fr
             resident = entry.record();
         return resident != nullptr;
     });
-    if (resident == nullptr) return;
+    if (resident == nullptr) {
+        // It may be a page that the start couldn't rebuild, whose deltas count until a tombstone follows them.
+        if (!segments_of_lost_pages.empty() && cold.size() == before) log_tombstone(batch, from.db, key);
+        return;
+    }
     cold.resize(before);
     store.erase(batch, from.db, key, resident, Removal::deleted);
 }

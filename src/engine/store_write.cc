@@ -12,7 +12,8 @@ constexpr size_t kKeptPending = 4096;  // places a batch keeps after a large com
 }  // namespace
 
 /// The record's copy in the log, or its change that still waits in the batch, is no longer the newest.
-void Store::Impl::forget_log_copy(WriteBatch& batch, Record* record, size_t logged_value_size) {
+void Store::Impl::forget_log_copy(WriteBatch& batch, Shard& shard, Record* record, size_t logged_value_size) {
+    if (__builtin_expect(record->dirty(), 0)) return forget_dirty(&batch, shard, record);
     const LogAddress address = record->address();
     if (record->pending()) {
         batch.pending_[address.units].record = nullptr;
@@ -52,6 +53,12 @@ void Store::Impl::move_record(WriteBatch& batch, const Where& w, uint64_t hash, 
     moved->set_pinned(record->pinned());
     moved->set_pending(record->pending());
     if (record->pending()) batch.pending_[record->address().units].record = moved;
+    if (record->dirty()) {
+        moved->set_dirty(true);
+        DirtyPage& page = w.shard.dirty.of(record);
+        page.record = moved;
+        if (page.in_batch != DirtyPage::kNotInBatch) batch.edited_[page.in_batch].record = moved;
+    }
     replace_record(w, hash, record, moved);
 }
 
@@ -104,7 +111,7 @@ Record* Store::put(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* old
         im.account_record(w, record, +1);
         w.part.keys.add(1);
     } else {
-        if (!again) im.forget_log_copy(batch, old, old->value_size());
+        if (!again) im.forget_log_copy(batch, w.shard, old, old->value_size());
         if (old->has_expiry() == expires && old->assign_in_place(value)) {
             old->set_type(type);
             if (expires) old->set_expire_at_ms(expire_at_ms);
@@ -127,7 +134,7 @@ void Store::touch_value(WriteBatch& batch, SpaceId db, const KeyRef& key, Record
     Impl& im = *impl_;
     batch.touched_ = true;
     if (record->pending()) return im.log_at_end(batch, record);
-    im.forget_log_copy(batch, record, size_before);
+    im.forget_log_copy(batch, im.shards[key.shard()], record, size_before);
     im.note_logged(batch, db, key.slot, record);
     if (!im.logging()) return;
     batch.pending_.back().change = WriteBatch::kLater;
@@ -174,7 +181,7 @@ void Store::erase(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* reco
     batch.touched_ = true;
     if (const auto owner = page_owner(record->type(), record->value()); owner && why != Removal::moved)
         condemn(batch, db, key.slot, *owner);
-    im.forget_log_copy(batch, record, record->value_size());
+    im.forget_log_copy(batch, w.shard, record, record->value_size());
     im.log_tombstone(batch, db, key);
     im.remove_entry(w, key.hash, Impl::place_of(w.table, key.hash, record));
     if (record->has_expiry()) w.part.expires.add(-1);
@@ -218,8 +225,10 @@ void Store::Impl::encode_rest(WriteBatch& batch) {
 Lsn Store::commit(WriteBatch& batch) {
     Impl& im = *impl_;
     if (batch.empty()) return 0;
+    if (batch.edited_count_ != 0) encode_deltas(batch);
     if (batch.later_bytes_ != 0) im.encode_rest(batch);
-    const Lsn lsn = im.log->append(batch.log_, batch.now_ms_);
+    // Edits of a page may have cancelled each other out.
+    const Lsn lsn = batch.log_.empty() ? 0 : im.log->append(batch.log_, batch.now_ms_);
     for (const WriteBatch::Pending& pending : batch.pending_) {
         if (pending.record == nullptr) continue;
         const LogBatch::Change& change = batch.log_.change(pending.change);
@@ -227,7 +236,8 @@ Lsn Store::commit(WriteBatch& batch) {
         pending.record->set_address(change.address);
         im.segments->add_live(change.address, change.size);
     }
-    for (const ShardId shard : batch.shards_) im.shards[shard].lsn.store(lsn, std::memory_order_relaxed);
+    if (lsn != 0)
+        for (const ShardId shard : batch.shards_) im.shards[shard].lsn.store(lsn, std::memory_order_relaxed);
     batch.log_.clear();
     batch.pending_.clear();
     if (batch.pending_.capacity() > kKeptPending) batch.pending_.shrink_to_fit();
@@ -245,6 +255,12 @@ bool Store::relocate(SpaceId db, SlotId slot, uint64_t hash, LogAddress from, Lo
             HashIndex::replace(place, IndexEntry::cold(to));
             return true;
         }
+        if (entry.record()->dirty()) {
+            LogAddress& image = im.shards[shard_of(slot)].dirty.of(entry.record()).image;
+            if (image != from) return false;
+            image = to;
+            return true;
+        }
         if (entry.record()->pending() || entry.record()->address() != from) return false;
         entry.record()->set_address(to);
         return true;
@@ -260,6 +276,7 @@ bool Store::refers_to(SpaceId db, SlotId slot, uint64_t hash, LogAddress address
     if (!im.exists(db, slot)) return false;
     return im.where(db, slot).table.match(hash, [&](IndexEntry entry, HashIndex::Place) {
         if (entry.is_cold()) return entry.address() == address;
+        if (entry.record()->dirty()) return im.shards[shard_of(slot)].dirty.of(entry.record()).image == address;
         return !entry.record()->pending() && entry.record()->address() == address;
     });
 }

@@ -37,6 +37,7 @@ Result<DirectoryExport> export_directory(Disk& disk, const std::string& director
     Store::Options options;
     options.directory = directory;
     options.databases = *databases;
+    options.all_types = false;  // nothing is written, so the directory keeps its format version
     const auto store = Store::open(disk, system_clock(), options);
     if (!store) return fail(store.error());
     if (const auto loaded = (*store)->load(); !loaded) return fail(loaded.error());

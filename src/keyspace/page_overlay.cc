@@ -312,16 +312,25 @@ class PageOverlay::Set final : public PageSet {
 
     void log_splices(const PageChange& change, const KeyRef& key) {
         size_t size_before = change.record->value_size();
-        for (uint32_t at = change.last_splice; at != kNoSplice; at = overlay_.splices_[at].previous)
-            size_before += overlay_.splices_[at].removed - overlay_.splices_[at].added;
-        overlay_.store_.touch_value(overlay_.batch_, db_, key, change.record, size_before);
+        const bool is_logged = overlay_.store_.log_enabled();
+        std::vector<PageSplice>& in_order = overlay_.splices_of_page_;
+        in_order.clear();
+        for (uint32_t at = change.last_splice; at != kNoSplice; at = overlay_.splices_[at].previous) {
+            const Splice& splice = overlay_.splices_[at];
+            size_before += splice.removed - splice.added;
+            if (is_logged) in_order.push_back({splice.offset, splice.removed, splice.added});
+        }
+        if (!is_logged)
+            return overlay_.store_.touch_value(overlay_.batch_, db_, key, change.record, size_before);
+        std::ranges::reverse(in_order);
+        overlay_.store_.touch_page(overlay_.batch_, db_, key, change.record, size_before, in_order);
     }
 
     void store_copy(PageChange& change, const KeyRef& key) {
         take_back(change, kNoSplice);  // the store expects the record as it was logged
         Store& store = overlay_.store_;
         if (!change.erased)
-            store.put(overlay_.batch_, db_, key, change.record, kPageType, change.bytes, kNoExpiry);
+            store.put_page(overlay_.batch_, db_, key, change.record, change.bytes);
         else if (change.record != nullptr)
             store.erase(overlay_.batch_, db_, key, change.record, Store::Removal::deleted);
     }
@@ -547,7 +556,7 @@ void PageOverlay::forget_changes() {
 [[gnu::noinline]] void PageOverlay::release_scratch() {
     has_copies_ = false;
     if (replaced_.capacity() > 2 * kMostReplaced) replaced_.release();
-    release_if_large(splices_);
+    release_if_large(splices_, splices_of_page_);
     if (changes_.size() > kKeptChanges) {
         changes_.resize(kKeptChanges);
         changes_.shrink_to_fit();

@@ -100,6 +100,7 @@ class PageOverlay {
     size_t open_changes_ = 0;  // those in use that are neither stored nor undone
     bool has_copies_ = false;  // some of those in use hold a copy of their page
     std::vector<Splice> splices_;
+    std::vector<PageSplice> splices_of_page_;  // of the one that is being stored, in their order
     Buffer replaced_;
     unsigned step_ = 0;
     PageCache cache_;

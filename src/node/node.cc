@@ -104,6 +104,7 @@ Result<void> Node::shutdown() {
     if (core_->shared_functions) core_->shared_functions->store_last_changes();
     if (core_->store == nullptr || loading() || core_->leaves_unsaved.load()) return {};
     parts_->faces.backups().save_rdb_at_exit();
+    if (core_->store->log_enabled()) core_->store->checkpoint();  // spares the next start the deltas
     if (auto closed = core_->store->log().close(); !closed) return closed;
     return parts_->promise_file != nullptr && has_kept_all() ? parts_->promise_file->note_clean_stop()
                                                              : Result<void>();

@@ -191,6 +191,11 @@ PersistenceFacts persistence_facts(const NodeCore& node, const BackupRunner& bac
     const CompactionStats compaction = maintenance.compaction_stats();
     facts.compactions = compaction.jobs;
     facts.compaction_bytes = compaction.bytes_copied;
+    const CheckpointStats checkpoints = node.store->checkpoint_stats();
+    facts.dirty_pages = checkpoints.dirty_pages;
+    facts.dirty_page_bytes = checkpoints.dirty_bytes;
+    facts.checkpoints = checkpoints.checkpoints;
+    facts.checkpoint_bytes = checkpoints.checkpoint_bytes;
     const ScrubStats scrub = maintenance.scrub_stats();
     facts.scrub_rounds = scrub.rounds;
     facts.scrub_bytes = scrub.bytes;

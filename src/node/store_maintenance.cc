@@ -9,6 +9,8 @@ namespace torc {
 namespace {
 
 constexpr int64_t kErrorWaitUs = 1'000'000;
+// Between two steps of a checkpoint, so that it comes in small writes among those of the commands.
+constexpr int64_t kCheckpointWaitUs = 500;
 constexpr unsigned kPageStepsPerRound = 32;
 
 }  // namespace
@@ -25,14 +27,18 @@ int64_t StoreMaintenance::step(bool is_saving) {
     const bool has_more = free_pages() || is_saving;
     if (!store_->log_enabled()) return has_more ? 0 : kIdleWaitUs;
     const bool sealing = store_->log().background_step();
+    const bool is_urgent = space_guard_->needs_checkpoint();
+    const bool checkpointing = store_->checkpoint_step(is_urgent);
     const CompactionLimits limits = compaction_limits();
     const auto compacted = compaction_->step(space_guard_->limits(limits));
-    space_guard_->look(limits, sealing || (compacted && !compacted->idle));
+    space_guard_->look(limits, sealing || checkpointing || (compacted && !compacted->idle));
+    store_->limit_dirty_bytes(space_guard_->dirty_limit_bytes());
     if (!compacted) {
         compaction_trouble_.say("compaction: " + compacted.error().message);
-        return is_saving ? 0 : kErrorWaitUs;
+        return is_saving || checkpointing ? 0 : kErrorWaitUs;
     }
     if (sealing || has_more) return 0;
+    if (checkpointing) return is_urgent ? 0 : std::min(compacted->wait_us, kCheckpointWaitUs);
     return compacted->idle ? scrub_step() : compacted->wait_us;
 }
 
@@ -40,6 +46,7 @@ CompactionLimits StoreMaintenance::compaction_limits() const {
     CompactionLimits limits{static_cast<uint64_t>(live_.segment_bytes.load()),
                             static_cast<uint64_t>(live_.compaction_max_space_percent.load()),
                             static_cast<uint64_t>(live_.compaction_rate_bytes_per_second.load())};
+    limits.checkpoint_bytes = store_->checkpoint_stats().dirty_bytes;
     // A few percent of maxmemory for a job.
     if (const int64_t maxmemory = live_.maxmemory_bytes.load(); maxmemory != 0)
         limits.max_entries = std::min(limits.max_entries, static_cast<uint64_t>(maxmemory) / 1024);

@@ -1,4 +1,4 @@
-// The store's housekeeping: freeing pages, sealing segments, compaction and scrubbing.
+// The store's housekeeping: freeing pages, sealing segments, checkpoints, compaction and scrubbing.
 //
 // Thread rule: start() once, after the store has loaded. Then one thread at a time calls step(), which blocks
 // on the disk, and any thread may read the statistics.

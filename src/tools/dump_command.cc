@@ -5,6 +5,7 @@
 #include "base/coding.h"
 #include "engine/check/directory_files.h"
 #include "engine/format/record_codec.h"
+#include "engine/format/page_delta.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scanner.h"
 #include "tools/command.h"
@@ -54,8 +55,12 @@ std::string describe(const RecordView& record, bool full) {
         case RecordKind::sync_mark:
             if (record.value.size() != 8) return "sync_mark DAMAGED";
             return fmt::format("sync_mark lsn={}", load_le<uint64_t>(record.value.data()));
-        case RecordKind::delta:
-            break;
+        case RecordKind::delta: {
+            std::string text = fmt::format("delta db={}", record.db);
+            DeltaPages pages(record.key);
+            while (const auto page = pages.next()) text += " key=" + quoted(page->bytes(), full);
+            return text + (record.value_damaged ? " VALUE DAMAGED" : " value=" + quoted(record.value, full));
+        }
     }
     return fmt::format("kind={}", static_cast<int>(record.kind));
 }

@@ -251,7 +251,7 @@ TEST_F(StorePages, AreMarkedInTheManifestBeforeTheyCome) {
     Store::Options options;
     options.directory = directory_;
     options.all_types = false;
-    for (const uint32_t expected : {1U, 2U, 2U}) {
+    for (const uint32_t expected : {1U, kNewestManifest, kNewestManifest}) {
         auto store = Store::open(posix_disk(), clock_, options);
         ASSERT_TRUE(store && (*store)->load());
         EXPECT_EQ(version(), expected);

@@ -38,6 +38,7 @@ if(TORC_CRASH_POINTS)
   torc_test(NAME process.some_crash_points LABELS process TIMEOUT 600 ALSO asan BY_DEFAULT asan COMMAND ${crash_test} --sample 5 --random 0)
   torc_test(FULL NAME process.crash_points LABELS process TIMEOUT 1500 ALSO asan COMMAND ${crash_test} --random 5)
 endif()
+torc_test(NAME process.page_deltas LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/page_deltas_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.large_values LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/large_values_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 
 # Tests in C++ drive the server through hiredis or plain sockets and find it through TORC_SERVER.

@@ -132,6 +132,34 @@ TEST_F(PageOverlayTest, KeepsOrTakesBackWhatACommandDid) {
     }
 }
 
+// A command that runs anew, a failed step of an EXEC and a rejected delta from another replica all take their
+// changes back in one of these two ways.
+TEST_F(PageOverlayTest, ChangesThatAreTakenBackLogNothing) {
+    open(true);
+    Model stored;
+    for (int command = 0; command < 300; ++command) {
+        if (command % 100 == 99) reopen();  // without a checkpoint
+        const std::lock_guard guard(store_->shard_lock(shard_of(kSlot)));
+        store_->begin(batch_, clock_.now_ms);
+        PageOverlay overlay(*store_, batch_, now_ms_);
+        overlay.cold.read_in_place = true;
+        PageSet& pages = overlay.open(0, kSlot, kCollection);
+        for (const auto& [page, bytes] : stored) ASSERT_EQ(pages.read(page), bytes) << page;
+        Model model = stored;
+        overlay.begin_step();
+        for (int changes = 0; changes < 5; ++changes) change(pages, model);
+        const bool is_kept = command % 3 == 0;
+        if (command % 3 == 1) overlay.undo_step();
+        if (command % 3 == 2) overlay.drop();
+        overlay.store();
+        const uint64_t before = store_->log().appended_bytes();
+        store_->commit(batch_);
+        EXPECT_EQ(store_->log().appended_bytes() != before, is_kept) << command;
+        if (is_kept) stored = model;
+    }
+    EXPECT_NE(store_->checkpoint_stats().dirty_pages, 0U);
+}
+
 // It remembers where records are from one command to the next, as long as they can't have moved.
 TEST_F(PageOverlayTest, SeesWhatHappensBetweenItsCommands) {
     open(true);

@@ -347,6 +347,10 @@ void torc_section(const InfoSource& from, InfoText& out) {
     out.field("log_bytes_written", facts.log_bytes_written);
     out.field("compactions", facts.compactions);
     out.field("compaction_bytes", facts.compaction_bytes);
+    out.field("dirty_pages", facts.dirty_pages);
+    out.field("dirty_page_bytes", facts.dirty_page_bytes);
+    out.field("checkpoints", facts.checkpoints);
+    out.field("checkpoint_bytes", facts.checkpoint_bytes);
     out.field("index_bytes", from.facts.memory.index_bytes);
     out.field("record_bytes", from.facts.memory.record_bytes);
     out.field("cold_keys", facts.cold_keys);

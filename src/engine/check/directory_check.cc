@@ -47,11 +47,16 @@ std::string missing_range(const SegmentCheck& check, const DirectorySegment& seg
         ++count;
     }
     if (count != 0) return fmt::format("{} records with LSNs {} to {} are missing", count, low, high);
-    if (check.hints_there && !check.hints_damaged) return "no record of a key is missing";
+    if (check.hints_there && !check.hints_damaged) {
+        return std::ranges::any_of(check.scan.entries, is_delta_hint)
+                   ? "no record of a key is missing, but changes to pages of large values may be"
+                   : "no record of a key is missing";
+    }
     if (segment.origin == format::SegmentOrigin::compaction)
         return "the lost records can't be identified (a compacted segment without a hint file)";
-    const auto next = std::ranges::find_if(
-        check.scan.entries, [&](const HintEntry& entry) { return offset_of(entry) > flaw.offset; });
+    const auto next = std::ranges::find_if(check.scan.entries, [&](const HintEntry& entry) {
+        return offset_of(entry) > flaw.offset && !is_delta_hint(entry);
+    });
     if (next == check.scan.entries.end()) return fmt::format("LSNs above {} may be missing", flaw.lsn_before);
     return fmt::format("LSNs above {} and below {} may be missing", flaw.lsn_before, uint64_t{next->lsn});
 }
@@ -79,6 +84,10 @@ Result<void> compare_hints(Disk& disk, const DirectoryFiles& files, const Direct
     HintReader reader(**hints, kHintBuffer);
     size_t i = 0;
     uint64_t unlisted = 0;
+    // With damage, the scan lists more of a page's deltas than the last.
+    const auto count_unlisted = [&](const HintEntry& entry) {
+        unlisted += is_delta_hint(entry) && !check.scan.flaws.empty() ? 0 : 1;
+    };
     for (;;) {
         const auto block = reader.next();
         if (!block) {
@@ -87,7 +96,7 @@ Result<void> compare_hints(Disk& disk, const DirectoryFiles& files, const Direct
         }
         if (block->empty()) break;
         for (const HintEntry& listed : *block) {
-            for (; i < found.size() && hint_less(found[i], listed); ++i) ++unlisted;
+            for (; i < found.size() && hint_less(found[i], listed); ++i) count_unlisted(found[i]);
             if (i < found.size() && !hint_less(listed, found[i])) {
                 if (found[i].offset != listed.offset || found[i].size != listed.size ||
                     found[i].kind != listed.kind) {
@@ -102,7 +111,7 @@ Result<void> compare_hints(Disk& disk, const DirectoryFiles& files, const Direct
             }
         }
     }
-    unlisted += found.size() - i;
+    for (; i < found.size(); ++i) count_unlisted(found[i]);
     if (unlisted != 0)
         damaged(fmt::format("{}: {} records of the segment aren't listed", segment.hint_path, unlisted));
     return {};
@@ -220,7 +229,7 @@ Result<CheckReport> check_directory(Disk& disk, const DirectoryFiles& files, con
         done += segment.bytes;
         if (progress) progress(total == 0 ? 1.0 : static_cast<double>(done) / static_cast<double>(total));
     }
-    if (files.manifest.version < kNewestManifest || !report.clean()) return report;
+    if (files.manifest.version < kManifestWithPages || !report.clean()) return report;
     const auto pages = count_pages(disk, files, ends);
     if (!pages) return fail(pages.error());
     report.orphaned_pages = pages->orphans;

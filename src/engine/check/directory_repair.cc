@@ -11,8 +11,10 @@
 #include "base/hash.h"
 #include "engine/format/hint_file.h"
 #include "engine/format/loss_mark.h"
+#include "engine/format/page_delta.h"
 #include "engine/format/record_codec.h"
 #include "engine/format/segment_file.h"
+#include "engine/format/segment_scanner.h"
 
 namespace torc {
 
@@ -45,10 +47,13 @@ class ReplacementWriter {
     }
 
     Result<void> append_tombstone(SpaceId db, SlotId slot, std::string_view key, Lsn lsn) {
-        std::string record;
-        encode_record(record, {.kind = RecordKind::tombstone, .db = db, .slot = slot, .key = key});
-        stamp_record(record.data(), record_pre_hash(record.data()), directory_id_, lsn);
-        return append(record, lsn);
+        return append_new({.kind = RecordKind::tombstone, .db = db, .slot = slot, .key = key}, lsn);
+    }
+
+    Result<void> append_delta(const RecordView& delta) {
+        return append_new(
+            {.kind = RecordKind::delta, .db = delta.db, .slot = delta.slot, .key = delta.key, .value = delta.value},
+            delta.lsn);
     }
 
     /// Nothing when there was no record to keep.
@@ -60,6 +65,13 @@ class ReplacementWriter {
     }
 
   private:
+    Result<void> append_new(const RecordFields& fields, Lsn lsn) {
+        std::string record;
+        encode_record(record, fields);
+        stamp_record(record.data(), record_pre_hash(record.data()), directory_id_, lsn);
+        return append(record, lsn);
+    }
+
     Result<void> flush() {
         if (!file_) {
             if (disk_.exists(path_)) {
@@ -172,6 +184,7 @@ class Repair {
         ReplacementWriter writer(disk_, directory_, manifest_, manifest_.next_segment_id++);
         std::string bytes;
         for (const HintEntry& entry : checked->scan.entries) {
+            if (is_delta_hint(entry)) continue;
             bytes.resize(uint64_t{entry.size} * format::kAlignment);
             const auto read = (*file)->read_at(uint64_t{entry.offset} * format::kAlignment, bytes);
             if (!read) return fail(read.error());
@@ -188,12 +201,39 @@ class Repair {
             }
             if (!written) return written;
         }
+        if (auto copied = copy_deltas(**file, segment, checked->scan.end, writer); !copied) return copied;
         for (const HintEntry& lost : checked->lost) {
-            if (!has_key(static_cast<RecordKind>(lost.kind))) continue;
+            if (!has_key(static_cast<RecordKind>(lost.kind)) && !is_delta_hint(lost)) continue;
             HintEntry& newest = unreadable_[{lost.slot, lost.hash, lost.hash2, lost.space()}];
             if (newest.lsn < lost.lsn) newest = lost;
         }
         return list(writer, segment.path);
+    }
+
+    /// In their order, and all of them: the scan lists only the last delta of each page.
+    Result<void> copy_deltas(const File& file, const DirectorySegment& segment, uint64_t end,
+                             ReplacementWriter& writer) {
+        if (end <= kSegmentHeaderBytes) return {};
+        SegmentScanner scanner(file, files_.manifest.directory_id, kSegmentHeaderBytes, end,
+                               segment.origin == format::SegmentOrigin::log, segment.base_lsn);
+        for (;;) {
+            const auto step = scanner.next();
+            if (!step) return fail(step.error());
+            if (step->kind == SegmentScanner::Kind::end) return {};
+            const RecordView& record = step->record;
+            if (step->kind != SegmentScanner::Kind::record || record.kind != RecordKind::delta) continue;
+            if (!record.value_damaged) {
+                if (auto written = writer.append_delta(record); !written) return written;
+                ++report_.kept_records;
+                continue;
+            }
+            DeltaPages pages(record.key);
+            while (const auto page = pages.next()) {
+                auto written = writer.append_tombstone(record.db, record.slot, page->bytes(), record.lsn);
+                if (!written) return written;
+                note_lost(record.db, page->bytes(), record.lsn);
+            }
+        }
     }
 
     static bool has_key(RecordKind kind) { return kind == RecordKind::put || kind == RecordKind::tombstone; }
@@ -230,7 +270,7 @@ class Repair {
             if (!file) return fail(file.error());
             for (const HintEntry& entry : checked->scan.entries) {
                 const auto it = unreadable_.find({entry.slot, entry.hash, entry.hash2, entry.space()});
-                if (it == unreadable_.end()) continue;
+                if (it == unreadable_.end() || is_delta_hint(entry)) continue;
                 std::string bytes(uint64_t{entry.size} * format::kAlignment, '\0');
                 const auto read = (*file)->read_at(uint64_t{entry.offset} * format::kAlignment, bytes);
                 if (!read) return fail(read.error());

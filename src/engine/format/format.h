@@ -33,7 +33,7 @@ enum class RecordKind : uint8_t {
     batch = 5,      // opens a batch; value_length: bytes of the records that follow; key_length: their number
                     // (the lengths describe what follows; the batch record itself is 32 bytes)
     sync_mark = 6,  // value: u64, everything up to this LSN was synced when this was appended
-    delta = 7,      // reserved for typed values: a change to the record this one links to
+    delta = 7,      // changes to pages of one collection (page_delta.h)
 };
 
 enum RecordFlags : uint8_t {
@@ -81,8 +81,8 @@ struct SegmentHeader {
 static_assert(sizeof(SegmentHeader) == 64);
 
 /// One line of a hint file. Entries are sorted by (slot, hash, hash2, db, lsn); records without a key (flush,
-/// swap) come last with slot 0xffff. Blocks of 4096 bytes hold 85 entries and end in their count and
-/// checksum.
+/// swap) come last with slot 0xffff. A page with deltas has an entry for the last of them. Blocks of 4096 bytes
+/// hold 85 entries and end in their count and checksum.
 struct HintEntry {
     uint64_t hash;   // the index hash
     uint64_t hash2;  // a second, independent hash: equal pairs are taken for equal keys

@@ -30,10 +30,14 @@ struct HintSummary {
     uint64_t segment_bytes = 0;
 };
 
-/// The entry for a record at `offset` of its segment. Not for batch records and sync marks.
+/// The entry for a record at `offset` of its segment. Not for batch records and sync marks. A delta has
+/// one for each of its pages: pass it with that page's name as its key.
 format::HintEntry hint_entry_for(const RecordView& record, uint64_t offset, uint64_t hash_seed);
 /// True for the kinds of records that hints list.
 bool has_hint_entry(format::RecordKind kind);
+inline bool is_delta_hint(const format::HintEntry& entry) {
+    return entry.kind == static_cast<uint8_t>(format::RecordKind::delta);
+}
 uint64_t second_hash(std::string_view key, uint64_t hash_seed);
 
 /// The order of entries in a file and of the merge at recovery.

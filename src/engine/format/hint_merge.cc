@@ -58,10 +58,50 @@ bool is_damaged(const HintEntry& entry) {
     return (entry.flags & format::kHintDamagedValue) != 0;
 }
 
+/// Takes the entries in the order of the merge, and passes on those that count when a key's last has come.
+class NewestOfKey {
+  public:
+    NewestOfKey(const std::function<void(const HintEntry&, size_t)>& on_newest,
+                const std::function<void(std::span<const MergedHint>)>& on_deltas)
+        : on_newest_(on_newest), on_deltas_(on_deltas) {}
+
+    void add(const HintEntry& entry, size_t input) {
+        if (have_ && !same_key(newest_.entry, entry)) end_key();
+        const HintEntry& newest = newest_.entry;
+        if (is_delta_hint(entry)) {
+            if (have_ && entry.lsn <= newest.lsn) return;
+            if (have_ && chain_.empty()) chain_.push_back(newest_);
+            chain_.push_back({entry, input});
+        } else {
+            if (have_ && entry.lsn == newest.lsn && !is_damaged(newest) && chain_.empty()) return;
+            chain_.clear();
+        }
+        newest_ = {entry, input};
+        have_ = true;
+    }
+
+    void end_key() {
+        if (!chain_.empty())
+            on_deltas_(chain_);
+        else if (have_)
+            on_newest_(newest_.entry, newest_.input);
+        chain_.clear();
+        have_ = false;
+    }
+
+  private:
+    const std::function<void(const HintEntry&, size_t)>& on_newest_;
+    const std::function<void(std::span<const MergedHint>)>& on_deltas_;
+    MergedHint newest_{};
+    std::vector<MergedHint> chain_;  // empty unless the newest entry is a delta
+    bool have_ = false;
+};
+
 }  // namespace
 
 Result<void> merge_hints(std::vector<HintInput>& inputs, size_t buffer_bytes,
-                         const std::function<void(const HintEntry&, size_t)>& on_newest) {
+                         const std::function<void(const HintEntry&, size_t)>& on_newest,
+                         const std::function<void(std::span<const MergedHint>)>& on_deltas) {
     const size_t share = std::min(kMaxBufferBytes, buffer_bytes / std::max<size_t>(1, inputs.size()));
     std::vector<std::unique_ptr<HintReader>> readers(inputs.size());
     std::vector<Head> heap;
@@ -85,24 +125,12 @@ Result<void> merge_hints(std::vector<HintInput>& inputs, size_t buffer_bytes,
     // A sorted array is a heap.
     std::sort(heap.begin(), heap.end(), head_less);
 
-    HintEntry newest{};
-    size_t newest_input = 0;
-    bool have = false;
+    NewestOfKey newest(on_newest, on_deltas);
     while (!heap.empty()) {
         Head& top = heap.front();
         const HintEntry& entry = *top.at;
         if (entry.slot == kNoSlot) break;  // all that follow, in every input, have no key
-        if (have && same_key(newest, entry)) {
-            if (entry.lsn > newest.lsn || (entry.lsn == newest.lsn && is_damaged(newest))) {
-                newest = entry;
-                newest_input = top.input;
-            }
-        } else {
-            if (have) on_newest(newest, newest_input);
-            newest = entry;
-            newest_input = top.input;
-            have = true;
-        }
+        newest.add(entry, top.input);
         if (++top.at == top.end) {
             const auto more = refill(top);
             if (!more) return fail(more.error());
@@ -115,7 +143,7 @@ Result<void> merge_hints(std::vector<HintInput>& inputs, size_t buffer_bytes,
         heap.front().update_rank();
         sift_down(heap);
     }
-    if (have) on_newest(newest, newest_input);
+    newest.end_key();
     return {};
 }
 

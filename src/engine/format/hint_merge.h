@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "base/result.h"
@@ -19,10 +20,19 @@ struct HintInput {
     std::vector<format::HintEntry> memory;
 };
 
+struct MergedHint {
+    format::HintEntry entry;
+    size_t input;
+};
+
 /// Calls `on_newest(entry, input number)` once per (slot, hash, hash2, db), in this order, with the entry of
 /// the highest LSN; among equal ones (a copy that compaction made) an undamaged one. Entries without a key
 /// are left out. buffer_bytes: for all files together.
+///
+/// If that entry is a delta, calls `on_deltas` instead: with the page's newest other entry, if it has one, and
+/// the later entries of deltas, in the order of their LSNs.
 Result<void> merge_hints(std::vector<HintInput>& inputs, size_t buffer_bytes,
-                         const std::function<void(const format::HintEntry&, size_t)>& on_newest);
+                         const std::function<void(const format::HintEntry&, size_t)>& on_newest,
+                         const std::function<void(std::span<const MergedHint>)>& on_deltas);
 
 }  // namespace torc

@@ -28,7 +28,9 @@ struct ManifestSegment {
 
 /// 2: there may be records of types other than string and cell, and pages, which programs of version 1 would
 /// misread. A directory stays at 1 until such a record may come.
-inline constexpr uint32_t kNewestManifest = 2;
+inline constexpr uint32_t kManifestWithPages = 2;
+/// 3: there may be page deltas, which programs of version 2 would not apply.
+inline constexpr uint32_t kNewestManifest = 3;
 
 struct Manifest {
     uint32_t version = 1;

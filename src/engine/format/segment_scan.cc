@@ -3,9 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/coding.h"
 #include "engine/format/hint_file.h"
+#include "engine/format/page_delta.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scanner.h"
 
@@ -29,6 +31,57 @@ struct FrameCursor {
     }
 };
 
+/// Lists the last delta of each page. The log may later be cut at the start of a frame with a flaw, and the last
+/// delta before that frame must then still be listed. So a frame's deltas count only when the frame has ended, and
+/// no entry from before a flaw is overwritten.
+class DeltaHints {
+  public:
+    DeltaHints(std::vector<format::HintEntry>& entries, uint64_t hash_seed)
+        : entries_(entries), hash_seed_(hash_seed) {}
+
+    void add(const RecordView& record, uint64_t offset) {
+        if (!holds_pages(record.db)) return;
+        DeltaPages pages(record.key);
+        while (const auto name = pages.next())
+            of_frame_.push_back({*name, record.lsn, offset, record.padded_size, record.db, record.slot});
+    }
+    void note_flaw() { last_of_page_.clear(); }
+    void end_frame() {
+        for (const Delta& delta : of_frame_) list(delta);
+        of_frame_.clear();
+    }
+
+  private:
+    struct Delta {
+        PageName name;
+        Lsn lsn;
+        uint64_t offset, size;
+        SpaceId db;
+        SlotId slot;
+    };
+
+    void list(const Delta& delta) {
+        const auto [last, is_new] = last_of_page_.try_emplace({delta.db, delta.slot, delta.name}, entries_.size());
+        if (is_new) {
+            RecordView record;
+            record.kind = RecordKind::delta;
+            record.db = delta.db;
+            record.slot = delta.slot;
+            record.key = delta.name.bytes();
+            entries_.push_back(hint_entry_for(record, 0, hash_seed_));
+        }
+        format::HintEntry& entry = entries_[last->second];
+        entry.lsn = delta.lsn;
+        entry.offset = static_cast<uint32_t>(delta.offset / format::kAlignment);
+        entry.size = static_cast<uint32_t>(delta.size / format::kAlignment);
+    }
+
+    std::vector<format::HintEntry>& entries_;
+    uint64_t hash_seed_;
+    std::vector<Delta> of_frame_;
+    boost::unordered_flat_map<PageId, size_t, PageId::Hash> last_of_page_;  // positions in entries_
+};
+
 constexpr size_t kSample = 1024;
 
 /// As many as there will be if the rest is like what was read up to `offset`: growing by doubling would touch
@@ -48,7 +101,9 @@ Result<SegmentScan> scan_segment(const File& file, uint64_t directory_id, uint64
     frame.last_lsn = base_lsn;
     SegmentScanner scanner(file, directory_id, kSegmentHeaderBytes, bytes,
                            origin == format::SegmentOrigin::log, base_lsn);
+    DeltaHints deltas(scan.entries, hash_seed);
     const auto flaw = [&](SegmentFlaw::Kind kind, uint64_t offset, uint64_t size) {
+        deltas.note_flaw();
         scan.flaws.push_back({kind, offset, size, frame.start, frame.lsn_before, false});
     };
     bool last_was_flawed = false;
@@ -57,6 +112,7 @@ Result<SegmentScan> scan_segment(const File& file, uint64_t directory_id, uint64
         if (!step) return fail(step.error());
         if (step->kind == SegmentScanner::Kind::end) break;
         frame.enter(step->offset);
+        if (frame.start == step->offset) deltas.end_frame();
         last_was_flawed = true;
         if (step->kind == SegmentScanner::Kind::gap) {
             flaw(SegmentFlaw::Kind::gap, step->offset, step->size);
@@ -74,7 +130,9 @@ Result<SegmentScan> scan_segment(const File& file, uint64_t directory_id, uint64
         frame.last_lsn = std::max(frame.last_lsn, record.lsn);
         scan.lowest_lsn = scan.lowest_lsn == 0 ? record.lsn : std::min(scan.lowest_lsn, record.lsn);
         scan.highest_lsn = std::max(scan.highest_lsn, record.lsn);
-        if (has_hint_entry(record.kind)) {
+        if (record.kind == RecordKind::delta) {
+            deltas.add(record, step->offset);
+        } else if (has_hint_entry(record.kind)) {
             if (scan.entries.size() == kSample) reserve_entries(scan, step->offset);
             scan.entries.push_back(hint_entry_for(record, step->offset, hash_seed));
         }
@@ -92,6 +150,7 @@ Result<SegmentScan> scan_segment(const File& file, uint64_t directory_id, uint64
         flaw(SegmentFlaw::Kind::cut, bytes, 0);  // a batch that ends between two of its records
         scan.flaws.back().at_end = true;
     }
+    deltas.end_frame();
     return scan;
 }
 
@@ -100,7 +159,9 @@ void cut_scan(SegmentScan& scan, uint64_t offset) {
                   [&](const auto& entry) { return entry.offset * format::kAlignment >= offset; });
     std::erase_if(scan.flaws, [&](const auto& flaw) { return flaw.offset + flaw.size > offset; });
     scan.end = std::min(scan.end, offset);
-    scan.lowest_lsn = scan.highest_lsn = 0;
+    // The first record may be a delta without an entry.
+    if (std::ranges::none_of(scan.entries, is_delta_hint)) scan.lowest_lsn = 0;
+    scan.highest_lsn = 0;
     for (const format::HintEntry& entry : scan.entries) {
         scan.lowest_lsn = scan.lowest_lsn == 0 ? entry.lsn : std::min(scan.lowest_lsn, entry.lsn);
         scan.highest_lsn = std::max(scan.highest_lsn, entry.lsn);

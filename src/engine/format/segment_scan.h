@@ -29,7 +29,7 @@ struct SegmentFlaw {
 };
 
 struct SegmentScan {
-    std::vector<format::HintEntry> entries;  // in file order
+    std::vector<format::HintEntry> entries;  // in file order, except those of deltas
     std::vector<SegmentFlaw> flaws;          // in file order
     uint64_t records = 0;
     uint64_t end = 0;    // bytes scanned

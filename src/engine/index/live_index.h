@@ -10,7 +10,7 @@
 
 namespace torc {
 
-/// All under the lock of the slot's shard.
+/// All under the lock of the slot's shard, unless a call says otherwise.
 class LiveIndex {
   public:
     virtual ~LiveIndex() = default;
@@ -23,6 +23,11 @@ class LiveIndex {
     /// there's none: the record has been replaced meanwhile.
     virtual bool relocate(SpaceId db, SlotId slot, uint64_t hash, LogAddress from, LogAddress to,
                           uint32_t padded_size) = 0;
+
+    /// No lock. Whether recovery may need page deltas from this segment, although no entry refers to them.
+    virtual bool is_needed_for_redo(uint64_t /*segment_id*/, Lsn /*highest_lsn*/) { return false; }
+    /// No lock. Damage was found that a dirty page may depend on, so such pages should be logged whole soon.
+    virtual void want_checkpoint() {}
 };
 
 }  // namespace torc

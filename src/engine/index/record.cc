@@ -11,7 +11,7 @@ namespace torc {
 namespace {
 
 constexpr size_t kMaxShortKey = 0xff;
-constexpr size_t kMaxShortValue = (1 << 14) - 1;
+constexpr size_t kMaxShortValue = (1 << 13) - 1;
 
 bool needs_lengths(size_t key_size, size_t value_size) {
     return key_size > kMaxShortKey || value_size > kMaxShortValue;

@@ -5,8 +5,8 @@
 // Lengths that the header has room for are extended all the same where the value was edited: it's what OBJECT ENCODING
 // tells of such a string, and there's no bit to spare.
 //
-//   header: 43 bits log address | 3 bits type | has expiry | extended | pinned | pending | 14 bits value
-//   length
+//   header: 43 bits log address | 3 bits type | has expiry | extended | pinned | pending | dirty |
+//           13 bits value length
 //           32 bits: 8 bits key length | 24 bits access clock (LRU seconds or LFU, as engine/index/eviction.h keeps
 //           it)
 //
@@ -75,6 +75,10 @@ class Record {
     /// address() holds the change's place in the batch.
     bool pending() const { return (word() & kPendingBit) != 0; }
     void set_pending(bool on) { set_word(on ? word() | kPendingBit : word() & ~kPendingBit); }
+    /// Dirty: a page whose newest record in the log is a delta. address() holds its place in the shard's DirtyPages.
+    /// A record is never both dirty and pending.
+    bool dirty() const { return (word() & kDirtyBit) != 0; }
+    void set_dirty(bool on) { set_word(on ? word() | kDirtyBit : word() & ~kDirtyBit); }
 
     uint32_t access() const { return low() >> 8; }
     void set_access(uint32_t access24) { set_low((low() & 0xff) | (access24 << 8)); }
@@ -90,7 +94,8 @@ class Record {
     static constexpr uint64_t kExtendedBit = 1ULL << 47;
     static constexpr uint64_t kPinnedBit = 1ULL << 48;
     static constexpr uint64_t kPendingBit = 1ULL << 49;
-    static constexpr unsigned kValueLengthShift = 50;
+    static constexpr uint64_t kDirtyBit = 1ULL << 50;
+    static constexpr unsigned kValueLengthShift = 51;
 
     const char* bytes() const { return reinterpret_cast<const char*>(this); }
     char* bytes() { return reinterpret_cast<char*>(this); }

@@ -47,6 +47,10 @@ size_t LogBatch::add_tombstone(SpaceId db, const KeyRef& key) {
     return add({.kind = format::RecordKind::tombstone, .db = db, .slot = key.slot, .key = key.bytes});
 }
 
+size_t LogBatch::add_delta(SpaceId db, SlotId slot, std::string_view key, std::string_view value) {
+    return add({.kind = format::RecordKind::delta, .db = db, .slot = slot, .key = key, .value = value});
+}
+
 size_t LogBatch::add_flush(DbId db) {
     return add({.kind = format::RecordKind::flush, .db = db});
 }

@@ -37,6 +37,8 @@ class LogBatch {
     size_t add_put(SpaceId db, const KeyRef& key, ValueType type, const std::string_view& value,
                    int64_t expire_at_ms);
     size_t add_tombstone(SpaceId db, const KeyRef& key);
+    /// Key and value as a DeltaWriter has made them.
+    size_t add_delta(SpaceId db, SlotId slot, std::string_view key, std::string_view value);
     size_t add_flush(DbId db);
     size_t add_swap(DbId a, DbId b);
 

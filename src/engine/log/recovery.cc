@@ -44,13 +44,18 @@ Result<RecoveryReport> Recovery::run(const std::vector<uint64_t>& tail, const On
     Lsn applied = manifest_.databases_lsn;
     apply_swaps(report_.databases, applied, keyless_);
     uint64_t merged = 0;
-    const auto merge = merge_hints(inputs_, kScanBufferBytes, [&](const HintEntry& entry, size_t input) {
+    const auto on_newest = [&](const HintEntry& entry, size_t input) {
         emit(entry, input, on_key);
         if ((++merged & 0xffff) == 0)
             progress(kShareOfReading + (1 - kShareOfReading) * static_cast<double>(merged) /
                                            static_cast<double>(std::max(entries_, merged)));
-    });
+    };
+    const auto merge = merge_hints(inputs_, kScanBufferBytes, on_newest,
+                                   [&](std::span<const MergedHint> chain) { plan_redo(chain); });
     if (!merge) return fail(merge.error());
+    for (const Source& source : sources_)
+        if (source.has_needed_deltas) report_.redo.segments.push_back(source.ticket.id);
+    std::ranges::sort(report_.redo.segments);
     progress(1);
     return std::move(report_);
 }
@@ -222,6 +227,7 @@ void Recovery::count_entry(const HintEntry& entry) {
         if (is_kind(entry, RecordKind::flush)) flushed_[entry.db] = std::max(flushed_[entry.db], entry.lsn);
         return;
     }
+    if (is_delta_hint(entry)) return;
     ++entries_;
     std::vector<uint32_t>& slots = per_slot_[entry.space()];
     if (slots.empty()) slots.resize(kSlots);
@@ -265,6 +271,22 @@ void Recovery::emit(const HintEntry& entry, size_t input, const OnKey& on_key) {
     table_.add_live(key.address.place(), static_cast<int64_t>(size));
     if (!holds_pages(key.db)) ++report_.keys;
     on_key(key);
+}
+
+void Recovery::plan_redo(std::span<const MergedHint> chain) {
+    const HintEntry& first = chain.front().entry;
+    const HintEntry& last = chain.back().entry;
+    if (last.lsn < flushed_[last.db] || last.slot >= kSlots) return;
+    RedoPage page{.hash = last.hash, .last_delta_lsn = last.lsn, .slot = last.slot, .db = last.space()};
+    if (is_kind(first, RecordKind::put) && first.lsn > flushed_[first.db]) {
+        page.image_segment = sources_[chain.front().input].ticket.id;
+        page.image_offset = uint64_t{first.offset} * format::kAlignment;
+        page.image_bytes = static_cast<uint32_t>(first.size * format::kAlignment);
+        page.image_lsn = first.lsn;
+    }
+    for (const MergedHint& hint : chain)
+        if (is_delta_hint(hint.entry)) sources_[hint.input].has_needed_deltas = true;
+    report_.redo.pages.push_back(page);
 }
 
 }  // namespace torc

@@ -37,6 +37,7 @@ class Recovery {
     struct Source {
         SegmentTicket ticket;
         uint64_t file_bytes = 0;  // what there is of the segment; less than its hints say if it was cut
+        bool has_needed_deltas = false;
     };
 
     Result<void> load_tail(const std::vector<uint64_t>& ids);
@@ -47,6 +48,7 @@ class Recovery {
     void count_entry(const format::HintEntry& entry);
     void report_expected(const OnExpected& expected) const;
     void emit(const format::HintEntry& entry, size_t input, const OnKey& on_key);
+    void plan_redo(std::span<const MergedHint> chain);
     std::string path_of(uint64_t id) const;
 
     Disk& disk_;

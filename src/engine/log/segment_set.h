@@ -67,6 +67,23 @@ struct SegmentInfo {
     uint64_t flawed_bytes = 0;  // what the start found damaged, if it was unsealed then
 };
 
+/// A live page whose newest record is a delta.
+struct RedoPage {
+    uint64_t hash = 0;           // of its name, for the index
+    uint64_t image_segment = 0;  // 0: it has no image
+    uint64_t image_offset = 0;
+    Lsn image_lsn = 0;
+    Lsn last_delta_lsn = 0;
+    uint32_t image_bytes = 0;  // padded
+    SlotId slot = 0;
+    SpaceId db = 0;
+};
+
+struct RedoPlan {
+    std::vector<RedoPage> pages;
+    std::vector<uint64_t> segments;  // ids of those with deltas that the pages need, ascending
+};
+
 struct RecoveryReport {
     Lsn highest_lsn = 0;
     uint64_t keys = 0;
@@ -76,6 +93,7 @@ struct RecoveryReport {
     std::vector<std::string> messages;  // file, offset and what, for the log
     /// logical -> physical database
     std::vector<DbId> databases;
+    RedoPlan redo;
 };
 
 class SegmentSet {
@@ -95,7 +113,8 @@ class SegmentSet {
     /// by hash. Keys come in the order of (slot, hash). Called once, before any append. `expected` is called
     /// first with the number of hint entries per slot (an upper bound of the keys), so that tables can be
     /// sized. `progress` with 0..1. Expired keys are passed on like others: the caller hides them. Live bytes
-    /// of all keys passed on are already accounted.
+    /// of all keys passed on are already accounted. Pages whose newest record is a delta are neither passed on
+    /// nor accounted: the report lists them in `redo`.
     virtual Result<RecoveryReport> recover(const std::function<void(SlotId, SpaceId, uint64_t)>& expected,
                                            const std::function<void(const RecoveredKey&)>& on_key,
                                            const std::function<void(double)>& progress) = 0;

@@ -459,12 +459,16 @@ Result<void> SegmentSetImpl::store_locked(Manifest next) {
     return {};
 }
 
-Result<void> SegmentSetImpl::admit_all_types() {
+Result<bool> SegmentSetImpl::admit_all_types() {
     const std::lock_guard guard(change_mutex_);
-    if (manifest_.version == kNewestManifest) return {};
+    if (manifest_.version == kNewestManifest) return true;
     Manifest next = manifest_;
     next.version = kNewestManifest;
-    return store_locked(std::move(next));
+    const auto stored = store_locked(std::move(next));
+    if (stored) return true;
+    // A full disk must not end the start, or it would stay full.
+    if (stored.error().kind == ErrorKind::no_space && manifest_.version >= kManifestWithPages) return false;
+    return fail(stored.error());
 }
 
 std::shared_ptr<void> SegmentSetImpl::hold() {

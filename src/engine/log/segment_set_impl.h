@@ -61,7 +61,7 @@ class SegmentSetImpl final : public SegmentSetWriter {
     Result<std::shared_ptr<File>> segment(uint64_t id) const override;
     Result<std::shared_ptr<HintFile>> hints(uint64_t id) const override;
     LogAddress address_of(uint64_t id, uint64_t offset) const override;
-    Result<void> admit_all_types() override;
+    Result<bool> admit_all_types() override;
     std::shared_ptr<void> hold() override;
 
   private:

@@ -79,9 +79,10 @@ class SegmentSetWriter : public SegmentSet {
     virtual Result<std::shared_ptr<HintFile>> hints(uint64_t id) const = 0;
     virtual LogAddress address_of(uint64_t id, uint64_t offset) const = 0;
 
-    /// Marks the directory as one with records that format version 1 doesn't know, before the first is written
-    /// (manifest.h).
-    virtual Result<void> admit_all_types() = 0;
+    /// Marks the directory as one with records that older formats don't know, before the first is written
+    /// (manifest.h). False when the disk is too full for that and the directory admits pages already: deltas must
+    /// then not be written.
+    virtual Result<bool> admit_all_types() = 0;
 
     /// While any holder lives, no file of the directory is removed and the manifest isn't replaced:
     /// what it says stays as it is. Keep it short (hard links); to be dropped by the thread that took it.

@@ -154,13 +154,16 @@ std::vector<SegmentInfo> Compaction::choose(const CompactionLimits& limits) {
         return std::ranges::none_of(all, [&](const auto& info) { return info.id == pinned.first; });
     });
     const bool is_short = limits.room_bytes != UINT64_MAX;
+    std::set<uint64_t> left_alone = unusable_;
+    for (const SegmentInfo& info : all)
+        if (info.sealed && index_.is_needed_for_redo(info.id, info.highest_lsn)) left_alone.insert(info.id);
     auto dead = choose_dead(all, [&](uint64_t id) {
-        return unusable_.contains(id) || pinned_.contains(id) || (id < first_new_id_ && !is_short);
+        return left_alone.contains(id) || pinned_.contains(id) || (id < first_new_id_ && !is_short);
     });
     if (!dead.empty()) return dead;
     return choose_sources(
         all, limits, [&](uint64_t id) { return pinned_bytes(id); },
-        [&](uint64_t id) { return unusable_.contains(id); });
+        [&](uint64_t id) { return left_alone.contains(id); });
 }
 
 bool Compaction::start(const CompactionLimits& limits) {
@@ -260,6 +263,7 @@ Result<void> Compaction::select_entries(std::span<const format::HintEntry> entri
                 }
                 break;
             case format::RecordKind::swap:
+            case format::RecordKind::delta:
                 break;
             default:
                 unusable_.insert(id);

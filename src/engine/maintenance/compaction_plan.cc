@@ -38,7 +38,7 @@ std::vector<SegmentInfo> choose_dead(std::span<const SegmentInfo> segments,
 std::vector<SegmentInfo> choose_sources(std::span<const SegmentInfo> segments, const CompactionLimits& limits,
                                         const std::function<uint64_t(uint64_t id)>& pinned,
                                         const std::function<bool(uint64_t id)>& excluded) {
-    uint64_t total = 0;
+    uint64_t total = limits.checkpoint_bytes;
     uint64_t live = 0;
     std::vector<Candidate> candidates;
     const uint64_t percent = allowed_percent(limits);

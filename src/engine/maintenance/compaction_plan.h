@@ -28,6 +28,8 @@ struct CompactionLimits {
     uint64_t max_entries = 2 << 20;
     /// What the file system has left for outputs: only sources that fit are chosen.
     uint64_t room_bytes = UINT64_MAX;
+    /// Bytes that the next checkpoint will add to the log. They count as used already.
+    uint64_t checkpoint_bytes = 0;
 };
 
 inline constexpr size_t kMaxSources = 16;

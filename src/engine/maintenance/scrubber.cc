@@ -74,10 +74,16 @@ void Scrubber::look_at(const SegmentScanner::Step& step) {
         unreadable_ranges_.fetch_add(1, std::memory_order_relaxed);
         log_warning("{}: {} bytes at offset {} can't be read any more; see `torc check`",
                     segments_.segment_path(segment_), step.size, step.offset);
+        index_.want_checkpoint();
         return;
     }
     const RecordView& record = step.record;
-    if (record.kind != format::RecordKind::put || !record.value_damaged) return;
+    if (!record.value_damaged) return;
+    if (holds_pages(record.db)) index_.want_checkpoint();
+    if (record.kind == format::RecordKind::delta)
+        log_warning("{}: the page delta at offset {} is damaged; dirty pages are logged anew from memory",
+                    segments_.segment_path(segment_), step.offset);
+    if (record.kind != format::RecordKind::put) return;
     if (!is_live(record, step.offset)) return;
     damaged_records_.fetch_add(1, std::memory_order_relaxed);
     const SegmentFlaw flaw{.kind = SegmentFlaw::Kind::damaged, .offset = step.offset};

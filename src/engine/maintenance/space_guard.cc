@@ -38,7 +38,8 @@ uint64_t SpaceGuard::floor_of(const Use& use, const CompactionLimits& configured
 }
 
 bool SpaceGuard::is_short(const Use& use, const CompactionLimits& configured) {
-    return use.free < floor_of(use, configured) + kHeadStart * configured.segment_bytes;
+    return use.free <
+           floor_of(use, configured) + kHeadStart * configured.segment_bytes + configured.checkpoint_bytes;
 }
 
 CompactionLimits SpaceGuard::limits(const CompactionLimits& configured) {
@@ -49,7 +50,8 @@ CompactionLimits SpaceGuard::limits(const CompactionLimits& configured) {
     if (!is_short(use, configured)) return now;
     now.max_space_percent = std::min(now.max_space_percent, kPercentWhenShort);
     now.slack_segments = 0;
-    now.room_bytes = use.free / 4 * 3;  // the rest is for hint files and the manifest
+    // The last quarter is for hint files and the manifest.
+    now.room_bytes = (use.free - std::min(use.free, configured.checkpoint_bytes)) / 4 * 3;
     return now;
 }
 
@@ -76,9 +78,13 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
     const uint64_t appended = log_.appended_bytes();
     const Use use = measure();
     uint64_t by_bound = room_by_bound(use, appended, configured);
+    by_bound -= std::min(by_bound, configured.checkpoint_bytes);
 
     const uint64_t floor = floor_of(use, configured);
-    uint64_t by_disk = use.free > floor ? use.free - floor : 0;
+    uint64_t by_disk = use.free - std::min(use.free, floor + configured.checkpoint_bytes);
+    // A small delta can make a large page dirty. Until the next look, the floor covers those pages.
+    is_short_ = is_short(use, configured);
+    dirty_limit_bytes_ = is_short_ ? 0 : configured.checkpoint_bytes + floor / 2;
     if (is_refusing_ && by_disk < floor / 16) by_disk = 0;  // not on and off for every deletion
     if (by_disk == 0 && !is_working) is_working = close_dead_segment();
 

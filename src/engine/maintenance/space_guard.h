@@ -9,6 +9,9 @@
 //            compaction can make room, and are refused when it can't. Behind that is the reserve, for the
 //            case that somebody else has filled the disk (reserved_disk.h).
 //
+// Both leave room for the next checkpoint, which is written regardless of them: until it is complete, compaction
+// can't take the segments with page deltas.
+//
 // A bound that nothing can be done about (segments that tombstones or damage pin) holds nobody up.
 //
 // One thread, that of compaction.
@@ -35,6 +38,11 @@ class SpaceGuard {
     /// After each of its steps. `is_working`: it, or sealing, has something under way that may free space.
     void look(const CompactionLimits& configured, bool is_working);
 
+    /// As of the last look(): writers wait or the disk is nearly full, so a checkpoint shouldn't be put off.
+    bool needs_checkpoint() const { return is_holding_ || is_short_; }
+    /// As of the last look(): the size that dirty pages may reach before the next one.
+    uint64_t dirty_limit_bytes() const { return dirty_limit_bytes_; }
+
   private:
     struct Use {
         uint64_t total = 0;  // of the segments, with what is still buffered
@@ -60,6 +68,8 @@ class SpaceGuard {
         0;  // freed and not yet taken off the ceiling; below zero: outputs beside their sources
     int64_t looked_at_ns_ = 0;
     int64_t gained_at_ns_ = 0;  // or: nobody was held up
+    uint64_t dirty_limit_bytes_ = 0;
+    bool is_short_ = false;
     bool is_holding_ = false;
     bool is_refusing_ = false;
 };

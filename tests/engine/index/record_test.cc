@@ -24,7 +24,7 @@ TEST(Record, SixteenByteKeyAndHundredByteValueTakeOneSizeClass) {
 
 TEST(Record, KeepsKeyValueTypeAndExpiryOfEverySize) {
     for (const size_t key_size : {0, 1, 16, 255, 256, 5000}) {
-        for (const size_t value_size : {0, 1, 100, 16383, 16384, 100000}) {
+        for (const size_t value_size : {0, 1, 100, 8191, 8192, 100000}) {
             for (const int64_t expire : {kNoExpiry, int64_t{0}, int64_t{1893456000000}}) {
                 const std::string key(key_size, 'k');
                 const std::string value(value_size, 'v');
@@ -97,7 +97,7 @@ TEST(Record, AssignsInPlaceWhatFitsItsSizeClass) {
 }
 
 TEST(Record, KeepsItsShapeWhenAssignedInPlace) {
-    const std::string short_enough(16383, 'a'), longer(16384, 'b');  // the latter needs fields for its length
+    const std::string short_enough(8191, 'a'), longer(8192, 'b');  // the latter needs fields for its length
     const Owned small = make("key", short_enough);
     EXPECT_FALSE(small->assign_in_place(longer));
     EXPECT_EQ(small->value(), short_enough);

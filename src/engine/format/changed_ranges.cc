@@ -1,0 +1,86 @@
+#include "engine/format/changed_ranges.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "base/coding.h"
+
+namespace torc {
+namespace {
+
+constexpr size_t kComparedAtOnce = sizeof(uint64_t);
+
+bool has_equal_words(const char* a, const char* b) {
+    return load_le<uint64_t>(a) == load_le<uint64_t>(b);
+}
+
+size_t common_suffix_size(std::string_view a, std::string_view b) {
+    const size_t most = std::min(a.size(), b.size());
+    size_t size = 0;
+    while (size + kComparedAtOnce <= most && has_equal_words(a.data() + a.size() - size - kComparedAtOnce,
+                                                             b.data() + b.size() - size - kComparedAtOnce))
+        size += kComparedAtOnce;
+    while (size < most && a[a.size() - size - 1] == b[b.size() - size - 1]) ++size;
+    return size;
+}
+
+}  // namespace
+
+void ChangedRanges::clear() {
+    ranges_.clear();
+    is_complete_ = true;
+}
+
+void ChangedRanges::add(const PageSplice& splice) {
+    if (!is_complete_ || (splice.removed == 0 && splice.added == 0)) return;
+    // [first, last) are the ranges that the splice overlaps or touches. They become one with it.
+    auto first = ranges_.begin();
+    while (first != ranges_.end() && first->offset + first->added < splice.offset) ++first;
+    size_t begin = splice.offset;
+    size_t end = splice.offset + splice.removed;
+    size_t added_before = 0, removed_before = 0;
+    auto last = first;
+    for (; last != ranges_.end() && last->offset <= splice.offset + splice.removed; ++last) {
+        begin = std::min(begin, last->offset);
+        end = std::max(end, last->offset + last->added);
+        added_before += last->added;
+        removed_before += last->removed;
+    }
+    const PageSplice merged{begin, end - begin - added_before + removed_before,
+                            end - begin - splice.removed + splice.added};
+    for (auto later = last; later != ranges_.end(); ++later)
+        later->offset = later->offset + splice.added - splice.removed;
+    if (first == last) {
+        ranges_.insert(first, merged);
+        is_complete_ = ranges_.size() <= kMostRanges;
+    } else if (merged.removed == 0 && merged.added == 0) {
+        ranges_.erase(first, last);
+    } else {
+        *first = merged;
+        ranges_.erase(first + 1, last);
+    }
+}
+
+void ChangedRanges::add_difference(std::string_view before, std::string_view after) {
+    const size_t suffix = common_suffix_size(before, after);
+    before.remove_suffix(suffix);
+    after.remove_suffix(suffix);
+    const size_t words_end = std::min(before.size(), after.size()) / kComparedAtOnce * kComparedAtOnce;
+    const auto is_equal_at = [&](size_t at) {
+        return has_equal_words(before.data() + at, after.data() + at);
+    };
+    for (size_t at = 0; at < words_end; at += kComparedAtOnce) {
+        const size_t begin = at;
+        while (at < words_end && !is_equal_at(at)) at += kComparedAtOnce;
+        if (at != begin) add({begin, at - begin, at - begin});
+    }
+    add({words_end, before.size() - words_end, after.size() - words_end});
+}
+
+size_t ChangedRanges::added_bytes() const {
+    size_t sum = 0;
+    for (const PageSplice& range : ranges_) sum += range.added;
+    return sum;
+}
+
+}  // namespace torc
