@@ -58,19 +58,23 @@ void ListedConsumers::walk_pending(const PendingEntries& pending, const StreamCo
 }
 
 uint32_t ListedConsumers::free_number() {
-    while (index_of(first_free_) != size()) ++first_free_;
-    return first_free_;
+    if (all_.empty()) return 0;
+    if (!highest_) highest_ = std::ranges::max(all_, {}, &StreamConsumer::number).number;
+    uint32_t number = *highest_ + 1;
+    while (index_of(number) != size()) ++number;
+    return number;
 }
 
 void ListedConsumers::add(const StreamConsumer& consumer) {
     all_.insert(all_.begin() + static_cast<std::ptrdiff_t>(place_of(consumer.name)), consumer);
     if (!names_.empty()) names_.emplace(consumer.number, consumer.name);
+    if (highest_) highest_ = std::max(*highest_, consumer.number);
 }
 
 void ListedConsumers::erase(uint32_t number) {
     all_.erase(all_.begin() + static_cast<std::ptrdiff_t>(index_of(number)));
     names_.erase(number);
-    first_free_ = std::min(first_free_, number);
+    highest_.reset();
 }
 
 void ListedConsumers::set_times(uint32_t number, int64_t seen_ms, int64_t active_ms) {

@@ -32,6 +32,7 @@ class ListedConsumers {
     void walk_pending(const PendingEntries& pending, const StreamConsumer& consumer, StreamId from,
                       const PendingLook& look) const;
 
+    /// The number after the highest in use, or the lowest unused one if there is none after it.
     uint32_t free_number();
     /// Its name and its number must be unused.
     void add(const StreamConsumer& consumer);
@@ -55,7 +56,7 @@ class ListedConsumers {
     std::vector<StreamConsumer> all_;
     /// Names by number. Filled by the first search among many, as in a group that is being restored.
     mutable std::unordered_map<uint32_t, std::string_view> names_;
-    uint32_t first_free_ = 0;  // all lower numbers are in use
+    std::optional<uint32_t> highest_;  // of the numbers in use, if it is known
 };
 
 }  // namespace torc

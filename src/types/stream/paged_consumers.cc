@@ -50,15 +50,13 @@ PagedConsumers::PagedConsumers(StreamPages pages, const ListedConsumers& listed,
 PagedConsumers::PagedConsumers(StreamPages pages, std::string_view root)
     : size_(load_le<uint32_t>(root.data())),
       name_bytes_(load_le<uint64_t>(root.data() + 4)),
-      next_number_(load_le<uint32_t>(root.data() + 12)),
-      last_unindexed_(load_stream_id(root.data() + 16)),
-      by_name_(pages, root.substr(32)),
-      by_number_(pages, root.substr(32 + SortedPages::kRootBytes)) {}
+      last_unindexed_(load_stream_id(root.data() + 12)),
+      by_name_(pages, root.substr(28)),
+      by_number_(pages, root.substr(28 + SortedPages::kRootBytes)) {}
 
 void PagedConsumers::save(std::string& to) const {
     append_le(to, size_);
     append_le(to, name_bytes_);
-    append_le(to, next_number_);
     append_le(to, last_unindexed_.ms);
     append_le(to, last_unindexed_.sequence);
     by_name_.save(to);
@@ -117,9 +115,11 @@ void PagedConsumers::walk_pending(const PendingEntries& pending, const StreamCon
 
 // ---- changes
 
-uint32_t PagedConsumers::free_number() {
-    while (find(next_number_)) ++next_number_;  // only after the numbers have wrapped around
-    return next_number_;
+uint32_t PagedConsumers::free_number() const {
+    const auto last = by_number_.last_key();
+    uint32_t number = last ? __builtin_bswap32(load_le<uint32_t>(last->data())) + 1 : 0;
+    while (find(number)) ++number;  // only after the numbers have wrapped around
+    return number;
 }
 
 void PagedConsumers::add(const StreamConsumer& consumer) {
@@ -136,7 +136,6 @@ void PagedConsumers::add(const StreamConsumer& consumer) {
     by_number_.put(paged_consumers_cc::NumberKey(consumer.number).of_consumer(), value);
     ++size_;
     name_bytes_ += consumer.name.size();
-    if (consumer.number >= next_number_) next_number_ = consumer.number + 1;
 }
 
 void PagedConsumers::erase(uint32_t number) {

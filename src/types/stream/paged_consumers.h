@@ -2,7 +2,7 @@
 // descent or two, however many consumers and pending entries there are. The methods are those of
 // ListedConsumers.
 //
-//   root        [consumers 4][bytes of their names 8][next number 4][last id that isn't indexed 16]
+//   root        [consumers 4][bytes of their names 8][last id that isn't indexed 16]
 //               [root by name][root by number]
 //   by name     name -> [number 4]
 //   by number   [number 4] -> [seen at 8][active at 8][pending 4][oldest 16][name]
@@ -28,7 +28,7 @@ namespace torc {
 
 class PagedConsumers {
   public:
-    static constexpr size_t kRootBytes = 32 + 2 * SortedPages::kRootBytes;
+    static constexpr size_t kRootBytes = 28 + 2 * SortedPages::kRootBytes;
 
     /// Puts these consumers into new pages. `pending` are their pending entries.
     PagedConsumers(StreamPages pages, const ListedConsumers& listed, const PendingEntries& pending);
@@ -44,7 +44,9 @@ class PagedConsumers {
     void walk_pending(const PendingEntries& pending, const StreamConsumer& consumer, StreamId from,
                       const PendingLook& look) const;
 
-    uint32_t free_number();
+    void read_index() const { by_number_.read_all(); }
+
+    uint32_t free_number() const;
     void add(const StreamConsumer& consumer);
     void erase(uint32_t number);
     void set_times(uint32_t number, int64_t seen_ms, int64_t active_ms);
@@ -56,7 +58,6 @@ class PagedConsumers {
   private:
     uint32_t size_ = 0;
     uint64_t name_bytes_ = 0;
-    uint32_t next_number_ = 0;
     StreamId last_unindexed_;
     SortedPages by_name_, by_number_;
 };

@@ -60,6 +60,12 @@ Slot child_for(std::string_view inner, std::string_view key) {
     return slot;
 }
 
+Slot last_slot(std::string_view page) {
+    Slot slot = slot_at(page, 0);
+    while (slot.end != page.size()) slot = slot_at(page, slot.end);
+    return slot;
+}
+
 std::vector<Slot> slots_of(std::string_view page) {
     std::vector<Slot> slots;
     for (size_t at = 0; at != page.size(); at = slots.back().end) slots.push_back(slot_at(page, at));
@@ -127,6 +133,19 @@ std::optional<std::string_view> SortedPages::find(std::string_view key) const {
     if (root_.page == PageNumbers::kNone) return std::nullopt;
     const Slot slot = lower_bound(pages_.set->read(leaf_of(key)), key);
     return has_key(slot, key) ? std::optional(slot.value) : std::nullopt;
+}
+
+std::optional<std::string_view> SortedPages::last_key() const {
+    using namespace sorted_pages_cc;
+    if (root_.page == PageNumbers::kNone) return std::nullopt;
+    PageNumber page = root_.page;
+    for (unsigned height = root_.height; height != 0; --height)
+        page = last_slot(pages_.set->read(page)).child();
+    return last_slot(pages_.set->read(page)).key;
+}
+
+void SortedPages::read_all() const {
+    walk({}, [](std::string_view, std::string_view) { return true; });
 }
 
 void SortedPages::walk(std::string_view from, const Look& look) const {

@@ -35,10 +35,13 @@ class SortedPages {
     void save(std::string& to) const;
 
     std::optional<std::string_view> find(std::string_view key) const;
+    std::optional<std::string_view> last_key() const;
     /// Calls look(key, value) for the keys from `from` on, until it returns false. It must not change the
     /// map.
     using Look = std::function<bool(std::string_view, std::string_view)>;
     void walk(std::string_view from, const Look& look) const;
+    /// Reads every page, so that a check notices one that is lost.
+    void read_all() const;
 
     /// Adds the key, or replaces its value.
     void put(std::string_view key, std::string_view value);

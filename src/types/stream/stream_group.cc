@@ -133,6 +133,11 @@ size_t StreamGroup::whole_size() const {
            consumer_count() * StreamConsumer::kListedBytes + pending_.size() * PendingEntries::kEntryBytes;
 }
 
+void StreamGroup::read_indexes() const {
+    if (const auto* const paged = std::get_if<PagedConsumers>(&consumers_)) paged->read_index();
+    if (by_time_) by_time_->read_all();
+}
+
 void StreamGroup::free_pages() {
     std::visit([](auto& all) { all.clear(); }, consumers_);
     if (by_time_) by_time_->clear();

@@ -50,6 +50,8 @@ class StreamGroup {
     void save_paged(std::string& to, StreamPages pages);
     /// The size of the listed form with all pending entries in it. Reads no page.
     size_t whole_size() const;
+    /// Reads the pages that save() doesn't need, so that a check notices one that is lost.
+    void read_indexes() const;
     /// Gives back all of its pages, before the group goes.
     void free_pages();
 

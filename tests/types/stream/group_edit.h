@@ -1,5 +1,4 @@
-// A random change of a stream's consumer groups, of the kinds that commands make. Equal groups stay equal
-// under it in either form, apart from the numbers that new consumers get.
+// A random change of a stream's consumer groups, of the kinds that commands make.
 #pragma once
 
 #include <string>

@@ -141,7 +141,7 @@ TEST(StreamGroups, WhatAChangeWritesDoesNotGrowWithGroupsAndConsumers) {
     EXPECT_EQ(queue.open().groups().size(), 501u);
 }
 
-/// Everything that commands can see, which leaves out the numbers of consumers.
+/// What the walks that use an index return.
 std::string described(const StreamGroups& groups) {
     std::string text;
     for (const StreamGroup& group : groups.all()) {
@@ -175,7 +175,7 @@ void compare_with_listed(bool downgrades) {
         const StreamValue stream = queue.open();
         ASSERT_EQ(stream.groups().are_paged(), !downgrades);
         ASSERT_EQ(described(stream.groups()), described(listed)) << step;
-        ASSERT_EQ(stream.groups().whole().size(), listed.bytes().size());
+        ASSERT_TRUE(stream.groups().whole() == listed.bytes());
         ASSERT_EQ(stream.groups().whole_size(), listed.bytes().size());
     }
 }
