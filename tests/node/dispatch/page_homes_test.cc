@@ -115,9 +115,8 @@ TEST_F(PageHomes, FetchedPagesAreInstalledUnderTheirLock) {
 
 TEST_F(PageHomes, AWaitingClientIsServedFromARenamedList) {
     begin();
-    std::string push = "RPUSH a first";
-    for (int i = 0; i < 100; ++i) push += " " + std::string(2000, 'x');
-    call(push);
+    call("RPUSH a first");
+    for (int i = 0; i < 100; ++i) call("RPUSH a " + std::string(2000, 'x'));
     Connection& waiting = connect();
     ASSERT_EQ(waiting("BLPOP b 0"), "");
     call("RENAME a b");
