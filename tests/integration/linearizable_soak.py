@@ -15,7 +15,7 @@ import time
 from cluster_harness import Cluster, ErrorReply, Gone, Workplace, die_with_parent, wait_for
 from cluster_net import Network
 
-MEMORY = "12mb"
+MEMORY = {False: "12mb", True: "24mb"}  # by --sharded: 1,024 groups take 10 MB before they hold any key
 COLD_KEYS = 30_000
 COLD_PADDING = "x" * 1000
 
@@ -31,7 +31,7 @@ class ColdWriter(threading.Thread):
         self.is_running = True
         with nodes[0].client(timeout=60) as client:
             replies = client.pipeline([("SET", f"cold:{n}", f"0 {COLD_PADDING}") for n in range(COLD_KEYS)], 200)
-        assert set(replies) == {b"OK"}, set(replies)
+        assert set(replies) == {b"OK"}, collections.Counter(map(str, replies))
 
     def judge(self, key, value):
         if value is None or int(value.split()[0]) not in self.possible[key]:
@@ -180,7 +180,7 @@ def main():
     parser.add_argument("--clients", type=int, default=2, help="of each node")
     parser.add_argument("--sharded", action="store_true")
     options = parser.parse_args()
-    directives = ["--cluster-linearizable", "yes", "--protected-mode", "no", "--maxmemory", MEMORY,
+    directives = ["--cluster-linearizable", "yes", "--protected-mode", "no", "--maxmemory", MEMORY[options.sharded],
                   *(["--cluster-coordinators", "all"] if options.sharded else [])]
     with Workplace("linearizable-soak") as root, Network() as network:
         cluster = Cluster(options.server, root, directives)

@@ -8,11 +8,6 @@
 namespace torc {
 namespace {
 
-/// The backlogs of all groups together take this much, or a sixteenth of `maxmemory` if that is less.
-constexpr size_t kMostBacklogBytes = size_t{64} << 20;
-constexpr size_t kLeastBacklogBytes = size_t{256} << 10;
-constexpr size_t kLeastBacklogShareBytes = 1024;
-
 /// Far below the size at which a link is reset. Each group has a window of its own, and many share a link.
 constexpr size_t kCongestedLinkBytes = size_t{24} << 20;
 constexpr size_t kLargestUrgentMessage = 256;
@@ -39,8 +34,7 @@ GroupDriver::GroupDriver(WorkerCore& worker, PeerLayer& peers)
                     table_[id].lock()->on_promise_stored(promise, *this, now_ms());
                     touch(id);
                 }),
-      follower_(worker, [this](GroupId id) { touch(id); }),
-      backlog_share_bytes_(kMostBacklogBytes) {}
+      follower_(worker, [this](GroupId id) { touch(id); }) {}
 
 void GroupDriver::touch(GroupId group) {
     if (!std::exchange(seen_[group].is_touched, true)) touched_.push_back(group);
@@ -167,33 +161,21 @@ void GroupDriver::on_timer() {
 void GroupDriver::tick_groups() {
     const bool may_lead =
         peers_.plans.topology().handover == HandoverStage::none && !worker_.node.log_is_failing();
-    size_t backlog_bytes = 0;
     for (const GroupId id : in_use_) {
         SharedGroup& shared = table_[id];
         bool has_work = false;
         {
             const SharedGroup::Locked group = shared.lock();
             group->set_may_lead(may_lead);
-            group->on_tick(backlog_share_bytes_, *this, now_ms());
-            backlog_bytes += group->backlog_bytes();
+            group->on_tick(backlog_share_.bytes(), *this, now_ms());
+            backlog_share_.add(group->backlog_bytes());
             has_work = group->wanted_transfer() || has_entries(*group);
         }
         if (has_work || seen_[id].leadership_version != shared.leadership_version() ||
             seen_[id].progress != progress_of(shared))
             touch(id);
     }
-    share_backlog(backlog_bytes);
-}
-
-/// Busy groups may use what idle ones don't need, so the limit of each follows the total.
-void GroupDriver::share_backlog(size_t total_bytes) {
-    const auto memory = static_cast<size_t>(worker_.node.config.live.maxmemory_bytes.load());
-    const size_t budget =
-        memory == 0 ? kMostBacklogBytes : std::clamp(memory / 16, kLeastBacklogBytes, kMostBacklogBytes);
-    const size_t wanted = total_bytes > budget && in_use_.size() > 1
-                              ? backlog_share_bytes_ / 2
-                              : backlog_share_bytes_ + backlog_share_bytes_ / 8;
-    backlog_share_bytes_ = std::clamp(wanted, kLeastBacklogShareBytes, budget);
+    backlog_share_.end_tick(static_cast<size_t>(worker_.node.config.live.maxmemory_bytes.load()));
 }
 
 bool GroupDriver::on_message(PeerLink& link, const BusFrameReader::Message& message) {

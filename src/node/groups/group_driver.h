@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "consensus/group_table.h"
+#include "node/groups/backlog_share.h"
 #include "node/groups/group_follower.h"
 #include "node/groups/promise_keeper.h"
 #include "node/peers/peer_layer.h"
@@ -80,7 +81,6 @@ class GroupDriver final : private GroupHost {
     void flush(GroupId id, Lsn durable);
     bool has_news(GroupId id);
     void tick_groups();
-    void share_backlog(size_t total_bytes);
     int64_t now_ms() const { return peers_.clock.now_ms(); }
 
     WorkerCore& worker_;
@@ -97,7 +97,7 @@ class GroupDriver final : private GroupHost {
     std::vector<GroupId> touched_, walked_;
     std::array<Seen, kGroups> seen_{};
     boost::unordered_flat_map<NodeId, LinkNumber> reply_links_;
-    size_t backlog_share_bytes_ = 0;  // of one group
+    BacklogShare backlog_share_;
 };
 
 }  // namespace torc
