@@ -29,13 +29,19 @@ void pop(Call& call, std::string_view key, FoundZset& found, bool highest, int64
     const PoppedRanks ranks = ranks_at_end(found.value, highest, count);
     const size_t popped = ranks.end - ranks.first;
     call.reply.array(in_pairs ? popped : popped * 2);
-    found.value.walk(ranks.first, ranks.end, highest, [&](std::string_view member, double score) {
+    const auto reply = [&call, in_pairs](const ZsetElement& element) {
         if (in_pairs) call.reply.array(2);
-        call.reply.bulk(member);
-        call.reply.double_(score);
-    });
+        call.reply.bulk(element.member);
+        call.reply.double_(element.score);
+    };
     if (popped == 0) return;
-    found.value.erase_ranks(ranks.first, ranks.end);
+    if (popped == 1) {
+        found.value.pop(highest, reply);
+    } else {
+        found.value.walk(ranks.first, ranks.end, highest,
+                         [&](std::string_view member, double score) { reply({member, score}); });
+        found.value.erase_ranks(ranks.first, ranks.end);
+    }
     store_zset(call, key, found.value, found.expire_at_ms);
 }
 
@@ -73,14 +79,12 @@ void pop_or_wait(Call& call, bool highest) {
         auto found = find_zset_to_change(call, key);
         if (!found) return;
         if (!found->exists) continue;
-        const size_t rank = highest ? found->value.size() - 1 : 0;
         call.reply.array(3);
         call.reply.bulk(key);
-        found->value.walk(rank, rank + 1, false, [&call](std::string_view member, double score) {
-            call.reply.bulk(member);
-            call.reply.double_(score);
+        found->value.pop(highest, [&call](const ZsetElement& element) {
+            call.reply.bulk(element.member);
+            call.reply.double_(element.score);
         });
-        found->value.erase_ranks(rank, rank + 1);
         store_zset(call, key, found->value, found->expire_at_ms);
         return;
     }

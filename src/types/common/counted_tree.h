@@ -130,8 +130,8 @@ class CountedTree {
 
   private:
     static constexpr size_t kChild = 20, kCountAt = 4;
-    static size_t children_of(std::string_view node) { return node.size() / kChild; }
-    static Child child_at(std::string_view node, size_t index) {
+    [[gnu::always_inline]] static size_t children_of(std::string_view node) { return node.size() / kChild; }
+    [[gnu::always_inline]] static Child child_at(std::string_view node, size_t index) {
         const char* const at = node.data() + index * kChild;
         return {load_le<PageNumber>(at), load_le<uint64_t>(at + 4),
                 std::bit_cast<double>(load_le<uint64_t>(at + 12))};

@@ -4,6 +4,8 @@
 #include <cstring>
 #include <memory>
 
+#include "types/common/page_edits.h"
+
 namespace torc {
 namespace {
 
@@ -38,6 +40,14 @@ void ValueBytes::own(size_t at, size_t removed, size_t added) {
     if (head != 0) std::memcpy(to, view_.data(), head);
     if (tail != 0) std::memcpy(to + at + added, view_.data() + at + removed, tail);
     buffer_->commit(size);
+}
+
+char* ValueBytes::splice_copy(std::span<const PageEdit> edits, size_t size) {
+    const size_t before = this->size();
+    splice_copy(before, 0, size > before ? size - before : 0);
+    move_kept_bytes(buffer_->data(), before, edits);
+    buffer_->truncate(size);
+    return buffer_->data();
 }
 
 char* ValueBytes::splice_copy(size_t at, size_t removed, size_t added) {

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -40,12 +41,19 @@ class ValueBytes {
 
     /// Puts `added` bytes, which the caller then fills, in the place of the `removed` ones at `at`. When they
     /// are as many, those are still there.
-    char* splice(size_t at, size_t removed, size_t added) {
+    [[gnu::always_inline]] char* splice(size_t at, size_t removed, size_t added) {
         TORC_CHECK(at <= size() && removed <= size() - at);
         if (pages_ == nullptr) return splice_copy(at, removed, added);
         char* const place = pages_->splice(page_, at, removed, added);
         view_ = {place - at, size() - removed + added};
         return place;
+    }
+    /// Several splices at once, as PageSet::splice_all(), which result in `size` bytes. Returns the first
+    /// byte.
+    char* splice_all(std::span<const PageEdit> edits, size_t size) {
+        char* const first = pages_ != nullptr ? pages_->splice_all(page_, edits) : splice_copy(edits, size);
+        view_ = {first, size};
+        return first;
     }
     /// Some bytes, to be changed in place.
     char* writable(size_t at, size_t count) { return splice(at, count, count); }
@@ -60,6 +68,7 @@ class ValueBytes {
         std::swap(page_, other.page_);
     }
     char* splice_copy(size_t at, size_t removed, size_t added);
+    char* splice_copy(std::span<const PageEdit> edits, size_t size);
     void own(size_t at, size_t removed, size_t added);
     void keep_buffer();
 

@@ -1,6 +1,7 @@
 #include "types/zset/packed_zset.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <cstring>
 #include <type_traits>
@@ -11,6 +12,7 @@
 namespace torc {
 namespace {
 
+constexpr size_t kCountAt = 1, kCountBytes = sizeof(uint32_t);
 constexpr size_t kColumnsAt = ZsetColumns::kHeadBytes;
 constexpr size_t kShortEndMax = UINT16_MAX;
 
@@ -76,83 +78,101 @@ bool all_have_length(const char* ends, size_t first, size_t count, size_t length
     return any == 0;
 }
 
+/// The splices of one change, in the order of their offsets.
+class ColumnEdits {
+  public:
+    [[gnu::always_inline]] void add(size_t offset, size_t removed, size_t added) {
+        edits_[count_++] = {static_cast<uint32_t>(offset), static_cast<uint32_t>(removed),
+                            static_cast<uint32_t>(added)};
+    }
+    std::span<const PageEdit> all() const { return {edits_.data(), count_}; }
+
+  private:
+    std::array<PageEdit, 6> edits_;
+    size_t count_ = 0;
+};
+
 }  // namespace
 
-void PackedZset::set_count(size_t before, size_t count) {
-    if (before >> 8 == count >> 8)
-        *bytes_.writable(1, 1) = static_cast<char>(count);
-    else
-        store_le(bytes_.writable(1, sizeof(uint32_t)), static_cast<uint32_t>(count));
-}
-
 template <class End>
-void PackedZset::insert_end(size_t ends_at, size_t count, size_t rank, size_t length) {
-    if (all_have_length<End>(bytes_.data() + ends_at, rank, count, length)) rank = count;
-    const size_t end = start_in<End>(bytes_.data() + ends_at, rank) + length;
-    const size_t at = ends_at + rank * sizeof(End);
-    if (rank != count)
-        shift_ends(bytes_.writable(at, (count - rank) * sizeof(End)), count - rank, static_cast<End>(length));
-    store_le(bytes_.splice(at, 0, sizeof(End)), static_cast<End>(end));
-}
-
-template <class End>
-void PackedZset::erase_ends(size_t ends_at, size_t count, size_t first, size_t end) {
-    const char* const ends = bytes_.data() + ends_at;
-    const size_t length = start_in<End>(ends, end) - start_in<End>(ends, first);
-    if (end - first == 1 && all_have_length<End>(ends, end, count, length)) {
-        first = count - 1;
-        end = count;
+void PackedZset::insert_as(const ZsetColumns& old, size_t rank, const ZsetElement& element, uint8_t print) {
+    const size_t count = old.size(), length = element.member.size(), score_bytes = old.score_bytes();
+    const char* const ends = bytes_.data() + old.ends_at();
+    const size_t end_rank = all_have_length<End>(ends, rank, count, length) ? count : rank;
+    const size_t new_end = start_in<End>(ends, end_rank) + length;
+    const size_t end_at = old.ends_at() + end_rank * sizeof(End), shifted = (count - end_rank) * sizeof(End);
+    const size_t score_at = old.scores_at() + rank * score_bytes;
+    const size_t member_at = old.members_at() + start_in<End>(ends, rank);
+    ColumnEdits edits;
+    if (rank == 0) {
+        edits.add(kCountAt, kCountBytes, kCountBytes + 1);
+    } else {
+        edits.add(kCountAt, kCountBytes, kCountBytes);
+        edits.add(kColumnsAt + rank, 0, 1);
     }
-    if (end != count)
-        shift_ends(bytes_.writable(ends_at + end * sizeof(End), (count - end) * sizeof(End)), count - end,
-                   static_cast<End>(0 - length));
-    bytes_.splice(ends_at + first * sizeof(End), (end - first) * sizeof(End), 0);
+    edits.add(end_at, 0, sizeof(End));
+    if (shifted != 0) edits.add(end_at, shifted, shifted);
+    edits.add(score_at, 0, score_bytes);
+    edits.add(member_at, 0, length);
+    char* to = bytes_.splice_all(edits.all(), bytes_.size() + 1 + sizeof(End) + score_bytes + length);
+    store_le(to + kCountAt, static_cast<uint32_t>(count + 1));
+    to[kColumnsAt + rank] = static_cast<char>(print);
+    // Each column has moved by what those before it have gained.
+    to += 1;
+    store_le(to + end_at, static_cast<End>(new_end));
+    to += sizeof(End);
+    shift_ends(to + end_at, count - end_rank, static_cast<End>(length));
+    write_score(to + score_at, score_bytes, element.score);
+    to += score_bytes;
+    if (length != 0) std::memcpy(to + member_at, element.member.data(), length);
 }
 
-// Both insert() and erase() begin with the last column, so that the offsets of the others stay valid.
+template <class End>
+void PackedZset::erase_as(const ZsetColumns& old, size_t first, size_t end) {
+    const size_t count = old.size(), removed = end - first, score_bytes = old.score_bytes();
+    const char* const ends = bytes_.data() + old.ends_at();
+    const size_t start = start_in<End>(ends, first), length = start_in<End>(ends, end) - start;
+    const size_t end_rank =
+        removed == 1 && all_have_length<End>(ends, end, count, length) ? count - 1 : first;
+    const size_t end_at = old.ends_at() + end_rank * sizeof(End), later = count - end_rank - removed;
+    ColumnEdits edits;
+    if (first == 0) {
+        edits.add(kCountAt, kCountBytes + removed, kCountBytes);
+    } else {
+        edits.add(kCountAt, kCountBytes, kCountBytes);
+        edits.add(kColumnsAt + first, removed, 0);
+    }
+    if (later == 0 && first == 0) {
+        edits.add(end_at, removed * (sizeof(End) + score_bytes), 0);  // the last ends and the first scores
+    } else {
+        edits.add(end_at, removed * sizeof(End), 0);
+        if (later != 0) edits.add(end_at + removed * sizeof(End), later * sizeof(End), later * sizeof(End));
+        edits.add(old.scores_at() + first * score_bytes, removed * score_bytes, 0);
+    }
+    edits.add(old.members_at() + start, length, 0);
+    char* const to =
+        bytes_.splice_all(edits.all(), bytes_.size() - removed * (1 + sizeof(End) + score_bytes) - length);
+    store_le(to + kCountAt, static_cast<uint32_t>(count - removed));
+    shift_ends(to + end_at - removed, later, static_cast<End>(0 - length));
+}
+
 void PackedZset::insert(size_t rank, const ZsetElement& element, uint8_t print) {
     const ZsetColumns old = columns();
-    const size_t count = old.size(), length = element.member.size(), score_bytes = old.score_bytes();
-    const bool fits = count != 0 && bytes_for(element.score) <= score_bytes &&
-                      (bytes_.size() - old.members_at() + length) >> (8 * old.end_bytes()) == 0;
-    if (!fits) return replace_widening(rank, 0, element);
-    if (length != 0)
-        std::memcpy(bytes_.splice(old.members_at() + old.start_of(rank), 0, length), element.member.data(),
-                    length);
-    write_score(bytes_.splice(old.scores_at() + rank * score_bytes, 0, score_bytes), score_bytes,
-                element.score);
-    if (old.end_bytes() == 2)
-        insert_end<uint16_t>(old.ends_at(), count, rank, length);
-    else if (old.end_bytes() == 1)
-        insert_end<uint8_t>(old.ends_at(), count, rank, length);
-    else
-        insert_end<uint32_t>(old.ends_at(), count, rank, length);
-    *bytes_.splice(kColumnsAt + rank, 0, 1) = static_cast<char>(print);
-    set_count(count, count + 1);
+    const size_t members = bytes_.size() - old.members_at() + element.member.size();
+    if (old.size() == 0 || bytes_for(element.score) > old.score_bytes() ||
+        members >> (8 * old.end_bytes()) != 0)
+        return replace_widening(rank, 0, element);
+    if (old.end_bytes() == 2) return insert_as<uint16_t>(old, rank, element, print);
+    if (old.end_bytes() == 1) return insert_as<uint8_t>(old, rank, element, print);
+    insert_as<uint32_t>(old, rank, element, print);
 }
 
 void PackedZset::erase(size_t first, size_t end) {
     if (first == end) return;
     const ZsetColumns old = columns();
-    const size_t count = old.size(), removed = end - first;
-    const size_t start = old.start_of(first), length = old.end_of(end - 1) - start;
-    bytes_.splice(old.members_at() + start, length, 0);
-    bytes_.splice(old.scores_at() + first * old.score_bytes(), removed * old.score_bytes(), 0);
-    if (old.end_bytes() == 2)
-        erase_ends<uint16_t>(old.ends_at(), count, first, end);
-    else if (old.end_bytes() == 1)
-        erase_ends<uint8_t>(old.ends_at(), count, first, end);
-    else
-        erase_ends<uint32_t>(old.ends_at(), count, first, end);
-    if (first == 0) {
-        // The count and the first fingerprints are neighbours.
-        constexpr size_t kCountBytes = sizeof(uint32_t);
-        store_le(bytes_.splice(1, kCountBytes + removed, kCountBytes),
-                 static_cast<uint32_t>(count - removed));
-        return;
-    }
-    bytes_.splice(kColumnsAt + first, removed, 0);
-    set_count(count, count - removed);
+    if (old.end_bytes() == 2) return erase_as<uint16_t>(old, first, end);
+    if (old.end_bytes() == 1) return erase_as<uint8_t>(old, first, end);
+    erase_as<uint32_t>(old, first, end);
 }
 
 void PackedZset::set_score(size_t rank, double score) {
@@ -199,7 +219,7 @@ void PackedZset::assign(std::span<const ZsetElement> elements) {
     head[0] = static_cast<char>((columns().outgrown() ? ZsetColumns::kOutgrown : 0) |
                                 score_bytes / 4 << ZsetColumns::kScoreShift |
                                 (end_bytes == 4 ? ZsetColumns::kWideEnds : 0));
-    store_le(head + 1, static_cast<uint32_t>(count));
+    store_le(head + kCountAt, static_cast<uint32_t>(count));
     const ZsetColumns at(packed.view());
     size_t end = 0;
     for (size_t i = 0; i < count; ++i) {

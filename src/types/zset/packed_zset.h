@@ -48,11 +48,10 @@ class PackedZset {
 
   private:
     void replace_widening(size_t rank, size_t removed, const ZsetElement& element);
-    void set_count(size_t before, size_t count);
     template <class End>
-    void insert_end(size_t ends_at, size_t count, size_t rank, size_t length);
+    void insert_as(const ZsetColumns& old, size_t rank, const ZsetElement& element, uint8_t print);
     template <class End>
-    void erase_ends(size_t ends_at, size_t count, size_t first, size_t end);
+    void erase_as(const ZsetColumns& old, size_t first, size_t end);
 
     ValueBytes bytes_;
 };

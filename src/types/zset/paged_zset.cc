@@ -306,7 +306,6 @@ void PagedZset::split(const Place& place, PackedZset& leaf, size_t kept) {
 }
 
 void PagedZset::erase_ranks(size_t first, size_t end) {
-    const bool is_pop = end - first == 1 && size() > 1 && (first == 0 || end == size());
     while (first < end) {
         const Place place = order_.find(first);
         const ZsetColumns leaf = leaf_at(place);
@@ -317,8 +316,24 @@ void PagedZset::erase_ranks(size_t first, size_t end) {
             erase_by_hash(leaf.member_at(rank), MemberHash(leaf.member_at(rank)));
         erase_in_leaf(place, here, here_end);
         end -= here_end - here;
-        if (is_pop && (leaf.size() - 1) % kPopsAhead == 0) prefetch_pops(first != 0);
     }
+}
+
+void PagedZset::pop(bool highest, const ZsetValue::Popped& popped) {
+    const Place place = order_.find(highest ? size() - 1 : 0);
+    PackedZset leaf(in_order_, place.leaf.page);
+    const size_t left = place.leaf.count - 1, rank = highest ? left : 0;
+    const ZsetElement element = leaf.columns().at(rank);
+    popped(element);
+    erase_by_hash(element.member, MemberHash(element.member));
+    if (left == 0) {
+        erase_in_leaf(place, 0, 1);
+    } else {
+        // An end leaf may be small, so it isn't joined with its neighbour.
+        leaf.erase(rank, rank + 1);
+        order_.set_count(place, left);
+    }
+    if (left % kPopsAhead == 0 && size() != 0) prefetch_pops(highest);
 }
 
 void PagedZset::erase_in_leaf(const Place& place, size_t first, size_t end) {

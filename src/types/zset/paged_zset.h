@@ -35,7 +35,7 @@ struct ZsetLimits {
     // With the 24 bytes that a page's record adds, a full leaf and a full node each fill a size class.
     size_t leaf_bytes = 1000;  // an element that is longer has a leaf of its own
     size_t hashed_bytes = 350;
-    size_t node_children = 126;
+    size_t node_children = 408;  // two levels for two million short members
 };
 
 class PagedZset final : public ReusedMemory<PagedZset> {
@@ -83,6 +83,7 @@ class PagedZset final : public ReusedMemory<PagedZset> {
     }
     bool erase(std::string_view member);
     void erase_ranks(size_t first, size_t end);
+    void pop(bool highest, const ZsetValue::Popped& popped);
     /// Into an empty one, in their order.
     void fill(const std::vector<ZsetElement>& elements);
     /// The same for each run of one command, for what is chosen by chance.

@@ -49,7 +49,7 @@ class ZsetColumns {
     static uint8_t fingerprint(std::string_view member) { return static_cast<uint8_t>(hash64(member, 0)); }
 
     /// Reads the head only. A record without bytes is an empty set.
-    explicit ZsetColumns(std::string_view record)
+    [[gnu::always_inline]] explicit ZsetColumns(std::string_view record)
         : record_(record.empty() ? kEmpty : record.data()),
           size_(load_le<uint32_t>(record_ + 1)),
           end_bytes_((record_[0] & kWideEnds) != 0     ? 4

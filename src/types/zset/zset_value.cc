@@ -143,6 +143,23 @@ bool ZsetValue::erase(std::string_view member) {
     return true;
 }
 
+void ZsetValue::pop(bool highest, const Popped& popped) {
+    const auto told = [&](const ZsetElement& element) {
+        journal_->erase(element.member);
+        popped(element);
+    };
+    if (paged_ == nullptr) {
+        const size_t rank = highest ? count_ - 1 : 0;
+        popped(at(rank));
+        packed_.erase(rank, rank + 1);
+    } else if (journal_ == nullptr) {
+        paged_->pop(highest, popped);
+    } else {
+        paged_->pop(highest, std::cref(told));
+    }
+    note_change();
+}
+
 void ZsetValue::erase_ranks(size_t first, size_t end) {
     if (first >= end) return;
     if (journal_ != nullptr)

@@ -105,6 +105,9 @@ class ZsetValue {
     }
     /// False when it isn't there.
     bool erase(std::string_view member);
+    using Popped = std::function<void(const ZsetElement&)>;
+    /// Shows the lowest or the highest element to `popped`, and removes it. There must be one.
+    void pop(bool highest, const Popped& popped);
     /// Elements of ranks [first, end).
     void erase_ranks(size_t first, size_t end);
     /// Ascending ranks, each once.

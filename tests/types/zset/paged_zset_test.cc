@@ -112,7 +112,11 @@ TEST(PagedZset, DoesWhatAModelDoes) {
             const size_t first = pops ? (model.size() - 1) * random.below(2) : random.below(model.size() + 1);
             const size_t end = std::min(model.size(), first + (pops ? 1 : random.below(30)));
             subject.run([&](PagedZset& zset) {
-                if (pops || (what == 0 && !grows))
+                if (pops)
+                    zset.pop(first != 0, [&](const ZsetElement& element) {
+                        EXPECT_EQ(element.member, in_order(model)[first].second);
+                    });
+                else if (what == 0 && !grows)
                     zset.erase_ranks(first, end);
                 else if (what < (grows ? 16U : 5U))
                     zset.put(member, score);
