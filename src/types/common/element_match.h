@@ -18,7 +18,7 @@ class ElementMatch {
         : wanted_(wanted),
           end_(wanted.size() < kEnd ? 0 : load_le<uint64_t>(wanted.data() + wanted.size() - kEnd)) {}
 
-    bool is(const char* element, size_t length) const {
+    [[gnu::always_inline]] bool is(const char* element, size_t length) const {
         if (length != wanted_.size()) return false;
         if (length >= kEnd && load_le<uint64_t>(element + length - kEnd) != end_) return false;
         return std::memcmp(element, wanted_.data(), length) == 0;

@@ -87,10 +87,12 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     /// The page with the element of this name, if it's there at all. A view of the page.
     Bucket find(std::string_view name) const { return find_at(scan_place(name)); }
     /// `place`: the name's scan_place(), for a caller that has it already.
-    Bucket find_at(uint64_t place) const { return Bucket(read(share_of(place), place)); }
+    Bucket find_at(uint64_t place) const { return Bucket(read(page_of(place), place)); }
     /// Hints that the page with this name will be read soon (PageSet::prefetch).
-    void prefetch(std::string_view name) const { prefetch_at(scan_place(name)); }
-    void prefetch_at(uint64_t place) const { pages_.prefetch(share_of(place).page); }
+    void prefetch(std::string_view name) const {
+        if (buckets_ > kCachedPages) prefetch_at(scan_place(name));
+    }
+    void prefetch_at(uint64_t place) const { pages_.prefetch(page_of(place)); }
 
     /// Runs change(bucket) on that page, and keeps what it has changed.
     template <class Change>
@@ -99,10 +101,9 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     }
     template <class Change>
     auto change_at(uint64_t place, Change&& change) {
-        const Share share = share_of(place);
-        const PageNumber page = share.page;
+        const PageNumber page = page_of(place);
         constexpr bool kChangesInPlace = requires(Bucket& each) { each.page_bytes(); };
-        const std::string_view before = read(share, place);
+        const std::string_view before = read(page, place);
         Bucket bucket(before);
         if constexpr (kChangesInPlace) bucket.page_bytes().change_in(pages_, page);
         const auto in_place = [&] {
@@ -154,7 +155,8 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
 
   private:
     static constexpr unsigned kPlaceBits = 48;
-    static constexpr uint64_t kFetchedAhead = 256;  // pages of a walk
+    static constexpr uint64_t kFetchedAhead = 256;   // pages of a walk
+    static constexpr PageNumber kCachedPages = 256;  // so few stay in the processor's cache
 
     static State state_in(std::string_view record) {
         TORC_CHECK(record.size() == kRecordBytes);
@@ -191,7 +193,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
             most_ = (expected + static_cast<uint64_t>(above)) & ~uint64_t{1};
         }
         Found operator()(Rng& rng) const {
-            const PageNumber page = pages_.share_of(rng.next() >> (64 - kPlaceBits)).page;
+            const PageNumber page = pages_.page_of(rng.next() >> (64 - kPlaceBits));
             const bool split = page >= half_ || page < pages_.buckets_ - half_;
             return {page, rng.below(split ? most_ / 2 : most_)};
         }
@@ -272,34 +274,28 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         uint64_t end;
     };
 
-    /// The lowest bits the other way round; bits > 0.
-    static uint64_t reversed(uint64_t value, unsigned bits) {
-        const auto swap = [&](uint64_t lower, unsigned by) {
-            value = (value >> by & lower) | (value & lower) << by;
-        };
-        swap(0x5555555555555555, 1);
-        swap(0x3333333333333333, 2);
-        swap(0x0f0f0f0f0f0f0f0f, 4);
-        return __builtin_bswap64(value) >> (64 - bits);
+    /// The place's highest bits, the other way round, are the hash of linear hashing.
+    [[gnu::always_inline]] PageNumber page_of(uint64_t place) const {
+        auto hash = static_cast<uint32_t>(place >> (kPlaceBits - 32));
+        hash = (hash >> 1 & 0x55555555) | (hash & 0x55555555) << 1;
+        hash = (hash >> 2 & 0x33333333) | (hash & 0x33333333) << 2;
+        hash = __builtin_bswap32((hash >> 4 & 0x0f0f0f0f) | (hash & 0x0f0f0f0f) << 4);
+        const uint32_t mask = UINT32_MAX >> std::countl_zero(buckets_);
+        return hash & ((hash & mask) < buckets_ ? mask : mask >> 1);
     }
 
     Share share_of(uint64_t place) const {
-        unsigned bits = static_cast<unsigned>(std::bit_width(buckets_)) - 1;
+        const PageNumber page = page_of(place), half = std::bit_floor(buckets_);
         // Buckets that were split already are told apart by one bit more.
-        uint64_t bucket = reversed(place >> (kPlaceBits - bits - 1), bits + 1);
-        const uint64_t half = uint64_t{1} << bits;
-        const bool split = (bucket & (half - 1)) < buckets_ - half;
-        if (split)
-            ++bits;
-        else
-            bucket &= half - 1;
-        const unsigned shift = kPlaceBits - bits;
-        return {static_cast<PageNumber>(bucket), ((place >> shift) + 1) << shift};
+        const bool is_split = page >= half || page < buckets_ - half;
+        const unsigned shift =
+            kPlaceBits - static_cast<unsigned>(std::countr_zero(half)) - (is_split ? 1 : 0);
+        return {page, ((place >> shift) + 1) << shift};
     }
 
     /// A command that asks for names about in the order of their places, as set algebra does, will want the
     /// next pages, too.
-    std::string_view read(const Share& share, uint64_t place) const {
+    std::string_view read(PageNumber page, uint64_t place) const {
         constexpr unsigned kNoAccident = 8, kPagesNearby = 16;
         const uint64_t distance = place > last_place_ ? place - last_place_ : last_place_ - place;
         // Without a division, which would take longer than all else here.
@@ -308,9 +304,9 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         nearby_ = near ? nearby_ + 1 : 0;
         last_place_ = place;
         try {
-            return pages_.read(share.page);
+            return pages_.read(page);
         } catch (...) {
-            if (nearby_ > kNoAccident) fetch_from(share, kScanPlaces);
+            if (nearby_ > kNoAccident) fetch_from(share_of(place), kScanPlaces);
             throw;
         }
     }

@@ -26,7 +26,7 @@ struct FieldEntry {
     HashField field;
     size_t size = 0;  // in bytes
 
-    static FieldEntry at(const char* start, bool has_expiry) {
+    [[gnu::always_inline]] static FieldEntry at(const char* start, bool has_expiry) {
         const char* next = start;
         const size_t name_size = read_varint(next);
         const size_t value_size = read_varint(next);

@@ -27,6 +27,25 @@ uint64_t integer_hash(int64_t value) {
     return lookup_hash({reinterpret_cast<const char*>(&value), sizeof value});
 }
 
+/// The start of the member's entry, or null.
+const char* find_member(const char* at, const char* end, std::string_view member) {
+    const ElementMatch match(member);
+    const size_t stride = 1 + member.size();
+    while (at < end) {
+        // Through members as long as this one, the next address doesn't wait for the load of a length.
+        while (member.size() < 0x80 && static_cast<unsigned char>(*at) == member.size()) {
+            if (match.is(at + 1, member.size())) return at;
+            at += stride;
+            if (at == end) return nullptr;
+        }
+        const char* const start = at;
+        const size_t length = read_varint(at);
+        if (match.is(at, length)) return start;
+        at += length;
+    }
+    return nullptr;
+}
+
 }  // namespace
 
 void SetValue::prefetch(std::string_view record_bytes, PageSet& pages, std::string_view member) {
@@ -175,14 +194,8 @@ size_t SetValue::offset_of(std::string_view member) {
             return std::string_view(at, length) == member;
         });
     }
-    const ElementMatch match(member);
-    for (const char* at = first; at < end;) {
-        const char* const start = at;
-        const size_t length = read_varint(at);
-        if (match.is(at, length)) return static_cast<size_t>(start - bytes_.data());
-        at += length;
-    }
-    return 0;
+    const char* const start = find_member(first, end, member);
+    return start == nullptr ? 0 : static_cast<size_t>(start - bytes_.data());
 }
 
 void SetValue::append(std::string_view member) {
