@@ -109,10 +109,7 @@ class PageOverlay::Set final : public PageSet {
 
     char* splice(PageNumber page, size_t offset, size_t removed, size_t added) override {
         PageChange& change = change_of(page);
-        if (change.copied) {
-            if (added != removed) change.bytes.replace(offset, removed, added, '\0');
-            return change.bytes.data() + offset;
-        }
+        if (change.copied) return splice_copy(change, offset, removed, added);
         char* const at = change.record->mutable_value() + offset;
         note_splice(change, offset, {at, removed}, added);
         return added == removed ? at : splice_record(change, offset, removed, added);
@@ -234,7 +231,14 @@ class PageOverlay::Set final : public PageSet {
     }
 
     /// For a page that exists.
-    PageChange& change_of(PageNumber page) {
+    [[gnu::always_inline]] PageChange& change_of(PageNumber page) {
+        const Entry* const entry = cached(page);
+        if (entry != nullptr && entry->change != nullptr && entry->change->step == overlay_.step_)
+            return *entry->change;
+        return begin_change(page);
+    }
+
+    [[gnu::noinline]] PageChange& begin_change(PageNumber page) {
         Entry* entry = cached(page);
         if (entry == nullptr) {
             if (PageChange* const change = find(page)) return again(*change);
@@ -244,7 +248,7 @@ class PageOverlay::Set final : public PageSet {
         return *(entry->change = &add(page, entry->record, entry->hash));
     }
 
-    PageChange& add(PageNumber page, Record* record, uint64_t hash) {
+    [[gnu::always_inline]] PageChange& add(PageNumber page, Record* record, uint64_t hash) {
         if (overlay_.snapshots != nullptr)
             overlay_.snapshots->preserve(overlay_.store_, slot_, collection_, page);
         PageChange& change = overlay_.new_change();
@@ -281,22 +285,32 @@ class PageOverlay::Set final : public PageSet {
         return change.bytes;
     }
 
-    void note_splice(PageChange& change, size_t offset, std::string_view removed, size_t added) {
+    [[gnu::noinline]] static char* splice_copy(PageChange& change, size_t offset, size_t removed,
+                                               size_t added) {
+        if (added != removed) change.bytes.replace(offset, removed, added, '\0');
+        return change.bytes.data() + offset;
+    }
+
+    [[gnu::always_inline]] void note_splice(PageChange& change, size_t offset, std::string_view removed,
+                                            size_t added) {
         std::vector<Splice>& splices = overlay_.splices_;
         const uint32_t previous = std::exchange(change.last_splice, static_cast<uint32_t>(splices.size()));
         splices.push_back({offset, removed.size(), added, overlay_.replaced_.size(), previous});
         overlay_.replaced_.append(removed);
     }
 
-    char* splice_record(PageChange& change, size_t offset, size_t removed, size_t added) {
-        if (!change.record->splice_in_place(offset, removed, added)) {
-            const PageName name(collection_, change.number);
-            change.record =
-                overlay_.store_.splice_value(overlay_.batch_, db_, {name.bytes(), change.hash, slot_},
-                                             change.record, offset, removed, added);
-            if (Entry* const entry = cached(change.number)) entry->record = change.record;
-        }
+    [[gnu::always_inline]] char* splice_record(PageChange& change, size_t offset, size_t removed,
+                                               size_t added) {
+        if (!change.record->splice_in_place(offset, removed, added))
+            reallocate(change, offset, removed, added);
         return change.record->mutable_value() + offset;
+    }
+
+    [[gnu::noinline]] void reallocate(PageChange& change, size_t offset, size_t removed, size_t added) {
+        const PageName name(collection_, change.number);
+        change.record = overlay_.store_.splice_value(overlay_.batch_, db_, {name.bytes(), change.hash, slot_},
+                                                     change.record, offset, removed, added);
+        if (Entry* const entry = cached(change.number)) entry->record = change.record;
     }
 
     /// Undoes the page's splices that came after `last_kept`.

@@ -1,5 +1,6 @@
 #include "engine/index/record.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <cstring>
 #include <new>
@@ -77,7 +78,7 @@ bool Record::can_hold(size_t value_size) const {
     const size_t before = allocated_size();
     const size_t after = before - this->value_size() + value_size;
     return needs_lengths(key_size(), value_size) == extended() &&
-           allocation_size(after) == allocation_size(before);
+           std::max(before, after) <= allocation_size(std::min(before, after));
 }
 
 void Record::set_value_size(size_t size) {
@@ -87,12 +88,12 @@ void Record::set_value_size(size_t size) {
         set_word((word() & ((1ULL << kValueLengthShift) - 1)) | static_cast<uint64_t>(size) << kValueLengthShift);
 }
 
-bool Record::splice_in_place(size_t offset, size_t removed, size_t added) {
+[[gnu::flatten]] bool Record::splice_in_place(size_t offset, size_t removed, size_t added) {
     if (added == removed) return true;
     const size_t before = value_size();
     if (!can_hold(before - removed + added)) return false;
     char* const at = mutable_value() + offset;
-    std::memmove(at + added, at + removed, before - offset - removed);
+    if (const size_t tail = before - offset - removed; tail != 0) std::memmove(at + added, at + removed, tail);
     set_value_size(before - removed + added);
     return true;
 }
