@@ -79,6 +79,15 @@ TEST(RequestParser, BulksHoldAnyBytes) {
               (std::vector<Words>{{"ECHO", value}}));
 }
 
+TEST(RequestParser, LengthsOfOneToFiveDigitsAreReadWhereverTheHeaderIsCut) {
+    for (const size_t size : {0, 9, 10, 99, 100, 999, 1000, 10'000}) {
+        const std::string word(size, '7');
+        const std::string stream = "*1\r\n$" + std::to_string(size) + "\r\n" + word + "\r\n";
+        for (size_t cut = 1; cut <= std::min<size_t>(stream.size(), 14); ++cut)
+            EXPECT_EQ(feed(stream, {cut}).commands, std::vector<Words>{{word}}) << size << " cut at " << cut;
+    }
+}
+
 TEST(RequestParser, ViewsLieInTheInput) {
     std::string input = "*2\r\n$3\r\nGET\r\n$3\r\nkey\r\n";
     RequestParser parser;

@@ -79,6 +79,18 @@ TEST_F(Replies, Bulks) {
     expect([](ReplyWriter& r) { r.bulk_integer(-12); }, "$3\r\n-12\r\n");
 }
 
+TEST_F(Replies, BulksOfEveryLengthInABufferThatHasRoom) {
+    Buffer out;
+    ReplyWriter reply(out);
+    std::string bytes;
+    while (bytes.size() <= 1001) {
+        out.clear();
+        reply.bulk(bytes);
+        ASSERT_EQ(out.view(), "$" + std::to_string(bytes.size()) + "\r\n" + bytes + "\r\n");
+        bytes.push_back(static_cast<char>('a' + bytes.size() % 26));
+    }
+}
+
 TEST_F(Replies, WhatRespTwoLacks) {
     expect([](ReplyWriter& r) { r.null(); }, "$-1\r\n", "_\r\n");
     expect([](ReplyWriter& r) { r.null_array(); }, "*-1\r\n", "_\r\n");
