@@ -84,7 +84,7 @@ TEST(RequestParser, LengthsOfOneToFiveDigitsAreReadWhereverTheHeaderIsCut) {
         const std::string word(size, '7');
         const std::string stream = "*1\r\n$" + std::to_string(size) + "\r\n" + word + "\r\n";
         for (size_t cut = 1; cut <= std::min<size_t>(stream.size(), 14); ++cut)
-            EXPECT_EQ(feed(stream, {cut}).commands, std::vector<Words>{{word}}) << size << " cut at " << cut;
+            EXPECT_EQ(feed(stream, std::vector{cut}).commands, std::vector<Words>{Words{word}}) << size << "/" << cut;
     }
 }
 
