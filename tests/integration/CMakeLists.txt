@@ -82,6 +82,10 @@ foreach(commit 3237240 3a1253d)
   torc_test(FULL NAME process.upgrade_from_${commit} LABELS process TIMEOUT 400 COMMAND /usr/bin/python3
     ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/${commit}/torc-server $<TARGET_FILE:torc-server>)
 endforeach()
+set(stream_groups_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/stream_groups_test.py $<TARGET_FILE:torc-server>)
+torc_test(FULL NAME process.stream_groups LABELS process TIMEOUT 300 COMMAND ${stream_groups_test})
+torc_test(FULL NAME process.stream_groups_upgrade LABELS process TIMEOUT 400 COMMAND ${stream_groups_test} upgrade
+  ${CMAKE_SOURCE_DIR}/build/releases/3a1253d/torc-server)
 torc_test(NAME process.cluster_types LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/cluster_types_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.heavy_collections LABELS process TIMEOUT 300 COMMAND /usr/bin/python3

@@ -42,8 +42,10 @@ FetchAnswer answer_pages(PageSnapshot& snapshot, StoredPages& pages, PageNumber 
 std::string released_head(CellStore& cells, const LockedCell& mine) {
     const std::string_view head = mine.bytes();
     if (CellView::of_valid(head).type() != ValueType::stream) return std::string(head);
-    StoredPages pages(cells.store(), mine.key().slot, page_owner(ValueType::cell, head)->collection);
-    return PagedAtoms(head, pages).released_head();
+    const uint64_t collection = page_owner(ValueType::cell, head)->collection;
+    StoredPages pages(cells.store(), mine.key().slot, collection);
+    // Pages that are only read don't tell their collection's number.
+    return renamed_head(PagedAtoms(head, pages).released_head(), collection);
 }
 
 Result<std::string> answer_locked(CellStore& cells, const LockedCell& mine, ByteReader from, int64_t now_ms) {
