@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <tuple>
 
@@ -106,23 +107,47 @@ bool hint_less(const HintEntry& a, const HintEntry& b) {
     return std::tuple(a.hash2, a.db, a.lsn) < std::tuple(b.hash2, b.db, b.lsn);
 }
 
-void sort_hints(std::vector<HintEntry>& entries) {
-    constexpr size_t kFewEntries = 1024;
+namespace {
+
+constexpr unsigned kSlotDigitBits = 7;
+static_assert(kSlots == 1U << (2 * kSlotDigitBits));
+
+/// Sorts entries whose slots agree above the digit at `shift`. It is a radix sort in place (American flag sort):
+/// a second array would have to be paged in for each segment.
+void sort_by_slot_digit(std::span<HintEntry> entries, unsigned shift) {
+    constexpr size_t kFewEntries = 256;
+    constexpr size_t kDigits = (1U << kSlotDigitBits) + 1;  // the last is for entries without a slot
     // A function's name would be called through a pointer.
     const auto less = [](const HintEntry& a, const HintEntry& b) { return hint_less(a, b); };
     if (entries.size() < kFewEntries) return std::sort(entries.begin(), entries.end(), less);
-    // One pass distributes by slot; what then remains are short runs (or one long one, with hash tags).
-    const auto bucket = [](const HintEntry& entry) { return std::min<size_t>(entry.slot, kSlots); };
-    std::vector<size_t> starts(kSlots + 2);
-    for (const HintEntry& entry : entries) ++starts[bucket(entry) + 1];
-    for (size_t i = 1; i < starts.size(); ++i) starts[i] += starts[i - 1];
-    std::vector<HintEntry> sorted(entries.size());
-    std::vector<size_t> next(starts.begin(), starts.end() - 1);
-    for (const HintEntry& entry : entries) sorted[next[bucket(entry)]++] = entry;
-    for (size_t i = 0; i + 1 < starts.size(); ++i)
-        std::sort(sorted.begin() + static_cast<ptrdiff_t>(starts[i]),
-                  sorted.begin() + static_cast<ptrdiff_t>(starts[i + 1]), less);
-    entries.swap(sorted);
+    const auto digit_of = [shift](const HintEntry& entry) {
+        return entry.slot >= kSlots ? kDigits - 1 : (entry.slot >> shift) % (kDigits - 1);
+    };
+    std::array<size_t, kDigits> next{}, ends{};
+    for (const HintEntry& entry : entries) ++ends[digit_of(entry)];
+    for (size_t digit = 1; digit < kDigits; ++digit) {
+        next[digit] = ends[digit - 1];
+        ends[digit] += next[digit];
+    }
+    for (size_t digit = 0, begin = 0; digit < kDigits; begin = ends[digit++]) {
+        while (next[digit] < ends[digit]) {
+            HintEntry& entry = entries[next[digit]];
+            const size_t place = next[digit_of(entry)]++;
+            __builtin_prefetch(&entries[std::min(place + 3, entries.size() - 1)]);
+            std::swap(entry, entries[place]);
+        }
+        const auto part = entries.subspan(begin, ends[digit] - begin);
+        if (shift != 0)
+            sort_by_slot_digit(part, shift - kSlotDigitBits);
+        else
+            std::sort(part.begin(), part.end(), less);
+    }
+}
+
+}  // namespace
+
+void sort_hints(std::vector<HintEntry>& entries) {
+    sort_by_slot_digit(entries, kSlotDigitBits);
 }
 
 namespace {

@@ -74,7 +74,7 @@ TEST(HintFile, GivesBackItsEntriesInOrder) {
 }
 
 TEST(HintFile, SortsLikeAPlainSort) {
-    for (const SlotId slots : {SlotId{1}, SlotId{3}, SlotId{kSlots}}) {
+    for (const SlotId slots : {SlotId{1}, SlotId{3}, SlotId{300}, SlotId{kSlots}}) {
         auto entries = some_entries(3000, slots, slots);
         EXPECT_TRUE(std::is_sorted(entries.begin(), entries.end(), hint_less));
         HintEntry keyless{};
