@@ -238,6 +238,7 @@ void zadd_events(const KeyEvents& events) {
 
 /// The first round names the page with the member's score, and the second one the leaf that has the member.
 bool prefetch_both_orders(const Lookahead& ahead, const PagedZset& zset, std::string_view member) {
+    if (!zset.is_worth_prefetching()) return false;
     if (ahead.round == 0)
         zset.prefetch_score(member);
     else if (const auto score = zset.score(member))
@@ -263,7 +264,7 @@ bool prefetch_increment(const Lookahead& ahead) {
 bool prefetch_addition(const Lookahead& ahead) {
     if (ahead.type != ValueType::zset) return false;
     const PagedZset zset(ahead.pages, ahead.record);
-    if (ahead.round == 0)
+    if (ahead.round == 0 && zset.is_worth_prefetching())
         if (const auto score = parse_score(ahead.args[ahead.args.size() - 2]))
             zset.prefetch_leaf({ahead.args.back(), *score});
     return prefetch_both_orders(ahead, zset, ahead.args.back());

@@ -333,7 +333,7 @@ void PagedZset::pop(bool highest, const ZsetValue::Popped& popped) {
         leaf.erase(rank, rank + 1);
         order_.set_count(place, left);
     }
-    if (left % kPopsAhead == 0 && size() != 0) prefetch_pops(highest);
+    if (left % kPopsAhead == 0 && is_worth_prefetching()) prefetch_pops(highest);
 }
 
 void PagedZset::erase_in_leaf(const Place& place, size_t first, size_t end) {

@@ -35,7 +35,8 @@ struct ZsetLimits {
     // With the 24 bytes that a page's record adds, a full leaf and a full node each fill a size class.
     size_t leaf_bytes = 1000;  // an element that is longer has a leaf of its own
     size_t hashed_bytes = 350;
-    size_t node_children = 408;  // two levels for two million short members
+    size_t node_children = 408;     // two levels for two million short members
+    size_t cached_elements = 4096;  // so few are likely to be in the processor's cache without prefetching
 };
 
 class PagedZset final : public ReusedMemory<PagedZset> {
@@ -72,6 +73,7 @@ class PagedZset final : public ReusedMemory<PagedZset> {
     size_t up_to(std::string_view member) const;
     void find(const ScanStep& step, std::vector<ZsetElement>& found) const;
 
+    bool is_worth_prefetching() const { return size() > limits_.cached_elements; }
     /// Hints (PageSet::prefetch) at the page that has a member's score, and at the leaf where an element is
     /// or belongs. The latter reads inner pages.
     void prefetch_score(std::string_view member) const { members_.prefetch(member); }

@@ -14,7 +14,7 @@ namespace torc {
 namespace {
 namespace paged_zset_test {
 
-constexpr ZsetLimits kTiny{.leaf_bytes = 60, .hashed_bytes = 50, .node_children = 4};
+constexpr ZsetLimits kTiny{.leaf_bytes = 60, .hashed_bytes = 50, .node_children = 4, .cached_elements = 0};
 constexpr ZsetLimits kRoomy{.leaf_bytes = 150, .hashed_bytes = 50, .node_children = 9};
 
 class Subject {
