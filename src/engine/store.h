@@ -339,6 +339,8 @@ class Store {
     void want_checkpoint();
     /// A clean page is logged whole if it would take the dirty pages beyond this size, or beyond eight segments.
     void limit_dirty_bytes(uint64_t bytes);
+    /// While the disk has no room for them, neither checkpoints nor eviction log images of dirty pages.
+    void set_room_for_images(bool has_room);
     /// Whether recovery may need deltas from this sealed segment. Once false, it stays false; the images that
     /// replace the deltas are appended then, but may not be synced yet.
     bool is_needed_for_redo(uint64_t segment_id, Lsn highest_lsn);

@@ -62,6 +62,8 @@ bool Store::Impl::sweep_some(Store& store) {
     WriteBatch& batch = checkpoints.batch;
     if (!log->has_room()) log->flush();
     if (log->state() != Log::State::ok) return false;
+    const bool has_work = dirty_count.load(std::memory_order_relaxed) != 0;
+    if (has_work && !checkpoints.has_room.load(std::memory_order_relaxed)) return false;
     const uint64_t budget = std::min(kSweptPerStep, options.log.segment_bytes / 16);
     uint64_t swept = 0;
     while (sweep.shard < kShards && swept <= budget && log->has_room()) {
@@ -115,6 +117,10 @@ void Store::want_checkpoint() {
 void Store::limit_dirty_bytes(uint64_t bytes) {
     impl_->dirty_limit.store(std::min(bytes, kMostDirtySegments * impl_->options.log.segment_bytes),
                              std::memory_order_relaxed);
+}
+
+void Store::set_room_for_images(bool has_room) {
+    impl_->checkpoints.has_room.store(has_room, std::memory_order_relaxed);
 }
 
 bool Store::is_needed_for_redo(uint64_t segment_id, Lsn highest_lsn) {

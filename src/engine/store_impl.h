@@ -168,6 +168,7 @@ struct Store::Impl {
         };
         std::atomic<bool> has_new_deltas{false};  // a page has turned dirty since the last sweep began
         std::atomic<bool> is_wanted{false};
+        std::atomic<bool> has_room{true};  // on the disk
         std::atomic<uint64_t> count{0}, bytes{0};
 
         std::mutex mutex;  // of the rest; taken before a shard's lock

@@ -198,6 +198,7 @@ bool Store::Impl::may_unload(const Record* record) const {
 bool Store::Impl::clean_for_unloading(Store& store, const Where& w, Record* record, Pressure& pressure) {
     pressure.unwritten = true;
     if (!logging() || !log->has_room() || log->state() != Log::State::ok) return false;
+    if (!checkpoints.has_room.load(std::memory_order_relaxed)) return false;
     store.begin(evict_batch, pressure.now_ms);
     log_whole(store, evict_batch, w.shard.dirty.of(record));
     store.commit(evict_batch);

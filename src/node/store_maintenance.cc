@@ -33,11 +33,13 @@ int64_t StoreMaintenance::step(bool is_saving) {
     const auto compacted = compaction_->step(space_guard_->limits(limits));
     space_guard_->look(limits, sealing || checkpointing || (compacted && !compacted->idle));
     store_->limit_dirty_bytes(space_guard_->dirty_limit_bytes());
+    store_->set_room_for_images(space_guard_->has_room_for_checkpoint());
     if (!compacted) {
         compaction_trouble_.say("compaction: " + compacted.error().message);
         return is_saving || checkpointing ? 0 : kErrorWaitUs;
     }
     if (sealing || has_more) return 0;
+    if (space_guard_->needs_checkpoint() && !is_urgent) return 0;
     if (checkpointing) return is_urgent ? 0 : std::min(compacted->wait_us, kCheckpointWaitUs);
     return compacted->idle ? scrub_step() : compacted->wait_us;
 }

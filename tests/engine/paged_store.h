@@ -117,6 +117,7 @@ class PagedStore {
         const auto step = compaction->step(guard->limits(limits));
         guard->look(limits, sealing || checkpointing || (step && !step->idle));
         store->limit_dirty_bytes(guard->dirty_limit_bytes());
+        store->set_room_for_images(guard->has_room_for_checkpoint());
         clock.now_ms += 10;
     }
     void seal() { EXPECT_TRUE(store->log().close()); }

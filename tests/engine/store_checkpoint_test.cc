@@ -43,7 +43,6 @@ uint64_t operations_of_a_checkpoint() {
     return paged.disk.operations() - before;
 }
 
-// Trap 1
 TEST(StoreCheckpoint, ACrashAnywhereReplaysNoSpliceTwiceAndLosesNone) {
     const uint64_t operations = operations_of_a_checkpoint();
     for (uint64_t n = 1; n <= operations + 1; ++n) {
@@ -114,7 +113,6 @@ TEST(StoreCheckpoint, IsDueWhenTheLogHasGrownOrHasBeenQuiet) {
     EXPECT_TRUE(paged.store->checkpoint_step(false));
 }
 
-// Trap 3
 TEST(StoreCheckpoint, LiveBytesCountADirtyPagesImageOnceAlsoDuringCompaction) {
     for (int dirty_at = 0, last_step = 1; dirty_at <= last_step; ++dirty_at) {
         SCOPED_TRACE(dirty_at);
@@ -138,7 +136,6 @@ TEST(StoreCheckpoint, LiveBytesCountADirtyPagesImageOnceAlsoDuringCompaction) {
     }
 }
 
-// Trap 6
 TEST(StoreCheckpoint, WritersThatWaitForSpaceForceOneAndRoomIsReservedForIt) {
     PagedStore paged(60, 2000);
     for (int i = 0; i < 20; ++i) paged.maintain();
@@ -149,7 +146,7 @@ TEST(StoreCheckpoint, WritersThatWaitForSpaceForceOneAndRoomIsReservedForIt) {
     // The disk shrinks to little more than the dirty pages need, long before a checkpoint is due.
     paged.disk.set_capacity(paged.disk.used_bytes() + before.dirty_bytes + PagedStore::kSegmentBytes);
     paged.maintain();
-    EXPECT_NE(paged.store->log().growth(100), Log::Growth::free);
+    EXPECT_EQ(paged.store->log().growth(100), Log::Growth::waits);
 
     for (int i = 0; i < 300; ++i) {
         paged.maintain();
@@ -161,7 +158,26 @@ TEST(StoreCheckpoint, WritersThatWaitForSpaceForceOneAndRoomIsReservedForIt) {
     EXPECT_EQ(paged.contents(), paged.model);
 }
 
-// Trap 7
+TEST(StoreCheckpoint, LeavesTheReserveToDeletionsWhenSomebodyElseFillsTheDisk) {
+    PagedStore paged(60, 2000);
+    for (int i = 0; i < 20; ++i) paged.maintain();
+    paged.store->limit_dirty_bytes(UINT64_MAX);
+    paged.edit_all();
+    ASSERT_EQ(paged.dirty_pages(), 60U);
+    paged.disk.set_capacity(paged.disk.used_bytes());
+    for (int i = 0; i < 50; ++i) paged.maintain();
+    EXPECT_EQ(paged.store->log().growth(100), Log::Growth::refused);
+    for (PageNumber page = 0; page < 50; ++page) {
+        paged.frame([&] { paged.erase(page); });
+        ASSERT_EQ(paged.store->log().state(), Log::State::ok);
+    }
+    for (int i = 0; i < 300; ++i) paged.maintain();
+    EXPECT_EQ(paged.dirty_pages(), 0U);
+    EXPECT_EQ(paged.store->log().growth(100), Log::Growth::free);
+    paged.restart();
+    EXPECT_EQ(paged.contents(), paged.model);
+}
+
 TEST(StoreCheckpoint, SwitchingTheLogOffAndShutdownLeaveWholePages) {
     for (const bool switches : {false, true}) {
         PagedStore paged(6);

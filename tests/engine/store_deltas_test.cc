@@ -86,7 +86,6 @@ TEST(StoreDeltas, AnyMixOfChangesSurvivesRestarts) {
     }
 }
 
-// Trap 5
 TEST(StoreDeltas, DeltasOfFreedReusedOrFlushedPagesAreSkipped) {
     for (const bool flush : {false, true}) {
         for (const bool seal : {false, true}) {

@@ -19,7 +19,6 @@ void write_delta_chains(PagedStore& paged, bool seals) {
     if (seals) paged.seal();
 }
 
-// Trap 4
 TEST(StoreRedo, AfterADamagedOrMissingDeltaItsPageIsDamaged) {
     for (const bool seals : {false, true}) {
         for (const bool hits_header : {false, true}) {
@@ -104,7 +103,6 @@ TEST(StoreRedo, AFailedReadLosesNoPage) {
     }
 }
 
-// Trap 7
 TEST(StoreRedo, ARepairLeavesEveryPageWholeOrGone) {
     for (const bool seals : {false, true}) {
         for (const bool hits_header : {false, true}) {

@@ -86,6 +86,10 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
     is_short_ = is_short(use, configured);
     dirty_limit_bytes_ = is_short_ ? 0 : configured.checkpoint_bytes + floor / 2;
     if (is_refusing_ && by_disk < floor / 16) by_disk = 0;  // not on and off for every deletion
+    has_room_for_checkpoint_ = use.free >= configured.checkpoint_bytes + floor / 16;
+    // The checkpoint that begins with the next step lets compaction go on.
+    if ((by_bound == 0 || by_disk == 0) && configured.checkpoint_bytes != 0 && has_room_for_checkpoint_)
+        is_working = true;
     if (by_disk == 0 && !is_working) is_working = close_dead_segment();
 
     is_holding_ = by_bound == 0 || by_disk == 0;

@@ -9,8 +9,8 @@
 //            compaction can make room, and are refused when it can't. Behind that is the reserve, for the
 //            case that somebody else has filled the disk (reserved_disk.h).
 //
-// Both leave room for the next checkpoint, which is written regardless of them: until it is complete, compaction
-// can't take the segments with page deltas.
+// Both leave room for the next checkpoint, which doesn't wait at them: until it is complete, compaction can't
+// take the segments with page deltas. It waits only if somebody else has taken that room.
 //
 // A bound that nothing can be done about (segments that tombstones or damage pin) holds nobody up.
 //
@@ -40,6 +40,8 @@ class SpaceGuard {
 
     /// As of the last look(): writers wait or the disk is nearly full, so a checkpoint shouldn't be put off.
     bool needs_checkpoint() const { return is_holding_ || is_short_; }
+    /// As of the last look(). If not, a checkpoint would fill the disk, and deletions would fail too.
+    bool has_room_for_checkpoint() const { return has_room_for_checkpoint_; }
     /// As of the last look(): the size that dirty pages may reach before the next one.
     uint64_t dirty_limit_bytes() const { return dirty_limit_bytes_; }
 
@@ -69,6 +71,7 @@ class SpaceGuard {
     int64_t looked_at_ns_ = 0;
     int64_t gained_at_ns_ = 0;  // or: nobody was held up
     uint64_t dirty_limit_bytes_ = 0;
+    bool has_room_for_checkpoint_ = true;
     bool is_short_ = false;
     bool is_holding_ = false;
     bool is_refusing_ = false;
