@@ -53,7 +53,7 @@ class HeldLocks {
     /// True when all are held. Otherwise none is, and blocked_by() tells which shard stood in the way.
     bool try_take(const LockPlan& plan);
     /// One shard, for commands of one key and for walkers; keeps it when it's held already.
-    bool try_take_one(ShardId shard) {
+    [[gnu::always_inline]] bool try_take_one(ShardId shard) {
         if (one_ == shard) return true;
         if (one_ != kNone && unfinished_ == nullptr && several_.empty()) {
             one_lock_->unlock();  // the usual case in a pipeline, without a call

@@ -29,7 +29,8 @@ class CommandStats final : public CommandStatsView {
 
         /// `spec`: the row that ran (a subcommand's own). `times`: for a run of equal commands timed
         /// together, ns is the time of each. Latencies are kept while `track` (latency-tracking).
-        void called(const CommandSpec& spec, uint64_t ns, bool track, uint64_t times = 1) {
+        [[gnu::always_inline]] void called(const CommandSpec& spec, uint64_t ns, bool track,
+                                           uint64_t times = 1) {
             if (&spec != last_spec_) [[unlikely]] {
                 last_row_ = &row(spec);
                 last_spec_ = &spec;

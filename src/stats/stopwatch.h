@@ -14,7 +14,7 @@ class Stopwatch {
     static uint64_t ticks() { return __rdtsc(); }
     /// Thread-safe; measures the counter's rate against the monotonic clock at the first call (about a
     /// millisecond).
-    static uint64_t to_ns(uint64_t ticks) {
+    [[gnu::always_inline]] static uint64_t to_ns(uint64_t ticks) {
         static const uint64_t scale = measure_scale();
         return static_cast<uint64_t>((static_cast<__uint128_t>(ticks) * scale) >> 32);
     }

@@ -22,7 +22,7 @@ struct ReplyRoom {
 };
 
 /// For a reply that the client is sent. The commands of an EXEC share the room of its reply.
-inline ReplyRoom room_of_reply(const ClientCore& client) {
+[[gnu::always_inline]] inline ReplyRoom room_of_reply(const ClientCore& client) {
     const size_t by_size = client.reply_begin + client.bounds.reply_bytes;
     const bool closes = client.bounds.close_bytes < by_size && client.state->reply_mode == ReplyMode::on;
     const size_t end = closes ? client.bounds.close_bytes : by_size;
@@ -30,7 +30,7 @@ inline ReplyRoom room_of_reply(const ClientCore& client) {
 }
 
 /// Runs the call's command. False when the reply has overflowed.
-inline bool run_bounded(Call& call, size_t most_bytes) {
+[[gnu::always_inline]] inline bool run_bounded(Call& call, size_t most_bytes) {
     const ReplyBound bound(call.reply, most_bytes);
     call.spec.run(call);
     return !call.reply.overflowed();
