@@ -13,7 +13,7 @@ namespace torc {
 /// One message of the frame.
 struct ArrivedMessage {
     BusFrameReader::Message message;
-    KeyRef key;  // its first key, if that was hashed for prefetching; else without bytes
+    KeyRef key;               // its first key, if that was hashed for prefetching; else without bytes
     bool has_deltas = false;  // it is a merge with a delta among its changes
 };
 
