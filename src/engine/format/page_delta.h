@@ -39,6 +39,10 @@ class PageId {
         : collection_(load_le<uint64_t>(name.data())),
           rest_(load_le<PageNumber>(name.data() + sizeof(uint64_t)) | uint64_t{db} << 32 |
                 uint64_t{slot} << 48) {}
+
+    PageName name() const { return {collection_, static_cast<PageNumber>(rest_)}; }
+    SpaceId db() const { return static_cast<SpaceId>(rest_ >> 32); }
+    SlotId slot() const { return static_cast<SlotId>(rest_ >> 48); }
     friend bool operator==(const PageId&, const PageId&) = default;
 
     struct Hash {  // for maps that mix the bits themselves

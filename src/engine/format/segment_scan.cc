@@ -33,7 +33,7 @@ struct FrameCursor {
 
 /// Lists the last delta of each page. The log may later be cut at the start of a frame with a flaw, and the last
 /// delta before that frame must then still be listed. So a frame's deltas count only when the frame has ended, and
-/// no entry from before a flaw is overwritten.
+/// those from before a flaw are listed apart from later ones.
 class DeltaHints {
   public:
     DeltaHints(std::vector<format::HintEntry>& entries, uint64_t hash_seed)
@@ -41,45 +41,43 @@ class DeltaHints {
 
     void add(const RecordView& record, uint64_t offset) {
         if (!holds_pages(record.db)) return;
+        const Delta delta{record.lsn, static_cast<uint32_t>(offset / format::kAlignment),
+                          static_cast<uint32_t>(record.padded_size / format::kAlignment)};
         DeltaPages pages(record.key);
         while (const auto name = pages.next())
-            of_frame_.push_back({*name, record.lsn, offset, record.padded_size, record.db, record.slot});
+            of_frame_.emplace_back(PageId(record.db, record.slot, *name), delta);
     }
-    void note_flaw() { last_of_page_.clear(); }
     void end_frame() {
-        for (const Delta& delta : of_frame_) list(delta);
+        for (const auto& [page, delta] : of_frame_) last_of_page_[page] = delta;
         of_frame_.clear();
+    }
+    /// Lists the last deltas of the frames that have ended: at a flaw, and at the end of the segment.
+    void list() {
+        if (last_of_page_.empty()) return;
+        for (const auto& [page, delta] : last_of_page_) {
+            const PageName name = page.name();
+            RecordView record;
+            record.kind = RecordKind::delta;
+            record.lsn = delta.lsn;
+            record.db = page.db();
+            record.slot = page.slot();
+            record.key = name.bytes();
+            record.padded_size = delta.size * format::kAlignment;
+            entries_.push_back(hint_entry_for(record, delta.offset * format::kAlignment, hash_seed_));
+        }
+        last_of_page_.clear();
     }
 
   private:
     struct Delta {
-        PageName name;
         Lsn lsn;
-        uint64_t offset, size;
-        SpaceId db;
-        SlotId slot;
+        uint32_t offset, size;  // in units of format::kAlignment
     };
-
-    void list(const Delta& delta) {
-        const auto [last, is_new] = last_of_page_.try_emplace({delta.db, delta.slot, delta.name}, entries_.size());
-        if (is_new) {
-            RecordView record;
-            record.kind = RecordKind::delta;
-            record.db = delta.db;
-            record.slot = delta.slot;
-            record.key = delta.name.bytes();
-            entries_.push_back(hint_entry_for(record, 0, hash_seed_));
-        }
-        format::HintEntry& entry = entries_[last->second];
-        entry.lsn = delta.lsn;
-        entry.offset = static_cast<uint32_t>(delta.offset / format::kAlignment);
-        entry.size = static_cast<uint32_t>(delta.size / format::kAlignment);
-    }
 
     std::vector<format::HintEntry>& entries_;
     uint64_t hash_seed_;
-    std::vector<Delta> of_frame_;
-    boost::unordered_flat_map<PageId, size_t, PageId::Hash> last_of_page_;  // positions in entries_
+    std::vector<std::pair<PageId, Delta>> of_frame_;
+    boost::unordered_flat_map<PageId, Delta, PageId::Hash> last_of_page_;
 };
 
 constexpr size_t kSample = 1024;
@@ -103,7 +101,7 @@ Result<SegmentScan> scan_segment(const File& file, uint64_t directory_id, uint64
                            origin == format::SegmentOrigin::log, base_lsn);
     DeltaHints deltas(scan.entries, hash_seed);
     const auto flaw = [&](SegmentFlaw::Kind kind, uint64_t offset, uint64_t size) {
-        deltas.note_flaw();
+        deltas.list();
         scan.flaws.push_back({kind, offset, size, frame.start, frame.lsn_before, false});
     };
     bool last_was_flawed = false;
@@ -151,6 +149,7 @@ Result<SegmentScan> scan_segment(const File& file, uint64_t directory_id, uint64
         scan.flaws.back().at_end = true;
     }
     deltas.end_frame();
+    deltas.list();
     return scan;
 }
 
