@@ -182,10 +182,11 @@ TEST(StoreCheckpoint, SwitchingTheLogOffAndShutdownLeaveWholePages) {
     for (const bool switches : {false, true}) {
         PagedStore paged(6);
         paged.edit_all();
-        if (switches)
+        if (switches) {
             ASSERT_TRUE(paged.store->set_log_enabled(false));
-        else
+        } else {
             paged.store->checkpoint();
+        }
         paged.seal();
         paged.restart();
         EXPECT_EQ(paged.dirty_pages(), 0U);
