@@ -95,8 +95,9 @@ class FieldTtl(unittest.TestCase):
         cluster = Cluster(BINARY, self.root, [*PATIENT, "--notify-keyspace-events", "Eh", *options])
         self.addCleanup(lambda: [node.kill() for node in cluster.nodes])
         cluster.form(3)
-        listener = self.enterContext(cluster.nodes[1].client(30))
-        listener.call("SUBSCRIBE", "__keyevent@2__:hexpired")
+        listeners = [self.enterContext(node.client(30)) for node in cluster.nodes]
+        for listener in listeners:
+            listener.call("SUBSCRIBE", "__keyevent@2__:hexpired")
         with cluster.nodes[0].client(30) as client:
             client.call("SELECT", 2)
             for key, count in (("small", 3), ("paged", 1000)):
@@ -107,7 +108,16 @@ class FieldTtl(unittest.TestCase):
                      lambda: sum(int(node.info("stats")["expired_subkeys"]) for node in cluster.nodes) == 1003)
             self.assertEqual([client.call("HLEN", key) for key in ("small", "paged")], [1, 1])
             self.assertLess(client.call("MEMORY", "USAGE", "paged"), 4000)
-        self.assertIn(listener.read()[2], (b"small", b"paged"))
+        heard = set()  # a node may publish only the events of the keys that it coordinates
+
+        def has_heard_of_both():
+            for listener in listeners:
+                listener.send([("PING",)])
+                while (message := listener.read())[0] == b"message":
+                    heard.add(message[2])
+            return heard == {b"small", b"paged"}
+
+        wait_for("hexpired is published", has_heard_of_both)
 
     def test_a_leaderless_cluster_removes_expired_fields(self):
         self.check_removal()
