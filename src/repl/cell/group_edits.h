@@ -1,8 +1,9 @@
 // What one write has done to a stream's consumer groups, edit by edit, as part of a delta (cell_delta.h).
 // Only nodes of bus version 9 know this form; group_changes.h has the one for a cluster with older members.
 //
-//   [0][text: name]                               the group that the following edits are of; adds it if
-//   needed [1][last id][entries read 8] [2]                                           removes the group
+//   [0][text: name]                               selects the group, and adds it if needed
+//   [1][last id][entries read 8]
+//   [2]                                           removes the group
 //   [3][text: name][number]                       adds a consumer
 //   [4][number]                                   removes a consumer
 //   [5][number][seen at][active at plus 1]

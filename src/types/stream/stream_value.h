@@ -2,8 +2,8 @@
 // and thus in pages when they are many; behind them the consumer groups and the stream's counters.
 //
 //   [list of entries][names of fields, see stream_names.h][groups, see stream_groups.h]
-//   [base of the compact coding 8, if the entries have it][last id 16][highest deleted id 16][entries added
-//   8] [bytes of groups 4][bytes of names 2, plus 2^15 for the compact coding]
+//   [base 8, only with the compact coding][last id 16][highest deleted id 16][entries added 8]
+//   [bytes of groups 4][bytes of names 2, plus 2^15 with the compact coding]
 //
 // Entries are as in entry_coding.h. Names get a set when two entries in succession have them.
 //
@@ -32,7 +32,7 @@ class StreamCursor {
     StreamCursor() = default;  // at the end
     bool at_end() const { return at_.at_end(); }
     StreamId id() const { return coding_.id_of(at_.element()); }
-    /// Names and values in turn. The views are valid until this cursor's next call for words, or its end.
+    /// Names and values in turn. The views live until this cursor reads other words or is destroyed.
     std::vector<std::string_view> words() const;
     /// Replaces `all` by the words, which saves an allocation for each entry of a walk.
     void read_words(std::vector<std::string_view>& all) const {
