@@ -13,8 +13,8 @@
 namespace torc {
 namespace {
 
-/// Lua collects by itself while scripts allocate. These steps are for garbage that it would leave lying, and each
-/// costs a whole cycle of a small state.
+/// Lua collects by itself while scripts allocate. These steps are for garbage that it would leave lying, and
+/// each costs a whole cycle of a small state.
 constexpr unsigned kCallsBetweenCollections = 500;
 constexpr int kCollectionStepKb = 50;
 /// Garbage that may wait for the incremental collector, beyond as much as is alive. It counts against

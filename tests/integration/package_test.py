@@ -31,7 +31,8 @@ class Package(unittest.TestCase):
                                   check=True, text=True, stdout=subprocess.PIPE).stdout
         archives = {word for word in commands.split() if word.startswith("/usr/") and word.endswith(".a")}
         self.assertTrue(archives)
-        headers = [f"/usr/include/{name}" for name in ("boost/asio.hpp", "fmt/format.h", "spdlog/spdlog.h", "xxhash.h")]
+        names = ("boost/asio.hpp", "fmt/format.h", "liburing.h", "spdlog/spdlog.h", "xxhash.h")
+        headers = [f"/usr/include/{name}" for name in names]
         for path in [*archives, *headers]:
             owner = subprocess.run(["dpkg-query", "--search", path], check=True, text=True, stdout=subprocess.PIPE)
             notice = pathlib.Path("/usr/share/doc", owner.stdout.split(":")[0], "copyright").read_bytes()

@@ -34,8 +34,8 @@ inline void count_failure(WorkerCore& worker, const CommandSpec& spec, std::stri
 }
 
 /// Adds a command that took `us` microseconds to the slow log and the latency monitor, by their thresholds.
-[[gnu::noinline]] inline void note_if_slow(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec,
-                                           Args args, int64_t us) {
+[[gnu::noinline]] inline void note_if_slow(WorkerCore& worker, const ClientCore& client,
+                                           const CommandSpec& spec, Args args, int64_t us) {
     const LiveSettings& live = worker.node.config.live;
     const int64_t slow = live.slowlog_log_slower_than_us.load(std::memory_order_relaxed);
     if (slow >= 0 && us >= slow && (spec.flags & kSkipSlowlog) == 0)
@@ -49,9 +49,9 @@ inline void count_failure(WorkerCore& worker, const CommandSpec& spec, std::stri
 
 /// Records a command that has run, and returns its end in ticks. Its reply begins at `reply_mark`, and
 /// `errors_before` is the number of errors that the client had been sent until then.
-[[gnu::always_inline]] inline uint64_t account(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
-                                               Args args, const Timing& timing, size_t reply_mark,
-                                               uint64_t errors_before) {
+[[gnu::always_inline]] inline uint64_t account(WorkerCore& worker, ClientCore& client,
+                                               const CommandSpec& spec, Args args, const Timing& timing,
+                                               size_t reply_mark, uint64_t errors_before) {
     if (__builtin_expect((spec.flags & kInternal) != 0, 0)) return timing.start;
     const LiveSettings& live = worker.live;
     const uint64_t end = Stopwatch::ticks();
@@ -62,7 +62,8 @@ inline void count_failure(WorkerCore& worker, const CommandSpec& spec, std::stri
         count_failure(worker, spec, client.output.view().substr(reply_mark));
     const auto us = static_cast<int64_t>(ns / 1000);
     // The latency monitor counts whole milliseconds. A negative threshold turns the slow log off.
-    if (__builtin_expect(us >= 1000 || us >= live.slowlog_log_slower_than_us.load(std::memory_order_relaxed), 0))
+    if (__builtin_expect(us >= 1000 || us >= live.slowlog_log_slower_than_us.load(std::memory_order_relaxed),
+                         0))
         note_if_slow(worker, client, spec, args, us);
     return end;
 }

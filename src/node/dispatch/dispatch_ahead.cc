@@ -55,7 +55,8 @@ void ask_rows(const WorkerCore& worker, std::span<const Prepared> commands, Look
 /// Different keys of one length mostly differ in their last byte, which spares the call that compares them.
 bool has_key(const Prepared& command, std::string_view key) {
     const std::string_view own = command.key.bytes;
-    return command.one_key && own.size() == key.size() && !key.empty() && own.back() == key.back() && own == key;
+    return command.one_key && own.size() == key.size() && !key.empty() && own.back() == key.back() &&
+           own == key;
 }
 
 void find_neighbours(std::span<Prepared> batch) {

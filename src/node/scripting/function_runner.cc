@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "commands/call.h"
+#include "commands/script/shebang.h"
 #include "export/function_file.h"
 #include "node/core/node_core.h"
-#include "commands/script/shebang.h"
 #include "node/scripting/script_run.h"
 #include "node/scripting/script_runner.h"
 #include "node/scripting/shared_functions.h"
@@ -105,9 +105,10 @@ void FunctionRunner::call(Call& call, const Request& request) {
     const RegisteredFunction& function = library->functions[at];
     const ScriptRun::Terms terms{Scripts::Kind::function, function.name, call.args, function.flags,
                                  request.read_only};
-    ScriptRun::run(node_.clients.core_of(call.client), call, terms, [&](ScriptHost& host, ReplyWriter& reply) {
-        engine().run(function, request.keys, request.arguments, host, reply);
-    });
+    ScriptRun::run(node_.clients.core_of(call.client), call, terms,
+                   [&](ScriptHost& host, ReplyWriter& reply) {
+                       engine().run(function, request.keys, request.arguments, host, reply);
+                   });
     memory_bytes_.store(engine().used_bytes(), std::memory_order_relaxed);
 }
 

@@ -31,7 +31,8 @@ constexpr const char* kTooLongForCluster =
     "ERR Script killed: the other nodes of a cluster wait for it for 60 s at most";
 
 const CommandSpec* find_spec(const NodeCore& node, Args words) {
-    const CommandSpec* const spec = node.renamed.meaning(words[0], SpecCache::of_this_thread().find(words[0]).spec);
+    const CommandSpec* const spec =
+        node.renamed.meaning(words[0], SpecCache::of_this_thread().find(words[0]).spec);
     if (spec == nullptr || spec->subcommands.empty() || words.size() < 2) return spec;
     return CommandTable::find_subcommand(*spec, words[1]);
 }

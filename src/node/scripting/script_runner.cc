@@ -6,10 +6,10 @@
 
 #include "base/sha1.h"
 #include "commands/call.h"
+#include "commands/script/shebang.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/clients/client_core.h"
 #include "node/core/worker_core.h"
-#include "commands/script/shebang.h"
 #include "node/scripting/script_run.h"
 #include "script/interpreter.h"
 
