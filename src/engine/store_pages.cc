@@ -112,7 +112,7 @@ void Store::Impl::free_page(Store& store, WriteBatch& batch, const Condemned& fr
         return resident != nullptr;
     });
     if (resident == nullptr) {
-        // It may be a page that the start couldn't rebuild, whose deltas count until a tombstone follows them.
+        // The start may have failed to rebuild this page. Its deltas then count until a tombstone follows.
         if (!segments_of_lost_pages.empty() && cold.size() == before) log_tombstone(batch, from.db, key);
         return;
     }
