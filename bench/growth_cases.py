@@ -49,9 +49,7 @@ def prepared(before: str, commands: str) -> list[Case]:
 ANY_KEY = [
     *plain("""EXISTS $k; TYPE $k; TOUCH $k; TTL $k; PTTL $k; EXPIRETIME $k; PEXPIRETIME $k; OBJECT ENCODING $k;
            OBJECT REFCOUNT $k; OBJECT IDLETIME $k; MEMORY USAGE $k; SETNX $k v; MSETNX $k v; SET $k v NX;
-           RENAMENX $small $k; COPY $small $k; EXPIRE $k 9$i; PEXPIRE $k 9000$i; EXPIREAT $k 400000$i;
-           PEXPIREAT $k 400000000$i"""),
-    Case("PERSIST $k", before="EXPIRE $k 9000"),
+           RENAMENX $small $k; COPY $small $k"""),
     Case("WATCH $k", after="UNWATCH"),
     *undone("RENAME $k $t; RENAMENX $k $t", "RENAME $t $k"),
     Case("RENAME $k $far", after="RENAME $far $k"),
@@ -59,6 +57,9 @@ ANY_KEY = [
     Case("COPY $k $t", after="DEL $t", whole=True),
     *prepared("COPY $k $t REPLACE", "SET $t v; DEL $t; UNLINK $t"),
     *whole("DUMP $k"),
+    # These come last, because they move a plain string into a page.
+    *plain("EXPIRE $k 9$i; PEXPIRE $k 9000$i; EXPIREAT $k 400000$i; PEXPIREAT $k 400000000$i"),
+    Case("PERSIST $k", before="EXPIRE $k 9000"),
 ]
 
 STRING_PARTS = plain("STRLEN $k; GETRANGE $k 5 9; SUBSTR $k 5 9; GETBIT $k 9; BITCOUNT $k 5 9; BITPOS $k 1;"
@@ -66,11 +67,10 @@ STRING_PARTS = plain("STRLEN $k; GETRANGE $k 5 9; SUBSTR $k 5 9; GETBIT $k 9; BI
 STRING_EDITS = plain("APPEND $k x; SETRANGE $k 5 $i; SETBIT $k 8 1; BITFIELD $k INCRBY u8 8 1")
 STRING_WHOLES = [
     *whole("GET $k; MGET $k; GETEX $k; BITCOUNT $k; DIGEST $k; BITOP NOT $t $k; BITOP AND $t $k $k"),
-    Case("GETEX $k PX 9000$i"),
-    Case("GETEX $k PERSIST", before="EXPIRE $k 9000"),
     *prepared("COPY $k $t REPLACE", "GETSET $t v; SETEX $t 900 v; PSETEX $t 900000 v; MSET $t v; MSETEX 1 $t v;"
               "GETDEL $t; DELEX $t"),
 ]
+STRING_EXPIRY = [Case("GETEX $k PX 9000$i"), Case("GETEX $k PERSIST", before="EXPIRE $k 9000")]
 
 LIST_ENDS = [
     *plain("LLEN $k; LINDEX $k -1; LRANGE $k -1 -1; LSET $k -1 $i; LPOS $k e RANK -1 MAXLEN 1; LTRIM $k 0 -1"),
@@ -131,9 +131,9 @@ STREAM_ENTRY = [
 
 SHAPES = [
     Shape("string, bytes", 20_000, first="SET $k $big", cases=[
-        *STRING_PARTS, *STRING_WHOLES, *ANY_KEY, *STRING_EDITS, Case("SET $t $big")]),
+        *STRING_PARTS, *STRING_WHOLES, *ANY_KEY, *STRING_EXPIRY, *STRING_EDITS, Case("SET $t $big")]),
     Shape("edited string, bytes", 20_000, first="SET $k $big; APPEND $k x", cases=[
-        *STRING_PARTS, *STRING_EDITS, *STRING_WHOLES, *ANY_KEY]),
+        *STRING_PARTS, *STRING_EDITS, *STRING_WHOLES, *ANY_KEY, *STRING_EXPIRY]),
     Shape("HyperLogLog, elements", 200, each="PFADD $k $i", cases=plain("PFCOUNT $k; PFADD $k n$i; PFMERGE $t $k")),
     Shape("database, keys", 500, each="SET key:$i v", cases=[
         *plain("""SET $k 1; GET $k; INCR $k; DECR $k; INCRBY $k 2; DECRBY $k 2; INCRBYFLOAT $k 1; LCS $k $k; DBSIZE;

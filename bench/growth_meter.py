@@ -15,8 +15,8 @@ from growth_cases import Case, Shape
 
 KEYS = {"k": "{a}k", "k2": "{a}k2", "small": "{a}small", "t": "{a}t", "far": "{b}far"}
 END_MARK = "end-of-the-measured-command"
-MOST_REPETITIONS = 5
-ENOUGH_SECONDS = 0.03  # a case that has taken this long stops after three repetitions
+REPETITIONS = 5  # so that the median passes over two that move a value into pages
+REPETITIONS_OF_WHOLES = 3
 WAITS_PER_CLIENT = 40  # more than the repetitions of a shape's cases
 PATIENCE_SECONDS = 300
 
@@ -77,10 +77,7 @@ class Meter:
     def measure(self, case: Case) -> Cost:
         """Returns the median of each cost over a few repetitions."""
         self.run(self.expand("DEL $t"))
-        begin = time.monotonic()
-        costs: list[Cost] = []
-        while len(costs) < MOST_REPETITIONS and (len(costs) < 3 or time.monotonic() - begin < ENOUGH_SECONDS):
-            costs.append(self.repeat(case))
+        costs = [self.repeat(case) for _ in range(REPETITIONS_OF_WHOLES if case.whole else REPETITIONS)]
         return Cost(*(statistics.median(figures) for figures in zip(*costs)))
 
     def repeat(self, case: Case) -> Cost:
