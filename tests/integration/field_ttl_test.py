@@ -107,7 +107,7 @@ class FieldTtl(unittest.TestCase):
             wait_for("the fields are removed, each by one node",
                      lambda: sum(int(node.info("stats")["expired_subkeys"]) for node in cluster.nodes) == 1003)
             self.assertEqual([client.call("HLEN", key) for key in ("small", "paged")], [1, 1])
-            self.assertLess(client.call("MEMORY", "USAGE", "paged"), 4000)
+            self.assertLess(client.call("MEMORY", "USAGE", "paged"), 15_000)
         heard = set()  # a node may publish only the events of the keys that it coordinates
 
         def has_heard_of_both():

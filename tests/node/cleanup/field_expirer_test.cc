@@ -56,6 +56,7 @@ TEST_F(ExpiredFields, GoEachAtItsTimeInEveryDatabase) {
 TEST_F(ExpiredFields, GoInBoundedSteps) {
     begin();
     fill("h", 600, 1000);
+    const int bytes_before = std::stoi(run("MEMORY USAGE h").substr(1));
     clock.advance_ms(2000);
     workers[0]->begin_turn();
     workers[0]->on_timer();
@@ -64,7 +65,7 @@ TEST_F(ExpiredFields, GoInBoundedSteps) {
     EXPECT_THAT(client_->take(), testing::HasSubstr("expired_subkeys:128\r\n"));
     settle();
     EXPECT_EQ(removed(), 600);
-    EXPECT_LT(std::stoi(run("MEMORY USAGE h").substr(1)), 2000);
+    EXPECT_LT(std::stoi(run("MEMORY USAGE h").substr(1)), bytes_before / 5);
 }
 
 TEST_F(ExpiredFields, AreAChangeForListenersCachesAndWatchers) {
