@@ -42,17 +42,17 @@ TEST_F(SharedFrames, WhatSeveralCommandsChangeIsWrittenOnce) {
     Connection& c = connect();
     fill(c, "list");
     const std::string push = resp({"LPUSH", "list", "x"});
-    (void)c(push);  // makes a page
-    const uint64_t one = logged_by(c, push);
-    EXPECT_EQ(one, 2u) << "a page and the key's record";
     std::string many;
     for (int i = 0; i < 16; ++i) many += push;
+    (void)c(push + many);  // fills the first page, and makes another
+    const uint64_t one = logged_by(c, push);
+    EXPECT_EQ(one, 2u) << "a page and the key's record";
     EXPECT_EQ(logged_by(c, many), one);
-    EXPECT_TRUE(replies.ends_with(":818\r\n")) << replies;
+    EXPECT_TRUE(replies.ends_with(":834\r\n")) << replies;
     crash_and_restart();
-    EXPECT_EQ(connect()("LLEN list"), ":818\r\n");
-    EXPECT_EQ(connect()("LINDEX list 17"), "$1\r\nx\r\n");
-    EXPECT_EQ(connect()("LINDEX list 18"), "$9\r\nelement:0\r\n");
+    EXPECT_EQ(connect()("LLEN list"), ":834\r\n");
+    EXPECT_EQ(connect()("LINDEX list 33"), "$1\r\nx\r\n");
+    EXPECT_EQ(connect()("LINDEX list 34"), "$9\r\nelement:0\r\n");
 }
 
 TEST_F(SharedFrames, TheLastValueOfAKeyCounts) {

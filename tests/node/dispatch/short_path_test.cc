@@ -63,9 +63,10 @@ TEST_F(ShortPathTest, AMemoryLimitHoldsAtOnce) {
     EXPECT_THAT(after("CONFIG SET maxmemory 1", "SET b 1"), StartsWith("-OOM"));
 }
 
-TEST_F(ShortPathTest, TooFewReplicasRefuseTheNextWrite) {
+TEST_F(ShortPathTest, ALowerEntryLimitHoldsAtOnce) {
     start();
-    EXPECT_THAT(after("CONFIG SET min-replicas-to-write 1", "SET a 2"), StartsWith("-NOREPLICAS"));
+    EXPECT_THAT(after("CONFIG SET max-entry-size 1024", "SET a " + std::string(1025, 'v')),
+                StartsWith("-ERR entry is larger"));
 }
 
 TEST_F(ShortPathTest, APauseHoldsTheNextWrite) {
