@@ -314,7 +314,8 @@ std::string pack(const Registers& registers, bool dense, size_t sparse_max_bytes
         hll = header(kDense);
         hll.resize(kDenseBytes, '\0');
         char* at = hll.data() + kHllHeaderBytes;
-        for (const uint8_t* four = registers.data(); four != registers.data() + kRegisters; four += 4, at += 3) {
+        for (const uint8_t* four = registers.data(); four != registers.data() + kRegisters;
+             four += 4, at += 3) {
             const uint32_t bits = four[0] | four[1] << kRegisterBits | four[2] << 2 * kRegisterBits |
                                   four[3] << 3 * kRegisterBits;
             std::memcpy(at, &bits, 3);
