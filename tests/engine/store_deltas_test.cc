@@ -171,9 +171,10 @@ TEST(StoreDeltas, NoDeltaIsWrittenUntilTheManifestAdmitsThem) {
     paged.edit_all();
     EXPECT_TRUE(paged.deltas().empty());
     EXPECT_EQ(load_manifest(paged.disk, PagedStore::kPath)->version, kManifestWithPages);
+    paged.seal();
+    EXPECT_EQ(load_manifest(paged.disk, PagedStore::kPath)->version, kNewestManifest);
 
     paged.restart();
-    EXPECT_EQ(load_manifest(paged.disk, PagedStore::kPath)->version, kNewestManifest);
     EXPECT_EQ(paged.contents(), paged.model);
     paged.edit_all();
     EXPECT_EQ(paged.deltas().size(), 2U);

@@ -467,8 +467,10 @@ Result<bool> SegmentSetImpl::admit_all_types() {
     const auto stored = store_locked(std::move(next));
     if (stored) return true;
     // A full disk must not end the start, or it would stay full.
-    if (stored.error().kind == ErrorKind::no_space && manifest_.version >= kManifestWithPages) return false;
-    return fail(stored.error());
+    if (stored.error().kind != ErrorKind::no_space || manifest_.version < kManifestWithPages)
+        return fail(stored.error());
+    manifest_.version = kNewestManifest;  // for the next manifest: values get the newer layouts regardless
+    return false;
 }
 
 std::shared_ptr<void> SegmentSetImpl::hold() {
