@@ -8,6 +8,7 @@
 #include <sys/syscall.h>
 
 #include <array>
+#include <iostream>
 #include <string>
 #include <thread>
 #include <vector>
@@ -17,13 +18,15 @@
 namespace torc {
 namespace {
 
-/// The parameter: whether io_uring is used.
+/// The parameter: whether io_uring is used. Where the kernel refuses it, both runs test the plain system
+/// calls.
 class SocketBatchTest : public testing::TestWithParam<bool> {
   protected:
     void SetUp() override {
         if (!GetParam()) return;
-        if (const auto opened = batch_.open_ring(); !opened)
-            GTEST_SKIP() << "no io_uring here: " << opened.error().message;
+        const auto opened = batch_.open_ring();
+        has_ring_ = opened.has_value();
+        if (!opened) std::cout << "Testing without io_uring: " << opened.error().message << '\n';
     }
     /// A transfer on a new connection, whose other end is peers_.back().
     SocketTransfer connected(std::string& bytes) {
@@ -35,6 +38,7 @@ class SocketBatchTest : public testing::TestWithParam<bool> {
     }
 
     SocketBatch batch_;
+    bool has_ring_ = false;
     std::vector<OwnedFd> own_, peers_;
 };
 
@@ -101,11 +105,10 @@ class RefusedRingTest : public SocketBatchTest {};
 TEST_P(RefusedRingTest, EachByteIsSentOnceAllTheSame) {
     std::thread([this] {
         const bool is_late = GetParam();
-        if (!forbid_in_this_thread(is_late ? SYS_io_uring_enter : SYS_io_uring_setup,
-                                   is_late ? ENOSYS : EPERM))
-            GTEST_SKIP() << "no seccomp filters here";
+        ASSERT_TRUE(forbid_in_this_thread(is_late ? SYS_io_uring_enter : SYS_io_uring_setup,
+                                          is_late ? ENOSYS : EPERM));
         SocketBatch batch;
-        EXPECT_EQ(batch.open_ring().has_value(), is_late);
+        EXPECT_EQ(batch.open_ring().has_value(), has_ring_);
         std::string byte = "x";
         std::array transfers{connected(byte), connected(byte)};
         batch.send(transfers);
