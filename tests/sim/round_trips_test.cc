@@ -24,11 +24,11 @@ class RoundTrips : public LeaderClientsFixture, public ::testing::WithParamInter
             for (unsigned to = 0; to < 3; ++to) cluster_.net.set_clog(from, to, kRoundTripUs / 2);
     }
 
-    int64_t round_trips(unsigned machine, const std::string& command, const std::string& reply) {
+    int64_t round_trips(unsigned machine, const std::string& commands, const std::string& reply) {
         const Connection connection = connect(machine);
         cluster_.run_for(3 * kRoundTripUs);
         const int64_t sent_us = cluster_.events.now_us();
-        write(connection, {command});
+        write(connection, {commands});
         EXPECT_TRUE(run_until(kS, [&] { return *connection.received == reply; })) << *connection.received;
         return (cluster_.events.now_us() - sent_us + kRoundTripUs / 2) / kRoundTripUs;
     }
@@ -41,6 +41,21 @@ TEST_P(RoundTrips, AForwardedWriteTakesTwoAndAllElseOne) {
     EXPECT_EQ(round_trips(b_, "GET k", bulk("2")), 1);
 }
 
+/// A quorum read runs again if digests differ, and must not see a later write of its pipeline then.
+class QuorumRoundTrips : public RoundTrips {};
+
+TEST_P(QuorumRoundTrips, AWriteWaitsForEachReadThatCouldSeeIt) {
+    ASSERT_EQ(round_trips(a_, "MSET x 1 y 1", "+OK\r\n"), 1);
+    const std::string one = bulk("1");
+    EXPECT_EQ(round_trips(a_, "GET x\r\nSET y 1", one + "+OK\r\n"), 1);
+    EXPECT_EQ(round_trips(a_, "MGET x y\r\nSET y 1", "*2\r\n" + one + one + "+OK\r\n"), 2);
+    EXPECT_EQ(round_trips(a_, "GET y\r\nEVAL \"return redis.call('SET', 'y', 1)\" 1 x", one + "+OK\r\n"), 2);
+    EXPECT_EQ(round_trips(a_, "GET y\r\nMULTI\r\nSET x 1\r\nSET y 1\r\nEXEC",
+                          one + "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n"),
+              2);
+}
+
+INSTANTIATE_TEST_SUITE_P(Leaderless, QuorumRoundTrips, ::testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Levels, RoundTrips, ::testing::Bool(),
                          [](const auto& level) { return level.param ? "linearizable" : "quorum"; });
 

@@ -41,7 +41,7 @@ DigestOp::DigestOp(PeerLayer& peers, Read read, const std::shared_ptr<ReplyQueue
     : peers_(peers),
       read_(std::move(read)),
       ticket_(replies, reply),
-      under_way_(replies, read_.shard),
+      under_way_(replies, read_.may_see_other_shards ? ReadUnderWay::kAnyShard : read_.shard),
       plan_(peers.plans.shared_plan(read_.shard, peers.cluster.placement.most(read_.keys))),
       quorum_(*plan_, read_.level, false),
       asked_ms_(read_.begun_ns / 1'000'000) {

@@ -20,6 +20,9 @@ struct PeerLayer;
 /// While it lives, a connection's writes to the shard wait: the reply of a read before them isn't sure yet.
 class ReadUnderWay {
   public:
+    /// In place of the shard, for a read that may see keys of several. All writes wait for it.
+    static constexpr ShardId kAnyShard = kShards;
+
     ReadUnderWay(std::shared_ptr<ReplyQueue> replies, ShardId shard);
     ReadUnderWay(ReadUnderWay&&) noexcept = default;
     ~ReadUnderWay();
@@ -42,6 +45,7 @@ class DigestOp final : public BusOp {
         ShardId shard = 0;
         Consistency level = Consistency::quorum;
         bool resp3 = false;
+        bool may_see_other_shards = false;
         boost::container::small_vector<std::string, 1> keys;
         uint64_t digest = 0;  // of this node's copies of them
         PackedCommands command;

@@ -177,7 +177,11 @@ void Replicator::compare_digests(ClientCore& client, const CommandSpec& spec, Ar
     read.shard = shard;
     read.level = level;
     read.resp3 = client.reply.protocol() == 3;
-    for (const KeyRef& key : keys) read.keys.emplace_back(key.bytes);
+    read.may_see_other_shards = runs_script(spec);
+    for (const KeyRef& key : keys) {
+        read.keys.emplace_back(key.bytes);
+        read.may_see_other_shards |= key.shard() != shard;
+    }
     read.digest = digest;
     packer_.pack(read.command, *client.state, spec, args);
     read.begun_ns = peers_.clock.now_ns();

@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "cluster/wire/slots.h"
 #include "node/clients/key_waits.h"
+#include "node/quorum/digest_op.h"
 #include "node/quorum/join_op.h"
 #include "node/quorum/write_op.h"
 #include "node/repair/catch_up.h"
@@ -21,6 +22,15 @@ std::optional<std::string> moved_to(const Peer* peer, SlotId slot) {
     const std::string& host = !peer->client.host.empty() ? peer->client.host : peer->bus.host;
     if (host.empty()) return std::nullopt;
     return fmt::format("MOVED {} {}:{}", slot, host, peer->client.port);
+}
+
+/// A read whose digests differ runs again, and must not see a write that its client has sent after it. A
+/// write of anything but one key may reach beyond `shard`.
+bool may_overtake_read(const RouteInput& in, ShardId shard) {
+    const bool stays_in_shard = in.command.one_key && !runs_script(in.spec());
+    return std::ranges::any_of(in.client.cluster.reads, [&](ShardId read) {
+        return !stays_in_shard || read == shard || read == ReadUnderWay::kAnyShard;
+    });
 }
 
 }  // namespace
@@ -45,7 +55,7 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
         return Routed::wait;
     if (state.joined && !relays) return Routed::here;  // it has had its quorum read
     state.joined = false;
-    if (write && std::ranges::find(state.reads, shard) != state.reads.end()) return in.wait_for_replies();
+    if (write && may_overtake_read(in, shard)) return in.wait_for_replies();
     const Consistency level = peers_.levels.level(in.client, write);
     const bool runs_here = (!in.is_from_client() && !relays) || plan.best < 0 || plan.best == plan.self ||
                            (!write && may_read_here(in, replicas, shard, level));
