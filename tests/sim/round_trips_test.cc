@@ -55,6 +55,12 @@ TEST_P(QuorumRoundTrips, AWriteWaitsForEachReadThatCouldSeeIt) {
               2);
 }
 
+/// Only the coordinator's copy never has a part of a transaction.
+TEST_P(QuorumRoundTrips, AReadOfSeveralKeysGoesToTheCoordinator) {
+    EXPECT_EQ(round_trips(b_, "EXISTS x", ":0\r\n"), 1);
+    EXPECT_EQ(round_trips(b_, "EXISTS x y", ":0\r\n"), 2);
+}
+
 INSTANTIATE_TEST_SUITE_P(Leaderless, QuorumRoundTrips, ::testing::Values(false));
 INSTANTIATE_TEST_SUITE_P(Levels, RoundTrips, ::testing::Bool(),
                          [](const auto& level) { return level.param ? "linearizable" : "quorum"; });

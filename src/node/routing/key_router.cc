@@ -33,6 +33,12 @@ bool may_overtake_read(const RouteInput& in, ShardId shard) {
     });
 }
 
+bool names_several_keys(const CommandRules& rules, const RouteInput& in) {
+    size_t keys = 0;
+    rules.for_each_key(in, [&](std::string_view) { ++keys; });
+    return keys > 1;
+}
+
 }  // namespace
 
 Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
@@ -135,7 +141,8 @@ bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan) {
 ///   - keys are evicted, since the coordinator chooses them by the reads that it sees,
 ///   - replicas differed lately, as they do for a key that is written all the time: each read would run
 ///   twice,
-///   - it is a script, since no digests are compared for keys that a script doesn't declare.
+///   - it is a script, since no digests are compared for keys that a script doesn't declare,
+///   - it reads several keys: read repair works key by key, so this copy may have a part of a transaction.
 bool KeyRouter::may_read_here(const RouteInput& in, const ShardPlan& replicas, ShardId shard,
                               Consistency level) const {
     if (level == Consistency::one) return replicas.self_owns();
@@ -143,7 +150,8 @@ bool KeyRouter::may_read_here(const RouteInput& in, const ShardPlan& replicas, S
     return replicas.all_near && replicas.owners == peers_.plans.ring().state().members.size() &&
            peers_.cluster.settled(shard) && client.cluster.forwards == 0 && client.cluster.watching == 0 &&
            client.state->watch == nullptr && !peers_.local.evicts() && !runs_script(in.spec()) &&
-           peers_.levels.level(client, true) != Consistency::one && !peers_.plans.had_recent_mismatch(shard);
+           peers_.levels.level(client, true) != Consistency::one &&
+           !peers_.plans.had_recent_mismatch(shard) && !names_several_keys(rules_, in);
 }
 
 bool KeyRouter::redirects(const RouteInput& in, SlotId slot, NodeId target, bool write) {
