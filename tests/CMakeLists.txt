@@ -24,14 +24,16 @@ list(JOIN left_out ":" left_out)
 
 # Under ASan each of these takes five seconds or more, so only `scripts/test --full` runs them.
 set(slow_script JsonLibraryTest.DecodesWhatItEncodes)
-set(slow_types SetValueTest.AgreesWithAModel* PagedZset.DoesWhatAModelDoes LargeString.DoesWhatAStringDoes)
+set(slow_types SetValueTest.AgreesWithAModel* PagedZset.DoesWhatAModelDoes LargeString.DoesWhatAStringDoes
+    ZsetValue.AgreesWithAMap PendingEntries.AreTheSameInPagesAndInTheRecord)
 set(slow_engine SpaceGuard.NoFailing* HashIndex.AWalkMissesNothing*)
 set(slow_cluster RingAgreementFaults.AnySaveMayFail RingBytes.FlippedBits* RingAgreement.TwoOperatorsWhoForce*)
+set(slow_consensus GroupModel.RandomHistoriesAreSafeAndEndSettled)
 set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.CostsInProportion* Exchange.WaitsFor*
     Exchange.AHugeSlot* CellModel.MergingIs* */SingleEdits.ASpoiledCell*)
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
-    LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.*)
+    LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* LinearizableTrials.StrictKeysAreNot*)
 
 # The precompiled header that all test binaries share.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/test_pch.cc "")
