@@ -249,6 +249,18 @@ TEST_F(ExactlyOnce, History22ADeposedLeaderDoesNotTimeOutAPop) {
     EXPECT_EQ(read(client), "*2\r\n" + bulk("q") + bulk("job"));
 }
 
+TEST_F(ExactlyOnce, APopTimesOutAfterTheClocksWereSetBack) {
+    for (const int64_t jump_us : {3600 * kS, -3600 * kS}) {
+        for (const unsigned machine : {a_, b_, c_}) cluster_.jump_clock(machine, jump_us);
+        cluster_.run_for(3 * kS);
+        ASSERT_EQ(ask(a_, "SET k v"), "+OK\r\n");
+    }
+    const Connection client = connect(b_);
+    write(client, {"BLPOP q 0.5"});
+    EXPECT_EQ(read(client, 300 * kMs), "");
+    EXPECT_EQ(read(client, kS), "*-1\r\n");
+}
+
 TEST_F(ExactlyOnce, BlockedCommandsSurviveAFailover) {
     const Connection pop = connect(b_), timed = connect(c_), stream = connect(b_), gone = connect(c_);
     write(gone, {"BLPOP q 0"});

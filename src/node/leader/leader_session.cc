@@ -267,9 +267,11 @@ void LeaderSession::on_blocked(ClientCore& client) {
         deadline_ms = 1;
         return;
     }
+    // The command ran at the group's time, which stays ahead if a clock was set back. Timers use the node's.
+    const int64_t ahead_ms = shared_.worker.run.now_ms - shared_.worker.now_ms;
     // A command that was called on this executor has kept its deadline.
     if (deadline_ms != 0 && !client.waits_until)
-        deadline_ms = std::max<int64_t>(deadline_ms - running_->head.waited_ms, 1);
+        deadline_ms = std::max<int64_t>(deadline_ms - ahead_ms - running_->head.waited_ms, 1);
     if (std::exchange(running_->is_blocked, true)) return;
     PackedCommands words;
     words.add(client.key_wait->words);
