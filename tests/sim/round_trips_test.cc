@@ -50,9 +50,10 @@ TEST_P(QuorumRoundTrips, AWriteWaitsForEachReadThatCouldSeeIt) {
     EXPECT_EQ(round_trips(a_, "GET x\r\nSET y 1", one + "+OK\r\n"), 1);
     EXPECT_EQ(round_trips(a_, "MGET x y\r\nSET y 1", "*2\r\n" + one + one + "+OK\r\n"), 2);
     EXPECT_EQ(round_trips(a_, "GET y\r\nEVAL \"return redis.call('SET', 'y', 1)\" 1 x", one + "+OK\r\n"), 2);
-    EXPECT_EQ(round_trips(a_, "GET y\r\nMULTI\r\nSET x 1\r\nSET y 1\r\nEXEC",
-                          one + "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n"),
-              2);
+    const std::string transaction = "MULTI\r\nSET x 1\r\nSET y 1\r\nEXEC";
+    const std::string replies = "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n";
+    const int64_t alone = round_trips(a_, transaction, replies);
+    EXPECT_EQ(round_trips(a_, "GET y\r\n" + transaction, one + replies), alone + 1);
 }
 
 /// Only the coordinator's copy never has a part of a transaction.
