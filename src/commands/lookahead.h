@@ -1,4 +1,4 @@
-// What a row's `prefetch` function sees. When pipelined commands name one large value, each of them is asked
+// The input of a row's `prefetch`. When pipelined commands name one large value, each of them is asked
 // for its pages before the first one runs, so that their cache misses overlap.
 //
 // The function calls pages.prefetch() and changes nothing. Its arguments have the row's arity but are not

@@ -105,7 +105,7 @@ void Store::checkpoint() {
     Impl& im = *impl_;
     const std::lock_guard guard(im.checkpoints.mutex);
     if (!im.checkpoints.sweep && im.advance_redo_if_clean()) return;
-    im.begin_sweep();  // anew, since pages may have turned dirty behind one that is under way
+    im.begin_sweep();  // a sweep that is under way may have passed pages that are dirty again
     while (im.checkpoints.sweep && im.sweep_some(*this)) {
     }
 }

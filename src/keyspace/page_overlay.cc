@@ -29,7 +29,7 @@ constexpr uint32_t kNoSplice = UINT32_MAX;
 
 }  // namespace
 
-/// What the running command has done to one page.
+/// The running command's changes to one page.
 struct PageChange {
     PageNumber number = 0;
     uint32_t last_splice = kNoSplice;  // in PageOverlay::splices_

@@ -1,4 +1,4 @@
-// What Redis replicas are sent for commands that hand out or remove a stream's entries. Which entries these
+// Restates for Redis replicas the commands that hand out or remove a stream's entries. Which entries these
 // are depends on the clock and on the groups, and Redis 7.0 lacks some of the commands. So each command notes
 // what it does as it goes, in commands that any replica can run: XCLAIM with FORCE, XACK, XDEL and XGROUP.
 #pragma once

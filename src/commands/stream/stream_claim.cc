@@ -184,7 +184,7 @@ void xclaim(Call& call) {
     }
     call.reply.end_deferred_array(mark, claimed);
     consumer.finish(claimed != 0);
-    // An entry that is dated back, or pending anew, may be due for a reader that waits with CLAIM.
+    // An entry that is dated back, or made pending, may be due for a reader that waits with CLAIM.
     const bool may_be_due = options->delivered_ms || options->force;
     found->store(call, call.args[1],
                  may_be_due ? BlockedReaders::may_be_served : BlockedReaders::keep_waiting);

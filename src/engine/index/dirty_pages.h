@@ -42,10 +42,10 @@ class DirtyPages {
     DirtyPage& of(const Record* record) { return pages_[record->address().units]; }
 
     /// Flags the page's record.
-    DirtyPage& add(DirtyPage page) {
+    DirtyPage& add(const DirtyPage& page) {
         page.record->set_dirty(true);
         page.record->set_address({pages_.size()});
-        return pages_.emplace_back(std::move(page));
+        return pages_.emplace_back(page);
     }
 
     /// Doesn't touch the page's record. The last page takes its position, so a page never moves up: a walk
@@ -53,7 +53,7 @@ class DirtyPages {
     /// between.
     void remove(size_t position) {
         if (position + 1 != pages_.size()) {
-            pages_[position] = std::move(pages_.back());
+            pages_[position] = pages_.back();
             pages_[position].record->set_address({position});
         }
         pages_.pop_back();

@@ -3,7 +3,7 @@
 //
 // A record counts whose value no longer fits its checksum and that the index still refers to. A range where
 // not even a record's head can be read is counted and said in the log; whose keys were there can't be told
-// from it. Damage that a dirty page may depend on starts a checkpoint, which logs the page anew from memory.
+// from it. Damage that a dirty page may depend on starts a checkpoint, which logs the page from memory.
 //
 // One background thread calls step(); stats() is for any thread.
 #pragma once
