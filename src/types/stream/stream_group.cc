@@ -12,8 +12,8 @@ namespace torc {
 namespace {
 namespace stream_group_cc {
 
-/// Of a listed group, apart from its name, its consumers and its pending entries.
-constexpr size_t kListedBytes = 41;
+/// A listed group's size, apart from its name, its consumers and its pending entries.
+constexpr size_t kListedGroupBytes = 41;
 constexpr size_t kTimeBytes = sizeof(int64_t);
 
 std::string_view read_name(ByteReader& in) {
@@ -129,7 +129,7 @@ void StreamGroup::save_paged(std::string& to, StreamPages pages) {
 
 size_t StreamGroup::whole_size() const {
     const size_t name_bytes = std::visit([](const auto& all) { return all.name_bytes(); }, consumers_);
-    return stream_group_cc::kListedBytes + name_.size() + name_bytes +
+    return stream_group_cc::kListedGroupBytes + name_.size() + name_bytes +
            consumer_count() * StreamConsumer::kListedBytes + pending_.size() * PendingEntries::kEntryBytes;
 }
 
