@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "node/core/node_core.h"
 #include "sim/availability_check.h"
 #include "sim/cluster_probes.h"
 #include "sim/nemesis.h"
@@ -137,9 +138,21 @@ class LinearizableTrial {
         if (const auto& fault = single_faults_.current()) {
             availability_.excuse(fault->machine, until_us);
             if (fault->is_silent) availability_.note_silent_fault(until_us);
-        } else if (staged_faults_.is_active() || (calm_ == 0 && setup_.mix != FaultMix::single)) {
+        } else if (staged_faults_.is_active() || (calm_ == 0 && setup_.mix != FaultMix::single) ||
+                   (has_faults(FaultMix::overlapping) && sees_full_disk())) {
             for (unsigned i = 0; i < cluster_.size(); ++i) availability_.excuse(i, until_us);
         }
+    }
+
+    /// A node notices that its disk has room again only at its next maintenance step, up to 200 ms later.
+    bool sees_full_disk() {
+        for (unsigned i = 0; i < cluster_.size(); ++i) {
+            SimProcess* const process = cluster_.machine(i).process.get();
+            if (process != nullptr && !process->node().loading() &&
+                process->node().core().store->log().growth(1) == Log::Growth::refused)
+                return true;
+        }
+        return false;
     }
 
     /// `obstacle` returns "" once the wait is over.
