@@ -63,7 +63,7 @@ class ColdFetch {
     void pin(SpaceId db, const KeyRef& key, size_t value_bytes);
     /// The shards of all pages that were wanted or pinned for this command.
     const std::vector<ShardId>& page_shards() const { return page_shards_; }
-    /// Of the pages among the pins.
+    /// The size of the pinned records that are pages.
     uint64_t page_bytes = 0;
     /// The command has missed a page, and will run anew.
     void count_miss();

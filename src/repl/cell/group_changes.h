@@ -1,4 +1,4 @@
-// What one write has done to a stream's consumer groups, as part of a delta (cell_delta.h), in the form that
+// The changes of one write to a stream's consumer groups, as part of a delta (cell_delta.h), in the form that
 // nodes before bus version 9 send and accept. Pending entries are told one by one. The rest, the groups'
 // *outline*, is compared before and after, which costs time for each consumer. group_edits.h has the form
 // without that cost.

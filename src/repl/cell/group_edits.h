@@ -1,4 +1,4 @@
-// What one write has done to a stream's consumer groups, edit by edit, as part of a delta (cell_delta.h).
+// The changes of one write to a stream's consumer groups, edit by edit, as part of a delta (cell_delta.h).
 // Only nodes of bus version 9 know this form; group_changes.h has the one for a cluster with older members.
 //
 //   [0][text: name]                               selects the group, and adds it if needed

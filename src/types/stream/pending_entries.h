@@ -1,4 +1,4 @@
-// What a consumer group has given out and nobody has acknowledged yet, by rising id: with the group
+// The entries that a consumer group has given out, until acknowledged, by rising id: with the group
 // when it's little, else in pages, which the stream's entries have as well. So a change costs one page,
 // however much is pending.
 //

@@ -38,7 +38,7 @@ class StreamGroups {
     /// `bytes` must outlive this.
     StreamGroups(std::string_view bytes, StreamPages pages) : bytes_(bytes), pages_(pages) {}
 
-    /// What the stream's record has to hold now.
+    /// The bytes for the stream's record.
     std::string_view bytes() const { return bytes_; }
     bool are_paged() const { return !bytes_.empty() && load_le<uint32_t>(bytes_.data()) == 0; }
     /// The listed form with all pending entries in it, which needs no pages.

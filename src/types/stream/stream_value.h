@@ -56,7 +56,7 @@ class StreamValue {
     /// `record` must outlive this value. `pages`: when it names some.
     explicit StreamValue(std::string_view record = {}, PageSet* pages = nullptr);
 
-    /// What the key's record has to hold now. Valid until the next call. Groups that were taken out must not
+    /// The bytes for the key's record. Valid until the next call. Groups that were taken out must not
     /// be used afterwards.
     std::string_view bytes();
     /// The record for a copy of the pages that is sent to a released version. No page changes.

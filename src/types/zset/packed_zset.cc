@@ -193,7 +193,7 @@ void PackedZset::move(size_t rank, const ZsetElement& element) {
     insert(place > rank ? place - 1 : place, element, print);
 }
 
-/// Writes all elements anew, with columns that are wide enough for this one.
+/// Rewrites all elements, with columns that are wide enough for this one.
 void PackedZset::replace_widening(size_t rank, size_t removed, const ZsetElement& element) {
     const ZsetColumns old = columns();
     if (old.size() == removed) return assign({&element, 1});
