@@ -15,6 +15,7 @@ namespace {
 constexpr char kMagic[8] = {'T', 'O', 'R', 'C', 'M', 'A', 'N', '1'};
 constexpr size_t kBootIdBytes = 40;
 constexpr size_t kSegmentBytes = 40;
+constexpr size_t kListedTableBytes = 32;
 constexpr size_t kFixedBytes = 8 + 4 + 4 + 7 * 8 + kBootIdBytes;
 constexpr uint64_t kChecksumSeed = 0x746f72636d616e31ULL;
 
@@ -54,7 +55,7 @@ std::unexpected<Error> damaged(const std::string& path) {
 std::string encode_manifest(const Manifest& manifest) {
     std::string bytes(kMagic, sizeof kMagic);
     append_le<uint32_t>(bytes, manifest.version);
-    append_le<uint32_t>(bytes, 0);
+    append_le(bytes, static_cast<uint32_t>(manifest.tables.size()));
     for (const uint64_t word :
          {manifest.directory_id, manifest.hash_seed, manifest.next_segment_id, manifest.log_tail_id,
           manifest.sealed_lsn, manifest.highest_lsn, manifest.databases_lsn})
@@ -70,6 +71,9 @@ std::string encode_manifest(const Manifest& manifest) {
                                     static_cast<uint64_t>(segment.origin)})
             append_le(bytes, word);
     }
+    for (const ManifestTable& table : manifest.tables)
+        for (const uint64_t word : {table.id, table.bytes, table.watermark, uint64_t{table.shard}})
+            append_le(bytes, word);
     append_le(bytes, hash64(bytes, kChecksumSeed));
     return bytes;
 }
@@ -86,7 +90,7 @@ Result<Manifest> decode_manifest(std::string_view bytes, const std::string& path
                     fmt::format("{}: format version {}, but this program reads up to {}; start the newer "
                                 "program that wrote it",
                                 path, version, kNewestManifest));
-    cursor.take<uint32_t>();
+    const auto tables = cursor.take<uint32_t>();
     Manifest manifest;
     manifest.version = version;
     for (uint64_t* word :
@@ -97,7 +101,8 @@ Result<Manifest> decode_manifest(std::string_view bytes, const std::string& path
     manifest.boot_id = boot.substr(0, boot.find('\0'));
     const auto databases = cursor.take<uint32_t>();
     const auto segments = cursor.take<uint32_t>();
-    if (!cursor.ok() || cursor.left() != databases + segments * uint64_t{kSegmentBytes}) return damaged(path);
+    const uint64_t lists = databases + segments * uint64_t{kSegmentBytes} + tables * uint64_t{kListedTableBytes};
+    if (!cursor.ok() || cursor.left() != lists) return damaged(path);
     for (uint32_t i = 0; i < databases; ++i) manifest.databases.push_back(cursor.take<uint8_t>());
     for (uint32_t i = 0; i < segments; ++i) {
         ManifestSegment segment;
@@ -107,6 +112,14 @@ Result<Manifest> decode_manifest(std::string_view bytes, const std::string& path
         segment.highest_lsn = cursor.take<uint64_t>();
         segment.origin = static_cast<format::SegmentOrigin>(cursor.take<uint64_t>());
         manifest.segments.push_back(segment);
+    }
+    for (uint32_t i = 0; i < tables; ++i) {
+        ManifestTable table;
+        for (uint64_t* word : {&table.id, &table.bytes, &table.watermark}) *word = cursor.take<uint64_t>();
+        const auto shard = cursor.take<uint64_t>();
+        if (shard >= kShards || (i != 0 && shard <= manifest.tables.back().shard)) return damaged(path);
+        table.shard = static_cast<ShardId>(shard);
+        manifest.tables.push_back(table);
     }
     return manifest;
 }

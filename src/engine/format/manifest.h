@@ -1,6 +1,6 @@
-// The manifest: which sealed segments make up the data directory, and what is fixed with it. Replaced as a
-// whole by an atomic rename; it changes when a segment is sealed, when compaction replaces segments, and at
-// start.
+// The manifest: which sealed segments and tables make up the data directory, and what is fixed with it. Replaced
+// as a whole by an atomic rename; it changes when a segment is sealed, when compaction replaces segments, when a
+// merge replaces tables, and at start.
 #pragma once
 
 #include <cstdint>
@@ -26,10 +26,25 @@ struct ManifestSegment {
     friend bool operator==(const ManifestSegment&, const ManifestSegment&) = default;
 };
 
+struct ManifestTable {
+    uint64_t id = 0;
+    uint64_t bytes = 0;
+    /// The table has all changes of its shard up to this LSN, so the log's older records of the shard are dead
+    /// (see is_kept_in_tables()). A later flush record hides the table's entries of its database.
+    Lsn watermark = 0;
+    ShardId shard = 0;
+    friend bool operator==(const ManifestTable&, const ManifestTable&) = default;
+};
+
+/// False for the records that merges leave in the log. No watermark applies to them.
+inline bool is_kept_in_tables(SpaceId space, ValueType /*type*/) {
+    return !holds_pages(space);
+}
+
 /// 2: there may be records of types other than string and cell, and pages, which programs of version 1 would
 /// misread. A directory stays at 1 until such a record may come.
 inline constexpr uint32_t kManifestWithPages = 2;
-/// 3: there may be page deltas, which programs of version 2 would not apply.
+/// 3: there may be page deltas and tables, which programs of version 2 would ignore.
 inline constexpr uint32_t kNewestManifest = 3;
 
 struct Manifest {
@@ -49,6 +64,7 @@ struct Manifest {
     /// Run of the operating system under which the unlisted segments were written (Disk::boot_id).
     std::string boot_id;
     std::vector<ManifestSegment> segments;  // by id
+    std::vector<ManifestTable> tables;      // by shard, at most one each
     friend bool operator==(const Manifest&, const Manifest&) = default;
 };
 
