@@ -30,6 +30,8 @@ struct GroupMembers {
     std::vector<NodeId> next_owners;  // after the ring's move; empty without one. They get all entries
     bool is_joint = false;            // a majority of `next_owners` is needed as well
     std::vector<NodeId> others;       // the remaining members, which are told who leads
+    /// This process took part in the switch that began the group, so its copy had all keys at that time.
+    bool has_prepared = true;
 };
 
 /// The group's effects. The calls must not call back into the group.

@@ -128,6 +128,8 @@ class GroupTable {
     /// The number of the shard's last entry that this node made as leader. Under the shard's lock.
     std::array<uint64_t, kShards> last_numbers{};
     GroupCounters counters;
+    /// The ring epoch of the last level switch for which this process has become ready. Any thread.
+    std::atomic<uint64_t> prepared_epoch{0};
 
   private:
     static constexpr unsigned kMaxThreads = 64;

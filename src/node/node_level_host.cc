@@ -54,6 +54,8 @@ class NodeLevelHost final : public LevelHost {
         return false;
     }
 
+    void note_prepared(uint64_t epoch) override { node_.cluster->groups->prepared_epoch = epoch; }
+
   private:
     NodeCore& node_;
 };

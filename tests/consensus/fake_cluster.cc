@@ -110,6 +110,14 @@ void FakeCluster::lose_power(NodeId id) {
     node.promise.is_amnesiac = true;
 }
 
+void FakeCluster::lose_initial_data(NodeId id) {
+    crash(id);
+    FakeNode& node = (*this)[id];
+    node.log = {{kGarbage, 0}};
+    node.durable = node.synced = 0;
+    node.has_prepared = false;
+}
+
 void FakeCluster::damage(NodeId id) {
     if ((*this)[id].group) group(id).give_up_copy();
 }
@@ -126,7 +134,9 @@ void FakeCluster::start(NodeId id) {
         node.group->sealed(entries_[node.redo_file->copy].position);
         node.transfer = {FakeNode::Transfer::Step::sealed, {}, *node.redo_file};
     }
-    node.group->set_members(rings_[node.ring], node, now_ms_);
+    GroupMembers members = rings_[node.ring];
+    members.has_prepared = node.has_prepared;
+    node.group->set_members(members, node, now_ms_);
 }
 
 bool FakeCluster::is_amnesiac(NodeId id) {

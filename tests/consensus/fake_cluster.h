@@ -65,6 +65,7 @@ struct FakeNode final : GroupHost {
     std::optional<Transfer> transfer;
     std::vector<Read> reads;
     unsigned open_changes = 0;
+    bool has_prepared = true;
     // Switches for tests.
     bool holds_promises = false, holds_log = false, holds_syncs = false, holds_ring = false;
     bool holds_entries = false, holds_seal = false, holds_redo = false;
@@ -129,6 +130,8 @@ class FakeCluster {
     void crash(NodeId id);
     /// Also loses the log after `synced`.
     void lose_power(NodeId id);
+    /// Crashes a node without a log before its first vote. Its copy is lost, and no promise says so.
+    void lose_initial_data(NodeId id);
     void damage(NodeId id);
     void start(NodeId id);
     bool is_amnesiac(NodeId id);

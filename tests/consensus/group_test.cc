@@ -11,6 +11,32 @@ constexpr size_t kMegabyte = size_t{1} << 20;
 
 // ---- elections
 
+TEST(FirstElection, AnOwnerThatLostTheInitialDataNeverWinsIt) {
+    constexpr NodeId kEmpty = 1;
+    FakeCluster cluster(3, 3);
+    cluster.cut(2, 3);
+    cluster.lose_initial_data(kEmpty);
+    cluster.start(kEmpty);
+    EXPECT_FALSE(cluster.run_until([&] { return cluster.leader() != 0; }));
+    cluster.heal();
+    ASSERT_TRUE(cluster.run_until([&] { return cluster.leader() != 0; }));
+    EXPECT_NE(cluster.leader(), kEmpty);
+    EXPECT_TRUE(cluster.run_until([&] { return !cluster.is_amnesiac(kEmpty); }));
+    EXPECT_EQ(cluster.violation(), "");
+}
+
+TEST(FirstElection, AnEmptyOwnerIsPassedOverEvenIfTheOthersAreUnfitToLead) {
+    constexpr NodeId kEmpty = 1;
+    FakeCluster cluster(3, 3);
+    cluster.lose_initial_data(kEmpty);
+    cluster.start(kEmpty);
+    for (const NodeId other : {2, 3}) cluster.group(other).set_may_lead(false);
+    const auto has_won = [&](NodeId id) { return cluster.group(id).status().elections_won != 0; };
+    ASSERT_TRUE(cluster.run_until([&] { return has_won(kEmpty) || has_won(2) || has_won(3); }));
+    EXPECT_FALSE(has_won(kEmpty));
+    EXPECT_EQ(cluster.violation(), "");
+}
+
 TEST_F(GroupTest, AllMembersKnowTheLeaderAndTheCommitNumber) {
     const Position last = commit(kA);
     cluster().run(300 + kHopMs);

@@ -42,6 +42,7 @@ class FakeLevelHost final : public LevelHost {
     }
     Lsn start_sync() override { return ++syncs; }
     bool is_synced(Lsn) const override { return ends_syncs; }
+    void note_prepared(uint64_t) override {}
 
   private:
     const ClusterCore& cluster_;

@@ -18,10 +18,12 @@ constexpr std::string_view kOk = "+OK\r\n";
 
 class LevelChanges : public SimClusterFixture {
   protected:
-    explicit LevelChanges(std::vector<std::string> founder_directives = {})
+    explicit LevelChanges(std::vector<std::string> founder_directives = {},
+                          std::vector<std::string> directives = {})
         : SimClusterFixture({.anti_entropy_seconds = 600,
                              .threads = 2,
                              .varies_paging = false,
+                             .directives = std::move(directives),
                              .founder_directives = std::move(founder_directives)}) {}
 
     template <class Condition>
@@ -227,6 +229,30 @@ TEST_F(LevelChanges, CommandsGoOnWhenAMemberFreezesDuringASwitch) {
     cluster_.run_for(kS);
     EXPECT_THAT(*reply, HasSubstr("-ERR Nothing was changed: node " + node_name(id(2))));
     EXPECT_FALSE(ring(0).has_used_levels());
+}
+
+class UnloggedSwitches : public LevelChanges {
+  protected:
+    UnloggedSwitches() : LevelChanges({}, {"--maxmemory", "0", "--appendonly", "no", "--save", ""}) {}
+};
+
+TEST_F(UnloggedSwitches, AnOwnerThatRestartsEmptyAsTheGroupsBeginLosesNoKey) {
+    form(3);
+    write_keys(0, "a:", 30);
+    send(0, 1, "TORC.RING LINEARIZABLE ADD a:");
+    for (int step = 0; step < 200'000 && ring(0).groups_since == 0; ++step) cluster_.run_for(20);
+    ASSERT_NE(ring(0).groups_since, 0U);
+    // The two owners that have the keys can form a majority only with the empty one.
+    cluster_.net.cut(0, 1, true);
+    cluster_.net.cut(1, 0, true);
+    cluster_.crash(2);
+    ASSERT_TRUE(cluster_.start(2));
+    cluster_.run_for(5 * kS);
+    cluster_.net.cut(0, 1, false);
+    cluster_.net.cut(1, 0, false);
+    cluster_.run_for(5 * kS);
+    EXPECT_EQ(count_keys(2, "a:", 30), 30U);
+    check_copies({0, 1, 2});
 }
 
 class OneGroupMoves : public LevelChanges {

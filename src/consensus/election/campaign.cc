@@ -29,11 +29,12 @@ bool Campaign::is_elected(bool hopes, const Outlet& out) const {
     const auto vote_of = [&](NodeId node) -> const std::optional<Vote>& {
         return std::ranges::find(ballots_, node, &Ballot::node)->vote;
     };
+    const Vote candidate{term_, state_.copy.last(), state_.promise.is_amnesiac};
     return state_.quorum.elects(
         [&](NodeId node) {
             const auto& vote = vote_of(node);
             if (vote && mutant("vote-for-lower-position")) return true;
-            return vote ? vote->last <= state_.copy.last() : hopes && out.reaches(node);
+            return vote ? state_.quorum.may_vote_for(candidate, node, *vote) : hopes && out.reaches(node);
         },
         [&](NodeId node) {
             const auto& vote = vote_of(node);

@@ -50,9 +50,8 @@ void PreElection::on_link_lost(NodeId node) {
 
 bool PreElection::could_win(const Voter& candidate) const {
     if (!candidate.answer || !candidate.answer->is_willing) return false;
-    const Position& last = candidate.answer->last;
     // An owner at the zero position has the data from before the group began. A coming owner has nothing.
-    if (last.number == 0 && !state_.quorum.is_owner(candidate.node)) return false;
+    if (candidate.answer->last.number == 0 && !state_.quorum.is_owner(candidate.node)) return false;
     const auto answer_of = [&](NodeId node) -> const std::optional<PreVote>& {
         return std::ranges::find(voters_, node, &Voter::node)->answer;
     };
@@ -60,7 +59,8 @@ bool PreElection::could_win(const Voter& candidate) const {
         [&](NodeId node) {
             const auto& answer = answer_of(node);
             return answer && answer->is_willing &&
-                   (answer->last <= last || mutant("vote-for-lower-position"));
+                   (state_.quorum.may_vote_for(*candidate.answer, node, *answer) ||
+                    mutant("vote-for-lower-position"));
         },
         [&](NodeId node) {
             const auto& answer = answer_of(node);

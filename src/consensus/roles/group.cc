@@ -46,9 +46,11 @@ struct Group::Impl {
     }
 
     /// Forgets what belongs to an earlier use of the group.
-    void void_before(uint64_t epoch) {
+    void void_before(uint64_t epoch, bool has_prepared) {
+        // This node has acknowledged no entry yet, but a restart may have taken the keys from before the
+        // group.
         if (state.promise.term.epoch < epoch)
-            state.promise.is_amnesiac = false;  // it has acknowledged nothing
+            state.promise.is_amnesiac = !has_prepared && state.quorum.is_owner(state.self);
         if (state.committed_term.epoch < epoch) state.committed = 0;
         if (state.copy.last().term.epoch < epoch) discard_copy(LocalCopy::Discard::outdated);
     }
@@ -242,7 +244,8 @@ void Group::set_members(const GroupMembers& members, GroupHost& host, int64_t no
     state.quorum = consensus::GroupQuorum(members.epoch != 0 ? members : GroupMembers{});
     impl_->roles.begin_epoch();
     if (members.epoch != 0) {
-        if (members.since_epoch > impl_->since_epoch) impl_->void_before(members.since_epoch);
+        if (members.since_epoch > impl_->since_epoch)
+            impl_->void_before(members.since_epoch, members.has_prepared);
         impl_->since_epoch = members.since_epoch;
         if (!state.quorum.is_replica(state.self)) impl_->leave();
     }

@@ -46,6 +46,15 @@ class GroupQuorum {
         });
     }
 
+    /// True if the voter's copy has nothing that the candidate's lacks. At the zero position a copy consists
+    /// of the keys from before the group began, which an amnesiac may have lost. `Copy`: a PreVote or a Vote.
+    template <class Copy>
+    bool may_vote_for(const Copy& candidate, NodeId voter, const Copy& own) const {
+        if (candidate.last.number == 0 && candidate.is_amnesiac && is_owner(voter) && !own.is_amnesiac)
+            return false;
+        return own.last <= candidate.last;
+    }
+
     /// The highest value that a majority has reached. `value_of`: NodeId -> uint64_t.
     uint64_t reached_by_majority(const auto& value_of) const {
         uint64_t best = 0;

@@ -45,6 +45,8 @@ class LevelHost {
     virtual Lsn start_sync() = 0;
     /// True on a node without a log.
     virtual bool is_synced(Lsn lsn) const = 0;
+    /// This node's copies are ready for the switch that began with the ring of that epoch.
+    virtual void note_prepared(uint64_t epoch) = 0;
 };
 
 }  // namespace torc

@@ -31,7 +31,9 @@ void SwitchPreparation::advance(StepReports& reports) {
     if (reports.member_before(ring(), SwitchStage::handed_off) != 0) return;
 
     if (!sync_lsn_ && has_equal_copies(reports, own)) sync_lsn_ = host_.start_sync();
-    if (sync_lsn_ && host_.is_synced(*sync_lsn_)) own.stage = SwitchStage::ready;
+    if (!sync_lsn_ || !host_.is_synced(*sync_lsn_)) return;
+    host_.note_prepared(ring().epoch);
+    own.stage = SwitchStage::ready;
 }
 
 /// Each shard has to be free of foreign data only once, since later hints are those of keys that don't

@@ -56,8 +56,10 @@ void GroupDriver::follow_ring() {
         const bool is_used = is_in_use(ring_->state(), id);
         if (!std::exchange(seen_[id].is_in_use, is_used) && !is_used) continue;
         if (is_used) in_use_.push_back(id);
+        GroupMembers members = members_of(*ring_, id);
+        members.has_prepared = table_.prepared_epoch.load() + 1 == members.since_epoch;
         const SharedGroup::Locked group = table_[id].lock();
-        group->set_members(members_of(*ring_, id), *this, now_ms());
+        group->set_members(members, *this, now_ms());
         if (!is_used) group->on_tick(0, *this, now_ms());  // frees its backlog
         touch(id);
     }
