@@ -17,7 +17,7 @@
 
 namespace torc {
 
-/// One open file. read_at and sync are safe from any thread at any time; the rest by one thread at a time.
+/// One open file. The reads and sync are safe from any thread at any time; the rest by one thread at a time.
 class File {
   public:
     virtual ~File() = default;
@@ -26,6 +26,11 @@ class File {
     virtual Result<void> write_at(uint64_t offset, std::span<const std::string_view> pieces) = 0;
     /// Fills `into`; a short count means the file ended.
     virtual Result<size_t> read_at(uint64_t offset, std::span<char> into) const = 0;
+    /// As read_at, but never waits for the device, so any thread may call it. False unless all of `into` could
+    /// be filled from the page cache.
+    virtual bool try_read_at(uint64_t /*offset*/, std::span<char> /*into*/) const { return false; }
+    /// A hint that these bytes will be read soon.
+    virtual void will_read(uint64_t /*offset*/, uint64_t /*bytes*/) const {}
     /// fdatasync: all bytes written before the call are durable when it succeeds.
     virtual Result<void> sync() = 0;
     virtual Result<void> truncate(uint64_t size) = 0;

@@ -124,6 +124,17 @@ class PosixFile : public File {
         return done;
     }
 
+    bool try_read_at(uint64_t offset, std::span<char> into) const override {
+        // File systems without RWF_NOWAIT answer EOPNOTSUPP. The blocking read that follows reports real errors.
+        const iovec vector{into.data(), into.size()};
+        return ::preadv2(fd_.get(), &vector, 1, static_cast<off_t>(offset), RWF_NOWAIT) ==
+               static_cast<ssize_t>(into.size());
+    }
+
+    void will_read(uint64_t offset, uint64_t bytes) const override {
+        ::posix_fadvise(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(bytes), POSIX_FADV_WILLNEED);
+    }
+
     Result<void> sync() override {
         if (repeat_when_interrupted([&] { return ::fdatasync(fd_.get()); }) != 0)
             return system_error(errno, "cannot sync", path_);

@@ -79,6 +79,14 @@ class SimDisk::OpenFile final : public File {
         return count;
     }
 
+    bool try_read_at(uint64_t offset, std::span<char> into) const override {
+        {
+            std::lock_guard lock(disk_.mutex_);
+            if (disk_.cache_hits_one_in_ == 0 || ++disk_.tried_reads_ % disk_.cache_hits_one_in_ != 0) return false;
+        }
+        return read_at(offset, into) == into.size();
+    }
+
     Result<void> sync() override {
         std::lock_guard lock(disk_.mutex_);
         if (auto alive = check(false); !alive) return alive;
@@ -443,6 +451,11 @@ void SimDisk::clear_faults() {
 void SimDisk::set_capacity(uint64_t bytes) {
     std::lock_guard lock(mutex_);
     capacity_ = bytes;
+}
+
+void SimDisk::set_cache_hits(unsigned one_in) {
+    std::lock_guard lock(mutex_);
+    cache_hits_one_in_ = one_in;
 }
 
 void SimDisk::flip_bit(const std::string& path, uint64_t offset, unsigned bit) {

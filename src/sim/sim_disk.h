@@ -70,6 +70,8 @@ class SimDisk final : public Disk {
     /// Writes that would take all files together beyond this fail with no_space.
     void set_capacity(uint64_t bytes);
     void flip_bit(const std::string& path, uint64_t offset, unsigned bit);
+    /// One File::try_read_at in so many finds its bytes in the page cache; with 0, the default, none does.
+    void set_cache_hits(unsigned one_in);
 
     // ---- looking on
     /// While this is on, reads are an onlooker's: they aren't counted, and don't fail.
@@ -128,6 +130,8 @@ class SimDisk final : public Disk {
     uint64_t stop_at_ = 0;
     bool stopped_ = false;
     uint64_t operations_ = 0;
+    uint64_t tried_reads_ = 0;
+    unsigned cache_hits_one_in_ = 0;
     uint64_t read_operations_ = 0;
     bool onlooking_ = false;
     uint64_t groups_ = 0;

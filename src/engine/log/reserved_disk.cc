@@ -14,6 +14,10 @@ class ReservedDisk::ReservedFile final : public File {
     Result<size_t> read_at(uint64_t offset, std::span<char> into) const override {
         return file_->read_at(offset, into);
     }
+    bool try_read_at(uint64_t offset, std::span<char> into) const override {
+        return file_->try_read_at(offset, into);
+    }
+    void will_read(uint64_t offset, uint64_t bytes) const override { file_->will_read(offset, bytes); }
     Result<void> sync() override { return file_->sync(); }
     Result<void> truncate(uint64_t size) override { return file_->truncate(size); }
     Result<void> allocate(uint64_t size) override {

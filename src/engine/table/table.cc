@@ -1,0 +1,250 @@
+// Opening a table, its counts, and reading its frames and indexes. Lookups are in table_lookup.cc.
+#include "engine/table/table.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/allocation.h"
+#include "base/hash.h"
+#include "engine/table/table_frame.h"
+#include "engine/table/table_index.h"
+
+namespace torc {
+namespace {
+
+Result<void> read_table_bytes(const File& file, uint64_t offset, uint64_t bytes, std::string& into) {
+    into.resize_and_overwrite(bytes, [bytes](char*, size_t) { return bytes; });
+    const auto read = file.read_at(offset, into);
+    into.resize(read.value_or(0));
+    if (!read) return fail(read.error());
+    return {};
+}
+
+/// The footer to which the locator at `at` points.
+Result<TableFooter> read_footer_copy(const TableFiles& files, uint64_t id, const File& file,
+                                     uint64_t file_bytes, uint64_t at, std::string* annex) {
+    const uint64_t seed = files.checksum_seed(id);
+    const auto damaged = [&] {
+        return fail(ErrorKind::corrupt,
+                    fmt::format("{}: the table's footer is damaged, or the file belongs to "
+                                "another data directory; see `torc check`",
+                                files.path_of(id)));
+    };
+    TableBuffer buffer;
+    if (auto read = read_table_bytes(file, at, kTableLocatorBytes, buffer.stored); !read)
+        return fail(read.error());
+    const auto locator = decode_table_locator(buffer.stored, seed);
+    if (locator && locator->version > kTableVersion)
+        return fail(
+            ErrorKind::refused,
+            fmt::format("{} was written by a newer version of Torc; run that version", files.path_of(id)));
+    if (!locator || locator->footer_offset > file_bytes ||
+        locator->footer_bytes > file_bytes - locator->footer_offset)
+        return damaged();
+    if (auto read = read_table_bytes(file, locator->footer_offset, locator->footer_bytes, buffer.stored);
+        !read)
+        return fail(read.error());
+    if (!unpack_table_frame(buffer.stored, seed, locator->footer_offset, 0, buffer.raw)) return damaged();
+    auto footer = decode_table_footer(buffer.raw, file_bytes, annex);
+    if (!footer) return damaged();
+    return std::move(*footer);
+}
+
+Result<TableFooter> read_either_footer(const TableFiles& files, uint64_t id, const File& file,
+                                       uint64_t file_bytes, std::string* annex) {
+    const uint64_t last = file_bytes - std::min<uint64_t>(file_bytes, kTableLocatorBytes);
+    auto footer = read_footer_copy(files, id, file, file_bytes, last, annex);
+    if (footer) return footer;
+    auto other = read_footer_copy(files, id, file, file_bytes, 0, annex);
+    // An error of the disk may pass, so it must not be reported as damage.
+    return other || footer.error().kind == ErrorKind::corrupt ? other : footer;
+}
+
+}  // namespace
+
+Result<std::shared_ptr<Table>> Table::open(TableFiles& files, uint64_t id) {
+    const auto file = files.open(id);
+    if (!file) return fail(file.error());
+    const auto size = (*file)->size();
+    auto footer = size ? read_either_footer(files, id, **file, *size, nullptr) : fail(size.error());
+    if (!footer) {
+        files.forget(id, false);
+        return fail(footer.error());
+    }
+    return std::shared_ptr<Table>(new Table(files, id, *size, std::move(*footer)));
+}
+
+Table::Table(TableFiles& files, uint64_t id, uint64_t file_bytes, TableFooter footer)
+    : files_(files),
+      id_(id),
+      file_bytes_(file_bytes),
+      footer_(std::move(footer)),
+      indexes_(footer_.parts.size()) {
+    files_.count_bytes(footer_memory());
+}
+
+Table::~Table() {
+    int64_t bytes = footer_memory();
+    for (const auto& slot : indexes_) {
+        const std::unique_ptr<const TableIndex> index(slot.load(std::memory_order_acquire));
+        if (index) bytes += index->memory_bytes();
+    }
+    files_.count_bytes(-bytes);
+    files_.forget(id_, is_retired_.load(std::memory_order_relaxed));
+}
+
+int64_t Table::footer_memory() const {
+    return static_cast<int64_t>(allocation_size(sizeof(Table)) +
+                                allocation_size(footer_.runs.size() * sizeof(TableRun)) +
+                                footer_.parts.size() * (sizeof(TablePart) + sizeof(void*)) +
+                                footer_.damage.size() * sizeof(TableRange));
+}
+
+const TableRun* Table::run(SlotId slot, SpaceId space) const {
+    const auto found =
+        std::ranges::lower_bound(footer_.runs, std::pair(slot, space), {},
+                                 [](const TableRun& run) { return std::pair(run.slot, run.space); });
+    return found != footer_.runs.end() && found->slot == slot && found->space == space ? &*found : nullptr;
+}
+
+uint64_t Table::entries() const {
+    uint64_t sum = 0;
+    for (const TableRun& run : footer_.runs) sum += run.entries;
+    return sum;
+}
+
+uint64_t Table::entries(SpaceId space) const {
+    uint64_t sum = 0;
+    for (const TableRun& run : footer_.runs) sum += run.space == space ? run.entries : 0;
+    return sum;
+}
+
+uint64_t Table::entries_with_ttl(SpaceId space) const {
+    uint64_t sum = 0;
+    for (const TableRun& run : footer_.runs) sum += run.space == space ? run.entries_with_ttl : 0;
+    return sum;
+}
+
+uint64_t Table::entries_expiring_by_fields(SpaceId space) const {
+    uint64_t sum = 0;
+    for (const TableRun& run : footer_.runs) sum += run.space == space ? run.entries_expiring_by_fields : 0;
+    return sum;
+}
+
+Result<bool> Table::has_sound_footer(uint64_t locator_offset) const {
+    const auto file = files_.open(id_);
+    if (!file) return fail(file.error());
+    const auto footer = read_footer_copy(files_, id_, **file, file_bytes_, locator_offset, nullptr);
+    if (!footer && footer.error().kind != ErrorKind::corrupt) return fail(footer.error());
+    return footer.has_value();
+}
+
+Result<std::string> Table::read_annex() const {
+    const auto file = files_.open(id_);
+    if (!file) return fail(file.error());
+    std::string annex;
+    if (auto footer = read_either_footer(files_, id_, **file, file_bytes_, &annex); !footer)
+        return fail(footer.error());
+    return annex;
+}
+
+Result<void> Table::read(uint64_t offset, uint64_t bytes, std::string& into) const {
+    const auto file = files_.open(id_);
+    if (!file) return fail(file.error());
+    return read_table_bytes(**file, offset, bytes, into);
+}
+
+bool Table::unpack(std::string_view frame, uint64_t offset, std::string& raw) const {
+    if (unpack_table_frame(frame, files_.checksum_seed(id_), offset, footer_.largest_raw_block, raw))
+        return true;
+    files_.damaged_frames_.fetch_add(1, std::memory_order_relaxed);
+    return false;
+}
+
+Result<uint64_t> Table::read_frame(uint64_t offset, uint64_t end, TableBuffer& buffer) const {
+    if (auto done = read(offset, std::min<uint64_t>(end - offset, kTableBlockBytes), buffer.stored); !done)
+        return fail(done.error());
+    const uint64_t size = std::min(announced_table_frame_size(buffer.stored), end - offset);
+    if (size > buffer.stored.size()) {
+        if (auto done = read(offset, size, buffer.stored); !done) return fail(done.error());
+    }
+    return unpack(std::string_view(buffer.stored).substr(0, size), offset, buffer.raw) ? size : 0;
+}
+
+bool Table::parse(std::string_view raw, const TableRange& range, std::vector<TableEntry>& entries) const {
+    entries.clear();
+    for (ByteReader from(raw); !from.at_end();) {
+        TableEntry entry{.space = range.first.space};
+        if (!read_table_entry(from, entry)) return false;
+        entry.key.slot = range.first.slot;
+        entry.key.hash = hash64(entry.key.bytes, files_.hash_seed());
+        if (!range.contains(entry.point()) ||
+            (!entries.empty() && !is_before_in_table(entries.back(), entry)))
+            return false;
+        entries.push_back(entry);
+    }
+    return !entries.empty();
+}
+
+Result<void> Table::load_index() const {
+    for (size_t part = 0; part < indexes_.size(); ++part) {
+        if (auto index = index_of(part); !index) return fail(index.error());
+    }
+    return {};
+}
+
+bool Table::is_index_loaded() const {
+    return std::ranges::all_of(indexes_, [](const auto& index) { return index.load() != nullptr; });
+}
+
+Result<const TableIndex*> Table::index_of(size_t part) const {
+    const TableIndex* present = indexes_[part].load(std::memory_order_acquire);
+    if (present != nullptr) return present;
+    auto index = read_index(part);
+    if (index && *index == nullptr) index = rebuild_index(part);
+    if (!index) return fail(index.error());
+    if (!indexes_[part].compare_exchange_strong(present, index->get())) return present;
+    files_.count_bytes((*index)->memory_bytes());
+    return index->release();
+}
+
+Result<std::unique_ptr<TableIndex>> Table::read_index(size_t part) const {
+    const TablePart& where = footer_.parts[part];
+    TableBuffer buffer;
+    if (auto done = read(where.index_offset, where.due_offset - where.index_offset, buffer.stored); !done)
+        return fail(done.error());
+    if (!unpack(buffer.stored, where.index_offset, buffer.raw)) return nullptr;
+    return TableIndex::decode(buffer.raw, where);
+}
+
+// The blocks behind a damaged one can't be found. Their fences all point to the damaged block, and the first
+// of them in each run begins right behind the last entry that is known.
+Result<std::unique_ptr<TableIndex>> Table::rebuild_index(size_t part) const {
+    const TablePart& where = footer_.parts[part];
+    std::vector<uint64_t> fences, filter_keys;
+    std::vector<TableEntry> entries;
+    TableBuffer buffer;
+    uint64_t offset = where.offset, next_prefix = where.first.position;
+    bool is_lost = false;
+    for (uint32_t i = 0; i < where.blocks; ++i) {
+        const TableRun& run = run_of_block(where.first_block + i);
+        if (i > 0 && run.first_block == where.first_block + i) next_prefix = 0;
+        const auto size = is_lost ? 0 : read_frame(offset, where.index_offset, buffer);
+        if (!size) return fail(size.error());
+        is_lost =
+            *size == 0 || !parse(buffer.raw, TableRange::of_run(run.slot, run.space, next_prefix), entries);
+        fences.push_back(
+            TableIndex::fence(is_lost || i == 0 ? next_prefix : entries[0].point().position, offset));
+        if (is_lost) continue;
+        for (const TableEntry& entry : entries)
+            filter_keys.push_back(TableIndex::filter_key(run.space, entry.key.hash));
+        const uint64_t last_prefix = table_prefix(entries.back().point().position);
+        next_prefix = std::max(last_prefix, last_prefix + kLargestTableBytes);
+        offset += *size;
+    }
+    if (is_lost) filter_keys.clear();
+    return TableIndex::decode(TableIndex::encode(fences, filter_keys), where);
+}
+
+}  // namespace torc
