@@ -11,6 +11,8 @@
 #include <array>
 #include <atomic>
 #include <cstddef>
+#include <cstdlib>
+#include <cstring>
 #include <mutex>
 
 #include "base/free_pages.h"
@@ -21,6 +23,10 @@ extern "C" {
 __attribute__((weak)) int mi_version(void);
 __attribute__((weak)) void mi_collect(bool force);
 __attribute__((weak)) int mallctl(const char* name, void* old_value, size_t* old_size, void* value, size_t size);
+__attribute__((weak)) int mallctlnametomib(const char* name, size_t* path, size_t* length);
+__attribute__((weak)) int mallctlbymib(const size_t* path, size_t length, void* old_value, size_t* old_size,
+                                       void* value, size_t size);
+__attribute__((weak)) void* mallocx(size_t size, int flags);
 }
 
 namespace torc {
@@ -87,6 +93,29 @@ bool is_jemalloc() {
     return mi_version == nullptr && mallctl != nullptr;
 }
 
+/// A question to jemalloc about one allocation. The name is parsed only once.
+class AllocationQuery {
+  public:
+    explicit AllocationQuery(const char* name) {
+        if (!is_jemalloc() || mallctlnametomib(name, path_.data(), &length_) != 0) length_ = 0;
+    }
+    template <class Answer>
+    bool ask(const void* allocation, Answer& answer) const {
+        size_t size = sizeof answer;
+        return length_ != 0 && mallctlbymib(path_.data(), length_, &answer, &size, static_cast<void*>(&allocation),
+                                            sizeof allocation) == 0;
+    }
+
+  private:
+    std::array<size_t, 4> path_{};
+    size_t length_ = path_.size();
+};
+
+/// Hands the pages that are free in jemalloc to FreePages, without waiting for them to age.
+void purge_arenas() {
+    (void)mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // 4096: MALLCTL_ARENAS_ALL
+}
+
 }  // namespace
 
 std::string allocator_name() {
@@ -146,10 +175,53 @@ void release_free_memory() {
     if (mi_collect != nullptr)
         mi_collect(true);
     else if (mallctl != nullptr)
-        mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // 4096: MALLCTL_ARENAS_ALL
+        purge_arenas();
     else
         malloc_trim(0);
     free_pages.release_all();
+}
+
+uint64_t process_resident_bytes() {
+    const OwnedFd file(::open("/proc/self/statm", O_RDONLY | O_CLOEXEC));
+    std::array<char, 128> text{};
+    if (file.get() < 0 || ::read(file.get(), text.data(), text.size() - 1) <= 0) return 0;
+    const char* const second = std::strchr(text.data(), ' ');
+    if (second == nullptr) return 0;
+    return std::strtoull(second, nullptr, 10) * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+}
+
+void release_down_to(uint64_t goal_bytes) {
+    if (!is_jemalloc()) return release_free_memory();
+    purge_arenas();
+    for (const size_t least_free : {256, 64, 1}) {
+        if (process_resident_bytes() <= goal_bytes) return;
+        free_pages.release(least_free);
+    }
+}
+
+// jemalloc keeps small allocations of one size in slabs, and fills the oldest slab that has room. Copying out of
+// all sparse slabs therefore fills some of them and empties the others.
+void* copy_if_sparse(const void* allocation) {
+    constexpr size_t kToleratedShare = 12;  // one region in so many may be free
+    constexpr int kNoCache = 1 << 8;        // MALLOCX_TCACHE_NONE
+    constexpr unsigned kArenaShift = 20;    // of MALLOCX_ARENA
+    static const AllocationQuery slab_query("experimental.utilization.batch_query"), arena_query("arenas.lookup");
+    struct {
+        size_t free_regions, regions, bytes;
+    } slab{};
+    if (!slab_query.ask(allocation, slab) || slab.free_regions * kToleratedShare <= slab.regions) return nullptr;
+    // The copy stays in its arena, whose thread will fill the gaps that open there later.
+    unsigned arena = 0;
+    if (!arena_query.ask(allocation, arena)) return nullptr;
+    const size_t bytes = slab.bytes / slab.regions;
+    void* const copy = mallocx(bytes, kNoCache | static_cast<int>((arena + 1) << kArenaShift));
+    if (copy != nullptr) std::memcpy(copy, allocation, bytes);
+    return copy;
+}
+
+void free_without_cache() {
+    bool on = false;
+    if (is_jemalloc()) (void)mallctl("thread.tcache.enabled", nullptr, nullptr, &on, sizeof on);
 }
 
 }  // namespace torc

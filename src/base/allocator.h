@@ -30,4 +30,18 @@ void resume_after_fork();
 /// (free_pages.h).
 void release_free_memory();
 
+/// The process' resident set, as the kernel counts it; 0 if that can't be read.
+uint64_t process_resident_bytes();
+
+/// Gives free pages back until the resident set is within `goal_bytes`, or none is left. It begins with the
+/// emptiest huge pages, so that the full ones stay whole.
+void release_down_to(uint64_t goal_bytes);
+
+/// Returns a copy of the allocation if it lies in a run of pages that is partly unused, and null otherwise, or if
+/// the allocator doesn't tell. The copy fills a gap elsewhere, and the caller frees the original.
+void* copy_if_sparse(const void* allocation);
+
+/// From now on, memory that this thread frees returns to its page at once instead of waiting in a cache.
+void free_without_cache();
+
 }  // namespace torc

@@ -3,6 +3,7 @@
 #include <sys/mman.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
 #include <mutex>
 
@@ -79,7 +80,7 @@ void FreePages::take(void* begin, size_t bytes) {
              });
 }
 
-void FreePages::release_all() {
+void FreePages::release(size_t least_free) {
     for (size_t i = 0; i < kLeaves; ++i) {
         HugePage* const pages = leaves_[i].load(std::memory_order_acquire);
         for (size_t j = 0; pages != nullptr && j < kPerLeaf; ++j) {
@@ -88,7 +89,9 @@ void FreePages::release_all() {
             const auto is_free = [&](size_t page) {
                 return page < kPagesPerHugePage && (pages[j].free[page / 64] >> (page % 64) & 1) != 0;
             };
-            if (is_all_free(pages[j].free)) continue;
+            size_t count = 0;
+            for (const uint64_t word : pages[j].free) count += static_cast<size_t>(std::popcount(word));
+            if (count < least_free || count == kPagesPerHugePage) continue;
             for (size_t from = 0; from < kPagesPerHugePage; ++from) {
                 size_t to = from;
                 while (is_free(to)) ++to;

@@ -28,7 +28,9 @@ class FreePages {
     /// The range, or a part of one that was put, is used again; it's all zero.
     void take(void* begin, size_t bytes);
     /// Gives back all free pages, though it breaks huge pages up.
-    void release_all();
+    void release_all() { release(1); }
+    /// As release_all(), but only in huge pages that have at least `least_free` free pages.
+    void release(size_t least_free);
 
   private:
     static constexpr size_t kPerLeaf = 8192;  // huge pages: 16 GB

@@ -270,13 +270,16 @@ class Store {
     /// What the process holds besides: buffers, connections, what size classes leave empty. Any thread.
     void set_other_bytes(uint64_t bytes);
     uint64_t other_bytes() const;
+    uint64_t maxmemory() const;  // 0: none; any thread
+    /// Whether some records of the shard are only on disk. Any thread, no lock.
+    bool has_cold(SpaceId db, ShardId shard) const;
     /// False while the records of a flushed database are still being freed.
     bool has_freed_all() const;
     /// Memory that others hold for the store's keys is part of it too. Any thread, no lock.
     void count_bytes(int64_t change);
     /// The log alone keeps the record from now on. False when it can't yet, or not at all: needed by a
     /// command, not written, no log. Its shard is locked.
-    bool unload(DbId db, SlotId slot, Record* record);
+    bool unload(SpaceId db, SlotId slot, Record* record);
     /// Frees memory until used_bytes() <= maxmemory or `budget` keys were handled: unloads to the log, or
     /// deletes by the policy. Takes shard locks itself (try only; skips those it can't get): call with none
     /// held. `on_evicted` is called under the shard's lock for each key that is really deleted. Returns false
@@ -286,6 +289,18 @@ class Store {
     bool evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
                     const std::function<void(DbId, std::string_view)>& on_evicted,
                     EvictionChoice* choice = nullptr);
+    /// True while evict_step() doesn't even look, because the index has left hardly any room for records.
+    bool eviction_rests(int64_t now_ms) const;
+    /// Lets a policy that deletes reach keys that are only on disk: reads some of them into RAM, where evict_step()
+    /// takes them first. Blocks on the disk and on shard locks; one thread at a time. `is_worth`: as in warm_step().
+    void recall_for_eviction(int64_t now_ms, bool (*is_worth)(ValueType, std::string_view) = nullptr);
+    /// If index and expiry wheels take much of a memory that is full, frees the room that deleted keys have left in
+    /// them. Blocks on shard locks.
+    void shrink_index();
+    /// Passes some thousand records and parts of the index to `copy_if_sparse`, and replaces those that it copies.
+    /// Returns false when it has gone through all; the next call begins again. Blocks on shard locks; one thread at
+    /// a time.
+    bool defragment_step(void* (*copy_if_sparse)(const void* allocation));
 
     // ---- background work; each takes the locks it needs itself, never from a command
     /// Removes keys whose time has passed from the shards s with s % of == part, and passes by those that are

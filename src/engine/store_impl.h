@@ -75,6 +75,7 @@ struct Store::Impl {
         std::unique_ptr<ExpiryWheel> wheel;        // made with the first TTL
         Counter expired, evicted, unloaded, cold_reads, damaged_reads;
         DirtyPages dirty;
+        size_t refs_after_shrink = 0;  // of the wheel
     };
     /// One shard's share of one database: what most calls work on.
     struct Where {
@@ -252,6 +253,7 @@ struct Store::Impl {
         int64_t now_ms = 0;
         bool unwritten = false;  // something can't be unloaded before the log is written
         bool busy = false;       // something was locked by others, or is on its way
+        unsigned handled = 0;    // records that went, or were logged so that they can
 
         bool only_volatile() const;  // ... is sampled
     };
@@ -260,10 +262,38 @@ struct Store::Impl {
     bool pick_part(const Pressure& pressure, SpaceId& db, ShardId& shard);
     EvictionChoice::Verdict judge(const Pressure& pressure, SlotId slot, const Record& record) const;
     void sample(SpaceId db, ShardId shard, Pressure& pressure);
+    bool sample_some_part(Pressure& pressure);
     Record* find_candidate(const Where& w, uint64_t hash, HashIndex::Place& place) const;
     void unload(const Where& w, Record* record, HashIndex::Place place);
     bool may_unload(const Record* record) const;
     bool clean_for_unloading(Store& store, const Where& w, Record* record, Pressure& pressure);
+
+    bool begin_rest(const StoreStats& stats, int64_t now_ms);
+    bool evict_candidate(Store& store, WriteBatch& batch, const EvictionPool::Candidate& candidate, bool is_recalled,
+                         Pressure& pressure, const std::function<void(DbId, std::string_view)>& on_evicted);
+    /// A pause in sampling, which would find a record in only one of many buckets.
+    struct Rest {
+        std::atomic<int64_t> since_ms{0};
+        std::atomic<uint64_t> until_used_bytes{0};
+        std::atomic<bool> has_room{false};  // the answer of evict_step() meanwhile
+    } rest;
+
+    // store_recall.cc
+    struct Recall {
+        // Behind evict_mutex.
+        std::vector<std::pair<DbId, ShardId>> parts;  // that eviction has sampled, and that have keys on disk
+        std::vector<EvictionPool::Candidate> keys;    // in RAM now; `score` is their access clock
+        size_t evicted = 0;                           // of those, since the last recall
+    } recall;
+    void note_for_recall(SpaceId db, ShardId shard, const Pressure& pressure);
+
+    // store_tidy.cc
+    struct DefragCursor {
+        unsigned space = 0, slot = 0;
+        uint64_t position = 0;
+    } defrag;
+    unsigned defragment_buckets(HashIndex::CopyIfSparse copy_if_sparse);
+    void shrink_wheel(Shard& shard, uint64_t expiring_keys);
 
     // store_warm.cc
     struct Warmer;

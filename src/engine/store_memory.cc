@@ -6,6 +6,7 @@
 // candidates, each looked up again under its shard's lock.
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <span>
 #include <utility>
 
@@ -24,6 +25,10 @@ constexpr unsigned kBucketsPerRound = 16;
 constexpr unsigned kRoundsForPages = 3;
 // A round under a volatile-* policy takes at most so many times its usual number of samples.
 constexpr uint64_t kMostDilution = 128;
+// Records that take less than one part in so many of maxmemory are not searched for among the cold entries.
+constexpr uint64_t kRestShare = 64;
+constexpr unsigned kRoundsBeforeRest = 8;
+constexpr int64_t kRestMs = 100;
 
 uint64_t cheap_random() {
     static thread_local uint64_t state = 0x9e3779b97f4a7c15ULL ^ reinterpret_cast<uintptr_t>(&state);
@@ -44,6 +49,8 @@ void Store::set_memory_policy(uint64_t maxmemory, MaxmemoryPolicy policy, unsign
     Impl& im = *impl_;
     std::lock_guard guard(im.evict_mutex);
     im.pool.clear();
+    im.recall = {};
+    im.rest.until_used_bytes.store(0, std::memory_order_relaxed);
     im.policy.store(policy, std::memory_order_relaxed);
     im.lfu.store(is_lfu(policy), std::memory_order_relaxed);
     im.samples.store(std::max(1U, samples), std::memory_order_relaxed);
@@ -103,6 +110,15 @@ uint64_t Store::other_bytes() const {
     return static_cast<uint64_t>(impl_->other.load(std::memory_order_relaxed));
 }
 
+uint64_t Store::maxmemory() const {
+    return impl_->maxmemory.load(std::memory_order_relaxed);
+}
+
+bool Store::has_cold(SpaceId db, ShardId shard) const {
+    const Impl::DbSpace* const space = impl_->space(db);
+    return space != nullptr && space->parts[shard].keys.get() > space->parts[shard].resident.get();
+}
+
 bool Store::has_freed_all() const {
     return impl_->flushed_count.load(std::memory_order_relaxed) == 0;
 }
@@ -111,7 +127,7 @@ void Store::count_bytes(int64_t change) {
     impl_->used.fetch_add(change, std::memory_order_relaxed);
 }
 
-bool Store::unload(DbId db, SlotId slot, Record* record) {
+bool Store::unload(SpaceId db, SlotId slot, Record* record) {
     Impl& im = *impl_;
     if (!im.logging() || record->pinned() || record->pending() || !im.may_unload(record)) return false;
     const Impl::Where w = im.where(db, slot);
@@ -274,6 +290,19 @@ void Store::Impl::sample(SpaceId db, ShardId shard, Pressure& pressure) {
     }
 }
 
+/// One round of sampling. Returns false when no shard holds anything that the policy evicts.
+bool Store::Impl::sample_some_part(Pressure& pressure) {
+    SpaceId db = 0;
+    ShardId shard = 0;
+    if (!pick_part(pressure, db, shard)) return false;
+    const std::unique_lock guard(shards[shard].lock, std::try_to_lock);
+    pressure.busy |= !guard.owns_lock();
+    if (!guard.owns_lock() || space(db) == nullptr) return true;
+    sample(db, shard, pressure);
+    note_for_recall(db, shard, pressure);
+    return true;
+}
+
 /// The resident record that was sampled; null when it's gone.
 Record* Store::Impl::find_candidate(const Where& w, uint64_t hash, HashIndex::Place& place) const {
     Record* found = nullptr;
@@ -293,10 +322,60 @@ void Store::Impl::unload(const Where& w, Record* record, HashIndex::Place place)
     w.shard.unloaded.add(1);
 }
 
+/// Begins a rest if records are rare in a large index. Meanwhile they may exceed maxmemory by their share.
+bool Store::Impl::begin_rest(const StoreStats& stats, int64_t now_ms) {
+    constexpr uint64_t kLargeIndexBytes = 1 << 20, kIndexBytesPerRareRecord = 512;
+    const uint64_t bound = maxmemory.load(std::memory_order_relaxed);
+    if (stats.record_bytes > bound / kRestShare ||
+        stats.index_bytes < std::max(kLargeIndexBytes, stats.resident_keys * kIndexBytesPerRareRecord))
+        return false;
+    const auto used_now = static_cast<uint64_t>(used.load(std::memory_order_relaxed));
+    rest.has_room.store(used_now <= bound + stats.record_bytes, std::memory_order_relaxed);
+    rest.since_ms.store(now_ms, std::memory_order_relaxed);
+    rest.until_used_bytes.store(used_now + bound / kRestShare, std::memory_order_relaxed);
+    return true;
+}
+
+bool Store::eviction_rests(int64_t now_ms) const {
+    const Impl::Rest& rest = impl_->rest;
+    return used_bytes() < rest.until_used_bytes.load(std::memory_order_relaxed) &&
+           std::abs(now_ms - rest.since_ms.load(std::memory_order_relaxed)) < kRestMs;
+}
+
+/// Unloads or deletes the candidate, whose shard is locked. Returns false if it stays for now.
+bool Store::Impl::evict_candidate(Store& store, WriteBatch& batch, const EvictionPool::Candidate& candidate,
+                                  bool is_recalled, Pressure& pressure,
+                                  const std::function<void(DbId, std::string_view)>& on_evicted) {
+    using Fate = EvictionChoice::Fate;
+    if (!exists(candidate.db, candidate.slot)) return false;
+    const Where w = where(candidate.db, candidate.slot);
+    HashIndex::Place place = nullptr;
+    Record* const victim = find_candidate(w, candidate.hash, place);
+    // It may have gone, or be needed, since it was chosen.
+    if (victim == nullptr || (is_recalled && victim->access() != candidate.score)) return false;
+    const Fate fate = judge(pressure, candidate.slot, *victim).fate;
+    if (fate == Fate::unloads || (is_recalled && fate == Fate::stays && logging())) {
+        if (victim->dirty() && clean_for_unloading(store, w, victim, pressure)) ++pressure.handled;
+        if (!may_unload(victim)) return false;
+        unload(w, victim, place);
+        return true;
+    }
+    if (fate != Fate::goes) return false;
+    if (is_recalled) ++recall.evicted;
+    if (pressure.choice != nullptr) {
+        pressure.choice->take(candidate.slot, *victim);
+        return true;
+    }
+    on_evicted(candidate.db, victim->key());
+    store.begin(batch, pressure.now_ms);
+    store.erase(batch, candidate.db, {victim->key(), candidate.hash, candidate.slot}, victim, Removal::evicted);
+    store.commit(batch);
+    return true;
+}
+
 bool Store::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
                        const std::function<void(DbId, std::string_view)>& on_evicted,
                        EvictionChoice* choice) {
-    using Fate = EvictionChoice::Fate;
     Impl& im = *impl_;
     const uint64_t bound = im.maxmemory.load(std::memory_order_relaxed);
     const auto above = [&] {
@@ -307,13 +386,16 @@ bool Store::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
     const bool unloads = pressure.policy == MaxmemoryPolicy::noeviction;
     if (!unloads) pressure.choice = choice;
     if (unloads && !im.logging()) return false;
+    if (eviction_rests(now_ms)) return im.rest.has_room.load(std::memory_order_relaxed);
     std::unique_lock guard(im.evict_mutex, std::try_to_lock);
     if (!guard.owns_lock()) return true;  // another thread is at it
 
     unsigned fruitless = 0;
-    unsigned handled = 0;
-    while (above() && handled < budget) {
+    while (above() && pressure.handled < budget) {
         if (!unloads && frees_pages()) return true;  // what was evicted is still being freed
+        const bool has_recalled = !im.recall.keys.empty();
+        if (fruitless == kRoundsBeforeRest && !has_recalled && im.begin_rest(stats(), now_ms))
+            return im.rest.has_room.load(std::memory_order_relaxed);
         if (fruitless >= kFruitlessRounds) {
             // Samples miss records that are few among many cold ones; the counters know of them.
             const bool missed = unloads && used_bytes() <= bound + stats().record_bytes;
@@ -321,49 +403,23 @@ bool Store::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
             return pressure.busy || ((missed || pressure.unwritten) && im.log->state() == Log::State::ok);
         }
         if (im.logging() && !unloads && !im.log->has_room()) return true;
-        SpaceId db = 0;
-        ShardId shard = 0;
-        if (!im.pick_part(pressure, db, shard)) return false;
-        ++fruitless;
-        if (!im.shards[shard].lock.try_lock()) {
-            pressure.busy = true;
-            continue;
-        }
-        im.sample(db, shard, pressure);
-        im.shards[shard].lock.unlock();
-
+        if (!has_recalled) ++fruitless;
         EvictionPool::Candidate candidate;
-        if (!im.pool.take(candidate)) continue;
-        Impl::Shard& home = im.shards[shard_of(candidate.slot)];
-        if (!home.lock.try_lock()) {
-            pressure.busy = true;
+        if (has_recalled) {
+            candidate = im.recall.keys.back();
+            im.recall.keys.pop_back();
+        } else if (!im.sample_some_part(pressure)) {
+            im.begin_rest(stats(), now_ms);
+            return false;
+        } else if (!im.pool.take(candidate)) {
             continue;
         }
-        if (im.exists(candidate.db, candidate.slot)) {
-            const Impl::Where w = im.where(candidate.db, candidate.slot);
-            HashIndex::Place place = nullptr;
-            Record* const victim = im.find_candidate(w, candidate.hash, place);
-            // Gone, or needed, since it was sampled?
-            const Fate fate =
-                victim == nullptr ? Fate::stays : im.judge(pressure, candidate.slot, *victim).fate;
-            if (fate == Fate::unloads && victim->dirty() && im.clean_for_unloading(*this, w, victim, pressure))
-                ++handled;
-            const bool gone = fate == Fate::goes || (fate == Fate::unloads && im.may_unload(victim));
-            if (gone && fate == Fate::unloads) {
-                im.unload(w, victim, place);
-            } else if (gone && pressure.choice != nullptr) {
-                pressure.choice->take(candidate.slot, *victim);
-            } else if (gone) {
-                on_evicted(candidate.db, victim->key());
-                begin(batch, now_ms);
-                erase(batch, candidate.db, {victim->key(), candidate.hash, candidate.slot}, victim,
-                      Removal::evicted);
-                commit(batch);
-            }
-            handled += gone ? 1 : 0;
-            if (gone) fruitless = 0;
+        const std::unique_lock home(im.shards[shard_of(candidate.slot)].lock, std::try_to_lock);
+        pressure.busy |= !home.owns_lock();
+        if (home.owns_lock() && im.evict_candidate(*this, batch, candidate, has_recalled, pressure, on_evicted)) {
+            ++pressure.handled;
+            fruitless = 0;
         }
-        home.lock.unlock();
     }
     return true;
 }

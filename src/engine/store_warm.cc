@@ -90,8 +90,10 @@ bool Store::warm_step(unsigned budget, WorthMemory is_worth) {
     }
     Impl::Warmer& warmer = *im.warmer;
     const uint64_t maxmemory = im.maxmemory.load(std::memory_order_relaxed);
+    // A cache fills up. Otherwise each run could add keys without evicting any, and the cache would grow on disk.
+    const bool is_cache = im.policy.load(std::memory_order_relaxed) != MaxmemoryPolicy::noeviction;
     while (budget > 0) {
-        if (maxmemory != 0 && used_bytes() >= maxmemory / 100 * kFullPercent) return false;
+        if (maxmemory != 0 && used_bytes() >= maxmemory / 100 * (is_cache ? 100 : kFullPercent)) return false;
         if (warmer.scanner == nullptr) {
             if (warmer.segments.empty()) return false;
             const SegmentInfo& segment = warmer.segments.back();

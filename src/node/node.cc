@@ -5,7 +5,6 @@
 #include "control/control_plane.h"
 #include "node/log_progress.h"
 #include "node/node_parts.h"
-#include "repl/cell/cell.h"
 
 namespace torc {
 namespace {
@@ -13,13 +12,6 @@ namespace {
 constexpr unsigned kWarmBudget = 512;  // keys per step
 /// A log that no reply waits for is written when it has waited this long.
 constexpr int64_t kLeisureMs = 5000;
-
-/// What a cluster remembers of deleted keys stays on the disk.
-bool is_no_tombstone(ValueType type, std::string_view value) {
-    if (type != ValueType::cell) return true;
-    const auto cell = CellView::parse(value);
-    return !cell || cell->exists();
-}
 
 }  // namespace
 
@@ -93,6 +85,10 @@ int64_t Node::maintenance_step() {
     const bool saving = parts_->faces.backups().run_if_wanted();
     if (parts_->round_file != nullptr) parts_->round_file->step();
     return parts_->maintenance.step(saving);
+}
+
+int64_t Node::memory_step() {
+    return parts_->resident_limit.step(static_cast<uint64_t>(core_->config.live.maxmemory_bytes.load()));
 }
 
 bool Node::warm_step() {

@@ -64,6 +64,9 @@ class Node {
     void on_maintenance_wanted(std::function<void()> wanted);
     /// One bounded step of bringing values into RAM after a start; false when done.
     bool warm_step();
+    /// One bounded step of keeping the resident set small (base/resident_limit.h); it never waits for the disk.
+    /// Returns how long to wait before the next, in microseconds.
+    int64_t memory_step();
 
     /// SIGTERM or SIGINT: what `shutdown-on-sigterm` or `shutdown-on-sigint` asks for. Ends in request_stop(),
     /// unless what is in memory only can't be saved. Any thread. A second call while one is under way doesn't

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
 
 #include "base/allocator.h"
 #include "base/machine_limits.h"
@@ -99,13 +98,6 @@ ClusterView* NodeFaces::cluster() {
 }
 
 namespace {
-
-uint64_t resident_bytes() {
-    std::ifstream statm("/proc/self/statm");
-    uint64_t pages = 0, resident = 0;
-    statm >> pages >> resident;
-    return resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-}
 
 std::string make_run_id(uint64_t seed) {
     Rng rng(seed);
@@ -239,7 +231,7 @@ MemoryFacts memory_facts(const NodeCore& node, uint64_t log_buffer_bytes, uint64
     facts.used = use.allocated != 0 ? use.allocated
                                     : store.record_bytes + store.index_bytes + log_buffer_bytes + client_bytes;
     facts.startup = node.base_memory_bytes;
-    facts.rss = resident_bytes();
+    facts.rss = process_resident_bytes();
     facts.allocator_allocated = facts.used;
     facts.allocator_active = use.active != 0 ? use.active : facts.rss;
     facts.allocator_resident = use.resident != 0 ? use.resident : facts.rss;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/repeated_warning.h"
+#include "base/resident_limit.h"
 #include "node/cleanup/round_file.h"
 #include "node/core/node_core.h"
 #include "node/groups/promise_file.h"
@@ -19,10 +20,14 @@ namespace torc {
 struct NodeParts {
     explicit NodeParts(NodeCore& core)
         : maintenance(core.config.live, core.environment.clock),
+          resident_limit({process_resident_bytes, allocator_use, release_down_to,
+                          [&core] { return core.store->defragment_step(copy_if_sparse); }},
+                         core.environment.clock),
           faces(core, maintenance),
           sync_trouble(core.environment.clock) {}
 
     StoreMaintenance maintenance;
+    ResidentLimit resident_limit;
     NodeFaces faces;
     std::string redis_data;  // fixed by Node::open()
 

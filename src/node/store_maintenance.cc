@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "repl/cell/cell.h"
 
 namespace torc {
 namespace {
@@ -12,8 +13,15 @@ constexpr int64_t kErrorWaitUs = 1'000'000;
 // Between two steps of a checkpoint, so that it comes in small writes among those of the commands.
 constexpr int64_t kCheckpointWaitUs = 500;
 constexpr unsigned kPageStepsPerRound = 32;
+constexpr int64_t kRecallEveryUs = 50'000, kShrinkEveryUs = 1'000'000;
 
 }  // namespace
+
+bool is_no_tombstone(ValueType type, std::string_view value) {
+    if (type != ValueType::cell) return true;
+    const auto cell = CellView::parse(value);
+    return !cell || cell->exists();
+}
 
 void StoreMaintenance::start(Store& store, Scrubber::Found on_damaged) {
     store_ = &store;
@@ -24,6 +32,7 @@ void StoreMaintenance::start(Store& store, Scrubber::Found on_damaged) {
 }
 
 int64_t StoreMaintenance::step(bool is_saving) {
+    keep_memory_limit();
     const bool has_more = free_pages() || is_saving;
     if (!store_->log_enabled()) return has_more ? 0 : kIdleWaitUs;
     const bool sealing = store_->log().background_step();
@@ -53,6 +62,19 @@ CompactionLimits StoreMaintenance::compaction_limits() const {
     if (const int64_t maxmemory = live_.maxmemory_bytes.load(); maxmemory != 0)
         limits.max_entries = std::min(limits.max_entries, static_cast<uint64_t>(maxmemory) / 1024);
     return limits;
+}
+
+void StoreMaintenance::keep_memory_limit() {
+    store_->log().limit_memory(static_cast<uint64_t>(live_.maxmemory_bytes.load()));
+    const int64_t now_us = clock_.monotonic_ns() / 1000;
+    if (now_us >= next_recall_us_) {
+        store_->recall_for_eviction(clock_.wall_ms(), is_no_tombstone);
+        next_recall_us_ = now_us + kRecallEveryUs;
+    }
+    if (now_us >= next_shrink_us_) {
+        store_->shrink_index();
+        next_shrink_us_ = now_us + kShrinkEveryUs;
+    }
 }
 
 /// Works for a few milliseconds. Returns true when more pages are left to free.

@@ -17,6 +17,9 @@
 
 namespace torc {
 
+/// False for a cluster's record of a deleted key, which is not worth reading into memory.
+bool is_no_tombstone(ValueType type, std::string_view value);
+
 class StoreMaintenance {
   public:
     /// The wait between two steps when there is nothing to do.
@@ -35,12 +38,14 @@ class StoreMaintenance {
 
   private:
     CompactionLimits compaction_limits() const;
+    void keep_memory_limit();
     bool free_pages();
     int64_t scrub_step();
 
     const LiveSettings& live_;
     const Clock& clock_;
     Store* store_ = nullptr;
+    int64_t next_recall_us_ = 0, next_shrink_us_ = 0;
     std::unique_ptr<StoreLiveIndex> live_index_;
     std::unique_ptr<Compaction> compaction_;
     std::unique_ptr<SpaceGuard> space_guard_;

@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "base/allocator.h"
 #include "node/node.h"
 #include "server/io/thread_name.h"
 
@@ -47,8 +48,9 @@ void Background::stop() {
         stopping_ = true;
     }
     changed_.notify_all();
-    // The loader starts the other two, so it is joined first.
-    for (std::thread* thread : {&loader_, &sync_, &maintenance_}) {
+    stopped_.notify_all();
+    // The loader starts the others, so it is joined first.
+    for (std::thread* thread : {&loader_, &sync_, &maintenance_, &memory_}) {
         if (thread->joinable()) thread->join();
     }
 }
@@ -71,6 +73,7 @@ void Background::load_and_warm() {
     if (result) {
         sync_ = std::thread([this] { sync_on_time(); });
         maintenance_ = std::thread([this] { maintain(); });
+        memory_ = std::thread([this] { limit_memory(); });
     }
     loaded_(result);
     if (!result) return;
@@ -95,6 +98,16 @@ void Background::sync_on_time() {
 void Background::maintain() {
     name_this_thread("torc-maintain");
     while (pause(std::chrono::microseconds(node_.maintenance_step()))) {
+    }
+}
+
+void Background::limit_memory() {
+    name_this_thread("torc-memory");
+    free_without_cache();
+    for (;;) {
+        const std::chrono::microseconds rest(node_.memory_step());
+        std::unique_lock lock(mutex_);
+        if (stopped_.wait_for(lock, rest, [this] { return stopping_; })) return;
     }
 }
 

@@ -3,8 +3,9 @@
 //   loader       Node::load() once, then warm_step() until every value that fits is in RAM
 //   sync         Node::sync_step() once a second, and at once when a reply waits for a sync
 //   maintenance  Node::maintenance_step() again and again, resting for as long as each step says
+//   memory       Node::memory_step() likewise
 //
-// sync and maintenance begin when loading has ended.
+// All but the loader begin when loading has ended.
 #pragma once
 
 #include <chrono>
@@ -37,6 +38,7 @@ class Background {
     void load_and_warm();
     void sync_on_time();
     void maintain();
+    void limit_memory();
     bool stopping();
     /// Waits, at most until the end or until maintenance is wanted. False at the end.
     bool pause(std::chrono::microseconds time);
@@ -44,11 +46,11 @@ class Background {
     Node& node_;
     std::function<void(const Result<void>&)> loaded_;
     std::mutex mutex_;
-    std::condition_variable changed_;
+    std::condition_variable changed_, stopped_;
     bool stopping_ = false;
     bool sync_wanted_ = false;
     bool maintenance_wanted_ = false;
-    std::thread loader_, sync_, maintenance_;
+    std::thread loader_, sync_, maintenance_, memory_;
 };
 
 }  // namespace torc

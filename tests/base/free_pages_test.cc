@@ -44,6 +44,16 @@ class FreePagesTest : public testing::Test {
     char* begin_ = nullptr;
 };
 
+TEST_F(FreePagesTest, ReleasingCanSpareHugePagesThatAreNearlyFull) {
+    const size_t all = resident();
+    ASSERT_TRUE(free_->put(begin_, 300 * kPage));
+    ASSERT_TRUE(free_->put(begin_ + kHuge, 10 * kPage));
+    free_->release(256);
+    EXPECT_EQ(resident(), all - 300);
+    free_->release(1);
+    EXPECT_EQ(resident(), all - 310);
+}
+
 TEST_F(FreePagesTest, OnlyWholeHugePagesGoBack) {
     const size_t all = resident();
     ASSERT_TRUE(free_->put(begin_ + kPage, 2 * kHuge));  // the second one, and most of its neighbours

@@ -142,6 +142,17 @@ void ExpiryWheel::sweep(size_t limit, std::vector<Ref>& into) {
     into.erase(std::unique(begin, into.end()), into.end());
 }
 
+void ExpiryWheel::shrink(const std::function<bool(const Ref&)>& is_stale) {
+    std::vector<Ref> kept;
+    for (size_t at = 0; at < refs_.size(); ++at)
+        if ((next_[at] & kFree) == 0 && !is_stale(refs_[at])) kept.push_back(refs_[at]);
+    ExpiryWheel smaller(static_cast<int64_t>(now_tick_ << kTickBits));
+    smaller.refs_.reserve(kept.size());
+    smaller.next_.reserve(kept.size());
+    for (const Ref& ref : kept) smaller.add(ref);
+    *this = std::move(smaller);
+}
+
 const ExpiryWheel::Ref* ExpiryWheel::sample(uint64_t random) const {
     if (size_ == 0) return nullptr;
     size_t at = random % refs_.size();

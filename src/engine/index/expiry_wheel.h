@@ -18,6 +18,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "base/types.h"
@@ -53,6 +54,8 @@ class ExpiryWheel {
     bool overfull(size_t live) const { return size_ > 2 * live + kSlack; }
     /// Takes up to `limit` references out, each once (equal ones are dropped), going round the wheel.
     void sweep(size_t limit, std::vector<Ref>& into);
+    /// Drops the references for which `is_stale` holds, and gives their memory back.
+    void shrink(const std::function<bool(const Ref&)>& is_stale);
     /// A reference picked by a random number; null when there's none.
     const Ref* sample(uint64_t random) const;
 

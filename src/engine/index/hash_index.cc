@@ -383,6 +383,36 @@ void HashIndex::merge(Context& context) {
     give_back(context);
 }
 
+void HashIndex::shrink(Context& context) {
+    if (count_ == 0) return clear(context);
+    while (buckets() > 1 && uint64_t{count_} * 10 <= (buckets() - 1) * kSplitAbove) merge(context);
+    const bool is_array = (word_.load(std::memory_order_relaxed) & kLargeBit) == 0;
+    if (is_array && allocation_size(buckets() * sizeof(Bucket) + shift_) < capacity_ * sizeof(Bucket))
+        move_to_array(buckets(), context);
+}
+
+void HashIndex::defragment(uint64_t position, CopyIfSparse copy_if_sparse, Context& context) {
+    const uint64_t word = word_.load(std::memory_order_relaxed);
+    if (word == 0) return;
+    if (position == 0 && (word & kLargeBit) == 0 && shift_ == 0) {
+        void* const array = reinterpret_cast<void*>(word & kPointerMask);
+        void* const copy = copy_if_sparse(array);
+        const auto address = reinterpret_cast<uintptr_t>(copy);
+        if (copy != nullptr && (address & ~kPointerMask) == 0) {
+            word_.store((word & ~kPointerMask) | address, std::memory_order_release);
+            context.reclaimer.retire(array, free_memory);
+        } else {
+            std::free(copy);  // it doesn't begin on a cache line
+        }
+    }
+    Bucket& bucket = *bucket_of(hash_at(position));
+    const uint64_t meta = bucket.meta.load(std::memory_order_relaxed);
+    void* const copy = overflow_of(meta) == nullptr ? nullptr : copy_if_sparse(overflow_of(meta));
+    if (copy == nullptr) return;
+    bucket.meta.store((meta & ~kOverflowMask) | reinterpret_cast<uintptr_t>(copy), std::memory_order_relaxed);
+    std::free(overflow_of(meta));
+}
+
 void HashIndex::reserve(uint64_t entries, Context& context) {
     if (count_ != 0 || entries == 0) return;
     clear(context);

@@ -108,6 +108,12 @@ class HashIndex {
 
     /// Makes an empty table large enough; tags start at its depth.
     void reserve(uint64_t entries, Context& context);
+    /// Gives back the room that erase() keeps for later entries.
+    void shrink(Context& context);
+    /// Returns a copy of the allocation if moving it would help the allocator, or null.
+    using CopyIfSparse = void* (*)(const void* allocation);
+    /// Moves the overflow array of the bucket at this position of walk(), and at position 0 the array of buckets.
+    void defragment(uint64_t position, CopyIfSparse copy_if_sparse, Context& context);
     /// Frees all buckets (through the reclaimer); the records aren't looked at.
     void clear(Context& context);
 

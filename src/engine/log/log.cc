@@ -117,8 +117,11 @@ Lsn Log::append(LogBatch& batch, int64_t now_ms) {
     const uint64_t directory_id = core.segments.directory_id();
     core.lock.lock();
     Lsn last = last_lsn_.load(std::memory_order_relaxed);
-    if (__builtin_expect(core.active->appended + frame > core.active->max_bytes, 0)) core.roll(last, frame);
+    if (__builtin_expect(
+            core.active->appended + frame > core.active->max_bytes || core.active->records >= core.most_records, 0))
+        core.roll(last, frame);
     LogSegment& segment = *core.active;
+    segment.records += count;
     const uint64_t buffered_from = segment.appended;
     if (__builtin_expect(segment.appended == 0, 0)) core.begin_segment();
     const Lsn first = std::max(last + 1, static_cast<Lsn>(now_ms) << 16);
@@ -148,6 +151,16 @@ Lsn Log::append(LogBatch& batch, int64_t now_ms) {
     add_buffered(static_cast<int64_t>(segment.appended - buffered_from));
     core.lock.unlock();
     return last;
+}
+
+void Log::limit_memory(uint64_t maxmemory_bytes) {
+    constexpr uint64_t kLeastBufferBytes = 8 << 20, kBufferShare = 8;
+    constexpr uint64_t kLeastRecords = 1 << 15, kBytesPerRecord = 1024;
+    const uint64_t limit = maxmemory_bytes == 0 ? UINT64_MAX : maxmemory_bytes;
+    buffer_limit_.store(std::min(core_->options.buffer_bytes, std::max(kLeastBufferBytes, limit / kBufferShare)),
+                        std::memory_order_relaxed);
+    const std::lock_guard guard(core_->lock);
+    core_->most_records = std::max(kLeastRecords, limit / kBytesPerRecord);
 }
 
 bool Log::is_written(LogAddress address) const {

@@ -69,7 +69,11 @@ class Log {
 
     /// Checked before a shard lock is taken for a write: false while the disk is so far behind that the
     /// buffer is full. The caller parks with wait_written().
-    bool has_room() const { return buffered_bytes_.load(std::memory_order_relaxed) < buffer_limit_; }
+    bool has_room() const { return buffered_bytes() < buffer_limit_.load(std::memory_order_relaxed); }
+
+    /// Fits the log's own memory to the node's limit (0: none): the buffer, and the records of one segment, for each
+    /// of which sealing and compaction need about 50 bytes. Any thread.
+    void limit_memory(uint64_t maxmemory_bytes);
 
     /// `bytes`: about what the change will add. Someone who is told to wait is woken by limit_growth().
     Growth growth(uint64_t bytes) const {
@@ -141,7 +145,7 @@ class Log {
     std::atomic<State> state_{State::ok};
     std::atomic<uint64_t> buffered_bytes_{0};
     std::atomic<uint64_t> bytes_written_{0};
-    uint64_t buffer_limit_ = 0;
+    std::atomic<uint64_t> buffer_limit_{0};
     std::atomic<uint64_t> bound_end_{UINT64_MAX};  // of the growth limit, as the next
     std::atomic<uint64_t> disk_end_{UINT64_MAX};
     mutable std::atomic<bool> growth_awaited_{false};

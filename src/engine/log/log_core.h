@@ -34,6 +34,7 @@ struct Log::Core {
     std::shared_ptr<LogSegment> active;                // likewise
     std::deque<std::shared_ptr<LogSegment>> unsealed;  // likewise; in LSN order, the active one last
     Lsn marked_lsn = 0;                                // likewise: of the last sync mark
+    uint64_t most_records = UINT64_MAX;                // likewise: a segment with so many is closed
 
     std::atomic<bool> flushing{false};
     std::vector<std::string_view> pieces;  // the flusher's

@@ -20,6 +20,7 @@ struct LogSegment {
     // Behind the log's lock.
     std::shared_ptr<File> file;  // null until the first flush makes it
     uint64_t appended = 0;       // bytes, buffered ones included
+    uint64_t records = 0;        // appended in this run
     uint64_t written = 0;
     uint64_t synced = 0;
     Lsn lowest_lsn = 0;

@@ -8,7 +8,7 @@ namespace torc {
 
 class KeepsKeys final : public EvictionChoice {
   public:
-    bool may_take_of(ShardId) override { return true; }
+    bool may_take_of(ShardId) override { return false; }
     Verdict judge(SlotId, const Record& record) override {
         return {Fate::unloads, false, record.expire_at_ms()};
     }

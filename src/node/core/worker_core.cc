@@ -75,7 +75,7 @@ bool WorkerCore::make_room() {
         const bool helped = node.store->evict_step(batch, now_ms, kEvictBudget, on_evicted, choice);
         for (const auto& [db, key] : std::exchange(evicted, {}))
             node.notifier.publish(KeyChange::What::evicted, db, key);
-        if (!helped) return false;
+        if (!helped || node.store->eviction_rests(now_ms)) return helped;
         in_vain = bytes_to_stay() < before ? 0 : in_vain + 1;
         // What isn't written yet can't be unloaded.
         if (is_above_maxmemory() && node.store->log_enabled()) node.store->log().flush();
