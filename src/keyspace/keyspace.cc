@@ -285,10 +285,15 @@ PageSet* StoreKeyspace::pages(std::string_view key, std::string_view record) {
 /// A copy of the value's record that names a copy of its pages.
 std::string StoreKeyspace::with_own_pages(const KeyRef& from, const PageOwner& owner,
                                           const StoreKeyspace& target, const KeyRef& to) {
-    PageSet& copy = run_.pages.create(target.physical_, to.slot);
-    run_.pages.copy(open_pages(from, owner.collection), owner.bound, copy);
+    PageSet& source = open_pages(from, owner.collection);
+    auto collection = run_.pages.copy_in_steps(source, owner.bound, target.physical_, to);
+    if (!collection) {
+        PageSet& copy = run_.pages.create(target.physical_, to.slot);
+        run_.pages.copy(source, owner.bound, copy);
+        collection = copy.collection();
+    }
     std::string record(live_record(from)->value());
-    name_pages(record, copy.collection());
+    name_pages(record, *collection);
     return record;
 }
 

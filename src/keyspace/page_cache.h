@@ -9,13 +9,31 @@
 
 #include <array>
 #include <cstdint>
+#include <string>
 
 #include "engine/format/pages.h"
 
 namespace torc {
 
 class Record;
-struct PageChange;
+
+/// The running command's changes to one page.
+struct PageChange {
+    static constexpr uint32_t kNoSplice = UINT32_MAX;
+
+    PageNumber number = 0;
+    uint32_t last_splice = kNoSplice;  // in PageOverlay::splices_
+    uint64_t hash = 0;                 // of the page's name
+    Record* record = nullptr;
+    bool erased = false;
+    bool copied = false;  // `bytes` count, else the record's value does
+    std::string bytes;
+    // As it was before this step of an EXEC.
+    unsigned step = 0;
+    uint32_t splice_before = kNoSplice;
+    bool was_there = false, was_erased = false, was_copied = false;
+    std::string before;
+};
 
 class PageCache {
   public:

@@ -25,32 +25,16 @@ constexpr size_t kMostReplaced = 1 << 16;  // by whole pages of one EXEC; then t
 constexpr size_t kMostSearched = 1024;     // bytes of a page; larger ones are of lists, and walked
 constexpr PageNumber kPagesAhead = 256;    // fetched together when all are copied
 constexpr size_t kMostPrefetched = 128;    // pages at a time
-constexpr uint32_t kNoSplice = UINT32_MAX;
+constexpr uint32_t kNoSplice = PageChange::kNoSplice;
 
 }  // namespace
 
-/// The running command's changes to one page.
-struct PageChange {
-    PageNumber number = 0;
-    uint32_t last_splice = kNoSplice;  // in PageOverlay::splices_
-    uint64_t hash = 0;                 // of the page's name
-    Record* record = nullptr;
-    bool erased = false;
-    bool copied = false;  // `bytes` count, else the record's value does
-    std::string bytes;
-    // As it was before this step of an EXEC.
-    unsigned step = 0;
-    uint32_t splice_before = kNoSplice;
-    bool was_there = false, was_erased = false, was_copied = false;
-    std::string before;
-};
-
 /// The overlay's cache has only pages whose bytes are in their records, so a hit needs no look at `changes_`.
-class PageOverlay::Set final : public PageSet {
+class PageOverlay::Set final : public StreamedSet {
   public:
-    explicit Set(PageOverlay& overlay) : overlay_(overlay) {}
+    using StreamedSet::StreamedSet;
 
-    void aim(SpaceId db, SlotId slot, uint64_t collection) {
+    void aim(SpaceId db, SlotId slot, uint64_t collection) override {
         const bool is_same = lock_ != nullptr && is(db, slot, collection);
         if (!is_same) {
             db_ = pages_of(db);
@@ -197,6 +181,18 @@ class PageOverlay::Set final : public PageSet {
     void drop() {
         for (PageChange* const change : changes_) take_back(*change, kNoSplice);
         forget();
+    }
+
+    bool is_changed(PageNumber page) override { return find(page) != nullptr; }
+
+    Changes take_changes() override {
+        Changes taken;
+        for (const PageChange* const change : changes_)
+            taken[change->number] =
+                change->erased ? std::nullopt : std::optional<std::string>(read(change->number));
+        drop();
+        if (overlay_.open_changes_ == 0) overlay_.forget_changes();
+        return taken;
     }
 
     void undo_step() {
@@ -448,6 +444,8 @@ class PageOverlay::Set final : public PageSet {
                 overlay_.cold.fetch->pin(db_, key, found.record->value_size());  // for its next run
             } else {
                 found.record->set_pinned(false);
+                if (overlay_.stream_ != nullptr)
+                    overlay_.note_streamed(*this, page, found.record->value_size());
             }
             return found.record;
         }
@@ -475,11 +473,7 @@ class PageOverlay::Set final : public PageSet {
         Record* likely;  // its record, unless another name has the same tag in the index
     };
 
-    PageOverlay& overlay_;
-    SpaceId db_ = 0;  // of the pages
-    SlotId slot_ = 0;
     PageCache::Epoch epoch_ = 0;
-    uint64_t collection_ = 0;
     uint64_t seed_ = 0;
     HashIndex* table_ = nullptr;  // null: the database had no pages
     const ShardLock* lock_ = nullptr;
@@ -505,7 +499,12 @@ bool PageOverlay::reads_some_in_place() const {
 
 /// Nothing of the command has reached the store so far.
 bool PageOverlay::may_run_anew() const {
-    return !cold.read_in_place && !batch_.is_touched() && !reads_some_in_place();
+    return !cold.read_in_place && !batch_.is_touched() && !reads_some_in_place() && stream_ == nullptr;
+}
+
+void PageOverlay::renew_caches() {
+    for (size_t i = 0; i < sets_in_use_; ++i)
+        sets_[i]->aim(sets_[i]->db_, sets_[i]->slot_, sets_[i]->collection_);
 }
 
 PageSet& PageOverlay::open(SpaceId db, SlotId slot, uint64_t collection) {
@@ -544,12 +543,14 @@ void PageOverlay::store(PageSet& pages) {
 
 void PageOverlay::store() {
     for (size_t i = 0; i < sets_in_use_; ++i) sets_[i]->store();
+    if (__builtin_expect(stream_ != nullptr, 0)) finish_streaming(true);
     luck = sets_in_use_ = 0;
     forget_changes();
 }
 
 void PageOverlay::drop() {
     for (size_t i = 0; i < sets_in_use_; ++i) sets_[i]->drop();
+    if (stream_ != nullptr) finish_streaming(false);
     luck = sets_in_use_ = 0;
     forget_changes();
 }

@@ -8,8 +8,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/buffer.h"
@@ -51,6 +54,9 @@ class PageOverlay {
     PageSet& create(SpaceId db, SlotId slot);
     /// All pages with numbers below the bound.
     void copy(PageSet& from, PageNumber bound, PageSet& to);
+    /// Copies pages that don't fit into memory to a new collection, which the command must then give to `key`
+    /// of database `db`. Returns nothing if copy() has to do it.
+    std::optional<uint64_t> copy_in_steps(PageSet& from, PageNumber bound, DbId db, const KeyRef& key);
     /// Has those that are only on disk fetched together, for who is going to read them all.
     void fetch_all(PageSet& pages, PageNumber bound);
 
@@ -76,6 +82,36 @@ class PageOverlay {
 
   private:
     class Set;
+    class Stream;
+    struct StreamDeleter {
+        void operator()(Stream* stream) const;
+    };
+
+    /// The part of a Set that streams (types/common/page_stream.h), in page_overlay_stream.cc.
+    class StreamedSet : public PageSet {
+      public:
+        explicit StreamedSet(PageOverlay& overlay) : overlay_(overlay) {}
+
+        bool begin_stream(std::string_view changed_key) final;
+        void end_stream() final;
+        void hold(size_t bytes) final;
+        void pass() final;
+
+        /// Also drops cached pages whose records may have gone.
+        virtual void aim(SpaceId db, SlotId slot, uint64_t collection) = 0;
+        virtual bool is_changed(PageNumber page) = 0;
+        /// Undoes all changes, and returns the pages as they were with them; an erased one has no bytes.
+        using Changes = std::map<PageNumber, std::optional<std::string>>;
+        virtual Changes take_changes() = 0;
+
+      protected:
+        friend class PageOverlay;
+        friend class Stream;
+        PageOverlay& overlay_;
+        SpaceId db_ = 0;  // of the pages
+        SlotId slot_ = 0;
+        uint64_t collection_ = 0;
+    };
 
     /// A change in a record, and how to take it back.
     struct Splice {
@@ -89,6 +125,13 @@ class PageOverlay {
     void release_scratch();
     bool reads_some_in_place() const;
     bool may_run_anew() const;
+    void renew_caches();
+
+    // page_overlay_stream.cc
+    bool start_streaming(const StreamedSet& set);
+    void note_streamed(StreamedSet& set, PageNumber page, size_t bytes);
+    /// `is_stored`: the command's changes count.
+    void finish_streaming(bool is_stored);
 
     Store& store_;
     WriteBatch& batch_;
@@ -104,6 +147,7 @@ class PageOverlay {
     Buffer replaced_;
     unsigned step_ = 0;
     PageCache cache_;
+    std::unique_ptr<Stream, StreamDeleter> stream_;  // from a command's first stream that is on, to its end
 };
 
 }  // namespace torc

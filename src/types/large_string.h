@@ -48,11 +48,13 @@ class LargeString {
     /// What the key's record has to hold now.
     std::string record() const;
     uint64_t size() const { return size_; }
+    PageSet* pages() const { return pages_; }
 
     /// visit(std::string_view) for the bytes [first, end) in parts, until it returns false; end <= size().
     template <class Visit>
     void visit(uint64_t first, uint64_t end, const Visit& visit) const {
         while (first < end) {
+            pages_->pass();
             const uint64_t in_page = first % page_bytes_;
             const auto wanted = static_cast<size_t>(std::min(page_bytes_ - in_page, end - first));
             const std::string_view page = read(static_cast<PageNumber>(first / page_bytes_), end);

@@ -8,6 +8,7 @@
 #include "commands/families.h"
 #include "commands/list/list_argument.h"
 #include "resp/number.h"
+#include "types/common/page_stream.h"
 
 namespace torc {
 namespace {
@@ -81,6 +82,14 @@ void lset(Call& call) {
     call.reply.ok();
 }
 
+std::optional<size_t> first_index_of(const ListValue& list, std::string_view element) {
+    const PageStream stream(list.pages());
+    size_t index = 0;
+    for (ListCursor cursor = list.from(0); !cursor.at_end(); cursor.next(), ++index)
+        if (cursor.element() == element) return index;
+    return std::nullopt;
+}
+
 void linsert(Call& call) {
     const bool after = word_is(call.args[2], "after");
     if (!after && !word_is(call.args[2], "before")) return call.reply.error(errors::kSyntax);
@@ -88,11 +97,9 @@ void linsert(Call& call) {
     auto found = find_list_to_change(call, key);
     if (!found) return;
     if (!found->exists) return call.reply.integer(0);
-    size_t index = 0;
-    ListCursor cursor = found->list.from(0);
-    for (; !cursor.at_end() && cursor.element() != call.args[3]; cursor.next()) ++index;
-    if (cursor.at_end()) return call.reply.integer(-1);
-    found->list.insert(index + (after ? 1 : 0), call.args[4]);
+    const auto index = first_index_of(found->list, call.args[3]);
+    if (!index) return call.reply.integer(-1);
+    found->list.insert(*index + (after ? 1 : 0), call.args[4]);
     store_list(call, key, *found, true);
     call.reply.integer(static_cast<int64_t>(found->list.size()));
 }
@@ -154,7 +161,9 @@ void lrem(Call& call) {
     if (!found) return;
     if (!found->exists) return call.reply.integer(0);
     const uint64_t most = *count < 0 ? 0 - static_cast<uint64_t>(*count) : static_cast<uint64_t>(*count);
-    const size_t removed = found->list.remove({call.args[3], most, *count < 0});
+    PageStream stream(found->list.pages(), key);
+    const size_t removed = found->list.remove({call.args[3], most, *count < 0, stream.is_on()});
+    stream.end();
     if (removed != 0) store_list(call, key, *found, false);
     call.reply.integer(static_cast<int64_t>(removed));
 }
@@ -210,6 +219,7 @@ void lpos(Call& call) {
     const auto size = static_cast<int64_t>(found->list.size());
     int64_t to_skip = (backwards ? -search->rank : search->rank) - 1;
     int64_t matches = 0;
+    const PageStream stream(found->list.pages());
     const size_t mark = call.reply.begin_deferred();
     ListCursor cursor =
         size == 0 ? ListCursor() : found->list.from(backwards ? found->list.size() - 1 : 0, backwards);

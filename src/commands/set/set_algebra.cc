@@ -6,6 +6,7 @@
 #include "commands/errors.h"
 #include "commands/set/set_access.h"
 #include "commands/set/set_commands.h"
+#include "types/common/page_stream.h"
 
 namespace torc {
 namespace {
@@ -23,27 +24,37 @@ std::optional<std::vector<FoundSet>> find_sets(Call& call, Args keys) {
     return sets;
 }
 
+/// Whether the command keeps the members that it is shown, in its reply or in a new set.
+enum class Members : uint8_t { counted, kept };
+
 /// Walks the smallest set and asks the others, the next smallest first; until on_member returns false. The
 /// sets come back in that order.
 template <class OnMember>
-void intersect(std::vector<FoundSet>& sets, const OnMember& on_member) {
+void intersect(std::vector<FoundSet>& sets, Members members, const OnMember& on_member) {
     std::stable_sort(sets.begin(), sets.end(), [](const FoundSet& a, const FoundSet& b) {
         return a.members.size() < b.members.size();
     });
     if (sets.front().members.empty()) return;
     const std::span<FoundSet> others = std::span(sets).subspan(1);
+    PageStream stream;
+    for (const FoundSet& set : sets) stream.include(set.members.pages());
     sets.front().members.walk_while([&](std::string_view member) {
-        return !std::ranges::all_of(others, [&](FoundSet& set) { return set.members.contains(member); }) ||
-               on_member(member);
+        if (!std::ranges::all_of(others, [&](FoundSet& set) { return set.members.contains(member); }))
+            return true;
+        if (members == Members::kept) stream.hold(member.size());
+        return on_member(member);
     });
 }
 
 template <class OnMember>
 void subtract(std::vector<FoundSet>& sets, const OnMember& on_member) {
     const std::span<FoundSet> others = std::span(sets).subspan(1);
+    PageStream stream;
+    for (const FoundSet& set : sets) stream.include(set.members.pages());
     sets.front().members.walk([&](std::string_view member) {
-        if (std::ranges::none_of(others, [&](FoundSet& set) { return set.members.contains(member); }))
-            on_member(member);
+        if (std::ranges::any_of(others, [&](FoundSet& set) { return set.members.contains(member); })) return;
+        stream.hold(member.size());
+        on_member(member);
     });
 }
 
@@ -81,7 +92,7 @@ void reply_members(Call& call, const Walk& walk) {
 
 void sinter(Call& call) {
     auto sets = find_sets(call, call.args.subspan(1));
-    if (sets) reply_members(call, [&](const auto& on_member) { intersect(*sets, on_member); });
+    if (sets) reply_members(call, [&](const auto& on_member) { intersect(*sets, Members::kept, on_member); });
 }
 
 void sinterstore(Call& call) {
@@ -89,7 +100,7 @@ void sinterstore(Call& call) {
     if (!sets) return;
     const SetLimits limits = set_limits(call);
     SetValue common;
-    intersect(*sets, [&](std::string_view member) {
+    intersect(*sets, Members::kept, [&](std::string_view member) {
         common.add(member, limits);
         return true;
     });
@@ -115,7 +126,7 @@ void sintercard(Call& call) {
     auto sets = find_sets(call, call.args.subspan(2, end - 2));
     if (!sets) return;
     int64_t count = 0;
-    intersect(*sets, [&](std::string_view) { return ++count != limit; });
+    intersect(*sets, Members::counted, [&](std::string_view) { return ++count != limit; });
     call.reply.integer(count);
 }
 

@@ -11,6 +11,7 @@
 #include "commands/stream/stream_argument.h"
 #include "commands/stream/stream_references.h"
 #include "resp/number.h"
+#include "types/common/page_stream.h"
 
 namespace torc {
 namespace {
@@ -81,6 +82,7 @@ int64_t trim_with_references(Call& call, StreamValue& stream, const Trim& trim, 
     if (most == 0) return 0;
     const StreamNotes notes(call, call.args[1]);
     GroupReferences groups(stream.groups(), notes);
+    PageStream pages(stream.pages(), call.args[1]);
     std::vector<StreamId> ids;
     for (StreamCursor cursor = stream.first(); !cursor.at_end() && static_cast<int64_t>(ids.size()) < most;
          cursor.next()) {
@@ -91,7 +93,9 @@ int64_t trim_with_references(Call& call, StreamValue& stream, const Trim& trim, 
         if (trim.references == References::remove) groups.forget(id);
         stream.erase(id);
         notes.deleted(id);
+        if (pages.is_on()) stream.pages()->pass();
     }
+    pages.end();
     groups.put_back();
     return static_cast<int64_t>(ids.size());
 }

@@ -10,6 +10,7 @@
 #include "commands/string/bit_string.h"
 #include "commands/string/string_parts.h"
 #include "commands/string/string_value.h"
+#include "types/common/page_stream.h"
 
 namespace torc {
 namespace {
@@ -29,6 +30,7 @@ char byte_at(const LargeString& text, uint64_t at) {
 /// The same of any string, for bits first .. last inside it: visit(part, its first bit, first and last one in it).
 template <class Visit>
 void visit_bits(const LargeString& text, uint64_t first, uint64_t last, const Visit& visit) {
+    const PageStream stream(text.pages());
     uint64_t begin = first / 8 * 8;
     text.visit(first / 8, last / 8 + 1, [&](std::string_view part) {
         const uint64_t end = begin + part.size() * 8;

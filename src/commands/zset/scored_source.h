@@ -10,6 +10,7 @@
 #include "commands/errors.h"
 #include "commands/large_values.h"
 #include "commands/zset/stored_zset.h"
+#include "types/common/page_stream.h"
 #include "types/hash/set_value.h"
 #include "types/member_numbers.h"
 
@@ -37,21 +38,23 @@ class ScoredSource {
     }
 
     size_t size() const { return set_ ? set_->size() : zset_.size(); }
+    /// Null unless it is in pages.
+    PageSet* pages() const { return set_ ? set_->pages() : zset_.pages(); }
 
-    /// Calls visit(member, score) for each element until it returns false. The members live as long as this.
+    /// Calls visit(member, score) for each element until it returns false. The members live as long as this,
+    /// unless the stream is on.
     template <class Visit>
-    void walk(const Visit& visit) {
-        if (!set_) {
-            zset_.walk_while(0, zset_.size(), false, visit);
-            return;
-        }
+    void walk(const PageStream& stream, const Visit& visit) {
+        if (!set_) return zset_.walk_while(0, zset_.size(), false, visit);
+        if (stream.is_on())
+            return set_->walk_while([&](std::string_view member) { return visit(member, 1); });
         // A set shows its members for a moment only: integers are printed as they are visited.
         if (members_.empty()) set_->walk([this](std::string_view member) { members_.emplace_back(member); });
         for (const std::string& member : members_)
             if (!visit(member, 1)) return;
     }
 
-    /// Makes score() fast when it will be asked often.
+    /// Makes score() fast when it will be asked often. Not while a PageStream is on.
     void expect_lookups(size_t count) {
         constexpr size_t kSmall = 512;
         constexpr size_t kFew = 256;

@@ -123,7 +123,7 @@ std::vector<ZsetElement> unite(std::vector<ScoredSource>& sources, Aggregate agg
     std::vector<ZsetElement> elements;
     elements.reserve(most);
     for (ScoredSource& source : sources) {
-        source.walk([&](std::string_view member, double score) {
+        source.walk(PageStream(), [&](std::string_view member, double score) {
             score = weighted(aggregate, score, source.weight);
             const auto [number, is_new] = members.add(member);
             if (is_new)
@@ -136,15 +136,18 @@ std::vector<ZsetElement> unite(std::vector<ScoredSource>& sources, Aggregate agg
     return elements;
 }
 
-/// The smallest source comes first. Ends at `limit` elements, if it isn't 0.
-std::vector<ZsetElement> intersect(std::vector<ScoredSource>& sources, Aggregate aggregate, uint64_t limit) {
-    std::vector<ZsetElement> elements;
+/// Calls found(member, score) for each common element until it returns false. The smallest source comes
+/// first.
+template <class Found>
+void intersect(std::vector<ScoredSource>& sources, const AlgebraOptions& options, const PageStream& stream,
+               const Found& found) {
+    const Aggregate aggregate = options.aggregate;
     ScoredSource& smallest = sources[0];
     // A limit is often reached long before getting ready for all look-ups has paid.
-    const uint64_t unprepared = limit != 0 ? kTriedForLimit : 0;
+    const uint64_t unprepared = options.limit != 0 ? kTriedForLimit : 0;
     uint64_t tried = 0;
-    smallest.walk([&](std::string_view member, double first_score) {
-        if (tried++ == unprepared)
+    smallest.walk(stream, [&](std::string_view member, double first_score) {
+        if (tried++ == unprepared && !stream.is_on())
             for (size_t i = 1; i < sources.size(); ++i) sources[i].expect_lookups(smallest.size());
         double score = weighted(aggregate, first_score, smallest.weight);
         for (size_t i = 1; i < sources.size(); ++i) {
@@ -152,31 +155,51 @@ std::vector<ZsetElement> intersect(std::vector<ScoredSource>& sources, Aggregate
             if (!other) return true;
             score = aggregated(aggregate, score, weighted(aggregate, *other, sources[i].weight));
         }
-        elements.push_back({member, score});
-        return elements.size() != limit;
+        return found(member, score);
     });
-    return elements;
 }
 
-std::vector<ZsetElement> subtract(std::vector<ScoredSource>& sources) {
-    std::vector<ZsetElement> elements;
-    for (size_t i = 1; i < sources.size(); ++i) sources[i].expect_lookups(sources[0].size());
-    sources[0].walk([&](std::string_view member, double score) {
+template <class Found>
+void subtract(std::vector<ScoredSource>& sources, const PageStream& stream, const Found& found) {
+    for (size_t i = 1; i < sources.size() && !stream.is_on(); ++i)
+        sources[i].expect_lookups(sources[0].size());
+    sources[0].walk(stream, [&](std::string_view member, double score) {
         const auto has = [member](ScoredSource& source) { return source.score(member).has_value(); };
-        if (std::none_of(sources.begin() + 1, sources.end(), has)) elements.push_back({member, score});
-        return true;
+        return std::any_of(sources.begin() + 1, sources.end(), has) || found(member, score);
     });
-    return elements;
 }
 
+/// Sums of floating point numbers depend on their order; this one is redis-server's.
+void sort_by_size(std::vector<ScoredSource>& sources) {
+    std::ranges::stable_sort(sources, {}, &ScoredSource::size);
+}
+
+int64_t count_common(std::vector<ScoredSource>& sources, const AlgebraOptions& options) {
+    sort_by_size(sources);
+    PageStream stream;
+    for (const ScoredSource& source : sources) stream.include(source.pages());
+    uint64_t count = 0;
+    intersect(sources, options, stream, [&](std::string_view, double) { return ++count != options.limit; });
+    return static_cast<int64_t>(count);
+}
+
+/// The members live as long as the sources and the stream do.
 std::vector<ZsetElement> calculate(Operation operation, std::vector<ScoredSource>& sources,
-                                   const AlgebraOptions& options) {
-    if (operation == Operation::diff) return subtract(sources);
-    // Sums of floating point numbers depend on their order; this one is redis-server's.
-    std::stable_sort(sources.begin(), sources.end(),
-                     [](const ScoredSource& a, const ScoredSource& b) { return a.size() < b.size(); });
+                                   const AlgebraOptions& options, PageStream& stream) {
+    if (operation != Operation::diff) sort_by_size(sources);
     if (operation == Operation::union_) return unite(sources, options.aggregate);
-    return intersect(sources, options.aggregate, options.limit);
+    for (const ScoredSource& source : sources) stream.include(source.pages());
+    std::vector<ZsetElement> elements;
+    const auto add = [&](std::string_view member, double score) {
+        elements.push_back({stream.keep(member), score});
+        return true;
+    };
+    if (operation == Operation::diff)
+        subtract(sources, stream, add);
+    else
+        intersect(sources, options, stream, add);
+    stream.end();
+    return elements;
 }
 
 void reply_elements(Call& call, std::vector<ZsetElement>& elements, bool with_scores) {
@@ -196,9 +219,10 @@ void combine(Call& call, const AlgebraForm& form) {
     if (!sources) return;
     const auto options = algebra_options(call, numkeys_at + 1 + sources->size(), form, *sources);
     if (!options) return;
-    std::vector<ZsetElement> elements = calculate(form.operation, *sources, *options);
+    if (form.counts) return call.reply.integer(count_common(*sources, *options));
+    PageStream stream;
+    std::vector<ZsetElement> elements = calculate(form.operation, *sources, *options, stream);
     const auto count = static_cast<int64_t>(elements.size());
-    if (form.counts) return call.reply.integer(count);
     if (!form.stores) return reply_elements(call, elements, options->with_scores);
     ZsetValue result;
     result.assign(std::move(elements));

@@ -9,6 +9,7 @@
 #include "commands/zset/stored_zset.h"
 #include "commands/zset/zset_commands.h"
 #include "resp/number.h"
+#include "types/common/page_stream.h"
 
 namespace torc {
 namespace {
@@ -208,7 +209,9 @@ void remove(Call& call, By by) {
     if (!found) return;
     const RankRange ranks = range->ranks_in(found->value);
     if (ranks.size() != 0) {
+        PageStream stream(found->value.pages(), call.args[1]);
         found->value.erase_ranks(ranks.first, ranks.end);
+        stream.end();
         if (!store_zset(call, call.args[1], found->value, found->expire_at_ms)) return;
     }
     call.reply.integer(static_cast<int64_t>(ranks.size()));

@@ -132,6 +132,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     template <class Visit>
     void walk_pages(uint64_t from, uint64_t end, const Visit& visit) const {
         while (from < end) {
+            pages_.pass();
             const Share share = share_of(from);
             if (!pages_.is_at_hand(share.page)) fetch_from(share, end);
             Bucket bucket(pages_.read(share.page));

@@ -68,6 +68,14 @@ class PageSet {
     /// Brings the pages that prefetch() has named into the processor's cache, all at the same time.
     virtual void load_prefetched() {}
 
+    // ---- for page_stream.h, which explains them
+    virtual bool begin_stream(std::string_view /*changed_key*/) { return false; }
+    virtual void end_stream() {}
+    virtual void hold(size_t /*bytes*/) {}
+    /// A walk or a removal calls this between two pages, when it holds no view of any. Within a PageStream,
+    /// all views of pages end here.
+    virtual void pass() {}
+
     /// Who wants to know how the collection in these pages changes; null: nobody.
     ElementJournal* journal = nullptr;
 };

@@ -26,6 +26,10 @@ class PageShare final : public PageSet {
     bool is_at_hand(PageNumber page) override { return all_.is_at_hand(number(page)); }
     void fetch_too(PageNumber page) override { all_.fetch_too(number(page)); }
     void prefetch(PageNumber page) override { all_.prefetch(number(page)); }
+    bool begin_stream(std::string_view changed_key) override { return all_.begin_stream(changed_key); }
+    void end_stream() override { all_.end_stream(); }
+    void hold(size_t bytes) override { all_.hold(bytes); }
+    void pass() override { all_.pass(); }
     void load_prefetched() override { all_.load_prefetched(); }
 
   private:

@@ -121,6 +121,8 @@ class SetValue {
     std::string_view encoding() const;
 
     bool is_paged() const { return paged_ != nullptr; }
+    /// Null unless it is in pages.
+    PageSet* pages() const { return paged_ == nullptr ? nullptr : &paged_->pages(); }
     /// From a size on at which a change costs less in pages.
     bool wants_pages() const {
         constexpr size_t kMostInRecord = 4000;

@@ -26,6 +26,11 @@ bool has(std::string_view bytes, unsigned char flag) {
 
 // ---- walking
 
+void ListCursor::enter_next_page() {
+    pages_->pages().pass();
+    enter(next_page_);
+}
+
 /// The page with this element.
 void ListCursor::enter(size_t index) {
     const PagedList::Run run = pages_->run_at(index, backwards_ ? 0 : left_);
@@ -182,7 +187,7 @@ size_t ListValue::remove(const Removal& removal) {
         }
         most = found;
     }
-    if (paged_ != nullptr) return remove_from_pages(removal.element, first, most);
+    if (paged_ != nullptr) return remove_from_pages(removal, first, most);
     size_t removed = 0;
     std::string kept;
     for (ListCursor cursor = from(first); !cursor.at_end(); cursor.next()) {
@@ -199,14 +204,28 @@ size_t ListValue::remove(const Removal& removal) {
     return removed;
 }
 
-size_t ListValue::remove_from_pages(std::string_view element, size_t first, size_t most) {
+size_t ListValue::remove_from_pages(const Removal& removal, size_t first, size_t most) {
+    constexpr size_t kMostAtOnce = 4096;
     std::vector<size_t> found;
-    size_t index = first;
-    for (ListCursor cursor = from(first); !cursor.at_end() && found.size() < most; cursor.next(), ++index)
-        if (cursor.element() == element) found.push_back(index);
-    // The last first: the others keep their indexes.
-    for (size_t i = found.size(); i-- > 0;) erase(found[i]);
-    return found.size();
+    size_t removed = 0;
+    while (removed < most && first < size()) {
+        const size_t wanted = std::min(most - removed, kMostAtOnce);
+        for (ListCursor cursor = from(first); !cursor.at_end() && found.size() < wanted;
+             cursor.next(), ++first)
+            if (cursor.element() == removal.element) found.push_back(first);
+        // The last first: the others keep their indexes.
+        for (size_t i = found.size(); i-- > 0;) {
+            if (removal.is_streamed) {
+                paged_->pages().pass();
+                (void)paged_->run_at(found[i]);  // an emptied leaf is given back only if it is in memory
+            }
+            erase(found[i]);
+        }
+        removed += found.size();
+        first -= found.size();
+        found.clear();
+    }
+    return removed;
 }
 
 bool ListValue::is_large() const {

@@ -33,12 +33,13 @@ class ListCursor {
         if (--left_ == 0) return;
         const auto size = static_cast<std::ptrdiff_t>(found_.entry_bytes());
         at_ += backwards_ ? -size : size;
-        if (--left_here_ == 0) enter(next_page_);
+        if (--left_here_ == 0) enter_next_page();
         read();
     }
 
   private:
     friend class ListValue;
+    void enter_next_page();
     void enter(size_t index);
     void enter(std::string_view run, size_t count, size_t index);
     void read_number();
@@ -88,6 +89,7 @@ class ListValue {
         std::string_view element;
         size_t most;  // 0: all
         bool backwards;
+        bool is_streamed = false;  // a PageStream is on
     };
     size_t remove(const Removal& removal);
 
@@ -104,6 +106,8 @@ class ListValue {
     bool begins_with_numbers() const;
 
     bool is_paged() const { return paged_ != nullptr; }
+    /// Null unless it is in pages.
+    PageSet* pages() const { return paged_ == nullptr ? nullptr : &paged_->pages(); }
     /// For who keeps more in the same pages; null: there are none.
     PageNumbers* page_numbers() { return paged_ == nullptr ? nullptr : &paged_->numbers(); }
     /// For who gives the elements a meaning, and tells the journal itself; null: there's none.
@@ -113,7 +117,7 @@ class ListValue {
     void leave_pages(size_t most_bytes);
 
   private:
-    size_t remove_from_pages(std::string_view element, size_t first, size_t most);
+    size_t remove_from_pages(const Removal& removal, size_t first, size_t most);
     size_t offset_of(size_t index) const;
     std::string_view elements() const;
     char* splice(size_t offset, size_t removed, size_t added);

@@ -47,6 +47,7 @@ class PagedList final : public ReusedMemory<PagedList> {
     std::string_view record(uint8_t flags) const;
 
     size_t size() const { return head_.count + tree_.size() + tail_.count; }
+    PageSet& pages() const { return pages_; }
     PageNumbers& numbers() { return numbers_; }
 
     /// The elements of the leaf that has this index.

@@ -98,6 +98,8 @@ class StreamValue {
     bool wants_pages() const;
     /// The entries keep the plain coding, as on a cluster.
     void move_to_pages(PageSet& pages);
+    /// Null unless it is in pages.
+    PageSet* pages() const { return entries_.pages(); }
     /// For a single node, whose pages never cross the bus.
     void move_to_compact_pages(PageSet& pages);
     /// Becomes one record again when little is left.

@@ -307,6 +307,7 @@ void PagedZset::split(const Place& place, PackedZset& leaf, size_t kept) {
 
 void PagedZset::erase_ranks(size_t first, size_t end) {
     while (first < end) {
+        pages_.pass();
         const Place place = order_.find(first);
         const ZsetColumns leaf = leaf_at(place);
         const size_t here = first - place.skipped;

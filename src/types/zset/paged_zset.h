@@ -54,6 +54,7 @@ class PagedZset final : public ReusedMemory<PagedZset> {
     /// Valid until the next call.
     std::string_view record(uint8_t flags);
 
+    PageSet& pages() const { return pages_; }
     size_t size() const { return order_.size(); }
     std::optional<double> score(std::string_view member) const;
     std::optional<size_t> rank(std::string_view member) const;

@@ -30,6 +30,10 @@ std::string_view ZsetValue::paged_bytes() const {
     return paged_->record(ZsetColumns::kOutgrown);
 }
 
+PageSet* ZsetValue::pages() const {
+    return paged_ == nullptr ? nullptr : &paged_->pages();
+}
+
 ZsetValue::Part ZsetValue::part_at(size_t rank, size_t ahead) const {
     const PagedZset::Run run = paged_->run_at(rank, ahead);
     return {run.elements, run.first};

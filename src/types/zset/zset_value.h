@@ -35,6 +35,8 @@ class ZsetValue {
     ~ZsetValue();
 
     size_t size() const { return count_; }
+    /// Null unless it is in pages.
+    PageSet* pages() const;
     /// What the key's record has to hold now.
     std::string_view bytes() const {
         if (__builtin_expect(paged_ != nullptr, 0)) return paged_bytes();
@@ -60,7 +62,7 @@ class ZsetValue {
     size_t up_to(std::string_view member) const;
 
     /// Calls visit(member, score) for the elements of ranks [first, end), from the last one when `backwards`,
-    /// until it returns false. Members stay valid until the next change.
+    /// until it returns false. Members stay valid until the next change, except in a PageStream.
     template <class Visit>
     void walk_while(size_t first, size_t end, bool backwards, Visit&& visit) const {
         while (first < end) {
@@ -75,6 +77,7 @@ class ZsetValue {
                 if (!visit(page.member_at(rank), page.score_at(rank))) return;
             }
             (backwards ? end : first) = backwards ? from : to;
+            if (first < end && paged_ != nullptr) pages()->pass();
         }
     }
     template <class Visit>

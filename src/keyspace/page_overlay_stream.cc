@@ -1,0 +1,280 @@
+// Commands that go through more pages than fit into memory (types/common/page_stream.h).
+//
+// Such a command first fetches pages as any other does. Once those fill an eighth of maxmemory, it reads the
+// rest in place, and unloads them again window by window.
+//
+// Changed pages can't be unloaded, because a command's changes reach the log in one frame. When they become
+// too many, the value is copied to a *draft*: new pages that no key names yet, and that a restart would free.
+// The command goes on in the draft, whose pages are logged and unloaded window by window. Its last frame
+// gives the key the draft and condemns the old pages, so the command is still atomic.
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "base/thread_rng.h"
+#include "keyspace/cold_fetch.h"
+#include "keyspace/key_refused.h"
+#include "keyspace/keyspace.h"
+#include "keyspace/page_overlay.h"
+#include "keyspace/stored_pages.h"
+
+namespace torc {
+namespace {
+
+// As parts of maxmemory: the pages that are fetched before streaming begins, and those of one window.
+constexpr uint64_t kFetchedShare = 8, kWindowShare = 32;
+constexpr uint64_t kMostWindowBytes = 16 << 20;
+constexpr uint64_t kBesideStreamedPage = 64;  // its record's header, its name and the note of it
+constexpr uint64_t kBesideChangedPage = 512;  // what it takes to undo its changes, about
+
+constexpr std::string_view kResultTooLarge = "OOM the result of this command is larger than 'maxmemory'";
+constexpr std::string_view kNoRoomForDraft =
+    "OOM this command changes more of a value than 'maxmemory' allows, and the disk takes no copy of it";
+
+/// The pages of a collection that will be a key's once the command has succeeded. The key's shard is locked.
+class PageDraft {
+  public:
+    PageDraft(Store& store, DbId db, const KeyRef& key, int64_t now_ms)
+        : store_(store), db_(db), slot_(key.slot), key_(key.bytes), owner_{thread_rng().next(), 0} {
+        store_.begin(batch_, now_ms);
+    }
+
+    uint64_t collection() const { return owner_.collection; }
+    SlotId slot() const { return slot_; }
+    uint64_t unwritten_bytes() const { return batch_.byte_size(); }
+
+    /// Makes a restart free the pages below `bound`. Call it before writing them.
+    void cover(PageNumber bound) {
+        if (bound <= owner_.bound) return;
+        if (owner_.bound != 0) erase_mark(batch_);
+        owner_.bound = bound;
+        store_.mark_unnamed_pages(batch_, db_, slot_, owner_);
+    }
+
+    /// Replaces or erases a page that is new or in RAM.
+    void set(PageNumber page, const std::optional<std::string>& bytes) {
+        const PageName name(collection(), page);
+        const KeyRef key = name.ref(slot_, store_.hash_seed());
+        Record* const old = store_.lookup(pages_of(db_), key).record;
+        if (bytes)
+            unwritten_.push_back(store_.put(batch_, pages_of(db_), key, old, kPageType, *bytes, kNoExpiry));
+        else if (old != nullptr)
+            store_.erase(batch_, pages_of(db_), key, old, Store::Removal::deleted);
+    }
+
+    /// Logs and unloads the pages that were set, each at most once. Returns false if the disk takes no more.
+    bool write() {
+        Log& log = store_.log();
+        store_.commit(batch_);
+        while (!log.flush() && log.state() == Log::State::ok) std::this_thread::yield();
+        for (Record* const record : std::exchange(unwritten_, {}))
+            store_.unload(pages_of(db_), slot_, record);
+        return log.state() == Log::State::ok && log.growth(kMostWindowBytes / 16) != Log::Growth::refused;
+    }
+
+    /// Keeps the pages if the key names them now, and frees them otherwise. `batch`: the command's.
+    void finish(WriteBatch& batch, bool is_stored) {
+        store_.commit(batch_);
+        const Record* const root = store_.lookup(db_, make_key_ref(key_, slot_, store_.hash_seed())).record;
+        const auto named = root == nullptr ? std::nullopt : page_owner(root->type(), root->value());
+        if (is_stored && named && named->collection == collection())
+            erase_mark(batch);
+        else
+            store_.free_unnamed_pages(db_, slot_, owner_);
+    }
+
+  private:
+    void erase_mark(WriteBatch& batch) {
+        const PageName name(collection(), PageName::kCondemned);
+        const KeyRef key = name.ref(slot_, store_.hash_seed());
+        store_.erase(batch, pages_of(db_), key, store_.lookup(pages_of(db_), key).record,
+                     Store::Removal::deleted);
+    }
+
+    Store& store_;
+    const DbId db_;
+    const SlotId slot_;
+    const std::string key_;
+    PageOwner owner_;
+    WriteBatch batch_;
+    std::vector<Record*> unwritten_;
+};
+
+}  // namespace
+
+class PageOverlay::Stream {
+  public:
+    explicit Stream(PageOverlay& overlay)
+        : overlay_(overlay),
+          store_(overlay.store_),
+          maxmemory_(store_.maxmemory()),
+          window_bytes_(std::min(maxmemory_ / kWindowShare, kMostWindowBytes)) {}
+
+    /// True for a command that runs by itself on a single server. The changes of an EXEC or a script must
+    /// stay undoable step by step, and a cluster's replicas repeat changes in the same pages.
+    bool stands_alone() const { return !overlay_.cold.read_in_place && overlay_.snapshots == nullptr; }
+
+    void open(StreamedSet& set, std::string_view changed_key) {
+        is_open_ = true;
+        result_bytes_ = 0;
+        changed_ = changed_key.data() != nullptr && stands_alone() ? &set : nullptr;
+        key_ = changed_key;
+    }
+    void close() { is_open_ = false; }
+
+    void note_read(StreamedSet& set, PageNumber page, size_t bytes) {
+        if (!is_open_) return;
+        read_.emplace_back(&set, page);
+        read_bytes_ += bytes + kBesideStreamedPage;
+    }
+
+    void hold(size_t bytes) {
+        result_bytes_ += bytes;
+        if (result_bytes_ > maxmemory_ && stands_alone()) refuse(kResultTooLarge);
+    }
+
+    void pass() {
+        if (!is_open_ || read_bytes_ <= window_bytes_) return;
+        unload_read_pages();
+        if (changed_ != nullptr && draft_)
+            write_changes(changed_->take_changes());
+        else if (changed_ != nullptr && changed_bytes_ > maxmemory_ / kFetchedShare)
+            move_to_draft_if_worth();
+        overlay_.renew_caches();
+    }
+
+    /// Makes the draft: the set's pages as the store has them, and `changes` in their place.
+    uint64_t make_draft(const StreamedSet& from, PageNumber bound, const StreamedSet::Changes& changes,
+                        DbId db, const KeyRef& key) {
+        draft_.emplace(store_, db, key, overlay_.now_ms_).cover(bound);
+        const StoredPages stored(store_, from.slot_, from.collection_, nullptr, static_cast<DbId>(from.db_));
+        for (PageNumber page = 0; page < bound; ++page) {
+            if (changes.contains(page)) continue;
+            PageCopy copy = stored.copy(page);
+            if (copy.state == PageCopy::State::damaged) throw PageIsDamaged{};
+            if (copy.state == PageCopy::State::found) draft_->set(page, std::move(copy.bytes));
+            if (draft_->unwritten_bytes() > window_bytes_) write_draft();
+        }
+        write_changes(changes);
+        return draft_->collection();
+    }
+
+    void finish(bool is_stored) {
+        if (draft_) draft_->finish(overlay_.batch_, is_stored);
+    }
+
+  private:
+    /// Takes the command back, which ends this object.
+    [[noreturn]] void refuse(std::string_view error) {
+        overlay_.drop();
+        throw KeyRefused{error};
+    }
+
+    /// Returns the memory that a changed page keeps, and 0 for any other.
+    size_t unload_unless_changed(StreamedSet& set, PageNumber page) {
+        const PageName name(set.collection_, page);
+        Record* const record = store_.lookup(set.db_, name.ref(set.slot_, store_.hash_seed())).record;
+        if (record == nullptr) return 0;
+        if (set.is_changed(page)) return record->value_size() + kBesideChangedPage;
+        store_.unload(set.db_, set.slot_, record);
+        return 0;
+    }
+
+    void unload_read_pages() {
+        for (const auto& [set, page] : read_) changed_bytes_ += unload_unless_changed(*set, page);
+        read_.clear();
+        read_bytes_ = 0;
+    }
+
+    /// A draft costs a copy of the whole value. A change to a small part of a huge one may fill maxmemory
+    /// instead.
+    void move_to_draft_if_worth() {
+        const auto db = static_cast<DbId>(changed_->db_);
+        const KeyRef key = make_key_ref(key_, store_.hash_seed());
+        const Record& root = *store_.lookup(db, key).record;
+        const PageNumber bound = page_owner(root.type(), root.value())->bound;
+        if (changed_bytes_ < maxmemory_ && overlay_.open_changes_ < bound / 256) return;
+        const StreamedSet::Changes changes = changed_->take_changes();
+        for (const auto& [page, bytes] : changes) unload_unless_changed(*changed_, page);
+        changed_->aim(db, key.slot, make_draft(*changed_, bound, changes, db, key));
+    }
+
+    void write_changes(const StreamedSet::Changes& changes) {
+        if (!changes.empty()) draft_->cover(changes.rbegin()->first + 1);
+        for (const auto& [page, bytes] : changes) {
+            draft_->set(page, bytes);
+            if (draft_->unwritten_bytes() > window_bytes_) write_draft();
+        }
+        write_draft();
+    }
+
+    void write_draft() {
+        if (!draft_->write()) refuse(kNoRoomForDraft);
+    }
+
+    PageOverlay& overlay_;
+    Store& store_;
+    const uint64_t maxmemory_, window_bytes_;
+    bool is_open_ = false;
+    std::vector<std::pair<StreamedSet*, PageNumber>> read_;  // from disk, in this window
+    uint64_t read_bytes_ = 0;
+    uint64_t changed_bytes_ = 0;  // of pages that earlier windows could not unload
+    uint64_t result_bytes_ = 0;
+    StreamedSet* changed_ = nullptr;  // the set that may move to a draft, and its key
+    std::string key_;
+    std::optional<PageDraft> draft_;
+};
+
+void PageOverlay::StreamDeleter::operator()(Stream* stream) const {
+    delete stream;
+}
+
+/// Returns false while the command should fetch pages in the usual way, or needs none.
+bool PageOverlay::start_streaming(const StreamedSet& set) {
+    if (stream_ != nullptr) return true;
+    const bool may_fetch = !cold.read_in_place && !batch_.is_touched();
+    if (may_fetch && cold.fetch == nullptr) return false;
+    const uint64_t maxmemory = store_.maxmemory();
+    if (maxmemory == 0 || !store_.log_enabled() || !store_.has_cold(set.db_, shard_of(set.slot_)))
+        return false;
+    if (may_fetch && cold.fetch->page_bytes < maxmemory / kFetchedShare) return false;
+    if (cold.fetch != nullptr) cold.fetch->reads_in_place = 0;  // those would be pinned
+    stream_.reset(new Stream(*this));
+    return true;
+}
+
+void PageOverlay::note_streamed(StreamedSet& set, PageNumber page, size_t bytes) {
+    stream_->note_read(set, page, bytes);
+}
+
+void PageOverlay::finish_streaming(bool is_stored) {
+    stream_->finish(is_stored);
+    stream_.reset();
+}
+
+std::optional<uint64_t> PageOverlay::copy_in_steps(PageSet& from, PageNumber bound, DbId db,
+                                                   const KeyRef& key) {
+    const auto& set = static_cast<const StreamedSet&>(from);
+    if (cold.read_in_place || snapshots != nullptr || !start_streaming(set)) return std::nullopt;
+    return stream_->make_draft(set, bound, {}, db, key);
+}
+
+bool PageOverlay::StreamedSet::begin_stream(std::string_view changed_key) {
+    if (!overlay_.start_streaming(*this)) return false;
+    overlay_.stream_->open(*this, changed_key);
+    return true;
+}
+
+void PageOverlay::StreamedSet::end_stream() {
+    if (overlay_.stream_ != nullptr) overlay_.stream_->close();
+}
+
+void PageOverlay::StreamedSet::hold(size_t bytes) {
+    overlay_.stream_->hold(bytes);
+}
+
+void PageOverlay::StreamedSet::pass() {
+    if (__builtin_expect(overlay_.stream_ != nullptr, 0)) overlay_.stream_->pass();
+}
+
+}  // namespace torc

@@ -1,0 +1,134 @@
+// Commands on values that are larger than maxmemory, through a whole node.
+#include <fmt/format.h>
+
+#include "tests/node/node_fixture.h"
+
+namespace torc {
+namespace {
+
+class PageStreams : public NodeFixture {
+  protected:
+    static constexpr int kElements = 1200;
+    static constexpr uint64_t kLimitBytes = 160 << 10;  // a value has about 500 KB
+
+    void SetUp() override { begin(); }
+    void begin() {
+        start({"--appendonly", "yes", "--appendfsync", "always", "--maxmemory", std::to_string(kLimitBytes)});
+        client_ = &connect();
+    }
+    void crash_and_restart() {
+        stop(false);
+        begin();
+    }
+    Store& store() { return *node->core().store; }
+    static std::string element(int number) { return fmt::format("{:.<400}", number); }
+    static std::string integer(int64_t value) { return fmt::format(":{}\r\n", value); }
+
+    /// Adds the elements, 40 per command. `words_of(number)` gives the arguments for one.
+    void fill(const std::string& command, const std::function<std::string(int)>& words_of) {
+        for (int first = 0; first < kElements; first += 40) {
+            std::string line = command;
+            for (int i = first; i < first + 40; ++i) line += " " + words_of(i);
+            ASSERT_EQ(call(line)[0], ':');
+        }
+    }
+    void fill_zset() {
+        fill("ZADD z", [](int i) { return fmt::format("{} {}", i, element(i)); });
+    }
+    std::string call(const std::string& line) { return (*client_)(line); }
+    /// Nothing evicts during or after a command, so the memory in use shows what it has kept.
+    std::string call_within_limit(const std::string& line) {
+        std::string reply = call(line);
+        EXPECT_LT(store().used_bytes(), kLimitBytes * 3 / 2) << line.substr(0, 20);
+        return reply;
+    }
+    uint64_t pages_after_freeing() {
+        while (store().free_pages_step(clock.wall_ms())) {
+        }
+        return store().db_size(pages_of(0));
+    }
+
+    Connection* client_ = nullptr;
+};
+
+TEST_F(PageStreams, ListsAreSearchedInBothDirections) {
+    fill("RPUSH l", element);
+    EXPECT_EQ(call_within_limit("LPOS l " + element(kElements - 1)), integer(kElements - 1));
+    EXPECT_EQ(call_within_limit("LPOS l " + element(3) + " RANK -1"), integer(3));
+    EXPECT_EQ(call_within_limit("LINSERT l BEFORE " + element(1100) + " new"), integer(kElements + 1));
+    EXPECT_EQ(call_within_limit("EVAL \"return redis.call('LPOS', KEYS[1], 'new')\" 1 l"), integer(1100));
+    EXPECT_EQ(call_within_limit("LREM l -1 new"), integer(1));
+    EXPECT_EQ(call_within_limit("LPOS l new"), "$-1\r\n");
+}
+
+TEST_F(PageStreams, RemovingFromEveryLeafKeepsTheRestAndTheExpiry) {
+    fill("RPUSH l", [](int i) { return i % 4 == 0 ? "often" : element(i); });
+    call("EXPIRE l 1000");
+    EXPECT_EQ(call_within_limit("LREM l 0 often"), integer(kElements / 4));
+    crash_and_restart();
+    (void)pages_after_freeing();
+    EXPECT_EQ(call("LPOS l often"), "$-1\r\n");
+    EXPECT_EQ(call("LPOS l " + element(1001)), integer(750));
+    EXPECT_EQ(call("PERSIST l"), integer(1));
+    call("DEL l");
+    EXPECT_EQ(pages_after_freeing(), 0U);
+}
+
+TEST_F(PageStreams, ARangeOfARenamedSortedSetIsRemoved) {
+    fill_zset();
+    call("RENAME z y");
+    EXPECT_EQ(call_within_limit("ZREMRANGEBYSCORE y 100 (800"), integer(700));
+    crash_and_restart();
+    (void)pages_after_freeing();
+    EXPECT_EQ(call("ZRANK y " + element(800)), integer(100));
+    EXPECT_EQ(call("ZSCORE y " + element(799)), "$-1\r\n");
+    EXPECT_EQ(call_within_limit("ZINTERCARD 2 y y"), integer(500));
+    EXPECT_EQ(call_within_limit("ZREMRANGEBYRANK y 0 -1"), integer(500));
+    EXPECT_EQ(pages_after_freeing(), 0U);
+}
+
+TEST_F(PageStreams, ADiskThatTakesNoCopyLeavesTheValueAsItWas) {
+    fill_zset();
+    const uint64_t pages = pages_after_freeing();
+    store().log().limit_growth({.by_disk = store().log().appended_bytes() + (1 << 20) + 100'000});
+    EXPECT_TRUE(call("ZREMRANGEBYSCORE z 0 1000").starts_with("-OOM this command changes"));
+    EXPECT_EQ(call("ZINTERCARD 2 z z"), integer(kElements));
+    ASSERT_TRUE(store().log().sync());
+    crash_and_restart();  // with half of a draft in the log
+    EXPECT_EQ(pages_after_freeing(), pages);
+    EXPECT_EQ(call("ZINTERCARD 2 z z"), integer(kElements));
+}
+
+TEST_F(PageStreams, SetAlgebraNeedsMemoryOnlyForItsResult) {
+    fill("SADD a", element);
+    fill("SADD b", [](int i) { return element(i + 2); });
+    EXPECT_EQ(call_within_limit("SINTERCARD 2 a b"), integer(kElements - 2));
+    EXPECT_EQ(call_within_limit("ZDIFFSTORE d 2 a b"), integer(2));
+    EXPECT_EQ(call("ZRANK d " + element(1)), integer(1));
+    EXPECT_EQ(call_within_limit("SDIFFSTORE d b a"), integer(2));
+    EXPECT_TRUE(call("SINTERSTORE d a b").starts_with("-OOM the result"));
+    EXPECT_EQ(call("SISMEMBER d " + element(kElements)), integer(1));
+}
+
+TEST_F(PageStreams, BitsAreCountedAndStringsCopied) {
+    for (int i = 0; i < 20; ++i) call("APPEND s " + std::string(25'000, 'a'));
+    EXPECT_EQ(call_within_limit("COPY s t DB 1"), integer(1));
+    call("DEL s");
+    crash_and_restart();
+    EXPECT_EQ(pages_after_freeing(), 0U);
+    call("SELECT 1");
+    EXPECT_EQ(call_within_limit("BITCOUNT t"), integer(3 * 500'000));
+}
+
+TEST_F(PageStreams, AStreamIsTrimmedWithItsReferences) {
+    for (int i = 1; i <= 300; ++i) call(fmt::format("XADD x {}-0 f {:.<1600}", i, i));
+    call("XGROUP CREATE x g 0");
+    for (int i = 0; i < 15; ++i) call("XREADGROUP GROUP g c COUNT 20 STREAMS x >");
+    EXPECT_EQ(call_within_limit("XTRIM x MAXLEN 10 DELREF"), integer(290));
+    crash_and_restart();
+    EXPECT_TRUE(call("XPENDING x g").starts_with("*4\r\n:10\r\n$5\r\n291-0"));
+    EXPECT_EQ(call("XLEN x"), integer(10));
+}
+
+}  // namespace
+}  // namespace torc
