@@ -109,7 +109,7 @@ function(torc_library name)
     target_precompile_headers(torc_${name} REUSE_FROM torc_base)
   endif()
   # Coverage for the fuzzers' guidance, in what they feed.
-  if(TORC_FUZZ AND name MATCHES "^(resp|types|rdb|cluster|commands|script)$")
+  if(TORC_FUZZ AND name MATCHES "^(resp|types|rdb|engine|cluster|commands|script)$")
     target_compile_options(torc_${name} PRIVATE -fsanitize-coverage=inline-8bit-counters,pc-table,indirect-calls,trace-cmp)
   endif()
 endfunction()

@@ -21,7 +21,8 @@ Result<CheckReport> check_with_bar(const DirectoryFiles& files) {
 void print(const CheckReport& report) {
     for (const auto& finding : report.findings)
         fmt::print("{}: {}\n", finding.damage ? "DAMAGE" : "note", finding.text);
-    fmt::print("{} segments, {} records, {} bytes: {}\n", report.segments, report.records, report.bytes,
+    const std::string tables = report.tables == 0 ? "" : fmt::format("{} tables, ", report.tables);
+    fmt::print("{} segments, {}{} records, {} bytes: {}\n", report.segments, tables, report.records, report.bytes,
                report.clean() ? "all good" : fmt::format("{} damages", report.damages));
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/coding.h"
 #include "engine/check/directory_files.h"
+#include "engine/check/directory_tables.h"
 #include "engine/format/record_codec.h"
 #include "engine/format/page_delta.h"
 #include "engine/format/segment_file.h"
@@ -91,6 +92,24 @@ Result<bool> dump_segment(const DirectoryFiles& files, const DirectorySegment& s
     }
 }
 
+Result<bool> dump_table(const DirectoryFiles& files, const DirectoryTable& table, bool full) {
+    fmt::print("# {} table shard={} bytes={} watermark={}\n", table.path, table.listed.shard, table.listed.bytes,
+               table.listed.watermark);
+    if (!table.problem.empty()) {
+        fmt::print("# DAMAGE {}\n", table.problem);
+        return false;
+    }
+    bool good = true;
+    const auto damage = read_table_records(posix_disk(), files, table, [&](const RecordView& record) {
+        good = good && !record.value_damaged;
+        fmt::print("{:016x}:table lsn={} {}\n", table.listed.id, record.lsn, describe(record, full));
+    });
+    if (!damage) return fail(damage.error());
+    for (const TableRange& range : *damage)
+        fmt::print("{:016x}:table {} UNREADABLE\n", table.listed.id, describe_table_range(range));
+    return good && damage->empty();
+}
+
 }  // namespace
 
 int run_dump(const std::vector<std::string>& arguments) {
@@ -104,6 +123,11 @@ int run_dump(const std::vector<std::string>& arguments) {
     fmt::print("# directory {:016x}, databases {}\n", files->manifest.directory_id,
                fmt::join(files->manifest.databases, " "));
     bool good = files->manifest_problem.empty();
+    for (const auto& table : files->tables) {
+        const auto done = dump_table(*files, table, parsed->has_flag);
+        if (!done) return report_failure("dump", done.error());
+        good = good && *done;
+    }
     for (const auto& segment : files->segments) {
         const auto done = dump_segment(*files, segment, parsed->has_flag);
         if (!done) return report_failure("dump", done.error());

@@ -6,6 +6,7 @@
 
 #include "engine/format/hint_file.h"
 #include "engine/check/page_check.h"
+#include "engine/check/table_check.h"
 #include "engine/format/segment_file.h"
 
 namespace torc {
@@ -215,7 +216,12 @@ Result<CheckReport> check_directory(Disk& disk, const DirectoryFiles& files, con
         add(report, false, leftover + ": a leftover; the next start removes it");
     uint64_t total = 0;
     for (const auto& segment : files.segments) total += segment.bytes;
+    for (const auto& table : files.tables) total += table.listed.bytes;
     uint64_t done = 0;
+    const auto advance = [&](uint64_t bytes) {
+        done += bytes;
+        if (progress) progress(total == 0 ? 1.0 : static_cast<double>(done) / static_cast<double>(total));
+    };
     const auto open_end = settle_open_end(disk, files);
     if (!open_end) return fail(open_end.error());
     std::vector<uint64_t> ends;
@@ -226,8 +232,11 @@ Result<CheckReport> check_directory(Disk& disk, const DirectoryFiles& files, con
         if (check->hints_damaged) report.damaged_hints.push_back(segment.id);
         ++report.segments;
         ends.push_back(check->scan.end);
-        done += segment.bytes;
-        if (progress) progress(total == 0 ? 1.0 : static_cast<double>(done) / static_cast<double>(total));
+        advance(segment.bytes);
+    }
+    for (const auto& table : files.tables) {
+        if (auto checked = check_table(disk, files, table, report); !checked) return fail(checked.error());
+        advance(table.listed.bytes);
     }
     if (files.manifest.version < kManifestWithPages || !report.clean()) return report;
     const auto pages = count_pages(disk, files, ends);

@@ -36,9 +36,11 @@ struct CheckReport {
     std::vector<CheckFinding> findings;
     std::vector<uint64_t> damaged_segments;
     std::vector<uint64_t> damaged_hints;
+    std::vector<uint64_t> damaged_tables;
     bool manifest_damaged = false;
     uint64_t segments = 0;
-    uint64_t records = 0;
+    uint64_t tables = 0;
+    uint64_t records = 0;  // and the entries of tables
     uint64_t bytes = 0;
     uint64_t damages = 0;
     uint64_t orphaned_pages = 0;  // known only when nothing is damaged

@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/coding.h"
+#include "engine/check/directory_tables.h"
 #include "engine/format/segment_file.h"
 
 namespace torc {
@@ -68,8 +69,9 @@ Result<DirectoryFiles> read_directory(Disk& disk, const std::string& directory) 
     const auto names = disk.list(directory);
     if (!names) return fail(names.error());
     const bool any_segment =
-        std::ranges::any_of(*names, [](const auto& name) { return segment_id_of(name).has_value(); });
+        std::ranges::any_of(*names, [](const auto& name) { return segment_id_of(name) || table_id_of(name); });
     DirectoryFiles files;
+    files.directory = directory;
     auto manifest = load_manifest(disk, directory);
     if (manifest) {
         files.manifest = std::move(*manifest);
@@ -118,6 +120,7 @@ Result<DirectoryFiles> read_directory(Disk& disk, const std::string& directory) 
             files.leftovers.push_back(path_in(directory, name));
         if (name.ends_with(".tmp") || gone_id_of(name)) files.leftovers.push_back(path_in(directory, name));
     }
+    if (auto found = find_tables(disk, *names, files); !found) return fail(found.error());
     return files;
 }
 

@@ -28,10 +28,19 @@ struct DirectorySegment {
     std::string problem;  // of its existence, size or header; empty: none
 };
 
+struct DirectoryTable {
+    ManifestTable listed;  // without a manifest: as its footer says, or only the id if it can't be opened
+    std::string path;
+    bool has_shard = true;  // false: neither the manifest nor the file tells
+    std::string problem;    // why it can't be opened; empty: it can
+};
+
 struct DirectoryFiles {
+    std::string directory;
     Manifest manifest;                       // when unusable: only what the segments' headers tell
     std::string manifest_problem;            // empty: it's good
     std::vector<DirectorySegment> segments;  // by id
+    std::vector<DirectoryTable> tables;
     std::vector<std::string> leftovers;      // files of ours that the next start removes
     bool after_power_loss = false;           // another boot wrote the log's open end
 };

@@ -9,6 +9,7 @@
 
 #include "base/crash_point.h"
 #include "base/hash.h"
+#include "engine/check/table_repair.h"
 #include "engine/format/hint_file.h"
 #include "engine/format/loss_mark.h"
 #include "engine/format/page_delta.h"
@@ -123,7 +124,7 @@ class Repair {
         if (!open_end) return fail(open_end.error());
         open_end_ = std::move(*open_end);
         if (!files_.manifest_problem.empty()) {
-            manifest_.hash_seed = hash64("hash seed", random);
+            if (manifest_.tables.empty()) manifest_.hash_seed = hash64("hash seed", random);
             if (manifest_.directory_id == 0) manifest_.directory_id = hash64("directory", random);
             if (auto listed = list_all(); !listed) return fail(listed.error());
         }
@@ -131,9 +132,10 @@ class Repair {
             if (auto done = rewrite(segment(id)); !done) return fail(done.error());
         }
         if (auto done = bury_unreadable(); !done) return fail(done.error());
+        if (auto done = rewrite_tables(); !done) return fail(done.error());
         TORC_CRASH_POINT("repair.after_rewrite");
         // Without the manifest nobody can tell whether a segment is missing.
-        if (!check_.damaged_segments.empty() || !files_.manifest_problem.empty()) {
+        if (!check_.damaged_segments.empty() || tables_lost_entries_ || !files_.manifest_problem.empty()) {
             if (auto marked = mark_loss(disk_, directory_); !marked) return fail(marked.error());
         }
         if (auto done = exchange(); !done) return fail(done.error());
@@ -163,6 +165,8 @@ class Repair {
                                           checked->scan.highest_lsn, segment.origin});
         }
         manifest_.sealed_lsn = manifest_.highest_lsn;
+        for (const ManifestTable& table : manifest_.tables)
+            manifest_.highest_lsn = std::max(manifest_.highest_lsn, table.watermark);
         manifest_.log_tail_id = manifest_.next_segment_id;
         return {};
     }
@@ -284,6 +288,7 @@ class Repair {
                 unreadable_.erase(it);
             }
         }
+        if (auto done = bury_in_tables(writer); !done) return done;
         if (!unreadable_.empty()) {
             report_.lost_records += unreadable_.size();
             report_.lines.push_back(fmt::format(
@@ -291,6 +296,42 @@ class Repair {
                 unreadable_.size(), lost));
         }
         return list(writer, "keys that only the hint files still listed");
+    }
+
+    Result<void> bury_in_tables(ReplacementWriter& writer) {
+        for (auto it = unreadable_.begin(); it != unreadable_.end();) {
+            const HintEntry& lost = it->second;
+            const auto key = older_key_in_table(disk_, files_, lost);
+            if (!key) return fail(key.error());
+            if (!*key) {
+                ++it;
+                continue;
+            }
+            if (auto done = writer.append_tombstone(lost.space(), lost.slot, **key, lost.lsn); !done) return done;
+            note_lost(lost.space(), **key, lost.lsn);
+            it = unreadable_.erase(it);
+        }
+        return {};
+    }
+
+    Result<void> rewrite_tables() {
+        for (const DirectoryTable& table : files_.tables) {
+            if (std::ranges::find(check_.damaged_tables, table.listed.id) == check_.damaged_tables.end()) continue;
+            if (disk_.exists(table.path)) aside_.push_back(table.path);
+            if (!table.has_shard) {
+                report_.lines.push_back(table.path + ": unreadable; its keys are lost if it was complete");
+                continue;
+            }
+            const auto repaired = repair_table(disk_, files_, table, manifest_.next_segment_id++);
+            if (!repaired) return fail(repaired.error());
+            *std::ranges::find(manifest_.tables, table.listed.id, &ManifestTable::id) = repaired->listed;
+            for (const auto& [space, key] : repaired->lost_keys) note_lost(space, key, table.listed.watermark);
+            report_.lines.insert(report_.lines.end(), repaired->lines.begin(), repaired->lines.end());
+            report_.kept_records += repaired->kept_entries;
+            report_.lost_records += repaired->unnamed_losses;
+            tables_lost_entries_ = tables_lost_entries_ || repaired->has_lost_entries;
+        }
+        return {};
     }
 
     Result<void> exchange() {
@@ -305,7 +346,7 @@ class Repair {
                 if (!damaged(segment.id) && disk_.exists(segment.hint_path))
                     aside_.push_back(segment.hint_path);
             }
-        } else if (aside_.empty() && check_.damaged_segments.empty()) {
+        } else if (aside_.empty() && check_.damaged_segments.empty() && check_.damaged_tables.empty()) {
             return {};
         }
         if (auto kept = keep_originals(); !kept) return kept;
@@ -340,6 +381,7 @@ class Repair {
     Manifest manifest_;
     DirectoryRepairReport report_;
     std::vector<std::string> aside_;
+    bool tables_lost_entries_ = false;
     /// Newest unreadable record of each key, by slot, both hashes and database.
     std::map<std::tuple<SlotId, uint64_t, uint64_t, SpaceId>, HintEntry> unreadable_;
 };

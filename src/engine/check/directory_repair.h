@@ -4,7 +4,8 @@
 // but can't be read becomes a tombstone of the same LSN, so that the loss is final rather than uncovering an
 // older value (invariant 11). Its key comes from the record itself, or, when even that is unreadable, from
 // an older record with the same hashes: where there is none, nothing could be uncovered. Damaged hint files
-// are taken away (they are made again at the next start), a lost manifest is made from the segments.
+// are taken away (they are made again at the next start), a lost manifest is made from the segments and
+// tables. Damaged tables are rewritten (table_repair.h).
 //
 // Nothing is deleted: what is replaced is moved to DIR/damaged-<n>. Each step leaves a directory that is
 // either as it was or repaired.

@@ -7,6 +7,7 @@
 #include <unordered_map>
 
 #include "base/hash.h"
+#include "engine/check/directory_tables.h"
 #include "engine/format/pages.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scanner.h"
@@ -101,6 +102,12 @@ class PageCounter {
 
 Result<void> read_all(Disk& disk, const DirectoryFiles& files, const std::vector<uint64_t>& ends,
                       const std::function<void(const RecordView&)>& visit) {
+    std::vector<Lsn> watermarks(kShards);
+    for (const DirectoryTable& table : files.tables) watermarks[table.listed.shard] = table.listed.watermark;
+    const auto is_merged = [&](const RecordView& record) {
+        return record.kind != RecordKind::flush && is_kept_in_tables(record.db, record.type) &&
+               record.lsn <= watermarks[shard_of(record.slot) % kShards];
+    };
     for (size_t i = 0; i < files.segments.size(); ++i) {
         if (!files.segments[i].there || ends[i] <= kSegmentHeaderBytes) continue;
         const auto file = disk.open(files.segments[i].path, false);
@@ -110,7 +117,7 @@ Result<void> read_all(Disk& disk, const DirectoryFiles& files, const std::vector
             const auto step = scanner.next();
             if (!step) return fail(step.error());
             if (step->kind == SegmentScanner::Kind::end) break;
-            if (step->kind == SegmentScanner::Kind::record) visit(step->record);
+            if (step->kind == SegmentScanner::Kind::record && !is_merged(step->record)) visit(step->record);
         }
     }
     return {};
@@ -120,7 +127,11 @@ Result<void> read_all(Disk& disk, const DirectoryFiles& files, const std::vector
 
 Result<PageCount> count_pages(Disk& disk, const DirectoryFiles& files, const std::vector<uint64_t>& ends) {
     PageCounter counter;
-    auto read = read_all(disk, files, ends, [&](const RecordView& record) { counter.note(record); });
+    const auto note = [&](const RecordView& record) { counter.note(record); };
+    for (const DirectoryTable& table : files.tables) {
+        if (auto read = read_table_records(disk, files, table, note); !read) return fail(read.error());
+    }
+    auto read = read_all(disk, files, ends, note);
     if (read && counter.has_pages())
         read = read_all(disk, files, ends, [&](const RecordView& record) { counter.note_owner(record); });
     if (!read) return fail(read.error());

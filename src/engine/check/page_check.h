@@ -16,7 +16,8 @@ struct PageCount {
     uint64_t orphans = 0;
 };
 
-/// `ends`: how far each of the files' segments is good. Reads them twice when there are pages.
+/// `ends`: how far each of the files' segments is good. Reads them twice when there are pages, and
+/// the tables once.
 Result<PageCount> count_pages(Disk& disk, const DirectoryFiles& files, const std::vector<uint64_t>& ends);
 
 }  // namespace torc

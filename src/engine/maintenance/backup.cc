@@ -13,6 +13,7 @@
 #include "engine/format/manifest.h"
 #include "engine/format/segment_file.h"
 #include "engine/log/segment_set_writer.h"
+#include "engine/table/table_format.h"
 
 namespace torc {
 
@@ -100,6 +101,13 @@ Result<BackupReport> link_all(SegmentSetWriter& segments, const std::string& dra
         }
         ++report.segments;
         report.bytes += segment.bytes;
+    }
+    for (const ManifestTable& table : manifest->tables) {
+        const std::string name = table_file_name(table.id);
+        if (auto linked = disk.hard_link(path_in(segments.directory(), name), path_in(draft, name)); !linked)
+            return fail(linked.error());
+        ++report.tables;
+        report.bytes += table.bytes;
     }
     for (const std::string_view name : others) {
         const std::string from = path_in(segments.directory(), std::string(name));

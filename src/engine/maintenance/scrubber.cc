@@ -91,17 +91,7 @@ void Scrubber::look_at(const SegmentScanner::Step& step) {
     found_(record.db, record.slot, std::string(record.key));
 }
 
-Result<int64_t> Scrubber::step(uint64_t bytes_per_second) {
-    if (bytes_per_second == 0) return kIdleUs;
-    const int64_t now = clock_.monotonic_ns();
-    if (now < wait_until_ns_) return (wait_until_ns_ - now) / 1000 + 1;
-    // Compacted away since the last step: the file's blocks are freed when nobody has it open.
-    if (scanner_ != nullptr && !segments_.segment(segment_)) leave_segment();
-    if (scanner_ == nullptr && !open_next()) {
-        rounds_.fetch_add(1, std::memory_order_relaxed);
-        wait_until_ns_ = now + kNsBetweenRounds;
-        return kIdleUs;
-    }
+Result<uint64_t> Scrubber::read_segment() {
     const uint64_t begin = scanner_->offset();
     while (scanner_->offset() - begin < kBytesPerStep) {
         const auto step = scanner_->next();
@@ -113,10 +103,37 @@ Result<int64_t> Scrubber::step(uint64_t bytes_per_second) {
         look_at(*step);
     }
     const uint64_t read = scanner_->offset() - begin;
-    bytes_.fetch_add(read, std::memory_order_relaxed);
     if (read < kBytesPerStep) leave_segment();
+    return read;
+}
+
+Result<uint64_t> Scrubber::read_tables() {
+    if (tables_ == nullptr) return 0;
+    const auto step = tables_->step(kBytesPerStep);
+    is_at_tables_ = !step || step->bytes != 0;
+    if (!step) return fail(step.error());
+    unreadable_ranges_.fetch_add(step->unreadable_ranges, std::memory_order_relaxed);
+    return step->bytes;
+}
+
+Result<int64_t> Scrubber::step(uint64_t bytes_per_second) {
+    if (tables_ != nullptr) tables_->leave_replaced_table();
+    if (bytes_per_second == 0) return kIdleUs;
+    const int64_t now = clock_.monotonic_ns();
+    if (now < wait_until_ns_) return (wait_until_ns_ - now) / 1000 + 1;
+    // Compacted away since the last step: the file's blocks are freed when nobody has it open.
+    if (scanner_ != nullptr && !segments_.segment(segment_)) leave_segment();
+    const bool has_segment = !is_at_tables_ && (scanner_ != nullptr || open_next());
+    const auto read = has_segment ? read_segment() : read_tables();
+    if (!read) return fail(read.error());
+    if (!has_segment && !is_at_tables_) {
+        rounds_.fetch_add(1, std::memory_order_relaxed);
+        wait_until_ns_ = now + kNsBetweenRounds;
+        return kIdleUs;
+    }
+    bytes_.fetch_add(*read, std::memory_order_relaxed);
     wait_until_ns_ =
-        now + static_cast<int64_t>(static_cast<__uint128_t>(read) * 1'000'000'000 / bytes_per_second);
+        now + static_cast<int64_t>(static_cast<__uint128_t>(*read) * 1'000'000'000 / bytes_per_second);
     return (wait_until_ns_ - now) / 1000 + 1;
 }
 

@@ -1,5 +1,5 @@
-// Rereads sealed segments, one after another and round after round, to find records that have rotted on the
-// disk while there still is another copy of what they held.
+// Rereads sealed segments and tables, one after another and round after round, to find records that have rotted
+// on the disk while there still is another copy of what they held.
 //
 // A record counts whose value no longer fits its checksum and that the index still refers to. A range where
 // not even a record's head can be read is counted and said in the log; whose keys were there can't be told
@@ -19,6 +19,7 @@
 #include "engine/index/live_index.h"
 #include "engine/format/segment_scanner.h"
 #include "engine/log/segment_set_writer.h"
+#include "engine/maintenance/table_scrubber.h"
 
 namespace torc {
 
@@ -38,6 +39,9 @@ class Scrubber {
     Scrubber(SegmentSet& segments, LiveIndex& index, const Clock& clock, Found found);
     ~Scrubber();
 
+    /// From now on each round ends with the tables.
+    void add_tables(TableScrubber::Tables tables) { tables_ = std::make_unique<TableScrubber>(std::move(tables)); }
+
     /// Reads some hundred kilobytes at most. Answers how long not to call again (us). At most one round in an
     /// hour, however small the data. An error is the disk's; the segment is left for the next round.
     Result<int64_t> step(uint64_t bytes_per_second);
@@ -49,6 +53,9 @@ class Scrubber {
     void look_at(const SegmentScanner::Step& step);
     bool is_live(const RecordView& record, uint64_t offset);
     void leave_segment();
+    /// Both return the bytes that they have read.
+    Result<uint64_t> read_segment();
+    Result<uint64_t> read_tables();
 
     SegmentSetWriter& segments_;
     LiveIndex& index_;
@@ -60,6 +67,8 @@ class Scrubber {
     uint64_t last_of_round_ = 0;  // the newest sealed one when the round began
     std::shared_ptr<File> file_;
     std::unique_ptr<SegmentScanner> scanner_;
+    std::unique_ptr<TableScrubber> tables_;
+    bool is_at_tables_ = false;
     int64_t wait_until_ns_ = 0;
     std::atomic<uint64_t> rounds_{0}, bytes_{0}, damaged_records_{0}, unreadable_ranges_{0};
 };

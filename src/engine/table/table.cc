@@ -34,12 +34,12 @@ Result<TableFooter> read_footer_copy(const TableFiles& files, uint64_t id, const
     TableBuffer buffer;
     if (auto read = read_table_bytes(file, at, kTableLocatorBytes, buffer.stored); !read)
         return fail(read.error());
-    const auto locator = decode_table_locator(buffer.stored, seed);
+    const auto locator = decode_table_locator(buffer.stored);
     if (locator && locator->version > kTableVersion)
         return fail(
             ErrorKind::refused,
             fmt::format("{} was written by a newer version of Torc; run that version", files.path_of(id)));
-    if (!locator || locator->footer_offset > file_bytes ||
+    if (!locator || locator->identity != files.identity(id) || locator->footer_offset > file_bytes ||
         locator->footer_bytes > file_bytes - locator->footer_offset)
         return damaged();
     if (auto read = read_table_bytes(file, locator->footer_offset, locator->footer_bytes, buffer.stored);

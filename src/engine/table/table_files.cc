@@ -3,7 +3,6 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "engine/format/segment_file.h"
-#include "engine/table/table_format.h"
 
 namespace torc {
 

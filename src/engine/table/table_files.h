@@ -16,6 +16,7 @@
 
 #include "base/disk.h"
 #include "base/result.h"
+#include "engine/table/table_format.h"
 
 namespace torc {
 
@@ -45,6 +46,7 @@ class TableFiles {
     Disk& disk() const { return disk_; }
     uint64_t hash_seed() const { return options_.hash_seed; }
     std::string path_of(uint64_t id) const;
+    TableIdentity identity(uint64_t id) const { return {id, options_.directory_id, options_.hash_seed}; }
     /// Ties a file's checksums to its name and directory, so that a foreign file is never believed.
     uint64_t checksum_seed(uint64_t id) const;
 

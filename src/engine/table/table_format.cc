@@ -191,26 +191,40 @@ std::optional<TableFooter> decode_table_footer(std::string_view bytes, uint64_t 
     return footer;
 }
 
-std::string encode_table_locator(const TableLocator& locator, uint64_t seed) {
+std::string encode_table_locator(const TableLocator& locator) {
     std::string bytes(kTableMagic);
     append_le(bytes, locator.version);
+    append_le(bytes, locator.identity.id);
+    append_le(bytes, locator.identity.directory_id);
+    append_le(bytes, locator.identity.hash_seed);
     append_le(bytes, locator.footer_offset);
     append_le(bytes, locator.footer_bytes);
-    append_le(bytes, checksum32(bytes, seed));
+    append_le(bytes, checksum32(bytes));
     return bytes;
 }
 
-std::optional<TableLocator> decode_table_locator(std::string_view bytes, uint64_t seed) {
+std::optional<TableLocator> decode_table_locator(std::string_view bytes) {
     ByteReader from(bytes);
     const bool has_magic = from.bytes(kTableMagic.size()) == kTableMagic;
     TableLocator locator;
     locator.version = from.fixed<uint32_t>();
+    locator.identity.id = from.fixed<uint64_t>();
+    locator.identity.directory_id = from.fixed<uint64_t>();
+    locator.identity.hash_seed = from.fixed<uint64_t>();
     locator.footer_offset = from.fixed<uint64_t>();
     locator.footer_bytes = from.fixed<uint64_t>();
     const auto checksum = from.fixed<uint32_t>();
-    if (!has_magic || !from.ok() || checksum != checksum32(bytes.substr(0, kTableLocatorBytes - 4), seed))
+    if (!has_magic || !from.ok() || checksum != checksum32(bytes.substr(0, kTableLocatorBytes - 4)))
         return std::nullopt;
     return locator;
+}
+
+std::string describe_table_range(const TableRange& range) {
+    if (range.first.space != range.last.space) return fmt::format("slot {}", range.first.slot);
+    const double percent = static_cast<double>(range.last.position - range.first.position) * 100 / 0x1p64;
+    return fmt::format("slot {}, database {} (about {:.3g} % of its {})", range.first.slot,
+                       range.first.space % kPagesOf, percent,
+                       holds_pages(range.first.space) ? "pages" : "keys");
 }
 
 void normalize_ranges(std::vector<TableRange>& ranges) {

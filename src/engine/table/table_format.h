@@ -20,7 +20,7 @@
 namespace torc {
 
 inline constexpr size_t kTableBlockBytes = 4096;  // before compression; a larger entry has its own block
-inline constexpr size_t kTableLocatorBytes = 32;
+inline constexpr size_t kTableLocatorBytes = 56;
 inline constexpr uint32_t kTableVersion = 1;
 
 /// The index knows the upper 24 bits of each block's first position, its *prefix*, and 40 bits of its offset.
@@ -72,15 +72,25 @@ std::string encode_table_footer(const TableFooter& footer, std::string_view anne
 std::optional<TableFooter> decode_table_footer(std::string_view bytes, uint64_t file_bytes,
                                                std::string* annex = nullptr);
 
+/// A table repeats what the manifest says of it, so that `torc check --repair` can rebuild a lost manifest.
+struct TableIdentity {
+    uint64_t id = 0;
+    uint64_t directory_id = 0;
+    uint64_t hash_seed = 0;
+    friend bool operator==(const TableIdentity&, const TableIdentity&) = default;
+};
+
 struct TableLocator {
     uint32_t version = kTableVersion;
+    TableIdentity identity = {};
     uint64_t footer_offset = 0;
     uint64_t footer_bytes = 0;
 };
-/// `seed`: TableFiles::checksum_seed() of the table.
-std::string encode_table_locator(const TableLocator& locator, uint64_t seed);
-std::optional<TableLocator> decode_table_locator(std::string_view bytes, uint64_t seed);
+std::string encode_table_locator(const TableLocator& locator);
+std::optional<TableLocator> decode_table_locator(std::string_view bytes);
 
+/// For messages: "slot 7, database 0 (about 1.2 % of its keys)".
+std::string describe_table_range(const TableRange& range);
 /// Sorts the ranges and joins those that overlap.
 void normalize_ranges(std::vector<TableRange>& ranges);
 

@@ -157,7 +157,8 @@ Result<uint64_t> TableWriter::finish(Lsn watermark, std::string_view annex) {
     for (std::string& locator : locators) {
         const uint64_t offset = bytes();
         append_plain_table_frame(output_, footer, seed_, offset);
-        locator = encode_table_locator({.footer_offset = offset, .footer_bytes = bytes() - offset}, seed_);
+        locator = encode_table_locator(
+            {.identity = files_.identity(id_), .footer_offset = offset, .footer_bytes = bytes() - offset});
     }
     output_ += locators[1];
     const std::string_view first = locators[0];

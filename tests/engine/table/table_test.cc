@@ -160,8 +160,7 @@ TEST_F(TableTest, RefusesAFileWithAnotherNameOrANewerVersion) {
     ASSERT_TRUE(try_write(1, some_entries(10)));
     ASSERT_TRUE(disk_.hard_link(files_.path_of(1), files_.path_of(2)));
     EXPECT_EQ(Table::open(files_, 2).error().kind, ErrorKind::corrupt);
-    ASSERT_TRUE(replace_file(disk_, files_.path_of(3),
-                             encode_table_locator({.version = 2}, files_.checksum_seed(3))));
+    ASSERT_TRUE(replace_file(disk_, files_.path_of(3), encode_table_locator({.version = 2})));
     EXPECT_EQ(Table::open(files_, 3).error().kind, ErrorKind::refused);
     EXPECT_EQ(Table::open(files_, 4).error().kind, ErrorKind::not_found);
     EXPECT_EQ(files_.stats().open_files, 0u);
