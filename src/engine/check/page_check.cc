@@ -105,7 +105,7 @@ Result<void> read_all(Disk& disk, const DirectoryFiles& files, const std::vector
     std::vector<Lsn> watermarks(kShards);
     for (const DirectoryTable& table : files.tables) watermarks[table.listed.shard] = table.listed.watermark;
     const auto is_merged = [&](const RecordView& record) {
-        return record.kind != RecordKind::flush && is_kept_in_tables(record.db, record.type) &&
+        return record.kind == RecordKind::put && is_kept_in_tables(record.db, record.type) &&
                record.lsn <= watermarks[shard_of(record.slot) % kShards];
     };
     for (size_t i = 0; i < files.segments.size(); ++i) {
