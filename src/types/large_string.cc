@@ -31,6 +31,20 @@ std::string LargeString::store_in_one_page(PageSet& pages, std::string_view byte
     return record;
 }
 
+void LargeString::update_one_page(PageSet& pages, std::string_view bytes) {
+    constexpr size_t kBlockBytes = 128;  // compared at once, and changed by one splice
+    TORC_CHECK(pages.read(0).size() == bytes.size());
+    std::string_view old = pages.read(0);
+    for (size_t block = 0; block < bytes.size(); block += kBlockBytes) {
+        if (old.substr(block, kBlockBytes) == bytes.substr(block, kBlockBytes)) continue;
+        size_t first = block, end = std::min(block + kBlockBytes, bytes.size());
+        while (old[first] == bytes[first]) ++first;
+        while (old[end - 1] == bytes[end - 1]) --end;
+        bytes.copy(pages.splice(0, first, end - first, end - first), end - first, first);
+        old = pages.read(0);
+    }
+}
+
 std::string LargeString::record() const {
     std::string record(1, '\1');
     append_le(record, pages_->collection());

@@ -7,8 +7,8 @@
 // Such a string becomes one by APPEND, SETRANGE, SETBIT or BITFIELD; what is SET is one record, whatever its
 // size. Strings never shrink but by being replaced.
 //
-// With bit 1 of the layout, page 0 holds the whole string. This form only separates a string from its expiry,
-// so that changing the expiry logs a short record. It is read without a copy, and never written to.
+// With bit 1 of the layout, page 0 holds the whole string, which is read without a copy and keeps its length.
+// A change of its expiry, or of a few registers of a HyperLogLog, then logs little.
 #pragma once
 
 #include <algorithm>
@@ -37,6 +37,8 @@ class LargeString {
 
     /// Stores `bytes` as the only page of the empty `pages`, and returns the record for the key.
     static std::string store_in_one_page(PageSet& pages, std::string_view bytes);
+    /// Changes only the bytes that differ. `bytes` is as long as the string, and lies outside its page.
+    static void update_one_page(PageSet& pages, std::string_view bytes);
     static bool is_in_one_page(std::string_view record) { return record[0] == kOnePageLayout; }
 
     /// An empty one.

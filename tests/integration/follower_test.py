@@ -114,6 +114,7 @@ class Load(threading.Thread):
             lambda: ("MSET", key("s"), word(), key("s"), word()),
             lambda: ("BITOP", "XOR", key("s"), key("s"), key("s")),
             lambda: ("PFADD", key("p"), *self.words()),
+            lambda: ("PFADD", key("p"), *range(number, number + 2000)),
             lambda: ("PFMERGE", key("p"), key("p")),
             lambda: ("RPUSH", key("l"), *self.words()),
             lambda: ("LPUSH", key("l"), *self.words()),

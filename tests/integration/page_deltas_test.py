@@ -112,6 +112,23 @@ class PageDeltas(ServerTest):
             client("HINCRBY", "hash", "counter", 1)
         self.assertLess(figure(client, "log_bytes_written") - before, 300_000)  # one checkpoint may come between
 
+    def test_a_dense_hyperloglog_logs_its_changed_registers(self):
+        process, client = self.serve()
+        client("PFADD", "log", *range(5000))
+        client("PEXPIREAT", "log", FAR)
+        client("PFADD", "few", "a", "b", "c")
+        before = figure(client, "log_bytes_written")
+        changes = sum(client("PFADD", "log", f"new-{number}") for number in range(300))
+        client("PFMERGE", "log", "few")
+        self.assertGreater(changes, 200)
+        self.assertLess(figure(client, "log_bytes_written") - before, 60_000)
+        client("PFADD", "same", *range(5000), "a", "b", "c", *(f"new-{number}" for number in range(300)))
+        process.kill()
+        process.wait()
+        _, client = self.serve()
+        self.assertEqual(client("EVAL", "return redis.call('GET', 'log') == redis.call('GET', 'same')", 0), 1)
+        self.assertEqual([client("TYPE", "log"), client("PEXPIRETIME", "log")], [client("TYPE", "same"), FAR])
+
     def test_an_export_of_a_killed_server_has_the_changes(self):
         process, client = self.serve()
         client("RPUSH", "list", *(f"element-{number}" for number in range(3000)))

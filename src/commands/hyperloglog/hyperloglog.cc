@@ -10,6 +10,7 @@
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
 #include "commands/hyperloglog/hyperloglog_commands.h"
+#include "commands/large_values.h"
 #include "commands/node_view.h"
 #include "commands/string/string_value.h"
 #include "types/hyperloglog_counts.h"
@@ -38,6 +39,31 @@ hll::CountCache& count_cache() {
     return *cache;
 }
 
+/// On a single server with a log, dense registers move into a page at their first change, so that the log gets
+/// the changed bytes and not 12 KB.
+void store_registers(Call& call, std::string_view key, const FoundString& old, std::string_view changed) {
+    if (!old.exists || !hll::is_dense(old.bytes) || call.node.cluster() != nullptr ||
+        !call.node.config().live.appendonly.load(std::memory_order_relaxed))
+        return store_edited(call, key, changed, old.expire_at_ms);
+    const Value stored = call.keys.look(key, kInParts).value_or(Value{});
+    const bool is_in_page = stored.type == kLargeString && LargeString::is_in_one_page(stored.bytes);
+    std::string record(is_in_page ? stored.bytes : std::string_view());
+    PageSet* const pages = pages_of_value(call.keys, key, record);
+    if (pages == nullptr) return store_edited(call, key, changed, old.expire_at_ms);
+    if (is_in_page)
+        LargeString::update_one_page(*pages, changed);
+    else
+        record = LargeString::store_in_one_page(*pages, changed);
+    call.keys.put(key, kLargeString, record, old.expire_at_ms);
+}
+
+/// Dense registers change alike on every server. The bytes of sparse ones depend on its settings.
+void replicate_registers(ReplicaFeed& feed) {
+    const auto value = feed.ran().keys.look(feed.args()[1], Keyspace::kNoTrace);
+    if (value && hll::is_dense(value->bytes)) return replicate_verbatim(feed);
+    replicate_values(feed);
+}
+
 void pfadd(Call& call) {
     const std::string_view key = call.args[1];
     const auto value = find_hyperloglog(call, key, Keyspace::kUsed);
@@ -55,7 +81,7 @@ void pfadd(Call& call) {
         hll::raise(changed, mark, max_bytes);
     }
     if (!entry_fits(call, changed.size(), value->bytes.size())) return;
-    if (!changed.empty()) store_edited(call, key, changed, value->expire_at_ms);
+    if (!changed.empty()) store_registers(call, key, *value, changed);
     call.reply.integer(!changed.empty());
 }
 
@@ -78,20 +104,17 @@ void pfcount(Call& call) {
 void pfmerge(Call& call) {
     hll::Registers registers{};
     bool dense = false;
-    int64_t expire_at_ms = kNoExpiry;
-    size_t old_size = 0;
     for (size_t i = 1; i < call.args.size(); ++i) {
         const auto value = find_hyperloglog(call, call.args[i], Keyspace::kUsed);
         if (!value) return;
-        if (i == 1) expire_at_ms = value->expire_at_ms;
-        if (i == 1) old_size = value->bytes.size();
         if (!value->exists) continue;
         if (!hll::merge(registers, value->bytes)) return call.reply.error(kBroken);
         dense |= hll::is_dense(value->bytes);
     }
     const std::string merged = hll::pack(registers, dense, sparse_max_bytes(call));
-    if (!entry_fits(call, merged.size(), old_size)) return;
-    store_edited(call, call.args[1], merged, expire_at_ms);
+    const auto target = find_hyperloglog(call, call.args[1], Keyspace::kNoTrace);
+    if (!target || !entry_fits(call, merged.size(), target->bytes.size())) return;
+    store_registers(call, call.args[1], *target, merged);
     call.reply.ok();
 }
 
@@ -127,7 +150,7 @@ constexpr uint64_t kCategory = kCatHyperLogLog;
 
 constexpr CommandSpec kCommands[] = {
     on_write({"pfadd", -2, kWrite | kDenyOom | kFast, kCatWrite | kCategory | kCatFast, kInserts, pfadd},
-             {'$', "pfadd"}, replicate_values),
+             {'$', "pfadd"}, replicate_registers),
     {"pfcount", -2, kReadonly, kCatRead | kCategory | kCatSlow, kCounts, pfcount},
     on_write({"pfmerge", -2, kWrite | kDenyOom, kCatWrite | kCategory | kCatSlow, kTargetAndSources, pfmerge},
              {'$', "pfadd"}, replicate_values),
