@@ -8,6 +8,7 @@
 // how far a sweep had come.
 #include <algorithm>
 
+#include "base/prefetch.h"
 #include "engine/store_impl.h"
 
 namespace torc {
@@ -18,6 +19,15 @@ constexpr uint64_t kSweptPerStep = 256 << 10;  // bytes, and at most 1/16 of a s
 constexpr uint64_t kMostDirtySegments = 8;
 constexpr uint64_t kMostSegmentsBetween = 3;  // two checkpoints: less than the slack of the bound on disk use
 constexpr int64_t kQuietBeforeSweepNs = 10'000'000'000;
+
+/// Starts to load the pages that a sweep reaches after the one at `position`: first the header, then the
+/// bytes.
+void prefetch_below(DirtyPages& pages, size_t position) {
+    constexpr size_t kHeadersAhead = 4, kBytesAhead = 2;
+    if (position < kHeadersAhead) return;
+    __builtin_prefetch(pages.at(position - kHeadersAhead).record);
+    prefetch_rest(pages.at(position - kBytesAhead).record->value());
+}
 
 }  // namespace
 
@@ -72,8 +82,10 @@ bool Store::Impl::sweep_some(Store& store) {
         if (!logging()) return false;
         store.begin(batch, clock.wall_ms());
         sweep.left = std::min(sweep.left, shard.dirty.size());
-        while (sweep.left != 0 && batch.byte_size() <= std::min(kSweptPerHold, budget))
-            log_whole(store, batch, shard.dirty.at(--sweep.left));
+        while (sweep.left != 0 && batch.byte_size() <= std::min(kSweptPerHold, budget)) {
+            prefetch_below(shard.dirty, --sweep.left);
+            log_whole(store, batch, shard.dirty.at(sweep.left));
+        }
         swept += batch.byte_size();
         store.commit(batch);
         if (sweep.left != 0) continue;

@@ -11,6 +11,11 @@ namespace {
 /// overflow.
 inline bool take_delta_number(std::string_view& bytes, uint64_t& number) {
     constexpr size_t kMostBytes = 5;
+    if (!bytes.empty() && static_cast<unsigned char>(bytes[0]) < 0x80) {
+        number = static_cast<unsigned char>(bytes[0]);
+        bytes.remove_prefix(1);
+        return true;
+    }
     number = 0;
     for (size_t i = 0; i < bytes.size() && i < kMostBytes; ++i) {
         const auto byte = static_cast<unsigned char>(bytes[i]);

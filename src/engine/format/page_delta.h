@@ -40,7 +40,14 @@ class PageId {
           rest_(load_le<PageNumber>(name.data() + sizeof(uint64_t)) | uint64_t{db} << 32 |
                 uint64_t{slot} << 48) {}
 
-    PageName name() const { return {collection_, static_cast<PageNumber>(rest_)}; }
+    PageName name() const { return {collection_, number()}; }
+    PageNumber number() const { return static_cast<PageNumber>(rest_); }
+    /// The page of the same collection whose number is the nearest multiple of `step` below.
+    PageId rounded_down(PageNumber step) const {
+        PageId first = *this;
+        first.rest_ -= number() % step;
+        return first;
+    }
     SpaceId db() const { return static_cast<SpaceId>(rest_ >> 32); }
     SlotId slot() const { return static_cast<SlotId>(rest_ >> 48); }
     friend bool operator==(const PageId&, const PageId&) = default;

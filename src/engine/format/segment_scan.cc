@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/coding.h"
 #include "engine/format/hint_file.h"
 #include "engine/format/page_delta.h"
+#include "engine/format/page_positions.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scanner.h"
 
@@ -48,7 +48,15 @@ class DeltaHints {
             of_frame_.emplace_back(PageId(record.db, record.slot, *name), delta);
     }
     void end_frame() {
-        for (const auto& [page, delta] : of_frame_) last_of_page_[page] = delta;
+        for (const auto& latest : of_frame_) {
+            uint32_t& position = positions_[latest.first];
+            if (position != PagePositions::kNone) {
+                last_of_page_[position].second = latest.second;
+                continue;
+            }
+            position = static_cast<uint32_t>(last_of_page_.size());
+            last_of_page_.push_back(latest);
+        }
         of_frame_.clear();
     }
     /// Lists the last deltas of the frames that have ended: at a flaw, and at the end of the segment.
@@ -66,6 +74,7 @@ class DeltaHints {
             entries_.push_back(hint_entry_for(record, delta.offset * format::kAlignment, hash_seed_));
         }
         last_of_page_.clear();
+        positions_.clear();
     }
 
   private:
@@ -76,8 +85,8 @@ class DeltaHints {
 
     std::vector<format::HintEntry>& entries_;
     uint64_t hash_seed_;
-    std::vector<std::pair<PageId, Delta>> of_frame_;
-    boost::unordered_flat_map<PageId, Delta, PageId::Hash> last_of_page_;
+    std::vector<std::pair<PageId, Delta>> of_frame_, last_of_page_;
+    PagePositions positions_;  // in last_of_page_
 };
 
 constexpr size_t kSample = 1024;

@@ -1,7 +1,6 @@
 #include "engine/index/page_replay.h"
 
 #include <algorithm>
-#include <boost/unordered/unordered_flat_map.hpp>
 #include <cstring>
 #include <numeric>
 #include <span>
@@ -9,6 +8,7 @@
 #include "base/hash.h"
 #include "base/prefetch.h"
 #include "engine/format/page_delta.h"
+#include "engine/format/page_positions.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scanner.h"
 #include "engine/log/segment_set_writer.h"
@@ -67,7 +67,6 @@ class PageReplay {
         std::ranges::sort(order, {}, [&](uint32_t i) {
             return std::pair(plan_.pages[i].image_segment, plan_.pages[i].image_offset);
         });
-        by_name_.reserve(order.size());
         for (size_t first = 0, past = 0; first < order.size(); first = past) {
             const RedoPage& begin = plan_.pages[order[first]];
             uint64_t end = begin.image_offset + begin.image_bytes;
@@ -102,7 +101,7 @@ class PageReplay {
                 continue;
             pages_[i].record.reset(Record::create(image->key, kPageType, image->value, kNoExpiry));
             pages_[i].lsn = image->lsn;
-            by_name_.emplace(PageId(wanted.db, wanted.slot, image->key), i);
+            by_name_[PageId(wanted.db, wanted.slot, image->key)] = i;
         }
         return {};
     }
@@ -137,8 +136,8 @@ class PageReplay {
         targets_.clear();
         DeltaPages names(record.key);
         while (const auto name = names.next()) {
-            const auto found = by_name_.find(PageId(record.db, record.slot, *name));
-            targets_.push_back(found == by_name_.end() ? nullptr : &pages_[found->second]);
+            const uint32_t found = by_name_.find(PageId(record.db, record.slot, *name));
+            targets_.push_back(found == PagePositions::kNone ? nullptr : &pages_[found]);
             __builtin_prefetch(targets_.back());
         }
         const auto is_changed = [&](const ReplayedPage* page) {
@@ -153,7 +152,7 @@ class PageReplay {
     SegmentSetWriter& segments_;
     const RedoPlan& plan_;
     std::vector<ReplayedPage> pages_;
-    boost::unordered_flat_map<PageId, uint32_t, PageId::Hash> by_name_;  // the pages whose image was read
+    PagePositions by_name_;               // the pages whose image was read
     std::vector<ReplayedPage*> targets_;  // of one record's pages; null: not in the plan
     std::string bytes_;
 };

@@ -54,9 +54,8 @@ void ShardLock::wake_all() {
 }
 
 void ShardLock::lock() {
-    for (int round = 0; !try_lock(); ++round) {
-        if (round >= 4) std::this_thread::yield();
-    }
+    // The holder may be waiting for this very processor.
+    while (!try_lock()) std::this_thread::yield();
 }
 
 }  // namespace torc
