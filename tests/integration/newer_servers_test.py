@@ -5,6 +5,7 @@ usage: newer_servers_test.py TORC_SERVER TORC [TEST ...]
 TORC_REDIS8_BIN and TORC_VALKEY9_BIN name the directories with their programs.
 """
 import os
+import random
 import shutil
 import subprocess
 import sys
@@ -205,6 +206,27 @@ class Redis(BothServers, RedisFilesCase):
         torc("SAVE")
         saved = (torc.directory / "dump.rdb").read_bytes()
         self.expect_same(self.start_on(self.program("redis-server"), "restored", saved), torc)
+
+    def test_a_groups_lag_after_trimming_and_deleting(self):
+        servers = self.source(), self.start(TORC_SERVER, "torc")
+        rng = random.Random(1)
+        for stream in range(60):
+            key, last, history = f"x{stream}", 0, []
+            for step in range(30):
+                command = f"XGROUP CREATE {key} g 0 MKSTREAM" if step == 0 else rng.choice([
+                    *[f"XADD {key} {(last := last + 1)}-0 a 1"] * 4,
+                    *[f"XREADGROUP GROUP g c COUNT {rng.randint(1, 2)} STREAMS {key} >"] * 2,
+                    f"XTRIM {key} MAXLEN {rng.randrange(5)}", f"XDEL {key} {last - rng.randrange(min(last, 8))}-0"])
+                history.append(command)
+                self.assertEqual(*[(server(command), server(f"XINFO GROUPS {key}")) for server in servers], history)
+
+    def test_a_killed_client_is_not_listed(self):
+        torc = self.start(TORC_SERVER, "torc")
+        with torc.client.client() as victim:
+            number = victim.execute_command("CLIENT", "ID")
+            both = torc.client.pipeline(transaction=False)
+            both.execute_command("CLIENT", "KILL", "ID", number).execute_command("CLIENT", "LIST", "ID", number)
+            self.assertEqual(both.execute(), [1, b""])
 
 
 class Valkey(BothServers, RedisFilesCase):

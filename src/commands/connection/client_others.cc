@@ -135,6 +135,7 @@ void client_list(Call& call) {
     // Lines come in the order of the ids asked for, as often as asked for.
     std::vector<std::string> lines(std::max<size_t>(ids.size(), 1));
     call.node.clients().for_each([&](ClientState& client) {
+        if (client.close_asap) return;  // it was killed, and its thread is about to close it
         if (!type.empty() && !client_has_type(client, type)) return;
         if (ids.empty()) {
             lines[0] += client_line(client, call.node.transactions(), call.now_ms);

@@ -7,6 +7,7 @@
 #include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
+#include "commands/hash/fields_clause.h"
 #include "commands/hash/hash_access.h"
 #include "commands/hash/hash_commands.h"
 #include "commands/hash/hash_replication.h"
@@ -104,7 +105,9 @@ void change_fields(Call& call, FoundHash& found, Args names, const Change& chang
     if (changed) store_hash_after_reply(call, call.args[1], found, mark);
 }
 
-void expire_fields(Call& call, ExpiryUnit unit) {
+void expire_fields(Call& as_sent, ExpiryUnit unit) {
+    const OptionsFirst ordered(as_sent, 1);
+    Call call = ordered.call();
     auto found = find_hash_to_change(call, call.args[1]);
     if (!found) return;
     const auto at_ms = field_expiry_time(call, call.args[2], unit);
@@ -184,7 +187,9 @@ void hpersist(Call& call) {
     });
 }
 
-void hgetex(Call& call) {
+void hgetex(Call& as_sent) {
+    const OptionsFirst ordered(as_sent, 1);
+    Call call = ordered.call();
     auto found = find_hash(call, call.args[1]);
     if (!found) return;
     const ExpiryUnit unit = expiry_unit(call.args[2]);
@@ -271,7 +276,9 @@ std::optional<SetexOptions> setex_options(Call& call) {
     return wrong_number();  // without FIELDS
 }
 
-void hsetex(Call& call) {
+void hsetex(Call& as_sent) {
+    const OptionsFirst ordered(as_sent, 2);
+    Call call = ordered.call();
     const auto options = setex_options(call);
     if (!options) return;
     auto found = find_hash_to_change(call, call.args[1]);
@@ -303,29 +310,21 @@ void hexpireat_events(const KeyEvents& events) {
 }
 
 void hgetex_events(const KeyEvents& events) {
-    events.emit_each(word_is(events.args()[2], "persist") ? "hpersist" : "hexpire");
-}
-
-/// Returns the position of the word FIELDS, or the number of arguments if it's missing.
-size_t fields_keyword_at(Args args) {
-    size_t at = 2;
-    while (at < args.size() && !word_is(args[at], "fields")) ++at;
-    return at;
+    const auto is_persist = [](std::string_view word) { return word_is(word, "persist"); };
+    events.emit_each(has_option(events.args(), 1, is_persist) ? "hpersist" : "hexpire");
 }
 
 void hsetex_events(const KeyEvents& events) {
     events.emit_each("hset");
-    const Args options = events.args().first(fields_keyword_at(events.args())).subspan(2);
-    if (std::ranges::any_of(options, is_expiry_option)) events.emit_for_last('h', "hexpire");
+    if (has_option(events.args(), 2, is_expiry_option)) events.emit_for_last('h', "hexpire");
 }
 
-/// Replicates a command that ends with `FIELDS count field [field ...]`.
 void replicate_fields(ReplicaFeed& feed) {
-    send_fields(feed, {.first = fields_keyword_at(feed.args()) + 2, .step = 1});
+    send_fields(feed, find_fields(feed.args(), 1));
 }
 
 void replicate_hsetex(ReplicaFeed& feed) {
-    send_fields(feed, {.first = fields_keyword_at(feed.args()) + 2, .step = 2});
+    send_fields(feed, find_fields(feed.args(), 2));
 }
 
 constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};

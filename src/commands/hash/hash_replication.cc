@@ -1,5 +1,7 @@
 #include "commands/hash/hash_replication.h"
 
+#include <algorithm>
+
 #include "commands/large_values.h"
 #include "types/hash/hash_value.h"
 
@@ -12,7 +14,8 @@ void send_fields(ReplicaFeed& feed, FieldPlaces places) {
     if (!value) return feed.send({"DEL", key});
     HashValue hash(value->bytes, ran.now_ms, named_pages(ran.keys, key, value->bytes));
     std::vector<std::string_view> names;
-    for (size_t at = places.first; at < ran.args.size(); at += places.step) names.push_back(ran.args[at]);
+    const size_t end = std::min(places.end, ran.args.size());
+    for (size_t at = places.first; at < end; at += places.step) names.push_back(ran.args[at]);
     names.insert(names.end(), feed.dropped_fields().begin(), feed.dropped_fields().end());
     std::vector<std::string_view> removal = {"HDEL", key};
     for (const std::string_view name : names) {

@@ -6,10 +6,11 @@
 
 namespace torc {
 
-/// The places of field names among a command's arguments: from `first` to the end, `step` apart.
+/// The places of field names among a command's arguments: from `first` to before `end`, `step` apart.
 struct FieldPlaces {
     size_t first;
     size_t step;
+    size_t end = SIZE_MAX;
 };
 
 /// Sends the present state of the named fields, and of those that the command found expired.

@@ -30,9 +30,17 @@ inline std::optional<int64_t> entries_up_to(const StreamValue& stream, StreamId 
     return id == first ? std::optional(added - size + 1) : std::nullopt;
 }
 
+/// True if entries that the group had not been given were trimmed, or deleted from the front.
+inline bool has_missed_entries(const StreamGroup& group, const StreamValue& stream) {
+    // The counts come first, because the first entry may be on disk.
+    const auto removed = static_cast<int64_t>(stream.entries_added() - stream.size());
+    return group.entries_read < removed && (stream.size() == 0 || group.last_id < stream.first().id());
+}
+
 /// The group has been given this entry, the next one for it.
 inline void advance(StreamGroup& group, const StreamValue& stream, StreamId id) {
-    if (group.entries_read != StreamGroup::kUnknown && !may_have_holes_after(stream, id))
+    if (group.entries_read != StreamGroup::kUnknown && !may_have_holes_after(stream, group.last_id) &&
+        !has_missed_entries(group, stream))
         ++group.entries_read;
     else if (stream.entries_added() != 0)
         group.entries_read = entries_up_to(stream, id).value_or(StreamGroup::kUnknown);
@@ -42,7 +50,10 @@ inline void advance(StreamGroup& group, const StreamValue& stream, StreamId id) 
 /// Entries that the group is still to be given.
 inline std::optional<int64_t> lag(const StreamGroup& group, const StreamValue& stream) {
     const auto added = static_cast<int64_t>(stream.entries_added());
-    if (added == 0) return 0;
+    if (stream.size() == 0) return 0;
+    if (const StreamId first = stream.first().id();
+        group.last_id < first && stream.highest_deleted_id() < first)
+        return static_cast<int64_t>(stream.size());
     if (group.entries_read != StreamGroup::kUnknown && !may_have_holes_after(stream, group.last_id))
         return added - group.entries_read;
     const auto read = entries_up_to(stream, group.last_id);

@@ -81,7 +81,7 @@ std::optional<ReadRequest> read_request(Call& call, bool of_group) {
         }
     }
     if (request.keys == 0) return refuse(errors::kSyntax);
-    if (of_group && request.group.empty()) return refuse("ERR Missing GROUP option for XREADGROUP");
+    if (of_group && request.group_at == 0) return refuse("ERR Missing GROUP option for XREADGROUP");
     return request;
 }
 

@@ -85,7 +85,7 @@ void set(Call& call) {
                                                      : look_without_bytes(call.keys, key, Keyspace::kUsed);
     if ((options->get || options->condition.is_given()) && old && old->type != ValueType::string)
         return call.reply.error(errors::kWrongType);
-    if (!options->condition.is_valid(call)) return;
+    if (old && !options->condition.is_valid(call)) return;
     const bool holds = options->condition.holds(old ? std::optional(old->bytes) : std::nullopt);
     if (options->get) old ? call.reply.bulk(old->bytes) : call.reply.null();
     if ((options->if_absent && old) || (options->if_present && !old) || !holds) {

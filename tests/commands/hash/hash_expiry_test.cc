@@ -85,6 +85,18 @@ TEST_F(HashExpiryCommands, SetexSetsAllOrNothing) {
     EXPECT_EQ(run("EXISTS g"), ":0\r\n");
 }
 
+TEST_F(HashExpiryCommands, OptionsMayFollowTheFields) {
+    EXPECT_EQ(run("HSETEX n FNX FIELDS 2 ex 1 nx 2 EX 100"), ":1\r\n");
+    EXPECT_EQ(run("HTTL n FIELDS 2 ex nx"), "*2\r\n:100\r\n:100\r\n");
+    EXPECT_EQ(run("HEXPIRE n 50 FIELDS 1 nx GT"), "*1\r\n:0\r\n");
+    EXPECT_EQ(run("HEXPIRE n 50 FIELDS 1 nx LT"), "*1\r\n:1\r\n");
+    EXPECT_EQ(run("HGETEX n FIELDS 1 ex PERSIST"), "*1\r\n$1\r\n1\r\n");
+    for (const char* const wrong : {"HGETEX n FIELDS 1 ex EX", "HGETEX n EX 5 FIELDS 1 ex PERSIST",
+                                    "HEXPIRE n 5 XX FIELDS 1 nx LT", "HSETEX n FIELDS 1 ex 3 EX"})
+        EXPECT_TRUE(run(wrong).starts_with("-ERR")) << wrong;
+    EXPECT_EQ(run("HTTL n FIELDS 2 ex nx"), "*2\r\n:-1\r\n:50\r\n");
+}
+
 TEST_F(HashExpiryCommands, MistakesChangeNothing) {
     run("SET s v");
     const uint64_t changes = world.changes;

@@ -32,6 +32,7 @@ TEST_F(CompareAndChange, OrAtItsDigest) {
     EXPECT_EQ(run("DIGEST none"), kNull);
     EXPECT_EQ(run("SET k w IFDEQ abc"), "-ERR must be exactly 16 hexadecimal characters\r\n");
     EXPECT_EQ(run("SET k w IFDNE f7042be43fb80714"), kNull);
+    EXPECT_EQ(run("SET missing w IFDEQ abc"), "$-1\r\n");
     EXPECT_EQ(run("SET k w IFDEQ F7042BE43FB80714"), "+OK\r\n");
     run("HSET h a 1");
     EXPECT_EQ(run("DIGEST h"), kWrongType);
