@@ -26,7 +26,7 @@ list(JOIN left_out ":" left_out)
 set(slow_script JsonLibraryTest.DecodesWhatItEncodes)
 set(slow_types SetValueTest.AgreesWithAModel* PagedZset.DoesWhatAModelDoes LargeString.DoesWhatAStringDoes
     ZsetValue.AgreesWithAMap PendingEntries.AreTheSameInPagesAndInTheRecord)
-set(slow_engine SpaceGuard.NoFailing* HashIndex.AWalkMissesNothing*)
+set(slow_engine StoreMerge.*ForLong StoreMerge.Survives* StoreTables.OneHuge* SpaceGuard.NoFailing* HashIndex.AWalkMissesNothing*)
 set(slow_cluster RingAgreementFaults.AnySaveMayFail RingBytes.FlippedBits* RingAgreement.TwoOperatorsWhoForce*)
 set(slow_consensus GroupModel.RandomHistoriesAreSafeAndEndSettled)
 set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.CostsInProportion* Exchange.WaitsFor*

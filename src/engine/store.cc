@@ -92,9 +92,13 @@ Result<RecoveryReport> Store::load() {
         const Impl::Where w = im.where(db, slot);
         im.change_index(w, [&](HashIndex::Context& context) { w.table.reserve(keys, context); });
     };
+    RecoveryReport of_tables;
+    if (auto opened = im.open_tables(of_tables); !opened) return fail(opened.error());
     std::vector<LogAddress> unclassified;
     std::vector<RecoveredKey> homes;
     auto on_key = [&im, &unclassified, &homes](const RecoveredKey& key) {
+        if (im.has_tables()) im.note_recovered(key);
+        if (key.is_deletion) return;
         if (__builtin_expect(holds_pages(key.db) && key.type == kCondemnedType, 0))
             im.note_condemned({key.db, key.slot, key.hash, {}, 0});
         if (__builtin_expect(holds_pages(key.db) && key.type == kHomeType, 0)) homes.push_back(key);
@@ -116,6 +120,9 @@ Result<RecoveryReport> Store::load() {
     auto on_progress = [&im](double done) { im.progress.store(done, std::memory_order_relaxed); };
     auto report = im.segments->recover(expected, on_key, on_progress);
     if (!report) return fail(report.error());
+    report->unreadable_ranges += of_tables.unreadable_ranges;
+    report->messages.insert(report->messages.end(), of_tables.messages.begin(), of_tables.messages.end());
+    im.count_tables(*report);
     if (auto redone = im.redo(*report); !redone) return fail(redone.error());
     im.count_expiring_by_fields(std::move(unclassified));
     for (const RecoveredKey& home : homes)
@@ -135,6 +142,7 @@ Result<RecoveryReport> Store::load() {
     im.log_on.store(im.options.log_enabled, std::memory_order_relaxed);
     im.logs_deltas.store(im.options.log_enabled && im.admits_deltas, std::memory_order_relaxed);
     limit_dirty_bytes(UINT64_MAX);
+    im.start_merges(*this);
     im.progress.store(1, std::memory_order_relaxed);
     return report;
 }
@@ -168,7 +176,10 @@ HashIndex* Store::table(SpaceId db, SlotId slot) {
 Lookup Store::lookup(SpaceId db, const KeyRef& key) {
     Lookup result;
     Impl::DbSpace* const space = impl_->space(db);
-    if (space == nullptr) return result;
+    if (space == nullptr) {
+        if (impl_->has_tables()) result = impl_->look_in_table(db, key, {});
+        return result;
+    }
     space->tables[key.slot].match(key.hash, [&](IndexEntry entry, HashIndex::Place) {
         if (!entry.is_cold()) {
             Record* const record = entry.record();
@@ -180,13 +191,14 @@ Lookup Store::lookup(SpaceId db, const KeyRef& key) {
         if (result.state == Lookup::State::absent) result = {Lookup::State::cold, nullptr, entry.address()};
         return false;
     });
+    if (result.state == Lookup::State::absent && impl_->has_tables()) result = impl_->look_in_table(db, key, {});
     return result;
 }
 
 Lookup Store::lookup_except(SpaceId db, const KeyRef& key, const std::vector<LogAddress>& not_these) {
     Lookup result;
     Impl::DbSpace* const space = impl_->space(db);
-    if (space == nullptr) return result;
+    if (space == nullptr) return impl_->has_tables() ? impl_->look_in_table(db, key, not_these) : result;
     space->tables[key.slot].match(key.hash, [&](IndexEntry entry, HashIndex::Place) {
         if (!entry.is_cold()) {
             if (entry.record()->key() != key.bytes) return false;
@@ -198,10 +210,12 @@ Lookup Store::lookup_except(SpaceId db, const KeyRef& key, const std::vector<Log
             result = {Lookup::State::cold, nullptr, entry.address()};
         return false;
     });
+    if (result.state == Lookup::State::absent && impl_->has_tables()) result = impl_->look_in_table(db, key, not_these);
     return result;
 }
 
 bool Store::install(SpaceId db, const KeyRef& key, LogAddress address, const StoredRecord& stored) {
+    if (address.is_in_table()) return impl_->install_from_table(db, key, address, stored);
     if (!impl_->exists(db, key.slot)) return false;
     const Impl::Where w = impl_->where(db, key.slot);
     if (stored.value_damaged) {

@@ -10,6 +10,8 @@
 //
 // Expiry: a record whose time has passed is still found; the caller compares expire_at_ms() with its clock,
 // hides it, and may erase it. The engine itself removes expired records only in expire_step().
+//
+// Tables: a key that is only in its shard's table is a cold key like any other. read() takes its address.
 #pragma once
 
 #include <array>
@@ -36,6 +38,7 @@
 #include "engine/format/pages.h"
 #include "engine/index/record.h"
 #include "engine/index/shard_lock.h"
+#include "engine/table_access.h"
 
 namespace torc {
 
@@ -43,7 +46,7 @@ class EvictionChoice;
 class HashIndex;
 struct RecordHead;
 struct RecoveredKey;
-struct RecordView;
+class Table;
 
 enum class MaxmemoryPolicy : uint8_t {
     noeviction,
@@ -100,7 +103,7 @@ struct Lookup {
     enum class State : uint8_t { absent, resident, cold };
     State state = State::absent;
     Record* record = nullptr;  // resident
-    LogAddress address;        // cold: fetch this, then install(); it may prove to be another key
+    LogAddress address;        // cold: Store::read() this, then install(); it may prove to be another key, or none
 };
 
 /// As expire_step() and expire_cold() tell of it; views are good during the call.
@@ -144,6 +147,10 @@ class Store {
         unsigned databases = 16;
         bool log_enabled = true;  // appendonly, or save points
         bool all_types = true;    // records of other types than string and cell may come, and pages
+        /// When shards are merged into tables. Existing tables are read and kept up to date under any setting.
+        enum class Merging : uint8_t { off, automatic, eager /* for tests: whenever a value is cold */ };
+        Merging merging = Merging::off;
+        size_t max_open_tables = 1100;  // file descriptors
         Log::Options log;
         uint64_t random_seed = 0;  // for a new directory's hash seed and ids, and for sampling
     };
@@ -169,6 +176,13 @@ class Store {
     /// The slot's index, for a caller that looks up many names in it and changes nothing. Valid until the
     /// database is flushed. Null if the database has never been written to.
     HashIndex* table(SpaceId db, SlotId slot);
+    /// Reads what a lookup of this key found cold; blocks on the disk. Any thread, with or without the lock. The
+    /// result has another key if the address was another key's, or if it `is_absent`. A damaged block of a table
+    /// gives this key with a damaged value. ErrorKind::corrupt: as SegmentSet::read(), also for a stale address.
+    /// Unless `may_wait`, ErrorKind::busy when the bytes aren't in the page cache, or are many.
+    Result<StoredRecord> read(SpaceId db, const KeyRef& key, LogAddress address, bool may_wait = true) const;
+    /// Reads the record at an address that a walk gave. An address from lookup() needs the call above.
+    Result<StoredRecord> read(LogAddress address) const;
     /// Puts a fetched record into RAM, pinned. False when the entry at that address is gone (look again) or
     /// the record is another key's: then lookup() is told to skip that address by `not_these`.
     bool install(SpaceId db, const KeyRef& key, LogAddress address, const StoredRecord& stored);
@@ -230,19 +244,26 @@ class Store {
     /// 13).
     Lsn shard_lsn(ShardId shard) const;
 
-    // ---- walking; all of it by hash prefix, never reading a key from disk
+    // ---- walking, by hash prefix. These calls block on the disk only to read a table (see Among). The address of
+    // a record in RAM is of no use to the caller.
     /// Calls `visit` for each entry of one bucket at the cursor, with its shard locked, and returns the next
     /// cursor; 0 at the end. A key that is present throughout a walk is visited at least once whatever grows,
     /// shrinks or is deleted meanwhile. Cursors are below 2^53 (clients parse them as doubles). Record is
     /// null for a cold key.
     uint64_t scan_bucket(DbId db, uint64_t cursor, const std::function<void(Record*, LogAddress)>& visit);
+    /// Whether scan_bucket() would read a table from disk. Shard locked.
+    bool scan_would_block(DbId db, uint64_t cursor) const;
+    /// Reads what scan_bucket() needs at the cursor and some way beyond into a small cache. Any thread, no lock.
+    void read_ahead_of_scan(DbId db, uint64_t cursor) const;
     static ShardId scan_shard(uint64_t cursor);
     /// All entries of one slot, its shard locked. Record is null for a cold key. Nothing may change meanwhile.
-    void walk_slot(DbId db, SlotId slot, const std::function<void(Record*, LogAddress)>& visit);
+    /// A part of a table that can't be read shows as one address that can't be read.
+    void walk_slot(DbId db, SlotId slot, const std::function<void(Record*, LogAddress)>& visit,
+                   Among among = Among::all);
     /// Entries that may be of a key of which only the hash's lower bits are known (50 are enough), its shard
     /// locked. Record is null for a cold key. Nothing may change meanwhile.
     void match_hash(DbId db, SlotId slot, uint64_t hash,
-                    const std::function<void(Record*, LogAddress)>& visit);
+                    const std::function<void(Record*, LogAddress)>& visit, Among among = Among::all);
     /// Keys in a shard, for planning a scan and RANDOMKEY; no lock needed (relaxed).
     uint64_t shard_size(DbId db, ShardId shard) const;
     uint64_t db_size(SpaceId db) const;     // no lock
@@ -361,12 +382,54 @@ class Store {
     bool is_needed_for_redo(uint64_t segment_id, Lsn highest_lsn);
     CheckpointStats checkpoint_stats() const;  // any thread
 
+    // ---- tables. Each of these takes the locks that it needs, unless it says otherwise.
+    /// Before the first merge; the hook must outlive the store. With a hook, expiry in tables is its owner's job.
+    void set_table_hook(TableHook* hook);
+    void set_merging(Options::Merging merging);  // any thread
+    /// Does a few milliseconds of counting after a start, or of a merge that is due. Returns false when there is
+    /// nothing to do now. `is_disk_short`: merges that free disk space shouldn't be put off. Blocks on the disk.
+    Result<bool> merge_step(bool is_disk_short);
+    /// Merges every shard that has changed, whatever the setting, and unloads the records if `unloads`. For tests.
+    Result<void> merge_all(bool unloads);
+    /// Writers should wait, because the index grows faster than merges shrink it. Any thread, no lock.
+    bool merges_lag() const;
+    /// True while no write has come for some time and all that was worth merging is merged. Any thread, no lock.
+    bool tables_are_at_rest() const;
+    /// False until the first merge begins. Any thread, no lock.
+    bool has_tables() const;
+    /// After a start, a key that is both in the log and in a table counts twice until merge_step() or settle_shard()
+    /// has noticed. False until then. Any thread, no lock.
+    bool has_exact_counts() const;
+    /// Corrects the shard's counts at once, and passes on each record of its table that the log replaces or deletes,
+    /// with no lock held. Does nothing the second time, or after merge_step(). Fails if a block can't be read.
+    Result<void> settle_shard(ShardId shard, const std::function<void(const RecordView&)>& on_replaced = {});
+    /// Shard locked. No I/O, but it copies 16 bytes or so for each of the table's keys that has changed.
+    TableSlice table_slice(SpaceId db, ShardId shard) const;
+    /// Changes when the shard has another table and the merged entries have left the index; 0: none. Any thread, no lock.
+    uint64_t table_generation(ShardId shard) const;
+    /// Null if the shard has no table, or it can't be opened. Any thread, no lock.
+    std::shared_ptr<const Table> table_reader(ShardId shard) const;
+    /// As the hook wrote it. Empty if there was no hook, or a database of the table was flushed since. Blocks.
+    Result<std::string> table_summary(ShardId shard) const;
+    /// True once a part of the shard's table was found unreadable. Any thread, no lock.
+    bool is_table_damaged(ShardId shard) const;
+    /// Keys in the unreadable parts of the shard's table are absent from now on, instead of damaged. The next merge,
+    /// which becomes due, makes that durable. Shard locked.
+    void forget_table_damage(ShardId shard);
+    void rewrite_table_soon(ShardId shard);  // any thread, no lock
+    void set_max_open_tables(size_t count);  // after load()
+    TableStats table_stats() const;  // any thread, no lock
+
     // ---- compaction: shard locked; `hash`: the index hash of the record's key
     /// The entry of this slot that stands for the record at `from`, in RAM or not, stands for its copy at
     /// `to` from now on, and the live bytes move along. False when there's no such entry: the copy is dead.
     bool relocate(SpaceId db, SlotId slot, uint64_t hash, LogAddress from, LogAddress to, uint32_t padded);
     /// Whether the record at this address is live.
     bool refers_to(SpaceId db, SlotId slot, uint64_t hash, LogAddress address) const;
+    /// Whether a table may hold the key that this tombstone deletes. No lock held.
+    bool hides_table_record(const format::HintEntry& tombstone) const;
+    /// Whether a table may hold records that this flush record hides. No lock held.
+    bool hides_table_records(DbId db, Lsn flushed_at) const;
 
     ShardLock& shard_lock(ShardId shard);
     /// One lock more, for commands that may touch keys which nobody named: who has it may wait for shards while holding
@@ -383,6 +446,7 @@ class Store {
     void offline(unsigned thread);
 
   private:
+    friend class ColdSnapshot;
     Store();
     bool expire_one_cold(WriteBatch& batch, int64_t now_ms, const ExpiryWheel::Ref& ref, LogAddress address,
                          const RecordHead* head, const OnExpired& on_expired);

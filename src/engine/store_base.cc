@@ -7,11 +7,15 @@
 // copy.) Then each shard is gone over in short holds. A key that changes meanwhile is logged by its own
 // change; being written twice does no harm. Until OK is answered nothing more is promised than while the log
 // was off.
+//
+// The flush records hide the tables too. Their keys would not fit into the index, so each table is merged once more
+// instead, which gives it a watermark above the flush records.
 #include <deque>
 
 #include "base/hash.h"
 #include "engine/all_shards_locked.h"
 #include "engine/store_impl.h"
+#include "engine/tier/table_merger.h"
 
 namespace torc {
 
@@ -72,6 +76,8 @@ struct Store::Impl::Base {
                 position = w.table.walk(position, [&](IndexEntry entry, HashIndex::Place) {
                     if (entry.is_cold()) {
                         if (everything) cold.push_back(entry.address());
+                    } else if (is_table_backed(entry.record())) {
+                        return;
                     } else if (everything || (!entry.record()->dirty() && !entry.record()->address())) {
                         write(w, db, slot, entry.record());
                     }
@@ -103,6 +109,8 @@ Result<void> Store::set_log_enabled(bool on) {
     Impl& im = *impl_;
     std::lock_guard switching(im.switch_mutex);
     if (on == im.logging()) return {};
+    const std::lock_guard merging(im.merger().mutex());
+    im.merger().stop();
     if (!on) {
         im.logs_deltas.store(false, std::memory_order_relaxed);
         checkpoint();
@@ -122,6 +130,9 @@ Result<void> Store::set_log_enabled(bool on) {
             for (unsigned slot = 0; slot < kSlots; ++slot)
                 if (auto copied = base.copy_table(static_cast<SpaceId>(db), static_cast<SlotId>(slot)); !copied)
                     return copied;
+        }
+        if (base.everything && im.has_tables()) {
+            if (auto merged = im.merger().merge_all(TableMerger::Scope::tables); !merged) return merged;
         }
         im.log->flush();
         return im.log->sync();

@@ -57,7 +57,8 @@ void Store::Impl::sweep_wheel(Shard& shard) {
     size_t live = 0;
     const auto index = static_cast<size_t>(&shard - shards.data());
     for (const auto& slot : spaces)
-        if (const DbSpace* s = slot.load(std::memory_order_acquire)) live += s->parts[index].expires.count();
+        if (const DbSpace* s = slot.load(std::memory_order_acquire))  // keys in tables have no reference
+            live += std::min(s->parts[index].expires.count(), s->index_entries(static_cast<ShardId>(index)));
     if (!shard.wheel->overfull(live)) return;
     std::vector<ExpiryWheel::Ref> refs;
     shard.wheel->sweep(kSweep, refs);
@@ -108,7 +109,7 @@ void Store::Impl::note_due_cold(std::vector<DueCold>& due) {
 
 bool Store::cold_expiries_wait(int64_t now_ms) const {
     const size_t count = impl_->due_cold_count.load(std::memory_order_relaxed);
-    return count >= kWorthReading ||
+    return count >= kWorthReading || impl_->table_expiries_wait(now_ms) ||
            (count != 0 && now_ms - impl_->due_cold_since_ms.load(std::memory_order_relaxed) >= kColdExpiryDelayMs);
 }
 
@@ -130,7 +131,7 @@ unsigned Store::expire_cold(int64_t now_ms, const OnExpired& on_expired) {
         removed += expire_one_cold(batch, now_ms, due[i].ref, due[i].address, head, on_expired) ? 1 : 0;
     });
     im.used.fetch_sub(static_cast<int64_t>(due.size() * sizeof(Impl::DueCold)), std::memory_order_relaxed);
-    return removed;
+    return removed + im.expire_in_tables(*this, now_ms, on_expired);
 }
 
 /// Removes the record at the address if it's the reference's key and its time has passed.

@@ -12,7 +12,8 @@ constexpr uint64_t kFreedPerStep = 256;  // buckets, which may hold pages of kil
 
 void Store::flush_db(WriteBatch& batch, DbId db, bool lazily) {
     Impl& im = *impl_;
-    if (im.space(db) == nullptr && im.space(pages_of(db)) == nullptr) return;
+    const bool is_in_tables = im.has_tables() && im.flush_tables(db);
+    if (im.space(db) == nullptr && im.space(pages_of(db)) == nullptr && !is_in_tables) return;
     if (im.logging()) {
         batch.log_.add_flush(db);  // of its pages, too
         for (unsigned shard = 0; shard < kShards; ++shard)
@@ -83,7 +84,7 @@ bool Store::Impl::free_space(Flushed& item, uint64_t buckets) {
             item.position = table.walk(item.position, [&](IndexEntry entry, HashIndex::Place) {
                 if (entry.is_cold()) return;
                 Record* const record = entry.record();
-                if (!item.live_settled && !record->dirty() && record->address())
+                if (!item.live_settled && !record->dirty() && record->address() && !is_table_backed(record))
                     segments->remove_live(record->address(), padded_size(record));
                 Record::destroy(record);
             });

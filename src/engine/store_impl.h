@@ -4,6 +4,7 @@
 //       tables[16384]   one HashIndex per slot, four to a cache line: no pointer between a key and its bucket
 //       parts[1024]     counters per shard
 //   Shard[1024]         lock, LSN, expiry wheel, dirty pages
+//   TableSet            each shard's table on disk. The counts of keys include its keys
 //
 // Counters are written under the shard's lock and read anywhere (relaxed). used_bytes() is one number that
 // shards report to when their unreported share exceeds report_above, so that it's never off by more than 1024
@@ -31,8 +32,12 @@
 #include "engine/index/reclaimer.h"
 #include "engine/log/segment_set_writer.h"
 #include "engine/store.h"
+#include "engine/tier/table_address.h"
+#include "engine/tier/table_set.h"
 
 namespace torc {
+
+class TableMerger;
 
 /// A number that one thread at a time changes (under a lock) and any reads.
 class Counter {
@@ -51,6 +56,7 @@ struct Store::Impl {
     struct alignas(64) Part {
         Counter keys, expires, resident, record_bytes, index_bytes;
         Counter expires_by_fields;  // those of `expires` whose keys have no TTL (key_ttl.h)
+        Counter table_backed;       // those of `resident` that are copies of a table's entries
 
         /// Never negative, although a hash with a damaged value may have been counted as the other kind.
         uint64_t keys_with_ttl() const {
@@ -58,13 +64,21 @@ struct Store::Impl {
             return static_cast<uint64_t>(std::max<int64_t>(expires.get() - by_fields, 0));
         }
         void reset() {
-            for (Counter* counter : {&keys, &expires, &expires_by_fields, &resident, &record_bytes, &index_bytes})
+            for (Counter* counter :
+                 {&keys, &expires, &expires_by_fields, &resident, &table_backed, &record_bytes, &index_bytes})
                 counter->add(-counter->get());
         }
     };
     struct DbSpace {
         std::array<HashIndex, kSlots> tables;
         std::array<Part, kShards> parts;
+
+        /// Shard locked.
+        uint64_t index_entries(ShardId shard) const {
+            uint64_t sum = 0;
+            for (unsigned i = 0; i < kSlotsPerShard; ++i) sum += tables[shard * kSlotsPerShard + i].size();
+            return sum;
+        }
     };
     struct alignas(64) Shard {
         // These two and the lock's state share a cache line, the one that is prefetched for a command.
@@ -295,6 +309,53 @@ struct Store::Impl {
     unsigned defragment_buckets(HashIndex::CopyIfSparse copy_if_sparse);
     void shrink_wheel(Shard& shard, uint64_t expiring_keys);
 
+    // store_tables.cc
+    enum class Change : uint8_t { insertion, update, deletion };
+    bool has_tables() const { return __builtin_expect(tables.is_active(), 0); }
+    static bool is_table_backed(const Record* record) {
+        return record->address() == table_address::kTableBacked && !record->pending() && !record->dirty();
+    }
+    Result<void> open_tables(RecoveryReport& report);
+    void note_recovered(const RecoveredKey& key);
+    void count_tables(RecoveryReport& report);
+    Lookup look_in_table(SpaceId db, const KeyRef& key, std::span<const LogAddress> not_these) const;
+    Record* resident(SpaceId db, const KeyRef& key) const;
+    bool is_only_in_table(SpaceId db, const KeyRef& key, LogAddress address, const StoredRecord& stored);
+    bool install_from_table(SpaceId db, const KeyRef& key, LogAddress address, const StoredRecord& stored);
+    void unload_table_backed(const Where& w, Record* record, HashIndex::Place place);
+    void supersede(SpaceId db, const KeyRef& name, Record* old, Change change);
+    bool erase_from_table(Store& store, WriteBatch& batch, SpaceId db, const KeyRef& key, LogAddress address,
+                          const StoredRecord& stored);
+    void uncount(const TableEntry& entry);
+    bool flush_tables(DbId db);
+
+    // store_table_walk.cc
+    using VisitEntry = std::function<void(Record*, LogAddress)>;
+    bool has_table_run(SpaceId db, SlotId slot) const;
+    /// Visits an entry of the index, unless the walk leaves its key to the table.
+    void visit_entry(SlotId slot, IndexEntry entry, Among among, const VisitEntry& visit) const;
+    bool is_walked_in_table(const TableEntry& entry) const;
+    void walk_table(const TableRange& range, const VisitEntry& visit) const;
+    uint64_t scan_both(DbId db, SlotId slot, uint64_t position, const VisitEntry& visit) const;
+    void match_in_table(DbId db, SlotId slot, uint64_t hash, const VisitEntry& visit) const;
+    Lookup random_in_table(DbId db, ShardId shard, Rng& random, bool tries_all) const;
+
+    // store_table_expiry.cc
+    bool table_expiries_wait(int64_t now_ms) const;
+    unsigned expire_in_tables(Store& store, int64_t now_ms, const OnExpired& on_expired);
+    unsigned expire_in_table(Store& store, WriteBatch& batch, const ShardTable& table, const TableDue& due,
+                             int64_t now_ms, const OnExpired& on_expired);
+
+    // store_merge.cc
+    struct Merges;
+    struct MergesDeleter {
+        void operator()(Merges* merges) const;
+    };
+    void start_merges(Store& store);
+    TableMerger& merger() const;
+    /// As MergedIndex::drop_bucket().
+    uint64_t drop_merged(SpaceId db, SlotId slot, uint64_t position);
+
     // store_warm.cc
     struct Warmer;
     struct WarmerDeleter {
@@ -360,6 +421,14 @@ struct Store::Impl {
     std::array<std::atomic<uint32_t>, 64> expire_from{};  // where each part's next step begins
 
     Reclaimer reclaimer;
+
+    alignas(64) TableSet tables{used};
+    std::unique_ptr<Merges, MergesDeleter> merges;
+    std::atomic<bool> is_loaded{false};  // and `merges` is there
+    std::atomic<Options::Merging> merging{options.merging};
+    TableHook* table_hook = nullptr;
+    std::atomic<unsigned> table_expiry_shard{0};
+    std::atomic<int64_t> table_expiry_paused_until_ms{INT64_MIN};
 };
 
 }  // namespace torc

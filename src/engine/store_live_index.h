@@ -27,6 +27,10 @@ class StoreLiveIndex final : public LiveIndex {
     bool is_needed_for_redo(uint64_t segment_id, Lsn highest_lsn) override {
         return store_.is_needed_for_redo(segment_id, highest_lsn);
     }
+    bool hides_table_record(const format::HintEntry& tombstone) override {
+        return store_.hides_table_record(tombstone);
+    }
+    bool hides_table_records(DbId db, Lsn flushed_at) override { return store_.hides_table_records(db, flushed_at); }
     void want_checkpoint() override { store_.want_checkpoint(); }
 
   private:

@@ -207,6 +207,7 @@ static bool is_home_record(const Record& record) {
 }
 
 bool Store::Impl::may_unload(const Record* record) const {
+    if (is_table_backed(record)) return true;
     return !record->dirty() && record->address() && log->is_written(record->address());
 }
 
@@ -316,7 +317,10 @@ Record* Store::Impl::find_candidate(const Where& w, uint64_t hash, HashIndex::Pl
 }
 
 void Store::Impl::unload(const Where& w, Record* record, HashIndex::Place place) {
-    HashIndex::replace(place, IndexEntry::cold(record->address()));
+    if (is_table_backed(record))
+        unload_table_backed(w, record, place);
+    else
+        HashIndex::replace(place, IndexEntry::cold(record->address()));
     account_record(w, record, -1);
     Record::destroy(record);
     w.shard.unloaded.add(1);

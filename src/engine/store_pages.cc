@@ -1,4 +1,5 @@
 // Values that are gone, and their pages: condemned at once, freed in steps by a background thread.
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -112,6 +113,7 @@ void Store::Impl::free_page(Store& store, WriteBatch& batch, const Condemned& fr
         return resident != nullptr;
     });
     if (resident == nullptr) {
+        if (const Lookup found = look_in_table(from.db, key, {}); found.address) cold.push_back({number, found.address});
         // The start may have failed to rebuild this page. Its deltas then count until a tombstone follows.
         if (!segments_of_lost_pages.empty() && cold.size() == before) log_tombstone(batch, from.db, key);
         return;
@@ -120,22 +122,28 @@ void Store::Impl::free_page(Store& store, WriteBatch& batch, const Condemned& fr
     store.erase(batch, from.db, key, resident, Removal::deleted);
 }
 
-/// Pages that aren't in RAM: which entry is whose, only reading them tells. False when compaction has just
-/// moved one: it has to be looked for again.
+/// Pages that aren't in RAM: which entry is whose, only reading them tells. False when compaction or a merge
+/// has just moved one: it has to be looked for again.
 bool Store::Impl::free_cold_pages(Store& store, WriteBatch& batch, Condemned& from,
                                   const std::vector<ColdPage>& cold, int64_t now_ms) {
     std::vector<StoredRecord> found;
     std::vector<LogAddress> addresses;
+    std::vector<ColdPage> unread;
     for (const ColdPage& page : cold) {
-        auto stored = segments->read(page.address, 0);
+        const PageName name(from.owner.collection, page.number);
+        auto stored = store.read(from.db, name.ref(from.slot, hash_seed), page.address);
         from.has_unread |= !stored && stored.error().kind == ErrorKind::io;
-        if (!stored || stored->key != PageName(from.owner.collection, page.number).bytes()) continue;
+        if (!stored && stored.error().kind == ErrorKind::corrupt) unread.push_back(page);
+        if (!stored || stored->key != name.bytes()) continue;
         found.push_back(std::move(*stored));
         addresses.push_back(page.address);
     }
     const std::lock_guard guard(shards[shard_of(from.slot)].lock);
     store.begin(batch, now_ms);
-    bool all_there = true;
+    bool all_there = std::ranges::all_of(unread, [&](const ColdPage& page) {  // damaged, or stale?
+        const uint64_t hash = PageName(from.owner.collection, page.number).ref(from.slot, hash_seed).hash;
+        return !page.address.is_in_table() && store.refers_to(from.db, from.slot, hash, page.address);
+    });
     for (size_t i = 0; i < found.size(); ++i) {
         const KeyRef key{found[i].key, hash64(found[i].key, hash_seed), from.slot};
         all_there &= store.erase_cold(batch, from.db, key, addresses[i], found[i], Removal::deleted);
@@ -175,7 +183,8 @@ bool Store::free_pages_step(int64_t now_ms) {
     std::vector<Impl::ColdPage> cold;
     {
         const std::lock_guard guard(im.shards[shard_of(next.slot)].lock);
-        if (!im.exists(next.db, next.slot)) return true;  // flushed
+        if (!im.exists(next.db, next.slot) && (im.space(next.db) == nullptr || !im.has_table_run(next.db, next.slot)))
+            return true;  // flushed
         begin(im.page_batch, now_ms);
         for (PageNumber number = next.next; number < end; ++number)
             im.free_page(*this, im.page_batch, next, number, cold);

@@ -53,7 +53,7 @@ void Store::recall_for_eviction(int64_t now_ms, bool (*is_worth)(ValueType, std:
         guard.unlock();
         if (drawn.state != Lookup::State::cold) continue;
         --reads_left;
-        const auto stored = im.segments->read(drawn.address, 0);
+        const auto stored = read(drawn.address);
         if (!stored || stored->value_damaged || stored->db != db || shard_of(stored->slot) != shard) continue;
         if (is_worth != nullptr && !is_worth(stored->type, stored->value)) continue;
         const KeyRef key{stored->key, hash64(stored->key, im.hash_seed), stored->slot};

@@ -16,19 +16,21 @@ ShardId Store::scan_shard(uint64_t cursor) {
 }
 
 uint64_t Store::scan_bucket(DbId db, uint64_t cursor, const std::function<void(Record*, LogAddress)>& visit) {
-    Impl::DbSpace* const space = impl_->space(db);
+    const Impl& im = *impl_;
+    Impl::DbSpace* const space = im.space(db);
     if (space == nullptr || cursor >= cursor_of(kSlots - 1, HashIndex::kEndPosition)) return 0;
     unsigned slot = static_cast<unsigned>(cursor >> HashIndex::kPositionBits);
     uint64_t position = cursor & (HashIndex::kEndPosition - 1);
     const unsigned shard_end = (slot / kSlotsPerShard + 1) * kSlotsPerShard;
     for (; slot < shard_end; ++slot, position = 0) {
-        if (space->tables[slot].size() == 0) continue;
-        position = space->tables[slot].walk(position, [&](IndexEntry entry, HashIndex::Place) {
-            if (entry.is_cold())
-                visit(nullptr, entry.address());
-            else
-                visit(entry.record(), entry.record()->address());
-        });
+        const auto id = static_cast<SlotId>(slot);
+        if (im.has_table_run(db, id))
+            position = im.scan_both(db, id, position, visit);
+        else if (space->tables[slot].size() == 0)
+            continue;
+        else
+            position = space->tables[slot].walk(
+                position, [&](IndexEntry entry, HashIndex::Place) { im.visit_entry(id, entry, Among::all, visit); });
         if (position < HashIndex::kEndPosition) return cursor_of(static_cast<SlotId>(slot), position);
         ++slot;
         break;
@@ -38,38 +40,36 @@ uint64_t Store::scan_bucket(DbId db, uint64_t cursor, const std::function<void(R
     while (slot < kSlots) {
         if (slot % kSlotsPerShard == 0) {
             if (space->parts[slot / kSlotsPerShard].keys.get() > 0) break;
+            if (im.has_tables() && is_table_damaged(static_cast<ShardId>(slot / kSlotsPerShard))) break;
             slot += kSlotsPerShard;
         } else {
-            if (space->tables[slot].size() > 0) break;
+            if (space->tables[slot].size() > 0 || im.has_table_run(db, static_cast<SlotId>(slot))) break;
             ++slot;
         }
     }
     return slot >= kSlots ? 0 : cursor_of(static_cast<SlotId>(slot), 0);
 }
 
-void Store::walk_slot(DbId db, SlotId slot, const std::function<void(Record*, LogAddress)>& visit) {
-    Impl::DbSpace* const space = impl_->space(db);
-    if (space == nullptr || space->tables[slot].size() == 0) return;
+void Store::walk_slot(DbId db, SlotId slot, const std::function<void(Record*, LogAddress)>& visit, Among among) {
+    const Impl& im = *impl_;
+    Impl::DbSpace* const space = im.space(db);
+    if (space == nullptr) return;
     for (uint64_t position = 0; position < HashIndex::kEndPosition;)
-        position = space->tables[slot].walk(position, [&](IndexEntry entry, HashIndex::Place) {
-            if (entry.is_cold())
-                visit(nullptr, entry.address());
-            else
-                visit(entry.record(), entry.record()->address());
-        });
+        position = space->tables[slot].walk(
+            position, [&](IndexEntry entry, HashIndex::Place) { im.visit_entry(slot, entry, among, visit); });
+    if (among == Among::all && im.has_table_run(db, slot)) im.walk_table(TableRange::of_run(slot, db), visit);
 }
 
-void Store::match_hash(DbId db, SlotId slot, uint64_t hash,
-                       const std::function<void(Record*, LogAddress)>& visit) {
-    Impl::DbSpace* const space = impl_->space(db);
+void Store::match_hash(DbId db, SlotId slot, uint64_t hash, const std::function<void(Record*, LogAddress)>& visit,
+                       Among among) {
+    const Impl& im = *impl_;
+    Impl::DbSpace* const space = im.space(db);
     if (space == nullptr) return;
     space->tables[slot].match(hash, [&](IndexEntry entry, HashIndex::Place) {
-        if (entry.is_cold())
-            visit(nullptr, entry.address());
-        else
-            visit(entry.record(), entry.record()->address());
+        im.visit_entry(slot, entry, among, visit);
         return false;
     });
+    if (among == Among::all && im.has_table_run(db, slot)) im.match_in_table(db, slot, hash, visit);
 }
 
 uint64_t Store::shard_size(DbId db, ShardId shard) const {
@@ -99,7 +99,13 @@ Lookup Store::random_entry(DbId db, ShardId shard, uint64_t random) {
     if (space == nullptr || space->parts[shard].keys.get() == 0) return result;
     Rng rng(random);
     // A slot by its size, then a position in it: buckets of the same depth are equally likely.
+    const uint64_t in_index = space->index_entries(shard);
     uint64_t index = rng.below(space->parts[shard].keys.count());
+    if (index >= in_index) {
+        result = impl_->random_in_table(db, shard, rng, in_index == 0);
+        if (result.state != Lookup::State::absent || in_index == 0) return result;
+        index = rng.below(in_index);
+    }
     unsigned slot = unsigned{shard} * kSlotsPerShard;
     while (index >= space->tables[slot].size()) index -= space->tables[slot++].size();
     HashIndex& table = space->tables[slot];

@@ -87,6 +87,7 @@ Record* Store::put(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* old
         const auto has = page_owner(type, value);
         if (had && (!has || has->collection != had->collection)) condemn(batch, db, key.slot, *had);
     }
+    if (im.has_tables()) im.supersede(db, key, old, old == nullptr ? Impl::Change::insertion : Impl::Change::update);
     const bool expires = expire_at_ms != kNoExpiry;
     const int64_t old_expiry = old != nullptr ? old->expire_at_ms() : kNoExpiry;
     const int64_t due_ms = first_expiry_ms(type, value, expire_at_ms);
@@ -134,6 +135,7 @@ void Store::touch_value(WriteBatch& batch, SpaceId db, const KeyRef& key, Record
     Impl& im = *impl_;
     batch.touched_ = true;
     if (record->pending()) return im.log_at_end(batch, record);
+    if (im.has_tables()) im.supersede(db, key, record, Impl::Change::update);
     im.forget_log_copy(batch, im.shards[key.shard()], record, size_before);
     im.note_logged(batch, db, key.slot, record);
     if (!im.logging()) return;
@@ -181,6 +183,7 @@ void Store::erase(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* reco
     batch.touched_ = true;
     if (const auto owner = page_owner(record->type(), record->value()); owner && why != Removal::moved)
         condemn(batch, db, key.slot, *owner);
+    if (im.has_tables()) im.supersede(db, key, record, Impl::Change::deletion);
     im.forget_log_copy(batch, w.shard, record, record->value_size());
     im.log_tombstone(batch, db, key);
     im.remove_entry(w, key.hash, Impl::place_of(w.table, key.hash, record));
@@ -195,12 +198,18 @@ void Store::erase(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* reco
 bool Store::erase_cold(WriteBatch& batch, SpaceId db, const KeyRef& key, LogAddress address,
                        const StoredRecord& stored, Removal why) {
     Impl& im = *impl_;
+    if (address.is_in_table()) {
+        if (!im.erase_from_table(*this, batch, db, key, address, stored)) return false;
+        if (why == Removal::expired) im.shards[key.shard()].expired.add(1);
+        return true;
+    }
     if (!im.exists(db, key.slot)) return false;
     const Impl::Where w = im.where(db, key.slot);
     const HashIndex::Place place = Impl::place_of(w.table, key.hash, address);
     if (place == nullptr) return false;
     batch.touched_ = true;
     if (const auto owner = page_owner(stored.type, stored.value)) condemn(batch, db, key.slot, *owner);
+    if (im.has_tables()) im.supersede(db, key, nullptr, Impl::Change::deletion);
     im.log_tombstone(batch, db, key);
     if (!im.logging()) im.unlogged_changes.store(true, std::memory_order_relaxed);
     im.remove_entry(w, key.hash, place);
@@ -266,6 +275,10 @@ bool Store::relocate(SpaceId db, SlotId slot, uint64_t hash, LogAddress from, Lo
         return true;
     });
     if (!found) return false;
+    if (ShardTier& tier = im.tables.tier(shard_of(slot)); im.has_tables() && tier.merge != nullptr) {
+        const LogAddress origin = tier.origin_of(from);
+        tier.merge->origins[to.units] = origin.units;
+    }
     im.segments->add_live(to, padded);
     im.segments->remove_live(from, padded);
     return true;

@@ -33,19 +33,21 @@ void StoreMaintenance::start(Store& store, Scrubber::Found on_damaged) {
 
 int64_t StoreMaintenance::step(bool is_saving) {
     keep_memory_limit();
-    const bool has_more = free_pages() || is_saving;
+    const bool is_merging = merge_step();
+    const bool has_more = free_pages() || is_saving || is_merging;
     if (!store_->log_enabled()) return has_more ? 0 : kIdleWaitUs;
     const bool sealing = store_->log().background_step();
     const bool is_urgent = space_guard_->needs_checkpoint();
     const bool checkpointing = store_->checkpoint_step(is_urgent);
     const CompactionLimits limits = compaction_limits();
     const auto compacted = compaction_->step(space_guard_->limits(limits));
-    space_guard_->look(limits, sealing || checkpointing || (compacted && !compacted->idle));
+    space_guard_->hold_writers(store_->merges_lag());
+    space_guard_->look(limits, sealing || checkpointing || is_merging || (compacted && !compacted->idle));
     store_->limit_dirty_bytes(space_guard_->dirty_limit_bytes());
     store_->set_room_for_images(space_guard_->has_room_for_checkpoint());
     if (!compacted) {
         compaction_trouble_.say("compaction: " + compacted.error().message);
-        return is_saving || checkpointing ? 0 : kErrorWaitUs;
+        return is_saving || checkpointing || is_merging ? 0 : kErrorWaitUs;
     }
     if (sealing || has_more) return 0;
     if (space_guard_->needs_checkpoint() && !is_urgent) return 0;
@@ -58,6 +60,8 @@ CompactionLimits StoreMaintenance::compaction_limits() const {
                             static_cast<uint64_t>(live_.compaction_max_space_percent.load()),
                             static_cast<uint64_t>(live_.compaction_rate_bytes_per_second.load())};
     limits.checkpoint_bytes = store_->checkpoint_stats().dirty_bytes;
+    // With the keys in tables, the slack would be a large share of the directory.
+    if (store_->tables_are_at_rest()) limits.slack_segments = 0;
     // A few percent of maxmemory for a job.
     if (const int64_t maxmemory = live_.maxmemory_bytes.load(); maxmemory != 0)
         limits.max_entries = std::min(limits.max_entries, static_cast<uint64_t>(maxmemory) / 1024);
@@ -75,6 +79,15 @@ void StoreMaintenance::keep_memory_limit() {
         store_->shrink_index();
         next_shrink_us_ = now_us + kShrinkEveryUs;
     }
+}
+
+/// Returns true when there is more to do.
+bool StoreMaintenance::merge_step() {
+    const auto merged = store_->merge_step(space_guard_->is_disk_short());
+    if (!merged) merge_trouble_.say("merging into tables: " + merged.error().message);
+    // The active segment can't be compacted, however much of it the merges have left dead.
+    if (store_->tables_are_at_rest()) (void)space_guard_->close_dead_segment();
+    return merged.value_or(false);
 }
 
 /// Works for a few milliseconds. Returns true when more pages are left to free.

@@ -39,6 +39,7 @@ class StoreMaintenance {
   private:
     CompactionLimits compaction_limits() const;
     void keep_memory_limit();
+    bool merge_step();
     bool free_pages();
     int64_t scrub_step();
 
@@ -51,6 +52,7 @@ class StoreMaintenance {
     std::unique_ptr<SpaceGuard> space_guard_;
     std::unique_ptr<Scrubber> scrubber_;
     RepeatedWarning compaction_trouble_{clock_};
+    RepeatedWarning merge_trouble_{clock_};
 };
 
 }  // namespace torc

@@ -56,7 +56,7 @@ const std::map<std::string, std::vector<std::string>> kLayers = {
     {"base", {"", "config"}},
     {"types", {"common", "list", "zset", "hash", "stream", ""}},
     {"import", {"client", ""}},
-    {"engine", {"format", "table", "log", "index", "maintenance", "check", ""}},
+    {"engine", {"format", "table", "log", "index", "tier", "maintenance", "check", ""}},
     {"cluster", {"wire", "ring", "gossip", "paxos", ""}},
     {"consensus", {"", "state", "election", "replication", "roles"}},
     {"repl", {"versions", "collection", "cell", "paged", "merkle"}},

@@ -30,6 +30,7 @@ constexpr auto kSiblingPolicies = numbered(kSiblingPolicyNames);
 constexpr Choice kKeyspaceScopes[] = {{"cluster", static_cast<int>(KeyspaceScope::cluster)},
                                       {"node", static_cast<int>(KeyspaceScope::node)}};
 constexpr Choice kCoordinators[] = {{"all", 0}, {"one", 1}, {"auto", 2}};
+constexpr Choice kTableChoices[] = {{"no", 0}, {"yes", 1}, {"eager", 2}};
 constexpr Choice kAppendFsync[] = {{"everysec", static_cast<int>(AppendFsync::everysec)},
                                    {"always", static_cast<int>(AppendFsync::always)},
                                    {"no", static_cast<int>(AppendFsync::no)}};
@@ -214,6 +215,7 @@ constexpr Directive kDirectives[] = {
     integer("compaction-max-space-percent", "200", 110, 1000).live(&LiveSettings::compaction_max_space_percent),
     memory("compaction-rate-limit", "0", 0, kMax).live(&LiveSettings::compaction_rate_bytes_per_second),
     memory("scrub-rate", "1048576", 0, kMax).live(&LiveSettings::scrub_bytes_per_second),
+    choice("tables", "no", kTableChoices).fixed(),
     // ---- Memory
     memory("maxmemory", "0", 0, kMax).live(&LiveSettings::maxmemory_bytes),
     choice("maxmemory-policy", "noeviction", kMaxmemoryPolicies).live(&LiveSettings::maxmemory_policy),

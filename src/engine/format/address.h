@@ -19,6 +19,8 @@ struct LogAddress {
     static LogAddress of(uint32_t place, uint64_t byte_offset) {
         return {(static_cast<uint64_t>(place) << kOffsetBits) + byte_offset / kUnit};
     }
+    /// An address with the highest bit set names a record in a table (tier/table_address.h). No index entry has one.
+    bool is_in_table() const { return (units >> 63) != 0; }
     uint32_t place() const { return static_cast<uint32_t>(units >> kOffsetBits); }
     uint64_t byte_offset() const { return (units & ((1ULL << kOffsetBits) - 1)) * kUnit; }
     explicit operator bool() const { return units != 0; }

@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "engine/format/format.h"
+#include "engine/format/pages.h"
 
 namespace torc {
 
@@ -36,9 +37,10 @@ struct ManifestTable {
     friend bool operator==(const ManifestTable&, const ManifestTable&) = default;
 };
 
-/// False for the records that merges leave in the log. No watermark applies to them.
-inline bool is_kept_in_tables(SpaceId space, ValueType /*type*/) {
-    return !holds_pages(space);
+/// False for the records that merges leave in the log, so that a start finds them: the marks of pages to free, and
+/// home records (pages.h). No watermark applies to them.
+inline bool is_kept_in_tables(SpaceId space, ValueType type) {
+    return !holds_pages(space) || type == kPageType;
 }
 
 /// 2: there may be records of types other than string and cell, and pages, which programs of version 1 would

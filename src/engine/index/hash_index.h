@@ -21,10 +21,12 @@
 // replaced are retired, not freed.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
 #include <vector>
 #ifdef __SSE2__
 #include <emmintrin.h>
@@ -121,6 +123,8 @@ class HashIndex {
     /// kEndPosition after the last. visit(IndexEntry, Place) may replace() but not insert or erase.
     template <class Visit>
     uint64_t walk(uint64_t position, Visit&& visit);
+    /// The lowest and the highest position that the key of an entry may have, which walk(position) has visited.
+    std::pair<uint64_t, uint64_t> positions_of(IndexEntry entry, uint64_t position) const;
     uint64_t buckets() const;
 
   private:
@@ -271,6 +275,14 @@ inline uint64_t position_of(uint64_t hash) {
 /// The inverse: a hash whose low kPositionBits lie at the position.
 inline uint64_t hash_at(uint64_t position) {
     return position_of(position);
+}
+
+inline std::pair<uint64_t, uint64_t> HashIndex::positions_of(IndexEntry entry, uint64_t position) const {
+    const uint64_t number = bucket_number(hash_at(position), buckets());
+    const unsigned base = base_of(bucket_at(number)->meta.load(std::memory_order_relaxed));
+    const uint64_t tag = (entry.word() & IndexEntry::kTagMask) >> IndexEntry::kTagShift;
+    const uint64_t lowest = position_of((number & ((1ULL << base) - 1)) | tag << base);
+    return {lowest, lowest | ((kEndPosition - 1) >> std::min(base + IndexEntry::kTagBits, kPositionBits))};
 }
 
 template <class Visit>

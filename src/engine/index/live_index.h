@@ -6,6 +6,7 @@
 #include "base/types.h"
 #include "engine/format/space.h"
 #include "engine/format/address.h"
+#include "engine/format/format.h"
 #include "engine/index/shard_lock.h"
 
 namespace torc {
@@ -26,6 +27,10 @@ class LiveIndex {
 
     /// No lock. Whether recovery may need page deltas from this segment, although no entry refers to them.
     virtual bool is_needed_for_redo(uint64_t /*segment_id*/, Lsn /*highest_lsn*/) { return false; }
+    /// No lock. Whether a table may hold the key that the tombstone deletes.
+    virtual bool hides_table_record(const format::HintEntry& /*tombstone*/) { return false; }
+    /// No lock. Whether a table may hold records that a flush record hides.
+    virtual bool hides_table_records(DbId /*db*/, Lsn /*flushed_at*/) { return false; }
     /// No lock. Damage was found that a dirty page may depend on, so such pages should be logged whole soon.
     virtual void want_checkpoint() {}
 };

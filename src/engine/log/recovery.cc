@@ -34,12 +34,18 @@ Result<RecoveryReport> Recovery::run(const std::vector<uint64_t>& tail, const On
                                      const OnKey& on_key, const OnProgress& progress) {
     per_slot_.resize(kAllSpaces);
     flushed_.resize(kAllDatabases);
+    watermarks_.resize(kShards);
     report_.highest_lsn = manifest_.highest_lsn;
+    for (const ManifestTable& table : manifest_.tables) {
+        watermarks_[table.shard] = table.watermark;
+        report_.highest_lsn = std::max(report_.highest_lsn, table.watermark);
+    }
     if (auto loaded = load_tail(tail); !loaded) return fail(loaded.error());
     if (auto applied = apply_tail(); !applied) return fail(applied.error());
     if (auto gathered = gather_sealed(progress); !gathered) return fail(gathered.error());
     report_expected(expected);
 
+    report_.flushed_at = flushed_;
     report_.databases = manifest_.databases;
     Lsn applied = manifest_.databases_lsn;
     apply_swaps(report_.databases, applied, keyless_);
@@ -51,7 +57,7 @@ Result<RecoveryReport> Recovery::run(const std::vector<uint64_t>& tail, const On
                                            static_cast<double>(std::max(entries_, merged)));
     };
     const auto merge = merge_hints(inputs_, kScanBufferBytes, on_newest,
-                                   [&](std::span<const MergedHint> chain) { plan_redo(chain); });
+                                   [&](std::span<const MergedHint> chain) { plan_redo(chain, on_key); });
     if (!merge) return fail(merge.error());
     for (const Source& source : sources_)
         if (source.has_needed_deltas) report_.redo.segments.push_back(source.ticket.id);
@@ -220,6 +226,24 @@ Result<HintInput> Recovery::rescan(const TableSegment& segment, const std::strin
     return input;
 }
 
+/// True if the shard's table has the effect of the record.
+bool Recovery::is_in_table(const HintEntry& entry) const {
+    return entry.slot < kSlots && entry.lsn <= watermarks_[shard_of(entry.slot)] &&
+           is_kept_in_tables(entry.space(), static_cast<ValueType>(entry.type));
+}
+
+void Recovery::pass_on_deletion(const HintEntry& entry, const OnKey& on_key) const {
+    if (watermarks_[shard_of(entry.slot)] == 0) return;
+    RecoveredKey key{};
+    key.hash = entry.hash;
+    key.hash2 = entry.hash2;
+    key.slot = entry.slot;
+    key.db = entry.space();
+    key.type = ValueType::string;
+    key.is_deletion = true;
+    on_key(key);
+}
+
 void Recovery::count_entry(const HintEntry& entry) {
     report_.highest_lsn = std::max(report_.highest_lsn, entry.lsn);
     if (entry.slot == kNoSlot) {
@@ -229,6 +253,7 @@ void Recovery::count_entry(const HintEntry& entry) {
     }
     if (is_delta_hint(entry)) return;
     ++entries_;
+    if (is_in_table(entry)) return;
     std::vector<uint32_t>& slots = per_slot_[entry.space()];
     if (slots.empty()) slots.resize(kSlots);
     if (entry.slot < kSlots) ++slots[entry.slot];
@@ -244,13 +269,14 @@ void Recovery::report_expected(const OnExpected& expected) const {
 }
 
 void Recovery::emit(const HintEntry& entry, size_t input, const OnKey& on_key) {
-    if (is_kind(entry, RecordKind::tombstone) || entry.lsn < flushed_[entry.db] || entry.slot >= kSlots)
-        return;
+    if (entry.lsn < flushed_[entry.db] || entry.slot >= kSlots || is_in_table(entry)) return;
+    if (is_kind(entry, RecordKind::tombstone)) return pass_on_deletion(entry, on_key);
     const Source& source = sources_[input];
     const uint64_t offset = entry.offset * format::kAlignment;
     const uint64_t size = entry.size * format::kAlignment;
     RecoveredKey key{};
     key.hash = entry.hash;
+    key.hash2 = entry.hash2;
     key.lsn = entry.lsn;
     key.expire_at_ms = entry.expire_at_ms;
     if ((entry.flags & format::kHintExpiresByFields) != 0)
@@ -273,10 +299,11 @@ void Recovery::emit(const HintEntry& entry, size_t input, const OnKey& on_key) {
     on_key(key);
 }
 
-void Recovery::plan_redo(std::span<const MergedHint> chain) {
+void Recovery::plan_redo(std::span<const MergedHint> chain, const OnKey& on_key) {
     const HintEntry& first = chain.front().entry;
     const HintEntry& last = chain.back().entry;
-    if (last.lsn < flushed_[last.db] || last.slot >= kSlots) return;
+    if (last.lsn < flushed_[last.db] || last.slot >= kSlots || is_in_table(last)) return;
+    pass_on_deletion(last, on_key);
     RedoPage page{.hash = last.hash, .last_delta_lsn = last.lsn, .slot = last.slot, .db = last.space()};
     if (is_kind(first, RecordKind::put) && first.lsn > flushed_[first.db]) {
         page.image_segment = sources_[chain.front().input].ticket.id;

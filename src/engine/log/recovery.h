@@ -45,10 +45,12 @@ class Recovery {
     Result<void> gather_sealed(const OnProgress& progress);
     Result<HintInput> hints_of(const TableSegment& segment);
     Result<HintInput> rescan(const TableSegment& segment, const std::string& why);
+    bool is_in_table(const format::HintEntry& entry) const;
+    void pass_on_deletion(const format::HintEntry& entry, const OnKey& on_key) const;
     void count_entry(const format::HintEntry& entry);
     void report_expected(const OnExpected& expected) const;
     void emit(const format::HintEntry& entry, size_t input, const OnKey& on_key);
-    void plan_redo(std::span<const MergedHint> chain);
+    void plan_redo(std::span<const MergedHint> chain, const OnKey& on_key);
     std::string path_of(uint64_t id) const;
 
     Disk& disk_;
@@ -62,6 +64,7 @@ class Recovery {
     std::vector<format::HintEntry> keyless_;       // flush and swap records
     std::vector<std::vector<uint32_t>> per_slot_;  // by database: entries per slot
     std::vector<Lsn> flushed_;                     // by database: barrier
+    std::vector<Lsn> watermarks_;                  // by shard; 0: it has no table
     uint64_t entries_ = 0;
 };
 

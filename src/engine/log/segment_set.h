@@ -2,7 +2,7 @@
 // record by its address, and the manifest that names them. Thread-safe unless said otherwise; reading keeps a
 // segment's file open although compaction may have removed it meanwhile.
 //
-// Directory:  MANIFEST  LOCK  <id>.seg  <id>.hint      (id: 16 hex digits)
+// Directory:  MANIFEST  LOCK  <id>.seg  <id>.hint  <id>.table      (id: 16 hex digits)
 // Recovery takes the segments the manifest lists, plus the segments of origin `log` that weren't sealed yet
 // (manifest.h tells them); anything else is a leftover and is removed.
 #pragma once
@@ -37,6 +37,8 @@ struct StoredRecord {
     bool value_damaged = false;  // the key is right, the value isn't
     uint32_t value_length = 0;   // also of a damaged one
     uint32_t padded_size = 0;
+    bool is_absent = false;  // the table doesn't hold the key that was asked for; `key` differs from that
+    bool is_in_lost_block = false;  // of a table: the value counts as damaged, but the key may never have existed
 };
 
 /// A live key as recovery hands it to the index.
@@ -54,6 +56,9 @@ struct RecoveredKey {
     enum class Expiry : uint8_t { key_ttl, fields, unknown } expiry;
     /// Whether it's a hash with a field that expires. unknown: only the record itself tells.
     enum class Fields : uint8_t { stay, expire, unknown } fields;
+    uint64_t hash2;
+    /// A tombstone, or a page that is to be redone. It is passed on only because the shard's table may hold the key.
+    bool is_deletion;
 };
 
 struct SegmentInfo {
@@ -93,6 +98,7 @@ struct RecoveryReport {
     std::vector<std::string> messages;  // file, offset and what, for the log
     /// logical -> physical database
     std::vector<DbId> databases;
+    std::vector<Lsn> flushed_at;  // by physical database: its last flush record, or 0
     RedoPlan redo;
 };
 
@@ -114,7 +120,7 @@ class SegmentSet {
     /// first with the number of hint entries per slot (an upper bound of the keys), so that tables can be
     /// sized. `progress` with 0..1. Expired keys are passed on like others: the caller hides them. Live bytes
     /// of all keys passed on are already accounted. Pages whose newest record is a delta are neither passed on
-    /// nor accounted: the report lists them in `redo`.
+    /// nor accounted: the report lists them in `redo`. Records up to the watermark of their shard's table are left out.
     virtual Result<RecoveryReport> recover(const std::function<void(SlotId, SpaceId, uint64_t)>& expected,
                                            const std::function<void(const RecoveredKey&)>& on_key,
                                            const std::function<void(double)>& progress) = 0;
@@ -122,6 +128,11 @@ class SegmentSet {
     /// Reads and verifies the record at an address; blocking. ErrorKind::corrupt when its header or place is
     /// wrong. size_hint: padded size if known, else 0 (then one read of 4 KB and perhaps a second).
     virtual Result<StoredRecord> read(LogAddress address, uint32_t size_hint) const = 0;
+
+    /// As read(), but fails with ErrorKind::busy instead of waiting for the disk.
+    virtual Result<StoredRecord> read_cached(LogAddress address, uint32_t size_hint) const = 0;
+    /// Asks the kernel to read the record ahead.
+    virtual void will_read(LogAddress address) const = 0;
 
     /// Live-byte accounting, relaxed atomics: called under shard locks.
     virtual void add_live(LogAddress address, uint32_t padded_size) = 0;

@@ -11,6 +11,7 @@
 #include "engine/format/loss_mark.h"
 #include "engine/log/recovery.h"
 #include "engine/format/segment_file.h"
+#include "engine/table/table_format.h"
 
 namespace torc {
 namespace {
@@ -62,6 +63,7 @@ Result<void> SegmentSetImpl::load(const std::vector<std::string>& names) {
     std::erase_if(manifest_.segments, [&](const auto& listed) { return contains(gone_, listed.id); });
     for (const ManifestSegment& listed : manifest_.segments)
         if (auto loaded = load_listed(listed); !loaded) return loaded;
+    for (const ManifestTable& table : manifest_.tables) next_table_id_ = std::max(next_table_id_.load(), table.id + 1);
     const auto is_listed = [&](uint64_t id) {
         return std::any_of(manifest_.segments.begin(), manifest_.segments.end(),
                            [&](const auto& listed) { return listed.id == id; });
@@ -77,6 +79,9 @@ Result<void> SegmentSetImpl::load(const std::vector<std::string>& names) {
             }
         } else if (const auto hint = hint_id_of(name)) {
             leftover = !is_listed(*hint);
+        } else if (const auto table = table_id_of(name)) {
+            next_table_id_ = std::max(next_table_id_.load(), *table + 1);
+            leftover = std::ranges::find(manifest_.tables, *table, &ManifestTable::id) == manifest_.tables.end();
         }
         if (!leftover) continue;
         log_notice("Removing {}, a leftover of unfinished work", path_in(directory_, name));
@@ -150,7 +155,25 @@ Result<RecoveryReport> SegmentSetImpl::recover(const std::function<void(SlotId, 
 // ---- reading
 
 Result<StoredRecord> SegmentSetImpl::read(LogAddress address, uint32_t size_hint) const {
+    return read(address, size_hint, true);
+}
+
+Result<StoredRecord> SegmentSetImpl::read_cached(LogAddress address, uint32_t size_hint) const {
+    constexpr uint32_t kSmallGuess = 1024;  // a second read of cached bytes is cheap
+    return read(address, size_hint != 0 ? size_hint : kSmallGuess, false);
+}
+
+void SegmentSetImpl::will_read(LogAddress address) const {
+    constexpr uint64_t kLikelyBytes = 1024;
+    TableSegment segment;
+    if (!table_.find_place(address.place(), segment) || !segment.file) return;
+    segment.file->will_read((address.units - LogAddress::of(segment.ticket.place, 0).units) * LogAddress::kUnit,
+                            kLikelyBytes);
+}
+
+Result<StoredRecord> SegmentSetImpl::read(LogAddress address, uint32_t size_hint, bool may_wait) const {
     constexpr size_t kGuess = 4096;
+    constexpr uint64_t kMostWithoutWaiting = 64 << 10;
     TableSegment segment;
     if (!table_.find_place(address.place(), segment))
         return fail(ErrorKind::corrupt, "an address points to no segment of the log");
@@ -166,7 +189,12 @@ Result<StoredRecord> SegmentSetImpl::read(LogAddress address, uint32_t size_hint
     const auto fetch = [&](uint64_t size) -> Result<bool> {
         const size_t have = stored.bytes.size();
         if (size <= have) return true;
+        if (!may_wait && size > kMostWithoutWaiting) return fail(ErrorKind::busy, "too large");
         stored.bytes.resize_and_overwrite(size, [](char*, size_t n) { return n; });
+        if (!may_wait) {
+            if (segment.file->try_read_at(offset + have, {stored.bytes.data() + have, size - have})) return true;
+            return fail(ErrorKind::busy, "not cached");
+        }
         const auto read = segment.file->read_at(offset + have, {stored.bytes.data() + have, size - have});
         if (!read) return fail(read.error());
         stored.bytes.resize(have + *read);
@@ -471,6 +499,26 @@ Result<bool> SegmentSetImpl::admit_all_types() {
         return fail(stored.error());
     manifest_.version = kNewestManifest;  // for the next manifest: values get the newer layouts regardless
     return false;
+}
+
+std::vector<ManifestTable> SegmentSetImpl::tables() {
+    const std::shared_lock guard(change_mutex_);
+    return manifest_.tables;
+}
+
+Result<void> SegmentSetImpl::list_tables(std::span<const ManifestTable> tables) {
+    const std::lock_guard guard(change_mutex_);
+    TORC_CHECK(manifest_.version == kNewestManifest);
+    Manifest next = manifest_;
+    for (const ManifestTable& table : tables) {
+        const auto at = std::ranges::lower_bound(next.tables, table.shard, {}, &ManifestTable::shard);
+        if (at != next.tables.end() && at->shard == table.shard)
+            *at = table;
+        else
+            next.tables.insert(at, table);
+        next.highest_lsn = std::max(next.highest_lsn, table.watermark);
+    }
+    return store_locked(std::move(next));
 }
 
 std::shared_ptr<void> SegmentSetImpl::hold() {

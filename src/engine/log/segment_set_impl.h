@@ -31,6 +31,8 @@ class SegmentSetImpl final : public SegmentSetWriter {
                                    const std::function<void(const RecoveredKey&)>& on_key,
                                    const std::function<void(double)>& progress) override;
     Result<StoredRecord> read(LogAddress address, uint32_t size_hint) const override;
+    Result<StoredRecord> read_cached(LogAddress address, uint32_t size_hint) const override;
+    void will_read(LogAddress address) const override;
     void add_live(LogAddress address, uint32_t size) override { table_.add_live(address.place(), size); }
     void remove_live(LogAddress address, uint32_t size) override {
         table_.add_live(address.place(), -static_cast<int64_t>(size));
@@ -62,9 +64,13 @@ class SegmentSetImpl final : public SegmentSetWriter {
     Result<std::shared_ptr<HintFile>> hints(uint64_t id) const override;
     LogAddress address_of(uint64_t id, uint64_t offset) const override;
     Result<bool> admit_all_types() override;
+    std::vector<ManifestTable> tables() override;
+    uint64_t new_table_id() override { return next_table_id_.fetch_add(1); }
+    Result<void> list_tables(std::span<const ManifestTable> tables) override;
     std::shared_ptr<void> hold() override;
 
   private:
+    Result<StoredRecord> read(LogAddress address, uint32_t size_hint, bool may_wait) const;
     Result<void> load_listed(const ManifestSegment& listed);
     /// True when the unlisted file belongs to the log's tail and was taken in.
     Result<bool> load_unlisted(uint64_t id);
@@ -82,6 +88,7 @@ class SegmentSetImpl final : public SegmentSetWriter {
     const uint64_t directory_id_;
     const uint64_t hash_seed_;
     mutable SegmentTable table_;
+    std::atomic<uint64_t> next_table_id_{1};
     std::shared_mutex change_mutex_;
     Manifest manifest_;                // behind change_mutex_
     bool manifest_uncertain_ = false;  // likewise: replacing it failed, and the disk may hold either

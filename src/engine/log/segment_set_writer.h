@@ -17,6 +17,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "engine/format/hint_file.h"
+#include "engine/format/manifest.h"
 #include "engine/log/reserved_disk.h"
 #include "engine/log/segment_set.h"
 
@@ -83,6 +84,14 @@ class SegmentSetWriter : public SegmentSet {
     /// (manifest.h). False when the disk is too full for that and the directory admits pages already: deltas must
     /// then not be written.
     virtual Result<bool> admit_all_types() = 0;
+
+    /// The tables that the manifest lists, by shard.
+    virtual std::vector<ManifestTable> tables() = 0;
+    /// Higher than that of any table in the directory. No I/O.
+    virtual uint64_t new_table_id() = 0;
+    /// Lists the tables in place of their shards' older ones, in one replacement of the manifest. After an error the
+    /// disk may have either manifest.
+    virtual Result<void> list_tables(std::span<const ManifestTable> tables) = 0;
 
     /// While any holder lives, no file of the directory is removed and the manifest isn't replaced:
     /// what it says stays as it is. Keep it short (hard links); to be dropped by the thread that took it.

@@ -254,10 +254,11 @@ Result<void> Compaction::select_entries(std::span<const format::HintEntry> entri
                 continue;
             }
             case format::RecordKind::tombstone:
-                job.questions.push_back({item_of(entry), entry.hash2, entry.lsn, false});
+                job.questions.push_back({item_of(entry), entry.hash2, entry.lsn, index_.hides_table_record(entry)});
                 break;
             case format::RecordKind::flush:
-                if (segments_.may_hold_older(entry.lsn, job.source_ids)) {
+                if (segments_.may_hold_older(entry.lsn, job.source_ids) ||
+                    index_.hides_table_records(entry.db, entry.lsn)) {
                     job.items.push_back(item_of(entry));
                     job.pinned_bytes += uint64_t{entry.size} * format::kAlignment;
                 }

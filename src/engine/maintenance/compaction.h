@@ -9,7 +9,7 @@
 //        -> replace list the outputs and drop the sources in one replacement of the manifest -> idle
 //
 // What is kept (invariants 9, 11): every record that the index refers to, its LSN and bytes unchanged; a
-// tombstone or flush record unless no other segment can hold anything older that it hides. A record that is
+// tombstone or flush record unless no other segment and no table can hold anything that it hides. A record that is
 // replaced while it is being copied stays in the output as a dead one. Batch frames and sync marks go: a
 // sealed batch is complete, so its records stand alone. Swap records go, the manifest has their effect. Page deltas
 // go too: a segment is chosen only after a checkpoint has logged a newer image for each of its deltas.

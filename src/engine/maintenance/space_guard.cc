@@ -107,12 +107,12 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
                         use.free >> 20, floor >> 20));
     else if (by_disk != 0)
         full_.over("The disk has room again");
+    if (holds_writers_) by_bound = 0;
     log_.limit_growth(
         {.by_bound = appended + by_bound, .by_disk = appended + by_disk, .room_is_coming = is_working});
     keep_reserve(use, configured);
 }
 
-/// What is dead in a segment that still grows can't be had. True when one was closed.
 bool SpaceGuard::close_dead_segment() {
     const auto all = segments_.list();
     const bool worth_it = std::ranges::any_of(all, [](const SegmentInfo& info) {

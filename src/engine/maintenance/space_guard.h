@@ -38,6 +38,13 @@ class SpaceGuard {
     /// After each of its steps. `is_working`: it, or sealing, has something under way that may free space.
     void look(const CompactionLimits& configured, bool is_working);
 
+    /// Closes the active segment if most of it is dead. Returns whether it did.
+    bool close_dead_segment();
+    /// While on, look() lets writers wait whatever room there is.
+    void hold_writers(bool on) { holds_writers_ = on; }
+
+    /// As of the last look().
+    bool is_disk_short() const { return is_short_; }
     /// As of the last look(): writers wait or the disk is nearly full, so a checkpoint shouldn't be put off.
     bool needs_checkpoint() const { return is_holding_ || is_short_; }
     /// As of the last look(). If not, a checkpoint would fill the disk, and deletions would fail too.
@@ -56,7 +63,6 @@ class SpaceGuard {
     static uint64_t floor_of(const Use& use, const CompactionLimits& configured);
     static bool is_short(const Use& use, const CompactionLimits& configured);
     uint64_t room_by_bound(const Use& use, uint64_t appended, const CompactionLimits& configured);
-    bool close_dead_segment();
     void keep_reserve(const Use& use, const CompactionLimits& configured);
 
     SegmentSetWriter& segments_;
@@ -75,6 +81,7 @@ class SpaceGuard {
     bool is_short_ = false;
     bool is_holding_ = false;
     bool is_refusing_ = false;
+    bool holds_writers_ = false;
 };
 
 }  // namespace torc

@@ -1,0 +1,46 @@
+// Corrects one shard's counts of keys after a start.
+//
+// A start counts the keys of the log and of the table without reading the table, and takes every logged key
+// for superseded. Settling looks those keys up. It uncounts the entries that it finds, and forgets the other
+// keys.
+//
+// One thread, with no lock held. It blocks on the disk and on the shard's lock.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "engine/tier/merged_index.h"
+#include "engine/tier/table_set.h"
+
+namespace torc {
+
+class ShardSettling {
+  public:
+    using OnReplaced = std::function<void(const RecordView&)>;
+
+    /// The shard must have a table, and the logged keys must be frozen.
+    ShardSettling(MergedIndex& index, TableSet& tables, ShardId shard);
+
+    /// Returns false when the shard is settled. After an error it may be called again. `on_replaced` may be
+    /// empty.
+    Result<bool> step(const OnReplaced& on_replaced);
+    /// False if a key may have been in a damaged block.
+    bool is_exact() const { return is_exact_; }
+
+  private:
+    TablePoint point_of(const KeyId& key) const;
+    Result<void> settle(const KeyId& key, const OnReplaced& on_replaced);
+
+    MergedIndex& index_;
+    TableSet& tables_;
+    const ShardId shard_;
+    const std::shared_ptr<const ShardTable> table_;
+    std::vector<KeyId> keys_;  // in the order of the table
+    size_t next_ = 0;
+    SupersededKeys kept_;
+    bool is_exact_ = true;
+};
+
+}  // namespace torc

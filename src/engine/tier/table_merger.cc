@@ -1,0 +1,196 @@
+#include "engine/tier/table_merger.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace torc {
+namespace {
+
+constexpr int64_t kIdleAfterNs = 5'000'000'000;
+constexpr int64_t kSurveyEveryNs = 50'000'000;
+constexpr int64_t kPauseAfterFailureNs = 1'000'000'000;  // of all merges
+constexpr int64_t kShardRetryNs = 10'000'000'000;
+constexpr int64_t kDamagedShardRetryNs = 600'000'000'000;
+constexpr uint64_t kMostSpareDiskBytes = 4 << 20;
+
+}  // namespace
+
+TableMerger::TableMerger(const ShardMerge::Context& context, const Clock& clock, unsigned databases,
+                         uint64_t segment_bytes)
+    : context_(context),
+      clock_(clock),
+      databases_(databases),
+      spare_disk_bytes_(std::min(segment_bytes / 16, kMostSpareDiskBytes)),
+      is_unsettled_(kShards),
+      settlings_(kShards),
+      retry_at_ns_(kShards, INT64_MIN) {
+    for (unsigned shard = 0; shard < kShards; ++shard)
+        is_unsettled_[shard] = context_.tables.tier(static_cast<ShardId>(shard)).frozen != nullptr;
+    unsettled_count_ = static_cast<unsigned>(std::ranges::count(is_unsettled_, true));
+}
+
+// ---- settling
+
+Result<bool> TableMerger::settle_some(ShardId shard, const ShardSettling::OnReplaced& on_replaced) {
+    std::unique_ptr<ShardSettling>& settling = settlings_[shard];
+    if (settling == nullptr)
+        settling = std::make_unique<ShardSettling>(context_.index, context_.tables, shard);
+    auto has_more = settling->step(on_replaced);
+    if (!has_more || *has_more) return has_more;
+    is_unsettled_[shard] = false;
+    unsettled_count_.fetch_sub(1, std::memory_order_release);
+    return false;
+}
+
+Result<bool> TableMerger::settle_step() {
+    if (is_settled()) return false;
+    while (!is_unsettled_[next_unsettled_]) next_unsettled_ = (next_unsettled_ + 1) % kShards;
+    const auto shard = static_cast<ShardId>(next_unsettled_);
+    const auto has_more = settle_some(shard, {});
+    if (!has_more) {
+        next_unsettled_ = (next_unsettled_ + 1) % kShards;
+        return has_more;
+    }
+    if (!*has_more) settlings_[shard].reset();
+    return true;
+}
+
+Result<void> TableMerger::settle(ShardId shard, const ShardSettling::OnReplaced& on_replaced) {
+    if (!is_unsettled_[shard]) return {};
+    while (is_unsettled_[shard])
+        if (auto has_more = settle_some(shard, on_replaced); !has_more) return fail(has_more.error());
+    if (std::exchange(settlings_[shard], nullptr)->is_exact()) return {};
+    return fail(ErrorKind::corrupt,
+                table_file_name(context_.tables.table(shard)->listing().id) + " is damaged");
+}
+
+// ---- choosing
+
+ShardLoad TableMerger::load_of(ShardId shard, std::span<const SpaceId> spaces) {
+    const std::lock_guard guard(context_.index.shard_lock(shard));
+    const MergedIndex::Load index = context_.index.load(shard, spaces);
+    const ShardTier& tier = context_.tables.tier(shard);
+    ShardLoad load{.changes = index.entries + tier.deletions, .freeable = index.cold + tier.deletions};
+    if (load.changes != 0) load.freeable_bytes = (index.bytes + tier.bytes()) / load.changes * load.freeable;
+    if (tier.table == nullptr) return load;
+    load.has_table = true;
+    load.table_bytes = tier.table->listing().bytes;
+    load.dead_entries = tier.superseded.size();
+    load.wants_rewrite = tier.table->wants_rewrite();
+    if (tier.table->is_damaged()) {
+        bool is_all_flushed = true;
+        for (unsigned db = 0; db < databases_; ++db) is_all_flushed &= !tier.shows(static_cast<SpaceId>(db));
+        load.wants_rewrite |= is_all_flushed;
+    }
+    if (tier.table->file() == nullptr) {
+        load.is_excluded = !load.wants_rewrite;  // the operator may still put the file back
+        return load;
+    }
+    for (const TableRun& run : tier.table->file()->footer().runs) {
+        load.table_entries += run.entries;
+        if (!tier.shows(run.space)) load.flushed_entries += run.entries;
+    }
+    return load;
+}
+
+std::vector<ShardLoad> TableMerger::survey() {
+    const std::vector<SpaceId> spaces = context_.index.spaces();
+    std::vector<ShardLoad> loads;
+    loads.reserve(kShards);
+    for (unsigned shard = 0; shard < kShards; ++shard)
+        loads.push_back(load_of(static_cast<ShardId>(shard), spaces));
+    return loads;
+}
+
+Result<bool> TableMerger::merge_step(MergeConditions conditions) {
+    const int64_t now_ns = clock_.monotonic_ns();
+    if (now_ns < paused_until_ns_) return false;
+    const Lsn last = context_.log.last_lsn();
+    if (std::exchange(seen_lsn_, last) != last) seen_at_ns_ = now_ns;
+    const bool is_quiet = now_ns - seen_at_ns_ >= kIdleAfterNs;
+    if (now_ns - surveyed_at_ns_ >= kSurveyEveryNs || surveyed_at_ns_ == 0) {
+        surveyed_at_ns_ = now_ns;
+        context_.tables.files().remove_retired();
+        conditions.is_idle = is_quiet;
+        std::vector<ShardLoad> loads = survey();
+        for (unsigned shard = 0; shard < kShards; ++shard)
+            loads[shard].is_excluded |= now_ns < retry_at_ns_[shard];
+        MergePlan plan = plan_merges(loads, conditions);
+        lags_ = plan.lags;
+        is_at_rest_ = is_quiet && !job_ && plan.shards.empty() && context_.tables.is_active();
+        if (!job_ && !plan.shards.empty())
+            job_.emplace(context_, std::move(plan.shards),
+                         MergeJob::Terms{.spare_disk_bytes = spare_disk_bytes_});
+    }
+    if (!job_) return false;
+    auto stepped = job_step();
+    if (stepped) return true;
+    lags_ = false;  // waiting would not help
+    const bool is_damage = stepped.error().kind == ErrorKind::corrupt;
+    if (const auto shard = job_->failed_shard())
+        retry_at_ns_[*shard] = now_ns + (is_damage ? kDamagedShardRetryNs : kShardRetryNs);
+    if (!is_damage) paused_until_ns_ = now_ns + kPauseAfterFailureNs;
+    return fail(stepped.error());
+}
+
+// ---- running
+
+/// The job stays after an error.
+Result<void> TableMerger::job_step() {
+    auto stepped = job_->step();
+    if (!stepped)
+        failed_merges_.fetch_add(1, std::memory_order_relaxed);
+    else if (job_->is_over())
+        end_job();
+    return stepped;
+}
+
+void TableMerger::end_job() {
+    for (const ManifestTable& table : job_->listed()) {
+        merges_.fetch_add(1, std::memory_order_relaxed);
+        bytes_written_.fetch_add(table.bytes, std::memory_order_relaxed);
+    }
+    job_.reset();
+    surveyed_at_ns_ = 0;
+}
+
+void TableMerger::stop() {
+    lags_ = is_at_rest_ = false;
+    if (!job_) return;
+    job_->stop();
+    end_job();
+}
+
+Result<void> TableMerger::merge_all(Scope scope) {
+    stop();
+    while (!is_settled())
+        if (auto settled = settle_step(); !settled) return fail(settled.error());
+    const std::vector<ShardLoad> loads = survey();
+    std::vector<ShardId> shards;
+    for (unsigned shard = 0; shard < kShards; ++shard) {
+        const ShardLoad& load = loads[shard];
+        const bool has_changed = load.changes + load.flushed_entries != 0 || load.wants_rewrite;
+        if (!load.is_excluded && (scope == Scope::tables ? load.has_table : has_changed))
+            shards.push_back(static_cast<ShardId>(shard));
+    }
+    while (!shards.empty()) {
+        job_.emplace(context_, shards, MergeJob::Terms{spare_disk_bytes_, scope == Scope::tables});
+        const uint64_t before = merges_.load(std::memory_order_relaxed);
+        while (job_) {
+            if (auto stepped = job_step(); !stepped) {
+                stop();
+                return stepped;
+            }
+        }
+        shards.erase(shards.begin(), shards.begin() + static_cast<ptrdiff_t>(merges_.load() - before));
+    }
+    return {};
+}
+
+void TableMerger::add_stats(TableStats& stats) const {
+    stats.merges = merges_.load(std::memory_order_relaxed);
+    stats.failed_merges = failed_merges_.load(std::memory_order_relaxed);
+    stats.bytes_written = bytes_written_.load(std::memory_order_relaxed);
+}
+
+}  // namespace torc

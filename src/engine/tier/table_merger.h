@@ -1,0 +1,78 @@
+// The background work on tables: it settles the shards after a start, and then runs the merges that the
+// policy (merge_policy.h) asks for.
+//
+// Thread rule: the getters are for any thread. All else needs mutex() and no shard's lock, and blocks on the
+// disk.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <vector>
+
+#include "base/time.h"
+#include "engine/tier/merge_job.h"
+#include "engine/tier/merge_policy.h"
+#include "engine/tier/shard_settling.h"
+
+namespace torc {
+
+class TableMerger {
+  public:
+    /// The clock and the context's parts must outlive this. Shards with frozen keys are unsettled.
+    TableMerger(const ShardMerge::Context& context, const Clock& clock, unsigned databases,
+                uint64_t segment_bytes);
+
+    std::mutex& mutex() { return mutex_; }
+    void set_hook(TableHook* hook) { context_.hook = hook; }
+
+    /// Does a bounded part of settling. Returns false when all shards are settled.
+    Result<bool> settle_step();
+    /// As Store::settle_shard().
+    Result<void> settle(ShardId shard, const ShardSettling::OnReplaced& on_replaced);
+    /// Does a bounded part of a merge that is due. Returns false when there is nothing to do now. The shards
+    /// must be settled, and the log on. It sets `is_idle` by itself if the log doesn't grow.
+    Result<bool> merge_step(MergeConditions conditions);
+    enum class Scope : uint8_t {
+        changed,  // every shard that has changed
+        tables,   // every table that can be read, after the log got a new base
+    };
+    Result<void> merge_all(Scope scope);
+    /// Ends the running job. Call it before the log is switched off.
+    void stop();
+
+    bool is_settled() const { return unsettled_count_.load(std::memory_order_acquire) == 0; }
+    bool lags() const { return lags_.load(std::memory_order_relaxed); }
+    bool is_at_rest() const { return is_at_rest_.load(std::memory_order_relaxed); }
+    void add_stats(TableStats& stats) const;
+
+  private:
+    Result<bool> settle_some(ShardId shard, const ShardSettling::OnReplaced& on_replaced);
+    std::vector<ShardLoad> survey();
+    ShardLoad load_of(ShardId shard, std::span<const SpaceId> spaces);
+    Result<void> job_step();
+    void end_job();
+
+    ShardMerge::Context context_;
+    const Clock& clock_;
+    const unsigned databases_;
+    const uint64_t spare_disk_bytes_;
+
+    std::mutex mutex_;
+    std::vector<bool> is_unsettled_;
+    unsigned next_unsettled_ = 0;
+    std::vector<std::unique_ptr<ShardSettling>> settlings_;  // by shard
+    std::optional<MergeJob> job_;
+    std::vector<int64_t> retry_at_ns_;  // by shard, after a failure
+    int64_t paused_until_ns_ = 0;
+    int64_t surveyed_at_ns_ = 0;
+    Lsn seen_lsn_ = 0;  // the log's last, and since when it is
+    int64_t seen_at_ns_ = 0;
+
+    std::atomic<unsigned> unsettled_count_{0};
+    std::atomic<bool> lags_{false}, is_at_rest_{false};
+    std::atomic<uint64_t> merges_{0}, failed_merges_{0}, bytes_written_{0};
+};
+
+}  // namespace torc
