@@ -110,6 +110,30 @@ TEST_F(PageStreams, SetAlgebraNeedsMemoryOnlyForItsResult) {
     EXPECT_EQ(call("SISMEMBER d " + element(kElements)), integer(1));
 }
 
+TEST_F(PageStreams, SortingWithALimitKeepsOnlyTheBest) {
+    fill("RPUSH l", [](int i) { return fmt::format("{:0400}", i * 7 % kElements); });
+    EXPECT_EQ(call_within_limit("SORT l DESC LIMIT 5 1"),
+              fmt::format("*1\r\n$400\r\n{:0400}\r\n", kElements - 6));
+    call("RPUSH l text");
+    EXPECT_TRUE(call("SORT l LIMIT 0 1").starts_with("-ERR One or more scores"));
+    EXPECT_TRUE(call("SORT l ALPHA LIMIT 0 1000").starts_with("-OOM the result"));
+}
+
+TEST_F(PageStreams, PendingEntriesAreSearchedAndRemoved) {
+    constexpr int kEntries = 3000;
+    call("CONFIG SET maxmemory 0");
+    call(fmt::format("EVAL \"for i = 1, {} do redis.call('XADD', 'x', i, 'f', 'v') end\" 1 x", kEntries));
+    call("XGROUP CREATE x g 0");
+    call("XREADGROUP GROUP g other COUNT 5 STREAMS x >");
+    call("XREADGROUP GROUP g c STREAMS x >");
+    call("CONFIG SET maxmemory 60000");
+    for (int i = 0; i < 10; ++i) call("PING");  // each evicts
+    EXPECT_EQ(call("XPENDING x g IDLE 100000 - + 10"), "*0\r\n");
+    EXPECT_EQ(call("XGROUP DELCONSUMER x g c"), integer(kEntries - 5));
+    crash_and_restart();
+    EXPECT_TRUE(call("XPENDING x g").starts_with("*4\r\n:5\r\n$3\r\n1-0\r\n$3\r\n5-0"));
+}
+
 TEST_F(PageStreams, BitsAreCountedAndStringsCopied) {
     for (int i = 0; i < 20; ++i) call("APPEND s " + std::string(25'000, 'a'));
     EXPECT_EQ(call_within_limit("COPY s t DB 1"), integer(1));

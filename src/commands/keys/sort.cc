@@ -16,6 +16,7 @@
 #include "commands/large_values.h"
 #include "commands/list/list_argument.h"
 #include "resp/number.h"
+#include "types/common/page_stream.h"
 #include "types/hash/hash_value.h"
 #include "types/hash/set_value.h"
 #include "types/zset/zset_value.h"
@@ -101,33 +102,44 @@ Range limited(const SortOptions& options, size_t size) {
             options.count < 0 ? size - first : std::min(static_cast<size_t>(options.count), size - first)};
 }
 
-/// Elements in their own order, as LIMIT and DESC choose them; null: the key holds no collection that can be
-/// sorted.
-std::optional<std::vector<std::string>> elements_of(const Value& value, PageSet* pages,
-                                                    const SortOptions& part) {
-    std::vector<std::string> all;
+bool can_be_sorted(ValueType type) {
+    return type == ValueType::list || type == ValueType::set || type == ValueType::zset;
+}
+
+/// Calls visit(element) for the elements in their own order, as LIMIT and DESC choose them.
+template <class Visit>
+void visit_elements(const Value& value, PageSet* pages, const SortOptions& part, const Visit& visit) {
     if (value.type == ValueType::list) {
         const ListValue list(value.bytes, pages);
         const auto [first, count] = limited(part, list.size());
-        if (count == 0) return all;
+        if (count == 0) return;
         ListCursor cursor = list.from(part.descending ? list.size() - 1 - first : first, part.descending);
-        for (; all.size() < count; cursor.next()) all.emplace_back(cursor.element());
+        for (size_t i = 0; i < count; ++i, cursor.next()) visit(cursor.element());
     } else if (value.type == ValueType::set) {
         SetValue set(value.bytes, pages);
         const Range range = limited(part, set.size());
         size_t passed = 0;
-        set.walk([&](std::string_view member) {
-            if (passed++ >= range.first && all.size() < range.count) all.emplace_back(member);
+        set.walk_while([&](std::string_view member) {
+            if (passed == range.first + range.count) return false;
+            if (passed++ >= range.first) visit(member);
+            return true;
         });
-    } else if (value.type == ValueType::zset) {
+    } else {
         const ZsetValue zset(value.bytes, pages);
         const auto [first, count] = limited(part, zset.size());
         const size_t lowest = part.descending ? zset.size() - first - count : first;
         zset.walk(lowest, lowest + count, part.descending,
-                  [&](std::string_view member, double) { all.emplace_back(member); });
-    } else {
-        return std::nullopt;
+                  [&](std::string_view member, double) { visit(member); });
     }
+}
+
+std::vector<std::string> in_own_order(const Value& value, PageSet* pages, const SortOptions& part) {
+    std::vector<std::string> all;
+    PageStream stream(pages);
+    visit_elements(value, pages, part, [&](std::string_view element) {
+        stream.hold(element.size());
+        all.emplace_back(element);
+    });
     return all;
 }
 
@@ -162,6 +174,35 @@ bool comes_before(const SortOptions& options, const Weighed& a, const Weighed& b
     if (!options.alphabetic) return a.number != b.number ? a.number < b.number : a.element < b.element;
     if (!options.by) return a.element < b.element;
     return a.text != b.text ? a.text < b.text : a.element < b.element;  // what has none comes first
+}
+
+/// Sorts the elements. Of those behind LIMIT, it may leave some out. Null when something isn't a number.
+std::optional<std::vector<Weighed>> sorted_items(Call& call, const Value& value, PageSet* pages,
+                                                 const SortOptions& order, SortTexts& texts) {
+    const auto less = [&](const Weighed& a, const Weighed& b) {
+        return order.descending ? comes_before(order, b, a) : comes_before(order, a, b);
+    };
+    // BY reads other values, which can't be done in the middle of a streamed walk.
+    PageStream stream(order.by || order.count < 0 ? nullptr : pages);
+    const Range range = limited(order, SIZE_MAX / 4);
+    const size_t wanted = range.first + range.count;
+    std::vector<Weighed> items;
+    size_t seen = 0;
+    bool are_numbers = true;
+    visit_elements(value, pages, SortOptions(), [&](std::string_view element) {
+        items.emplace_back().element = element;
+        if (!stream.is_on()) return;
+        if (seen++ < wanted) stream.hold(2 * (element.size() + sizeof(Weighed)));
+        are_numbers &= weigh(call, order, texts, items.back());
+        if (items.size() <= 2 * wanted) return;
+        std::ranges::nth_element(items, items.begin() + static_cast<ptrdiff_t>(wanted), less);
+        items.resize(wanted);
+    });
+    for (size_t i = 0; !stream.is_on() && are_numbers && i < items.size(); ++i)
+        are_numbers = weigh(call, order, texts, items[i]);
+    if (!are_numbers) return std::nullopt;
+    std::ranges::sort(items, less);
+    return items;
 }
 
 void reply_or_store(Call& call, const SortOptions& options, const std::vector<std::string_view>& elements) {
@@ -202,25 +243,19 @@ void sort_key(Call& call, bool may_store) {
         order.by = std::nullopt;
         order.alphabetic = true;
     }
-    auto elements = value ? elements_of(*value, named_pages(call.keys, call.args[1], value->bytes),
-                                        order.keeps_order() ? order : SortOptions())
-                          : std::vector<std::string>();
-    if (!elements) return call.reply.error(errors::kWrongType);
-    if (order.keeps_order()) return reply_or_store(call, *options, {elements->begin(), elements->end()});
-
-    SortTexts texts;
-    std::vector<Weighed> items(elements->size());
-    for (size_t i = 0; i < items.size(); ++i) {
-        items[i].element = std::move((*elements)[i]);
-        if (!weigh(call, order, texts, items[i]))
-            return call.reply.error("ERR One or more scores can't be converted into double");
+    if (!value) return reply_or_store(call, *options, {});
+    if (!can_be_sorted(value->type)) return call.reply.error(errors::kWrongType);
+    PageSet* const pages = named_pages(call.keys, call.args[1], value->bytes);
+    if (order.keeps_order()) {
+        const std::vector<std::string> elements = in_own_order(*value, pages, order);
+        return reply_or_store(call, *options, {elements.begin(), elements.end()});
     }
-    std::ranges::sort(items, [&](const Weighed& a, const Weighed& b) {
-        return order.descending ? comes_before(order, b, a) : comes_before(order, a, b);
-    });
-    const auto [first, count] = limited(order, items.size());
+    SortTexts texts;
+    const auto items = sorted_items(call, *value, pages, order, texts);
+    if (!items) return call.reply.error("ERR One or more scores can't be converted into double");
+    const auto [first, count] = limited(order, items->size());
     std::vector<std::string_view> chosen(count);
-    for (size_t i = 0; i < count; ++i) chosen[i] = items[first + i].element;
+    for (size_t i = 0; i < count; ++i) chosen[i] = (*items)[first + i].element;
     reply_or_store(call, *options, chosen);
 }
 

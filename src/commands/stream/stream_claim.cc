@@ -10,6 +10,7 @@
 #include "commands/stream/group_access.h"
 #include "commands/stream/group_replication.h"
 #include "resp/number.h"
+#include "types/common/page_stream.h"
 
 namespace torc {
 namespace {
@@ -80,10 +81,12 @@ void xpending(Call& call) {
         call.reply.integer(static_cast<int64_t>(entry.deliveries));
         return true;
     };
-    if (call.args.size() != at + 4)
-        group.pending().walk(range->first, look);
-    else if (const auto consumer = group.find_consumer(call.args[at + 3]))
+    if (call.args.size() != at + 4) {
+        const PageStream stream(idle_ms > 0 ? found->found.stream.pages() : nullptr);
+        group.pending().walk(range->first, look, stream.is_on());
+    } else if (const auto consumer = group.find_consumer(call.args[at + 3])) {
         group.walk_pending(*consumer, range->first, look);
+    }
     call.reply.end_deferred_array(mark, static_cast<size_t>(count));
 }
 

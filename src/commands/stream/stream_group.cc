@@ -7,6 +7,7 @@
 #include "commands/help_reply.h"
 #include "commands/stream/group_access.h"
 #include "resp/number.h"
+#include "types/common/page_stream.h"
 
 namespace torc {
 
@@ -124,13 +125,35 @@ void createconsumer(Call& call) {
     call.reply.integer(is_new ? 1 : 0);
 }
 
+/// Acknowledges a consumer's entries a few at a time, if they don't fit into memory. Returns their number.
+size_t stream_out_pending(FoundGroup& found, std::string_view key, std::string_view name) {
+    constexpr size_t kMostAtOnce = 64;
+    PageSet* const pages = found.found.stream.pages();
+    const PageStream stream(pages, key);
+    size_t count = 0;
+    for (StreamId from; stream.is_on(); pages->pass()) {
+        std::vector<StreamId> ids;
+        if (const auto consumer = found.group.find_consumer(name))
+            found.group.walk_pending(*consumer, from, [&](const PendingEntry& entry) {
+                ids.push_back(entry.id);
+                return ids.size() < kMostAtOnce;
+            });
+        if (ids.empty()) break;
+        for (const StreamId id : ids) found.group.acknowledge(id);
+        count += ids.size();
+        from = ids.back();
+    }
+    return count;
+}
+
 void delconsumer(Call& call) {
     auto found = group_argument(call);
     if (!found) return;
+    const size_t streamed = stream_out_pending(*found, call.args[2], call.args[4]);
     const auto pending = found->group.remove_consumer(call.args[4]);
     if (!pending) return call.reply.integer(0);
     found->store(call, call.args[2], BlockedReaders::keep_waiting);
-    call.reply.integer(static_cast<int64_t>(*pending));
+    call.reply.integer(static_cast<int64_t>(streamed + *pending));
 }
 
 void help(Call& call) {

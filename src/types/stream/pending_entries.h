@@ -59,14 +59,15 @@ class PendingEntries {
     std::optional<PendingEntry> find(StreamId id) const { return entry_of(spot_of(id), id); }
     std::optional<PendingEntry> last() const;
 
-    /// Entries from this id on, until look(entry) is false.
+    /// Entries from this id on, until look(entry) is false. `is_streamed`: a PageStream is on.
     template <class Look>
-    void walk(StreamId from, const Look& look) const {
+    void walk(StreamId from, const Look& look, bool is_streamed = false) const {
         Spot spot = spot_of(from);
         for (size_t leaf = spot.place.skipped;;) {
             for (size_t at = spot.index * kEntryBytes; at < spot.run.size(); at += kEntryBytes)
                 if (!look(entry_at(spot.run.data() + at))) return;
             if (!is_paged() || ++leaf >= top_.child.count) return;
+            if (is_streamed) pages_.set->pass();
             spot = spot_at(leaf);
         }
     }
