@@ -31,6 +31,8 @@ constexpr std::string_view kResultTooLarge = "OOM the result of this command is 
 constexpr std::string_view kNoRoomForDraft =
     "OOM this command changes more of a value than 'maxmemory' allows, and the disk takes no copy of it";
 
+}  // namespace
+
 /// The pages of a collection that will be a key's once the command has succeeded. The key's shard is locked.
 class PageDraft {
   public:
@@ -99,8 +101,6 @@ class PageDraft {
     WriteBatch batch_;
     std::vector<Record*> unwritten_;
 };
-
-}  // namespace
 
 class PageOverlay::Stream {
   public:

@@ -92,8 +92,8 @@ TEST_F(StoreMemory, AFullIndexGivesBackTheRoomOfDeletedKeys) {
     limit(1000, MaxmemoryPolicy::noeviction);
     const uint64_t used = store_->used_bytes();
     store_->shrink_index();
-    EXPECT_LT(store_->stats().index_bytes, index_bytes * 9 / 10);
-    EXPECT_LT(store_->used_bytes(), used * 4 / 5);
+    EXPECT_LT(store_->stats().index_bytes, index_bytes - 4000);
+    EXPECT_LT(store_->used_bytes(), used - 4000 - 1000 * sizeof(ExpiryWheel::Ref));
     EXPECT_EQ(scan().size(), 2000U);
     clock_.now_ms = due_ms;
     EXPECT_EQ(expire_all(), 2000U);
@@ -152,7 +152,10 @@ TEST_F(StoreMemory, AKeyThatIsUsedAfterItsRecallIsNotEvictedFirst) {
 }
 
 TEST_F(StoreMemory, ALimitClosesSegmentsByTheirNumberOfRecords) {
-    open(true);
+    Store::Options options;  // segments of the default size
+    options.directory = directory_;
+    store_ = Store::open(*disk_, clock_, options).value();
+    ASSERT_TRUE(store_->load());
     const auto append_frame = [&] {
         LogBatch frame;
         for (int i = 0; i < 1 << 14; ++i) frame.add_tombstone(0, {"", 0, 0});

@@ -13,7 +13,7 @@ class PageStreams : public NodeFixture {
 
     void SetUp() override { begin(); }
     void begin() {
-        start({"--appendonly", "yes", "--appendfsync", "always", "--maxmemory", std::to_string(kLimitBytes)});
+        start({"--appendonly", "yes", "--maxmemory", std::to_string(kLimitBytes)});
         client_ = &connect();
     }
     void crash_and_restart() {
