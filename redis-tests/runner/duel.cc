@@ -76,6 +76,12 @@ void Duel::cause_hardship(size_t step, size_t steps) {
     }
 }
 
+void Duel::move_keys_to_tables() {
+    Connection control(servers_[1]->port());
+    if (const std::string reply = to_text(ask(control, {"DEBUG", "MERGE-TABLES"})); reply != "+OK")
+        throw Unplayable("the tested server answers " + reply + " to DEBUG MERGE-TABLES");
+}
+
 std::vector<Mismatch> Duel::play(const Case& played, int proto, bool stop_at_first) {
     if (played.steps.empty()) return {};
     flush_both(played.steps.front().connection, proto);
@@ -83,6 +89,7 @@ std::vector<Mismatch> Duel::play(const Case& played, int proto, bool stop_at_fir
     for (const Step& step : played.steps) {
         if (step.comparison.proto.value_or(proto) != proto) continue;
         if (has_hardship_) cause_hardship(static_cast<size_t>(&step - played.steps.data()), played.steps.size());
+        if (uses_tables_ && step.kind == Step::Kind::command) move_keys_to_tables();
         for (Replies& replies : run(step, connection(step.connection, proto))) {
             if (same(replies[0], replies[1], step.comparison)) continue;
             out.push_back({&played, &step, proto, std::move(replies[0]), std::move(replies[1])});

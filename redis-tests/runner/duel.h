@@ -36,6 +36,8 @@ class Duel {
     /// From now on the tested server loses its values from memory every few steps, and is killed in the middle of each
     /// case; connections to both are new then.
     void add_hardship() { has_hardship_ = true; }
+    /// Before each command the tested server has to move its keys into tables.
+    void use_tables() { uses_tables_ = true; }
 
   private:
     static constexpr size_t kServers = 2;  // 0 is the reference
@@ -47,6 +49,7 @@ class Duel {
     /// A server learns of a closed connection in its own time; until then CLIENT LIST and KILL would count it.
     void await_goodbyes(ServerProcess& server, Connection& control);
     void cause_hardship(size_t step, size_t steps);
+    void move_keys_to_tables();
     Pair& connection(const std::string& name, int proto);
     Reply ask(Connection& connection, const std::vector<std::string>& words);
     std::vector<Replies> run(const Step& step, Pair& pair);
@@ -60,6 +63,7 @@ class Duel {
     std::chrono::milliseconds timeout_;
     std::map<std::string, Pair> connections_;
     bool has_hardship_ = false;
+    bool uses_tables_ = false;
 };
 
 }  // namespace redis_tests

@@ -164,8 +164,8 @@ int play_random(const Options& options, Duel& duel) {
         for (const Mismatch& mismatch : mismatches) print(mismatch);
         fmt::print("\n=== {}\n% proto {}\n", played->name, proto);
         for (const std::string& line : shortest) fmt::print("{}\n", line);
-        fmt::print("\nreplay: --random --seed {} --count 1 --length {}{}\n\n", seed, options.length,
-                   options.hardship ? " --hardship" : "");
+        fmt::print("\nreplay: --random --seed {} --count 1 --length {}{}{}\n\n", seed, options.length,
+                   options.hardship ? " --hardship" : "", options.tables ? " --tables" : "");
         std::fflush(stdout);
     }
     fmt::print("{} sequences, {} lines played: {} sequences failed (seeds {} to {})\n", options.count,
@@ -190,6 +190,7 @@ int run(const std::vector<std::string>& arguments) {
         const Peers peers(tested, options->peers, options->server, tested_arguments);
         Duel duel(reference, peers.entry(), peers, options->timeout);
         if (options->hardship) duel.add_hardship();
+        if (options->tables) duel.use_tables();
         return options->random ? play_random(*options, duel) : play_cases(*options, duel);
     } catch (const Unplayable& failure) {
         fmt::print("cannot go on: {}\n", failure.what());

@@ -21,6 +21,7 @@ const char* const kUsage =
   --timeout-ms N          how long to wait for a reply (5000)
   --random                random sequences instead of cases
   --hardship              with --random: Torc has to move its values to disk every few commands, and is killed half-way
+  --tables                Torc has to move all keys into tables before each command
   --seed N                the first sequence's seed (1); sequence i has seed N + i
   --count N               how many sequences (1000)
   --length N              how many commands in each (40)
@@ -50,8 +51,8 @@ std::expected<Options, std::string> parse_options(const std::vector<std::string>
             (name == "--random" ? out.random : out.help) = true;
             continue;
         }
-        if (name == "--hardship") {
-            out.hardship = true;
+        if (name == "--hardship" || name == "--tables") {
+            (name == "--tables" ? out.tables : out.hardship) = true;
             continue;
         }
         if (++i == arguments.size()) return std::unexpected(name + " needs a value, or is unknown");

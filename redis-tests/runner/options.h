@@ -23,6 +23,7 @@ struct Options {
 
     bool random = false;
     bool hardship = false;
+    bool tables = false;
     uint64_t seed = 1;
     int count = 1000;  // sequences
     int length = 40;   // commands in each

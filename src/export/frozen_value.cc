@@ -23,12 +23,13 @@ class FrozenPages final : public ReadOnlyPages {
     PageCopy copy(PageNumber page) const {
         const PageName name(collection_, page);
         std::unique_lock lock(store_.shard_lock(shard_of(slot_)));
-        const Lookup found = store_.lookup(pages_of(snapshot_.db), name.ref(slot_, store_.hash_seed()));
+        const KeyRef key = name.ref(slot_, store_.hash_seed());
+        const Lookup found = store_.lookup(pages_of(snapshot_.db), key);
         if (found.state == Lookup::State::cold) {
             // Commands shouldn't wait for this read. If the page has moved or changed meanwhile, it's read
             // again.
             lock.unlock();
-            const auto stored = store_.segments().read(found.address, 0);
+            const auto stored = store_.read(pages_of(snapshot_.db), key, found.address);
             lock.lock();
             if (stored && stored->key == name.bytes() && !stored->value_damaged &&
                 !snapshot_.earlier.contains(page))

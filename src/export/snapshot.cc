@@ -89,7 +89,7 @@ void Snapshot::write(StoredKey key, std::string_view name, Names& seen) {
 }
 
 void Snapshot::write_cold(DbId physical, LogAddress address, Names& seen) {
-    const auto stored = store_.segments().read(address, 0);
+    const auto stored = store_.read(address);
     if (!stored || stored->value_damaged) {
         if (unreadable_.fetch_add(1) == 0)
             log_warning("Export: a key that is only on disk can't be read and is left out");
@@ -103,6 +103,11 @@ bool Snapshot::walk_bucket() {
     const ShardId shard = Store::scan_shard(cursor_);
     ShardLock& lock = store_.shard_lock(shard);
     lock.lock();
+    if (const DbId db = store_.physical_db(db_); store_.scan_would_block(db, cursor_)) {
+        lock.unlock();  // commands shouldn't wait for this read
+        store_.read_ahead_of_scan(db, cursor_);
+        lock.lock();
+    }
     if (spoiled_) {
         lock.unlock();
         return false;

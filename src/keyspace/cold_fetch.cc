@@ -1,11 +1,30 @@
 #include "keyspace/cold_fetch.h"
 
 #include <algorithm>
+#include <mutex>
 
 #include "base/check.h"
 #include "engine/log/record_heads.h"
 
 namespace torc {
+namespace {
+
+constexpr size_t kMostBytesAhead = size_t{256} << 10;
+
+/// Returns the size of the value that it has brought into RAM. Leaves any trouble to the key's command.
+size_t load_ahead(Store& store, SpaceId db, const KeyRef& key) {
+    std::unique_lock lock(store.shard_lock(key.shard()), std::try_to_lock);
+    if (!lock) return 0;
+    const Lookup found = store.lookup(db, key);
+    if (found.state != Lookup::State::cold) return 0;
+    lock.unlock();
+    const Result<StoredRecord> stored = store.read(db, key, found.address);
+    if (!stored || stored->value_damaged || stored->key != key.bytes || !lock.try_lock()) return 0;
+    if (store.install(db, key, found.address, *stored)) store.unpin(db, key);
+    return stored->value.size();
+}
+
+}  // namespace
 
 void ColdFetch::note_page(SpaceId db, const KeyRef& key) {
     if (holds_pages(db) && std::ranges::find(page_shards_, key.shard()) == page_shards_.end())
@@ -32,12 +51,21 @@ void ColdFetch::start(Store& store, WorkerHost& host, std::function<void()> done
     job->keys = std::move(wanted_keys_);
     job->names = std::move(wanted_names_);
     job->listing = std::exchange(wanted_listing_, nullptr);
+    job->ahead = std::exchange(wanted_ahead_, {});
+    job->task = std::exchange(wanted_task_, nullptr);
+    has_begun_ = true;
     wanted_keys_.clear();
     wanted_names_.clear();
     std::ranges::sort(job->names, {}, &LogAddress::units);
     job_ = job;
     host.run_blocking([job, &store, done = std::move(done)] {
-        for (Key& key : job->keys) key.result = store.segments().read(key.address, 0);
+        const uint64_t seed = store.hash_seed();
+        for (Key& key : job->keys)
+            key.result = store.read(key.db, make_key_ref(key.name, key.slot, seed), key.address);
+        size_t bytes_ahead = 0;
+        for (const Pin& key : job->ahead)
+            if (bytes_ahead < kMostBytesAhead)
+                bytes_ahead += load_ahead(store, key.db, make_key_ref(key.name, key.slot, seed));
         if (!job->names.empty()) {
             job->name_results.resize(job->names.size());
             LogSnapshot(store.segments()).read(job->names, [&job](size_t i, const RecordHead* head) {
@@ -48,6 +76,7 @@ void ColdFetch::start(Store& store, WorkerHost& host, std::function<void()> done
             });
         }
         if (job->listing != nullptr) job->listing->read();
+        if (job->task) job->task_result = job->task();
         job->finished.store(true, std::memory_order_release);
         done();
     });
@@ -60,7 +89,14 @@ std::vector<ColdFetch::Key> ColdFetch::take_keys() {
     for (size_t i = 0; i < job->names.size(); ++i)
         names_[job->names[i].units] = std::move(job->name_results[i]);
     listing_ = std::move(job->listing);
+    if (job->task) task_result_ = std::move(job->task_result);
     return std::move(job->keys);
+}
+
+bool ColdFetch::is_absent(SpaceId db, const KeyRef& key, LogAddress address) const {
+    if (absent_.empty()) return false;
+    const auto found = absent_.find({db, std::string(key.bytes)});
+    return found != absent_.end() && found->second == address;
 }
 
 void ColdFetch::pin(SpaceId db, const KeyRef& key, size_t value_bytes) {
@@ -82,6 +118,10 @@ void ColdFetch::clear() {
     listing_ = nullptr;
     wanted_listing_ = nullptr;
     names_.clear();
+    steps = nullptr;
+    task_result_.reset();
+    absent_.clear();
+    has_begun_ = false;
     not_these_.clear();
     pins_.clear();
     page_shards_.clear();

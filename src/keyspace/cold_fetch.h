@@ -10,7 +10,9 @@
 
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -38,6 +40,11 @@ class ColdFetch {
     void want_key(SpaceId db, const KeyRef& key, LogAddress address);
     void want_name(LogAddress address);
     void want_listing(std::shared_ptr<KeyListing> listing) { wanted_listing_ = std::move(listing); }
+    void want_task(DiskTask task) { wanted_task_ = std::move(task); }
+    /// A key that a later command of the pipeline names. If it is cold, the same round brings it into RAM.
+    void want_ahead(DbId db, const KeyRef& key) {
+        wanted_ahead_.push_back({db, key.slot, std::string(key.bytes)});
+    }
     bool wants() const { return !wanted_keys_.empty() || !wanted_names_.empty(); }
 
     /// Starts what was wanted. `done` is called once, on any thread.
@@ -51,6 +58,13 @@ class ColdFetch {
     /// The listing that the last round read, once; null: none.
     std::shared_ptr<KeyListing> take_listing() { return std::exchange(listing_, nullptr); }
 
+    /// The result of the command's last task; nothing if it has had none.
+    const std::optional<Result<void>>& task_result() const { return task_result_; }
+    std::shared_ptr<StepsAhead> steps;  // of the command's SCAN
+
+    /// The table that `key.address` names doesn't hold the key, although its filter says that it may.
+    void note_absent(const Key& key) { absent_[{key.db, key.name}] = key.address; }
+    bool is_absent(SpaceId db, const KeyRef& key, LogAddress address) const;
     /// Addresses whose records proved to be other keys' during this command.
     std::vector<LogAddress>& not_these() { return not_these_; }
     /// Records put into RAM for this command, pinned: whoever ends it unpins them.
@@ -72,7 +86,7 @@ class ColdFetch {
     uint64_t luck = 0;  // of the command, as PageOverlay has it
     /// The command is done: forget everything.
     void clear();
-    bool idle() const { return job_ == nullptr && names_.empty() && not_these_.empty() && pins_.empty(); }
+    bool idle() const { return !has_begun_; }
 
   private:
     void note_page(SpaceId db, const KeyRef& key);
@@ -82,18 +96,26 @@ class ColdFetch {
         std::vector<LogAddress> names;
         std::vector<ColdName> name_results;
         std::shared_ptr<KeyListing> listing;
+        std::vector<Pin> ahead;
+        DiskTask task;
+        Result<void> task_result;
         std::atomic<bool> finished{false};
     };
 
     std::vector<Key> wanted_keys_;
     std::vector<LogAddress> wanted_names_;
     std::shared_ptr<KeyListing> wanted_listing_, listing_;
+    std::vector<Pin> wanted_ahead_;
+    DiskTask wanted_task_;
+    std::optional<Result<void>> task_result_;
+    std::map<std::pair<SpaceId, std::string>, LogAddress> absent_;
     std::shared_ptr<Job> job_;
     ColdNames names_;
     std::vector<LogAddress> not_these_;
     std::vector<Pin> pins_;
     std::vector<ShardId> page_shards_;
     unsigned misses_ = 0;
+    bool has_begun_ = false;  // the command has had a round
 };
 
 }  // namespace torc

@@ -62,9 +62,13 @@ Record* StoreKeyspace::record(const KeyRef& key) {
     if (cached_.bytes.data() == key.bytes.data() && cached_.bytes.size() == key.bytes.size() &&
         cached_.hash == key.hash && key.bytes.data() != nullptr)
         return cached_record_;
-    const Lookup found = run_.store.lookup(physical_, key);
+    Lookup found = run_.store.lookup(physical_, key);
+    // A command that holds all locks may look at keys that it hasn't named.
+    if (found.state == Lookup::State::cold && run_.locks.holds_all() &&
+        load_in_place(run_.store, physical_, key))
+        found = run_.store.lookup(physical_, key);
     cached_ = key;
-    // A cold entry here is one whose fetch proved it to be another key's.
+    // A cold entry here is one whose fetch proved it to be another key's, or nobody's.
     cached_record_ = found.state == Lookup::State::resident ? found.record : nullptr;
     return cached_record_;
 }
@@ -375,26 +379,23 @@ Keyspace& StoreKeyspace::in_db(unsigned db) {
     return other;
 }
 
-uint64_t StoreKeyspace::size() const {
-    return run_.store.db_size(physical_);
-}
 uint64_t StoreKeyspace::expires() const {
     return run_.store.db_expires(physical_);
 }
 
 bool StoreKeyspace::holds(DbId physical, std::string_view key) const {
-    return run_.store.lookup(physical, make_key_ref(key, run_.store.hash_seed())).state !=
-           Lookup::State::absent;
+    return is_stored(run_.store, physical, make_key_ref(key, run_.store.hash_seed()));
 }
 
 void StoreKeyspace::flush(bool lazily) {
-    if (run_.past != nullptr && size() != 0) run_.past->spoil();
+    const uint64_t keys = run_.store.db_size(physical_);
+    if (run_.past != nullptr && keys != 0) run_.past->spoil();
     finish();
     for (unsigned shard = 0; shard < kShards; ++shard)
         run_.watches.touch_db(static_cast<ShardId>(shard), watch_db(), [&](std::string_view key) {
             return holds(physical_, key) ? WatchTable::Fate::removed : WatchTable::Fate::untouched;
         });
-    KeyspaceCounters::add(run_.counters.changes, size());
+    KeyspaceCounters::add(run_.counters.changes, keys);
     run_.store.flush_db(run_.batch, physical_, lazily);
     note(KeyChange::What::flushed, {});
     if (run_.has_waiting()) run_.ready_dbs.push_back(watch_db());
@@ -419,114 +420,6 @@ void StoreKeyspace::swap(unsigned a, unsigned b) {
         for (const unsigned db : {a, b}) run_.ready_dbs.push_back(static_cast<DbId>(db));
     KeyspaceCounters::add(run_.counters.changes);
     for (const auto& sibling : siblings_) sibling->begin();
-}
-
-std::optional<ColdName> StoreKeyspace::name_of(Record* record, LogAddress address) {
-    ColdName name;
-    if (record != nullptr) {
-        name = {std::string(record->key()), record->type(), record->expire_at_ms(), true, {}};
-    } else if (run_.read_in_place) {
-        const Result<StoredRecord> stored = run_.store.segments().read(address, 0);
-        if (!stored) return std::nullopt;
-        name = {std::string(stored->key), stored->type, stored->expire_at_ms, true, {}};
-    } else {
-        const auto known = run_.cold_names->find(address.units);
-        const ColdName* const found =
-            known == run_.cold_names->end() ? run_.names_ahead.find(address.units) : &known->second;
-        if (found == nullptr) {
-            run_.wanted.push_back(address);
-            return std::nullopt;
-        }
-        name = *found;
-        if (!name.readable) return std::nullopt;
-    }
-    if (name.expire_at_ms != kNoExpiry && name.expire_at_ms <= run_.now_ms) return std::nullopt;
-    return name;
-}
-
-uint64_t StoreKeyspace::scan(uint64_t cursor, const Visit& visit) {
-    if (lists_at_once()) {
-        list(visit);
-        return 0;
-    }
-    if (!run_.locks.holds_all() && !run_.locks.try_take_one(Store::scan_shard(cursor))) {
-        run_.lock_missed = true;
-        return 0;
-    }
-    return run_.store.scan_bucket(physical_, cursor, [&](Record* record, LogAddress address) {
-        if (record != nullptr) {
-            if (!record->has_expiry() || record->expire_at_ms() > run_.now_ms)
-                visit(record->key(), record->type());
-        } else if (const auto name = name_of(record, address)) {
-            visit(name->key, name->type);
-        }
-    });
-}
-
-void StoreKeyspace::scan_slot(SlotId slot, size_t most, const Visit& visit) {
-    if (!run_.locks.holds_all() && !run_.locks.try_take_one(shard_of(slot))) {
-        run_.lock_missed = true;
-        return;
-    }
-    size_t visited = 0;
-    run_.store.walk_slot(physical_, slot, [&](Record* record, LogAddress address) {
-        // A name that must be read first may turn out to be one of them.
-        if (visited + run_.wanted.size() >= most) return;
-        if (const auto name = name_of(record, address)) {
-            visit(name->key, name->type);
-            ++visited;
-        }
-    });
-}
-
-void StoreKeyspace::list(const Visit& visit) {
-    if (run_.listing == nullptr) {
-        run_.listing = std::make_shared<KeyListing>(run_.store.segments());
-        for (unsigned slot = 0; slot < kSlots; ++slot) {
-            if (!lists(shard_of(static_cast<SlotId>(slot)))) continue;
-            run_.store.walk_slot(physical_, static_cast<SlotId>(slot), [&](Record* record, LogAddress address) {
-                if (record == nullptr)
-                    run_.listing->add_cold(address);
-                else
-                    run_.listing->add(record->key(), record->type(), record->expire_at_ms(), record->value());
-            });
-        }
-        if (!run_.listing->is_read()) return;
-    }
-    run_.listing->visit(run_.now_ms, visit);
-    run_.listing = nullptr;
-}
-
-std::optional<std::string_view> StoreKeyspace::random_key() {
-    const uint64_t total = size();
-    if (total == 0) return std::nullopt;
-    // The n-th key over all shards, so that a full shard is met more often than one that's nearly empty.
-    uint64_t n = run_.random % total;
-    unsigned shard = 0;
-    while (shard < kShards) {
-        const uint64_t here = run_.store.shard_size(physical_, static_cast<ShardId>(shard));
-        if (n < here) break;
-        n -= here;
-        ++shard;
-    }
-    // Expired keys that are still in the index are passed by, a bounded number of times per shard.
-    for (unsigned step = 0; step < kShards; ++step) {
-        const ShardId at = static_cast<ShardId>((shard + step) % kShards);
-        if (run_.store.shard_size(physical_, at) == 0) continue;
-        if (!run_.locks.holds_all() && !run_.locks.try_take_one(at)) {
-            run_.lock_missed = true;
-            return std::nullopt;
-        }
-        for (uint64_t draw = 0; draw < 16; ++draw) {
-            const Lookup entry =
-                run_.store.random_entry(physical_, at, run_.random + draw * 0x9e3779b97f4a7c15ULL);
-            if (entry.state == Lookup::State::absent) break;
-            const auto name = name_of(entry.record, entry.address);
-            if (name) return random_name_ = name->key;
-            if (unfinished()) return std::nullopt;
-        }
-    }
-    return std::nullopt;
 }
 
 }  // namespace torc

@@ -15,14 +15,15 @@
 #include "commands/keyspace.h"
 #include "commands/large_values.h"
 #include "engine/store.h"
-#include "keyspace/cold_names.h"
-#include "keyspace/key_listing.h"
 #include "keyspace/key_news.h"
 #include "keyspace/lock_plan.h"
-#include "keyspace/names_ahead.h"
 #include "keyspace/page_overlay.h"
 #include "keyspace/past_values.h"
 #include "keyspace/sibling_rules.h"
+#include "keyspace/walks/cold_names.h"
+#include "keyspace/walks/key_listing.h"
+#include "keyspace/walks/names_ahead.h"
+#include "keyspace/walks/steps_ahead.h"
 #include "keyspace/watch.h"
 
 namespace torc {
@@ -38,6 +39,9 @@ struct KeyspaceCounters {
         counter.store(counter.load(std::memory_order_relaxed) + n, std::memory_order_relaxed);
     }
 };
+
+/// Work that a command leaves to a thread that may block. The command then runs again.
+using DiskTask = std::function<Result<void>()>;
 
 /// What all databases' faces of one worker share while a command runs.
 struct RunningCommand {
@@ -81,6 +85,10 @@ struct RunningCommand {
     NamesAhead names_ahead;                 // ... for those before it
     /// Of KEYS: its names on disk must be read before the command can run, or have been read for it.
     std::shared_ptr<KeyListing> listing;
+    std::string_view listed_pattern;          // of KEYS; empty: all names
+    std::shared_ptr<StepsAhead> steps;        // read for this command; may be null
+    DiskTask task;                            // must be done before the command can run
+    std::optional<Result<void>> task_result;  // of the task of its last run
     /// Inside EXEC nothing can be run again, so names on disk are read at once, under the locks.
     bool read_in_place = false;
     PageOverlay pages{store, batch, now_ms};
@@ -173,8 +181,10 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     void scan_slot(SlotId slot, size_t most, const Visit& visit) override;
     std::optional<std::string_view> random_key() override;
     bool unfinished() const override {
-        return run_.lock_missed || !run_.wanted.empty() || run_.listing != nullptr;
+        return run_.lock_missed || !run_.wanted.empty() || run_.listing != nullptr || run_.task != nullptr;
     }
+    void narrow_walk(std::string_view pattern) override { run_.listed_pattern = pattern; }
+    std::optional<Result<void>> move_to_tables() override;
 
   protected:
     DbId watch_db() const { return static_cast<DbId>(db_); }
@@ -225,7 +235,18 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     bool lists_at_once() const { return run_.locks.holds_all() && !run_.read_in_place; }
     /// KEYS: all names as they are now. Those on disk are read with all locks given back.
     void list(const Visit& visit);
-    /// Are the shard's keys among them?
+    /// True if a walk over the shard must go through step_ahead(), because it would wait for a table.
+    bool walks_ahead(ShardId shard) const {
+        return !run_.read_in_place && run_.store.table_generation(shard) != 0;
+    }
+    /// Null if the step must be read first. The command is then unfinished().
+    const StepsAhead::Step* step_ahead(StepsAhead::Unit unit, uint64_t cursor);
+    /// Visits the keys of the walked database, without their cell names' headers.
+    void visit_names(const NameList& names, const Visit& visit) const;
+    /// Visits a slot's keys, or leaves the command unfinished().
+    void visit_slot(SlotId slot, const Visit& visit, size_t most = SIZE_MAX);
+    virtual DbId walked_db() const { return watch_db(); }
+    /// Are the shard's keys among those that list() visits?
     virtual bool lists(ShardId) const { return true; }
 
     RunningCommand& run_;

@@ -80,10 +80,9 @@ class HeldLocks {
     void widen_to_all();
     ShardId blocked_by() const { return blocked_by_; }
     bool holds_all() const { return all_; }
-
-  private:
     bool holds(ShardId shard) const;
 
+  private:
     static constexpr int kNone = -1;
 
     Store& store_;

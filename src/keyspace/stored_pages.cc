@@ -16,7 +16,7 @@ PageCopy StoredPages::copy(PageNumber page) const {
         if (found.state == Lookup::State::absent) return {};
         if (found.record != nullptr) return {PageCopy::State::found, std::string(found.record->value())};
         // One that shows no name may be this page.
-        const auto stored = store_.segments().read(found.address, 0);
+        const auto stored = store_.read(pages_of(db_), key, found.address);
         if (!stored || (stored->key == key.bytes && stored->value_damaged)) return {PageCopy::State::damaged};
         if (stored->key == key.bytes) return {PageCopy::State::found, std::string(stored->value)};
         of_others.push_back(found.address);

@@ -67,6 +67,8 @@ Result<void> Node::open_cluster() {
     if (auto applied = apply_key_policies(); !applied) return applied;
     if (const auto policies = core_->cluster->key_policies())
         core_->cluster->placement.set(policies->replication_factors());
+    parts_->table_hook = std::make_unique<CellTableHook>(core_->cluster->placement);
+    core_->store->set_table_hook(parts_->table_hook.get());
     config.on_change("key-policy", [this] { return apply_key_policies(); });
     parts_->round_file = std::make_unique<RoundFile>(*core_);
     parts_->promise_file = std::make_unique<PromiseFile>(environment.disk, directory);

@@ -8,6 +8,7 @@
 
 #include "base/repeated_warning.h"
 #include "base/resident_limit.h"
+#include "keyspace/cells/shard_tally.h"
 #include "node/cleanup/round_file.h"
 #include "node/core/node_core.h"
 #include "node/groups/promise_file.h"
@@ -33,6 +34,7 @@ struct NodeParts {
 
     // ---- made by Node::open(); null without a cluster
     std::unique_ptr<SharedFunctions> shared_functions;
+    std::unique_ptr<CellTableHook> table_hook;
     std::unique_ptr<RoundFile> round_file;
     std::unique_ptr<PromiseFile> promise_file;
     bool cluster_data_is_new = false;  // this start gave the directory its node id

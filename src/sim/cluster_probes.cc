@@ -1,10 +1,13 @@
 #include "sim/cluster_probes.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <span>
+#include <tuple>
 
+#include "keyspace/cells/cell_store.h"
 #include "node/core/node_core.h"
 #include "sim/sim_connection.h"
 #include "sim/sim_units.h"
@@ -44,7 +47,51 @@ std::vector<ReplyTree> ask_in_pipeline(SimCluster& cluster, unsigned machine,
     return replies;
 }
 
+/// Keys, tombstones, bytes and the XOR of all trees' roots.
+using ShardSums = std::tuple<int64_t, int64_t, int64_t, uint64_t>;
+
+ShardSums kept_sums(ClusterCore& core, ShardId shard) {
+    uint64_t root = core.forest.root(shard);
+    for (const auto& kind : core.placement.kinds()) root ^= kind->forest.root(shard);
+    const ShardCells& cells = core.cells[shard];
+    return {cells.keys, cells.tombstones, cells.bytes, root};
+}
+
+ShardSums recounted_sums(Store& store, ShardId shard) {
+    ShardSums sums;
+    const auto add = [&sums](std::string_view name, std::string_view cell) {
+        auto& [keys, tombstones, bytes, root] = sums;
+        const CellFacts facts = cell_facts(name, CellView::of_valid(cell));
+        ++(facts.exists ? keys : tombstones);
+        bytes += static_cast<int64_t>(facts.bytes);
+        root ^= facts.entry;
+    };
+    for (unsigned slot = shard * kSlotsPerShard; slot < (shard + 1u) * kSlotsPerShard; ++slot)
+        store.walk_slot(0, static_cast<SlotId>(slot), [&](Record* record, LogAddress address) {
+            if (record != nullptr) return add(record->key(), record->value());
+            if (const auto stored = store.read(address); stored && !stored->value_damaged)
+                add(stored->key, stored->value);
+        });
+    return sums;
+}
+
 }  // namespace
+
+std::string miscounted_shards(SimCluster& cluster) {
+    for (const unsigned index : running_machines(cluster)) {
+        SimMachine& machine = cluster.machine(index);
+        if (machine.has_flipped_bit || machine.process->node().loading()) continue;
+        Store& store = *machine.process->node().core().store;
+        for (ShardId shard = 0; shard < kShards; ++shard) {
+            if (store.table_generation(shard) == 0) continue;
+            const ShardSums kept = kept_sums(machine.process->cluster(), shard);
+            if (const ShardSums recounted = recounted_sums(store, shard); kept != recounted)
+                return fmt::format("machine {} counts {} in shard {}, but has {}", index, kept, shard,
+                                   recounted);
+        }
+    }
+    return {};
+}
 
 std::string unequal_shards(SimCluster& cluster, Copies copies) {
     for (unsigned s = 0; s < kShards; ++s) {

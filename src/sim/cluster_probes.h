@@ -14,6 +14,10 @@ namespace torc {
 /// differ, or returns "".
 std::string unequal_shards(SimCluster& cluster, Copies copies);
 
+/// Compares the counts and trees of each shard that has a table with those of its cells. Describes the first
+/// difference, or returns "". Skips machines with a flipped bit.
+std::string miscounted_shards(SimCluster& cluster);
+
 /// Reads these keys from each machine's own copy. Describes the first difference or error, or returns "".
 /// Simulated time passes.
 std::string unequal_values(SimCluster& cluster, const std::vector<const verify::KeyHistory*>& keys);

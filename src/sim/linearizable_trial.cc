@@ -236,6 +236,7 @@ class LinearizableTrial {
             const std::string why = has_damage ? "" : unequal_shards(cluster_, kAllOwners);
             return why.empty() ? unequal_values(cluster_, rotation_.open_histories()) : why;
         });
+        if (std::string why = miscounted_shards(cluster_); !why.empty()) wrong_.push_back(std::move(why));
     }
 
     void read_and_delete_keys() {

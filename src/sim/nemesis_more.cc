@@ -154,18 +154,20 @@ void Nemesis::torn_write() {
     });
 }
 
-/// In a segment of the log, of a machine that then starts again: its other replicas have the record.
+/// In a segment or a table, of a machine that then starts again: its other replicas have the record.
 void Nemesis::flip_bit() {
     unsigned at = 0;
     if (!quiet_ || data_at_risk_ || disk_fails_ || !pick_running(at)) return;
     SimMachine& machine = cluster_.machine(at);
     const auto names = machine.disk->list(machine.data);
     if (!names) return;
-    std::vector<std::string> segments;
+    const auto is_table = [](const std::string& name) { return name.ends_with(".table"); };
+    const bool hits_table = std::ranges::any_of(*names, is_table) && rng_.one_in(2);
+    std::vector<std::string> files;
     for (const std::string& name : *names)
-        if (name.ends_with(".seg")) segments.push_back(name);
-    if (segments.empty()) return;
-    const std::string path = machine.data + "/" + segments[rng_.below(segments.size())];
+        if (hits_table ? is_table(name) : name.ends_with(".seg")) files.push_back(name);
+    if (files.empty()) return;
+    const std::string path = machine.data + "/" + files[rng_.below(files.size())];
     const auto bytes = read_file(*machine.disk, path);
     if (!bytes || bytes->empty()) return;
     const uint64_t offset = rng_.below(bytes->size());

@@ -110,14 +110,19 @@ ShardPlans& Observer::plans(unsigned machine) {
     return coordinator_of(**std::ranges::max_element(workers, {}, turn)).peers().plans;
 }
 
-bool Observer::read_cold(unsigned machine, std::string_view key, LogAddress address, std::string& cell) {
+std::optional<std::string> Observer::read_cold(unsigned machine, const KeyRef& key) {
     SimMachine& looked_at = cluster_.machine(machine);
-    looked_at.disk->set_onlooking(true);
-    const auto stored = looked_at.process->node().core().store->segments().read(address, 0);
-    looked_at.disk->set_onlooking(false);
-    if (!stored || stored->value_damaged || stored->key != key) return false;
-    cell = stored->value;
-    return true;
+    Store& store = *looked_at.process->node().core().store;
+    for (std::vector<LogAddress> of_others;;) {
+        const Lookup found = store.lookup_except(0, key, of_others);
+        if (found.state != Lookup::State::cold) return std::string();
+        looked_at.disk->set_onlooking(true);
+        const auto stored = store.read(0, key, found.address);
+        looked_at.disk->set_onlooking(false);
+        if (!stored || stored->value_damaged) return std::nullopt;
+        if (stored->key == key.bytes) return std::string(stored->value);
+        of_others.push_back(found.address);
+    }
 }
 
 void Observer::look(unsigned machine, Watched& key) {
@@ -127,18 +132,18 @@ void Observer::look(unsigned machine, Watched& key) {
         record.logged(always_sync_ ? store.log().synced_lsn() : store.log().written_lsn());
     const Lsn lsn = store.shard_lsn(key.shard);
     if (!record.changed(lsn)) return;
-    const Lookup found = store.lookup(0, make_key_ref(key.cell_name, store.hash_seed()));
-    std::string cold;
-    if (found.state == Lookup::State::cold && !read_cold(machine, key.cell_name, found.address, cold))
-        return record.hidden();
-    if (found.state == Lookup::State::absent) {
+    const KeyRef ref = make_key_ref(key.cell_name, store.hash_seed());
+    const Lookup found = store.lookup(0, ref);
+    const auto cold = found.state == Lookup::State::cold ? read_cold(machine, ref) : std::string();
+    if (!cold) return record.hidden();
+    if (found.record == nullptr && cold->empty()) {
         const Stamp clock = cluster_.machine(machine).process->cluster().stamps.last();
         const CopyRecord::Gone gone = record.missing(clock, lsn);
         if (gone == CopyRecord::Gone::from_memory) check_hand_over(key, machine);
         if (gone != CopyRecord::Gone::no) forget_reaped(key, machine);
         return;
     }
-    const std::string_view bytes = cold.empty() ? found.record->value() : cold;
+    const std::string_view bytes = cold->empty() ? found.record->value() : *cold;
     if (record.is(bytes)) return record.unchanged(lsn);
     const auto cell = decode_cell(bytes);
     if (!cell) return fail(fmt::format("machine {} has a malformed cell of {}", machine, key.name));
@@ -322,13 +327,9 @@ void Observer::on_sent(unsigned from, unsigned to, unsigned lane, std::string_vi
 std::string Observer::cell_of(unsigned machine, const std::string& key) {
     if (!can_look(machine)) return {};
     Store& store = *cluster_.machine(machine).process->node().core().store;
-    const Lookup found = store.lookup(0, make_key_ref(key, store.hash_seed()));
-    std::string cell;
-    if (found.state == Lookup::State::cold)
-        (void)read_cold(machine, key, found.address, cell);
-    else if (found.record != nullptr)
-        cell = found.record->value();
-    return cell;
+    const KeyRef ref = make_key_ref(key, store.hash_seed());
+    const Record* const record = store.lookup(0, ref).record;
+    return record != nullptr ? std::string(record->value()) : read_cold(machine, ref).value_or("");
 }
 
 void Observer::note_merge(const OpId& op, std::string_view changes) {

@@ -123,8 +123,8 @@ class Observer final : public SimWatcher {
     /// Of the thread that had its turn last.
     ShardPlans& plans(unsigned machine);
     CopyRecord& copy(Watched& key, unsigned machine);
-    /// What the copy is that is only on the machine's disk. False: it can't be read.
-    bool read_cold(unsigned machine, std::string_view key, LogAddress address, std::string& cell);
+    /// Returns the cell of a key that isn't in RAM: empty if there is none, and nothing if it can't be read.
+    std::optional<std::string> read_cold(unsigned machine, const KeyRef& key);
     void look(unsigned machine, Watched& key);
     /// `just_now`: the machine has it since this turn. Else it's from a message, which may have been long on
     /// its way.

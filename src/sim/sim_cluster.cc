@@ -34,6 +34,7 @@ unsigned SimCluster::add_machine() {
     machine->index = static_cast<unsigned>(machines_.size());
     machine->datacenter = machine->index % options_.datacenters;
     machine->disk = std::make_unique<SimDisk>(rng.next());
+    if (options_.evicts) machine->disk->set_cache_hits(2);
     // Up to 100 ppm, as quartz does, and clocks that were never quite right.
     machine->rate = 1.0 + (static_cast<double>(rng.below(201)) - 100.0) * 1e-6;
     machine->clock.jump_wall_us(static_cast<int64_t>(rng.below(100'000)) - 50'000);
@@ -104,7 +105,8 @@ Result<void> SimCluster::start(unsigned index) {
                           {"--key-policy", "c:", "replication-factor=2", "o:", "replication-factor=2"});
     if (options_.one_coordinator) directives.insert(directives.end(), {"--cluster-coordinators", "one"});
     if (options_.early_reaping) directives.insert(directives.end(), {"--early-reaping", "yes"});
-    if (options_.evicts) directives.insert(directives.end(), {"--maxmemory-policy", "volatile-lru"});
+    if (options_.evicts)
+        directives.insert(directives.end(), {"--maxmemory-policy", "volatile-lru", "--tables", "eager"});
     directives.insert(directives.end(), options_.directives.begin(), options_.directives.end());
     if (index == 0)
         directives.insert(directives.end(), options_.founder_directives.begin(), options_.founder_directives.end());

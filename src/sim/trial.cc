@@ -54,7 +54,7 @@ class Extras {
     bool more_faults = false;
     bool sloppy_quorum = true;
     unsigned datacenters = 1;
-    /// What expires (x:*) may be evicted, no other key may; the rest moves to the disk.
+    /// What expires (x:*) may be evicted, no other key may; the rest moves to the disk, and into tables.
     bool little_memory = false;
     bool fewer_copies = false;
     bool one_coordinator = false;  // at first; operators change it now and then
@@ -183,6 +183,7 @@ class Trial {
             if (differs.empty()) break;
         }
         if (!differs.empty()) wrong("replicas are not equal after healing: " + differs);
+        if (std::string why = miscounted_shards(cluster_); !why.empty()) wrong(std::move(why));
         judge();
         if (extras_.workload.mixing_clients == 0) return;
         for (std::string& text : check_mixed_keys(cluster_)) wrong(std::move(text));

@@ -60,12 +60,11 @@ const std::map<std::string, std::vector<std::string>> kLayers = {
     {"cluster", {"wire", "ring", "gossip", "paxos", ""}},
     {"consensus", {"", "state", "election", "replication", "roles"}},
     {"repl", {"versions", "collection", "cell", "paged", "merkle"}},
-    {"keyspace", {"", "cluster_state", "cells", "entries"}},
+    {"keyspace", {"walks", "", "cluster_state", "cells", "entries"}},
     {"node",
-     {"clients", "pubsub", "psync", "core", "dispatch", "scripting", "saving",     // a single server
-      "peers", "transfer", "quorum", "cleanup", "repair",                          // the cluster
-      "groups", "state_transfer", "routing", "leader", "linearizable", "replica",
-      ""}},
+     {"clients", "pubsub", "psync", "core", "dispatch", "scripting", "saving",  // a single server
+      "peers", "transfer", "quorum", "cleanup", "repair",                       // the cluster
+      "groups", "state_transfer", "routing", "leader", "linearizable", "replica", ""}},
     {"server", {"io", "bus", "clients", "sentinel", "replicaof", ""}},
 };
 

@@ -34,7 +34,7 @@ inline Recount recount(Store& store) {
                 key = record->key(), cell = record->value();
                 EXPECT_EQ(record->type(), ValueType::cell) << key;
             } else {
-                const auto stored = store.segments().read(address, 0);
+                const auto stored = store.read(address);
                 ASSERT_TRUE(stored) << stored.error().message;
                 key = stored->key, cell = stored->value;
                 EXPECT_EQ(stored->type, ValueType::cell) << key;

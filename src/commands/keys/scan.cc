@@ -54,6 +54,7 @@ void scan(Call& call) {
 void keys(Call& call) {
     const std::string_view pattern = call.args[1];
     const bool all = pattern == "*";
+    if (!all) call.keys.narrow_walk(pattern);
     const size_t mark = call.reply.begin_deferred();
     size_t count = 0;
     uint64_t cursor = 0;

@@ -51,6 +51,12 @@ void reload(Call& call) {
                          .finish = [](Call& later, bool) { later.reply.ok(); }};
 }
 
+void merge_tables(Call& call) {
+    const auto moved = call.keys.move_to_tables();
+    if (!moved) return;
+    *moved ? call.reply.ok() : call.reply.error("ERR " + moved->error().message);
+}
+
 void error(Call& call) {
     call.reply.error(call.args[2]);
 }
@@ -157,6 +163,8 @@ void help(Call& call) {
         "    As RELOAD.",
         "LOG <message>",
         "    Write a line into the server's log.",
+        "MERGE-TABLES",
+        "    Move all keys out of memory and into tables.",
         "OBJECT <key>",
         "    Show how a key's value is stored.",
         "POPULATE <count> [<prefix>] [<size>]",
@@ -185,6 +193,7 @@ constexpr Tool kTools[] = {
     {"help", 2, false, help},
     {"loadaof", 2, false, reload},
     {"log", 3, false, log},
+    {"merge-tables", 2, false, merge_tables},
     {"object", 3, true, object},
     {"populate", 3, true, populate},
     {"protocol", 3, false, protocol},

@@ -166,7 +166,7 @@ constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 constexpr uint64_t kFollowing = kAdmin | kNoScript | kStale | kNoAsyncLoading | kLocksAll;
 
 constexpr CommandSpec kCommands[] = {
-    on_cluster({"dbsize", 1, kReadonly | kFast, kCatKeyspace | kCatRead | kCatFast, {}, dbsize},
+    on_cluster({"dbsize", 1, kReadonly | kFast | kCountsKeys, kCatKeyspace | kCatRead | kCatFast, {}, dbsize},
                Spread::to_nodes, GatherKind::sum),
     {"failover", -1, kAdmin | kNoScript | kStale, kAdminSlow, {}, failover},
     on_cluster(on_write({"flushall", -1, kFlushes | kOtherDb, kFlushing, {}, flushall}, {'g', kNoEvent},

@@ -133,6 +133,7 @@ class CellKeyspace final : public StoreKeyspace {
 
   private:
     std::optional<ColdName> name_of(Record* record, LogAddress address) override;
+    DbId walked_db() const override { return walked_; }
     bool lists(ShardId shard) const override { return mine(shard) && keys_in(shard) != 0; }
     ClusterDatabase& other_database(DbId db);
     uint64_t keys_in(ShardId shard) const;  // of the walked database

@@ -63,8 +63,8 @@ std::optional<ColdName> CellKeyspace::name_of(Record* record, LogAddress address
     if (record != nullptr) {
         name = ColdName{std::string(record->key()), ValueType::string, kNoExpiry, true, {}};
         bytes = record->value();
-    } else if (run_.read_in_place) {
-        Result<StoredRecord> stored = run_.store.segments().read(address, 0);
+    } else if (run_.read_in_place || address.is_in_table()) {
+        Result<StoredRecord> stored = run_.store.read(address);
         if (!stored) return std::nullopt;
         name = ColdName{std::string(stored->key), ValueType::string, kNoExpiry, true,
                         std::string(stored->value)};
@@ -94,10 +94,7 @@ unsigned CellKeyspace::next_to_walk(unsigned slot, bool passes_others) const {
 
 uint64_t CellKeyspace::scan(uint64_t cursor, const Visit& visit) {
     if (lists_at_once()) {
-        list([&](std::string_view name, ValueType type) {
-            if (const DatabaseKey listed = split_cell_name(name); listed.db == walked_)
-                visit(listed.key, type);
-        });
+        list(visit);
         return 0;
     }
     if (cursor >= kSlots) return 0;
@@ -114,9 +111,8 @@ uint64_t CellKeyspace::scan(uint64_t cursor, const Visit& visit) {
         run_.lock_missed = true;
         return 0;
     }
-    run_.store.walk_slot(0, static_cast<SlotId>(slot), [&](Record* record, LogAddress address) {
-        if (const auto name = name_of(record, address)) visit(name->key, name->type);
-    });
+    visit_slot(static_cast<SlotId>(slot), visit);
+    if (run_.task != nullptr) return 0;
     const unsigned next = next_to_walk(slot + 1, passes_others);
     return next == kSlots ? 0 : next;
 }
@@ -156,9 +152,8 @@ std::optional<std::string_view> CellKeyspace::search_random_key(ShardId shard) {
     for (unsigned step = 0; step < kSlotsPerShard && met == 0 && !unfinished(); ++step) {
         const auto slot =
             static_cast<SlotId>(shard * kSlotsPerShard + (run_.random / kShards + step) % kSlotsPerShard);
-        run_.store.walk_slot(0, slot, [&](Record* record, LogAddress address) {
-            const auto name = name_of(record, address);
-            if (name && run_.random / kSlots % ++met == 0) random_name_ = name->key;
+        visit_slot(slot, [&](std::string_view key, ValueType) {
+            if (run_.random / kSlots % ++met == 0) random_name_ = key;
         });
     }
     return met == 0 ? std::nullopt : std::optional<std::string_view>(random_name_);
@@ -202,7 +197,7 @@ std::vector<std::string> CellKeyspace::load_flushed(ShardId shard, std::optional
                 names.emplace_back(record->key());
         });
     for (const LogAddress address : cold) {
-        Result<StoredRecord> stored = run_.store.segments().read(address, 0);
+        Result<StoredRecord> stored = run_.store.read(address);
         if (!stored && stored.error().kind != ErrorKind::corrupt && run_.is_linearizable)
             throw KeyRefused{"ERR reading a key from disk failed, so the flush is incomplete"};
         if (!stored || !is_flushed(stored->key)) continue;

@@ -10,6 +10,7 @@
 #include "engine/all_shards_locked.h"
 #include "engine/format/record_codec.h"
 #include "keyspace/cells/cell_store.h"
+#include "keyspace/cells/shard_tally.h"
 #include "keyspace/keyspace.h"
 #include "repl/paged/history_ledger.h"
 #include "types/elements.h"
@@ -82,6 +83,24 @@ class Loader {
         }
     }
 
+    /// Counts the keys of the shard's table that the log doesn't replace: by its summary, or else one by one.
+    void count_table(ShardId shard) {
+        if (store_.table_generation(shard) == 0) return;
+        ShardTally tally(cluster_.placement);
+        bool is_exact = tally.read_summary(store_.table_summary(shard).value_or(""));
+        const auto settled = store_.settle_shard(shard, [&](const RecordView& replaced) {
+            if (holds_pages(replaced.db)) return;
+            const auto cell = is_exact ? CellView::parse(replaced.value) : std::nullopt;
+            is_exact = cell.has_value();
+            if (cell) tally.remove(replaced.slot, replaced.key, *cell);
+        });
+        if (!settled && settled.error().kind != ErrorKind::corrupt && trouble) trouble = settled;
+        if (!settled || !is_exact) return read_table(shard);
+        tally.add_to(cluster_, shard);
+        shards[shard].cells += static_cast<uint64_t>(tally.cells());
+        cluster_.stamps.observe(tally.newest(), now_ms_);
+    }
+
     /// What a node without a cluster has written. Only when all of it can be taken: half of it would fit neither.
     void adopt_found() {
         for (const Large& large : std::exchange(large_, {}))
@@ -117,6 +136,9 @@ class Loader {
             for (size_t i = 0; i < plain.size() && trouble; ++i) trouble = adopt(plain[i]);
             lock.unlock();
         }
+        // The trees lack the damaged blocks' keys, and mustn't look equal to those of a copy that never had
+        // them.
+        if (store_.is_table_damaged(shard)) spoil_all_leaves(cluster_, shard);
     }
 
     /// All cells are in physical database 0, whatever SWAPDB had made of it.
@@ -135,6 +157,17 @@ class Loader {
     Result<void> trouble;  // the first
 
   private:
+    void read_table(ShardId shard) {
+        const std::lock_guard guard(store_.shard_lock(shard));
+        for (SpaceId db = 0; db < kPagesOf; ++db) {
+            if (store_.shard_size(static_cast<DbId>(db), shard) == 0) continue;
+            const auto read = store_.table_slice(db, shard).read(
+                shard * kSlotsPerShard, (shard + 1u) * kSlotsPerShard,
+                [this](const RecordView& record, LogAddress address) { found(record, address); });
+            if (!read && read.error().kind != ErrorKind::corrupt && trouble) trouble = read;
+        }
+    }
+
     /// True if a plain record's cell takes the record's place.
     bool keeps_name(DbId db, std::string_view key) const {
         return db == 0 && is_own_cell_name(logical_[db], key);
@@ -165,7 +198,7 @@ class Loader {
             plain.push_back({0, std::string(record->key()), address, false});
             return;
         }
-        const auto stored = store_.segments().read(address, 0);
+        const auto stored = store_.read(address);
         if (!stored && stored.error().kind != ErrorKind::corrupt) {
             trouble = fail(stored.error());
             return;
@@ -209,7 +242,7 @@ class Loader {
     Result<void> adopt(const Plain& plain) {
         const KeyRef key = make_key_ref(plain.key, store_.hash_seed());
         if (plain.cold) {
-            auto stored = store_.segments().read(plain.address, 0);
+            auto stored = store_.read(plain.address);
             if (!stored) return fail(stored.error());
             if (store_.install(plain.db, key, plain.address, *stored)) store_.unpin(plain.db, key);
         }
@@ -264,18 +297,7 @@ class Loader {
     }
 
     void forget_counts(ShardId shard) {
-        cluster_.forest.clear(shard);
-        for (const auto& kind : cluster_.placement.kinds()) {
-            kind->forest.clear(shard);
-            kind->amounts[shard].cells.store(0, std::memory_order_relaxed);
-            kind->amounts[shard].bytes.store(0, std::memory_order_relaxed);
-        }
-        ShardCells& counts = cluster_.cells[shard];
-        for (auto* count :
-             {&counts.keys, &counts.tombstones, &counts.with_expiry, &counts.with_siblings, &counts.bytes,
-              &counts.tombstone_bytes})
-            count->store(0, std::memory_order_relaxed);
-        counts.by_db.clear();
+        clear_tally(cluster_, shard);
         cluster_.dues[shard].tombstones.clear();
         cluster_.dues[shard].expiries.clear();
     }
@@ -295,6 +317,7 @@ Result<CellLoad> load_cells(Store& store, ClusterCore& cluster, int64_t now_ms) 
     if (auto reachable = check_database_count(store, cluster.databases); !reachable)
         return fail(reachable.error());
     Loader loader(store, cluster, now_ms);
+    for (unsigned shard = 0; shard < kShards; ++shard) loader.count_table(static_cast<ShardId>(shard));
     store.visit_stored([&](const RecordView& record, LogAddress address) { loader.found(record, address); });
     loader.adopt_found();
     for (unsigned shard = 0; shard < kShards; ++shard) loader.complete(static_cast<ShardId>(shard));

@@ -128,6 +128,30 @@ void CellStore::note_due(const KeyRef& key, const CellFacts* before, const CellF
         dues.expiries.note(key, after->due_ms);
     else if (did_expire)
         dues.expiries.drop(DueIndex::ref_of(key));
+    count_due_bytes(dues);
+}
+
+void CellStore::note_due_again(const KeyRef& key, std::string_view cell) {
+    const auto view = CellView::parse(cell);
+    if (!view) return;
+    const CellFacts facts = cell_facts(key.bytes, *view);
+    note_due(key, nullptr, &facts);
+}
+
+void CellStore::drop_dues_of_table(ShardId shard) {
+    const auto is_in_table = [this](const DueIndex::Ref& ref) {
+        bool has_entry = false;
+        store_.match_hash(
+            0, ref.slot, ref.hash, [&](Record*, LogAddress) { has_entry = true; }, Among::outside_table);
+        return !has_entry;
+    };
+    ShardDues& dues = cluster_.dues[shard];
+    dues.tombstones.drop_if(shard, is_in_table);
+    dues.expiries.drop_if(shard, is_in_table);
+    count_due_bytes(dues);
+}
+
+void CellStore::count_due_bytes(ShardDues& dues) {
     const auto bytes = static_cast<int64_t>(dues.tombstones.bytes() + dues.expiries.bytes());
     if (bytes != dues.counted_bytes) store_.count_bytes(bytes - std::exchange(dues.counted_bytes, bytes));
 }
@@ -136,11 +160,12 @@ void CellStore::unload_tombstones(ShardId shard) {
     ShardDues& dues = cluster_.dues[shard];
     std::erase_if(dues.fresh, [&](const DueIndex::Ref& ref) {
         Record* tombstone = nullptr;
-        store_.match_hash(0, ref.slot, ref.hash, [&](Record* record, LogAddress) {
+        const auto find = [&](Record* record, LogAddress) {
             if (record != nullptr && !CellView::of_valid(record->value()).exists() &&
                 ref.is_of({record->key(), hash64(record->key(), store_.hash_seed()), ref.slot}))
                 tombstone = record;
-        });
+        };
+        store_.match_hash(0, ref.slot, ref.hash, find, Among::index);
         return tombstone == nullptr || store_.unload(0, ref.slot, tombstone);
     });
     if (dues.fresh.empty()) dues.fresh.shrink_to_fit();

@@ -64,6 +64,11 @@ class CellStore {
     /// The same of one that can't be read, with `bytes`: the tree doesn't have it, and lose() will be told.
     void count_damaged(const KeyRef& key, size_t bytes);
 
+    /// Notes the due time of a cell that is counted already, if it has one.
+    void note_due_again(const KeyRef& key, std::string_view cell);
+    /// Drops the due times of the keys whose present cells are in the shard's table, which lists them itself.
+    void drop_dues_of_table(ShardId shard);
+
     /// If set, a new collection above ClusterCore::most_written_bytes() is stored whole, and its key told.
     std::function<void(std::string_view key)> page_later;
     /// Are all members known to take deltas? The first release has large strings, too.
@@ -87,6 +92,7 @@ class CellStore {
     /// Returns the head; empty when the cell can't have pages.
     std::string store_pages(WriteBatch& batch, const KeyRef& key, std::string_view whole);
     void account(const KeyRef& key, const CellFacts* before, const CellFacts* after);
+    void count_due_bytes(ShardDues& dues);
     void note_due(const KeyRef& key, const CellFacts* before, const CellFacts* after);
 
     Store& store_;

@@ -147,4 +147,12 @@ bool ClusterDatabase::unfinished() const {
     return cells_.unfinished();
 }
 
+void ClusterDatabase::narrow_walk(std::string_view pattern) {
+    cells_.narrow_walk(pattern);
+}
+
+std::optional<Result<void>> ClusterDatabase::move_to_tables() {
+    return cells_.move_to_tables();
+}
+
 }  // namespace torc

@@ -60,6 +60,8 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
     void scan_slot(SlotId slot, size_t most, const Visit& visit) override;
     std::optional<std::string_view> random_key() override;
     bool unfinished() const override;
+    void narrow_walk(std::string_view pattern) override;
+    std::optional<Result<void>> move_to_tables() override;
 
   private:
     CellKeyspace& cells_;

@@ -54,7 +54,7 @@ bool apply_flush(CellStore& cells, WriteBatch& batch, ShardId shard, std::string
         });
     for (const std::string& name : resident) erase(make_key_ref(name, store.hash_seed()));
     for (const LogAddress address : cold) {
-        const Result<StoredRecord> stored = store.segments().read(address, 0);
+        const Result<StoredRecord> stored = store.read(address);
         if (!stored && stored.error().kind != ErrorKind::corrupt) return false;
         if (!stored || !is_flushed(stored->key)) continue;
         const KeyRef key = make_key_ref(stored->key, store.hash_seed());

@@ -15,7 +15,7 @@ Record* resident_record(Store& store, const KeyRef& key) {
     for (std::vector<LogAddress> of_others;;) {
         const Lookup found = store.lookup_except(0, key, of_others);
         if (found.state != Lookup::State::cold) return found.record;
-        const auto stored = store.segments().read(found.address, 0);
+        const auto stored = store.read(0, key, found.address);
         // One whose head is damaged shows no key, and stays in the index for good.
         if (stored ? stored->key == key.bytes : stored.error().kind != ErrorKind::corrupt)
             throw PageIsDamaged{};

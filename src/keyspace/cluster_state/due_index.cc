@@ -19,6 +19,12 @@ DueIndex::Entry DueIndex::entry_of(const Ref& ref, int64_t at_ms) {
     return entry;
 }
 
+DueIndex::Ref DueIndex::ref_of(ShardId shard, const Entry& entry) {
+    const uint64_t identity = entry.identity();
+    const auto slot = static_cast<unsigned>(identity >> kHashBits);
+    return {identity & kHashMask, static_cast<SlotId>(shard * kSlotsPerShard + slot)};
+}
+
 void DueIndex::note(const KeyRef& key, int64_t at_ms) {
     if (at_ms > kLatestMs) return drop(ref_of(key));
     at_ms = std::max<int64_t>(at_ms, 0);
@@ -34,6 +40,14 @@ void DueIndex::drop(const Ref& ref) {
         entries_.rehash(2 * entries_.size());
 }
 
+void DueIndex::drop_if(ShardId shard, const std::function<bool(const Ref&)>& is_dropped) {
+    decltype(entries_) kept;
+    for (const Entry& entry : entries_)
+        if (!is_dropped(ref_of(shard, entry))) kept.insert(entry);
+    entries_ = std::move(kept);
+    if (entries_.empty()) clear();
+}
+
 void DueIndex::clear() {
     entries_ = {};
     next_ms_.store(INT64_MAX, std::memory_order_relaxed);
@@ -47,9 +61,7 @@ void DueIndex::take(ShardId shard, int64_t now_ms, size_t limit, int64_t again_m
         if (entry.at_ms() <= now_ms) {
             // More than was asked for: the time of the first stays, and with it the next look is soon.
             if (limit-- == 0) return;
-            const uint64_t identity = entry.identity();
-            const auto slot = static_cast<unsigned>(identity >> kHashBits);
-            into.push_back({identity & kHashMask, static_cast<SlotId>(shard * kSlotsPerShard + slot)});
+            into.push_back(ref_of(shard, entry));
             entry.set_at_ms(again_ms);
         }
         next = std::min(next, entry.at_ms());

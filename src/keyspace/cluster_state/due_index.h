@@ -15,6 +15,7 @@
 #include <boost/unordered/unordered_flat_set.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "base/types.h"
@@ -40,6 +41,8 @@ class DueIndex {
     /// Notes the key for this time (wall clock, ms), instead of any other.
     void note(const KeyRef& key, int64_t at_ms);
     void drop(const Ref& ref);
+    /// `shard` is the one that this index belongs to.
+    void drop_if(ShardId shard, const std::function<bool(const Ref&)>& is_dropped);
     void clear();
 
     /// Nothing is due before; INT64_MAX: there is nothing. Any thread.
@@ -68,6 +71,7 @@ class DueIndex {
     static constexpr unsigned kIdentityBits = 22;
     static constexpr uint32_t kIdentityMask = (1U << kIdentityBits) - 1;
     static Entry entry_of(const Ref& ref, int64_t at_ms);
+    static Ref ref_of(ShardId shard, const Entry& entry);
     struct Hash {
         size_t operator()(const Entry& entry) const { return entry.identity(); }
     };

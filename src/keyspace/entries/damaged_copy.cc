@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "cluster/ring/cell_levels.h"
 #include "consensus/group_table.h"
+#include "keyspace/cells/shard_tally.h"
 #include "keyspace/entries/position_records.h"
 #include "keyspace/keyspace.h"
 #include "keyspace/stored_pages.h"
@@ -24,7 +25,7 @@ bool drop_damaged_records(CellStore& cells, WriteBatch& batch, const KeyRef& key
         const Lookup found = store.lookup_except(0, key, passed);
         if (found.state != Lookup::State::cold) return has_dropped;
         passed.push_back(found.address);
-        const Result<StoredRecord> stored = store.segments().read(found.address, 0);
+        const Result<StoredRecord> stored = store.read(0, key, found.address);
         if (!stored && stored.error().kind == ErrorKind::corrupt) {
             has_dropped |= cells.lose(batch, key, found.address, StoredRecord{});
             // The record shows no key, so it may have been in any leaf of the slot.
@@ -60,6 +61,39 @@ void give_up_group(CellStore& cells, WriteBatch& batch, GroupId id, ShardId shar
     table.mark_dirty(id);
 }
 
+/// Sets the shard's counts and trees from its readable cells. Returns false, with no change, if the disk
+/// fails.
+bool recount_shard(CellStore& cells, ShardId shard, std::vector<std::string>& lacking_pages) {
+    Store& store = cells.store();
+    ShardTally tally(cells.cluster().placement);
+    std::vector<std::pair<std::string, size_t>> damaged;
+    bool is_read = true;
+    for (unsigned number = shard * kSlotsPerShard; number < (shard + 1u) * kSlotsPerShard; ++number) {
+        const auto slot = static_cast<SlotId>(number);
+        const auto add = [&](std::string_view name, const CellView& cell) {
+            tally.add(slot, name, cell);
+            if (is_paged_cell(cell.bytes()) && !has_sound_pages(store, slot, cell.bytes()))
+                lacking_pages.emplace_back(name);
+        };
+        store.walk_slot(0, slot, [&](Record* record, LogAddress address) {
+            if (record != nullptr) return add(record->key(), CellView::of_valid(record->value()));
+            const Result<StoredRecord> stored = store.read(address);
+            is_read &= stored || stored.error().kind == ErrorKind::corrupt;
+            if (!stored) return;
+            if (const auto cell = CellView::parse(stored->value); cell && !stored->value_damaged)
+                add(stored->key, *cell);
+            else
+                damaged.emplace_back(stored->key, stored->value_length);
+        });
+    }
+    if (!is_read) return false;
+    clear_tally(cells.cluster(), shard);
+    tally.add_to(cells.cluster(), shard);
+    for (const auto& [name, bytes] : damaged)
+        cells.count_damaged(make_key_ref(name, store.hash_seed()), bytes);
+    return true;
+}
+
 }  // namespace
 
 void give_up_if_damaged(CellStore cells, std::string_view name, int64_t now_ms) {
@@ -83,6 +117,27 @@ void give_up_if_damaged(CellStore cells, std::string_view name, int64_t now_ms) 
         cluster.unsettle(key.shard());
     }
     store.commit(batch);
+}
+
+std::vector<std::string> forget_table_damage(CellStore cells, ShardId shard, int64_t now_ms) {
+    Store& store = cells.store();
+    ClusterCore& cluster = cells.cluster();
+    const std::lock_guard guard(store.shard_lock(shard));
+    std::vector<std::string> lacking_pages;
+    if (!recount_shard(cells, shard, lacking_pages)) return {};
+    const auto topology = cluster.topology();
+    const RingTable& ring = *topology->ring;
+    if (ring.owns(cluster.self, shard) || ring.will_own(cluster.self, shard)) {
+        cluster.unsettle(shard);
+        if (has_linearizable_cells(ring)) {
+            WriteBatch batch;
+            store.begin(batch, now_ms);
+            give_up_group(cells, batch, ring.state().has_one_group ? kGroupOfAllShards : shard, shard);
+            store.commit(batch);
+        }
+    }
+    store.forget_table_damage(shard);
+    return lacking_pages;
 }
 
 }  // namespace torc

@@ -5,7 +5,9 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "keyspace/cells/cell_store.h"
 
@@ -14,5 +16,10 @@ namespace torc {
 /// Reads the cell and all its pages. It does nothing if they are sound, if the key isn't linearizable, or if
 /// no other node owns it.
 void give_up_if_damaged(CellStore cells, std::string_view name, int64_t now_ms);
+
+/// Makes the keys in the damaged blocks of the shard's table absent, and recounts the shard with its lock
+/// held. The shard then catches up, and its group's copy is given up if it may have had linearizable keys
+/// there. Returns the collections that have lost pages. Changes nothing if the disk fails.
+std::vector<std::string> forget_table_damage(CellStore cells, ShardId shard, int64_t now_ms);
 
 }  // namespace torc

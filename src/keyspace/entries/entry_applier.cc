@@ -110,7 +110,7 @@ EntryApplier::Status EntryApplier::change_keys(Mode mode) {
 /// Validates the leader's bytes, and brings the keys into memory.
 EntryApplier::Status EntryApplier::check_changes(Mode mode) {
     for (const KeyChange& change : changes_) {
-        const Lookup found = store_.lookup(0, change.key);
+        const Lookup found = look_up_cached(store_, 0, change.key);
         if ((found.state == Lookup::State::cold || is_flush(change.cell)) && !mode.may_block)
             return Status::must_block;
         if (change.cell.empty() || is_flush(change.cell)) continue;
@@ -134,7 +134,7 @@ bool EntryApplier::load(const KeyRef& key) {
     for (std::vector<LogAddress> of_others;;) {
         const Lookup found = store_.lookup_except(0, key, of_others);
         if (found.state != Lookup::State::cold) return true;
-        const auto stored = store_.segments().read(found.address, 0);
+        const auto stored = store_.read(0, key, found.address);
         if (!stored && stored.error().kind != ErrorKind::corrupt) return false;
         if (stored && stored->key == key.bytes) {
             if (store_.install(0, key, found.address, *stored)) {

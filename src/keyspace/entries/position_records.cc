@@ -31,8 +31,8 @@ void load_position(Store& store, NodeId self, ShardId shard, GroupId group, Load
     const Lookup found = store.lookup(pages_of(0), key);
     if (found.state == Lookup::State::absent) return;
     if (found.state == Lookup::State::cold) {
-        const auto stored = store.segments().read(found.address, 0);
-        if (stored && stored->key != key.bytes) return;  // a page with the same hash bits
+        const auto stored = store.read(pages_of(0), key, found.address);
+        if (stored && stored->key != key.bytes) return;  // another page, or none
         loaded.unreadable.push_back(group);
         return;
     }

@@ -28,10 +28,11 @@ bool outlives_fields(std::string_view cell, int64_t now_ms) {
 
 }  // namespace
 
-Expirer::Expirer(WorkerCore& worker, PeerLayer& peers, CellCopy& copy)
+Expirer::Expirer(WorkerCore& worker, PeerLayer& peers, CellCopy& copy, TableDues& table_dues)
     : peers_(peers),
       cluster_(peers.cluster),
       copy_(copy),
+      table_dues_(table_dues),
       fields_(worker, [this](std::string_view key) { return expires_fields_of(key); }),
       next_shard_(peers.local.thread()) {}
 
@@ -73,13 +74,14 @@ bool Expirer::expires_fields_of(std::string_view key) const {
 bool Expirer::take_due(Batch& batch) {
     const int64_t now_ms = peers_.local.wall_ms();
     DueIndex& expiries = cluster_.dues[batch.shard].expiries;
-    if (expiries.next_ms() > now_ms ||
+    if ((expiries.next_ms() > now_ms && !table_dues_.has_due(batch.shard, TableDues::kExpiries, now_ms)) ||
         !(expires_leaderless(batch.shard) || expires_linearizable(batch.shard)))
         return false;
     ShardLock& lock = peers_.local.store().shard_lock(batch.shard);
     if (!lock.try_lock()) return false;
     expiries.take(batch.shard, now_ms, kKeysAtOnce, now_ms + kAgainMs, batch.refs);
     lock.unlock();
+    if (batch.refs.size() < kKeysAtOnce) table_dues_.want(batch.shard, TableDues::kExpiries, now_ms);
     return !batch.refs.empty();
 }
 

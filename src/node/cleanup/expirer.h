@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/cleanup/field_expirer.h"
+#include "node/cleanup/table_dues.h"
 #include "node/peers/peer_layer.h"
 #include "node/transfer/cell_copy.h"
 
@@ -17,7 +18,7 @@ namespace torc {
 
 class Expirer {
   public:
-    Expirer(WorkerCore& worker, PeerLayer& peers, CellCopy& copy);
+    Expirer(WorkerCore& worker, PeerLayer& peers, CellCopy& copy, TableDues& table_dues);
 
     void on_timer();
 
@@ -36,6 +37,7 @@ class Expirer {
     PeerLayer& peers_;
     ClusterCore& cluster_;
     CellCopy& copy_;
+    TableDues& table_dues_;
     FieldExpirer fields_;
     std::vector<Batch> reading_;
     unsigned next_shard_ = 0;

@@ -131,8 +131,8 @@ class Reaper::ForgetOp final : public BusOp {
     std::vector<NodeId> waiting_;
 };
 
-Reaper::Reaper(PeerLayer& peers, CellCopy& copy)
-    : peers_(peers), cluster_(peers.cluster), copy_(copy), round_runner_(peers) {}
+Reaper::Reaper(PeerLayer& peers, CellCopy& copy, TableDues& table_dues)
+    : peers_(peers), cluster_(peers.cluster), copy_(copy), table_dues_(table_dues), round_runner_(peers) {}
 
 bool Reaper::everybody_is_up() const {
     return mutant("tombstone-reaped-early") || peers_.plans.topology().everybody_is_up(cluster_.self);
@@ -185,15 +185,17 @@ bool Reaper::take_due(ShardId shard, bool early) {
     DueIndex& tombstones = cluster_.dues[shard].tombstones;
     const int64_t now_ms = peers_.local.wall_ms();
     const int64_t reap_after_ms = mutant("tombstone-reaped-early") ? 0 : early ? kEarlyMs : horizon_ms();
-    if (tombstones.next_ms() >= now_ms - reap_after_ms) return false;
+    const int64_t until_ms = now_ms - reap_after_ms - 1;
+    if (tombstones.next_ms() > until_ms && !table_dues_.has_due(shard, TableDues::kTombstones, until_ms))
+        return false;
     ShardLock& lock = peers_.local.store().shard_lock(shard);
     if (!lock.try_lock()) return false;
     Batch batch{shard, peers_.clock.now_ms(), {}, {}};
     const int64_t again_ms = early ? kEarlyAgainMs : std::max(kLeastAgainMs, horizon_ms() / kAgainPart);
-    tombstones.take(shard, now_ms - reap_after_ms - 1, kMostKeys, now_ms - reap_after_ms + again_ms,
-                    batch.refs);
+    tombstones.take(shard, until_ms, kMostKeys, now_ms - reap_after_ms + again_ms, batch.refs);
     lock.unlock();
     const bool is_full = batch.refs.size() == kMostKeys;
+    if (!is_full) table_dues_.want(shard, TableDues::kTombstones, until_ms);
     if (!batch.refs.empty() && !read_on(batch)) reading_.push_back(std::move(batch));
     return is_full;
 }

@@ -22,15 +22,16 @@
 #include <utility>
 #include <vector>
 
-#include "node/transfer/cell_copy.h"
-#include "node/peers/peer_layer.h"
 #include "node/cleanup/round_runner.h"
+#include "node/cleanup/table_dues.h"
+#include "node/peers/peer_layer.h"
+#include "node/transfer/cell_copy.h"
 
 namespace torc {
 
 class Reaper {
   public:
-    Reaper(PeerLayer& peers, CellCopy& copy);
+    Reaper(PeerLayer& peers, CellCopy& copy, TableDues& table_dues);
 
     /// Looks at a few shards for tombstones that this node answers for.
     void on_timer();
@@ -73,6 +74,7 @@ class Reaper {
     PeerLayer& peers_;
     ClusterCore& cluster_;
     CellCopy& copy_;
+    TableDues& table_dues_;
     RoundRunner round_runner_;
     std::vector<Batch> reading_;
     std::vector<Confirmed> confirmed_;

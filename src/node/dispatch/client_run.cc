@@ -126,7 +126,8 @@ bool ClientCore::run_batch() {
         if (index + kRecordsAhead < batch.size()) prefetch_record(worker, *state, batch[index + kRecordsAhead]);
         if (__builtin_expect(run_one(command), 1)) continue;
         release_batch(worker);
-        ahead = index + 1;
+        // The keys of the batch's other commands are being fetched too, so those commands won't stop again.
+        if (pause != Pause::fetch) ahead = index + 1;
         consume_input(command.end);
         if (unparsed_from != command.end) parser = RequestParser();
         return false;

@@ -1,11 +1,14 @@
 #include "node/dispatch/command_keys.h"
 
+#include "keyspace/load_in_place.h"
 #include "node/core/command_databases.h"
 #include "node/core/node_core.h"
 #include "node/core/worker_core.h"
 
 namespace torc {
 namespace {
+
+constexpr unsigned kMostCachedReads = 64;  // for one command
 
 void add_keys(WorkerCore& worker, const CommandSpec& spec, Args args) {
     worker.key_positions.clear();
@@ -36,11 +39,22 @@ bool plan_queue(WorkerCore& worker, const ClientState& client) {
     return other_dbs;
 }
 
-void want_if_cold(WorkerCore& worker, ClientCore& client, DbId db, const KeyRef& key) {
-    const Lookup found = client.fetch.idle()
-                             ? worker.run.look_up(db, key)
-                             : worker.run.store.lookup_except(db, key, client.fetch.not_these());
-    if (found.state == Lookup::State::cold) client.fetch.want_key(db, key, found.address);
+/// `cached_reads`: how many more records the command may read from the page cache, which stalls its thread.
+void want_if_cold(WorkerCore& worker, ClientCore& client, DbId db, const KeyRef& key,
+                  unsigned& cached_reads) {
+    RunningCommand& run = worker.run;
+    const Lookup found = client.fetch.idle() ? run.look_up(db, key)
+                                             : run.store.lookup_except(db, key, client.fetch.not_these());
+    if (__builtin_expect(found.state != Lookup::State::cold, 1) ||
+        client.fetch.is_absent(db, key, found.address))
+        return;
+    if (cached_reads != 0) {
+        --cached_reads;
+        const Lookup cached = look_up_cached(run.store, db, key);
+        if (client.fetch.idle()) run.found.record = cached.record;
+        if (cached.state != Lookup::State::cold) return;
+    }
+    client.fetch.want_key(db, key, found.address);
 }
 
 }  // namespace
@@ -61,13 +75,15 @@ bool make_plan(WorkerCore& worker, const ClientCore& client, const CommandSpec& 
 
 bool keys_are_resident(WorkerCore& worker, ClientCore& client, bool other_dbs) {
     Store& store = worker.run.store;
+    // Such records aren't pinned. So after a first round they are fetched, or eviction could undo each round.
+    unsigned cached_reads = client.fetch.idle() ? kMostCachedReads : 0;
     for (const KeyRef& key : worker.run.known) {
         if (!other_dbs || worker.run.cells != nullptr) {
-            want_if_cold(worker, client, stored_db(worker, *client.state), key);
+            want_if_cold(worker, client, stored_db(worker, *client.state), key, cached_reads);
             continue;
         }
         for (unsigned db = 0; db < worker.keyspaces.size(); ++db)
-            want_if_cold(worker, client, store.physical_db(db), key);
+            want_if_cold(worker, client, store.physical_db(db), key, cached_reads);
     }
     return !client.fetch.wants();
 }

@@ -228,6 +228,10 @@ void begin_walk(WorkerCore& worker, ClientCore& client, const CommandSpec& spec)
     if (client.fetch.idle()) client.random = worker.rng.next();
     run.random = client.random;
     run.listing = client.fetch.take_listing();
+    run.listed_pattern = {};
+    run.steps = client.fetch.steps;
+    run.task = nullptr;
+    run.task_result = client.fetch.task_result();
     // A forwarded command is one part of an answer for the whole cluster.
     run.own_shards_only = client.feeder == nullptr && worker.node.config.live.scope_is_node();
     run.wanted.clear();
@@ -238,7 +242,10 @@ void begin_walk(WorkerCore& worker, ClientCore& client, const CommandSpec& spec)
 /// Returns false if the walk needs a lock that it doesn't hold, or names that are only on disk.
 bool end_walk(RunningCommand& run) {
     run.cold_names = nullptr;
-    return !run.lock_missed && run.wanted.empty() && run.listing == nullptr;
+    const bool is_done =
+        !run.lock_missed && run.wanted.empty() && run.listing == nullptr && run.task == nullptr;
+    if (is_done) run.steps = nullptr;
+    return is_done;
 }
 
 /// Takes back the reply of an unfinished walk, which runs again when it has what it lacked.
@@ -247,6 +254,8 @@ Outcome retry_walk(WorkerCore& worker, ClientCore& client, const Prepared& comma
     client.reply.rewind(mark);
     if (run.lock_missed) return park(worker, client, command);
     for (const LogAddress address : run.wanted) client.fetch.want_name(address);
+    client.fetch.steps = std::exchange(run.steps, nullptr);
+    client.fetch.want_task(std::exchange(run.task, nullptr));
     client.fetch.want_listing(std::exchange(run.listing, nullptr));
     return start_fetch(worker, client);
 }
@@ -344,7 +353,11 @@ template <bool kShort>
     const bool is_resident =
         kShort ? run.look_up(stored_db(worker, *client.state), command.key).state != Lookup::State::cold
                : run.known.empty();
-    if (!is_resident && !keys_are_resident(worker, client, other_dbs))
+    if (!is_resident && !keys_are_resident(worker, client, other_dbs)) {
+        want_later_keys(worker, client, command);
+        return start_fetch(worker, client);
+    }
+    if (!kShort && !command.one_key && want_exact_counts(worker, client, spec))
         return start_fetch(worker, client);
     if (has_moved_pages && !lock_page_homes(worker, client, other_dbs)) return park(worker, client, command);
     if (!kShort && __builtin_expect(client.cluster.entry.is_set(), 0) && !worker.coordinator->begin_entry(client))

@@ -1,6 +1,8 @@
+#include "node/dispatch/fetched_keys.h"
 #include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/cell_store.h"
-#include "node/dispatch/fetched_keys.h"
+#include "node/core/command_databases.h"
+#include "node/dispatch/command_keys.h"
 
 #include <algorithm>
 #include <iterator>
@@ -92,6 +94,11 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
     const CommandSpec& spec = *command.spec;
     for (ColdFetch::Key& key : client.fetch.take_keys()) {
         const KeyRef at = make_key_ref(key.name, key.slot, worker.run.store.hash_seed());
+        if (key.result && key.result->is_absent) {
+            holds_pages(key.db) ? client.fetch.not_these().push_back(key.address)
+                                : client.fetch.note_absent(key);
+            continue;
+        }
         const bool same_key = key.result && key.result->key == key.name;
         if (key.result && key.result->value_damaged && same_key) {
             (void)worker.run.store.install(key.db, at, key.address, *key.result);  // counts it
@@ -139,6 +146,29 @@ void end_fetch(WorkerCore& worker, ClientCore& client) {
 void abandon_fetch(WorkerCore& worker, ClientCore& client) {
     std::ranges::move(client.fetch.pins(), std::back_inserter(worker.pins_left));
     client.fetch.clear();
+}
+
+void want_later_keys(WorkerCore& worker, ClientCore& client, const Prepared& command) {
+    const auto& batch = worker.prepared;
+    const auto own = std::ranges::find_if(batch, [&](const Prepared& each) { return &each == &command; });
+    if (own == batch.end() || client.feeder != nullptr) return;
+    for (const Prepared& later : std::span(own + 1, batch.end())) {
+        if (!later.one_key || later.repeats_key) continue;
+        if (worker.run.cells == nullptr || is_own_cell_name(selected_db(*client.state), later.key.bytes))
+            client.fetch.want_ahead(stored_db(worker, *client.state), later.key);
+    }
+}
+
+bool want_exact_counts(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+    const auto counts_keys = [](const CommandSpec& each) { return (each.flags & kCountsKeys) != 0; };
+    if (worker.run.store.has_exact_counts() || !holds_for_any(client, spec, counts_keys) ||
+        client.fetch.task_result())
+        return false;
+    client.fetch.want_task([&store = worker.run.store] {
+        for (ShardId shard = 0; shard < kShards; ++shard) (void)store.settle_shard(shard);
+        return Result<void>();
+    });
+    return true;
 }
 
 bool want_pages(WorkerCore& worker, ClientCore& client) {

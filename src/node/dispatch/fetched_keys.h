@@ -24,6 +24,13 @@ enum class Fetched : uint8_t {
 /// Puts what the last round read into RAM, pinned.
 Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& command);
 
+/// The command must wait for the disk. Adds the keys of the commands that were parsed behind it to that
+/// round.
+void want_later_keys(WorkerCore& worker, ClientCore& client, const Prepared& command);
+
+/// Returns true if the command must wait for the keys in tables to be counted.
+bool want_exact_counts(WorkerCore& worker, ClientCore& client, const CommandSpec& spec);
+
 /// The command has run, or won't: eviction may have what was fetched for it.
 void end_fetch(WorkerCore& worker, ClientCore& client);
 /// The same without the locks, for a command that was refused or sent elsewhere after its read: the timer

@@ -102,8 +102,7 @@ Lsn run_woken(WorkerCore& worker, KeyWait& wait, Args args, ClientState& stand_i
 bool is_gone(const WorkerCore& worker, const KeyWait& wait, std::string_view key) {
     if ((wait.spec->categories & kCatStream) != 0) return false;
     const auto at = std::ranges::find(worker.run.known, key, &KeyRef::bytes);
-    const Lookup found = worker.run.store.lookup(worker.run.store.physical_db(wait.db), *at);
-    return found.state == Lookup::State::absent;
+    return !is_stored(worker.run.store, worker.run.store.physical_db(wait.db), *at);
 }
 
 /// Has its user lost the right to it meanwhile? Then that's its reply.

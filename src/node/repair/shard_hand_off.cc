@@ -233,7 +233,7 @@ bool ShardSync::forget_damaged(ShardId shard) {
             "Dropping {} damaged records of shard {}: this node no longer owns the shard, all its owners are "
             "up, and every readable record has been handed over to them",
             forgotten, shard);
-    return forgotten != 0;
+    return table_repair_.forget_damage(shard) || forgotten != 0;
 }
 
 /// Of the shard's keys with so many copies, now and once the ring's move is finished. Nobody, when one of

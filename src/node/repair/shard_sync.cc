@@ -119,14 +119,20 @@ ShardSync::ShardSync(WorkerCore& worker, PeerLayer& peers, Reconciler& reconcile
       cluster_(peers.cluster),
       local_(peers.local),
       copy_(worker, peers, reconciler),
-      reaper_(peers, copy_),
+      table_dues_(peers),
+      reaper_(peers, copy_, table_dues_),
       trimmer_(peers, copy_),
-      expirer_(worker, peers, copy_),
+      expirer_(worker, peers, copy_, table_dues_),
       catch_up_(peers,
                 [this](ShardId shard, NodeId owner, std::function<void(bool)> done) {
                     local_.release_locks();
                     compare(shard, owner, [done = std::move(done)](bool good, const Exchange&) { done(good); });
                 }),
+      table_repair_(
+          peers,
+          [this](ShardId shard, std::function<void(bool)> done) {
+              want_repair(shard, [done = std::move(done)](const Repaired& result) { done(result.complete); });
+          }),
       shards_(kShards),
       next_shard_(local_.thread()),
       born_ms_(peers.clock.now_ms()) {}
@@ -154,6 +160,8 @@ void ShardSync::on_timer() {
     catch_up_.on_timer();
     expirer_.on_timer();
     reaper_.on_timer();
+    table_dues_.on_timer();
+    table_repair_.on_timer();
     trimmer_.on_timer();
     watch_comparisons();
     copy_.age_cold(now);

@@ -28,12 +28,13 @@
 #include <unordered_set>
 #include <vector>
 
-#include "node/repair/catch_up.h"
-#include "node/transfer/cell_copy.h"
-#include "node/peers/peer_layer.h"
 #include "node/cleanup/expirer.h"
 #include "node/cleanup/reaper.h"
 #include "node/cleanup/trimmer.h"
+#include "node/peers/peer_layer.h"
+#include "node/repair/catch_up.h"
+#include "node/repair/table_repair.h"
+#include "node/transfer/cell_copy.h"
 
 namespace torc {
 
@@ -128,10 +129,12 @@ class ShardSync {
     ClusterCore& cluster_;
     const LocalReplica& local_;
     CellCopy copy_;
+    TableDues table_dues_;
     Reaper reaper_;
     Trimmer trimmer_;
     Expirer expirer_;
     CatchUp catch_up_;
+    TableRepair table_repair_;
     std::vector<ShardState> shards_;
     unsigned running_ = 0;
     unsigned handing_off_ = 0;  // batches

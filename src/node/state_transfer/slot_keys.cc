@@ -31,12 +31,13 @@ class SlotKeyList {
 
     /// Adds the keys in memory, and returns the addresses of the others in the log's order. The shard is
     /// locked.
-    std::vector<LogAddress> add_resident(SlotId slot) {
+    std::vector<LogAddress> add_resident(SlotId slot, Among among) {
         std::vector<LogAddress> cold;
-        copy_.store.walk_slot(0, slot, [&](Record* record, LogAddress address) {
+        const auto visit = [&](Record* record, LogAddress address) {
             if (record == nullptr) return cold.push_back(address);
             add(record->key(), CellView::of_valid(record->value()));
-        });
+        };
+        copy_.store.walk_slot(0, slot, visit, among);
         std::ranges::sort(cold, {}, &LogAddress::units);
         return cold;
     }
@@ -59,7 +60,8 @@ class SlotKeyList {
 bool list_sound_slot(const GroupCopy& copy, SlotId slot, SlotKeyList& list) {
     std::unique_lock lock(copy.store.shard_lock(shard_of(slot)));
     const auto leaves = copy.cluster.forest.leaves(slot);
-    if (const std::vector<LogAddress> cold = list.add_resident(slot); !cold.empty()) {
+    const TableSlice in_table = copy.store.table_slice(0, shard_of(slot));
+    if (const std::vector<LogAddress> cold = list.add_resident(slot, Among::outside_table); !cold.empty()) {
         const LogSnapshot log(copy.store.segments());
         lock.unlock();
         log.read(cold, [&](size_t, const RecordHead* head) {
@@ -67,20 +69,27 @@ bool list_sound_slot(const GroupCopy& copy, SlotId slot, SlotKeyList& list) {
             list.is_sound = false;
         });
     }
-    return list.is_sound && list.sums == leaves;
+    if (lock) lock.unlock();
+    const auto read = in_table.read(slot, slot + 1u, [&](const RecordView& record, LogAddress) {
+        list.add(record.key, CellView::parse(record.value));
+    });
+    return read && list.is_sound && list.sums == leaves;
 }
 
 /// Holds the lock while it reads the disk, because it corrects the leaves.
 Result<void> list_damaged_slot(const GroupCopy& copy, SlotId slot, SlotKeyList& list) {
     const std::lock_guard lock(copy.store.shard_lock(shard_of(slot)));
-    bool has_nameless = false;
-    for (const LogAddress address : list.add_resident(slot)) {
-        const auto stored = copy.store.segments().read(address, 0);
+    bool has_nameless = false, has_damaged_block = false;
+    for (const LogAddress address : list.add_resident(slot, Among::all)) {
+        const auto stored = copy.store.read(address);
         if (!stored && stored.error().kind != ErrorKind::corrupt) return fail(stored.error());
         has_nameless |= !stored;
+        has_damaged_block |= !stored && address.is_in_table();
         if (stored)
             list.add(stored->key, stored->value_damaged ? std::nullopt : CellView::parse(stored->value));
     }
+    // The keys of a damaged block are neither listed nor absent until node/repair/table_repair.h is done.
+    if (has_damaged_block) return fail(ErrorKind::busy, "a damaged table is being repaired");
     if (has_nameless && list.sums != copy.cluster.forest.leaves(slot)) copy.on_lost_key();
     for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
         copy.cluster.forest.correct(slot, leaf, list.sums[leaf]);

@@ -74,7 +74,7 @@ void CellCopy::age_cold(int64_t now_ms) {
 }
 
 bool CellCopy::walk(SlotId slot, const std::function<void(std::string_view key, uint64_t digest)>& visit) {
-    return walk_locked(slot, nullptr, visit, [] {});
+    return walk_locked(slot, std::nullopt, visit, [] {});
 }
 
 bool CellCopy::correct_leaves(SlotId slot) {
@@ -85,39 +85,29 @@ bool CellCopy::correct_leaves(SlotId slot) {
     const auto add = [&](std::string_view key, uint64_t digest) {
         leaves[cluster.placement.copies(key)][leaf_of_key(key)] ^= entry_hash(key, digest);
     };
-    return walk_locked(slot, nullptr, add, [&] {
+    return walk_locked(slot, std::nullopt, add, [&] {
         for (const auto& [copies, hashes] : leaves)
             for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
                 cluster.forest_of(copies).correct(slot, leaf, hashes[leaf]);
     });
 }
 
-std::vector<LogAddress> CellCopy::cold_entries(SlotId slot) {
-    std::vector<LogAddress> cold;
-    cells_.store().walk_slot(0, slot, [&](Record* record, LogAddress address) {
-        if (record == nullptr) cold.push_back(address);
-    });
-    return cold;
-}
-
-bool CellCopy::walk_locked(SlotId slot, const unsigned* leaf,
+bool CellCopy::walk_locked(SlotId slot, std::optional<unsigned> leaf,
                            const std::function<void(std::string_view key, uint64_t digest)>& visit,
                            const std::function<void()>& at_end) {
     listings_.take_read();
     const TriedLock lock(cells_.store().shard_lock(shard_of(slot)));
     if (!lock) return false;
-    const SlotListings::Keys* const cold = listings_.find(slot, cold_entries(slot));
-    if (cold == nullptr) return false;
-    cells_.store().walk_slot(0, slot, [&](Record* record, LogAddress address) {
-        if (record != nullptr) {
-            // A digest takes the whole cell, and a slot is walked for each of its leaves.
-            const bool is_wanted = leaf == nullptr || leaf_of_key(record->key()) == *leaf;
-            if (is_wanted) visit(record->key(), CellView::of_valid(record->value()).digest());
-            return;
-        }
-        const SlotListings::ColdKey& key = cold->at(address.units);
-        if (!key.damaged && (leaf == nullptr || leaf_of_key(key.key) == *leaf)) visit(key.key, key.digest);
-    });
+    const auto visit_cold = [&](const SlotListings::ColdKey& key, LogAddress) {
+        if (!key.damaged) visit(key.key, key.digest);
+    };
+    if (!listings_.visit_cold(slot, leaf, visit_cold)) return false;
+    const auto visit_resident = [&](Record* record, LogAddress) {
+        // A digest takes the whole cell, and a slot is walked for each of its leaves.
+        if (record != nullptr && (!leaf || leaf_of_key(record->key()) == *leaf))
+            visit(record->key(), CellView::of_valid(record->value()).digest());
+    };
+    cells_.store().walk_slot(0, slot, visit_resident, Among::index);
     at_end();
     return true;
 }
@@ -125,7 +115,7 @@ bool CellCopy::walk_locked(SlotId slot, const unsigned* leaf,
 bool CellCopy::list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) {
     out.clear();
     const auto add = [&](std::string_view key, uint64_t digest) { out.push_back({std::string(key), digest}); };
-    return walk_locked(slot, &leaf, add, [] {});
+    return walk_locked(slot, leaf, add, [] {});
 }
 
 void CellCopy::fetch(std::span<const std::string_view> keys) {
@@ -149,21 +139,34 @@ Record* CellCopy::due_record(const DueIndex::Ref& ref, bool& later) {
     const auto is_due = [&](std::string_view key) {
         return ref.is_of({key, hash64(key, store.hash_seed()), ref.slot});
     };
-    store.match_hash(0, ref.slot, ref.hash, [&](Record* record, LogAddress address) {
+    const auto collect = [&](Record* record, LogAddress address) {
         if (record == nullptr)
             cold.push_back(address);
         else if (is_due(record->key()))
             due = record;
-    });
+    };
+    const auto load = [&](const StoredRecord& stored, LogAddress address) {
+        const KeyRef key = make_key_ref(stored.key, store.hash_seed());
+        if (stored.value_damaged || !ref.is_of(key) || !store.install(0, key, address, stored)) return;
+        store.unpin(0, key);
+        due = store.lookup(0, key).record;
+        records_.drop(address);
+    };
+    store.match_hash(0, ref.slot, ref.hash, collect, Among::index);
     for (size_t i = 0; i < cold.size() && due == nullptr; ++i) {
         const StoredRecord* const stored = records_.find(cold[i], ColdRecords::Need::perhaps);
         later |= stored == nullptr;
-        if (stored == nullptr || stored->value_damaged || !is_due(stored->key)) continue;
-        const KeyRef key = make_key_ref(stored->key, store.hash_seed());
-        if (!store.install(0, key, cold[i], *stored)) continue;
-        store.unpin(0, key);
-        due = store.lookup(0, key).record;
-        records_.drop(cold[i]);
+        if (stored != nullptr) load(*stored, cold[i]);
+    }
+    if (due != nullptr || later) return due;
+    // TableDues brings a table's keys into memory when they are due. So it is rare that this has to wait.
+    cold.clear();
+    store.match_hash(0, ref.slot, ref.hash, collect);
+    for (const LogAddress address : cold) {
+        if (!address.is_in_table() || due != nullptr) continue;
+        const Result<StoredRecord> stored = store.read(address);
+        later |= !stored && stored.error().kind != ErrorKind::corrupt;
+        if (stored) load(*stored, address);
     }
     return due;
 }
@@ -195,7 +198,7 @@ CellCopy::Found CellCopy::find(SpaceId space, const KeyRef& key, ColdRecords::Ne
         const Lookup found = cells_.store().lookup_except(space, key, not_these);
         if (found.state == Lookup::State::absent) return {};
         if (found.state == Lookup::State::resident) return {Read::found, found.record->value()};
-        const StoredRecord* const stored = records_.find(found.address, need);
+        const StoredRecord* const stored = records_.find(space, key, found.address, need);
         if (stored == nullptr) return {Read::later};
         if (stored->key == key.bytes) return stored->value_damaged ? Found{} : Found{Read::found, stored->value, found.address};
         not_these.push_back(found.address);
@@ -286,7 +289,7 @@ bool CellCopy::merge(std::string_view name, std::string_view cell) {
             old = found.record;
             break;
         }
-        const StoredRecord* const stored = records_.find(found.address, ColdRecords::Need::now);
+        const StoredRecord* const stored = records_.find(0, key, found.address, ColdRecords::Need::now);
         if (stored == nullptr) return false;
         if (stored->key == name && !stored->value_damaged) {
             (void)store.install(0, key, found.address, *stored);
@@ -322,21 +325,20 @@ size_t CellCopy::forget_damaged(SlotId slot) {
     if (!worker_.node.log_takes_more()) return 0;
     const TriedLock lock(store.shard_lock(shard_of(slot)));
     if (!lock) return 0;
-    const std::vector<LogAddress> cold = cold_entries(slot);
-    const SlotListings::Keys* const keys = listings_.find(slot, cold);
-    if (keys == nullptr) return 0;
     size_t forgotten = 0;
     store.begin(worker_.batch, worker_.now_ms);
-    for (const LogAddress address : cold) {
-        const SlotListings::ColdKey& listed = keys->at(address.units);
-        if (!listed.damaged) continue;
-        StoredRecord damaged;
-        damaged.value_length = listed.value_length;
-        damaged.padded_size = listed.padded_size;
-        // One whose head can't be read either shows no key but "", under which it isn't found.
-        const KeyRef key = make_key_ref(listed.key, store.hash_seed());
-        if (key.slot == slot && cells_.lose(worker_.batch, key, address, damaged)) ++forgotten;
-    }
+    (void)listings_.visit_cold(slot, std::nullopt,
+                               [&](const SlotListings::ColdKey& listed, LogAddress address) {
+                                   if (!listed.damaged) return;
+                                   StoredRecord damaged;
+                                   damaged.value_length = listed.value_length;
+                                   damaged.padded_size = listed.padded_size;
+                                   // One whose head can't be read either shows no key but "", under which it
+                                   // isn't found.
+                                   const KeyRef key = make_key_ref(listed.key, store.hash_seed());
+                                   if (key.slot == slot && cells_.lose(worker_.batch, key, address, damaged))
+                                       ++forgotten;
+                               });
     store.commit(worker_.batch);
     return forgotten;
 }

@@ -70,12 +70,10 @@ class CellCopy final : public ExchangeCopy {
     Read make_whole(const KeyRef& key, std::string_view head, std::string& whole);
     /// Into `out_`; nothing: later.
     std::optional<Merged> join(const KeyRef& key, std::string_view local, const CellView& incoming, size_t& dropped);
-    /// `leaf`: null for all.
-    bool walk_locked(SlotId slot, const unsigned* leaf,
+    /// `leaf`: nothing for all.
+    bool walk_locked(SlotId slot, std::optional<unsigned> leaf,
                      const std::function<void(std::string_view key, uint64_t digest)>& visit,
                      const std::function<void()>& at_end);
-    /// The entries that are on disk only.
-    std::vector<LogAddress> cold_entries(SlotId slot);
     /// The cell that the reference stands for, in memory; null: there's none, or it's `later`.
     Record* due_record(const DueIndex::Ref& ref, bool& later);
 

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "engine/log/segment_set.h"
+#include "keyspace/keyspace.h"
 
 namespace torc {
 namespace {
@@ -32,13 +33,24 @@ ColdRecords::~ColdRecords() {
 }
 
 const StoredRecord* ColdRecords::find(LogAddress address, Need need) {
-    if (const auto at = recent_.find(address.units); at != recent_.end()) return &at->second.stored;
-    if (auto node = older_.extract(address.units))
-        return &recent_.insert(std::move(node)).position->second.stored;
+    return find(address, Asked{}, need);
+}
+
+const StoredRecord* ColdRecords::find(SpaceId space, const KeyRef& key, LogAddress address, Need need) {
+    return find(address, address.is_in_table() ? Asked{space, key.slot, std::string(key.bytes)} : Asked{},
+                need);
+}
+
+const StoredRecord* ColdRecords::find(LogAddress address, Asked asked, Need need) {
+    if (auto node = older_.extract(address.units)) recent_.insert(std::move(node));
+    if (const auto at = recent_.find(address.units); at != recent_.end()) {
+        if (at->second.asked == asked) return &at->second.stored;
+        if (need == Need::now) drop(address);  // two keys share an address in a table
+    }
     if (need == Need::now)
-        wanted_.insert(address.units);
+        wanted_.try_emplace(address.units, std::move(asked));
     else if (perhaps_.size() < kMostPerhaps)
-        perhaps_.insert(address.units);
+        perhaps_.try_emplace(address.units, std::move(asked));
     return nullptr;
 }
 
@@ -73,13 +85,13 @@ void ColdRecords::take_read() {
 void ColdRecords::read_on() {
     if (reading_->busy.load(std::memory_order_acquire)) return;
     take_read();
-    const auto is_here = [this](uint64_t address) {
-        return recent_.contains(address) || older_.contains(address);
+    const auto is_here = [this](const Wanted::value_type& wanted) {
+        return recent_.contains(wanted.first) || older_.contains(wanted.first);
     };
     std::erase_if(wanted_, is_here);
     std::erase_if(perhaps_, is_here);
     if (wanted_.empty() && (perhaps_.empty() || bytes_ >= bound_)) return;
-    std::vector<uint64_t> addresses(wanted_.begin(), wanted_.end());
+    std::vector<std::pair<uint64_t, Asked>> addresses(wanted_.begin(), wanted_.end());
     const size_t needed = addresses.size();
     if (bytes_ < bound_) addresses.insert(addresses.end(), perhaps_.begin(), perhaps_.end());
     wanted_.clear();
@@ -89,19 +101,22 @@ void ColdRecords::read_on() {
     host_.run_blocking([reading = reading_, addresses = std::move(addresses), needed, room, &store = store_] {
         size_t bytes = 0;
         for (size_t i = 0; i < addresses.size() && (i < needed || bytes < room); ++i) {
-            const uint64_t units = addresses[i];
+            const auto& [units, asked] = addresses[i];
             if (reading->records.contains(units)) continue;
-            auto stored = store.segments().read(LogAddress{units}, 0);
+            auto stored =
+                store.read(asked.space, make_key_ref(asked.name, asked.slot, store.hash_seed()), {units});
             // What the disk refuses at the moment is asked for again; what is damaged won't get better.
             if (!stored && stored.error().kind != ErrorKind::corrupt) continue;
             Kept& kept = reading->records[units];
+            kept.asked = asked;
             if (stored) {
                 kept.stored = std::move(*stored);
                 shrink(kept.stored);
             } else {
                 kept.stored.value_damaged = true;
             }
-            kept.bytes = sizeof(Records::value_type) + 2 * sizeof(void*) + kept.stored.bytes.capacity();
+            kept.bytes = sizeof(Records::value_type) + 2 * sizeof(void*) + kept.stored.bytes.capacity() +
+                         asked.name.size();
             bytes += kept.bytes;
         }
         reading->busy.store(false, std::memory_order_release);

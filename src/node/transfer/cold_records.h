@@ -1,4 +1,4 @@
-// Records that background work wants from the log: read on a thread that may block, in the log's order, and
+// Records that background work wants from the disk: read on a thread that may block, in the log's order, and
 // kept until they're used, or until nobody has asked for them for a while. Counted as the store's memory.
 //
 // Somebody who can't go on without a record gets it. What is only likely to be needed is read while all that
@@ -10,8 +10,9 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
-#include <set>
+#include <string>
 #include <unordered_map>
 
 #include "bus/worker_host.h"
@@ -30,7 +31,10 @@ class ColdRecords {
     enum class Need : uint8_t { now, perhaps };
     /// Null: not read yet, and wanted from now on. One that can't be read is `value_damaged`, and has no key
     /// when not even that can be.
+    /// This call takes an address of the log.
     const StoredRecord* find(LogAddress address, Need need);
+    /// Takes any address that a lookup of the key gave.
+    const StoredRecord* find(SpaceId space, const KeyRef& key, LogAddress address, Need need);
     /// It has been used.
     void drop(LogAddress address);
     /// Takes what the disk has given since.
@@ -42,7 +46,16 @@ class ColdRecords {
     void age(int64_t now_ms);
 
   private:
+    /// A table is asked for a key, not for an address alone.
+    struct Asked {
+        SpaceId space = 0;
+        SlotId slot = 0;
+        std::string name;
+        friend bool operator==(const Asked&, const Asked&) = default;
+    };
+    using Wanted = std::map<uint64_t, Asked>;  // by address
     struct Kept {
+        Asked asked;
         StoredRecord stored;
         size_t bytes = 0;
     };
@@ -51,6 +64,7 @@ class ColdRecords {
         std::atomic<bool> busy{false};
         Records records;  // only touched by the worker while not busy
     };
+    const StoredRecord* find(LogAddress address, Asked asked, Need need);
     void clear(Records& records);
 
     WorkerHost& host_;
@@ -59,7 +73,7 @@ class ColdRecords {
     size_t bytes_ = 0;
     std::shared_ptr<Reading> reading_ = std::make_shared<Reading>();
     Records recent_, older_;  // asked for lately; not since
-    std::set<uint64_t> wanted_, perhaps_;
+    Wanted wanted_, perhaps_;
     int64_t aged_ms_ = 0;
 };
 

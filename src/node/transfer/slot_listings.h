@@ -1,5 +1,5 @@
-// What the log holds of a slot, as far as comparing copies needs it: each cold key with its cell's digest.
-// The values are read on a thread that may block, and dropped there.
+// What the disk holds of a slot, as far as comparing copies needs it: each cold key with its cell's digest.
+// The values are read on a thread that may block, and dropped there. A table's part is read as one range.
 //
 // A slot is listed whole or not at all, so room is given by slot: those that are begun get done, others wait
 // until one hasn't been asked for for a while. One always gets room. Counted as the store's memory.
@@ -7,11 +7,14 @@
 // On its worker's thread; what takes a slot's entries under the slot's lock.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <unordered_map>
@@ -19,6 +22,7 @@
 
 #include "bus/worker_host.h"
 #include "engine/store.h"
+#include "repl/merkle/merkle.h"
 
 namespace torc {
 
@@ -39,8 +43,10 @@ class SlotListings {
 
     /// Of all that is kept.
     void set_bound(size_t bytes) { bound_ = bytes; }
-    /// What is known of the slot, with all of these addresses, or null: not yet.
-    const Keys* find(SlotId slot, std::span<const LogAddress> cold);
+    using Visit = std::function<void(const ColdKey& key, LogAddress address)>;
+    /// Visits the slot's keys that are on disk only, or those of one Merkle leaf. `visit` may erase its key.
+    /// Returns false, without a visit, if they haven't all been read yet.
+    bool visit_cold(SlotId slot, std::optional<unsigned> leaf, const Visit& visit);
     /// As of ColdRecords.
     void take_read();
     void read_on();
@@ -48,7 +54,19 @@ class SlotListings {
     void age(int64_t now_ms);
 
   private:
+    /// The slot's keys in one table. Some may have been replaced or deleted since.
+    struct TableKeys {
+        uint64_t generation = 0;
+        std::array<std::vector<ColdKey>, kLeavesPerSlot> by_leaf;
+    };
+    struct TableRead {
+        SlotId slot = 0;
+        TableSlice slice;
+        TableKeys keys;  // generation 0 after a failure
+    };
     struct Listing {
+        TableKeys in_table;
+        std::optional<TableRead> wanted_table;
         Keys keys;
         std::vector<uint64_t> wanted;  // to be read
         size_t bytes = 0;
@@ -58,7 +76,12 @@ class SlotListings {
         std::atomic<bool> busy{false};
         std::map<uint64_t, SlotId> addresses;  // in the order of the log, so that the disk reads forward
         Keys keys;                             // only touched by the worker while not busy
+        std::vector<TableRead> tables;         // likewise
     };
+    /// Null: not yet.
+    const Listing* find(SlotId slot, std::span<const LogAddress> cold);
+    void visit_if_current(SlotId slot, const ColdKey& key, const Keys& logged, const Visit& visit);
+    static void read_table(TableRead& read);
     bool make_room(size_t bytes);
     void resize(Listing& listing, size_t bytes);
 

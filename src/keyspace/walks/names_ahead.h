@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "keyspace/cold_names.h"
+#include "keyspace/walks/cold_names.h"
 
 namespace torc {
 

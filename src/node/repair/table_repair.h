@@ -1,0 +1,51 @@
+// Repairs a shard whose table has a damaged block. The block's keys are unknown, so the whole shard is
+// compared with all other owners, which brings them back. Until then every key in the block's range counts as
+// damaged, and not as absent, so no quorum relies on this copy. Then the damage is forgotten and the shard
+// recounted.
+//
+// Thread rule: its worker's, with no shard lock held. It serves that worker's share of the shards.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "node/peers/peer_layer.h"
+
+namespace torc {
+
+class TableRepair {
+  public:
+    /// Compares the shard with all its other owners. Then calls `done`, with false if one couldn't be
+    /// reached.
+    using CompareWithAll = std::function<void(ShardId shard, std::function<void(bool is_complete)> done)>;
+
+    TableRepair(PeerLayer& peers, CompareWithAll compare) : peers_(peers), compare_(std::move(compare)) {}
+
+    void on_timer();
+    /// For a shard that this node doesn't own, once all readable keys are handed off. Returns false if its
+    /// table has no damage.
+    bool forget_damage(ShardId shard);
+
+  private:
+    struct Progress {
+        std::atomic<bool> is_forgotten{false};
+        std::vector<std::string> lacking_pages;  // the worker's once the flag is set
+    };
+
+    void repair(ShardId shard);
+    void start_forgetting(ShardId shard);
+    /// Has some of the collections fetched anew. Returns true when none is left.
+    bool finish(Progress& progress);
+
+    PeerLayer& peers_;
+    const CompareWithAll compare_;
+    std::map<ShardId, std::shared_ptr<Progress>> under_way_;
+    int64_t next_look_ms_ = 0;
+};
+
+}  // namespace torc
