@@ -12,6 +12,7 @@
 #include "base/thread_rng.h"
 #include "engine/index/hash_index.h"
 #include "keyspace/cold_fetch.h"
+#include "keyspace/load_in_place.h"
 #include "keyspace/page_snapshots.h"
 #include "types/common/page_edits.h"
 
@@ -133,7 +134,11 @@ class PageOverlay::Set final : public StreamedSet {
 
     bool is_there(PageNumber page) {
         const PageChange* const change = find(page);
-        return change != nullptr ? !change->erased : look_up(page).state != Lookup::State::absent;
+        if (change != nullptr) return !change->erased;
+        const Lookup found = look_up(page);
+        // A table's filter may be wrong. A command that can run anew learns that from its fetch.
+        if (!found.address.is_in_table() || overlay_.may_run_anew()) return found.state != Lookup::State::absent;
+        return is_stored(overlay_.store_, db_, PageName(collection_, page).ref(slot_, seed_));
     }
 
     void fetch_too(PageNumber page) override {
@@ -431,7 +436,7 @@ class PageOverlay::Set final : public StreamedSet {
         const KeyRef key = name.ref(slot_, store.hash_seed());
         std::vector<LogAddress> not_these;
         for (Lookup found{Lookup::State::cold, nullptr, address};;) {
-            const auto stored = store.segments().read(found.address, 0);
+            const auto stored = store.read(db_, key, found.address);
             if (!stored || !store.install(db_, key, found.address, *stored)) {
                 if (stored && stored->key == key.bytes) throw PageIsDamaged{};
                 not_these.push_back(found.address);
