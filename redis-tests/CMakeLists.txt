@@ -51,4 +51,15 @@ if(TARGET torc-server)
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --seed 1 --count 1000)
   torc_test(NAME compat.random-hardship LABELS compat TIMEOUT 600
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --hardship --seed 1 --count 40 --length 200)
+  # Every key is in a table before each command.
+  set(data_cases bitmap blocking collections_dump dump expire geo hash hyperloglog keys large_values list scan set sort
+    stream string_edit string_set zset)
+  list(TRANSFORM data_cases REPLACE ".+" "${cases}/\\0.txt")
+  torc_test(FULL NAME compat.tables LABELS compat TIMEOUT 1200
+    COMMAND redis-tests --server $<TARGET_FILE:torc-server> --tables --differences ${differences} ${data_cases})
+  torc_test(FULL NAME compat.tables-cluster-of-one LABELS compat TIMEOUT 1200
+    COMMAND redis-tests --server $<TARGET_FILE:torc-server> --tables --server-arg --cluster-enabled --server-arg yes
+      --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt ${data_cases})
+  torc_test(FULL NAME compat.tables-random LABELS compat TIMEOUT 600
+    COMMAND redis-tests --server $<TARGET_FILE:torc-server> --tables --random --hardship --seed 1 --count 40 --length 100)
 endif()

@@ -114,6 +114,26 @@ class FirstRelease(ServerTest):
             self.expect_all(client)
             self.assertEqual(client("GET", "since"), "then")
 
+    def move_into_tables(self, name, *arguments):
+        arguments = (*arguments, "--enable-debug-command", "yes")
+        process = self.open(name, *arguments)
+        with self.connect() as client:
+            self.assertEqual(client("DEBUG", "MERGE-TABLES"), "+OK")
+        process.kill()
+        process.wait()
+        process = self.start(*arguments)
+        with self.connect() as client:
+            until(lambda: name == "alone" or "cluster_state:ok" in client("CLUSTER", "INFO"), what="a cluster of one")
+            self.expect_all(client)
+        self.stop(process)
+        self.check_directory()
+
+    def test_of_a_node_on_its_own_with_tables(self):
+        self.move_into_tables("alone", *ALONE)
+
+    def test_of_a_cluster_with_tables(self):
+        self.move_into_tables("cluster", *cluster())
+
 
 class Maker(ServerTest):
     """Not a test."""

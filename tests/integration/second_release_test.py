@@ -25,7 +25,7 @@ LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 
 
 def arguments_of(kind):
     cluster = ("--cluster-enabled", "yes", "--cluster-port", str(free_port())) if kind == "cluster" else ()
-    return ("--appendonly", "yes", "--segment-size", "1mb", *cluster)
+    return ("--appendonly", "yes", "--segment-size", "1mb", "--enable-debug-command", "yes", *cluster)
 
 
 def members(size):
@@ -109,9 +109,11 @@ class SecondRelease(ServerTest):
             self.assertEqual(client("GET", "in"), "three")
             client("SELECT", 0)
 
-    def open_write_and_reopen(self, kind):
+    def open_write_and_reopen(self, kind, merges=False):
         shutil.copytree(os.path.join(KEPT, kind), self.data)
         process, client = self.start_serving(kind)
+        if merges:
+            self.assertEqual(client("DEBUG", "MERGE-TABLES"), "+OK")
         self.expect_all(client, kind)
         for size in SIZES:
             self.assertEqual(client("RPUSH", f"list:{size}", "removed"), SIZES[size] + 1)
@@ -132,6 +134,12 @@ class SecondRelease(ServerTest):
 
     def test_a_node_of_a_cluster(self):
         self.open_write_and_reopen("cluster")
+
+    def test_a_single_server_with_its_keys_moved_into_tables(self):
+        self.open_write_and_reopen("alone", merges=True)
+
+    def test_a_node_of_a_cluster_with_its_keys_moved_into_tables(self):
+        self.open_write_and_reopen("cluster", merges=True)
 
     def make(self):
         for kind in ("alone", "cluster"):
