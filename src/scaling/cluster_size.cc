@@ -17,7 +17,18 @@ constexpr double kSegmentBytes = 64 << 20;
 constexpr double kSpace = 2;       // compaction-max-space-percent
 constexpr double kUneven = 1.05;   // the fullest node of a ring over the mean
 constexpr double kWrapping = 100;  // bytes around a value: the command's words, headers, a cell's history
+/// A shard is merged when its changes reach this share of its table. So a changed entry is rewritten five times.
+constexpr double kUnmerged = 0.2;
 constexpr unsigned kMostNodes = 256, kLeastNodes = 3;
+
+/// The share of the records that the log and its index hold under steady writes.
+double share_in_log(double in_memory) {
+    return in_memory + (1 - in_memory) * kUnmerged;
+}
+
+double tables_of(const DataSize& data, double in_memory) {
+    return in_memory == 1 ? 0 : data.table_bytes + data.table_index_bytes;
+}
 
 /// What one node of so many carries while one is missing.
 struct Load {
@@ -32,10 +43,12 @@ Load load_of(const DataSize& data, const Demand& demand, unsigned nodes) {
     Load load;
     load.share = demand.cluster ? std::min(1.0, copies / left * kUneven) : 1;
     DataSize held = data;
-    for (double* part : {&held.records, &held.record_bytes, &held.index_bytes, &held.log_bytes})
+    for (double* part : {&held.records, &held.record_bytes, &held.index_bytes, &held.log_bytes,
+                         &held.table_bytes, &held.table_index_bytes})
         *part *= load.share * (1 + demand.growth);
     load.memory = memory_of(held, demand.in_memory);
-    load.disk = kSpace * (held.log_bytes + kHintBytes * held.records) + 4 * kSegmentBytes + kReserveBytes;
+    load.disk = kSpace * (held.log_bytes + kHintBytes * held.records) * share_in_log(demand.in_memory) +
+                tables_of(held, demand.in_memory) + 4 * kSegmentBytes + kReserveBytes;
     const double value = data.keys == 0 ? 0 : data.value_bytes / data.keys;
     load.commands = (demand.reads * std::min(quorum, copies) + demand.writes * copies) / left;
     // A plain client asks any node, which passes on what it hasn't got.
@@ -43,7 +56,8 @@ Load load_of(const DataSize& data, const Demand& demand, unsigned nodes) {
     load.network =
         (demand.reads * (1 + forwarded) + demand.writes * (copies + forwarded)) * (value + kWrapping) / left;
     const double record = data.keys == 0 ? 0 : data.log_bytes / data.keys;
-    load.disk_writes = demand.writes * record * copies / left * kSpace;
+    const double merged = data.keys == 0 ? 0 : tables_of(data, demand.in_memory) / data.keys / kUnmerged;
+    load.disk_writes = demand.writes * (record * kSpace + merged) * copies / left;
     return load;
 }
 
@@ -69,10 +83,12 @@ std::string why_so_many(const DataSize& data, const Demand& demand, unsigned nod
 }  // namespace
 
 double memory_of(const DataSize& data, double in_memory) {
-    return data.process_bytes + data.record_bytes * kRecordSlack * in_memory + data.index_bytes * kIndexSlack;
+    return data.process_bytes + data.record_bytes * kRecordSlack * in_memory +
+           data.index_bytes * kIndexSlack * share_in_log(in_memory) + (in_memory == 1 ? 0 : data.table_index_bytes);
 }
 
-double disk_of(const DataSize& data) {
+double disk_of(const DataSize& data, double in_memory) {
+    if (in_memory != 1) return tables_of(data, in_memory) + kReserveBytes;
     return data.log_bytes + kHintBytes * data.records + kReserveBytes;
 }
 
@@ -106,9 +122,13 @@ ClusterSize size_cluster(const DataSize& data, const Demand& demand) {
         {"memory_per_node", load.memory, Unit::bytes,
          fmt::format("{}{}: records, index and allocator overhead{}", part, grown, cold)},
         {"disk_per_node", load.disk, Unit::bytes,
-         "twice the live data, which is compaction's limit for the log, plus four segments of 64 MB"},
+         demand.in_memory == 1
+             ? "twice the live data, which is compaction's limit for the log, plus four segments of 64 MB"
+             : "compressed tables, twice the log of hot and recently written keys, and four segments of 64 MB"},
         {"disk_writes_per_node", load.disk_writes, Unit::bytes_per_second,
-         "each replica logs each write, and compaction rewrites it once"},
+         demand.in_memory == 1
+             ? "each replica logs each write, and compaction rewrites it once"
+             : "each replica logs each write, compaction rewrites it once, and merges five times compressed"},
         {"network_per_node", load.network, Unit::bytes_per_second,
          demand.cluster ? "values sent to and from clients, to other replicas, and in forwarded requests"
                         : "values sent to and from clients"},

@@ -17,6 +17,8 @@ struct DataSize {
     double log_bytes = 0;      // on disk, without the hint files
     double value_bytes = 0;    // as they cross the network
     double process_bytes = 0;  // what an empty node takes; once for each node
+    double table_bytes = 0;    // compressed, if all of the data were in tables
+    double table_index_bytes = 0;  // their filters and block indexes, in memory and on disk
 };
 
 struct Demand {
@@ -38,9 +40,9 @@ struct Figure {
 };
 
 /// What the data take now on one node that has all of them. Resident memory, and files after the last segment
-/// was sealed and with nothing overwritten.
+/// was sealed and with nothing overwritten. Unless all values are in memory, all data is in tables too.
 double memory_of(const DataSize& data, double in_memory = 1);
-double disk_of(const DataSize& data);
+double disk_of(const DataSize& data, double in_memory = 1);
 
 struct ClusterSize {
     unsigned nodes = 0;

@@ -185,7 +185,7 @@ int run_capacity(const std::vector<std::string>& arguments) {
     std::vector<Figure> figures = {{"keys", data->keys, Unit::count, "in the current data"},
                                    {"memory", memory_of(*data, wish->demand.in_memory), Unit::bytes,
                                     "for one node that holds all current data"},
-                                   {"disk", disk_of(*data), Unit::bytes,
+                                   {"disk", disk_of(*data, wish->demand.in_memory), Unit::bytes,
                                     "for one node that holds all current data, before any overwrites"}};
     const ClusterSize size = size_cluster(*data, wish->demand);
     figures.insert(figures.end(), size.figures.begin(), size.figures.end());

@@ -11,6 +11,7 @@
 #include "rdb/rdb_reader.h"
 #include "tools/index_size.h"
 #include "tools/progress_bar.h"
+#include "tools/table_size.h"
 
 namespace torc {
 namespace {
@@ -25,6 +26,9 @@ constexpr double kPagedFrom = 4096, kBytesOfPage = 1300;
 /// jemalloc gives larger blocks a page more than they take, so that they don't all begin on the same cache
 /// lines.
 constexpr double kLargeBlock = 14336, kPage = 4096;
+/// An entry of a table has 3 or 4 bytes where a record of the log has its header and padding.
+constexpr double kSavedByEntry = 36;
+constexpr double kFilterBytes = 1.25, kFenceBytes = 8, kFilledBlockBytes = 3900;
 constexpr std::string_view kFarAhead =
     "4102444800000";  // 2100: no key of a sample expires while it's measured
 
@@ -126,11 +130,16 @@ Result<void> DataSample::measure(TrialServer& server, bool cluster, DataSize& si
         const double of_sample = group.payload_bytes / payload * all;
         const double records = static_cast<double>(after->record_bytes - before->record_bytes) * of_sample;
         size.record_bytes += records;
-        size.log_bytes += static_cast<double>(after->log_bytes - before->log_bytes) * of_sample;
+        const double logged = static_cast<double>(after->log_bytes - before->log_bytes) * of_sample;
+        size.log_bytes += logged;
         size.value_bytes += group.payload_bytes * all;
         const double keys = group.keys * all;
         const bool paged = !cluster && kind.first != 0 && records / keys > kPagedFrom;
         if (paged) pages += records / kBytesOfPage;
+        const double entries = keys + (paged ? records / kBytesOfPage : 0);
+        const double plain = std::max(logged - entries * kSavedByEntry, entries);
+        size.table_bytes += plain * table_compression_of(group.kept);
+        size.table_index_bytes += entries * kFilterBytes + std::min(entries, plain / kFilledBlockBytes) * kFenceBytes;
         if (!paged && records / keys > kLargeBlock) size.record_bytes += keys * kPage;
     }
     size.keys += all_keys_;

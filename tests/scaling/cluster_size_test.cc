@@ -17,7 +17,9 @@ DataSize some_data() {
             .index_bytes = 1.3 * kGb,
             .log_bytes = 17.6 * kGb,
             .value_bytes = 11 * kGb,
-            .process_bytes = 2e7};
+            .process_bytes = 2e7,
+            .table_bytes = 6 * kGb,
+            .table_index_bytes = 0.15 * kGb};
 }
 
 double figure(const ClusterSize& size, const std::string& name) {
@@ -61,6 +63,19 @@ TEST(ClusterSize, GrowthAndValuesOnDisk) {
     EXPECT_NEAR(figure(size_cluster(some_data(), demand), "memory_per_node"), 2 * now, 1e8);
     demand.in_memory = 0;
     EXPECT_LT(figure(size_cluster(some_data(), demand), "memory_per_node"), 0.2 * now);
+}
+
+TEST(ClusterSize, ColdKeysAreInTables) {
+    Demand demand;
+    demand.writes = 1000;
+    const ClusterSize hot = size_cluster(some_data(), demand);
+    demand.in_memory = 0;
+    const ClusterSize cold = size_cluster(some_data(), demand);
+    EXPECT_LT(figure(cold, "memory_per_node"), some_data().index_bytes / 2);
+    EXPECT_GT(figure(cold, "memory_per_node"), some_data().table_index_bytes);
+    EXPECT_NEAR(disk_of(some_data(), 0), 6.15 * kGb, 0.01 * kGb);
+    EXPECT_LT(figure(cold, "disk_per_node"), figure(hot, "disk_per_node") / 2);
+    EXPECT_GT(figure(cold, "disk_writes_per_node"), figure(hot, "disk_writes_per_node"));
 }
 
 TEST(ClusterSize, OneServerAlone) {
