@@ -28,7 +28,7 @@ groups:
           description: "The disk is full or failing; the server's log file names the error."
 
       - alert: TorcDiskFillsUp
-        expr: torc_disk_free_bytes < 0.15 * (torc_disk_free_bytes + torc_log_size_bytes)
+        expr: torc_disk_free_bytes < 0.15 * (torc_disk_free_bytes + torc_log_size_bytes + (torc_table_size_bytes or 0 * torc_log_size_bytes))
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -86,7 +86,7 @@ groups:
           summary: "{{ $labels.instance }} knows no leader for some linearizable keys"
 
       - alert: TorcDataDamaged
-        expr: increase(torc_damaged_reads_total[1h]) + increase(torc_scrub_damaged_records_total[1h]) > 0
+        expr: increase(torc_damaged_reads_total[1h]) + increase(torc_scrub_damaged_records_total[1h]) > 0 or torc_tables_damaged > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} found damaged data on its disk"

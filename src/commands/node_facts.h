@@ -82,6 +82,10 @@ struct PersistenceFacts {
     uint64_t cold_keys = 0;  // live keys whose value is on disk only
     uint64_t cold_reads = 0, damaged_reads = 0;
     uint64_t scrub_rounds = 0, scrub_bytes = 0, scrub_damaged_records = 0, scrub_unreadable_ranges = 0;
+    uint64_t tables = 0, damaged_tables = 0, table_keys = 0, table_bytes = 0, table_memory_bytes = 0;
+    uint64_t table_merges = 0, failed_table_merges = 0, table_bytes_written = 0;
+    uint64_t table_reads = 0, table_false_positives = 0;
+    bool tables_at_rest = true;  // also without tables
 };
 
 struct TrafficFacts {

@@ -25,6 +25,10 @@ Node::Node(Config& config, Environment environment)
 
 Node::~Node() = default;
 
+void Node::set_max_open_tables(size_t count) {
+    if (!loading()) core_->store->set_max_open_tables(count);
+}
+
 bool Node::loading() const {
     return core_->loading.load(std::memory_order_acquire);
 }

@@ -151,6 +151,21 @@ CpuFacts cpu_facts() {
     return facts;
 }
 
+void add_table_facts(const Store& store, PersistenceFacts& facts) {
+    const TableStats tables = store.table_stats();
+    facts.tables = tables.tables;
+    facts.damaged_tables = tables.damaged_tables;
+    facts.table_keys = tables.keys;
+    facts.table_bytes = tables.file_bytes;
+    facts.table_memory_bytes = tables.memory_bytes;
+    facts.table_merges = tables.merges;
+    facts.failed_table_merges = tables.failed_merges;
+    facts.table_bytes_written = tables.bytes_written;
+    facts.table_reads = tables.block_reads;
+    facts.table_false_positives = tables.false_positives;
+    facts.tables_at_rest = !store.has_tables() || store.tables_are_at_rest();
+}
+
 PersistenceFacts persistence_facts(const NodeCore& node, const BackupRunner& backups,
                                    const StoreMaintenance& maintenance, uint64_t changes) {
     PersistenceFacts facts;
@@ -188,6 +203,7 @@ PersistenceFacts persistence_facts(const NodeCore& node, const BackupRunner& bac
     facts.dirty_page_bytes = checkpoints.dirty_bytes;
     facts.checkpoints = checkpoints.checkpoints;
     facts.checkpoint_bytes = checkpoints.checkpoint_bytes;
+    add_table_facts(*node.store, facts);
     const ScrubStats scrub = maintenance.scrub_stats();
     facts.scrub_rounds = scrub.rounds;
     facts.scrub_bytes = scrub.bytes;

@@ -113,6 +113,7 @@ Result<void> Node::open_store() {
     if (tables == "eager") options.merging = Store::Options::Merging::eager;
     options.log.segment_bytes = static_cast<uint64_t>(live.segment_bytes.load());
     options.log.buffer_bytes = static_cast<uint64_t>(live.log_buffer_bytes.load());
+    options.max_open_tables = core_->environment.max_open_tables;
     options.random_seed = core_->environment.random_seed;
     Disk& disk = core_->environment.disk;
     if (auto prepared = prepare_cluster_directory(disk, core_->config); !prepared) return prepared;

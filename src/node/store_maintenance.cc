@@ -14,6 +14,7 @@ constexpr int64_t kErrorWaitUs = 1'000'000;
 constexpr int64_t kCheckpointWaitUs = 500;
 constexpr unsigned kPageStepsPerRound = 32;
 constexpr int64_t kRecallEveryUs = 50'000, kShrinkEveryUs = 1'000'000;
+constexpr int64_t kTableSizesEveryUs = 250'000;
 
 }  // namespace
 
@@ -29,6 +30,8 @@ void StoreMaintenance::start(Store& store, Scrubber::Found on_damaged) {
     compaction_ = std::make_unique<Compaction>(store.segments(), store.log(), *live_index_, clock_);
     space_guard_ = std::make_unique<SpaceGuard>(store.segments(), store.log(), clock_);
     scrubber_ = std::make_unique<Scrubber>(store.segments(), *live_index_, clock_, std::move(on_damaged));
+    scrubber_->add_tables({[&store](ShardId shard) { return store.table_reader(shard); },
+                           [&store](ShardId shard) { store.rewrite_table_soon(shard); }});
 }
 
 int64_t StoreMaintenance::step(bool is_saving) {
@@ -60,6 +63,8 @@ CompactionLimits StoreMaintenance::compaction_limits() const {
                             static_cast<uint64_t>(live_.compaction_max_space_percent.load()),
                             static_cast<uint64_t>(live_.compaction_rate_bytes_per_second.load())};
     limits.checkpoint_bytes = store_->checkpoint_stats().dirty_bytes;
+    limits.table_bytes = table_sizes_.file_bytes;
+    limits.largest_table_bytes = table_sizes_.largest_file_bytes;
     // With the keys in tables, the slack would be a large share of the directory.
     if (store_->tables_are_at_rest()) limits.slack_segments = 0;
     // A few percent of maxmemory for a job.
@@ -83,6 +88,10 @@ void StoreMaintenance::keep_memory_limit() {
 
 /// Returns true when there is more to do.
 bool StoreMaintenance::merge_step() {
+    if (const int64_t now_us = clock_.monotonic_ns() / 1000; now_us >= next_table_sizes_us_) {
+        table_sizes_ = store_->table_stats();
+        next_table_sizes_us_ = now_us + kTableSizesEveryUs;
+    }
     const auto merged = store_->merge_step(space_guard_->is_disk_short());
     if (!merged) merge_trouble_.say("merging into tables: " + merged.error().message);
     // The active segment can't be compacted, however much of it the merges have left dead.

@@ -51,6 +51,8 @@ class StoreMaintenance {
     std::unique_ptr<Compaction> compaction_;
     std::unique_ptr<SpaceGuard> space_guard_;
     std::unique_ptr<Scrubber> scrubber_;
+    TableStats table_sizes_;  // for the space guard; too costly to add up in each step
+    int64_t next_table_sizes_us_ = 0;
     RepeatedWarning compaction_trouble_{clock_};
     RepeatedWarning merge_trouble_{clock_};
 };

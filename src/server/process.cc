@@ -22,6 +22,8 @@ namespace {
 constexpr int64_t kOwnFiles = 1024;
 /// With a small limit, at most a quarter of it is kept for ourselves.
 constexpr int64_t kLeastOwnFiles = 64;
+/// One for each shard, and some for tables that merges are replacing.
+constexpr int64_t kTableFiles = 1100;
 
 }  // namespace
 
@@ -76,10 +78,10 @@ Result<void> prepare_data_directory(const std::string& path) {
     return {};
 }
 
-int64_t make_room_for_clients(int64_t clients) {
+FileRoom make_room_for_files(int64_t clients) {
     rlimit limit{};
-    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return clients;
-    const auto wanted = static_cast<rlim_t>(clients + kOwnFiles);
+    if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return {clients, kLeastOwnFiles / 4};
+    const auto wanted = static_cast<rlim_t>(clients + kOwnFiles + kTableFiles);
     if (limit.rlim_cur < wanted) {
         rlimit raised{wanted, std::max(limit.rlim_max, wanted)};
         // The hard limit can be raised by root only; else as far as it goes.
@@ -89,10 +91,12 @@ int64_t make_room_for_clients(int64_t clients) {
         }
         (void)::getrlimit(RLIMIT_NOFILE, &limit);
     }
-    if (limit.rlim_cur >= wanted) return clients;
-    const auto files = static_cast<int64_t>(limit.rlim_cur);
+    const auto files = static_cast<int64_t>(std::min(limit.rlim_cur, wanted));
     const int64_t own = std::clamp(files / 4, kLeastOwnFiles, kOwnFiles);
-    return std::clamp<int64_t>(files - own, 1, clients);
+    const int64_t fitting = std::clamp<int64_t>(files - own, 1, clients);
+    // Tables can be opened again at any time, so they get only what clients leave, and a quarter of our own.
+    const int64_t tables = std::max<int64_t>(files - fitting - own, 0) + own / 4;
+    return {fitting, static_cast<size_t>(std::min(tables, kTableFiles))};
 }
 
 }  // namespace torc

@@ -30,7 +30,11 @@ class PidFile {
     std::string path_;
 };
 
-/// Raises RLIMIT_NOFILE so that `clients` connections fit beside our own files. Returns how many do.
-int64_t make_room_for_clients(int64_t clients);
+struct FileRoom {
+    int64_t clients = 0;  // at most as many as were asked for
+    size_t tables = 0;    // table files that may stay open
+};
+/// Raises RLIMIT_NOFILE so that `clients` connections fit beside our own files and all tables. Returns how many do.
+FileRoom make_room_for_files(int64_t clients);
 
 }  // namespace torc

@@ -109,11 +109,11 @@ Result<void> Server::open() {
     std::signal(SIGPIPE, SIG_IGN);
     for (const int signal : {SIGTERM, SIGINT, SIGHUP}) signals_.add(signal);
     await_signal();  // run() hears of it: files and sockets that are taken until then are given back
-    fit_open_files();
+    const size_t max_open_tables = fit_open_files();
     if (auto prepared = prepare_data_directory(config_.text("dir")); !prepared) return prepared;
     node_ = std::make_unique<Node>(
         config_, Node::Environment{posix_disk(), system_clock(), secure_random_seed(),
-                                   [this] { request_stop(); }, allocator_use, [this] { leave(); }});
+                                   [this] { request_stop(); }, allocator_use, [this] { leave(); }, max_open_tables});
     if (auto opened = node_->open(); !opened) return opened;
     log_notice("Data directory {}", config_.text("dir"));
     for (const std::string& warning : protect_secret_files(config_)) log_warning("{}", warning);
@@ -268,8 +268,11 @@ Result<void> Server::watch_directives() {
     });
     config_.on_change("maxclients", [this]() -> Result<void> {
         const int64_t wanted = config_.live.maxclients.load();
-        const int64_t possible = make_room_for_clients(wanted);
-        if (possible >= wanted) return {};
+        const auto [possible, tables] = make_room_for_files(wanted);
+        if (possible >= wanted) {
+            node_->set_max_open_tables(tables);
+            return {};
+        }
         return fail(
             ErrorKind::refused,
             fmt::format("The operating system is not able to handle the specified number of clients, try "
@@ -279,15 +282,16 @@ Result<void> Server::watch_directives() {
     return {};
 }
 
-void Server::fit_open_files() {
+size_t Server::fit_open_files() {
     const int64_t wanted = config_.live.maxclients.load();
-    const int64_t possible = make_room_for_clients(wanted);
-    if (possible >= wanted) return;
+    const auto [possible, tables] = make_room_for_files(wanted);
+    if (possible >= wanted) return tables;
     config_.live.maxclients.store(possible);
     log_warning(
         "maxclients lowered from {} to {}: the limit on open files is too low. Raise it (ulimit -n, "
         "LimitNOFILE) or set maxclients",
         wanted, possible);
+    return tables;
 }
 
 int Server::run() {

@@ -69,7 +69,8 @@ class Server {
     void await_doors();
     void say_ready();
     Result<void> watch_directives();
-    void fit_open_files();
+    /// Lowers maxclients if need be. Returns how many table files may stay open.
+    size_t fit_open_files();
     void on_loaded(const Result<void>& loaded);
     void request_stop();
     int stop();

@@ -100,10 +100,11 @@ Result<void> ClusterTalk::ask_node(ScalingNode& node) {
     const std::string& info = reply->text;
     const double limit = field_in(info, "maxmemory");
     const double memory = limit != 0 ? limit : field_in(info, "total_system_memory");
-    const double log = field_in(info, "log_bytes"), disk = log + field_in(info, "disk_free_bytes");
+    const double stored = field_in(info, "log_bytes") + field_in(info, "table_bytes");
+    const double disk = stored + field_in(info, "disk_free_bytes");
     node.load = field_in(info, "instantaneous_ops_per_sec");
     node.memory = memory == 0 ? 0 : field_in(info, "used_memory") / memory;
-    node.disk = disk == 0 ? 0 : log / disk;
+    node.disk = disk == 0 ? 0 : stored / disk;
     node.hints = static_cast<uint64_t>(field_in(info, "hints_pending"));
     return {};
 }

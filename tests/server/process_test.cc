@@ -55,10 +55,10 @@ TEST(Process, ADataDirectoryIsMadeOrRefusedWithItsReason) {
     const rlimit limit{512, 512};
     const bool lowered = ::setrlimit(RLIMIT_NOFILE, &limit) == 0;
     constexpr int64_t kTooMany = 100'000'000'000;
-    const int64_t few = make_room_for_clients(100);
-    const int64_t many = make_room_for_clients(kTooMany);
+    const int64_t few = make_room_for_files(100).clients;
+    const auto [many, tables] = make_room_for_files(kTooMany);
     // 512 files: a quarter is ours, the rest is theirs; root may have raised the limit, though never so far.
-    ::_exit(lowered && few == 100 && many < kTooMany && many >= 384 ? 0 : 1);
+    ::_exit(lowered && few == 100 && many < kTooMany && many >= 384 && tables >= 32 && tables <= 256 ? 0 : 1);
 }
 
 TEST(Process, AHardLimitOnOpenFilesLimitsTheClients) {
@@ -72,7 +72,7 @@ TEST(Process, TheLimitIsRaisedWhereItMayBe) {
     rlimit low{256, before.rlim_max};
     ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &low), 0);
     if (before.rlim_max >= 2048) {
-        EXPECT_EQ(make_room_for_clients(1000), 1000);
+        EXPECT_EQ(make_room_for_files(1000).clients, 1000);
     }
     rlimit after{};
     ::getrlimit(RLIMIT_NOFILE, &after);

@@ -351,6 +351,17 @@ void torc_section(const InfoSource& from, InfoText& out) {
     out.field("dirty_page_bytes", facts.dirty_page_bytes);
     out.field("checkpoints", facts.checkpoints);
     out.field("checkpoint_bytes", facts.checkpoint_bytes);
+    out.field("tables", facts.tables);
+    out.field("table_keys", facts.table_keys);
+    out.field("table_bytes", facts.table_bytes);
+    out.field("table_memory_bytes", facts.table_memory_bytes);
+    out.field("table_merges", facts.table_merges);
+    out.field("failed_table_merges", facts.failed_table_merges);
+    out.field("table_bytes_written", facts.table_bytes_written);
+    out.field("tables_at_rest", facts.tables_at_rest);
+    out.field("table_reads", facts.table_reads);
+    out.field("table_false_positives", facts.table_false_positives);
+    out.field("damaged_tables", facts.damaged_tables);
     out.field("index_bytes", from.facts.memory.index_bytes);
     out.field("record_bytes", from.facts.memory.record_bytes);
     out.field("cold_keys", facts.cold_keys);

@@ -30,6 +30,9 @@ struct CompactionLimits {
     uint64_t room_bytes = UINT64_MAX;
     /// Bytes that the next checkpoint will add to the log. They count as used already.
     uint64_t checkpoint_bytes = 0;
+    /// The size of all tables, and of the largest: a merge writes the new table before it removes the old one.
+    uint64_t table_bytes = 0;
+    uint64_t largest_table_bytes = 0;
 };
 
 inline constexpr size_t kMaxSources = 16;

@@ -34,7 +34,10 @@ SpaceGuard::Use SpaceGuard::measure() const {
 }
 
 uint64_t SpaceGuard::floor_of(const Use& use, const CompactionLimits& configured) {
-    return std::min(configured.segment_bytes, (use.total + use.free) / 8);
+    const uint64_t eighth = (use.total + configured.table_bytes + use.free) / 8;
+    // Without a merge, deleting keys of a table would free nothing.
+    const uint64_t for_merge = configured.largest_table_bytes + configured.largest_table_bytes / 4;
+    return std::min(configured.segment_bytes, eighth) + std::min(for_merge, eighth);
 }
 
 bool SpaceGuard::is_short(const Use& use, const CompactionLimits& configured) {

@@ -59,7 +59,7 @@ class SpaceGuard {
         uint64_t free = 0;  // of the file system, without what is buffered
     };
     Use measure() const;
-    /// What stays free for compaction and deletions.
+    /// What stays free for compaction, merges and deletions.
     static uint64_t floor_of(const Use& use, const CompactionLimits& configured);
     static bool is_short(const Use& use, const CompactionLimits& configured);
     uint64_t room_by_bound(const Use& use, uint64_t appended, const CompactionLimits& configured);

@@ -1,5 +1,6 @@
 #include "engine/tier/table_set.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace torc {
@@ -106,6 +107,7 @@ TableStats TableSet::stats() const {
         if (table == nullptr) continue;
         ++stats.tables;
         stats.file_bytes += table->listing().bytes;
+        stats.largest_file_bytes = std::max(stats.largest_file_bytes, table->listing().bytes);
         stats.damaged_tables += table->is_damaged() ? 1 : 0;
         if (table->file() == nullptr) continue;
         for (const TableRun& run : table->file()->footer().runs)

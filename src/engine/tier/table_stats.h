@@ -9,6 +9,7 @@ struct TableStats {
     uint64_t tables = 0;
     uint64_t keys = 0;  // in the files, including those that were replaced or deleted since
     uint64_t file_bytes = 0;
+    uint64_t largest_file_bytes = 0;
     uint64_t memory_bytes = 0;  // block indexes, filters and superseded keys
     uint64_t merges = 0;        // of one shard each, since the start
     uint64_t failed_merges = 0;

@@ -29,6 +29,8 @@ const count = (number) => Number(number ?? 0).toLocaleString("en");
 const slotsIn = (ranges) => ranges.reduce((sum, [from, to]) => sum + to - from + 1, 0);
 const databasesOf = (info) => Object.keys(info).filter((name) => /^db\d+$/.test(name));
 const keysOf = (info) => databasesOf(info).reduce((sum, db) => sum + Number(info[db].match(/keys=(\d+)/)[1]), 0);
+// A node of an older release has no such field.
+const tableBytesOf = (info) => Number(info.table_bytes ?? 0);
 
 function gauge(used, whole) {
   return element("meter", { min: 0, max: Math.max(whole, 1), value: used, high: whole * 0.85, optimum: 0 });
@@ -37,13 +39,15 @@ function gauge(used, whole) {
 /** What a card says of a node that answers. */
 function figures(info, history) {
   const limit = Number(info.maxmemory) || Number(info.total_system_memory);
-  const disk = Number(info.log_bytes) + Number(info.disk_free_bytes);
+  const stored = Number(info.log_bytes) + tableBytesOf(info);
+  const disk = stored + Number(info.disk_free_bytes);
   const rows = [
     ["Commands", `${count(info.instantaneous_ops_per_sec)} per second`],
     ["Clients", count(info.connected_clients)],
     ["Keys", count(keysOf(info))],
     ["Memory", `${bytes(info.used_memory)} of ${bytes(limit)}`, gauge(Number(info.used_memory), limit)],
-    ["Disk", `${bytes(info.log_bytes)}, ${bytes(info.disk_free_bytes)} free`, gauge(Number(info.log_bytes), disk)]];
+    ["Disk", `${bytes(stored)}, ${bytes(info.disk_free_bytes)} free`, gauge(stored, disk)]];
+  if (tableBytesOf(info) > 0) rows.push(["Tables", `${count(info.table_keys)} keys in ${bytes(info.table_bytes)}`]);
   const series = (name) => (history ?? []).map((sample) => [sample.time, sample[name]]);
   return [
     element("dl", {}, ...rows.flatMap(([name, text, bar]) =>
@@ -179,7 +183,7 @@ async function refresh() {
     names: new Map(nodes.map((node) => [node.id, node.client])),
     alive: nodes.filter((node) => node.state === "alive").map((node) => node.id),
     seeds: nodes.filter((node) => node.state === "alive").slice(0, 3).map((node) => node.bus),
-    bytesPerSlot: sum(({ info }) => Number(info.log_live_bytes)) / Math.max(sum(({ node }) => slotsIn(held.get(node.id) ?? [])), 1),
+    bytesPerSlot: sum(({ info }) => Number(info.log_live_bytes) + tableBytesOf(info)) / Math.max(sum(({ node }) => slotsIn(held.get(node.id) ?? [])), 1),
     databases: members ? ["0"] : databasesOf(live[0]?.info ?? {}).map((name) => name.slice(2)),
   };
   const shown = nodes.map((node, i) => showNode(node, answers[i], held.get(node.id) ?? [], Boolean(members)));

@@ -22,6 +22,8 @@ struct NodeEnvironment {
     /// Ends the process at once, as a crash would: a script that has changed something neither ends nor can
     /// be stopped. Null: it goes on.
     std::function<void()> leave = nullptr;
+    /// Table files that may stay open between reads.
+    size_t max_open_tables = 1100;
 };
 
 }  // namespace torc

@@ -33,8 +33,8 @@ struct Space {
     /// What Node::maintenance_step() does.
     void maintain() {
         const bool sealing = store.log().background_step();
-        const auto step = store.compaction().step(guard->limits(kLimits));
-        guard->look(kLimits, sealing || (step && !step->idle));
+        const auto step = store.compaction().step(guard->limits(limits));
+        guard->look(limits, sealing || (step && !step->idle));
         clock.advance_ms(10);
     }
     void rest() {
@@ -71,6 +71,7 @@ struct Space {
     /// Another program takes all that's left.
     void fill_disk() { disk.set_capacity(disk.used_bytes()); }
 
+    CompactionLimits limits = kLimits;
     SimDisk disk;
     SimClock clock;
     MiniStore store;
@@ -127,6 +128,17 @@ TEST(SpaceGuard, WhenLiveDataFillsTheDiskDeletionsMakeRoom) {
     EXPECT_EQ(space.store.contents(), space.model);
     space.start();
     EXPECT_EQ(space.store.contents(), space.model);
+}
+
+TEST(SpaceGuard, RoomStaysFreeToRewriteTheLargestTable) {
+    Space space;
+    space.limits.table_bytes = 1000 * kLimits.segment_bytes;
+    space.limits.largest_table_bytes = 10 * kLimits.segment_bytes;
+    space.disk.set_capacity(space.disk.used_bytes() + 30 * kLimits.segment_bytes);
+    int keys = 0;
+    while (space.put("key" + std::to_string(keys), value_of(keys))) ++keys;
+    EXPECT_GT(keys, 40);
+    EXPECT_GT(space.disk.free_bytes("data").value(), space.limits.largest_table_bytes);
 }
 
 TEST(SpaceGuard, WhenSomebodyElseFillsTheDiskTheReserveIsForDeletions) {
