@@ -52,8 +52,18 @@ TEST_P(QuorumRoundTrips, AWriteWaitsForEachReadThatCouldSeeIt) {
     EXPECT_EQ(round_trips(a_, "GET y\r\nEVAL \"return redis.call('SET', 'y', 1)\" 1 x", one + "+OK\r\n"), 2);
     const std::string transaction = "MULTI\r\nSET x 1\r\nSET y 1\r\nEXEC";
     const std::string replies = "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n";
-    const int64_t alone = round_trips(a_, transaction, replies);
-    EXPECT_EQ(round_trips(a_, "GET y\r\n" + transaction, one + replies), alone + 1);
+    EXPECT_EQ(round_trips(a_, "GET y\r\n" + transaction, one + replies), 2);
+}
+
+TEST_P(QuorumRoundTrips, PatchesOfSeveralShardsTakeOne) {
+    const std::string value(3000, 'v');
+    ASSERT_EQ(round_trips(a_, "MSET x " + value + " y " + value, "+OK\r\n"), 1);
+    const uint64_t patches = core(a_).counters.patches_sent.load();
+    EXPECT_EQ(round_trips(a_, "MULTI\r\nSET x " + value + "1\r\nSET y " + value + "2\r\nEXEC",
+                          "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n+OK\r\n"),
+              1);
+    EXPECT_GT(core(a_).counters.patches_sent.load(), patches);
+    EXPECT_EQ(core(a_).counters.patches_unlike.load(), 0U);
 }
 
 /// Only the coordinator's copy never has a part of a transaction.

@@ -181,7 +181,7 @@ void MergeServer::serve_patch(const Sender& from, const PatchMessage& message, c
     if (patched_.capacity() > kMaxKeptBytes) std::string().swap(patched_);
 }
 
-/// Fills patched_.
+/// Fills patched_. Keys of several shards need an executor, which takes all their locks.
 MergeServer::Patched MergeServer::apply_patches_now(const KeyRef& first, std::string_view changes) {
     if (!peers_.local.try_lock(first.shard(), true)) return Patched::must_wait;
     Store& store = peers_.local.store();
@@ -195,7 +195,7 @@ MergeServer::Patched MergeServer::apply_patches_now(const KeyRef& first, std::st
     };
     patched_.clear();
     if (apply_patches(patched_, changes, cell_of) && !spans_shards) return Patched::done;
-    return is_cold && !spans_shards ? Patched::must_wait : Patched::base_mismatch;
+    return is_cold || spans_shards ? Patched::must_wait : Patched::base_mismatch;
 }
 
 void MergeServer::patch_later(const Sender& from, const PatchMessage& message, ShardId shard) {
