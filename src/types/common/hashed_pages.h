@@ -15,6 +15,8 @@
 // Bucket: a type with a constructor from bytes, bytes(), size(), page_bytes() if it can change in place, and
 //   name_of(element)        the element's name, of what walk() visits
 //   add_element(element)    puts an element that isn't there
+//   has_plain_entries()     optional: true if its bytes suit EntrySplit, which then needs
+//   end_of(element)         the address behind the element's entry
 #pragma once
 
 #include <algorithm>
@@ -35,6 +37,7 @@
 #include "base/coding.h"
 #include "base/rng.h"
 #include "types/common/element_hash.h"
+#include "types/common/entry_split.h"
 #include "types/common/page_set.h"
 #include "types/common/reused_memory.h"
 
@@ -339,11 +342,23 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         const std::string old(pages_.read(source));
         weight_ -= weight_of(old);
         ++buckets_;
-        Bucket kept{std::string_view{}}, moved{std::string_view{}};
         const uint64_t next_bit = kScanPlaces >> std::bit_width(added);  // after those that both pages share
-        Bucket(old).walk([&](const auto& element) {
-            ((scan_place(Bucket::name_of(element)) & next_bit) != 0 ? moved : kept).add_element(element);
-        });
+        const auto moves = [next_bit](const auto& element) {
+            return (scan_place(Bucket::name_of(element)) & next_bit) != 0;
+        };
+        Bucket whole(old);
+        if constexpr (requires { whole.has_plain_entries(); }) {
+            if (whole.has_plain_entries()) {
+                EntrySplit halves(old);
+                whole.walk(
+                    [&](const auto& element) { halves.take(Bucket::end_of(element), moves(element)); });
+                write(source, Bucket(halves.kept()));
+                write(added, Bucket(halves.moved()));
+                return;
+            }
+        }
+        Bucket kept{std::string_view{}}, moved{std::string_view{}};
+        whole.walk([&](const auto& element) { (moves(element) ? moved : kept).add_element(element); });
         write(source, std::move(kept));
         write(added, std::move(moved));
     }

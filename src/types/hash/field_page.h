@@ -47,7 +47,14 @@ class FieldPage {
 
     /// Inserts or replaces. Returns true if the field is new.
     bool put(std::string_view name, std::string_view value) {
+        return update(name, [value](std::optional<std::string_view>) { return value; });
+    }
+    /// As put(), with the value that make(the present value, if any) returns.
+    template <class Make>
+    bool update(std::string_view name, const Make& make) {
         const char* const start = start_of(name);
+        const std::string_view value =
+            make(start == nullptr ? std::nullopt : std::optional(FieldEntry::at(start, false).field.value));
         if (start == nullptr)
             add_element({name, value});
         else
@@ -63,6 +70,8 @@ class FieldPage {
     }
 
     static std::string_view name_of(const HashField& field) { return field.name; }
+    static bool has_plain_entries() { return true; }
+    static const char* end_of(const HashField& field) { return field.value.data() + field.value.size(); }
     void add_element(const HashField& field) {
         FieldEntry::write(bytes_.splice(bytes_.size(), 0, FieldEntry::size_of(field, false)), field, false);
         set_size(size() + 1);

@@ -133,6 +133,8 @@ class SetValue {
     // ---- as a page of a larger one (HashedPages)
     ValueBytes& page_bytes() { return bytes_; }
     static std::string_view name_of(std::string_view member) { return member; }
+    bool has_plain_entries() const { return strings(); }
+    static const char* end_of(std::string_view member) { return member.data() + member.size(); }
     void add_element(std::string_view member) {
         if (strings())
             append(member);
