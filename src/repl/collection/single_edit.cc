@@ -38,6 +38,35 @@ struct ListDots {
         place += static_cast<int64_t>((distance >> 1) ^ (0 - (distance & 1)));
         return write;
     }
+    [[gnu::always_inline]] void pass(size_t count) {
+        while (count != 0) {
+            const std::string_view write = pass();
+            --count;
+            count -= pass_alike(write, count);
+        }
+    }
+    /// Passes up to `most` dots whose write has varints as long as those of `model`, and whose distance is
+    /// that of a push. Their offsets don't depend on each other, and their distances are added up undecoded.
+    [[gnu::always_inline]] size_t pass_alike(std::string_view model, size_t most) {
+        constexpr size_t kMostRead = 12, kMostAdded = 512;  // more would overflow a sum of 16 bits
+        if (model.size() > 8 || at + kMostRead > dots.size()) return 0;
+        const uint64_t mask = uint64_t{0x8080808080808080} >> 8 * (8 - model.size());
+        const uint64_t shape = load_le<uint64_t>(model.data()) & mask;
+        uint32_t even = 0, odd = 0;  // two sums each: of the distances' bytes 0 and 2, and 1 and 3
+        size_t passed = 0;
+        for (most = std::min(most, kMostAdded); passed != most && at + kMostRead <= dots.size(); ++passed) {
+            const auto distance = load_le<uint32_t>(&dots[at + model.size()]);
+            if ((load_le<uint64_t>(&dots[at]) & mask) != shape || (distance & 0x80808081) != 0x00808080)
+                break;
+            even += distance & 0x007f007f;
+            odd += distance >> 8 & 0x007f007f;
+            at += model.size() + 4;
+        }
+        const int64_t twice = int64_t{even & 0xffff} + (int64_t{odd & 0xffff} << 7) +
+                              (int64_t{even >> 16} << 14) + (int64_t{odd >> 16} << 21);
+        place += twice / 2;
+        return passed;
+    }
     /// The distances that pushes leave take four bytes.
     [[gnu::always_inline]] uint64_t take_distance() {
         const uint32_t word = at + 4 <= dots.size() ? load_le<uint32_t>(&dots[at]) : 0;
@@ -164,7 +193,7 @@ bool SingleEdit::edit_list() {
     const size_t index = change_.gone ? change_.gone->index : change_.come->index;
     const std::string_view dots = old_.dots;
     ListDots next{dots};
-    for (size_t i = 0; i < index; ++i) next.pass();
+    next.pass(index);
     const size_t cut = next.at;
     int64_t left = next.place;
     if (change_.gone)

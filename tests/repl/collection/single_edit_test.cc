@@ -104,6 +104,27 @@ TEST_P(SingleEdits, LeaveWhatTakingAllApartLeavesAndAreRecognizedByAReplica) {
     EXPECT_GT(edits, 900);
 }
 
+/// Runs of pushes are passed in bulk. Their stamps get longer, and some elements lie closer together.
+TEST(SingleListEdits, FindTheirPlaceBehindLongRunsOfPushes) {
+    std::string record = record_of_elements(ValueType::list, std::vector<Element>(600, {{}, "old"}), true);
+    std::string cell, next, whole;
+    WriteStamp stamp{1, 1};
+    write_record(cell, {}, stamp, ValueType::list, record, kNoExpiry);
+    for (size_t i = 0; i < 90; ++i, cell.swap(next)) {
+        ListValue list(record);
+        list.insert(i % 30 == 29 ? list.size() - 10 : list.size(), std::to_string(i));
+        record = std::string(list.bytes());
+        stamp.stamp += uint64_t{1} << (i / 10 * 7);
+        const CollectedCell old = *read_collected(cell);
+        const NextWrite write{0, stamp.stamp};
+        const SingleChange change(old.type, old.record, record, SingleChange::Source::own);
+        ASSERT_TRUE(edit_single(next, old, write, change, record, false)) << i;
+        whole.clear();
+        write_whole_collection(whole, old.collection, old.type, record, write.dot(old));
+        ASSERT_TRUE(read_collected(next)->collection == whole) << i;
+    }
+}
+
 TEST_P(SingleEdits, AnEditLeadsFromItsOwnCellToTheWrittenOneAndFitsNoOther) {
     int edits = 0;
     for (int i = 0; i < 1000; ++i) {
