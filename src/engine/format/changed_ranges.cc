@@ -33,25 +33,30 @@ void ChangedRanges::clear() {
 
 void ChangedRanges::add(const PageSplice& splice) {
     if (!is_complete_ || (splice.removed == 0 && splice.added == 0)) return;
-    // [first, last) are the ranges that the splice overlaps or touches. They become one with it.
-    auto first = ranges_.begin();
-    while (first != ranges_.end() && first->offset + first->added < splice.offset) ++first;
     size_t begin = splice.offset;
     size_t end = splice.offset + splice.removed;
+    // The ranges behind the splice move. Then [first, last) are those that it overlaps or touches, which
+    // become one with it.
+    auto last = ranges_.end();
+    for (const size_t growth = splice.added - splice.removed;
+         last != ranges_.begin() && last[-1].offset > end;)
+        (--last)->offset += growth;
     size_t added_before = 0, removed_before = 0;
-    auto last = first;
-    for (; last != ranges_.end() && last->offset <= splice.offset + splice.removed; ++last) {
-        begin = std::min(begin, last->offset);
-        end = std::max(end, last->offset + last->added);
-        added_before += last->added;
-        removed_before += last->removed;
+    auto first = last;
+    while (first != ranges_.begin() && first[-1].offset + first[-1].added >= splice.offset) {
+        --first;
+        begin = std::min(begin, first->offset);
+        end = std::max(end, first->offset + first->added);
+        added_before += first->added;
+        removed_before += first->removed;
     }
     const PageSplice merged{begin, end - begin - added_before + removed_before,
                             end - begin - splice.removed + splice.added};
-    for (auto later = last; later != ranges_.end(); ++later)
-        later->offset = later->offset + splice.added - splice.removed;
     if (first == last) {
-        ranges_.insert(first, merged);
+        if (first == ranges_.end())
+            ranges_.push_back(merged);
+        else
+            ranges_.insert(first, merged);
         is_complete_ = ranges_.size() <= kMostRanges;
     } else if (merged.removed == 0 && merged.added == 0) {
         ranges_.erase(first, last);
