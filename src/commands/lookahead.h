@@ -8,6 +8,7 @@
 // Thread rule: the worker's thread, under the key's lock.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "base/types.h"
@@ -24,6 +25,9 @@ struct Lookahead {
     std::string_view record;  // names pages
     PageSet& pages;
     unsigned round = 0;
+    /// A row that has named the page of a field or member leaves that name here. A cluster node then
+    /// prefetches the element's version too, if the command is a write.
+    mutable std::optional<std::string_view> element = std::nullopt;
 };
 
 }  // namespace torc

@@ -148,7 +148,8 @@ class PageOverlay::Set final : public StreamedSet {
     }
 
     void prefetch(PageNumber page) override {
-        if (table_ == nullptr || cached(page) != nullptr || prefetched_.size() == kMostPrefetched) return;
+        if (const Entry* const entry = cached(page)) return __builtin_prefetch(entry->record);
+        if (table_ == nullptr || prefetched_.size() == kMostPrefetched) return;
         const uint64_t hash = hash_of(page);
         table_->prefetch_bucket(hash);
         prefetched_.push_back({page, hash, nullptr});

@@ -37,7 +37,7 @@ struct PagedCopy {
         const CellView view = view_of(head);
         CellPages shares(pages);
         DeltaRecorder recorder;
-        recorder.sends_group_edits = ++writes % 2 == 0;  // replicas take both forms
+        recorder.uses_all_kinds = ++writes % 2 == 0;  // replicas take both forms
         shares.elements.journal = &recorder;
         const std::string record = command(*view.plain_value(), &shares.elements);
         if (increments) recorder.mark_increment();

@@ -31,7 +31,8 @@ std::optional<FoundHash> find_hash(Call& call, std::string_view key, unsigned tr
 }
 
 bool prefetch_field(const Lookahead& ahead) {
-    if (ahead.type == ValueType::hash) HashValue::prefetch(ahead.record, ahead.pages, ahead.args[2]);
+    if (ahead.type == ValueType::hash)
+        HashValue::prefetch(ahead.record, ahead.pages, ahead.element.emplace(ahead.args[2]));
     return false;
 }
 

@@ -19,7 +19,8 @@ std::optional<FoundSet> find_set(Call& call, std::string_view key, unsigned trac
 }
 
 bool prefetch_member(const Lookahead& ahead) {
-    if (ahead.type == ValueType::set) SetValue::prefetch(ahead.record, ahead.pages, ahead.args[2]);
+    if (ahead.type == ValueType::set)
+        SetValue::prefetch(ahead.record, ahead.pages, ahead.element.emplace(ahead.args[2]));
     return false;
 }
 

@@ -240,7 +240,7 @@ void zadd_events(const KeyEvents& events) {
 bool prefetch_both_orders(const Lookahead& ahead, const PagedZset& zset, std::string_view member) {
     if (!zset.is_worth_prefetching()) return false;
     if (ahead.round == 0)
-        zset.prefetch_score(member);
+        zset.prefetch_score(ahead.element.emplace(member));
     else if (const auto score = zset.score(member))
         zset.prefetch_leaf({member, *score});
     return ahead.round == 0;

@@ -41,7 +41,7 @@ CellKeyspace::Opened& CellKeyspace::open(const KeyRef& key, uint64_t collection)
     if (opened_in_use_ == opened_.size()) opened_.push_back(std::make_unique<Opened>());
     Opened& opened = *opened_[opened_in_use_++];
     opened.recorder.clear();
-    opened.recorder.sends_group_edits = run_.cells->may_send_group_edits || run_.is_linearizable;
+    opened.recorder.uses_all_kinds = run_.cells->may_send_group_edits || run_.is_linearizable;
     opened.pages.emplace(run_.pages.open(0, key.slot, collection)).elements.journal = &opened.recorder;
     return opened;
 }

@@ -1,5 +1,6 @@
 // What is known of a batch's commands before the first one runs.
 #include <algorithm>
+#include <utility>
 
 #include "commands/command_table.h"
 #include "commands/lookahead.h"
@@ -9,6 +10,7 @@
 #include "node/core/spec_cache.h"
 #include "node/dispatch/command_keys.h"
 #include "node/dispatch/dispatch.h"
+#include "repl/paged/element_history.h"
 #include "repl/paged/paged_cell.h"
 
 namespace torc {
@@ -17,19 +19,37 @@ namespace {
 /// After the first. The pages of more would push each other out of the processor's first cache.
 constexpr size_t kMostPrefetchedCommands = 31;
 
-/// Asks the commands' rows in rounds, and loads the pages that each round has named.
-void ask_rows(const WorkerCore& worker, std::span<const Prepared> commands, Lookahead ahead) {
+/// Asks the commands' rows in rounds, and loads the pages that each round has named. Calls asked_row(spec,
+/// ahead) after each row.
+template <class AskedRow>
+void ask_rows(const WorkerCore& worker, std::span<const Prepared> commands, Lookahead ahead,
+              const AskedRow& asked_row) {
     for (uint64_t asked = ~uint64_t{0}; asked != 0 && ahead.round < Lookahead::kMostRounds; ++ahead.round) {
         uint64_t again = 0;
         for (size_t i = 0; i < commands.size(); ++i) {
             const CommandSpec& spec = *commands[i].spec;
             ahead.args = words_of(worker, commands[i]);
-            if ((asked >> i & 1) != 0 && spec.prefetch != nullptr && arity_fits(spec, ahead.args.size()))
-                again |= uint64_t{spec.prefetch(ahead)} << i;
+            if ((asked >> i & 1) == 0 || spec.prefetch == nullptr || !arity_fits(spec, ahead.args.size()))
+                continue;
+            again |= uint64_t{spec.prefetch(ahead)} << i;
+            asked_row(spec, ahead);
         }
         ahead.pages.load_prefetched();
         asked = again;
     }
+}
+
+/// A write to a cell in pages also changes the page with its element's dot.
+void ask_rows_of_cell(const WorkerCore& worker, std::span<const Prepared> commands, std::string_view cell,
+                      PageSet& pages) {
+    const auto head = read_valid_collected(cell);
+    if (!head || !names_pages(head->record)) return;
+    CellPages shares(pages);
+    const auto prefetch_dot = [&](const CommandSpec& spec, const Lookahead& ahead) {
+        const auto element = std::exchange(ahead.element, std::nullopt);
+        if (element && (spec.flags & kWrite) != 0) ElementHistory::prefetch(*head, shares.history, *element);
+    };
+    ask_rows(worker, commands, {{}, head->type, head->record, shares.elements}, prefetch_dot);
 }
 
 /// Sets the row. Returns the command's key if it has exactly one, at a fixed place; else null.
@@ -132,14 +152,10 @@ void prefetch_pages(WorkerCore& worker, const Prepared& first) {
     PageSet& pages = run.pages.open(run.found.db, home, owner->collection);
     run.pages.cold.is_skipped = true;
     try {
-        if (record->type() != ValueType::cell) {
-            ask_rows(worker, commands, {{}, record->type(), record->value(), pages});
-        } else if (const CellView head = CellView::of_valid(record->value());
-                   head.type() != ValueType::string) {
-            CellPages of_cell(pages);
-            if (const auto value = head.plain_value(); value && names_pages(*value))
-                ask_rows(worker, commands, {{}, head.type(), *value, of_cell.elements});
-        }
+        if (record->type() == ValueType::cell)
+            ask_rows_of_cell(worker, commands, record->value(), pages);
+        else
+            ask_rows(worker, commands, {{}, record->type(), record->value(), pages}, [](auto&&...) {});
     } catch (const PageIsCold&) {     // NOLINT(bugprone-empty-catch): the command fetches it
     } catch (const PageIsDamaged&) {  // NOLINT(bugprone-empty-catch): the command reports it
     }

@@ -74,6 +74,7 @@ bool CellView::read(std::string_view bytes, bool is_valid) {
 [[gnu::flatten]] void CellView::take_parts(const CollectedCell& cell) {
     head_size_ = cell.head_size;
     siblings_ = 1;
+    elements_ = cell.elements;
     expire_at_ms_ = key_expire_at_ms_ = cell.expire_at_ms;
     for (size_t i = 0; i < cell.context.count; ++i) newest_ = std::max(newest_, cell.context[i].stamp);
     add_collection(cell.type, cell.sum);

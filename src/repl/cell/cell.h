@@ -80,6 +80,8 @@ class CellView {
     /// What was set for the key. A hash may go before, with the last of its fields.
     int64_t key_expire_at_ms() const { return key_expire_at_ms_; }
     size_t siblings() const { return siblings_; }  // values, nil not counted
+    /// The elements of a cell that is one collection and nothing else (collected_cell.h); 0 for other cells.
+    size_t elements() const { return elements_; }
     std::vector<std::string> values() const;  // of all siblings, the winner first; a counter's as its sum
     Context context() const;
     /// Highest stamp in the context.
@@ -101,6 +103,7 @@ class CellView {
     std::string_view winner_;  // of the values; empty when there is none
     size_t head_size_ = 0;     // where the values begin
     size_t siblings_ = 0;
+    size_t elements_ = 0;
     int64_t expire_at_ms_ = kNoExpiry;
     int64_t key_expire_at_ms_ = kNoExpiry;
     uint64_t collections_ = 0;  // hash of them all

@@ -71,6 +71,11 @@ void write_delta(std::string& out, const CellDelta& delta) {
             if (change.kind == ChangeKind::increment && from.fixed<uint8_t>() != 0)
                 read_contents(from, change.before.emplace(change.element));
             return from.ok();
+        case ChangeKind::expiry:
+            change.element.name = from.text();
+            change.count = from.varint();
+            change.element.number = from.fixed<uint64_t>();
+            return from.ok();
         case ChangeKind::erase:
             change.element.name = from.text();
             return from.ok();
@@ -111,6 +116,18 @@ void DeltaRecorder::put(const Element& element, const std::optional<Element>& be
     if (before) write_contents(to, *before);
 }
 
+void DeltaRecorder::set_expiry(const Element& field) {
+    if (uses_all_kinds) {
+        changes_ += static_cast<char>(ChangeKind::expiry);
+        append_text(changes_, field.name);
+        append_varint(changes_, field.value.size());
+        append_le(changes_, field.number);
+    } else {
+        put(field, std::nullopt);
+    }
+    put_end_ = 0;  // it is no increment
+}
+
 void DeltaRecorder::mark_increment() {
     if (put_end_ == 0) return;
     changes_[put_begin_] = static_cast<char>(ChangeKind::increment);
@@ -138,7 +155,7 @@ void DeltaRecorder::erase_run(size_t index, size_t count) {
 }
 
 GroupJournal& DeltaRecorder::groups() {
-    if (sends_group_edits) return group_edits_;
+    if (uses_all_kinds) return group_edits_;
     return group_changes_;
 }
 
@@ -146,9 +163,9 @@ void DeltaRecorder::compare_streams(const StreamValue& before, const StreamValue
     if (const std::string counters = counters_of(now); counters != counters_of(before))
         put({Elements::kCounters, counters}, std::nullopt);
     const std::string compared = group_changes_.encode(now.groups());
-    const std::string_view of_groups = sends_group_edits ? group_edits_.bytes() : compared;
+    const std::string_view of_groups = uses_all_kinds ? group_edits_.bytes() : compared;
     if (of_groups.empty()) return;
-    changes_ += static_cast<char>(sends_group_edits ? ChangeKind::group_edits : ChangeKind::groups);
+    changes_ += static_cast<char>(uses_all_kinds ? ChangeKind::group_edits : ChangeKind::groups);
     append_varint(changes_, now.groups().whole_size());
     append_text(changes_, of_groups);
 }

@@ -13,6 +13,7 @@
 //   4 erase_run  [varint index][varint count]
 //   5 groups     [varint: their bytes][text, see group_changes.h]
 //   6 group_edits [varint: their bytes][text, see group_edits.h]
+//   7 expiry     [name][varint: bytes of the value][number 8], a put that leaves a field's value as it is
 //
 // Pure functions of bytes; thread-safe. A recorder belongs to one thread.
 #pragma once
@@ -51,10 +52,10 @@ std::optional<CellDelta> read_delta(std::string_view bytes);
 void write_delta(std::string& out, const CellDelta& delta);
 
 struct ElementChange {
-    enum class Kind : uint8_t { put, increment, erase, insert, erase_run, groups, group_edits };
+    enum class Kind : uint8_t { put, increment, erase, insert, erase_run, groups, group_edits, expiry };
     Kind kind = Kind::put;
     uint64_t index = 0;
-    uint64_t count = 0;  // of groups: their bytes
+    uint64_t count = 0;  // of groups: their bytes; of an expiry: those of the value
     Element element;     // of groups: their changes are its value
     std::optional<Element> before;
 
@@ -67,13 +68,15 @@ bool read_change(ByteReader& from, ElementChange& change);
 class DeltaRecorder final : public ElementJournal {
   public:
     void put(const Element& element, const std::optional<Element>& before) override;
+    void set_expiry(const Element& field) override;
     void erase(std::string_view name) override;
     void insert(size_t index, const Element& element) override;
     void erase_run(size_t index, size_t count) override;
     GroupJournal& groups() override;
 
-    /// True if all replicas know group_edits.h. It must not change while a write is being recorded.
-    bool sends_group_edits = false;
+    /// True if all replicas know the kinds group_edits and expiry. It must not change while a write is being
+    /// recorded.
+    bool uses_all_kinds = false;
 
     /// The last put, if there was any, has added a number to its element.
     void mark_increment();

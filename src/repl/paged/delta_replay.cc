@@ -13,6 +13,7 @@
 #include "types/large_string.h"
 #include "types/list/list_value.h"
 #include "types/stream/stream_value.h"
+#include "types/zset/paged_zset.h"
 #include "types/zset/zset_value.h"
 
 namespace torc {
@@ -31,7 +32,14 @@ bool erases_within(const ElementChange& change, size_t size) {
 bool replay(HashValue& hash, const ElementChange& change) {
     if (change.kind == ChangeKind::erase) return hash.erase(change.element.name);
     const auto at_ms = static_cast<int64_t>(change.element.number);
-    if (!stores_by_name(change) || (at_ms != kNoExpiry && at_ms <= 0)) return false;
+    if (at_ms != kNoExpiry && at_ms <= 0) return false;
+    if (change.kind == ChangeKind::expiry) {
+        const auto field = hash.find(change.element.name);
+        if (!field || field->value.size() != change.count) return false;
+        hash.set_expiry(change.element.name, at_ms);
+        return true;
+    }
+    if (!stores_by_name(change)) return false;
     hash.put(change.element.name, change.element.value, at_ms);
     return true;
 }
@@ -118,6 +126,12 @@ bool replay_all(std::string& out, Value value, std::span<const CellDelta> deltas
 }
 
 }  // namespace
+
+void prefetch_element(ValueType type, std::string_view record, PageSet& pages, std::string_view name) {
+    if (type == ValueType::hash) HashValue::prefetch(record, pages, name);
+    if (type == ValueType::set) SetValue::prefetch(record, pages, name);
+    if (type == ValueType::zset) PagedZset(pages, record).prefetch_score(name);
+}
 
 bool replay_changes(std::string& out, ValueType type, std::string_view record, PageSet& pages,
                     std::span<const CellDelta> deltas) {

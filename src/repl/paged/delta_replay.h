@@ -22,4 +22,7 @@ inline constexpr size_t kLongestDeltaRun = 16;
 bool replay_changes(std::string& out, ValueType type, std::string_view record, PageSet& pages,
                     std::span<const CellDelta> deltas);
 
+/// Hints (PageSet::prefetch) at the page of an element of a hash, a set or a sorted set.
+void prefetch_element(ValueType type, std::string_view record, PageSet& pages, std::string_view name);
+
 }  // namespace torc

@@ -45,6 +45,12 @@ ElementHistory::ElementHistory(const CollectionHead& head, uint64_t weight, Page
         in_order_ = ListValue(record, &pages);
 }
 
+void ElementHistory::prefetch(const CollectedCell& head, PageSet& pages, std::string_view name) {
+    using Entries = HashedPages<FieldPage>;
+    if (has_names(head.type))
+        Entries(pages, head.dots.substr(head.dots.size() - Entries::kRecordBytes)).prefetch(name);
+}
+
 void ElementHistory::write(std::string& out, std::string_view elements_record) {
     const DotList writers = ledger_.writers();
     entry_.clear();
@@ -153,20 +159,24 @@ bool ElementHistory::apply(std::string_view changes, const Dot& dot) {
 bool ElementHistory::put(const ElementChange& change, const Dot& dot) {
     if (!by_name_) return false;
     const std::string_view name = change.element.name;
-    std::vector<Atom> before;
-    if (const auto found = by_name_->find(name)) {
-        HistoryEntry old = ledger_.remove(found->value, name);
-        if (change.before) {
-            old.shown.element = *change.before;
-            before = std::move(old.beside);
-            before.push_back(old.shown);
+    by_name_->update(name, [&](std::optional<std::string_view> present) {
+        std::vector<Atom> before;
+        if (present) {
+            HistoryEntry old = ledger_.remove(*present, name);
+            if (change.before) {
+                old.shown.element = *change.before;
+                before = std::move(old.beside);
+                before.push_back(old.shown);
+            }
         }
-    }
-    HistoryEntry entry = stored_by(change.element, dot);
-    Texts texts;
-    if (change.kind == ChangeKind::increment)
-        count_increment(type_, std::move(before), entry.shown, entry.beside, texts);
-    add(entry);
+        HistoryEntry entry = stored_by(change.element, dot);
+        if (change.kind == ChangeKind::expiry) entry.bytes += change.count;
+        Texts texts;
+        if (change.kind == ChangeKind::increment)
+            count_increment(type_, std::move(before), entry.shown, entry.beside, texts);
+        ledger_.enter(entry_, entry);
+        return std::string_view(entry_);
+    });
     return true;
 }
 

@@ -21,6 +21,7 @@
 
 #include "base/rng.h"
 #include "repl/cell/cell_delta.h"
+#include "repl/collection/collected_cell.h"
 #include "repl/collection/element_total.h"
 #include "repl/paged/history_ledger.h"
 #include "types/hash/hash_value.h"
@@ -34,6 +35,10 @@ class ElementHistory {
     ElementHistory(ValueType type, PageSet& pages);
     /// `head`: has the state in the place of its dots, and must outlive this.
     ElementHistory(const CollectionHead& head, uint64_t weight, PageSet& pages);
+
+    /// Hints (PageSet::prefetch) at the entry of an element of a hash, a set or a sorted set. Does nothing
+    /// for other types. `head` has the state in the place of its dots.
+    static void prefetch(const CollectedCell& head, PageSet& pages, std::string_view name);
 
     /// Of the collection's next element.
     void add(const HistoryEntry& entry);

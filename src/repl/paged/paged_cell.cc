@@ -93,6 +93,18 @@ std::optional<size_t> entry_continued_by(const CollectedCell& head, std::span<co
     return entry;
 }
 
+/// Loads the pages of each delta's first element and of its dot, so that their cache misses overlap.
+void prefetch_changed(const CollectedCell& head, CellPages& pages, std::span<const CellDelta> deltas) {
+    if (head.type == ValueType::list || head.type == ValueType::stream) return;
+    ElementChange change;
+    for (const CellDelta& delta : deltas) {
+        if (ByteReader from(delta.changes); !read_change(from, change)) continue;
+        prefetch_element(head.type, head.record, pages.elements, change.element.name);
+        ElementHistory::prefetch(head, pages.history, change.element.name);
+    }
+    pages.all.load_prefetched();
+}
+
 /// False if the context covers one of the deltas already.
 bool add_to_context(Cell& cell, std::span<const CellDelta> deltas) {
     for (const CellDelta& delta : deltas) {
@@ -159,13 +171,15 @@ bool wants_pages(const CellView& view, uint64_t least_weight) {
     if (view.type() == ValueType::string || most < least_weight || is_paged_cell(view.bytes())) return false;
     const bool keeps_order = view.type() == ValueType::list || view.type() == ValueType::stream;
     if (least_weight != 0 && !keeps_order && !has_outgrown(view.type(), *view.plain_value())) return false;
-    const auto is_heavy = [least_weight](const auto& head) {
+    const auto is_heavy = [least_weight](size_t elements, std::string_view record) {
         return least_weight == 0 ||
-               (head.elements > 1 && head.record.size() + head.elements * kElementWeight >= least_weight);
+               (elements > 1 && record.size() + elements * kElementWeight >= least_weight);
     };
-    if (const auto collected = read_valid_collected(view.bytes())) return is_heavy(*collected);
+    if (view.elements() != 0) return is_heavy(view.elements(), *view.plain_value());
     const Cell cell = decode_valid_cell(view.bytes());
-    return is_one_collection(cell) && is_heavy(*read_collection(cell.collections[0]));
+    if (!is_one_collection(cell)) return false;
+    const CollectionHead head = *read_collection(cell.collections[0]);
+    return is_heavy(head.elements, head.record);
 }
 
 bool move_to_pages(std::string& out, std::string_view key, std::string_view whole, PageSet& pages) {
@@ -246,6 +260,7 @@ bool apply_deltas(std::string& out, const CellView& head, PageSet& pages, std::s
     };
     const auto old = read_valid_collected(head.bytes());
     if (const auto entry = old ? entry_continued_by(*old, deltas) : std::nullopt) {
+        prefetch_changed(*old, shares, deltas);
         if (!replay() || !advance_collected_head(out, head.bytes(), *old, *entry, shares, record, deltas))
             return false;
     } else {

@@ -24,6 +24,8 @@ class ElementJournal {
     // ---- hashes, sets and sorted sets
     /// `before`: what had this name, expired or not.
     virtual void put(const Element& element, const std::optional<Element>& before) = 0;
+    /// A hash's field keeps its value and gets another expiry, which is its number.
+    virtual void set_expiry(const Element& field) = 0;
     /// Of an element that was there.
     virtual void erase(std::string_view name) = 0;
 

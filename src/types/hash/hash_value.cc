@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/coding.h"
+#include "types/common/element_journal.h"
 
 namespace torc {
 
@@ -159,7 +160,8 @@ bool HashValue::put(std::string_view name, std::string_view value, int64_t expir
 
 void HashValue::set_expiry(std::string_view name, int64_t at_ms) {
     if (paged_ != nullptr) {
-        if (journal_ != nullptr) tell_journal({name, paged_->find(name).find(name)->value, at_ms});
+        if (journal_ != nullptr)
+            journal_->set_expiry({name, paged_->find(name).find(name)->value, static_cast<uint64_t>(at_ms)});
         set_expiry_in_pages(name, at_ms);
         return;
     }

@@ -74,6 +74,13 @@ class HashValue {
 
     /// Inserts or replaces; true when the field is new.
     bool put(std::string_view name, std::string_view value, int64_t expire_at_ms = kNoExpiry);
+    /// As FieldPage::update(), which looks the field up only once. The hash must be in pages, without a
+    /// journal and without expiries.
+    template <class Make>
+    void update(std::string_view name, const Make& make) {
+        TORC_CHECK(paged_ != nullptr && expiries_ == nullptr && journal_ == nullptr);
+        paged_->change(name, [&](FieldPage& page) { return page.update(name, make); });
+    }
     /// Of a field that is there.
     void set_expiry(std::string_view name, int64_t at_ms);
     bool erase(std::string_view name);

@@ -25,7 +25,7 @@ struct Copy {
     template <class Change>
     std::string write(bool as_edits, const Change& change) {
         DeltaRecorder recorder;
-        recorder.sends_group_edits = as_edits;
+        recorder.uses_all_kinds = as_edits;
         pages.journal = &recorder;
         StreamValue stream(record, &pages);
         change(stream.groups());

@@ -83,6 +83,33 @@ TEST_P(PagedCells, AHeadIsNoCellToBeJoinedAndTellsWhoIsBehind) {
 
 INSTANTIATE_TEST_SUITE_P(Types, PagedCells, all_types());
 
+TEST(PagedHash, ANewExpiryTravelsWithoutTheValueAndComesToTheSameCell) {
+    const std::string value(20'000, 'v');
+    HashValue hash("");
+    hash.put("large", value);
+    hash.put("small", "1");
+    std::string whole;
+    write_record(whole, {}, {1, 1}, ValueType::hash, hash.bytes(), kNoExpiry);
+    PagedCopy writer(whole), replica(whole), older(whole);
+    Stamp stamp = 1;
+    for (const int64_t at_ms : {int64_t{5000}, int64_t{7000}, kNoExpiry}) {
+        const auto expire = [at_ms](std::string_view record, PageSet* pages) {
+            HashValue paged(record, 0, pages);
+            paged.set_expiry("large", at_ms);
+            return std::string(paged.bytes());
+        };
+        writer.writes = 1;  // with all kinds of changes
+        older.writes = 0;
+        const std::string delta = writer.write({1, ++stamp}, expire);
+        EXPECT_LT(delta.size(), 100U);
+        EXPECT_GT(older.write({1, stamp}, expire).size(), value.size());
+        ASSERT_TRUE(replica.take(delta));
+        EXPECT_EQ(cell_weight(replica.head), cell_weight(older.head));
+        expect_same(replica.whole(), older.whole());
+        EXPECT_EQ(HashValue(*view_of(replica.whole()).plain_value()).find("large")->expire_at_ms, at_ms);
+    }
+}
+
 TEST(PagedString, WritesAndTheirDeltasComeToWhatAWholeCellDoes) {
     std::string value(5000, 'x'), whole, next;
     write_value(whole, {}, {1, 1}, value, kNoExpiry);
