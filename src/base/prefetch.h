@@ -1,7 +1,9 @@
 // For bytes that are seldom in the cache and are read out of order: each line would be waited for by itself.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 namespace torc {
@@ -11,6 +13,16 @@ namespace torc {
     constexpr size_t kLine = 64;
     if (bytes.size() > most) return;
     for (size_t at = kLine / 2; at < bytes.size(); at += kLine) __builtin_prefetch(bytes.data() + at);
+}
+
+/// For a buffer that is appended to between other work: the lines of about the next `bytes` behind `end`.
+/// They need not exist.
+[[gnu::always_inline]] inline void prefetch_for_append(const char* end, size_t bytes) {
+    constexpr size_t kLine = 64, kMost = 1024;
+    const auto first = reinterpret_cast<uintptr_t>(end);
+    for (size_t at = kLine; at < std::min(bytes, kMost) + kLine; at += kLine)
+        __builtin_prefetch(reinterpret_cast<const void*>(first + at),
+                           1);  // NOLINT(performance-no-int-to-ptr)
 }
 
 }  // namespace torc

@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "bus/bus_op.h"
 
 namespace torc {
@@ -45,6 +46,14 @@ class OpTable {
         if (place >= places_.size()) return nullptr;
         BusOp* op = places_[place].get();
         return op != nullptr && op->number == number - part(number) ? op : nullptr;
+    }
+    /// A hint that an answer to the operation is about to be handled. Any number will do.
+    void prefetch(uint64_t number) const {
+        constexpr size_t kOpBytes = 512;  // about those of a forward
+        const size_t place = place_of(number);
+        if (place >= places_.size() || places_[place] == nullptr) return;
+        __builtin_prefetch(places_[place].get());
+        prefetch_for_append(reinterpret_cast<const char*>(places_[place].get()), kOpBytes);
     }
     void erase(uint64_t number) {
         if (find(number) == nullptr) return;

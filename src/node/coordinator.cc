@@ -228,6 +228,7 @@ bool Coordinator::serve_frame(PeerLink& link, BusFrameReader& reader) {
         }
         server_.prefetch(arrived_);
         for (std::span<const ArrivedMessage> rest = arrived_; !rest.empty();) {
+            server_.prefetch_ahead(rest);
             const size_t served = server_.serve_deltas(from, rest);
             if (served == 0 && !on_message(from, rest.front())) return false;
             rest = rest.subspan(std::max<size_t>(served, 1));

@@ -6,6 +6,7 @@
 #include <cstring>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 
 namespace torc {
 namespace {
@@ -67,6 +68,7 @@ void LogBuffer::append(const std::shared_ptr<LogSegment>& segment, uint64_t offs
         const size_t n = std::min(bytes.size(), kChunkBytes - chunk.end);
         std::memcpy(chunk.data + chunk.end, bytes.data(), n);
         chunk.end += n;
+        prefetch_for_append(chunk.data + chunk.end, n);
         offset += n;
         bytes.remove_prefix(n);
     }

@@ -1,8 +1,10 @@
 #include "keyspace/cluster_state/delta_backlog.h"
 
 #include <cstdlib>
+#include <mutex>
 #include <ranges>
 
+#include "base/prefetch.h"
 #include "bus/bus_message.h"
 #include "repl/cell/cell_delta.h"
 
@@ -34,7 +36,7 @@ void DeltaBacklog::Shard::walk_back(std::string_view key, int64_t oldest_ms, con
 
 void DeltaBacklog::add(ShardId shard, std::string_view key, std::string_view delta, const Origin& origin) {
     Shard& kept = shards_[shard];
-    const std::lock_guard guard(kept.mutex);
+    const std::lock_guard guard(kept.lock);
     if (kept.run.thread != origin.thread) kept.run = origin;
     const bool goes_on = !kept.blocks.empty() && kept.blocks.back().changes.size() < kBacklogBlockBytes &&
                          origin.now_ms - kept.blocks.back().entries.front().origin.now_ms < kBacklogBlockMs;
@@ -49,6 +51,7 @@ void DeltaBacklog::add(ShardId shard, std::string_view key, std::string_view del
     }
     block.entries.push_back({block.changes.size(), origin});
     append_change(block.changes, key, delta);
+    prefetch_for_append(block.changes.data() + block.changes.size(), key.size() + delta.size());
     if (block.bytes() == before) return;
     kept.bytes += block.bytes() - before;
     while (kept.bytes > most_bytes_) kept.drop_first();
@@ -57,7 +60,7 @@ void DeltaBacklog::add(ShardId shard, std::string_view key, std::string_view del
 void DeltaBacklog::append_under_way(std::string& changes, ShardId shard, std::string_view key,
                                     const Origin& next) const {
     const Shard& kept = shards_[shard];
-    const std::lock_guard guard(kept.mutex);
+    const std::lock_guard guard(kept.lock);
     const int64_t oldest_ms = next.now_ms - kUnderWayMs;
     if (kept.run.thread == next.thread && kept.run.now_ms < oldest_ms) return;
     std::vector<std::string_view> deltas;
@@ -72,7 +75,7 @@ void DeltaBacklog::append_under_way(std::string& changes, ShardId shard, std::st
 bool DeltaBacklog::append_since(std::string& changes, ShardId shard, std::string_view key, uint64_t from,
                                 uint64_t to) const {
     const Shard& kept = shards_[shard];
-    const std::lock_guard guard(kept.mutex);
+    const std::lock_guard guard(kept.lock);
     std::vector<std::string_view> deltas;
     uint64_t reached = 0;
     bool passes_end = false;
@@ -95,7 +98,7 @@ size_t DeltaBacklog::trim(int64_t now_ms, size_t most_bytes) {
         size_t bytes = 0;
         for (Shard& kept : shards_) {
             if (kept.bytes.load(std::memory_order_relaxed) == 0) continue;
-            const std::lock_guard guard(kept.mutex);
+            const std::lock_guard guard(kept.lock);
             // The clock may have been set back.
             while (!kept.blocks.empty() &&
                    std::abs(now_ms - kept.blocks.front().entries.back().origin.now_ms) >= kept_ms)

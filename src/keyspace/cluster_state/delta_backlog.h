@@ -9,11 +9,11 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/spin_lock.h"
 #include "base/types.h"
 
 namespace torc {
@@ -57,7 +57,7 @@ class DeltaBacklog {
         }
     };
     struct Shard {
-        mutable std::mutex mutex;
+        mutable SpinLock lock;
         std::vector<Block> blocks;  // the oldest first, none empty
         std::atomic<size_t> bytes{0};
         Origin run;  // who has made the last ones, and since when

@@ -32,6 +32,7 @@ class PendingOps {
     bool has(uint64_t op) const { return table_.find(op) != nullptr; }
     /// Null if the operation has ended.
     BusOp* find(uint64_t op) const { return table_.find(op); }
+    void prefetch(uint64_t op) const { table_.prefetch(op); }
     void remove(uint64_t op) { table_.erase(op); }
     /// Calls `handle` for the operation, if it still exists.
     void step(uint64_t op, const std::function<bool(BusOp&)>& handle) { deliver(op, handle); }

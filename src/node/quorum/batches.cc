@@ -27,7 +27,7 @@ WriteGroup* Batches::for_write(const ShardPlan& plan, const WriteOp::Terms& term
     if (!WriteGroup::suits(plan, bytes)) return nullptr;
     for (WriteGroup* const group : writes_)
         if (group->takes(plan, terms, bytes)) return group;
-    return &open(writes_, std::make_unique<WriteGroup>(peers_, reconciler_, plan, terms, last_size_));
+    return &open(writes_, std::make_unique<WriteGroup>(peers_, reconciler_, plan, terms, expected_size_));
 }
 
 ReadGroup* Batches::for_read(const KeyRef& key, Args args, Consistency level) {
@@ -49,7 +49,7 @@ void Batches::send() {
     if (writes_.empty() && reads_.empty()) return;
     const auto reads = std::exchange(reads_, {});
     for (WriteGroup* const group : std::exchange(writes_, {})) {
-        last_size_ = group->size();
+        expected_size_.follow(group->size());
         if (group->send()) peers_.ops.remove(group->number);
     }
     for (ReadGroup* const group : reads)

@@ -8,6 +8,7 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include <algorithm>
 #include <bitset>
 #include <memory>
 #include <string_view>
@@ -25,6 +26,13 @@ class WriteGroup;
 
 struct WriteGroupSize {
     size_t writes = 0, message_bytes = 0, kept_bytes = 0;
+
+    /// Rises to the latest size at once and sinks slowly, since large and small batches take turns.
+    void follow(const WriteGroupSize& latest) {
+        writes = std::max(latest.writes, writes * 7 / 8);
+        message_bytes = std::max(latest.message_bytes, message_bytes * 7 / 8);
+        kept_bytes = std::max(latest.kept_bytes, kept_bytes * 7 / 8);
+    }
 };
 
 class Batches {
@@ -55,7 +63,7 @@ class Batches {
     std::vector<WriteGroup*> writes_;  // PendingOps owns these and the reads
     std::vector<ReadGroup*> reads_;
     std::bitset<kSlots> read_slots_;
-    WriteGroupSize last_size_;
+    WriteGroupSize expected_size_;
 };
 
 }  // namespace torc

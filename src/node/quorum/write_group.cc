@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/mutant.h"
+#include "base/prefetch.h"
 #include "bus/write_receipt.h"
 #include "node/clients/client_core.h"
 #include "node/peers/peer_layer.h"
@@ -26,6 +27,7 @@ WriteGroup::WriteGroup(PeerLayer& peers, Reconciler& reconciler, const ShardPlan
     messages_.reserve(with_margin(expected.message_bytes));
     kept_.reserve(with_margin(expected.kept_bytes));
     quorum_.count(static_cast<size_t>(plan.self));
+    is_met_at_once_ = quorum_.met();
     for (size_t i = 0; i < plan.replicas.size(); ++i)
         if (!plan.replicas[i].self) targets_.push_back({plan.replicas[i].id, i, 0});
 }
@@ -77,6 +79,7 @@ void WriteGroup::add_patched(ClientCore& client, ShardId shard, std::string_view
     writes_.back().kept_begin = static_cast<uint32_t>(kept_.size());
     writes_.back().kept_size = static_cast<uint32_t>(whole.size());
     kept_.append(whole);
+    prefetch_for_append(kept_.data() + kept_.size(), whole.size());
     ClusterCounters::add(peers_.cluster.counters.patches_sent, targets_.size());
 }
 
@@ -99,6 +102,7 @@ void WriteGroup::add_write(ClientCore& client, ShardId shard, size_t bytes, uint
     write.client = static_cast<uint8_t>(clients_.size() - 1);
     write.answered = is_met_at_once();
     writes_.push_back(write);
+    prefetch_for_append(messages_.data() + messages_.size(), bytes + kMessageHead);
 }
 
 bool WriteGroup::send() {

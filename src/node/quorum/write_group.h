@@ -43,7 +43,7 @@ class WriteGroup final : public BusOp {
     /// True if all other replicas of the plan speak at least this version of the bus.
     static bool all_speak(const PeerLayer& peers, const ShardPlan& plan, uint16_t version);
     /// Is this node's own copy enough for the level? Then nobody waits for an answer.
-    bool is_met_at_once() const { return quorum_.met(); }
+    bool is_met_at_once() const { return is_met_at_once_; }
     /// True if that node is one of the other replicas, and all of them understand receipts.
     bool carries_receipts_for(NodeId origin);
     /// The next write. `reply`: its place in the client's queue, unless the level is met at once. `seen` and
@@ -110,6 +110,7 @@ class WriteGroup final : public BusOp {
     Reconciler& reconciler_;
     const WriteOp::Terms terms_;
     bool sent_ = false;
+    bool is_met_at_once_ = false;
     std::optional<bool> takes_receipts_;  // looked up when it is first needed
     uint32_t missing_ = 0;  // answers, of all targets to all writes
     boost::container::small_vector<Target, 2> targets_;

@@ -67,9 +67,10 @@ bool DirectMerger::merge_cells(const Sender& from, const KeyRef& first, const Me
     return true;
 }
 
-size_t DirectMerger::merge_deltas(const Sender& from, std::span<const ArrivedMessage> messages) {
+DirectMerger::Served DirectMerger::merge_deltas(const Sender& from,
+                                                std::span<const ArrivedMessage> messages) {
     auto merge = write_with_deltas(messages.front().message);
-    if (!merge || from.link.standing.is_below_gc_epoch) return 0;
+    if (!merge || from.link.standing.is_below_gc_epoch) return {};
     const LocalReplica& local = peers_.local;
     RunningCommand& run = local.run();
     std::string_view changes = merge->changes;
@@ -79,15 +80,17 @@ size_t DirectMerger::merge_deltas(const Sender& from, std::span<const ArrivedMes
     if ((executor != nullptr && executor->has_work()) ||
         peers_.fencing.verdict(from.link, from.epoch, MergeReason::write) != BusStatus::done ||
         !local.try_lock(shard, true))
-        return 0;
+        return {};
     run.now_ms = local.wall_ms();
     run.store.begin(run.batch, run.now_ms);
     boost::container::small_vector<uint64_t, 64> ops;
+    bool has_receipts = false;
     while (merge && collect_deltas(shard, messages[ops.size()].key, merge->changes)) {
         const size_t merged = ops.size();
         const MergeMessage first = *merge;
         do {
             ops.push_back(merge->op);
+            has_receipts |= !merge->receipt.empty();
             merge =
                 ops.size() < messages.size() ? write_with_deltas(messages[ops.size()].message) : std::nullopt;
         } while (merge && merge->seen == first.seen && add_deltas_of_same_key(merge->changes));
@@ -98,7 +101,7 @@ size_t DirectMerger::merge_deltas(const Sender& from, std::span<const ArrivedMes
     run.store.commit(run.batch);
     if (!run.ready.empty()) local.wake_blocked();
     for (const uint64_t op : ops) acks_.acknowledge(from, shard, {op, MergeReason::write, {}});
-    return ops.size();
+    return {ops.size(), has_receipts};
 }
 
 /// Fills deltas_ and the running command's known keys. False if one of them needs an executor.

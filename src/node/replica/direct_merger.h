@@ -22,10 +22,13 @@ class DirectMerger {
     /// Merges and answers whole cells. `first` is the first key. Returns false if it did nothing.
     bool merge_cells(const Sender& from, const KeyRef& first, const MergeMessage& message);
 
+    struct Served {
+        size_t messages = 0;
+        bool has_receipts = false;  // false: none of them has one
+    };
     /// Merges and answers the leading messages that are writes with deltas (repl/cell/cell_delta.h) of one
-    /// shard, and returns their number. They share a frame of the log, and those of one key are applied
-    /// together.
-    size_t merge_deltas(const Sender& from, std::span<const ArrivedMessage> messages);
+    /// shard. They share a frame of the log, and those of one key are applied together.
+    Served merge_deltas(const Sender& from, std::span<const ArrivedMessage> messages);
 
   private:
     bool look_up_cells(const KeyRef& first, std::string_view changes);

@@ -13,8 +13,9 @@ namespace torc {
 /// One message of the frame.
 struct ArrivedMessage {
     BusFrameReader::Message message;
-    KeyRef key;               // its first key, if that was hashed for prefetching; else without bytes
-    bool has_deltas = false;  // it is a merge with a delta among its changes
+    KeyRef key;                   // its first key, if that was hashed for prefetching; else without bytes
+    bool has_deltas = false;      // it is a merge with a delta among its changes
+    bool wants_prefetch = false;  // it has a key, and doesn't continue the deltas of the message before it
 };
 
 /// Hashes `key`, unless `hashed` is that very key already.

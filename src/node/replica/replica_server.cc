@@ -1,9 +1,10 @@
 #include "node/replica/replica_server.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
-#include "bus/write_receipt.h"
+#include "base/coding.h"
 #include "node/leader/leader_messages.h"
 #include "node/repair/shard_sync.h"
 #include "repl/cell/cell_delta.h"
@@ -23,38 +24,51 @@ ReplicaServer::ReplicaServer(PeerLayer& peers, ShardSync& sync, const MakeExecut
       sessions_(make_executor, peers.links, peers.clock),
       forwards_(peers, sessions_, renamed) {}
 
-void ReplicaServer::prefetch(std::span<ArrivedMessage> messages) const {
-    const Store& store = peers_.local.store();
-    const KeyRef* last = nullptr;
-    for (ArrivedMessage& arrived : messages) {
-        std::string_view key;
-        if (arrived.message.kind == BusKind::merge) {
-            std::string_view changes = probable_changes(arrived.message);
-            const auto first = next_change(changes);
-            if (first) key = first->key;
-            arrived.has_deltas =
-                first && (is_delta(first->cell) || (!changes.empty() && has_deltas(changes)));
-        } else {
-            key = arrived.message.kind == BusKind::leader_request
-                      ? probable_key_of_request(arrived.message.body)
-                      : probable_key(arrived.message);
-        }
-        if (key.empty() || messages.size() < 2) continue;
-        // The deltas of a hot key follow each other.
-        if (arrived.has_deltas && last != nullptr && last->bytes == key) {
-            arrived.key = {key, last->hash, last->slot};
-            continue;
-        }
-        arrived.key = make_key_ref(key, store.hash_seed());
-        last = &arrived.key;
-        store.prefetch_table(0, arrived.key);
-        peers_.plans.prefetch(arrived.key.shard());
-        if (arrived.message.kind != BusKind::read) peers_.cluster.forest.prefetch(arrived.key.slot, key);
+inline void ReplicaServer::hash_first_key(ArrivedMessage& arrived, const KeyRef& previous) const {
+    std::string_view key;
+    if (arrived.message.kind == BusKind::merge) {
+        std::string_view changes = probable_changes(arrived.message);
+        const auto first = next_change(changes);
+        if (first) key = first->key;
+        arrived.has_deltas = first && (is_delta(first->cell) || (!changes.empty() && has_deltas(changes)));
+    } else {
+        key = arrived.message.kind == BusKind::leader_request ? probable_key_of_request(arrived.message.body)
+                                                              : probable_key(arrived.message);
     }
-    for (const ArrivedMessage& arrived : messages)
-        if (!arrived.key.bytes.empty()) store.prefetch_bucket(0, arrived.key);
-    for (const ArrivedMessage& arrived : messages)
-        if (!arrived.key.bytes.empty()) store.prefetch_record(0, arrived.key);
+    if (key.empty()) return;
+    // The deltas of a hot key follow each other.
+    if (arrived.has_deltas && previous.bytes == key) {
+        arrived.key = {key, previous.hash, previous.slot};
+        return;
+    }
+    const Store& store = peers_.local.store();
+    arrived.key = make_key_ref(key, store.hash_seed());
+    arrived.wants_prefetch = true;
+    store.prefetch_table(0, arrived.key);
+}
+
+void ReplicaServer::prefetch(std::span<ArrivedMessage> messages) const {
+    constexpr size_t kTablesAhead = 3;  // a table says where the bucket is
+    const Store& store = peers_.local.store();
+    const KeyRef none;
+    for (size_t i = 0; i < messages.size() + kTablesAhead; ++i) {
+        if (i < messages.size()) hash_first_key(messages[i], i == 0 ? none : messages[i - 1].key);
+        if (i >= kTablesAhead && messages[i - kTablesAhead].wants_prefetch)
+            store.prefetch_bucket(0, messages[i - kTablesAhead].key);
+    }
+    for (const ArrivedMessage& arrived : messages.first(std::min(kPrefetchedRecords, messages.size())))
+        prefetch_record(arrived);
+}
+
+void ReplicaServer::prefetch_record(const ArrivedMessage& arrived) const {
+    const std::string_view body = arrived.message.body;
+    if (arrived.message.kind == BusKind::forward_reply && body.size() >= sizeof(uint64_t))
+        peers_.ops.prefetch(load_le<uint64_t>(body.data()));
+    if (!arrived.wants_prefetch) return;
+    const KeyRef& key = arrived.key;
+    peers_.plans.prefetch(key.shard());
+    peers_.local.store().prefetch_record(0, key);
+    if (arrived.message.kind != BusKind::read) peers_.cluster.forest.prefetch(key.slot, key.bytes);
 }
 
 bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
@@ -63,9 +77,11 @@ bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
     switch (arrived.message.kind) {
         case BusKind::merge:
             return if_decoded(decode_merge(body), [&](auto& merge) {
+                const auto receipt = own_receipt(merge.receipt);
+                if (receipt) peers_.ops.prefetch(receipt->op);
                 if (!successors_.merge(from, merge, arrived.key))
                     merges_.serve_merge(from, merge, arrived.key);
-                if (!merge.receipt.empty()) pass_receipt(link.peer, merge.receipt, body);
+                if (receipt) pass_receipt(link.peer, *receipt, body);
             });
         case BusKind::patch:
             return if_decoded(decode_patch(body), [&](auto& patch) {
@@ -91,11 +107,14 @@ bool ReplicaServer::serve(const Sender& from, const ArrivedMessage& arrived) {
     }
 }
 
-void ReplicaServer::pass_receipt(NodeId from, std::string_view receipt_bytes, std::string_view merge) {
-    if (origin_of_receipt(receipt_bytes) != peers_.cluster.self) return;
-    const auto receipt = decode_write_receipt(receipt_bytes);
-    if (!receipt) return;
-    if (BusOp* const op = peers_.ops.find(receipt->op)) op->on_receipt(from, receipt->stamp, merge);
+void ReplicaServer::pass_receipts(NodeId from, std::span<const ArrivedMessage> merges) {
+    for (const ArrivedMessage& arrived : merges)
+        if (const auto receipt = own_receipt(decode_merge(arrived.message.body)->receipt))
+            pass_receipt(from, *receipt, arrived.message.body);
+}
+
+void ReplicaServer::pass_receipt(NodeId from, const WriteReceipt& receipt, std::string_view merge) {
+    if (BusOp* const op = peers_.ops.find(receipt.op)) op->on_receipt(from, receipt.stamp, merge);
 }
 
 void ReplicaServer::serve_exchange(PeerLink& link, const ExchangeMessage& message) {

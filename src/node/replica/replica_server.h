@@ -9,8 +9,10 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include <optional>
 #include <span>
 
+#include "bus/write_receipt.h"
 #include "node/replica/forward_server.h"
 #include "node/replica/merge_server.h"
 #include "node/replica/read_server.h"
@@ -25,16 +27,19 @@ class ReplicaServer {
     ReplicaServer(PeerLayer& peers, ShardSync& sync, const MakeExecutor& make_executor,
                   const RenamedCommands& renamed);
 
-    /// Hashes the messages' first keys and prefetches their records side by side, as for a client's pipeline.
-    /// It fills in ArrivedMessage, and must be called before the messages are served.
+    /// Hashes the messages' first keys and prefetches their buckets and the first records, as for a client's
+    /// pipeline. It fills in ArrivedMessage, and must be called before the messages are served.
     void prefetch(std::span<ArrivedMessage> messages) const;
+    /// Prefetches for a later message. Call it before the first of `rest` is served.
+    void prefetch_ahead(std::span<const ArrivedMessage> rest) const {
+        if (rest.size() > kPrefetchedRecords) prefetch_record(rest[kPrefetchedRecords]);
+    }
     /// Serves the leading messages that are writes with deltas, if it can, and returns their number.
     size_t serve_deltas(const Sender& from, std::span<const ArrivedMessage> messages) {
         if (!messages.front().has_deltas) return 0;
-        const size_t served = direct_.merge_deltas(from, messages);
-        for (const ArrivedMessage& arrived : messages.first(served))
-            pass_receipt(from.link.peer, decode_merge(arrived.message.body)->receipt, arrived.message.body);
-        return served;
+        const DirectMerger::Served served = direct_.merge_deltas(from, messages);
+        if (served.has_receipts) pass_receipts(from.link.peer, messages.first(served.messages));
+        return served.messages;
     }
     /// Takes one of the kinds above. Returns false if the message is malformed.
     bool serve(const Sender& from, const ArrivedMessage& arrived);
@@ -44,8 +49,17 @@ class ReplicaServer {
     PeerSessions& sessions() { return sessions_; }
 
   private:
-    /// Hands the merge to the operation that forwarded its write, if that is this node's.
-    void pass_receipt(NodeId from, std::string_view receipt_bytes, std::string_view merge);
+    static constexpr size_t kPrefetchedRecords = 4;
+
+    void hash_first_key(ArrivedMessage& arrived, const KeyRef& previous) const;
+    void prefetch_record(const ArrivedMessage& arrived) const;
+    /// Nothing unless it was this node that forwarded the write.
+    std::optional<WriteReceipt> own_receipt(std::string_view bytes) const {
+        return origin_of_receipt(bytes) == peers_.cluster.self ? decode_write_receipt(bytes) : std::nullopt;
+    }
+    /// These hand a merge to the operation that forwarded its write.
+    void pass_receipt(NodeId from, const WriteReceipt& receipt, std::string_view merge);
+    void pass_receipts(NodeId from, std::span<const ArrivedMessage> merges);
     void serve_exchange(PeerLink& link, const ExchangeMessage& message);
 
     PeerLayer& peers_;
