@@ -9,6 +9,7 @@ constexpr uint64_t kOutsideHeapBytes = 20 << 20;  // code, stacks and the heap o
 constexpr uint64_t kLeastGapsBytes = 2 << 20;
 constexpr int64_t kLookEveryUs = 100'000;
 constexpr int64_t kLookNearLimitUs = 20'000;
+constexpr int64_t kLeastRestUs = 200;  // a step that meets a lock ends at once
 constexpr int64_t kWasteLastsUs = 3'000'000;
 // After work, the thread rests for so many times as long.
 constexpr int64_t kRestAfterRelease = 10, kRestInPass = 4, kRestInUrgentPass = 1, kRestAfterPass = 20;
@@ -67,7 +68,8 @@ int64_t ResidentLimit::continue_pass(bool is_urgent) {
         least_gaps_bytes_ = gaps_of(process_.allocator_use());
         pass_ended_us_ = now_us();
     }
-    return std::min((now_us() - began_us) * (is_urgent ? kRestInUrgentPass : kRestInPass), kLookNearLimitUs);
+    const int64_t rest_us = (now_us() - began_us) * (is_urgent ? kRestInUrgentPass : kRestInPass);
+    return std::clamp(rest_us, kLeastRestUs, kLookNearLimitUs);
 }
 
 void ResidentLimit::release(uint64_t goal_bytes) {

@@ -16,7 +16,9 @@ unsigned Store::Impl::defragment_buckets(HashIndex::CopyIfSparse copy_if_sparse)
     const auto db = static_cast<SpaceId>(defrag.space);
     const auto slot = static_cast<SlotId>(defrag.slot);
     Shard& shard = shards[shard_of(slot)];
-    const std::lock_guard guard(shard.lock);
+    // The caller must get back to returning free pages, however long a command holds the lock.
+    const std::unique_lock guard(shard.lock, std::try_to_lock);
+    if (!guard.owns_lock()) return kDefragBucketsPerStep;
     if (!exists(db, slot)) {
         defrag.position = HashIndex::kEndPosition;
         return 1;

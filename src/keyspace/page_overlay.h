@@ -46,8 +46,9 @@ class PageOverlay {
     Cold cold;
     /// What chance decides by (PageSet::luck()); 0: nothing has asked yet.
     uint64_t luck = 0;
-    /// Told before a page changes; null without a cluster.
+    /// Told before a page changes; may be null.
     PageSnapshots* snapshots = nullptr;
+    bool is_on_cluster = false;
 
     /// `db`: of the key. Valid until the command ends.
     PageSet& open(SpaceId db, SlotId slot, uint64_t collection);

@@ -112,7 +112,7 @@ class PageOverlay::Stream {
 
     /// True for a command that runs by itself on a single server. The changes of an EXEC or a script must
     /// stay undoable step by step, and a cluster's replicas repeat changes in the same pages.
-    bool stands_alone() const { return !overlay_.cold.read_in_place && overlay_.snapshots == nullptr; }
+    bool stands_alone() const { return !overlay_.cold.read_in_place && !overlay_.is_on_cluster; }
 
     void open(StreamedSet& set, std::string_view changed_key) {
         is_open_ = true;
@@ -255,7 +255,7 @@ void PageOverlay::finish_streaming(bool is_stored) {
 std::optional<uint64_t> PageOverlay::copy_in_steps(PageSet& from, PageNumber bound, DbId db,
                                                    const KeyRef& key) {
     const auto& set = static_cast<const StreamedSet&>(from);
-    if (cold.read_in_place || snapshots != nullptr || !start_streaming(set)) return std::nullopt;
+    if (cold.read_in_place || is_on_cluster || !start_streaming(set)) return std::nullopt;
     return stream_->make_draft(set, bound, {}, db, key);
 }
 

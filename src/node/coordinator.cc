@@ -40,6 +40,7 @@ Coordinator::Coordinator(WorkerCore& worker)
     cells_.page_later = [this](std::string_view key) { page_whole_aside(peers_, key); };
     worker.run.cells = &cells_;
     worker.run.pages.snapshots = peers_.cluster.snapshots.get();
+    worker.run.pages.is_on_cluster = true;
     worker.run.topology = &topology();
 }
 
