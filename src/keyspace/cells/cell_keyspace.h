@@ -188,7 +188,7 @@ class CellKeyspace final : public StoreKeyspace {
     std::string_view without_pages(std::string_view cell);
     void put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms, bool increments);
     void page_string(const KeyRef& key);
-    void store_head(const KeyRef& key, PageSet& pages, const CellView& before);
+    void store_head(const KeyRef& key, PageSet& pages, const CellView& before, const CellView& after);
     size_t take_deltas(std::span<const std::string_view> pairs);
     bool is_heavy(std::string_view cell) const;
     Merged join_heavy(const KeyRef& key, std::string_view whole, size_t& dropped);

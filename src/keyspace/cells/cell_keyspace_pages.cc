@@ -66,7 +66,8 @@ std::string_view CellKeyspace::whole_of(const KeyRef& key) {
 
 void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms,
                              bool increments) {
-    const CellView head = CellView::of_valid(bytes_of(key));
+    CellView head = CellView::of_valid(bytes_of(key));
+    head.keep_digest();
     const uint64_t collection = page_owner(ValueType::list, record)->collection;
     TORC_CHECK(is_paged_cell(head.bytes()) &&
                page_owner(ValueType::cell, head.bytes())->collection == collection);
@@ -74,12 +75,13 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     if (increments) opened.recorder.mark_increment();
     if (PageSet* const pages = &opened.pages->elements; head.type() == ValueType::stream)
         opened.recorder.compare_streams(StreamValue(*head.plain_value(), pages), StreamValue(record, pages));
-    const auto delta = write_paged(out_, head, *opened.pages,
-                                   {stamp(head.bytes()), record, expire_at_ms, opened.recorder.changes()});
+    const PagedWrite write{stamp(head.bytes()), record, expire_at_ms, opened.recorder.changes()};
+    CellView next;
+    const auto delta = write_paged(out_, head, *opened.pages, write, &next);
     if (!delta) throw PageIsDamaged{};
     write_delta(patch_, *delta);
     opened.recorder.clear();
-    store_head(key, opened.pages->all, head);
+    store_head(key, opened.pages->all, head, next);
 
     if (!run_.is_linearizable) {
         DeltaBacklog& backlog = run_.cells->cluster().deltas;
@@ -100,14 +102,15 @@ void CellKeyspace::page_string(const KeyRef& key) {
         cached_record_ = run_.cells->force_into_pages(run_.batch, key, record(key));
 }
 
-/// `out_` becomes the key's cell: whole again where little is left.
-void CellKeyspace::store_head(const KeyRef& key, PageSet& pages, const CellView& before) {
+/// `out_`, of which `after` is a view, becomes the key's cell: whole again where little is left.
+void CellKeyspace::store_head(const KeyRef& key, PageSet& pages, const CellView& before,
+                              const CellView& after) {
     Record* const old = record(key);
     std::optional<std::string> whole;
     if (cell_weight(out_) < run_.cells->cluster().least_kept_paged()) whole = whole_cell(out_, pages);
     run_.pages.store(pages);
     // Also on the way to a whole one: its bound says which pages are to be freed.
-    cached_record_ = run_.cells->replace(run_.batch, key, old, out_, CellView::of_valid(out_), &before);
+    cached_record_ = run_.cells->replace(run_.batch, key, old, out_, after, &before);
     if (whole)
         cached_record_ =
             run_.cells->replace(run_.batch, key, cached_record_, *whole, CellView::of_valid(*whole));
@@ -158,7 +161,7 @@ size_t CellKeyspace::take_deltas(std::span<const std::string_view> pairs) {
         run_.pages.drop();
         return 0;
     }
-    store_head(key, pages, head);
+    store_head(key, pages, head, CellView::of_valid(out_));
     ClusterCore& cluster = run_.cells->cluster();
     for (size_t i = 0; i < deltas.size(); ++i) {
         cluster.stamps.observe(deltas[i].dot.stamp, run_.now_ms + StampClock::kObserveAheadMs);

@@ -172,14 +172,14 @@ bool log_works(const GateInput& in, std::string& why) {
     constexpr uint64_t kUsualEntry = 10 << 10;
     const bool asks = has(in, kHealthCheck);
     if (!has(in, kWrite) && !asks && !ends_writing_transaction(in)) return true;
+    // On a cluster another node may run it: the coordinator looks again (ClusterHooks::route).
+    if (in.worker.coordinator != nullptr && !has(in, kInternal)) return true;
     const uint64_t added = asks ? kUsualEntry : data_added(in.client, in.spec, in.args);
     if (__builtin_expect(!in.node.log_is_failing(), 1) &&
         (added == 0 ||
          __builtin_expect(in.node.log_growth(added + in.worker.batch.byte_size()) != Log::Growth::refused, 1) ||
          merges_deletions_only(in)))
         return true;
-    // On a cluster another node may run it: the coordinator looks again (ClusterHooks::route).
-    if (in.worker.coordinator != nullptr && !has(in, kInternal)) return true;
     why = log_refusal(in.node);
     return false;
 }

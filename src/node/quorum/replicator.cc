@@ -11,6 +11,7 @@
 #include "node/quorum/sync_op.h"
 #include "node/quorum/write_group.h"
 #include "repl/cell/cell_delta.h"
+#include "repl/cell/cell_trim.h"
 #include "repl/cell/unseen_writes.h"
 
 namespace torc {
@@ -143,7 +144,9 @@ std::string Replicator::versions_seen_by_deltas(std::string_view changes) const 
         if (!is_delta(change->cell) || std::exchange(last_key, change->key) == change->key) continue;
         const bool is_hashed = !known.empty() && known.front().bytes == change->key;
         const KeyRef key = is_hashed ? known.front() : make_key_ref(change->key, store.hash_seed());
-        if (const Record* const record = store.lookup(0, key).record)
+        // A context's only entry is that of this write.
+        const Record* const record = store.lookup(0, key).record;
+        if (record != nullptr && listed_entries(record->value()) > 1)
             append_seen_writes(seen, record->value(), peers_.cluster.actor);
     }
     return seen;

@@ -147,6 +147,7 @@ Context CellView::context() const {
 }
 
 uint64_t CellView::digest() const {
+    if (digest_ != 0) return digest_;
     const uint64_t form = static_cast<uint8_t>(bytes_[0]) & ~(is_paged_cell(bytes_) ? kCellOwn | kCellPaged : kCellOwn);
     return hash64(bytes_.substr(1, head_size_ - 1), form) ^ collections_;
 }

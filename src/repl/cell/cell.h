@@ -88,6 +88,8 @@ class CellView {
     Stamp newest() const { return newest_; }
     /// Hash of everything that replicas must agree on (values by their dots).
     uint64_t digest() const;
+    /// Computes digest() once for all later calls.
+    void keep_digest() { digest_ = digest(); }
     bool is_counter() const;  // has totals
 
   private:
@@ -107,6 +109,7 @@ class CellView {
     int64_t expire_at_ms_ = kNoExpiry;
     int64_t key_expire_at_ms_ = kNoExpiry;
     uint64_t collections_ = 0;  // hash of them all
+    uint64_t digest_ = 0;       // 0: not kept
     ValueType type_ = ValueType::string;
     Stamp newest_ = 0;
     bool plain_ = false;  // the winner's bytes are what is shown

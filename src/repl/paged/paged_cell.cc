@@ -228,7 +228,7 @@ std::optional<std::string> whole_cell(std::string_view head, const PageViews& pa
 }
 
 std::optional<CellDelta> write_paged(std::string& out, const CellView& head, CellPages& pages,
-                                     const PagedWrite& write) {
+                                     const PagedWrite& write, CellView* made) {
     CellDelta delta{{}, head.digest(), 0, stored_expiry(write.expire_at_ms), write.changes};
     const auto old = read_valid_collected(head.bytes());
     if (const auto entry = old ? continued_entry(*old, write.stamp.actor, write.stamp.stamp) : std::nullopt) {
@@ -240,7 +240,10 @@ std::optional<CellDelta> write_paged(std::string& out, const CellView& head, Cel
         delta.dot = issue_dot(cell, write.stamp);
         if (!advance_head(out, cell, pages, write.record, {&delta, 1})) return std::nullopt;
     }
-    delta.digest_after = CellView::of_valid(out).digest();
+    CellView next = CellView::of_valid(out);
+    next.keep_digest();
+    delta.digest_after = next.digest();
+    if (made != nullptr) *made = next;
     return delta;
 }
 

@@ -79,9 +79,10 @@ struct PagedWrite {
     int64_t expire_at_ms = kNoExpiry;
     std::string_view changes;  // of a DeltaRecorder
 };
-/// Replaces `out` by the next head. Nothing when the history doesn't fit the elements.
+/// Replaces `out` by the next head, and `made`, if given, by a view of it. Nothing when the history doesn't
+/// fit the elements.
 std::optional<CellDelta> write_paged(std::string& out, const CellView& head, CellPages& pages,
-                                     const PagedWrite& write);
+                                     const PagedWrite& write, CellView* made = nullptr);
 
 enum class DeltaFit : uint8_t {
     known,  // the cell has that write
