@@ -78,6 +78,7 @@ Record* StoreKeyspace::live_record(const KeyRef& key) {
     if (found == nullptr || !found->has_expiry() || found->expire_at_ms() > run_.expiry_now_ms()) return found;
     if (run_.keeps_expired) return nullptr;
     const KeyChange::What what = expired_as(found->type(), found->value(), found->expire_at_ms());
+    if (found->type() == ValueType::stream) note_ready(key.bytes);
     keep_past(key);
     run_.store.erase(run_.batch, physical_, key, found, Store::Removal::expired);
     if (run_.watches.any(key.shard())) run_.watches.touch_expired(key.shard(), watch_db(), key.bytes);

@@ -188,6 +188,7 @@ void WorkerCore::on_timer() {
         coordinator->on_timer();
     } else if (expiry.is_on()) {
         expiry.on_timer();
+        serve_waits_later(*this);
     }
     if (is_above_maxmemory()) make_room();
     run.names_ahead.age(now_ms);

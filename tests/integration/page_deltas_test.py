@@ -114,15 +114,22 @@ class PageDeltas(ServerTest):
 
     def test_a_dense_hyperloglog_logs_its_changed_registers(self):
         process, client = self.serve()
-        client("PFADD", "log", *range(5000))
+        added = list(range(5000))
+        client("PFADD", "log", *added)
+
+        def add_one():
+            added.append(len(added))
+            return client("PFADD", "log", added[-1])
+
+        until(lambda: add_one() and figure(client, "dirty_pages"), 5, "a delta")
         client("PEXPIREAT", "log", FAR)
         client("PFADD", "few", "a", "b", "c")
         before = figure(client, "log_bytes_written")
-        changes = sum(client("PFADD", "log", f"new-{number}") for number in range(300))
+        changes = sum(add_one() for _ in range(300))
         client("PFMERGE", "log", "few")
         self.assertGreater(changes, 200)
         self.assertLess(figure(client, "log_bytes_written") - before, 60_000)
-        client("PFADD", "same", *range(5000), "a", "b", "c", *(f"new-{number}" for number in range(300)))
+        client("PFADD", "same", *added, "a", "b", "c")
         process.kill()
         process.wait()
         _, client = self.serve()

@@ -249,6 +249,7 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
     const std::string_view old = bytes_of(at);
     const bool overwrites = !old.empty();
     const CellView before = overwrites ? CellView::of_valid(old) : CellView();
+    const bool ends_stream = overwrites && before.exists() && before.type() == ValueType::stream;
     ClusterCore& cluster = run_.cells->cluster();
     if (before.siblings() > 1) ClusterCounters::add(cluster.counters.siblings_overwritten_unread);
     const bool wants_edit = !run_.is_linearizable && old.size() >= cluster.least_patched / kEditedFraction &&
@@ -261,7 +262,7 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
                      wants_edit ? &edit_ : nullptr);
     store(at, out_, overwrites ? &before : nullptr, edit_);
     if (overwrites && run_.touch && cached_record_ != nullptr) run_.store.touch(cached_record_, run_.now_ms);
-    if (type != ValueType::string) note_ready(at.bytes);
+    if (type != ValueType::string || ends_stream) note_ready(at.bytes);
     if (__builtin_expect(wants_pages_, 0) && type == ValueType::string) page_string(at);
 }
 
@@ -400,6 +401,7 @@ bool CellKeyspace::expire(std::string_view key) {
     if (bytes.empty() || !has_own_level(key)) return false;
     const auto view = CellView::parse(bytes);
     if (!view->exists() || !hidden(*view)) return false;
+    if (view->type() == ValueType::stream) note_ready(key);
     write_delete(out_, bytes, stamp(bytes), true);
     replace(at, out_);
     KeyspaceCounters::add(run_.counters.expired);

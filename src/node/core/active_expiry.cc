@@ -22,21 +22,25 @@ void tell(NodeCore& node, DbId physical, const ExpiredKey& key) {
                           key.name);
 }
 
-using HashNames = std::vector<std::pair<DbId, std::string>>;
+/// Keys that the I/O thread has to look at, by logical database.
+struct ExpiredNames {
+    std::vector<std::pair<DbId, std::string>> hashes;   // in which only some fields have expired
+    std::vector<std::pair<DbId, std::string>> streams;  // whose groups may have blocked readers
+};
 
-/// Returns the hashes in which only some fields have expired.
-HashNames expire_cold(NodeCore& node) {
-    HashNames hashes;
+ExpiredNames expire_cold(NodeCore& node) {
+    ExpiredNames names;
     const unsigned removed =
         node.store->expire_cold(node.environment.clock.wall_ms(), [&](DbId db, const ExpiredKey& key) {
+            if (key.type == ValueType::stream) names.streams.emplace_back(node.logical_db(db), key.name);
             if (key.only_fields)
-                hashes.emplace_back(node.logical_db(db), key.name);
+                names.hashes.emplace_back(node.logical_db(db), key.name);
             else
                 tell(node, db, key);
         });
     node.expired_cold.fetch_add(removed, std::memory_order_relaxed);
     node.expiring_cold.store(false, std::memory_order_release);
-    return hashes;
+    return names;
 }
 
 }  // namespace
@@ -58,13 +62,18 @@ void ActiveExpiry::on_timer() {
 void ActiveExpiry::start_cold_task() {
     worker_.host.run_blocking(
         [this, &node = worker_.node, &host = worker_.host, lives = std::weak_ptr(lives_)] {
-            HashNames hashes = expire_cold(node);
-            if (hashes.empty()) return;
-            host.post([this, lives, hashes = std::move(hashes)] {
+            ExpiredNames names = expire_cold(node);
+            if (names.hashes.empty() && names.streams.empty()) return;
+            host.post([this, lives, names = std::move(names)] {
                 if (lives.expired()) return;
-                for (const auto& [db, key] : hashes) hashes_->add(db, key);
+                for (const auto& [db, key] : names.hashes) hashes_->add(db, key);
+                for (const auto& [db, key] : names.streams) note_stream(db, key);
             });
         });
+}
+
+void ActiveExpiry::note_stream(DbId db, std::string_view key) {
+    if (worker_.run.has_waiting()) worker_.run.ready.emplace_back(db, key);
 }
 
 void ActiveExpiry::run_slice() {
@@ -76,6 +85,8 @@ void ActiveExpiry::run_slice() {
         node.store->expire_step(worker_.batch, worker_.now_ms, worker_.index, worker_.count, kKeysPerSlice,
                                 [&](DbId db, const ExpiredKey& key) {
                                     if (key.only_fields) return hashes_->add(node.logical_db(db), key.name);
+                                    if (key.type == ValueType::stream)
+                                        note_stream(node.logical_db(db), key.name);
                                     tell(node, db, key);
                                     KeyspaceCounters::add(worker_.counters.expired);
                                 });

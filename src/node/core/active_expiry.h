@@ -28,6 +28,9 @@ class ActiveExpiry {
   private:
     void run_slice();
     void start_cold_task();
+    /// The readers that are blocked on an expired stream's groups get their error with the worker's next
+    /// tick.
+    void note_stream(DbId db, std::string_view key);
 
     WorkerCore& worker_;
     DueHashes* hashes_ = nullptr;

@@ -240,6 +240,9 @@ void ClientCore::resume() {
     set_dirty();
     std::string pushed = inbox->take();
     if (listens_without_leave()) return start_closing(true);
+    // The command's reply comes before the invalidations that the command has caused.
+    const bool is_replied = key_wait != nullptr && key_wait->state.load() == KeyWait::State::replied;
+    if (is_replied) finish_key_wait();
     if (!pushed.empty()) {
         // Who published it may have told of a change that isn't in the log yet.
         const Lsn last = worker.node.store->log().last_lsn();
@@ -256,7 +259,11 @@ void ClientCore::resume() {
         start_closing(true);
         return;
     }
-    if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::replied) return finish_key_wait();
+    if (is_replied) {
+        while (run_batch()) {
+        }
+        return;
+    }
     if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::called) return retry_key_wait();
     const int unblock = cluster.waits_elsewhere ? 0 : state->unblock.exchange(0);  // see ForwardOp
     if (unblock != 0 && pause == Pause::block) {
@@ -314,8 +321,6 @@ void ClientCore::finish_key_wait() {
     seen_lsn = std::max(seen_lsn, wait->lsn);
     own_lsn = std::max(own_lsn, wait->lsn);
     if (wait->lsn != 0) state->last_write_lsn = wait->lsn;
-    while (run_batch()) {
-    }
 }
 
 void ClientCore::retry_key_wait() {

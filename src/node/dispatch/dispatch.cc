@@ -509,13 +509,15 @@ Outcome done_or_blocked(ClientCore& client) {
         if (__builtin_expect(caches, 0) && ended == Outcome::done) worker.node.tracking.ran(state, spec, args, false);
         if (ended) return *ended;
     }
+    if (__builtin_expect((spec.flags & kEndsMonitor) != 0, 0) && state.monitor) {
+        worker.node.monitors.remove(client.inbox.get());
+        client.inbox->take();  // no line may follow the reply
+    }
     const Outcome outcome =
         meanwhile ? run_meanwhile(worker, client, spec, args) : run_locked<false>(worker, client, command, args);
     if (outcome != Outcome::done) return outcome;
     if ((spec.flags & kMonitorAfter) != 0) show_to_monitors(worker, state, spec, args);
     if (!client.reply_is_pending) ++client.unmarked_replies;
-    if (__builtin_expect((spec.flags & kEndsMonitor) != 0, 0))
-        worker.node.monitors.remove(client.inbox.get());
     return done_or_blocked(client);
 }
 

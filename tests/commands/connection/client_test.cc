@@ -90,11 +90,13 @@ TEST_F(ClientCommands, FlagsAndLastCommandAreTold) {
     other.last_command = table.find("get");
     EXPECT_NE(line_of_other().find(" cmd=get "), std::string::npos);
     other.queued_commands = 2;
-    other.blocked = other.monitor = other.no_evict = other.no_touch = other.close_asap = true;
+    other.blocked = other.monitor = other.no_evict = other.no_touch = true;
     other.address = "/tmp/s:0";
     here.fake_transactions.changed = true;
-    EXPECT_NE(line_of_other().find(" flags=OxbdAUeT "), std::string::npos);
+    EXPECT_NE(line_of_other().find(" flags=OxbdUeT "), std::string::npos);
     EXPECT_NE(line_of_other().find(" multi=2 "), std::string::npos);
+    other.close_asap = true;
+    EXPECT_EQ(run("CLIENT LIST ID 9"), "$0\r\n\r\n") << "it was killed";
 }
 
 TEST_F(ClientCommands, ListSelects) {

@@ -180,6 +180,16 @@ TEST_F(Dispatch, MonitorsSeeWhatRuns) {
     EXPECT_NE(seen.find("[0 127.0.0.1:50001] \"SET\" \"k\" \"a\\n\""), std::string::npos) << seen;
 }
 
+TEST_F(Dispatch, ResetEndsMonitorWithoutAnotherLine) {
+    start();
+    Connection& watcher = connect();
+    watcher("MONITOR");
+    std::string seen = watcher("RESET");
+    connect()("PING");
+    settle();
+    EXPECT_EQ(seen += watcher.take(), "+RESET\r\n");
+}
+
 TEST_F(Dispatch, AnExecThatIsGivenUpCountsAsAnError) {
     start();
     Connection& c = connect();

@@ -97,6 +97,27 @@ TEST_F(ServeWaits, AGroupsReaderIsToldOfItsStreamsEndAndOthersWaitOn) {
     }
 }
 
+TEST_F(ServeWaits, AGroupsReaderIsToldWhenItsStreamExpires) {
+    start();
+    EXPECT_EQ(connect()("XGROUP CREATE jobs g $ MKSTREAM"), "+OK\r\n");
+    Connection& reader = waiting("XREADGROUP GROUP g a BLOCK 0 STREAMS jobs >");
+    connect()("PEXPIRE jobs 500");
+    pass_ms(400);
+    EXPECT_EQ(reader.take(), "");
+    pass_ms(1000);
+    EXPECT_THAT(reader.take(), HasSubstr("-NOGROUP"));
+}
+
+TEST_F(ServeWaits, TheReplyOfAMoveComesBeforeItsInvalidation) {
+    start();
+    Connection& mover = connect();
+    for (const char* const command : {"HELLO 3", "CLIENT TRACKING on", "LLEN taken", "BLMOVE list taken LEFT LEFT 0"})
+        mover(command);
+    connect()("RPUSH list job");
+    settle();
+    EXPECT_THAT(mover.take(), testing::StartsWith("$3\r\njob\r\n>2\r\n$10\r\ninvalidate"));
+}
+
 TEST_F(ServeWaits, WhoClaimsIsServedOnceAnEntryHasBeenPendingLongEnough) {
     start();
     EXPECT_EQ(connect()("XGROUP CREATE jobs g $ MKSTREAM"), "+OK\r\n");
