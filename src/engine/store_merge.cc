@@ -10,6 +10,8 @@ namespace {
 constexpr size_t kPurgedPerHold = 512;  // references of an expiry wheel
 // Tables begin when memory is this full. Warming up after a start stops a little later.
 constexpr uint64_t kFullForTablesPercent = 85;
+// Below this limit, the footers of 1,024 tables would take more memory than they save.
+constexpr uint64_t kLeastMemoryForTables = 8 << 20;
 
 }  // namespace
 
@@ -106,7 +108,8 @@ struct Store::Impl::Merges final : MergedIndex {
     MergeConditions conditions(bool is_disk_short) const {
         const Options::Merging merging = im.merging.load(std::memory_order_relaxed);
         const uint64_t maxmemory = im.maxmemory.load(std::memory_order_relaxed);
-        const bool unloads = maxmemory != 0 && im.policy.load() == MaxmemoryPolicy::noeviction;
+        const bool unloads =
+            maxmemory >= kLeastMemoryForTables && im.policy.load() == MaxmemoryPolicy::noeviction;
         const bool is_full =
             im.tables.is_active() || store.used_bytes() >= maxmemory / 100 * kFullForTablesPercent;
         const bool is_eager = merging == Options::Merging::eager;

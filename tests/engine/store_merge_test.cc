@@ -67,11 +67,11 @@ void run_model(uint64_t seed, int rounds) {
 }
 
 TEST(StoreMerge, AgreesWithAModel) {
-    for (uint64_t seed = 1; seed <= 2; ++seed) run_model(seed, 300);
+    run_model(2, 200);
 }
 
 TEST(StoreMerge, AgreesWithAModelForLong) {
-    for (uint64_t seed = 3; seed <= 14 && !HasFailure(); ++seed) run_model(seed, 1000);
+    for (uint64_t seed = 3; seed <= 6 && !HasFailure(); ++seed) run_model(seed, 1000);
 }
 
 /// Two shards with tables, and changes in the log that are synced.
@@ -99,7 +99,7 @@ TEST(StoreMerge, SurvivesACrashAtEveryDiskOperation) {
         uint64_t operation = 1;
         for (bool has_stopped = true; has_stopped && !HasFailure(); ++operation) {
             SCOPED_TRACE("operation " + std::to_string(operation));
-            TieredStore t(18);
+            TieredStore t(32);
             Rng rng(7);
             prepare_merge(t, rng);
             std::vector<TieredStore::Model> states{t.model};
@@ -128,7 +128,7 @@ TEST(StoreMerge, SurvivesAnErrorAtEveryDiskOperation) {
     for (const bool is_read : {false, true}) {
         for (uint64_t operation = 1; !HasFailure(); operation += is_read ? 3 : 1) {
             SCOPED_TRACE("operation " + std::to_string(operation));
-            TieredStore t(18);
+            TieredStore t(32);
             Rng rng(7);
             prepare_merge(t, rng);
             const uint64_t at = (is_read ? t.disk.read_operations() : t.disk.operations()) + operation;

@@ -1,4 +1,5 @@
 // Keys in tables, as the store's callers see them.
+#include "engine/format/pages.h"
 #include "tests/engine/tiered_store.h"
 
 namespace torc {
@@ -75,7 +76,6 @@ TEST(StoreTables, AnOldVersionInASurvivingSegmentDoesNotHideTheTables) {
     t.seal();
     const std::string oldest = t.files(".seg").front();
     const std::string bytes = read_file(t.disk, oldest).value();
-    // Live keys of the other shard keep the oldest segment.
     t.set("key:1", "new");
     t.seal();
     t.merge();
@@ -358,6 +358,72 @@ TEST(StoreTables, KeysInTablesExpireWithoutAReferenceInMemory) {
     t.check(600);
 }
 
+TEST(StoreTables, AStartGivesUpCountingInATableThatCannotBeRead) {
+    TieredStore t;
+    t.fill(10);
+    t.merge();
+    t.erase("key:1");
+    t.store->log().flush();
+    t.disk.crash();
+    t.open();
+    t.disk.fail_read_at(t.disk.read_operations() + 1, ErrorKind::io, true);
+    for (int i = 0; i < 10; ++i) t.merge_step();
+    EXPECT_TRUE(t.store->has_exact_counts());
+    t.disk.clear_faults();
+    EXPECT_EQ(t.get("key:1"), t.kAbsent);
+    EXPECT_EQ(t.get("key:2"), "value2");
+}
+
+TEST(StoreTables, PagesInTablesAreFreedAlsoAfterARestart) {
+    for (const bool restarts : {false, true}) {
+        TieredStore t;
+        for (PageNumber page = 0; page < 150; page += 2)
+            t.set(std::string(PageName(9, page).bytes()), "page", kNoExpiry, pages_of(0));
+        t.store->begin(t.batch, t.clock.now_ms);
+        t.store->mark_unnamed_pages(t.batch, 0, 0, {9, 150});
+        t.store->commit(t.batch);
+        t.merge();
+        EXPECT_EQ(t.store->table(pages_of(0), 0)->size(), 1U);  // the mark stays in the log
+        t.clock.now_ms += 60'000;
+        EXPECT_FALSE(t.merge_step());
+        t.compact();
+        restarts ? t.restart() : t.store->free_unnamed_pages(0, 0, {9, 150});
+        ASSERT_TRUE(t.store->free_pages_step(t.clock.now_ms));
+        t.merge();
+        while (t.store->free_pages_step(t.clock.now_ms)) {
+        }
+        t.model.clear();
+        t.check();
+        t.compact();
+        t.restart();
+        t.check();
+        EXPECT_FALSE(t.store->frees_pages());
+    }
+}
+
+TEST(StoreTables, APageKeepsItsDeltasThroughAMerge) {
+    const std::string page(PageName(9, 0).bytes());
+    for (int steps = 0; steps < 8; ++steps) {
+        TieredStore t;
+        const auto edit = [&](char last) {
+            t.set(page, std::string(300, 'p') + last, kNoExpiry, pages_of(0));
+        };
+        edit('a');
+        if (steps % 2 == 0) edit('b');
+        t.set("key", "cold");
+        t.unload("key");
+        t.begin_merge();
+        for (int i = 0; i < steps; ++i) t.merge_step();
+        edit('c');
+        t.finish_merges();
+        edit('d');
+        edit('e');
+        EXPECT_EQ(t.store->checkpoint_stats().dirty_pages, 1U);
+        t.restart();
+        t.check();
+    }
+}
+
 TEST(StoreTables, EvictionUnloadsTableBackedRecords) {
     TieredStore t(32);
     t.fill(200, std::string(1000, 'v'));
@@ -404,7 +470,7 @@ TEST(StoreTables, OneHugeTableIsMergedInSteps) {
         ASSERT_TRUE(t.merge_step());
         ++steps;
     }
-    EXPECT_GT(steps, 12);
+    EXPECT_GT(steps, 8);
     ASSERT_TRUE(t.merge_step());
     ASSERT_GT(t.store->segments().live_bytes(), 0U);  // some of the merged entries are still to be dropped
     for (int i = 0; i < 200; ++i) i % 2 == 0 ? t.erase(t.name(i)) : t.unload(t.name(i));

@@ -46,6 +46,7 @@ MergePlan plan_merges(std::span<const ShardLoad> loads, const MergeConditions& c
         const ShardLoad& load = loads[shard];
         has_tables |= load.has_table;
         if (load.is_excluded || !(load.has_table || conditions.may_add_tables)) continue;
+        if (load.grows && !conditions.has_room_to_grow) continue;
         candidates.push_back(static_cast<ShardId>(shard));
         freeable += load.freeable;
         bytes += load.freeable_bytes;

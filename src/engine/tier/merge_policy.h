@@ -21,6 +21,7 @@ struct ShardLoad {
     uint64_t dead_entries = 0;     // likewise: about how many are superseded
     uint64_t table_bytes = 0;
     bool has_table = false;
+    bool grows = false;  // the new table would have more entries than the old one
     bool wants_rewrite = false;
     bool is_excluded = false;  // it can't be merged now
 };
@@ -32,6 +33,7 @@ struct MergeConditions {
     bool is_eager = false;
     bool is_idle = false;  // nothing was written for some seconds
     bool is_disk_short = false;
+    bool has_room_to_grow = true;  // on the disk
 };
 
 struct MergePlan {

@@ -7,6 +7,7 @@ namespace torc {
 namespace {
 
 constexpr unsigned kSettlingReadsPerStep = 256;
+constexpr unsigned kMostSettlingErrors = 5;
 
 }  // namespace
 
@@ -45,7 +46,7 @@ Result<void> ShardSettling::settle(const KeyId& key, const OnReplaced& on_replac
     return {};
 }
 
-Result<bool> ShardSettling::step(const OnReplaced& on_replaced) {
+Result<bool> ShardSettling::settle_some(const OnReplaced& on_replaced) {
     const Table* const file = table_->file().get();
     if (file != nullptr) {
         if (auto loaded = file->load_index(); !loaded) return fail(loaded.error());
@@ -56,10 +57,16 @@ Result<bool> ShardSettling::step(const OnReplaced& on_replaced) {
         if (reads++ == kSettlingReadsPerStep) return true;
         if (auto settled = settle(key, on_replaced); !settled) return fail(settled.error());
     }
+    return false;
+}
+
+Result<bool> ShardSettling::step(const OnReplaced& on_replaced) {
+    auto has_more = settle_some(on_replaced);
+    if (has_more ? *has_more : ++errors_ < kMostSettlingErrors) return has_more;
+    is_exact_ &= next_ == keys_.size();
+    for (; next_ < keys_.size(); ++next_) kept_.insert(keys_[next_]);
     const std::lock_guard guard(index_.shard_lock(shard_));
-    ShardTier& tier = tables_.tier(shard_);
-    tables_.thaw(tier, kept_);
-    tier.deletions = std::min<uint64_t>(tier.deletions, tier.superseded.size());
+    tables_.thaw(tables_.tier(shard_), kept_);
     return false;
 }
 

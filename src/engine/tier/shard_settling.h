@@ -23,13 +23,16 @@ class ShardSettling {
     /// The shard must have a table, and the logged keys must be frozen.
     ShardSettling(MergedIndex& index, TableSet& tables, ShardId shard);
 
-    /// Returns false when the shard is settled. After an error it may be called again. `on_replaced` may be
+    /// Returns false when the shard is settled. After an error it may be called again; after a few of
+    /// them it gives up, and leaves the remaining keys superseded and counted twice. `on_replaced` may be
     /// empty.
     Result<bool> step(const OnReplaced& on_replaced);
-    /// False if a key may have been in a damaged block.
+    /// False if a key may have been in a block that can't be read.
     bool is_exact() const { return is_exact_; }
 
   private:
+    /// Returns false when all keys are looked up.
+    Result<bool> settle_some(const OnReplaced& on_replaced);
     TablePoint point_of(const KeyId& key) const;
     Result<void> settle(const KeyId& key, const OnReplaced& on_replaced);
 
@@ -40,6 +43,7 @@ class ShardSettling {
     std::vector<KeyId> keys_;  // in the order of the table
     size_t next_ = 0;
     SupersededKeys kept_;
+    unsigned errors_ = 0;
     bool is_exact_ = true;
 };
 

@@ -20,7 +20,7 @@ TableMerger::TableMerger(const ShardMerge::Context& context, const Clock& clock,
     : context_(context),
       clock_(clock),
       databases_(databases),
-      spare_disk_bytes_(std::min(segment_bytes / 16, kMostSpareDiskBytes)),
+      segment_bytes_(segment_bytes),
       is_unsettled_(kShards),
       settlings_(kShards),
       retry_at_ns_(kShards, INT64_MIN) {
@@ -70,12 +70,15 @@ ShardLoad TableMerger::load_of(ShardId shard, std::span<const SpaceId> spaces) {
     const std::lock_guard guard(context_.index.shard_lock(shard));
     const MergedIndex::Load index = context_.index.load(shard, spaces);
     const ShardTier& tier = context_.tables.tier(shard);
-    ShardLoad load{.changes = index.entries + tier.deletions, .freeable = index.cold + tier.deletions};
+    const size_t superseded = tier.superseded.size();
+    const uint64_t deletions = std::min<uint64_t>(tier.deletions, superseded);
+    ShardLoad load{.changes = index.entries + deletions, .freeable = index.cold + deletions};
     if (load.changes != 0) load.freeable_bytes = (index.bytes + tier.bytes()) / load.changes * load.freeable;
+    load.grows = index.entries > superseded;
     if (tier.table == nullptr) return load;
     load.has_table = true;
     load.table_bytes = tier.table->listing().bytes;
-    load.dead_entries = tier.superseded.size();
+    load.dead_entries = superseded;
     load.wants_rewrite = tier.table->wants_rewrite();
     if (tier.table->is_damaged()) {
         bool is_all_flushed = true;
@@ -90,6 +93,7 @@ ShardLoad TableMerger::load_of(ShardId shard, std::span<const SpaceId> spaces) {
         load.table_entries += run.entries;
         if (!tier.shows(run.space)) load.flushed_entries += run.entries;
     }
+    load.grows = index.entries > superseded + load.flushed_entries;
     return load;
 }
 
@@ -102,26 +106,39 @@ std::vector<ShardLoad> TableMerger::survey() {
     return loads;
 }
 
+uint64_t TableMerger::least_spare_bytes() const {
+    return std::min(segment_bytes_ / 16, kMostSpareDiskBytes);
+}
+
+/// Starts a job if one is due and none runs.
+void TableMerger::plan(MergeConditions conditions, int64_t now_ns) {
+    surveyed_at_ns_ = now_ns;
+    TableFiles& files = context_.tables.files();
+    files.remove_retired();
+    // The log's space comes back only through compaction, so tables must not grow into the room that is kept
+    // for its outputs (maintenance/space_guard.h).
+    const uint64_t free = files.disk().free_bytes(context_.segments.directory()).value_or(UINT64_MAX / 2);
+    const uint64_t floor = std::min(segment_bytes_, (context_.segments.total_bytes() + free) / 8);
+    conditions.has_room_to_grow = free >= floor + floor / 4;
+
+    std::vector<ShardLoad> loads = survey();
+    for (unsigned shard = 0; shard < kShards; ++shard)
+        loads[shard].is_excluded |= now_ns < retry_at_ns_[shard];
+    MergePlan due = plan_merges(loads, conditions);
+    lags_ = due.lags;
+    is_at_rest_ = conditions.is_idle && !job_ && due.shards.empty() && context_.tables.is_active();
+    if (job_ || due.shards.empty()) return;
+    const bool may_grow = std::ranges::any_of(due.shards, [&](ShardId shard) { return loads[shard].grows; });
+    job_.emplace(context_, std::move(due.shards), MergeJob::Terms{may_grow ? floor : least_spare_bytes()});
+}
+
 Result<bool> TableMerger::merge_step(MergeConditions conditions) {
     const int64_t now_ns = clock_.monotonic_ns();
     if (now_ns < paused_until_ns_) return false;
     const Lsn last = context_.log.last_lsn();
     if (std::exchange(seen_lsn_, last) != last) seen_at_ns_ = now_ns;
-    const bool is_quiet = now_ns - seen_at_ns_ >= kIdleAfterNs;
-    if (now_ns - surveyed_at_ns_ >= kSurveyEveryNs || surveyed_at_ns_ == 0) {
-        surveyed_at_ns_ = now_ns;
-        context_.tables.files().remove_retired();
-        conditions.is_idle = is_quiet;
-        std::vector<ShardLoad> loads = survey();
-        for (unsigned shard = 0; shard < kShards; ++shard)
-            loads[shard].is_excluded |= now_ns < retry_at_ns_[shard];
-        MergePlan plan = plan_merges(loads, conditions);
-        lags_ = plan.lags;
-        is_at_rest_ = is_quiet && !job_ && plan.shards.empty() && context_.tables.is_active();
-        if (!job_ && !plan.shards.empty())
-            job_.emplace(context_, std::move(plan.shards),
-                         MergeJob::Terms{.spare_disk_bytes = spare_disk_bytes_});
-    }
+    conditions.is_idle = now_ns - seen_at_ns_ >= kIdleAfterNs;
+    if (now_ns - surveyed_at_ns_ >= kSurveyEveryNs || surveyed_at_ns_ == 0) plan(conditions, now_ns);
     if (!job_) return false;
     auto stepped = job_step();
     if (stepped) return true;
@@ -174,7 +191,7 @@ Result<void> TableMerger::merge_all(Scope scope) {
             shards.push_back(static_cast<ShardId>(shard));
     }
     while (!shards.empty()) {
-        job_.emplace(context_, shards, MergeJob::Terms{spare_disk_bytes_, scope == Scope::tables});
+        job_.emplace(context_, shards, MergeJob::Terms{least_spare_bytes(), scope == Scope::tables});
         const uint64_t before = merges_.load(std::memory_order_relaxed);
         while (job_) {
             if (auto stepped = job_step(); !stepped) {

@@ -51,13 +51,15 @@ class TableMerger {
     Result<bool> settle_some(ShardId shard, const ShardSettling::OnReplaced& on_replaced);
     std::vector<ShardLoad> survey();
     ShardLoad load_of(ShardId shard, std::span<const SpaceId> spaces);
+    void plan(MergeConditions conditions, int64_t now_ns);
+    uint64_t least_spare_bytes() const;
     Result<void> job_step();
     void end_job();
 
     ShardMerge::Context context_;
     const Clock& clock_;
     const unsigned databases_;
-    const uint64_t spare_disk_bytes_;
+    const uint64_t segment_bytes_;
 
     std::mutex mutex_;
     std::vector<bool> is_unsettled_;

@@ -63,6 +63,14 @@ TEST(MergePolicy, TakesTheFullestShardsWhileTheIndexExceedsItsShare) {
     EXPECT_TRUE(behind.lags);
 }
 
+TEST(MergePolicy, OnlyShrinksTablesOnAFullDisk) {
+    ShardLoad growing = cold_load(5000, 10'000);
+    growing.grows = true;
+    MergeConditions full = kRoomy;
+    full.has_room_to_grow = false;
+    EXPECT_EQ(planned({growing, cold_load(4000, 10'000)}, full), ShardList{1});
+}
+
 TEST(MergePolicy, GivesBackTheSpaceOfAFlushedDatabaseAtOnce) {
     ShardLoad flushed = cold_load(0, 100);
     flushed.flushed_entries = 50;
