@@ -109,7 +109,7 @@ Result<void> Node::open_store() {
     options.log_enabled = core_->wants_log();
     options.all_types = true;
     const std::string tables = core_->config.text("tables");
-    if (tables == "yes" && !live.cluster_enabled.load()) options.merging = Store::Options::Merging::automatic;
+    if (tables == "yes") options.merging = Store::Options::Merging::automatic;
     if (tables == "eager") options.merging = Store::Options::Merging::eager;
     options.log.segment_bytes = static_cast<uint64_t>(live.segment_bytes.load());
     options.log.buffer_bytes = static_cast<uint64_t>(live.log_buffer_bytes.load());

@@ -5,7 +5,7 @@ import random
 
 from cluster_harness import ErrorReply
 
-OPTIONS = ["--appendonly", "yes", "--segment-size", "1mb", "--enable-debug-command", "yes"]
+OPTIONS = ["--appendonly", "yes", "--tables", "yes", "--segment-size", "1mb", "--enable-debug-command", "yes"]
 FAR = 4_000_000_000  # seconds: the year 2096
 
 

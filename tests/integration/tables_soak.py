@@ -147,7 +147,7 @@ def soak(nodes, options):
 
 def main():
     options = parse_options()
-    directives = ["--appendonly", "yes", "--maxmemory", f"{options.maxmemory_mb}mb"]
+    directives = ["--appendonly", "yes", "--tables", "yes", "--maxmemory", f"{options.maxmemory_mb}mb"]
     with Workplace("tables-soak") as root:
         cluster = Cluster(os.path.abspath(options.server), root, [*directives, *PATIENT])
         try:

@@ -3,6 +3,7 @@
 #include "keyspace/cells/cell_store.h"
 #include "node/core/command_databases.h"
 #include "node/dispatch/command_keys.h"
+#include "node/dispatch/dispatch.h"
 
 #include <algorithm>
 #include <iterator>
@@ -35,10 +36,23 @@ bool refuse_damaged_linearizable(WorkerCore& worker, ClientCore& client, const K
     return true;
 }
 
+/// True if the command replaces or removes its first key without reading it.
+bool replaces_first_key(WorkerCore& worker, const Prepared& command) {
+    const CommandSpec& spec = *command.spec;
+    if (spec.keys.empty()) return false;
+    uint32_t flags = spec.keys[0].flags;
+    // The arguments may refine the flags: SET reads its key only if it has GET.
+    if (KeyPosition key{};
+        command.one_key && spec.get_keys != nullptr && spec.get_keys(words_of(worker, command), &key, 1) == 1)
+        flags = key.flags;
+    return (flags & (kKeyOW | kKeyRM)) != 0;
+}
+
 /// The newest record of the key `at` has no value any more. Where others have the key it stays as it is, for
 /// nobody may decide on what is left, until what they have takes its place: a client's command asks them.
-Fetched meet_damage(WorkerCore& worker, ClientCore& client, const CommandSpec& spec,
+Fetched meet_damage(WorkerCore& worker, ClientCore& client, const Prepared& command,
                     const ColdFetch::Key& key, const KeyRef& at) {
+    const CommandSpec& spec = *command.spec;
     if (holds_pages(key.db)) {
         if (worker.coordinator != nullptr && (spec.flags & kInternal) == 0 && worker.coordinator->may_ask_others(client, at.shard()))
             return Fetched::damaged;
@@ -58,8 +72,7 @@ Fetched meet_damage(WorkerCore& worker, ClientCore& client, const CommandSpec& s
         return Fetched::refused;
     }
     // Whoever replaces or removes the value needn't read it; everyone else must be told.
-    const uint32_t replaces = kKeyOW | kKeyRM;
-    if (!others_have_it && (spec.keys.empty() || (spec.keys[0].flags & replaces) == 0)) {
+    if (!others_have_it && !replaces_first_key(worker, command)) {
         client.reply.error("CORRUPT the stored value of this key is damaged; see `torc check`");
         return Fetched::refused;
     }
@@ -102,7 +115,7 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
         const bool same_key = key.result && key.result->key == key.name;
         if (key.result && key.result->value_damaged && same_key) {
             (void)worker.run.store.install(key.db, at, key.address, *key.result);  // counts it
-            const Fetched met = meet_damage(worker, client, spec, key, at);
+            const Fetched met = meet_damage(worker, client, command, key, at);
             if (met != Fetched::ready) return met;
             continue;
         } else if (!key.result) {

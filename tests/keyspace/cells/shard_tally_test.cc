@@ -66,9 +66,11 @@ TEST_F(CellsInTables, AStartDoesNotReadTheBlocks) {
     merge();
     const uint64_t root = core().forest.root(shard_of_key("{t}"));
     stop_cluster();
-    const auto names = disk->list("data");
+    const std::string directory = config->text("dir");
+    const auto names = disk->list(directory);
+    ASSERT_TRUE(names);
     for (const std::string& name : *names)
-        if (name.ends_with(".table")) disk->flip_bit("data/" + name, 10'000, 0);
+        if (name.ends_with(".table")) disk->flip_bit(directory + "/" + name, 10'000, 0);
     begin();
     EXPECT_FALSE(store().is_table_damaged(shard_of_key("{t}")));
     EXPECT_EQ(counts().keys, kKeys);
