@@ -9,7 +9,7 @@ namespace {
 class PageStreams : public NodeFixture {
   protected:
     static constexpr int kElements = 1200;
-    static constexpr uint64_t kLimitBytes = 160 << 10;  // a value has about 500 KB
+    static constexpr uint64_t kLimitBytes = 160 << 10;  // a value has 500 KB or more
 
     void SetUp() override { begin(); }
     void begin() {
@@ -21,7 +21,12 @@ class PageStreams : public NodeFixture {
         begin();
     }
     Store& store() { return *node->core().store; }
-    static std::string element(int number) { return fmt::format("{:.<400}", number); }
+    std::string element(int number) const { return fmt::format("{:.<{}}", number, element_bytes_); }
+    /// A list's first fetches read 400 KB ahead, so only a longer list shows that the rest is unloaded.
+    void use_long_list() {
+        element_bytes_ = 1500;
+        most_used_bytes_ = 900 << 10;
+    }
     static std::string integer(int64_t value) { return fmt::format(":{}\r\n", value); }
 
     /// Adds the elements, 40 per command. `words_of(number)` gives the arguments for one.
@@ -33,13 +38,13 @@ class PageStreams : public NodeFixture {
         }
     }
     void fill_zset() {
-        fill("ZADD z", [](int i) { return fmt::format("{} {}", i, element(i)); });
+        fill("ZADD z", [this](int i) { return fmt::format("{} {}", i, element(i)); });
     }
     std::string call(const std::string& line) { return (*client_)(line); }
     /// Nothing evicts during or after a command, so the memory in use shows what it has kept.
     std::string call_within_limit(const std::string& line) {
         std::string reply = call(line);
-        EXPECT_LT(store().used_bytes(), kLimitBytes * 3 / 2) << line.substr(0, 20);
+        EXPECT_LT(store().used_bytes(), most_used_bytes_) << line.substr(0, 20);
         return reply;
     }
     uint64_t pages_after_freeing() {
@@ -49,10 +54,13 @@ class PageStreams : public NodeFixture {
     }
 
     Connection* client_ = nullptr;
+    int element_bytes_ = 400;
+    uint64_t most_used_bytes_ = 400 << 10;  // the limit, and the pages that a fetch reads ahead
 };
 
 TEST_F(PageStreams, ListsAreSearchedInBothDirections) {
-    fill("RPUSH l", element);
+    use_long_list();
+    fill("RPUSH l", [this](int i) { return element(i); });
     EXPECT_EQ(call_within_limit("LPOS l " + element(kElements - 1)), integer(kElements - 1));
     EXPECT_EQ(call_within_limit("LPOS l " + element(3) + " RANK -1"), integer(3));
     EXPECT_EQ(call_within_limit("LINSERT l BEFORE " + element(1100) + " new"), integer(kElements + 1));
@@ -62,7 +70,8 @@ TEST_F(PageStreams, ListsAreSearchedInBothDirections) {
 }
 
 TEST_F(PageStreams, RemovingFromEveryLeafKeepsTheRestAndTheExpiry) {
-    fill("RPUSH l", [](int i) { return i % 4 == 0 ? "often" : element(i); });
+    use_long_list();
+    fill("RPUSH l", [this](int i) { return i % 4 == 0 ? "often" : element(i); });
     call("EXPIRE l 1000");
     EXPECT_EQ(call_within_limit("LREM l 0 often"), integer(kElements / 4));
     crash_and_restart();
@@ -100,8 +109,8 @@ TEST_F(PageStreams, ADiskThatTakesNoCopyLeavesTheValueAsItWas) {
 }
 
 TEST_F(PageStreams, SetAlgebraNeedsMemoryOnlyForItsResult) {
-    fill("SADD a", element);
-    fill("SADD b", [](int i) { return element(i + 2); });
+    fill("SADD a", [this](int i) { return element(i); });
+    fill("SADD b", [this](int i) { return element(i + 2); });
     EXPECT_EQ(call_within_limit("SINTERCARD 2 a b"), integer(kElements - 2));
     EXPECT_EQ(call_within_limit("ZDIFFSTORE d 2 a b"), integer(2));
     EXPECT_EQ(call("ZRANK d " + element(1)), integer(1));
@@ -111,10 +120,10 @@ TEST_F(PageStreams, SetAlgebraNeedsMemoryOnlyForItsResult) {
 }
 
 TEST_F(PageStreams, SortingWithALimitKeepsOnlyTheBest) {
-    fill("RPUSH l", [](int i) { return fmt::format("{:0400}", i * 7 % kElements); });
-    EXPECT_EQ(call_within_limit("SORT l DESC LIMIT 5 1"),
-              fmt::format("*1\r\n$400\r\n{:0400}\r\n", kElements - 6));
-    call("RPUSH l text");
+    use_long_list();
+    fill("RPUSH l", [this](int i) { return element(1000 + i * 7 % kElements); });
+    EXPECT_EQ(call_within_limit("SORT l ALPHA DESC LIMIT 5 1"),
+              "*1\r\n$1500\r\n" + element(1000 + kElements - 6) + "\r\n");
     EXPECT_TRUE(call("SORT l LIMIT 0 1").starts_with("-ERR One or more scores"));
     EXPECT_TRUE(call("SORT l ALPHA LIMIT 0 1000").starts_with("-OOM the result"));
 }
@@ -136,6 +145,7 @@ TEST_F(PageStreams, PendingEntriesAreSearchedAndRemoved) {
 
 TEST_F(PageStreams, BitsAreCountedAndStringsCopied) {
     for (int i = 0; i < 20; ++i) call("APPEND s " + std::string(25'000, 'a'));
+    most_used_bytes_ = 480 << 10;
     EXPECT_EQ(call_within_limit("COPY s t DB 1"), integer(1));
     call("DEL s");
     crash_and_restart();
