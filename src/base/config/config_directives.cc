@@ -215,7 +215,7 @@ constexpr Directive kDirectives[] = {
     integer("compaction-max-space-percent", "200", 110, 1000).live(&LiveSettings::compaction_max_space_percent),
     memory("compaction-rate-limit", "0", 0, kMax).live(&LiveSettings::compaction_rate_bytes_per_second),
     memory("scrub-rate", "1048576", 0, kMax).live(&LiveSettings::scrub_bytes_per_second),
-    choice("tables", "no", kTableChoices).fixed(),
+    choice("tables", "yes", kTableChoices).fixed(),
     // ---- Memory
     memory("maxmemory", "0", 0, kMax).live(&LiveSettings::maxmemory_bytes),
     choice("maxmemory-policy", "noeviction", kMaxmemoryPolicies).live(&LiveSettings::maxmemory_policy),
