@@ -275,7 +275,7 @@ void Store::Impl::sample(SpaceId db, ShardId shard, Pressure& pressure) {
                 return false;
             });
         }
-        return;
+        if (seen != 0 || part.table_backed.get() == 0) return;  // the wheel may lack table-backed records
     }
     const auto first = static_cast<unsigned>(rng.below(kSlotsPerShard));
     unsigned buckets = 0;

@@ -121,18 +121,24 @@ struct Store::Impl::Merges final : MergedIndex {
                 .is_disk_short = is_disk_short};
     }
 
-    void unload_table_backed(SpaceId db, SlotId slot) {
-        const std::lock_guard guard(shard_lock(shard_of(slot)));
-        if (!im.exists(db, slot)) return;
+    /// Shard locked.
+    std::vector<Record*> table_backed(SpaceId db, SlotId slot) const {
         std::vector<Record*> records;
+        if (!im.exists(db, slot)) return records;
         for (uint64_t position = 0; position < HashIndex::kEndPosition;)
             position = im.space(db)->tables[slot].walk(position, [&](IndexEntry entry, HashIndex::Place) {
-                if (!entry.is_cold() && is_table_backed(entry.record()) && !entry.record()->pinned())
-                    records.push_back(entry.record());
+                if (!entry.is_cold() && is_table_backed(entry.record())) records.push_back(entry.record());
             });
-        const Where w = im.where(db, slot);
-        for (Record* const record : records)
+        return records;
+    }
+
+    void unload_table_backed(SpaceId db, SlotId slot) {
+        const std::lock_guard guard(shard_lock(shard_of(slot)));
+        for (Record* const record : table_backed(db, slot)) {
+            if (record->pinned()) continue;
+            const Where w = im.where(db, slot);
             im.unload(w, record, place_of(w.table, hash64(record->key(), im.hash_seed), record));
+        }
     }
 
     Store& store;
@@ -274,7 +280,21 @@ bool Store::is_table_damaged(ShardId shard) const {
 }
 
 void Store::forget_table_damage(ShardId shard) {
-    if (const auto table = impl_->tables.table(shard)) table->forget_damage();
+    const auto table = impl_->tables.table(shard);
+    if (table == nullptr) return;
+    // A table-backed record may be the only copy of a lost entry, and would vanish when it is unloaded.
+    WriteBatch batch;
+    for (const SpaceId db : impl_->merges->spaces()) {
+        for (unsigned i = 0; i < kSlotsPerShard; ++i) {
+            const auto slot = static_cast<SlotId>(shard * kSlotsPerShard + i);
+            for (Record* const record : impl_->merges->table_backed(db, slot)) {
+                begin(batch, impl_->clock.wall_ms());
+                touch_value(batch, db, {record->key(), 0, slot}, record, record->value_size());
+                commit(batch);
+            }
+        }
+    }
+    table->forget_damage();
 }
 
 void Store::rewrite_table_soon(ShardId shard) {

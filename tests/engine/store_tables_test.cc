@@ -197,6 +197,17 @@ TEST(StoreTables, ADamagedBlockFailsItsRangeThroughLaterMerges) {
     t.check(600);
 }
 
+TEST(StoreTables, ForgettingDamageKeepsTheCopiesInRam) {
+    TieredStore t;
+    t.fill(10);
+    t.merge(false);
+    t.disk.flip_bit(t.files(".table").front(), 60, 0);
+    t.store->forget_table_damage(0);
+    t.merge();
+    t.restart();
+    t.check();
+}
+
 TEST(StoreTables, AMissingTableFailsItsShardUntilItIsBackOrFlushed) {
     TieredStore t;
     t.fill(10);
@@ -434,6 +445,19 @@ TEST(StoreTables, EvictionUnloadsTableBackedRecords) {
         ASSERT_TRUE(t.store->evict_step(t.batch, t.clock.now_ms, 100, {}));
     EXPECT_LE(t.store->used_bytes(), limit);
     t.check();
+}
+
+TEST(StoreTables, AVolatilePolicyFindsRecordsThatWereMergedBeforeItWasSet) {
+    TieredStore t(16);
+    t.fill(100, std::string(1000, 'v'), t.clock.now_ms + 60'000);
+    t.merge(false);
+    t.store->set_memory_policy(t.store->used_bytes() - 20'000, MaxmemoryPolicy::volatile_lru, 5, 10, 1);
+    EXPECT_TRUE(t.store->evict_step(t.batch, t.clock.now_ms, 100, [&](DbId db, std::string_view key) {
+        t.model.erase({db, std::string(key)});
+    }));
+    EXPECT_LT(t.model.size(), 90U);
+    t.restart();
+    t.check(100);
 }
 
 TEST(StoreTables, SwitchingTheLogOffAndOnKeepsTheTablesKeys) {
