@@ -16,6 +16,7 @@
 #include "repl/paged/element_history.h"
 #include "repl/versions/cell_codec.h"
 #include "types/common/read_only_pages.h"
+#include "types/hash/hash_value.h"
 #include "types/large_string.h"
 
 namespace torc {
@@ -171,9 +172,11 @@ bool wants_pages(const CellView& view, uint64_t least_weight) {
     if (view.type() == ValueType::string || most < least_weight || is_paged_cell(view.bytes())) return false;
     const bool keeps_order = view.type() == ValueType::list || view.type() == ValueType::stream;
     if (least_weight != 0 && !keeps_order && !has_outgrown(view.type(), *view.plain_value())) return false;
-    const auto is_heavy = [least_weight](size_t elements, std::string_view record) {
-        return least_weight == 0 ||
-               (elements > 1 && record.size() + elements * kElementWeight >= least_weight);
+    const auto is_heavy = [&](size_t elements, std::string_view record) {
+        if (least_weight == 0) return true;
+        if (record.size() + elements * kElementWeight < least_weight) return false;
+        // A single element changes only as a whole, unless it is a field with an expiry.
+        return elements > 1 || (view.type() == ValueType::hash && has_expiring_fields(record));
     };
     if (view.elements() != 0) return is_heavy(view.elements(), *view.plain_value());
     const Cell cell = decode_valid_cell(view.bytes());

@@ -110,6 +110,21 @@ TEST(PagedHash, ANewExpiryTravelsWithoutTheValueAndComesToTheSameCell) {
     }
 }
 
+TEST(PagedHash, ASingleLargeFieldMovesIntoPagesOnceItHasAnExpiry) {
+    HashValue hash("");
+    hash.put("large", std::string(20'000, 'v'));
+    hash.outgrow();
+    std::string lasting, expiring;
+    write_record(lasting, {}, {1, 1}, ValueType::hash, hash.bytes(), kNoExpiry);
+    EXPECT_FALSE(wants_pages(view_of(lasting), 2048));
+    hash.set_expiry("large", 5000);
+    write_record(expiring, lasting, {1, 2}, ValueType::hash, hash.bytes(), kNoExpiry);
+    ASSERT_TRUE(wants_pages(view_of(expiring), 2048));
+    PagedCopy paged(expiring);
+    EXPECT_EQ(view_of(paged.head).expire_at_ms(), 5000);
+    expect_same(paged.whole(), expiring);
+}
+
 TEST(PagedString, WritesAndTheirDeltasComeToWhatAWholeCellDoes) {
     std::string value(5000, 'x'), whole, next;
     write_value(whole, {}, {1, 1}, value, kNoExpiry);
