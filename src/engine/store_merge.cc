@@ -121,6 +121,14 @@ struct Store::Impl::Merges final : MergedIndex {
                 .is_disk_short = is_disk_short};
     }
 
+    /// True when unloading values can't free much more.
+    bool is_memory_exhausted() const {
+        const uint64_t maxmemory = im.maxmemory.load(std::memory_order_relaxed);
+        const uint64_t full = maxmemory / 100 * kFullForTablesPercent;
+        return maxmemory != 0 && store.used_bytes() > full &&
+               store.used_bytes() > full + store.stats().record_bytes;
+    }
+
     /// Shard locked.
     std::vector<Record*> table_backed(SpaceId db, SlotId slot) const {
         std::vector<Record*> records;
@@ -207,7 +215,7 @@ Result<bool> Store::merge_step(bool is_disk_short) {
     TableMerger& merger = im.merger();
     const std::unique_lock guard(merger.mutex(), std::try_to_lock);
     if (!guard.owns_lock()) return false;  // the log is being switched
-    if (!merger.is_settled()) return merger.settle_step();
+    if (!merger.is_settled()) return merger.settle_step(im.merges->is_memory_exhausted());
     if (!im.logging()) return false;
     return merger.merge_step(conditions);
 }

@@ -113,7 +113,8 @@ void Store::Impl::free_page(Store& store, WriteBatch& batch, const Condemned& fr
         return resident != nullptr;
     });
     if (resident == nullptr) {
-        if (const Lookup found = look_in_table(from.db, key, {}); found.address) cold.push_back({number, found.address});
+        if (const Lookup found = look_in_table(from.db, key, {}); found.address)
+            cold.push_back({number, found.address});
         // The start may have failed to rebuild this page. Its deltas then count until a tombstone follows.
         if (!segments_of_lost_pages.empty() && cold.size() == before) log_tombstone(batch, from.db, key);
         return;

@@ -369,6 +369,24 @@ TEST(StoreTables, KeysInTablesExpireWithoutAReferenceInMemory) {
     t.check(600);
 }
 
+TEST(StoreTables, WritersWaitForAnUnsettledStartOnlyWhenMemoryIsExhausted) {
+    TieredStore t(48);
+    t.fill(100);
+    t.merge();
+    t.fill(100, "newer");
+    t.store->log().flush();
+    t.disk.crash();
+    t.open();
+    ASSERT_TRUE(t.merge_step());
+    EXPECT_FALSE(t.store->merges_lag());
+    t.store->set_memory_policy(100, MaxmemoryPolicy::noeviction, 5, 10, 1);
+    ASSERT_TRUE(t.merge_step());
+    EXPECT_TRUE(t.store->merges_lag());
+    t.settle();
+    EXPECT_FALSE(t.store->merges_lag());
+    t.check();
+}
+
 TEST(StoreTables, AStartGivesUpCountingInATableThatCannotBeRead) {
     TieredStore t;
     t.fill(10);

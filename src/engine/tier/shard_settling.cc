@@ -13,12 +13,11 @@ constexpr unsigned kMostSettlingErrors = 5;
 
 ShardSettling::ShardSettling(MergedIndex& index, TableSet& tables, ShardId shard)
     : index_(index), tables_(tables), shard_(shard), table_(tables.table(shard)) {
-    std::shared_ptr<const SupersededKeys> logged;
     {
         const std::lock_guard guard(index_.shard_lock(shard_));
-        logged = tables_.tier(shard_).frozen;
+        logged_ = tables_.tier(shard_).frozen;
     }
-    keys_ = logged->list();
+    keys_ = logged_->list();
     std::ranges::sort(keys_, {}, [this](const KeyId& key) { return point_of(key); });
 }
 
@@ -26,12 +25,21 @@ TablePoint ShardSettling::point_of(const KeyId& key) const {
     return {key.slot_in(shard_), key.space(), table_position(key.hash())};
 }
 
-Result<void> ShardSettling::settle(const KeyId& key, const OnReplaced& on_replaced) {
-    const TablePoint point = point_of(key);
-    bool is_found = false;
-    const auto is_complete = table_->read({point, point}, [&](const TableEntry& entry, LogAddress) {
-        if (KeyId::of(entry.space, entry.key, table_->hash_seed()) != key) return;
-        is_found = true;
+std::span<const KeyId> ShardSettling::keys_of_next_block() const {
+    const TablePoint first = point_of(keys_[next_]);
+    const Table* const file = table_->file().get();
+    const TablePoint last{first.slot, first.space,
+                          file == nullptr ? UINT64_MAX : file->block_end(first).value_or(first.position)};
+    size_t end = next_ + 1;
+    while (end < keys_.size() && point_of(keys_[end]) <= last) ++end;
+    return std::span(keys_).subspan(next_, end - next_);
+}
+
+Result<void> ShardSettling::settle(std::span<const KeyId> keys, const OnReplaced& on_replaced) {
+    const auto settle_entry = [&](const TableEntry& entry, LogAddress) {
+        const KeyId key = KeyId::of(entry.space, entry.key, table_->hash_seed());
+        if (!logged_->contains(key) || kept_.contains(key)) return;  // kept: by a call that failed later
+        kept_.insert(key);
         {
             const std::lock_guard guard(index_.shard_lock(shard_));
             if (!tables_.tier(shard_).shows(entry.space)) return;
@@ -39,10 +47,14 @@ Result<void> ShardSettling::settle(const KeyId& key, const OnReplaced& on_replac
         }
         if (on_replaced && !holds_pages(entry.space))
             on_replaced(view_of(entry, table_->listing().watermark));
-    });
-    if (!is_complete && !is_found) return fail(is_complete.error());
-    if (is_found || !*is_complete) kept_.insert(key);
-    is_exact_ &= is_found || *is_complete;
+    };
+    const auto is_complete = table_->read({point_of(keys.front()), point_of(keys.back())}, settle_entry);
+    if (!is_complete) return fail(is_complete.error());
+    if (*is_complete) return {};
+    for (const KeyId& key : keys) {
+        is_exact_ &= kept_.contains(key);
+        kept_.insert(key);
+    }
     return {};
 }
 
@@ -51,11 +63,16 @@ Result<bool> ShardSettling::settle_some(const OnReplaced& on_replaced) {
     if (file != nullptr) {
         if (auto loaded = file->load_index(); !loaded) return fail(loaded.error());
     }
-    for (unsigned reads = 0; next_ < keys_.size(); ++next_) {
+    for (unsigned reads = 0; next_ < keys_.size();) {
         const KeyId& key = keys_[next_];
-        if (file != nullptr && !file->may_contain(key.space(), key.slot_in(shard_), key.hash())) continue;
+        if (file != nullptr && !file->may_contain(key.space(), key.slot_in(shard_), key.hash())) {
+            ++next_;
+            continue;
+        }
         if (reads++ == kSettlingReadsPerStep) return true;
-        if (auto settled = settle(key, on_replaced); !settled) return fail(settled.error());
+        const std::span<const KeyId> keys = keys_of_next_block();
+        if (auto settled = settle(keys, on_replaced); !settled) return fail(settled.error());
+        next_ += keys.size();
     }
     return false;
 }

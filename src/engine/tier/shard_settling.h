@@ -9,6 +9,7 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 #include <vector>
 
 #include "engine/tier/merged_index.h"
@@ -34,13 +35,15 @@ class ShardSettling {
     /// Returns false when all keys are looked up.
     Result<bool> settle_some(const OnReplaced& on_replaced);
     TablePoint point_of(const KeyId& key) const;
-    Result<void> settle(const KeyId& key, const OnReplaced& on_replaced);
+    std::span<const KeyId> keys_of_next_block() const;
+    Result<void> settle(std::span<const KeyId> keys, const OnReplaced& on_replaced);
 
     MergedIndex& index_;
     TableSet& tables_;
     const ShardId shard_;
     const std::shared_ptr<const ShardTable> table_;
-    std::vector<KeyId> keys_;  // in the order of the table
+    std::shared_ptr<const SupersededKeys> logged_;
+    std::vector<KeyId> keys_;  // the same, in the order of the table
     size_t next_ = 0;
     SupersededKeys kept_;
     unsigned errors_ = 0;

@@ -42,11 +42,12 @@ Result<bool> TableMerger::settle_some(ShardId shard, const ShardSettling::OnRepl
     return false;
 }
 
-Result<bool> TableMerger::settle_step() {
+Result<bool> TableMerger::settle_step(bool is_memory_exhausted) {
     if (is_settled()) return false;
     while (!is_unsettled_[next_unsettled_]) next_unsettled_ = (next_unsettled_ + 1) % kShards;
     const auto shard = static_cast<ShardId>(next_unsettled_);
     const auto has_more = settle_some(shard, {});
+    lags_ = is_memory_exhausted && has_more && !is_settled();
     if (!has_more) {
         next_unsettled_ = (next_unsettled_ + 1) % kShards;
         return has_more;
@@ -181,7 +182,7 @@ void TableMerger::stop() {
 Result<void> TableMerger::merge_all(Scope scope) {
     stop();
     while (!is_settled())
-        if (auto settled = settle_step(); !settled) return fail(settled.error());
+        if (auto settled = settle_step(false); !settled) return fail(settled.error());
     const std::vector<ShardLoad> loads = survey();
     std::vector<ShardId> shards;
     for (unsigned shard = 0; shard < kShards; ++shard) {

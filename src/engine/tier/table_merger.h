@@ -27,8 +27,9 @@ class TableMerger {
     std::mutex& mutex() { return mutex_; }
     void set_hook(TableHook* hook) { context_.hook = hook; }
 
-    /// Does a bounded part of settling. Returns false when all shards are settled.
-    Result<bool> settle_step();
+    /// Does a bounded part of settling. Returns false when all shards are settled. `is_memory_exhausted`:
+    /// writers should wait until then, because no merge can begin before.
+    Result<bool> settle_step(bool is_memory_exhausted);
     /// As Store::settle_shard().
     Result<void> settle(ShardId shard, const ShardSettling::OnReplaced& on_replaced);
     /// Does a bounded part of a merge that is due. Returns false when there is nothing to do now. The shards
