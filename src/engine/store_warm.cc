@@ -6,6 +6,7 @@
 #include <functional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/hash.h"
@@ -74,6 +75,7 @@ struct Store::Impl::Warmer {
     std::vector<SegmentInfo> segments;  // still to be read, the next one last
     std::shared_ptr<File> file;
     std::unique_ptr<SegmentScanner> scanner;
+    uint64_t keys_at_start = 0;
 };
 
 void Store::Impl::WarmerDeleter::operator()(Warmer* warmer) const {
@@ -85,6 +87,7 @@ bool Store::warm_step(unsigned budget, WorthMemory is_worth) {
     auto& set = SegmentSetWriter::of(*im.segments);
     if (im.warmer == nullptr) {
         im.warmer.reset(new Impl::Warmer());
+        im.warmer->keys_at_start = stats().keys;
         im.warmer->segments = set.list();
         std::ranges::sort(im.warmer->segments, {}, &SegmentInfo::highest_lsn);
     }
@@ -92,8 +95,24 @@ bool Store::warm_step(unsigned budget, WorthMemory is_worth) {
     const uint64_t maxmemory = im.maxmemory.load(std::memory_order_relaxed);
     // A cache fills up. Otherwise each run could add keys without evicting any, and the cache would grow on disk.
     const bool is_cache = im.policy.load(std::memory_order_relaxed) != MaxmemoryPolicy::noeviction;
+    // Keys that clients have added meanwhile took the room of older ones, and count as evictions.
+    const auto note_displaced_keys = [&] {
+        const uint64_t keys = stats().keys;
+        uint64_t displaced = keys - std::min(keys, std::exchange(warmer.keys_at_start, keys));
+        const Impl::Pressure pressure{.policy = im.policy.load(std::memory_order_relaxed)};
+        for (displaced = std::min(displaced, maxmemory / 1024); displaced != 0; --displaced) {
+            const std::lock_guard guard(im.evict_mutex);
+            SpaceId db = 0;
+            ShardId shard = 0;
+            if (!im.pick_part(pressure, db, shard)) return;
+            im.note_for_recall(db, shard, pressure);
+        }
+    };
     while (budget > 0) {
-        if (maxmemory != 0 && used_bytes() >= maxmemory / 100 * (is_cache ? 100 : kFullPercent)) return false;
+        if (maxmemory != 0 && used_bytes() >= maxmemory / 100 * (is_cache ? 100 : kFullPercent)) {
+            if (is_cache) note_displaced_keys();
+            return false;
+        }
         if (warmer.scanner == nullptr) {
             if (warmer.segments.empty()) return false;
             const SegmentInfo& segment = warmer.segments.back();

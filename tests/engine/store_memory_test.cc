@@ -113,6 +113,23 @@ TEST_F(StoreMemory, ACacheDoesNotGrowWithRestarts) {
     }
 }
 
+TEST_F(StoreMemory, KeysAddedWhileACacheWarmsPushOlderOnesOut) {
+    one_slot_ = true;
+    open(true);
+    for (int i = 0; i < 200; ++i) set(name(i), std::string(1000, 'v'));
+    reopen();
+    limit(210 * 1024, MaxmemoryPolicy::allkeys_lru);
+    ASSERT_TRUE(store_->warm_step(1));
+    add_to_cache(200, 150);
+    while (store_->warm_step(100)) {
+    }
+    for (int i = 0; i < 50; ++i) {
+        store_->recall_for_eviction(clock_.now_ms);
+        ASSERT_TRUE(evict());
+    }
+    EXPECT_LT(store_->db_size(0), 230U);
+}
+
 TEST_F(StoreMemory, EvictionReachesKeysOnDiskButOnlyThoseThatThePolicyAllows) {
     one_slot_ = true;
     open(true);
