@@ -12,6 +12,7 @@
 #include "engine/format/database_map.h"
 #include "engine/format/segment_file.h"
 #include "engine/log/segment_set_impl.h"
+#include "engine/table/table_format.h"
 
 namespace torc {
 namespace {
@@ -29,10 +30,10 @@ Result<Manifest> load_or_create_manifest(Disk& disk, const std::string& director
     }
     if (manifest.error().kind != ErrorKind::not_found) return fail(manifest.error());
     if (std::any_of(names.begin(), names.end(),
-                    [](const auto& name) { return segment_id_of(name).has_value(); }))
+                    [](const auto& name) { return segment_id_of(name) || table_id_of(name); }))
         return fail(ErrorKind::corrupt,
-                    fmt::format("{}: there are segments but no {}; put it back, restore a backup, or run "
-                                "`torc check --repair`",
+                    fmt::format("{}: there are segments or tables but no {}; put it back, restore a backup, "
+                                "or run `torc check --repair`",
                                 directory, kManifestName));
     Rng random(random_seed);
     Manifest fresh;

@@ -16,8 +16,9 @@ namespace {
 /// Users, functions, the members' addresses and the operator's own files stay.
 bool goes_with_identity(std::string_view name) {
     return name.ends_with(".seg") || name.ends_with(".hint") || name.ends_with(".gone") ||
-           name == kManifestName || name == kLossMarkName || name == kRingFileName ||
-           name == kRoundFileName || name == "cluster-promises" || name.starts_with("cluster-redo-");
+           name.ends_with(".table") || name == kManifestName || name == kLossMarkName ||
+           name == kRingFileName || name == kRoundFileName || name == "cluster-promises" ||
+           name.starts_with("cluster-redo-");
 }
 
 bool have_same_bytes(Disk& disk, const std::string& one, const std::string& other) {

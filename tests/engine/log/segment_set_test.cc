@@ -85,6 +85,18 @@ TEST(SegmentSet, SegmentsWithoutAManifestAreRefused) {
     EXPECT_THAT(report.error().message, testing::HasSubstr("torc check --repair"));
 }
 
+// At rest, a directory whose keys are all in tables has no segment.
+TEST(SegmentSet, TablesWithoutAManifestAreRefusedAndKept) {
+    LogFixture f;
+    const std::string table = "data/0000000000000001.table";
+    ASSERT_TRUE(f.disk.make_directory("data"));
+    ASSERT_TRUE(replace_file(f.disk, table, "keys"));
+    const auto report = f.start();
+    ASSERT_FALSE(report);
+    EXPECT_THAT(report.error().message, testing::HasSubstr("torc check --repair"));
+    EXPECT_TRUE(f.disk.exists(table));
+}
+
 TEST(SegmentSet, ForeignAndNewerSegmentsAreRefused) {
     for (const bool newer : {false, true}) {
         LogFixture f;

@@ -10,7 +10,7 @@ namespace {
 
 NodeId make_member(Disk& disk) {
     EXPECT_TRUE(disk.make_directory("/d"));
-    for (const std::string name : {"1.seg", "1.hint", "MANIFEST", "cluster-reaping", "torc.conf"})
+    for (const std::string name : {"1.seg", "1.hint", "1.table", "MANIFEST", "cluster-reaping", "torc.conf"})
         EXPECT_TRUE(replace_file(disk, "/d/" + name, name));
     return open_node_identity(disk, "/d", 1).value().node;
 }
@@ -27,8 +27,8 @@ TEST(FormerSelf, IsSetAsideWholeWhereverThePowerGoes) {
         EXPECT_FALSE(is_torn && set_former_self_aside(disk, "/d", 0)) << n;
         ASSERT_TRUE(set_former_self_aside(disk, "/d", id)) << n;
         EXPECT_THAT(disk.list(former_self_path("/d", id)).value(),
-                    testing::IsSupersetOf(
-                        {"1.seg", "1.hint", "MANIFEST", "cluster-reaping", "cluster-ring", "cluster-node"}));
+                    testing::IsSupersetOf({"1.seg", "1.hint", "1.table", "MANIFEST", "cluster-reaping",
+                                           "cluster-ring", "cluster-node"}));
         EXPECT_TRUE(disk.exists("/d/torc.conf"));
         EXPECT_NE(open_node_identity(disk, "/d", 2).value().node, id);
     }
