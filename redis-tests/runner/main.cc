@@ -115,7 +115,7 @@ int play_cases(const Options& options, Duel& duel) {
     for (const std::string& name : not_yet) fmt::print("NOT YET {}\n", name);
     skipped.insert(skipped.end(), not_yet.begin(), not_yet.end());
     size_t unused = 0;
-    if (options.only.empty()) {
+    if (options.only.empty() && !options.tables) {  // both play a part of the cases
         for (const std::string& entry : differences.unused(skipped)) {
             fmt::print("UNUSED difference {}\n", entry);
             ++unused;

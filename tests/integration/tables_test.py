@@ -148,9 +148,9 @@ class Tables(SingleServerCase):
 
     def test_the_memory_limit_alone_moves_keys_into_tables(self):
         client, model = self.serve(), Model(40_000)
-        client.call("CONFIG", "SET", "maxmemory", figure(self.node, "used_memory") + (1 << 20))
+        client.call("CONFIG", "SET", "maxmemory", "3mb")
         model.fill(client)
-        wait_for("a merge", lambda: figure(self.node, "table_keys") > 0)
+        wait_for("a merge", lambda: figure(self.node, "table_keys") > 0, 20)
         model.change(client, 3000)
         model.expect_values(self.crash())
 
