@@ -116,7 +116,7 @@ bool read_table_entry(ByteReader& from, TableEntry& entry) {
     entry.expire_at_ms = (flags & kEntryHasExpiry) != 0 ? from.fixed<int64_t>() : kNoExpiry;
     entry.key.bytes = from.bytes(key_size);
     entry.value = from.bytes(value_size);
-    return from.ok() && flags < 2 * kEntryValueDamaged && entry.type <= ValueType::cell;
+    return from.ok() && flags < 2 * kEntryValueDamaged;
 }
 
 std::string encode_table_dues(std::span<const TableDue> lines) {
