@@ -70,7 +70,8 @@ ChangedRanges* Store::Impl::edits_of(WriteBatch& batch, SpaceId db, SlotId slot,
     if (!logs_deltas.load(std::memory_order_relaxed) || record->pending()) return nullptr;
     if (!record->dirty()) {
         // Deltas need an image above the watermark, because recovery ignores older ones.
-        if (has_tables() && (is_table_backed(record) || tables.tier(shard_of(slot)).merge != nullptr)) return nullptr;
+        if (has_tables() && (is_table_backed(record) || tables.tier(shard_of(slot)).merge != nullptr))
+            return nullptr;
         const uint32_t image_bytes = padded_size(record, size_before);
         const uint64_t limit = dirty_limit.load(std::memory_order_relaxed);
         if (!record->address() || dirty_bytes.load(std::memory_order_relaxed) + image_bytes > limit)

@@ -184,7 +184,8 @@ bool Store::free_pages_step(int64_t now_ms) {
     std::vector<Impl::ColdPage> cold;
     {
         const std::lock_guard guard(im.shards[shard_of(next.slot)].lock);
-        if (!im.exists(next.db, next.slot) && (im.space(next.db) == nullptr || !im.has_table_run(next.db, next.slot)))
+        if (!im.exists(next.db, next.slot) &&
+            (im.space(next.db) == nullptr || !im.has_table_run(next.db, next.slot)))
             return true;  // flushed
         begin(im.page_batch, now_ms);
         for (PageNumber number = next.next; number < end; ++number)

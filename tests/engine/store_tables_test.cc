@@ -446,7 +446,10 @@ TEST(StoreTables, APageKeepsItsDeltasThroughAMerge) {
         edit('c');
         t.finish_merges();
         edit('d');
+        t.merge();
+        t.check();
         edit('e');
+        edit('f');
         EXPECT_EQ(t.store->checkpoint_stats().dirty_pages, 1U);
         t.restart();
         t.check();
