@@ -31,6 +31,7 @@ set(slow_cluster RingAgreementFaults.AnySaveMayFail RingBytes.FlippedBits* RingA
 set(slow_consensus GroupModel.RandomHistoriesAreSafeAndEndSettled)
 set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.CostsInProportion* Exchange.WaitsFor*
     Exchange.AHugeSlot* CellModel.MergingIs* */SingleEdits.ASpoiledCell*)
+set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAlgebra*)
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
     LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* LinearizableTrials.StrictKeysAreNot*)

@@ -111,6 +111,8 @@ bool Store::warm_step(unsigned budget, WorthMemory is_worth) {
     while (budget > 0) {
         if (maxmemory != 0 && used_bytes() >= maxmemory / 100 * (is_cache ? 100 : kFullPercent)) {
             if (is_cache) note_displaced_keys();
+            warmer.scanner.reset();  // its buffer would take 2 MB of maxmemory for good
+            warmer.file.reset();
             return false;
         }
         if (warmer.scanner == nullptr) {
