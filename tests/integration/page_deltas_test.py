@@ -122,7 +122,7 @@ class PageDeltas(ServerTest):
             return client("PFADD", "log", added[-1])
 
         until(lambda: add_one() and figure(client, "dirty_pages"), 5, "a delta")
-        client("PEXPIREAT", "log", FAR)
+        client("EXPIREAT", "log", FAR)
         client("PFADD", "few", "a", "b", "c")
         before = figure(client, "log_bytes_written")
         changes = sum(add_one() for _ in range(300))
@@ -134,7 +134,7 @@ class PageDeltas(ServerTest):
         process.wait()
         _, client = self.serve()
         self.assertEqual(client("EVAL", "return redis.call('GET', 'log') == redis.call('GET', 'same')", 0), 1)
-        self.assertEqual([client("TYPE", "log"), client("PEXPIRETIME", "log")], [client("TYPE", "same"), FAR])
+        self.assertEqual([client("TYPE", "log"), client("EXPIRETIME", "log")], [client("TYPE", "same"), FAR])
 
     def test_an_export_of_a_killed_server_has_the_changes(self):
         process, client = self.serve()
