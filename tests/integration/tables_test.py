@@ -147,8 +147,8 @@ class Tables(SingleServerCase):
         self.tool("check", self.node.directory)
 
     def test_the_memory_limit_alone_moves_keys_into_tables(self):
-        client, model = self.serve(), Model(40_000)
-        client.call("CONFIG", "SET", "maxmemory", "3mb")
+        client, model = self.serve(), Model(100_000)
+        client.call("CONFIG", "SET", "maxmemory", "8mb")
         model.fill(client)
         wait_for("a merge", lambda: figure(self.node, "table_keys") > 0, 20)
         model.change(client, 3000)
