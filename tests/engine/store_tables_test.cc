@@ -446,6 +446,7 @@ TEST(StoreTables, APageKeepsItsDeltasThroughAMerge) {
         edit('c');
         t.finish_merges();
         edit('d');
+        t.store->checkpoint();
         t.merge();
         t.check();
         edit('e');

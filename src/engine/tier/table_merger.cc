@@ -7,7 +7,7 @@ namespace torc {
 namespace {
 
 constexpr int64_t kIdleAfterNs = 5'000'000'000;
-constexpr int64_t kSurveyEveryNs = 50'000'000;
+constexpr int64_t kSurveyEveryNs = 50'000'000, kIdleSurveyEveryNs = 1'000'000'000;
 constexpr int64_t kPauseAfterFailureNs = 1'000'000'000;  // of all merges
 constexpr int64_t kShardRetryNs = 10'000'000'000;
 constexpr int64_t kDamagedShardRetryNs = 600'000'000'000;
@@ -139,7 +139,8 @@ Result<bool> TableMerger::merge_step(MergeConditions conditions) {
     const Lsn last = context_.log.last_lsn();
     if (std::exchange(seen_lsn_, last) != last) seen_at_ns_ = now_ns;
     conditions.is_idle = now_ns - seen_at_ns_ >= kIdleAfterNs;
-    if (now_ns - surveyed_at_ns_ >= kSurveyEveryNs || surveyed_at_ns_ == 0) plan(conditions, now_ns);
+    const int64_t every_ns = conditions.is_idle && !conditions.is_eager ? kIdleSurveyEveryNs : kSurveyEveryNs;
+    if (now_ns - surveyed_at_ns_ >= every_ns || surveyed_at_ns_ == 0) plan(conditions, now_ns);
     if (!job_) return false;
     auto stepped = job_step();
     if (stepped) return true;
