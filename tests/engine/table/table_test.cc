@@ -76,6 +76,20 @@ TEST_F(TableTest, KeepsTypesEmptyKeysLargeValuesAndTheMarkOfALostValue) {
     EXPECT_EQ(found.expire_at_ms, 5);
 }
 
+// Records may have a type that ValueType doesn't name, such as that of a string in pages.
+TEST_F(TableTest, KeepsEveryTypeThatARecordCanHave) {
+    const auto writer = TableWriter::create(files_, 1, kShard).value();
+    const OwnedTableEntry key{kFirstSlot, 0, "key", "value"};
+    for (SpaceId type = 0; type < 8; ++type) {
+        const TableEntry entry{.space = type, .key = key.ref(), .type = static_cast<ValueType>(type)};
+        ASSERT_TRUE(writer->add(entry, kNoExpiry));
+    }
+    ASSERT_TRUE(writer->finish(0));
+    const auto table = rewrite(open(1), 2);
+    for (SpaceId type = 0; type < 8; ++type)
+        EXPECT_EQ(table->find(type, key.ref(), buffer_)->entry.type, static_cast<ValueType>(type));
+}
+
 TEST_F(TableTest, EntriesWithEqualPrefixesShareABlock) {
     std::map<uint64_t, OwnedTableEntry> seen;
     Entries pair;
