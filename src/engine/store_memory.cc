@@ -392,7 +392,9 @@ bool Store::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
     if (unloads && !im.logging()) return false;
     if (eviction_rests(now_ms)) return im.rest.has_room.load(std::memory_order_relaxed);
     std::unique_lock guard(im.evict_mutex, std::try_to_lock);
-    if (!guard.owns_lock()) return true;  // another thread is at it
+    // Another thread is at it. That is enough unless the writers outrun it.
+    if (!guard.owns_lock() && used_bytes() <= bound + bound / 16) return true;
+    if (!guard.owns_lock()) guard.lock();
 
     unsigned fruitless = 0;
     while (above() && pressure.handled < budget) {
@@ -418,12 +420,18 @@ bool Store::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
         } else if (!im.pool.take(candidate)) {
             continue;
         }
-        const std::unique_lock home(im.shards[shard_of(candidate.slot)].lock, std::try_to_lock);
+        Impl::Shard& shard = im.shards[shard_of(candidate.slot)];
+        const std::unique_lock home(shard.lock, std::try_to_lock);
         pressure.busy |= !home.owns_lock();
-        if (home.owns_lock() && im.evict_candidate(*this, batch, candidate, has_recalled, pressure, on_evicted)) {
+        if (!home.owns_lock()) continue;
+        // Freed bytes count at once. In the shard's own tally they would cancel out against new records, and the
+        // caller would take the step for fruitless.
+        const int64_t unreported = std::exchange(shard.unreported, 0);
+        if (im.evict_candidate(*this, batch, candidate, has_recalled, pressure, on_evicted)) {
             ++pressure.handled;
             fruitless = 0;
         }
+        im.used.fetch_add(std::exchange(shard.unreported, unreported), std::memory_order_relaxed);
     }
     return true;
 }

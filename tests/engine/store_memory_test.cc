@@ -99,6 +99,18 @@ TEST_F(StoreMemory, AFullIndexGivesBackTheRoomOfDeletedKeys) {
     EXPECT_EQ(expire_all(), 2000U);
 }
 
+TEST_F(StoreMemory, EachEvictionShowsInTheMemoryInUse) {
+    open(true);
+    set("large", std::string(4 << 20, 'v'));
+    with("large", [](const KeyRef&, Record* record) { record->set_pinned(true); });
+    for (int i = 0; i < 200; ++i) set(name(i), "v");
+    limit(4 << 20, MaxmemoryPolicy::noeviction);  // each shard may keep 256 bytes unreported
+    store_->log().flush();
+    const uint64_t used = store_->used_bytes();
+    ASSERT_TRUE(store_->evict_step(batch_, clock_.now_ms, 1, [](DbId, std::string_view) {}));
+    EXPECT_LT(store_->used_bytes(), used);
+}
+
 TEST_F(StoreMemory, ACacheDoesNotGrowWithRestarts) {
     constexpr int kFitting = 300;
     one_slot_ = true;

@@ -17,6 +17,7 @@ namespace {
 constexpr unsigned kEvictBudget = 64;    // keys per attempt
 constexpr unsigned kEvictAttempts = 16;  // attempts before a command goes on all the same
 constexpr unsigned kEvictInVain = 2;     // ... of which so many, one after the other, may free nothing
+constexpr unsigned kEvictAttemptsFarAbove = 128;  // while commands with many keys outrun eviction
 
 }  // namespace
 
@@ -69,7 +70,9 @@ bool WorkerCore::make_room() {
     EvictionChoice* choice = coordinator == nullptr ? nullptr : &coordinator->eviction_choice();
     if (node.follow.epoch() != 0) choice = &keeps_keys;
     unsigned in_vain = 0;
-    for (unsigned attempt = 0; attempt < kEvictAttempts && in_vain < kEvictInVain && is_above_maxmemory();
+    const int64_t limit = node.config.live.maxmemory_bytes.load();
+    const unsigned attempts = bytes_to_stay() - limit > limit / 16 ? kEvictAttemptsFarAbove : kEvictAttempts;
+    for (unsigned attempt = 0; attempt < attempts && in_vain < kEvictInVain && is_above_maxmemory();
          ++attempt) {
         const int64_t before = bytes_to_stay();
         const bool helped = node.store->evict_step(batch, now_ms, kEvictBudget, on_evicted, choice);
