@@ -19,7 +19,7 @@ namespace torc {
 namespace {
 
 // Rounds of sampling without finding anything to evict before that's taken for "there is nothing".
-constexpr unsigned kFruitlessRounds = 64;
+constexpr unsigned kFruitlessRounds = 64, kBusyRounds = 4;
 constexpr unsigned kBucketsPerRound = 16;
 // One of so many rounds looks at pages: with the default of five samples that finds more than the rounds evict.
 constexpr unsigned kRoundsForPages = 3;
@@ -250,6 +250,7 @@ void Store::Impl::sample(SpaceId db, ShardId shard, Pressure& pressure) {
     auto offer = [&](Record* record, SlotId slot) {
         const EvictionChoice::Verdict verdict = judge(pressure, slot, *record);
         pressure.busy |= verdict.fate == Fate::busy;
+        if (verdict.fate == Fate::busy && pressure.choice != nullptr) ++seen;  // its neighbours will be busy too
         if (verdict.fate == Fate::stays || verdict.fate == Fate::busy) return;
         ++seen;
         if (verdict.fate == Fate::unloads && !record->dirty() && !may_unload(record)) {
@@ -402,6 +403,8 @@ bool Store::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
         const bool has_recalled = !im.recall.keys.empty();
         if (fruitless == kRoundsBeforeRest && !has_recalled && im.begin_rest(stats(), now_ms))
             return im.rest.has_room.load(std::memory_order_relaxed);
+        // On a cluster, all of a node's own keys are busy while the most evictions are under way.
+        if (pressure.choice != nullptr && pressure.busy && fruitless >= kBusyRounds) return true;
         if (fruitless >= kFruitlessRounds) {
             // Samples miss records that are few among many cold ones; the counters know of them.
             const bool missed = unloads && used_bytes() <= bound + stats().record_bytes;
