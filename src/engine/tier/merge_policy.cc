@@ -8,7 +8,8 @@ namespace {
 // The share of its table that a shard's changes must reach. Write amplification is about the same number.
 constexpr uint64_t kSteadyShare = 5;
 constexpr uint64_t kDiskShortShare = 16;
-constexpr uint64_t kIdleShare = 128;
+constexpr uint64_t kIdleShare = 16;
+constexpr uint64_t kTidyShare = 128;
 constexpr uint64_t kPressedShare = 256;
 
 constexpr uint64_t kMostRewrittenPerChange = 1 << 20;  // bytes, unless a fifth of the table is dead
@@ -31,7 +32,9 @@ bool is_worth_merging(const ShardLoad& load, const MergeConditions& conditions) 
     if (load.changes < load.table_bytes / kMostRewrittenPerChange &&
         load.dead_entries * kSteadyShare < load.table_entries)
         return false;
-    if (conditions.is_idle) return load.changes + load.flushed_entries > load.table_entries / kIdleShare;
+    if (conditions.is_idle)
+        return load.changes + load.flushed_entries >
+               load.table_entries / (conditions.may_tidy ? kTidyShare : kIdleShare);
     if (conditions.is_disk_short && load.freeable > load.table_entries / kDiskShortShare) return true;
     return load.freeable >= std::max(kWorthASync, load.table_entries / kSteadyShare);
 }

@@ -31,7 +31,8 @@ struct MergeConditions {
     uint64_t fixed_bytes = 0;  // memory that neither merging nor unloading can free
     bool may_add_tables = false;
     bool is_eager = false;
-    bool is_idle = false;  // nothing was written for some seconds
+    bool is_idle = false;   // nothing was written for some seconds
+    bool may_tidy = false;  // besides: the pause is long, or follows so many writes that they needed merges
     bool is_disk_short = false;
     bool has_room_to_grow = true;  // on the disk
 };

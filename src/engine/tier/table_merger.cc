@@ -6,7 +6,7 @@
 namespace torc {
 namespace {
 
-constexpr int64_t kIdleAfterNs = 5'000'000'000;
+constexpr int64_t kIdleAfterNs = 5'000'000'000, kTidyAfterNs = 600'000'000'000;
 constexpr int64_t kSurveyEveryNs = 50'000'000, kIdleSurveyEveryNs = 1'000'000'000;
 constexpr int64_t kPauseAfterFailureNs = 1'000'000'000;  // of all merges
 constexpr int64_t kShardRetryNs = 10'000'000'000;
@@ -128,7 +128,9 @@ void TableMerger::plan(MergeConditions conditions, int64_t now_ns) {
     MergePlan due = plan_merges(loads, conditions);
     lags_ = due.lags;
     is_at_rest_ = conditions.is_idle && !job_ && due.shards.empty() && context_.tables.is_active();
+    if (is_at_rest_) has_merged_under_load_ = false;
     if (job_ || due.shards.empty()) return;
+    has_merged_under_load_ |= !conditions.is_idle;
     const bool may_grow = std::ranges::any_of(due.shards, [&](ShardId shard) { return loads[shard].grows; });
     job_.emplace(context_, std::move(due.shards), MergeJob::Terms{may_grow ? floor : least_spare_bytes()});
 }
@@ -139,6 +141,7 @@ Result<bool> TableMerger::merge_step(MergeConditions conditions) {
     const Lsn last = context_.log.last_lsn();
     if (std::exchange(seen_lsn_, last) != last) seen_at_ns_ = now_ns;
     conditions.is_idle = now_ns - seen_at_ns_ >= kIdleAfterNs;
+    conditions.may_tidy = has_merged_under_load_ || now_ns - seen_at_ns_ >= kTidyAfterNs;
     const int64_t every_ns = conditions.is_idle && !conditions.is_eager ? kIdleSurveyEveryNs : kSurveyEveryNs;
     if (now_ns - surveyed_at_ns_ >= every_ns || surveyed_at_ns_ == 0) plan(conditions, now_ns);
     if (!job_) return false;

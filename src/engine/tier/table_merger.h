@@ -72,6 +72,7 @@ class TableMerger {
     int64_t surveyed_at_ns_ = 0;
     Lsn seen_lsn_ = 0;  // the log's last, and since when it is
     int64_t seen_at_ns_ = 0;
+    bool has_merged_under_load_ = false;  // since the tables were last at rest
 
     std::atomic<unsigned> unsettled_count_{0};
     std::atomic<bool> lags_{false}, is_at_rest_{false};

@@ -42,6 +42,14 @@ TEST(MergePolicy, LeavesHotKeysAloneUntilWritesPause) {
     EXPECT_EQ(planned({hot, cold_load(10, 10'000)}, idle), ShardList{0});
 }
 
+TEST(MergePolicy, AShortPauseRewritesNoTableForAFewChanges) {
+    MergeConditions idle = kRoomy;
+    idle.is_idle = true;
+    EXPECT_EQ(planned({cold_load(200, 10'000), cold_load(700, 10'000)}, idle), ShardList{1});
+    idle.may_tidy = true;
+    EXPECT_EQ(planned({cold_load(200, 10'000), cold_load(70, 10'000)}, idle), ShardList{0});
+}
+
 TEST(MergePolicy, RewritesLargeValuesOnlyForManyChanges) {
     MergeConditions idle = kRoomy;
     idle.is_idle = true;
