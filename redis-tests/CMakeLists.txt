@@ -59,7 +59,8 @@ if(TARGET torc-server)
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --tables --differences ${differences} ${data_cases})
   torc_test(FULL NAME compat.tables-cluster-of-one LABELS compat TIMEOUT 1200
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --tables --server-arg --cluster-enabled --server-arg yes
-      --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt ${data_cases})
+      --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt
+      --only hash: --only list: --only "set type:" --only stream: --only large: --only scan: --only expire ${cases})
   torc_test(FULL NAME compat.tables-random LABELS compat TIMEOUT 600
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --tables --random --hardship --seed 1 --count 40 --length 100)
 endif()

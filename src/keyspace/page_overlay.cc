@@ -137,7 +137,8 @@ class PageOverlay::Set final : public StreamedSet {
         if (change != nullptr) return !change->erased;
         const Lookup found = look_up(page);
         // A table's filter may be wrong. A command that can run anew learns that from its fetch.
-        if (!found.address.is_in_table() || overlay_.may_run_anew()) return found.state != Lookup::State::absent;
+        if (!found.address.is_in_table() || overlay_.may_run_anew())
+            return found.state != Lookup::State::absent;
         return is_stored(overlay_.store_, db_, PageName(collection_, page).ref(slot_, seed_));
     }
 

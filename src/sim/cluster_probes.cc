@@ -83,8 +83,8 @@ std::string miscounted_shards(SimCluster& cluster) {
         if (machine.has_flipped_bit || machine.process->node().loading()) continue;
         Store& store = *machine.process->node().core().store;
         if (const TableStats tables = store.table_stats(); tables.tables != 0)
-            cluster.say(fmt::format("machine {} has {} tables, and has merged {} times since its start", index,
-                                    tables.tables, tables.merges));
+            cluster.say(fmt::format("machine {} has {} tables, and has merged {} times since its start",
+                                    index, tables.tables, tables.merges));
         for (ShardId shard = 0; shard < kShards; ++shard) {
             if (store.table_generation(shard) == 0) continue;
             const ShardSums kept = kept_sums(machine.process->cluster(), shard);
