@@ -17,7 +17,8 @@ constexpr double kSegmentBytes = 64 << 20;
 constexpr double kSpace = 2;       // compaction-max-space-percent
 constexpr double kUneven = 1.05;   // the fullest node of a ring over the mean
 constexpr double kWrapping = 100;  // bytes around a value: the command's words, headers, a cell's history
-/// A shard is merged when its changes reach this share of its table. So a changed entry is rewritten five times.
+/// A shard is merged when its changes reach this share of its table. So a changed entry is rewritten five
+/// times.
 constexpr double kUnmerged = 0.2;
 constexpr unsigned kMostNodes = 256, kLeastNodes = 3;
 
@@ -84,7 +85,8 @@ std::string why_so_many(const DataSize& data, const Demand& demand, unsigned nod
 
 double memory_of(const DataSize& data, double in_memory) {
     return data.process_bytes + data.record_bytes * kRecordSlack * in_memory +
-           data.index_bytes * kIndexSlack * share_in_log(in_memory) + (in_memory == 1 ? 0 : data.table_index_bytes);
+           data.index_bytes * kIndexSlack * share_in_log(in_memory) +
+           (in_memory == 1 ? 0 : data.table_index_bytes);
 }
 
 double disk_of(const DataSize& data, double in_memory) {
@@ -124,7 +126,8 @@ ClusterSize size_cluster(const DataSize& data, const Demand& demand) {
         {"disk_per_node", load.disk, Unit::bytes,
          demand.in_memory == 1
              ? "twice the live data, which is compaction's limit for the log, plus four segments of 64 MB"
-             : "compressed tables, twice the log of hot and recently written keys, and four segments of 64 MB"},
+             : "compressed tables, twice the log of hot and recently written keys, and four segments of 64 "
+               "MB"},
         {"disk_writes_per_node", load.disk_writes, Unit::bytes_per_second,
          demand.in_memory == 1
              ? "each replica logs each write, and compaction rewrites it once"

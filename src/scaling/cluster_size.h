@@ -14,10 +14,10 @@ struct DataSize {
     double records = 0;       // in index and log: a key's own, and the pages of a large value
     double record_bytes = 0;  // in memory, without the index
     double index_bytes = 0;
-    double log_bytes = 0;      // on disk, without the hint files
-    double value_bytes = 0;    // as they cross the network
-    double process_bytes = 0;  // what an empty node takes; once for each node
-    double table_bytes = 0;    // compressed, if all of the data were in tables
+    double log_bytes = 0;          // on disk, without the hint files
+    double value_bytes = 0;        // as they cross the network
+    double process_bytes = 0;      // what an empty node takes; once for each node
+    double table_bytes = 0;        // compressed, if all of the data were in tables
     double table_index_bytes = 0;  // their filters and block indexes, in memory and on disk
 };
 

@@ -139,7 +139,8 @@ Result<void> DataSample::measure(TrialServer& server, bool cluster, DataSize& si
         const double entries = keys + (paged ? records / kBytesOfPage : 0);
         const double plain = std::max(logged - entries * kSavedByEntry, entries);
         size.table_bytes += plain * table_compression_of(group.kept);
-        size.table_index_bytes += entries * kFilterBytes + std::min(entries, plain / kFilledBlockBytes) * kFenceBytes;
+        size.table_index_bytes +=
+            entries * kFilterBytes + std::min(entries, plain / kFilledBlockBytes) * kFenceBytes;
         if (!paged && records / keys > kLargeBlock) size.record_bytes += keys * kPage;
     }
     size.keys += all_keys_;

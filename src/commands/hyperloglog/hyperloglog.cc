@@ -39,8 +39,8 @@ hll::CountCache& count_cache() {
     return *cache;
 }
 
-/// On a single server with a log, dense registers move into a page at their first change, so that the log gets
-/// the changed bytes and not 12 KB.
+/// On a single server with a log, dense registers move into a page at their first change, so that the log
+/// gets the changed bytes and not 12 KB.
 void store_registers(Call& call, std::string_view key, const FoundString& old, std::string_view changed) {
     if (!old.exists || !hll::is_dense(old.bytes) || call.node.cluster() != nullptr ||
         !call.node.config().live.appendonly.load(std::memory_order_relaxed))

@@ -111,7 +111,8 @@ TEST_F(ServeWaits, AGroupsReaderIsToldWhenItsStreamExpires) {
 TEST_F(ServeWaits, TheReplyOfAMoveComesBeforeItsInvalidation) {
     start();
     Connection& mover = connect();
-    for (const char* const command : {"HELLO 3", "CLIENT TRACKING on", "LLEN taken", "BLMOVE list taken LEFT LEFT 0"})
+    for (const char* const command :
+         {"HELLO 3", "CLIENT TRACKING on", "LLEN taken", "BLMOVE list taken LEFT LEFT 0"})
         mover(command);
     connect()("RPUSH list job");
     settle();
