@@ -258,6 +258,10 @@ void Node::on_maintenance_wanted(std::function<void()>) {}
 int64_t Node::maintenance_step() {
     return ++FakeNode::current().maintenance_steps < 10 ? 0 : 1000;
 }
+int64_t Node::memory_step() {
+    return 1'000'000;
+}
+void Node::set_max_open_tables(size_t) {}
 bool Node::warm_step() {
     return ++FakeNode::current().warm_steps < 5;
 }
