@@ -178,7 +178,8 @@ TEST_F(StoreTest, AChoiceSaysWhatBecomesOfEachRecordUnderAPolicyThatDeletes) {
         store_->set_memory_policy(1, MaxmemoryPolicy::volatile_lru, 5, 10, 1);
         ChoiceByName choice;
         auto none = [](DbId, std::string_view) { FAIL(); };
-        for (int i = 0; i < 500; ++i) (void)store_->evict_step(batch_, clock_.now_ms, 100, none, &choice);
+        // A step ends early among keys that are on their way.
+        for (int i = 0; i < 8000; ++i) (void)store_->evict_step(batch_, clock_.now_ms, 100, none, &choice);
         EXPECT_EQ(choice.taken.size(), 300u);
         EXPECT_EQ(store_->stats().unloaded_keys, log ? 300u : 0u);
         EXPECT_EQ(store_->stats().resident_keys, log ? 600u : 900u);

@@ -52,7 +52,7 @@ TEST(MergePolicy, AShortPauseRewritesNoTableForAFewChanges) {
 
 TEST(MergePolicy, RewritesLargeValuesOnlyForManyChanges) {
     MergeConditions idle = kRoomy;
-    idle.is_idle = true;
+    idle.is_idle = idle.may_tidy = true;
     ShardLoad large = cold_load(1, 20);
     large.table_bytes = 1 << 30;
     EXPECT_EQ(planned({large}, idle), ShardList{});
