@@ -34,7 +34,8 @@ set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.Cos
 set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAlgebra*)
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
-    LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* LinearizableTrials.StrictKeysAreNot*)
+    LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* UnloggedSwitches.*
+    LinearizableTrials.StrictKeysAreNot*)
 
 # The precompiled header that all test binaries share.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/test_pch.cc "")
