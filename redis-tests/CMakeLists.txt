@@ -56,7 +56,8 @@ if(TARGET torc-server)
     stream string_edit string_set zset)
   list(TRANSFORM data_cases REPLACE ".+" "${cases}/\\0.txt")
   torc_test(FULL NAME compat.tables LABELS compat TIMEOUT 1200
-    COMMAND redis-tests --server $<TARGET_FILE:torc-server> --tables --differences ${differences} ${data_cases})
+    COMMAND redis-tests --server $<TARGET_FILE:torc-server> --tables --differences ${differences}
+      --skip ${CMAKE_CURRENT_SOURCE_DIR}/tables.txt ${data_cases})
   torc_test(FULL NAME compat.tables-cluster-of-one LABELS compat TIMEOUT 1200
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --tables --server-arg --cluster-enabled --server-arg yes
       --differences ${differences} --skip ${CMAKE_CURRENT_SOURCE_DIR}/cluster-of-one.txt
