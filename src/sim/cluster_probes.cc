@@ -35,8 +35,11 @@ std::vector<ReplyTree> ask_in_pipeline(SimCluster& cluster, unsigned machine,
     std::vector<ReplyTree> replies;
     SimConnection connection(cluster, machine, 1, [&](const std::string& more) {
         received += more;
-        for (ReplyTree reply; const size_t size = parse_reply(received, reply);) {
-            replies.push_back(reply);
+        while (true) {
+            ReplyTree reply;
+            const size_t size = parse_reply(received, reply);
+            if (size == 0) break;
+            replies.push_back(std::move(reply));
             received.erase(0, size);
         }
     });

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "commands/call.h"
+#include "commands/effects/key_events.h"
 #include "commands/hash/hash_replication.h"
 #include "commands/keys/expiry_argument.h"
 #include "resp/number.h"

@@ -21,6 +21,7 @@ Result<std::vector<std::string>> damage_of_table(Disk& disk, const DirectoryFile
     report.bytes += (*opened)->file_bytes();
 
     std::vector<std::string> lines;
+    lines.reserve(findings.damaged_blocks.size());
     for (const TableRange& range : findings.damaged_blocks)
         lines.push_back(fmt::format("{}: a block of {} is damaged", table.path, describe_table_range(range)));
     for (const TableRange& range : (*opened)->footer().damage)

@@ -62,7 +62,8 @@ bool LogStream::note_failure(LogAddress address) {
 void LogStream::keep_head(Item& item) {
     StoredRecord& stored = item.stored;
     std::string head;
-    head.reserve(sizeof head + stored.key.size());  // on the heap, so that the view survives a move
+    // More than fits inside the string, so that the bytes are on the heap and the view survives a move.
+    head.reserve(head.capacity() + 1 + stored.key.size());
     head.append(stored.key).swap(stored.bytes);
     stored.key = stored.bytes;
     stored.value = {};

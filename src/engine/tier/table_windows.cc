@@ -44,7 +44,7 @@ std::shared_ptr<const TableWindow> TableWindows::cached(const ShardTable& table,
 Result<std::shared_ptr<const TableWindow>> TableWindows::get(const ShardTable& table,
                                                              const TablePoint& point) {
     if (auto window = cached(table, point)) return window;
-    const auto window = std::make_shared<TableWindow>();
+    auto window = std::make_shared<TableWindow>();
     window->generation = table.generation();
     window->range = range_at(table, point);
     const auto is_complete = table.read(window->range, [&](const TableEntry& entry, LogAddress address) {

@@ -8,7 +8,8 @@ namespace torc {
 
 void MemoryOverhead::sample(Store& store, uint64_t exempt_bytes) {
     if (!allocator_use_) return;
-    // Shards report freed bytes sooner than new ones, so the difference can be negative in an almost empty store.
+    // Shards report freed bytes sooner than new ones, so the difference can be negative in an almost empty
+    // store.
     const uint64_t used = store.used_bytes();
     const uint64_t known = used - std::min(used, store.other_bytes());
     // The log's buffer doesn't count, as in Redis: what is evicted makes it grow.

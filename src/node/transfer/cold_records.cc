@@ -41,16 +41,16 @@ const StoredRecord* ColdRecords::find(SpaceId space, const KeyRef& key, LogAddre
                 need);
 }
 
-const StoredRecord* ColdRecords::find(LogAddress address, Asked asked, Need need) {
+const StoredRecord* ColdRecords::find(LogAddress address, const Asked& asked, Need need) {
     if (auto node = older_.extract(address.units)) recent_.insert(std::move(node));
     if (const auto at = recent_.find(address.units); at != recent_.end()) {
         if (at->second.asked == asked) return &at->second.stored;
         if (need == Need::now) drop(address);  // two keys share an address in a table
     }
     if (need == Need::now)
-        wanted_.try_emplace(address.units, std::move(asked));
+        wanted_.try_emplace(address.units, asked);
     else if (perhaps_.size() < kMostPerhaps)
-        perhaps_.try_emplace(address.units, std::move(asked));
+        perhaps_.try_emplace(address.units, asked);
     return nullptr;
 }
 

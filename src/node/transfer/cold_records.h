@@ -64,7 +64,7 @@ class ColdRecords {
         std::atomic<bool> busy{false};
         Records records;  // only touched by the worker while not busy
     };
-    const StoredRecord* find(LogAddress address, Asked asked, Need need);
+    const StoredRecord* find(LogAddress address, const Asked& asked, Need need);
     void clear(Records& records);
 
     WorkerHost& host_;
