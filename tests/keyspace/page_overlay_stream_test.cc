@@ -164,5 +164,18 @@ TEST_F(PageStreams, AStreamIsTrimmedWithItsReferences) {
     EXPECT_EQ(call("XLEN x"), integer(10));
 }
 
+TEST_F(PageStreams, ACappedStreamReusesPagesThatWereOnlyOnDisk) {
+    const auto renew_all_entries = [this] {
+        for (int i = 0; i < 100; ++i) call(fmt::format("XADD x MAXLEN 100 * f {:.<1600}", i));
+        crash_and_restart();
+        return pages_after_freeing();
+    };
+    const uint64_t first = renew_all_entries();
+    renew_all_entries();
+    EXPECT_EQ(call("XTRIM x MAXLEN 20"), integer(80));
+    EXPECT_LE(renew_all_entries(), first + 2);
+    EXPECT_TRUE(call("XRANGE x - +").starts_with("*100\r\n"));
+}
+
 }  // namespace
 }  // namespace torc

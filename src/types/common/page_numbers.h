@@ -1,6 +1,7 @@
-// Gives out numbers for the pages of a collection and takes them back: those that are free form a chain, each
-// page holding the number of the next. All numbers ever given out are below bound(), so whoever frees the
-// whole collection finds every page.
+// Gives out numbers for the pages of a collection and takes them back. Free pages form a chain, in which each
+// holds the number of the next. A page that is only on disk is not fetched to be freed: its number is
+// appended to the chain's first page, and it keeps its bytes until it is used again. All numbers ever given
+// out are below bound(), so whoever frees the whole collection finds every page.
 #pragma once
 
 #include "types/common/page_set.h"
@@ -14,8 +15,8 @@ class PageNumbers {
     PageNumbers() = default;
     PageNumbers(PageNumber bound, PageNumber first_free) : bound_(bound), first_free_(first_free) {}
 
+    /// The caller must make() the page.
     PageNumber take(PageSet& pages);
-    /// One that's only on disk isn't fetched for this: it stays, unused, until the collection goes.
     void give_back(PageSet& pages, PageNumber page);
 
     PageNumber bound() const { return bound_; }
