@@ -56,5 +56,6 @@ std::span<const CommandSpec> torc_data_commands();
 std::span<const CommandSpec> torc_on_commands();
 std::span<const CommandSpec> torc_plan_commands();
 std::span<const CommandSpec> history_commands();
+std::span<const CommandSpec> torc_backup_commands();
 
 }  // namespace torc

@@ -86,6 +86,11 @@ struct PersistenceFacts {
     uint64_t table_merges = 0, failed_table_merges = 0, table_bytes_written = 0;
     uint64_t table_reads = 0, table_false_positives = 0;
     bool tables_at_rest = true;  // also without tables
+    int64_t copied_at_s = 0;     // end of the last `torc backup` that included this node; 0: none
+    int64_t copy_age_s = -1;     // -1: none
+    int64_t retained_since_s = 0;  // the oldest time that `log-retention` can restore; 0: none
+    uint64_t retained_bytes = 0;   // that only the archive keeps on disk
+    uint64_t backup_leases = 0;
 };
 
 struct TrafficFacts {

@@ -13,6 +13,7 @@
 
 namespace torc {
 
+class BackupAccess;
 class Channels;
 class Clients;
 class Clock;
@@ -63,6 +64,7 @@ class NodeView {
     virtual Following& following() = 0;        // commands/following.h
     virtual ClusterView* cluster() = 0;  // commands/cluster_view.h; null: a node on its own
     virtual Followers* followers() { return nullptr; }  // commands/followers.h; null: nobody can follow
+    virtual BackupAccess* backup_access() { return nullptr; }  // commands/backup_access.h; null: none
 
     virtual NodeFacts facts() const = 0;
     /// Databases that hold keys, by number.
