@@ -31,6 +31,37 @@ struct KeyRef {
 
 /// What a value is. The numbers are on disk: never reuse one.
 /// `cell`: what a clustered node keeps instead of a bare value (repl/cell/cell.h); its own bytes say of what type.
-enum class ValueType : uint8_t { string = 0, list = 1, set = 2, zset = 3, hash = 4, stream = 5, cell = 6 };
+enum class ValueType : uint8_t {
+    string = 0,
+    list = 1,
+    set = 2,
+    zset = 3,
+    hash = 4,
+    stream = 5,
+    cell = 6,
+    // 7 is a string in pages (types/large_string.h).
+    json = 8,
+    bloom = 9,
+};
+
+/// The types that Redis has in modules. Such a value is a run of bytes that is stored, paged and replicated as a
+/// string is. Its first byte, the layout, names its type; so does that of its root, which has bit 0 set as well.
+inline constexpr bool is_module_type(ValueType type) {
+    return type >= ValueType::json;
+}
+inline constexpr char module_layout(ValueType type) {
+    return static_cast<char>((static_cast<unsigned>(type) - 7) << 6);
+}
+inline constexpr char kJsonLayout = module_layout(ValueType::json);    // 0x40
+inline constexpr char kBloomLayout = module_layout(ValueType::bloom);  // 0x80
+
+/// Records in memory and tables have three bits for a type, and store 7 for all types from 7 on.
+inline constexpr uint8_t three_bit_type(ValueType type) {
+    return is_module_type(type) ? 7 : static_cast<uint8_t>(type);
+}
+/// The type of a value that is stored as 7.
+inline constexpr ValueType type_by_layout(std::string_view value) {
+    return static_cast<ValueType>(7 + (value.empty() ? 0 : static_cast<uint8_t>(value[0]) >> 6));
+}
 
 }  // namespace torc

@@ -107,6 +107,8 @@ enum CommandCategory : uint64_t {
     kCatConnection = 1ull << 18,
     kCatTransaction = 1ull << 19,
     kCatScripting = 1ull << 20,
+    kCatJson = 1ull << 21,
+    kCatBloom = 1ull << 22,
 };
 
 enum KeySpecFlag : uint32_t {

@@ -1,6 +1,8 @@
 // What a plain keyspace, one value for each key, says to the questions of a cluster.
 #include "commands/keyspace.h"
 
+#include "commands/module_values.h"
+
 namespace torc {
 
 void Keyspace::add(std::string_view key, int64_t, std::string_view result, int64_t expire_at_ms) {
@@ -14,7 +16,8 @@ void Keyspace::add_decimal(std::string_view key, long double, std::string_view r
 Siblings Keyspace::siblings(std::string_view key) {
     Siblings found{std::string(kEmptyContext), {}, kNoExpiry};
     if (const auto value = find(key)) {
-        found.values.emplace_back(value->bytes);
+        found.values.push_back(whole_bytes(value->bytes, module_pages(*this, key, *value)));
+        found.types.push_back(value->type);
         found.expire_at_ms = value->expire_at_ms;
     }
     return found;
@@ -24,6 +27,13 @@ bool Keyspace::put_resolved(std::string_view key, std::string_view token, std::s
                             int64_t expire_at_ms) {
     if (token != kEmptyContext) return false;
     put(key, ValueType::string, bytes, expire_at_ms);
+    return true;
+}
+
+bool Keyspace::put_resolved_as(std::string_view key, std::string_view token, ValueType, std::string_view bytes,
+                               int64_t expire_at_ms) {
+    if (token != kEmptyContext) return false;
+    put_module_value(*this, key, bytes, expire_at_ms);
     return true;
 }
 

@@ -31,6 +31,7 @@ struct Siblings {
     std::string token;                // names what was seen; printable
     std::vector<std::string> values;  // the one that GET shows first; empty: no such key
     int64_t expire_at_ms = kNoExpiry;
+    std::vector<ValueType> types = {};  // of the values; may be empty if all are strings
 };
 inline constexpr std::string_view kEmptyContext = "-";  // the token of nothing seen
 
@@ -115,6 +116,9 @@ class Keyspace {
     /// no token of siblings().
     virtual bool put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
                               int64_t expire_at_ms);
+    /// As put_resolved(), for the whole value of a module type.
+    virtual bool put_resolved_as(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
+                                 int64_t expire_at_ms);
 
     // ---- whole databases
     virtual unsigned db() const = 0;  // logical index of this face

@@ -100,7 +100,7 @@ std::optional<RestoredValue> large_collection_for(CommandPipe& server, std::stri
         !server.ask({"INFO", "cluster"}).value_or("").contains("cluster_enabled:1"))
         return std::nullopt;
     auto value = read_payload(payload);
-    if (!value || value->type == ValueType::string) return std::nullopt;
+    if (!value || value->type == ValueType::string || is_module_type(value->type)) return std::nullopt;
     size_t bytes = value->bytes.size();
     for (const std::string& element : value->elements) bytes += element.size() + kBytesPerElement;
     if (bytes < kLeastBytes) return std::nullopt;

@@ -44,7 +44,7 @@ RdbDialect dialect_of_payload(std::string_view payload);
 
 struct RestoredValue {
     ValueType type = ValueType::string;
-    std::string bytes;                  // of a string, or a stream's record
+    std::string bytes;                  // of a string or a module type, or a stream's record
     std::vector<std::string> elements;  // of a collection, this and the next two as in CollectionView
     std::vector<double> scores;
     std::vector<int64_t> fields_expire_at;

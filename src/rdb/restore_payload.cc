@@ -10,6 +10,7 @@
 #include "base/crc64.h"
 #include "rdb/dump_payload.h"
 #include "rdb/module_data.h"
+#include "rdb/module_payload.h"
 #include "rdb/payload_codec.h"
 #include "rdb/rdb_mark.h"
 #include "rdb/stream_payload.h"
@@ -166,6 +167,7 @@ bool read_value(std::string_view payload, RestoredValue& value) {
     uint8_t first = in.byte();
     if (first == rdb_mark::kKeyMetadata && dialect == RdbDialect::redis && pass_key_metadata(in))
         first = in.byte();
+    if (first == kModuleType) return read_module_value(in, value);
     const auto type = static_cast<PayloadType>(first);
     if (dialect == RdbDialect::valkey && type > PayloadType::hash_with_absolute_expiry) return false;
     const auto is = [&](ValueType what) { value.type = what; };
@@ -232,7 +234,8 @@ bool read_value(std::string_view payload, RestoredValue& value) {
 
 /// Redis has no empty collections, and no element twice but in a list.
 bool is_whole(const RestoredValue& value) {
-    if (value.type == ValueType::string || value.type == ValueType::stream) return true;
+    if (value.type == ValueType::string || value.type == ValueType::stream || is_module_type(value.type))
+        return true;
     const size_t step = value.type == ValueType::hash ? 2 : 1;
     if (value.elements.empty() || value.elements.size() % step != 0) return false;
     if (value.type == ValueType::list) return true;
@@ -271,7 +274,7 @@ bool is_empty_collection(std::string_view payload) {
     constexpr size_t kLongestEmptyBytes = 48;  // a list of two empty nodes fits
     RestoredValue value;
     return payload.size() <= kLongestEmptyBytes && read_value(payload, value) && value.elements.empty() &&
-           value.type != ValueType::string && value.type != ValueType::stream;
+           value.type != ValueType::string && value.type != ValueType::stream && !is_module_type(value.type);
 }
 
 }  // namespace torc

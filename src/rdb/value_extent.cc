@@ -3,6 +3,7 @@
 #include <cstdint>
 
 #include "rdb/module_data.h"
+#include "rdb/module_payload.h"
 #include "rdb/stream_payload.h"
 
 namespace torc {
@@ -82,7 +83,10 @@ bool is_known_type(uint8_t type, RdbDialect dialect) {
 }
 
 std::string lacking_type_name(uint8_t type, std::string_view value) {
-    if (type == kModuleType) return module_type_name(PayloadReader(value).length());
+    if (type == kModuleType) {
+        const uint64_t id = PayloadReader(value).length();
+        return can_read_module(id) ? "" : module_type_name(id);
+    }
     return type == kArrayType ? "array" : "";
 }
 

@@ -9,8 +9,8 @@
 
 namespace torc {
 
-/// Types that Torc can skip but not store.
-inline constexpr uint8_t kModuleType = 7, kArrayType = 28;
+/// Torc can skip arrays, but not store them.
+inline constexpr uint8_t kArrayType = 28;
 
 /// False for types of servers that are newer than Redis 8.8 and Valkey 9.1.
 bool is_known_type(uint8_t type, RdbDialect dialect);

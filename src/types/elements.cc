@@ -196,6 +196,8 @@ std::string record_of_elements(ValueType type, std::span<const Element> elements
             return stream_record(elements);
         case ValueType::string:
         case ValueType::cell:
+        case ValueType::json:
+        case ValueType::bloom:
             break;
     }
     TORC_CHECK(!"not a collection");

@@ -20,6 +20,13 @@ LargeString::LargeString(PageSet& pages, std::string_view record, size_t page_by
     bound_ = load_le<PageNumber>(record.data() + 9);
     size_ = load_le<uint64_t>(record.data() + 13);
     if (is_in_one_page(record)) page_bytes_ = size_;
+    module_layout_ = module_layout(type_by_layout(record));
+}
+
+LargeString LargeString::of_type(PageSet& pages, ValueType type) {
+    LargeString text(pages);
+    if (is_module_type(type)) text.module_layout_ = module_layout(type);
+    return text;
 }
 
 std::string LargeString::store_in_one_page(PageSet& pages, std::string_view bytes) {
@@ -46,7 +53,7 @@ void LargeString::update_one_page(PageSet& pages, std::string_view bytes) {
 }
 
 std::string LargeString::record() const {
-    std::string record(1, '\1');
+    std::string record(1, static_cast<char>(module_layout_ | 1));
     append_le(record, pages_->collection());
     append_le(record, bound_);
     append_le(record, size_);

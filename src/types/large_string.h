@@ -9,6 +9,8 @@
 //
 // With bit 1 of the layout, page 0 holds the whole string, which is read without a copy and keeps its length.
 // A change of its expiry, or of a few registers of a HyperLogLog, then logs little.
+//
+// A large value of a module type is such a string too. The two highest bits of its layout name the type.
 #pragma once
 
 #include <algorithm>
@@ -44,6 +46,8 @@ class LargeString {
     /// An empty one.
     explicit LargeString(PageSet& pages, size_t page_bytes = kPageBytes)
         : pages_(&pages), page_bytes_(page_bytes) {}
+    /// An empty one whose record names a module type (base/types.h), if `type` is one.
+    static LargeString of_type(PageSet& pages, ValueType type);
     /// As its record says.
     LargeString(PageSet& pages, std::string_view record, size_t page_bytes = kPageBytes);
 
@@ -80,6 +84,7 @@ class LargeString {
     size_t page_bytes_;
     PageNumber bound_ = 0;
     uint64_t size_ = 0;
+    char module_layout_ = 0;
 };
 
 }  // namespace torc

@@ -267,6 +267,8 @@ bool is_sound_record(ValueType type, std::string_view record) {
             return is_sound_stream(record);
         case ValueType::string:
         case ValueType::cell:
+        case ValueType::json:
+        case ValueType::bloom:
             break;
     }
     return false;

@@ -4,9 +4,11 @@
 
 #include "commands/hash/hash_access.h"
 #include "commands/list/list_argument.h"
+#include "commands/module_values.h"
 #include "commands/set/set_access.h"
 #include "commands/stream/stream_argument.h"
 #include "commands/zset/stored_zset.h"
+#include "rdb/module_payload.h"
 #include "rdb/stream_payload.h"
 
 namespace torc {
@@ -54,6 +56,7 @@ bool put_members(Call& call, std::string_view key, const RestoredValue& value, i
 std::string dump_value(const Value& value, PageSet* pages, int64_t now_ms, bool compress) {
     if (value.type == ValueType::string) return dump_string(value.bytes, compress);
     if (value.type == ValueType::stream) return dump_stream(StreamValue(value.bytes, pages), compress);
+    if (is_module_type(value.type)) return dump_module_value(whole_bytes(value.bytes, pages), compress);
     CollectionView view;
     std::deque<std::string> members;
     view.type = value.type;
@@ -77,6 +80,10 @@ std::string dump_value(const Value& value, PageSet* pages, int64_t now_ms, bool 
 }
 
 bool put_collection(Call& call, std::string_view key, const RestoredValue& value, int64_t expire_at_ms) {
+    if (is_module_type(value.type)) {
+        put_module_value(call.keys, key, value.bytes, expire_at_ms);
+        return true;
+    }
     if (value.type == ValueType::list) {
         FoundList list;
         for (const std::string& element : value.elements) list.list.push_back(element);

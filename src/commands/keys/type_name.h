@@ -25,6 +25,10 @@ constexpr std::string_view type_name(ValueType type) {
             return "stream";
         case ValueType::cell:
             return "cell";
+        case ValueType::json:
+            return "ReJSON-RL";
+        case ValueType::bloom:
+            return "MBbloom--";
     }
     return "unknown";
 }

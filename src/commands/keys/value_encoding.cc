@@ -26,6 +26,9 @@ std::string_view value_encoding(Call& call, std::string_view key, const Value& v
             return HashValue(value.bytes).encoding();
         case ValueType::set:
             return SetValue(value.bytes).encoding();
+        case ValueType::json:
+        case ValueType::bloom:
+            return "raw";
         case ValueType::stream:
         case ValueType::cell:
             return type_name(value.type);

@@ -63,6 +63,8 @@ constexpr BitName kCategoryNames[] = {
     {kCatConnection, "connection"},
     {kCatTransaction, "transaction"},
     {kCatScripting, "scripting"},
+    {kCatJson, "json"},
+    {kCatBloom, "bloom"},
 };
 
 constexpr BitName kKeyFlagNames[] = {

@@ -46,7 +46,7 @@ Record* Record::create(std::string_view key, ValueType type, std::string_view va
     TORC_CHECK((reinterpret_cast<uintptr_t>(memory) & 15) == 0);
     auto* record = static_cast<Record*>(memory);
 
-    uint64_t word = static_cast<uint64_t>(type) << kTypeShift;
+    uint64_t word = uint64_t{three_bit_type(type)} << kTypeShift;
     if (has_expiry) word |= kExpiryBit;
     if (extended)
         word |= kExtendedBit;

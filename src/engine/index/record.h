@@ -56,13 +56,16 @@ class Record {
     /// The same for a part of the value: puts `added` bytes, still to be filled, in the place of `removed` ones.
     bool splice_in_place(size_t offset, size_t removed, size_t added);
 
-    ValueType type() const { return static_cast<ValueType>((word() >> kTypeShift) & 7); }
+    ValueType type() const {
+        const auto bits = (word() >> kTypeShift) & 7;
+        return __builtin_expect(bits == 7, 0) ? type_by_layout(value()) : static_cast<ValueType>(bits);
+    }
     int64_t expire_at_ms() const { return has_expiry() ? load_le<int64_t>(bytes() + kHeader) : kNoExpiry; }
     /// Only when has_expiry(): a record gains or loses the field by being created anew.
     void set_expire_at_ms(int64_t at) { store_le<int64_t>(bytes() + kHeader, at); }
     bool has_expiry() const { return (word() & kExpiryBit) != 0; }
     void set_type(ValueType type) {
-        set_word((word() & ~(7ULL << kTypeShift)) | (static_cast<uint64_t>(type) << kTypeShift));
+        set_word((word() & ~(7ULL << kTypeShift)) | (uint64_t{three_bit_type(type)} << kTypeShift));
     }
 
     LogAddress address() const { return {word() & kAddressMask}; }

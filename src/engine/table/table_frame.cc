@@ -98,7 +98,7 @@ size_t table_entry_size(const TableEntry& entry) {
 void append_table_entry(std::string& to, const TableEntry& entry) {
     const bool has_expiry = entry.expire_at_ms != kNoExpiry;
     ByteWriter out(to, table_entry_size(entry));
-    out.fixed(static_cast<uint8_t>(static_cast<uint8_t>(entry.type) | (has_expiry ? kEntryHasExpiry : 0) |
+    out.fixed(static_cast<uint8_t>(three_bit_type(entry.type) | (has_expiry ? kEntryHasExpiry : 0) |
                                    (entry.value_damaged ? kEntryValueDamaged : 0)));
     out.varint(entry.key.bytes.size());
     out.varint(entry.value.size());
@@ -116,6 +116,7 @@ bool read_table_entry(ByteReader& from, TableEntry& entry) {
     entry.expire_at_ms = (flags & kEntryHasExpiry) != 0 ? from.fixed<int64_t>() : kNoExpiry;
     entry.key.bytes = from.bytes(key_size);
     entry.value = from.bytes(value_size);
+    if ((flags & kEntryTypeMask) == kEntryTypeMask) entry.type = type_by_layout(entry.value);
     return from.ok() && flags < 2 * kEntryValueDamaged;
 }
 

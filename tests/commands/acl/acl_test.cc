@@ -98,7 +98,7 @@ TEST_F(AclTest, WhoIsRemovedIsClosed) {
 }
 
 TEST_F(AclTest, CategoriesAndTheirCommands) {
-    EXPECT_TRUE(run("ACL CAT").starts_with("*21\r\n$8\r\nkeyspace\r\n"));
+    EXPECT_TRUE(run("ACL CAT").starts_with("*23\r\n$8\r\nkeyspace\r\n"));
     EXPECT_NE(run("ACL CAT bitmap").find(bulk("setbit")), std::string::npos);
     EXPECT_NE(run("ACL CAT Dangerous").find(bulk("acl|setuser")), std::string::npos);
     EXPECT_EQ(run("ACL CAT nosuch"), "-ERR Unknown category 'nosuch'\r\n");

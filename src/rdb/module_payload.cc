@@ -1,0 +1,58 @@
+#include "rdb/module_payload.h"
+
+#include <algorithm>
+#include <initializer_list>
+
+#include "base/check.h"
+#include "rdb/module_data.h"
+
+namespace torc {
+namespace {
+
+struct ModuleFormat {
+    ValueType type;
+    std::string_view name;
+    unsigned oldest_version, newest_version;  // of the encodings that are read
+    unsigned written_version;
+    /// Reads the fields before the end mark, and makes the whole value of them.
+    bool (*read)(PayloadReader& in, unsigned version, std::string& bytes);
+    void (*append)(std::string& out, std::string_view bytes, bool compress);
+};
+
+constexpr std::initializer_list<ModuleFormat> kModuleFormats = {};
+
+const ModuleFormat* module_format(uint64_t id) {
+    const unsigned version = module_type_version(id);
+    for (const ModuleFormat& format : kModuleFormats)
+        if (id == module_type_id(format.name, version) && version >= format.oldest_version &&
+            version <= format.newest_version)
+            return &format;
+    return nullptr;
+}
+
+}  // namespace
+
+bool can_read_module(uint64_t id) {
+    return module_format(id) != nullptr;
+}
+
+bool read_module_value(PayloadReader& in, RestoredValue& value) {
+    const uint64_t id = in.length();
+    const ModuleFormat* const format = module_format(id);
+    if (format == nullptr) return false;
+    value.type = format->type;
+    return format->read(in, module_type_version(id), value.bytes) && read_module_end(in);
+}
+
+std::string dump_module_value(std::string_view bytes, bool compress) {
+    const auto* const format = std::ranges::find(kModuleFormats, type_by_layout(bytes), &ModuleFormat::type);
+    TORC_CHECK(format != kModuleFormats.end());
+    std::string out(1, static_cast<char>(kModuleType));
+    append_length(out, module_type_id(format->name, format->written_version));
+    format->append(out, bytes, compress);
+    append_module_end(out);
+    append_payload_footer(out);
+    return out;
+}
+
+}  // namespace torc

@@ -1,0 +1,25 @@
+// The payloads of the types that Redis has in modules and Torc has built in. module_payload.cc has a row for
+// each; the values of other modules can only be skipped (module_data.h).
+//
+//   [7][id of the module's type][the type's fields][end mark]
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "rdb/dump_payload.h"
+#include "rdb/payload_codec.h"
+
+namespace torc {
+
+/// True if Torc has the type with this id, and reads this version of its encoding.
+bool can_read_module(uint64_t id);
+
+/// Reads what follows the byte kModuleType. Returns false if it is malformed or of another module.
+bool read_module_value(PayloadReader& in, RestoredValue& value);
+
+/// The whole payload of a value, whose first byte names its type.
+std::string dump_module_value(std::string_view bytes, bool compress);
+
+}  // namespace torc
