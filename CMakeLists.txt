@@ -9,6 +9,7 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 option(TORC_CRASH_POINTS "Compile the named crash points in (tests only)" OFF)
 option(TORC_MUTANTS "Compile the planted faults in (for vopr --mutant only)" OFF)
 option(TORC_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
+option(TORC_QUICK_SANITIZERS "Leave out the instrumentation that costs most and finds least" OFF)
 option(TORC_TESTS "Build the tests" ON)
 set(TORC_SANITIZE "" CACHE STRING "Comma separated sanitizers, e.g. address,undefined")
 set(TORC_ALLOCATOR "jemalloc" CACHE STRING "jemalloc, mimalloc or system; sanitizer builds use system")
@@ -45,6 +46,11 @@ if(TORC_SANITIZE)
   if(TORC_SANITIZE MATCHES "undefined")
     # Objects made in libspdlog.so carry that library's type information, which this check takes for another type.
     add_compile_options(-fno-sanitize=vptr)
+  endif()
+  if(TORC_QUICK_SANITIZERS)
+    # These check every use of a pointer, and double the time to compile. AddressSanitizer still reports an access through
+    # a pointer that is null or out of bounds.
+    add_compile_options(-fno-sanitize=null,pointer-overflow,object-size,alignment,function)
   endif()
   set(TORC_ALLOCATOR system)
 endif()
@@ -110,7 +116,11 @@ function(torc_library name)
   endif()
   # Coverage for the fuzzers' guidance, in what they feed.
   if(TORC_FUZZ AND name MATCHES "^(resp|types|rdb|engine|cluster|commands|script)$")
-    target_compile_options(torc_${name} PRIVATE -fsanitize-coverage=inline-8bit-counters,pc-table,indirect-calls,trace-cmp)
+    target_compile_options(torc_${name} PRIVATE -fsanitize-coverage=inline-8bit-counters,pc-table)
+    if(NOT TORC_QUICK_SANITIZERS)
+      # A call at each comparison would slow the unit tests, which link the same libraries.
+      target_compile_options(torc_${name} PRIVATE -fsanitize-coverage=indirect-calls,trace-cmp)
+    endif()
   endif()
 endfunction()
 
