@@ -6,6 +6,7 @@
 // candidates, each looked up again under its shard's lock.
 #include <algorithm>
 #include <array>
+#include <boost/container/small_vector.hpp>
 #include <cstdlib>
 #include <span>
 #include <utility>
@@ -36,6 +37,17 @@ uint64_t cheap_random() {
     state ^= state >> 7;
     state ^= state << 17;
     return state;
+}
+
+/// Walks on from `position` until it has `wanted` records or the round has no bucket left. The records are seldom in
+/// the processor's cache, so they are all prefetched before the caller looks at the first.
+auto gather_resident(HashIndex& table, uint64_t& position, unsigned wanted, unsigned& buckets) {
+    boost::container::small_vector<Record*, 32> records;
+    for (; position < HashIndex::kEndPosition && records.size() < wanted && buckets < kBucketsPerRound; ++buckets)
+        position = table.walk(position, [&](IndexEntry entry, HashIndex::Place) {
+            if (!entry.is_cold()) __builtin_prefetch(records.emplace_back(entry.record()));
+        });
+    return records;
 }
 
 bool is_lfu(MaxmemoryPolicy policy) {
@@ -285,10 +297,8 @@ void Store::Impl::sample(SpaceId db, ShardId shard, Pressure& pressure) {
         HashIndex& table = s->tables[slot];
         if (table.size() == 0) continue;
         uint64_t position = rng.below(HashIndex::kEndPosition);
-        for (; position < HashIndex::kEndPosition && seen < wanted && buckets < kBucketsPerRound; ++buckets)
-            position = table.walk(position, [&](IndexEntry entry, HashIndex::Place) {
-                if (!entry.is_cold()) offer(entry.record(), slot);
-            });
+        while (position < HashIndex::kEndPosition && seen < wanted && buckets < kBucketsPerRound)
+            for (Record* const record : gather_resident(table, position, wanted - seen, buckets)) offer(record, slot);
     }
 }
 
