@@ -48,6 +48,12 @@ class PageId {
         first.rest_ -= number() % step;
         return first;
     }
+    /// The number must not overflow.
+    PageId later_by(PageNumber pages) const {
+        PageId later = *this;
+        later.rest_ += pages;
+        return later;
+    }
     SpaceId db() const { return static_cast<SpaceId>(rest_ >> 32); }
     SlotId slot() const { return static_cast<SlotId>(rest_ >> 48); }
     friend bool operator==(const PageId&, const PageId&) = default;

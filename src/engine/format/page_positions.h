@@ -32,6 +32,16 @@ class PagePositions {
         return groups_[found->second][page.number() % kGroupPages];
     }
 
+    /// Calls `visit(page, position)` for each page that has a position, in no particular order.
+    template <class Visit>
+    void for_each(const Visit& visit) const {
+        for (const auto& [first, group] : groups_by_first_)
+            for (PageNumber i = 0; i < kGroupPages; ++i)
+                if (const uint32_t position = groups_[group][i]; position != kNone)
+                    visit(first.later_by(i), position);
+    }
+
+    bool empty() const { return groups_.empty(); }
     void clear() {
         groups_by_first_.clear();
         groups_.clear();

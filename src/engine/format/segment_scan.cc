@@ -41,28 +41,22 @@ class DeltaHints {
 
     void add(const RecordView& record, uint64_t offset) {
         if (!holds_pages(record.db)) return;
-        const Delta delta{record.lsn, static_cast<uint32_t>(offset / format::kAlignment),
-                          static_cast<uint32_t>(record.padded_size / format::kAlignment)};
+        const auto position = static_cast<uint32_t>(deltas_.size());
+        deltas_.push_back({record.lsn, static_cast<uint32_t>(offset / format::kAlignment),
+                           static_cast<uint32_t>(record.padded_size / format::kAlignment)});
         DeltaPages pages(record.key);
         while (const auto name = pages.next())
-            of_frame_.emplace_back(PageId(record.db, record.slot, *name), delta);
+            of_frame_.emplace_back(PageId(record.db, record.slot, *name), position);
     }
     void end_frame() {
-        for (const auto& latest : of_frame_) {
-            uint32_t& position = positions_[latest.first];
-            if (position != PagePositions::kNone) {
-                last_of_page_[position].second = latest.second;
-                continue;
-            }
-            position = static_cast<uint32_t>(last_of_page_.size());
-            last_of_page_.push_back(latest);
-        }
+        for (const auto& [page, position] : of_frame_) last_of_page_[page] = position;
         of_frame_.clear();
     }
     /// Lists the last deltas of the frames that have ended: at a flaw, and at the end of the segment.
     void list() {
         if (last_of_page_.empty()) return;
-        for (const auto& [page, delta] : last_of_page_) {
+        last_of_page_.for_each([this](const PageId& page, uint32_t position) {
+            const Delta& delta = deltas_[position];
             const PageName name = page.name();
             RecordView record;
             record.kind = RecordKind::delta;
@@ -72,9 +66,8 @@ class DeltaHints {
             record.key = name.bytes();
             record.padded_size = delta.size * format::kAlignment;
             entries_.push_back(hint_entry_for(record, delta.offset * format::kAlignment, hash_seed_));
-        }
+        });
         last_of_page_.clear();
-        positions_.clear();
     }
 
   private:
@@ -85,8 +78,10 @@ class DeltaHints {
 
     std::vector<format::HintEntry>& entries_;
     uint64_t hash_seed_;
-    std::vector<std::pair<PageId, Delta>> of_frame_, last_of_page_;
-    PagePositions positions_;  // in last_of_page_
+    std::vector<Delta> deltas_;  // one per record
+    // Both have positions in deltas_.
+    std::vector<std::pair<PageId, uint32_t>> of_frame_;
+    PagePositions last_of_page_;
 };
 
 constexpr size_t kSample = 1024;
