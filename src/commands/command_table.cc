@@ -4,6 +4,7 @@
 #include <bit>
 
 #include "base/check.h"
+#include "commands/bloom/bloom_commands.h"
 #include "commands/families.h"
 #include "commands/hash/hash_commands.h"
 #include "commands/hyperloglog/hyperloglog_commands.h"
@@ -91,6 +92,7 @@ CommandTable::CommandTable() {
           zset_algebra_commands(), geo_commands(),        geo_search_commands(),   hyperloglog_commands(),
           function_commands(),     eval_commands(),         sort_commands(),
           stream_commands(),       stream_read_commands(), stream_group_commands(), stream_claim_commands(),
+          bloom_add_commands(),    bloom_read_commands(), bloom_chunk_commands(),
           stream_info_commands(),  stream_reference_commands(), replication_commands(),
           compare_and_change_commands(), torc_on_commands(), torc_plan_commands(), history_commands()})
         for (const CommandSpec& spec : family) all_.push_back(&spec);

@@ -4,6 +4,7 @@
 #include <initializer_list>
 
 #include "base/check.h"
+#include "rdb/bloom_payload.h"
 #include "rdb/module_data.h"
 
 namespace torc {
@@ -19,7 +20,10 @@ struct ModuleFormat {
     void (*append)(std::string& out, std::string_view bytes, bool compress);
 };
 
-constexpr std::initializer_list<ModuleFormat> kModuleFormats = {};
+constexpr std::initializer_list<ModuleFormat> kModuleFormats = {
+    {ValueType::bloom, "MBbloom--", kOldestBloomVersion, kNewestBloomVersion, kNewestBloomVersion,
+     read_bloom_fields, append_bloom_fields},
+};
 
 const ModuleFormat* module_format(uint64_t id) {
     const unsigned version = module_type_version(id);

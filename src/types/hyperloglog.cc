@@ -7,6 +7,7 @@
 
 #include "base/coding.h"
 #include "base/vector_loops.h"
+#include "types/common/murmur.h"
 
 namespace torc::hll {
 namespace {
@@ -25,24 +26,6 @@ constexpr size_t kDenseBytes = kHllHeaderBytes + kRegisters * kRegisterBits / 8;
 constexpr size_t kShortZerosMax = 64;
 constexpr size_t kValuesMax = 4;
 constexpr uint8_t kSparseValueMax = 32;
-
-uint64_t murmur64a(std::string_view bytes, uint64_t seed) {
-    constexpr uint64_t kMultiplier = 0xc6a4a7935bd1e995ULL;
-    constexpr unsigned kShift = 47;
-    uint64_t hash = seed ^ (bytes.size() * kMultiplier);
-    for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
-        uint64_t block = load_le<uint64_t>(bytes.data()) * kMultiplier;
-        block = (block ^ (block >> kShift)) * kMultiplier;
-        hash = (hash ^ block) * kMultiplier;
-    }
-    if (!bytes.empty()) {
-        uint64_t rest = 0;
-        std::memcpy(&rest, bytes.data(), bytes.size());
-        hash = (hash ^ rest) * kMultiplier;
-    }
-    hash = (hash ^ (hash >> kShift)) * kMultiplier;
-    return hash ^ (hash >> kShift);
-}
 
 /// One run of sparse registers.
 struct Run {

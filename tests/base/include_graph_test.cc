@@ -54,7 +54,7 @@ const std::map<std::string, Folders> kMayInclude = {
 /// "" stands for the files directly in the folder.
 const std::map<std::string, std::vector<std::string>> kLayers = {
     {"base", {"", "config"}},
-    {"types", {"common", "list", "zset", "hash", "stream", ""}},
+    {"types", {"common", "list", "zset", "hash", "stream", "", "bloom"}},
     {"import", {"client", ""}},
     {"engine", {"format", "table", "log", "index", "tier", "maintenance", "check", ""}},
     {"cluster", {"wire", "ring", "gossip", "paxos", ""}},

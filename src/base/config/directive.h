@@ -30,6 +30,7 @@ struct Directive {
         memory,             // bytes with an optional unit: 1kb is 1024, 1k is 1000
         memory_or_percent,  // likewise, or "5%"
         octal,
+        fraction,  // above 0 and below 1
         choice,   // one of `allowed`
         choices,  // several of them
         text,

@@ -203,6 +203,13 @@ Result<std::string> accept_keyspace_events(std::string_view letters) {
     return canonical;
 }
 
+Result<std::string> accept_fraction(std::string_view word) {
+    double value = 0;
+    const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), value);
+    if (error == std::errc() && end == word.data() + word.size() && value > 0 && value < 1) return std::string(word);
+    return invalid("argument must be a number above 0 and below 1");
+}
+
 Result<std::string> accept_percentiles(Words words) {
     std::vector<std::string> canonical;
     for (const std::string& word : words) {
@@ -339,6 +346,8 @@ Result<std::string> accept_value(const Directive& directive, Words words, std::s
             return accept_output_limits(words, current);
         case Kind::keyspace_events:
             return accept_keyspace_events(words[0]);
+        case Kind::fraction:
+            return accept_fraction(words[0]);
         case Kind::percentiles:
             return accept_percentiles(words);
         case Kind::oom_score_values:

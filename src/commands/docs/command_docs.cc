@@ -24,6 +24,7 @@ constexpr Group kGroups[] = {
     {"sorted-set", zset_docs},
     {"geo", geo_docs},
     {"hyperloglog", hyperloglog_docs},
+    {"bf", bloom_docs},
     {"hash", hash_docs},
     {"set", set_docs},
     {"generic", generic_docs},

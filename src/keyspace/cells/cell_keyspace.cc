@@ -73,7 +73,7 @@ CellKeyspace::Draft* CellKeyspace::draft_of(std::string_view key) {
 /// Only in place of a collection of the same type: nobody who goes by names sees a difference.
 bool CellKeyspace::put_draft(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) {
     const bool more_may_follow = run_.pages.cold.read_in_place;
-    if (!more_may_follow || type == ValueType::string || bytes.size() < kLeastDraft) return false;
+    if (!more_may_follow || is_sibling_type(type) || bytes.size() < kLeastDraft) return false;
     // All else of that size is in pages, or about to be.
     if (type == ValueType::list || type == ValueType::stream || names_pages(bytes) || has_outgrown(type, bytes)) return false;
     // Who is told of each change sees each; and the last field that expires takes the key with it.
@@ -255,8 +255,8 @@ void CellKeyspace::put_value(std::string_view key, ValueType type, std::string_v
     const bool wants_edit = !run_.is_linearizable && old.size() >= cluster.least_patched / kEditedFraction &&
                             old.size() <= kMostEdited;
     edit_.clear();
-    if (type == ValueType::string)
-        write_value(out_, run_.is_linearizable ? std::string_view() : old, stamp(old), bytes, expire_at_ms);
+    if (is_sibling_type(type))
+        write_value(out_, run_.is_linearizable ? std::string_view() : old, stamp(old), bytes, expire_at_ms, type);
     else
         write_record(out_, without_pages(old), stamp(old), type, bytes, expire_at_ms, incremented,
                      wants_edit ? &edit_ : nullptr);
@@ -309,13 +309,20 @@ Siblings CellKeyspace::siblings(std::string_view key) {
     const auto view = CellView::parse(bytes);
     found.token = context_token(view->context());
     if (!view->exists() || hidden(*view)) return found;
-    found.values = (view->type() == ValueType::string ? CellView::of_valid(whole_of(ref(key))) : *view).values();
+    const CellView whole = is_sibling_type(view->type()) ? CellView::of_valid(whole_of(ref(key))) : *view;
+    found.values = whole.values();
+    found.types = whole.value_types();
     found.expire_at_ms = view->expire_at_ms();
     return found;
 }
 
 bool CellKeyspace::put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
                                 int64_t expire_at_ms) {
+    return put_resolved_as(key, token, ValueType::string, bytes, expire_at_ms);
+}
+
+bool CellKeyspace::put_resolved_as(std::string_view key, std::string_view token, ValueType type,
+                                   std::string_view bytes, int64_t expire_at_ms) {
     Context seen;
     if (token != kEmptyContext) {
         const auto parsed = parse_context_token(token);
@@ -325,7 +332,7 @@ bool CellKeyspace::put_resolved(std::string_view key, std::string_view token, st
     settle(key);
     const KeyRef at = ref(key);
     const std::string_view old = whole_of(at);
-    write_resolved(out_, old, stamp(old), bytes, expire_at_ms, std::move(seen), run_.siblings.most(key));
+    write_resolved(out_, old, stamp(old), bytes, expire_at_ms, std::move(seen), run_.siblings.most(key), type);
     store(at, out_);
     return true;
 }

@@ -64,6 +64,8 @@ class CellKeyspace final : public StoreKeyspace {
     void add_decimal(std::string_view key, long double amount, std::string_view result,
                      int64_t expire_at_ms) override;
     Siblings siblings(std::string_view key) override;
+    bool put_resolved_as(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
+                         int64_t expire_at_ms) override;
     bool put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
                       int64_t expire_at_ms) override;
 

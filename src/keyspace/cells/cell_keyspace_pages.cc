@@ -10,6 +10,7 @@
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/stored_pages.h"
+#include "repl/cell/paged_string.h"
 #include "repl/paged/delta_replay.h"
 #include "repl/paged/paged_join.h"
 #include "repl/versions/cell_codec.h"
@@ -122,6 +123,7 @@ void CellKeyspace::store_head(const KeyRef& key, PageSet& pages, const CellView&
 std::string_view CellKeyspace::without_pages(std::string_view cell) {
     if (!is_paged_cell(cell)) return cell;
     Cell rest = decode_valid_cell(cell);
+    if (read_string_head(rest)) rest.siblings[0].type = ValueType::string;  // it has no layout byte
     rest.collections.clear();
     encode_cell(shown_.emplace_back(), rest);
     return shown_.back();

@@ -7,6 +7,7 @@
 #include <bitset>
 
 #include "base/hash.h"
+#include "bus/bus.h"
 #include "engine/all_shards_locked.h"
 #include "engine/format/record_codec.h"
 #include "keyspace/cells/cell_store.h"
@@ -214,6 +215,15 @@ class Loader {
         plain.push_back({0, std::string(stored->key), address, true});
     }
 
+    /// A module value travels between nodes in one piece.
+    static Result<void> check_module_value(const Large& large, PageSet& pages) {
+        if (LargeString(pages, large.record).size() <= kMostCollectionBytes) return {};
+        return fail(ErrorKind::refused,
+                    fmt::format("Key '{}' holds a JSON document or Bloom filter that is too large for a "
+                                "cluster ({} MB at most): start with cluster-enabled no, and delete it",
+                                large.key, kMostCollectionBytes >> 20));
+    }
+
     Result<void> check_weight(const Large& large) {
         const KeyRef key = make_key_ref(large.key, store_.hash_seed());
         const std::lock_guard guard(store_.shard_lock(key.shard()));
@@ -223,6 +233,8 @@ class Loader {
         WriteBatch batch;
         PageOverlay overlay(store_, batch, now_ms_);
         overlay.cold.read_in_place = true;
+        if (is_module_type(large.type))
+            return check_module_value(large, overlay.open(large.db, home, collection));
         uint64_t weight = 0;
         try {
             const Elements elements(large.type, large.record, &overlay.open(large.db, home, collection));
@@ -283,13 +295,12 @@ class Loader {
         const SlotId home = store_.home_of_pages(db, key.slot, owner.collection);
         const auto home_lock = lock_if_other(home, key);
         PageSet& pages = overlay.open(db, home, owner.collection);
-        if (record->type() == kLargeString) {
+        const ValueType type = record->type() == kLargeString ? ValueType::string : record->type();
+        if (is_sibling_type(type)) {
             const LargeString text(pages, record->value());
-            store_.put(batch, db, key, record, ValueType::string, text.copy(0, text.size()),
-                       record->expire_at_ms());
+            store_.put(batch, db, key, record, type, text.copy(0, text.size()), record->expire_at_ms());
             return;
         }
-        const ValueType type = record->type();
         std::string whole = record_of_elements(type, Elements(type, record->value(), &pages).all(), true);
         if (const auto end = type == ValueType::hash ? hash_end(record->value()) : std::nullopt)
             whole = with_key_expiry(whole, end->key_expire_at_ms);

@@ -239,8 +239,8 @@ Record* CellStore::adopt(WriteBatch& batch, const KeyRef& key, Record* old, cons
     // A hash all of whose fields expire has a record that goes with the last of them.
     const auto end = plain->type() == ValueType::hash ? hash_end(plain->value()) : std::nullopt;
     const int64_t expire_at_ms = end ? end->key_expire_at_ms : plain->expire_at_ms();
-    if (plain->type() == ValueType::string)
-        write_value(cell, {}, stamp, plain->value(), expire_at_ms);
+    if (is_sibling_type(plain->type()))
+        write_value(cell, {}, stamp, plain->value(), expire_at_ms, plain->type());
     else if (const auto converted = in_cluster_layout(plain->type(), plain->value()))
         write_record(cell, {}, stamp, plain->type(), *converted, expire_at_ms);
     else

@@ -95,6 +95,11 @@ bool ClusterDatabase::put_resolved(std::string_view key, std::string_view token,
     return cells_.put_resolved(CellName(db_, key).view(), token, bytes, expire_at_ms);
 }
 
+bool ClusterDatabase::put_resolved_as(std::string_view key, std::string_view token, ValueType type,
+                                      std::string_view bytes, int64_t expire_at_ms) {
+    return cells_.put_resolved_as(CellName(db_, key).view(), token, type, bytes, expire_at_ms);
+}
+
 PageSet* ClusterDatabase::pages(std::string_view key, std::string_view record) {
     return cells_.pages(CellName(db_, key).view(), record);
 }

@@ -41,6 +41,8 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
     uint64_t memory_usage(std::string_view key) override;
 
     Siblings siblings(std::string_view key) override;
+    bool put_resolved_as(std::string_view key, std::string_view token, ValueType type, std::string_view bytes,
+                         int64_t expire_at_ms) override;
     bool put_resolved(std::string_view key, std::string_view token, std::string_view bytes,
                       int64_t expire_at_ms) override;
 

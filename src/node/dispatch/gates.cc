@@ -12,6 +12,7 @@
 #include "commands/node_view.h"
 #include "commands/scripts.h"
 #include "commands/transactions.h"
+#include "keyspace/cells/cell_store.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/core/node_core.h"
 #include "commands/script/shebang.h"
@@ -64,8 +65,23 @@ bool may_make_collection(const GateInput& in) {
     return has(in, kTakesPayload) && in.args.size() > 3 && !in.args[3].starts_with('\0');
 }
 
+bool uses_module_value(const GateInput& in) {
+    constexpr char kModulePayload = 7;
+    if ((in.spec.categories & (kCatJson | kCatBloom)) != 0) return true;
+    return has(in, kTakesPayload) && in.args.size() > 3 && in.args[3].starts_with(kModulePayload);
+}
+
+/// The bus version that has brought module values has brought numbered databases, too.
+bool members_know_module_values(const GateInput& in, std::string& why) {
+    if (in.worker.run.cells->cluster().databases_enabled.load(std::memory_order_relaxed)) return true;
+    why = "ERR JSON documents and Bloom filters need a release that has them on every node of the cluster";
+    return false;
+}
+
 bool fits_cluster(const GateInput& in, std::string& why) {
-    if (__builtin_expect(in.worker.coordinator == nullptr, 1) || !may_make_collection(in)) return true;
+    if (__builtin_expect(in.worker.coordinator == nullptr, 1)) return true;
+    if (uses_module_value(in)) return members_know_module_values(in, why);
+    if (!may_make_collection(in)) return true;
     const Peer* const older = in.worker.coordinator->knows_strings_only();
     if (__builtin_expect(older == nullptr, 1)) return true;
     why = fmt::format("ERR the node {}:{} runs a version that knows strings only: upgrade it before this cluster can hold "

@@ -62,6 +62,8 @@ bool CellView::read(std::string_view bytes, bool is_valid) {
     plain_ = winner != nullptr && !unseen && !are_racing_hyperloglogs(*cell);
     exists_ = winner != nullptr || unseen;
     counter_ = !cell->totals.empty();
+    if (winner != nullptr && winner->type != ValueType::string)
+        show(winner->type, winner->type == ValueType::bloom ? concatenated_filters(*cell) : winner->bytes);
     return cell->collections.empty() || read_collections(*cell);
 }
 
@@ -140,6 +142,14 @@ std::vector<std::string> CellView::values() const {
     for (const Sibling* value : ranked_values(cell)) append_shown(values.emplace_back(), cell, value);
     if (values.empty() && exists_) append_shown(values.emplace_back(), cell, nullptr);
     return values;
+}
+
+std::vector<ValueType> CellView::value_types() const {
+    const Cell cell = decode_valid_cell(bytes_);
+    std::vector<ValueType> types;
+    for (const Sibling* value : ranked_values(cell)) types.push_back(value->type);
+    if (types.empty() && exists_) types.push_back(ValueType::string);
+    return types;
 }
 
 Context CellView::context() const {

@@ -22,6 +22,9 @@
 // that is no number shows as it is, whatever increments raced with it. Racing HyperLogLogs show as their
 // union.
 //
+// A value is a string or has a module type (JSON, Bloom filter). Racing Bloom filters are never dropped, and
+// show as their concatenation, which is a filter with the items of all (types/bloom/bloom_filter.h).
+//
 // Bytes: docs/internals/disk-formats.md, "cells". Byte 0 is the form and flags. The usual cell, one value of
 // one writer whose dot is the whole context, is a fixed prefix of 25 bytes before the value (33 with an
 // expiry, 41 after EXPIRE). One flag is local to the node: `own`, "the context's entry of my actor may be
@@ -68,7 +71,7 @@ class CellView {
 
     /// Expiry not looked at: the caller compares expire_at_ms() with the time.
     bool exists() const { return exists_; }
-    /// Of what is shown: a string, or a collection, whose record is its value.
+    /// Of what is shown: a string, a module value, or a collection, whose record is its value.
     ValueType type() const { return type_; }
     /// The winner's bytes; a sum or a union is made in `scratch`. Only when exists().
     std::string_view value(std::string& scratch) const;
@@ -83,6 +86,7 @@ class CellView {
     /// The elements of a cell that is one collection and nothing else (collected_cell.h); 0 for other cells.
     size_t elements() const { return elements_; }
     std::vector<std::string> values() const;  // of all siblings, the winner first; a counter's as its sum
+    std::vector<ValueType> value_types() const;  // in the order of values()
     Context context() const;
     /// Highest stamp in the context.
     Stamp newest() const { return newest_; }
@@ -121,7 +125,7 @@ class CellView {
 // replaces `out` and covers everything in `old` unless it says otherwise.
 
 void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
-                 int64_t expire_at_ms);
+                 int64_t expire_at_ms, ValueType type = ValueType::string);
 /// The key becomes this collection. Elements that the old one has too stay what they are; so does the expiry,
 /// if it's the same. `incremented`: the element to which the write has added a number; what others add to it
 /// meanwhile counts, too. `edit`, if given, is replaced by the write's edit (cell_edit.h), or stays as it is
@@ -146,7 +150,8 @@ bool write_add_decimal(std::string& out, std::string_view old, WriteStamp stamp,
 /// TORC.SET: covers exactly what `seen` covers; other siblings stay beside the new one, up to `max_siblings`.
 /// A floor of `seen` at or above the stamp is a forger's, and ignored.
 void write_resolved(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
-                    int64_t expire_at_ms, Context seen, size_t max_siblings = SIZE_MAX);
+                    int64_t expire_at_ms, Context seen, size_t max_siblings = SIZE_MAX,
+                    ValueType type = ValueType::string);
 
 // ---- merging
 

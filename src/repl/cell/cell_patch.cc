@@ -19,7 +19,7 @@ uint8_t form_of(std::string_view cell) {
 }
 
 bool has_collections(std::string_view cell) {
-    return (form_of(cell) & ~kCellHasFloor) == kCollectedForm;
+    return (form_of(cell) & ~(kCellHasFloor | kCellTyped)) == kCollectedForm;
 }
 
 /// Of each sorted set in the cell. False when the cell is malformed.

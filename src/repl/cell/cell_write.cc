@@ -125,15 +125,16 @@ void cover_all_but_collection(Cell& cell, const Dot& dot, int64_t expire_at_ms) 
 }
 
 void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
-                 int64_t expire_at_ms) {
+                 int64_t expire_at_ms, ValueType type) {
     const int64_t at_ms = stored_expiry(expire_at_ms);
+    const bool is_string = type == ValueType::string;
     PlainCell plain{.own = true,
                     .dot = {stamp.actor, stamp.stamp, stamp.stamp},
                     .expiry_stamp = stamp.stamp,
                     .expire_at_ms = at_ms,
                     .value = value};
-    if (old.empty()) return write_plain(out, plain);
-    if (const auto present = read_plain(old); present && may_continue(*present, stamp)) {
+    if (is_string && old.empty()) return write_plain(out, plain);
+    if (const auto present = read_plain(old); is_string && present && may_continue(*present, stamp)) {
         plain.dot.birth = present->dot.birth;
         return write_plain(out, plain);
     }
@@ -141,7 +142,7 @@ void write_value(std::string& out, std::string_view old, WriteStamp stamp, std::
     const Dot dot = issue_dot(cell, stamp);
     cell.siblings.clear();
     cell.collections.clear();
-    cell.siblings.push_back({dot, false, value, {cell.totals.begin(), cell.totals.end()}});
+    cell.siblings.push_back({dot, false, value, {cell.totals.begin(), cell.totals.end()}, type});
     cell.expiries.clear();
     cell.expiries.push_back({dot, at_ms});
     encode_cell(out, cell);
@@ -212,7 +213,7 @@ bool write_add_decimal(std::string& out, std::string_view old, WriteStamp stamp,
 }
 
 void write_resolved(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
-                    int64_t expire_at_ms, Context seen, size_t max_siblings) {
+                    int64_t expire_at_ms, Context seen, size_t max_siblings, ValueType type) {
     Cell cell = decode_valid_cell(old);
     // Under such a floor this write and all later ones would count as ended.
     if (seen.floor >= stamp.stamp) seen.floor = 0;
@@ -228,7 +229,7 @@ void write_resolved(std::string& out, std::string_view old, WriteStamp stamp, st
     cell.totals.assign(known.totals.begin(), known.totals.end());
     cell.floor = known.floor;
     const Dot dot = issue_dot(cell, stamp);
-    insert_sibling(cell, {dot, false, value, std::move(seen.totals)});
+    insert_sibling(cell, {dot, false, value, std::move(seen.totals), type});
     if (cell.floor != 0) drop_retired_totals(cell, cell.context);
     insert_expiry(cell, {dot, stored_expiry(expire_at_ms)});
     drop_lowest_values(cell, max_siblings);

@@ -28,11 +28,16 @@ std::optional<StringHead> read_string_head(const Cell& cell) {
     return StringHead{load_le<uint64_t>(part.data() + 1), part.substr(kStringRecordAt)};
 }
 
-bool move_string_to_pages(std::string& out, Cell& cell, PageSet& pages) {
+bool can_move_string_to_pages(const Cell& cell) {
     const Sibling* const value = winning_value(cell);
-    if (value == nullptr || cell.siblings.size() != 1 || !cell.collections.empty() || has_unseen(cell, value))
-        return false;
-    LargeString text(pages);
+    return value != nullptr && cell.siblings.size() == 1 && cell.collections.empty() &&
+           !has_unseen(cell, value);
+}
+
+bool move_string_to_pages(std::string& out, Cell& cell, PageSet& pages) {
+    if (!can_move_string_to_pages(cell)) return false;
+    const Sibling* const value = &cell.siblings[0];
+    LargeString text = LargeString::of_type(pages, value->type);
     text.write(0, value->bytes);
     encode_string_head(out, cell, text);
     return true;
@@ -51,7 +56,8 @@ std::string whole_string_cell(Cell& cell, PageSet& pages) {
 void advance_string_head(std::string& out, Cell& cell, std::string_view record, PageSet& pages,
                          const CellDelta& delta) {
     if (!delta.changes.empty())
-        cell.siblings[0] = {delta.dot, false, {}, {cell.totals.begin(), cell.totals.end()}};
+        cell.siblings[0] = {
+            delta.dot, false, {}, {cell.totals.begin(), cell.totals.end()}, cell.siblings[0].type};
     cell.expiries.assign(1, {delta.dot, delta.expire_at_ms});
     encode_string_head(out, cell, LargeString(pages, record));
 }

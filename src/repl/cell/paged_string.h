@@ -2,7 +2,8 @@
 // whole values race; so there's no history, and a delta's changes are `insert`s of bytes over those at an
 // offset.
 //
-// In the head the value is empty, and in the place of a collection stands
+// A module value is kept in the same way. In the head the value is empty, and in the place of a collection
+// stands
 //
 //   [7][digest of the whole cell 8][record of the string]
 //
@@ -27,7 +28,9 @@ struct StringHead {
 /// Nothing when the cell is anything else.
 std::optional<StringHead> read_string_head(const Cell& cell);
 
-/// False when the cell is more or less than one string.
+/// False when the cell is more or less than one string or module value.
+bool can_move_string_to_pages(const Cell& cell);
+/// Returns can_move_string_to_pages().
 bool move_string_to_pages(std::string& out, Cell& cell, PageSet& pages);
 std::string whole_string_cell(Cell& cell, PageSet& pages);
 /// The head after the delta, whose dot is in the cell's context and whose changes have made `record`.

@@ -98,7 +98,7 @@ const CollectionHead* shown_collection(const Cell& cell, std::span<const Collect
 
 void append_shown(std::string& to, const Cell& cell, const Sibling* value) {
     const Unseen unseen = sum_unseen(cell, value);
-    if (value != nullptr && !unseen.any) {
+    if (value != nullptr && (!unseen.any || value->type != ValueType::string)) {
         to.append(value->bytes);
         return;
     }
@@ -121,7 +121,7 @@ void append_shown(std::string& to, const Cell& cell, const Sibling* value) {
 
 bool are_racing_hyperloglogs(const Cell& cell) {
     return cell.siblings.size() > 1 && std::ranges::all_of(cell.siblings, [](const Sibling& sibling) {
-        return hll::is_hyperloglog(sibling.bytes);
+        return sibling.type == ValueType::string && hll::is_hyperloglog(sibling.bytes);
     });
 }
 
@@ -133,14 +133,23 @@ std::string united_hyperloglogs(const Cell& cell) {
     return hll::pack(registers, true, 0);
 }
 
+std::string_view concatenated_filters(const Cell& cell) {
+    std::string_view all;
+    for (const Sibling& sibling : cell.siblings)
+        if (sibling.type == ValueType::bloom)
+            all = {all.empty() ? sibling.bytes.data() : all.data(), all.size() + sibling.bytes.size()};
+    return all;
+}
+
 size_t drop_lowest_values(Cell& cell, size_t max) {
     max = std::max<size_t>(max, 1);
     if (cell.siblings.size() <= max) return 0;
-    const std::vector<const Sibling*> values = ranked_values(cell);
+    std::vector<const Sibling*> values = ranked_values(cell);
+    std::erase_if(values, [](const Sibling* value) { return value->type == ValueType::bloom; });
     if (values.size() <= max) return 0;
     const Dot last = values[max - 1]->dot;
     const auto is_dropped = [&](const Sibling& sibling) {
-        return !sibling.nil && ranks_before(last, sibling.dot);
+        return !sibling.nil && sibling.type != ValueType::bloom && ranks_before(last, sibling.dot);
     };
     std::vector<Dot> dropped;
     for (const Sibling& sibling : cell.siblings) {

@@ -29,7 +29,7 @@ bool has_unseen(const Cell& cell, const Sibling* value);
 void append_shown(std::string& to, const Cell& cell, const Sibling* value);
 
 /// Keeps the `max` (at least one) highest ranked values and tells how many went, their expiries with them:
-/// covered by the context they are gone for every copy. Deletes don't count.
+/// covered by the context they are gone for every copy. Deletes and Bloom filters stay, and don't count.
 size_t drop_lowest_values(Cell& cell, size_t max);
 
 /// The collection that commands see: null when there's none, or a string that ranks before all of them. `heads`: of all
@@ -43,5 +43,8 @@ int64_t effective_expiry(const Cell& cell);
 /// register. Where the registers of one are broken, the winner.
 bool are_racing_hyperloglogs(const Cell& cell);
 std::string united_hyperloglogs(const Cell& cell);
+
+/// The bytes of all Bloom filters of a cell that was decoded and has at least one. It views the cell.
+std::string_view concatenated_filters(const Cell& cell);
 
 }  // namespace torc

@@ -125,6 +125,17 @@ bool replay_all(std::string& out, Value value, std::span<const CellDelta> deltas
     return true;
 }
 
+/// False if the deltas have given a module value the first byte of another type.
+bool keeps_layout(ValueType type, std::span<const CellDelta> deltas) {
+    ElementChange change;
+    for (const CellDelta& delta : deltas)
+        for (ByteReader from(delta.changes); read_change(from, change);)
+            if (change.index == 0 &&
+                !change.element.value.starts_with(static_cast<char>(module_layout(type))))
+                return false;
+    return true;
+}
+
 }  // namespace
 
 void prefetch_element(ValueType type, std::string_view record, PageSet& pages, std::string_view name) {
@@ -136,6 +147,8 @@ void prefetch_element(ValueType type, std::string_view record, PageSet& pages, s
 bool replay_changes(std::string& out, ValueType type, std::string_view record, PageSet& pages,
                     std::span<const CellDelta> deltas) {
     if (type == kLargeString) return replay_all(out, LargeString(pages, record), deltas);
+    if (is_module_type(type))
+        return replay_all(out, LargeString(pages, record), deltas) && keeps_layout(type, deltas);
     // No field has expired here: which go, the coordinator has said.
     if (type == ValueType::hash) return replay_all(out, HashValue(record, 0, &pages), deltas);
     if (type == ValueType::set) return replay_all(out, SetValue(record, &pages), deltas);

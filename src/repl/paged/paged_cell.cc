@@ -133,6 +133,13 @@ void add_all(ElementHistory& history, const CollectionHead& whole) {
     }
 }
 
+/// Each addition to a Bloom filter would log its whole cell, whereas a document is mostly read whole.
+bool module_value_wants_pages(const CellView& view, uint64_t least_weight) {
+    const uint64_t least = view.type() == ValueType::bloom ? least_weight / 2 : least_weight * 4;
+    if (view.siblings() != 1 || view.bytes().size() < least || is_paged_cell(view.bytes())) return false;
+    return can_move_string_to_pages(decode_valid_cell(view.bytes()));
+}
+
 bool lacks_some(const Cell& cell, const Cell& other) {
     return cell.floor < other.floor ||
            std::ranges::any_of(
@@ -167,6 +174,7 @@ std::string renamed_head(std::string_view head, uint64_t collection) {
 }
 
 bool wants_pages(const CellView& view, uint64_t least_weight) {
+    if (is_module_type(view.type())) return module_value_wants_pages(view, least_weight);
     constexpr size_t kLeastElementBytes = 4;  // with its dot
     const uint64_t most = view.bytes().size() * (1 + kElementWeight / kLeastElementBytes);
     if (view.type() == ValueType::string || most < least_weight || is_paged_cell(view.bytes())) return false;

@@ -43,6 +43,11 @@ struct CellPages {
     PageShare elements, history;
 };
 
+/// True for the types whose values race as wholes, and are stored in pages as flat bytes.
+constexpr bool is_sibling_type(ValueType type) {
+    return type == ValueType::string || is_module_type(type);
+}
+
 /// About the bytes of the whole cell, and more for each element; of one that isn't in pages, its bytes.
 inline uint64_t cell_weight(std::string_view cell) {
     return is_paged_cell(cell) ? load_le<uint64_t>(cell.data() + cell.size() - kPagedTailSize) : cell.size();
@@ -50,12 +55,12 @@ inline uint64_t cell_weight(std::string_view cell) {
 /// Is it the head of a collection above this weight?
 inline bool is_heavy_collection(std::string_view cell, uint64_t weight) {
     const auto head = is_paged_cell(cell) ? CellView::parse(cell) : std::nullopt;
-    return head && head->type() != ValueType::string && cell_weight(cell) > weight;
+    return head && !is_sibling_type(head->type()) && cell_weight(cell) > weight;
 }
 /// With no string beside it: only such a cell can have a collection's head.
 bool is_one_collection(const Cell& cell);
 /// Is it one collection of at least this weight, whose order of elements pages wouldn't spoil? At 0 the order
-/// doesn't matter.
+/// doesn't matter. A module value of some size that has no siblings wants pages, too.
 bool wants_pages(const CellView& cell, uint64_t least_weight);
 
 /// Fills new pages, and replaces `out` by the head. False when the cell is more or less than one value:

@@ -17,10 +17,26 @@ void store_dot(char* to, const Dot& dot) {
     store_le(to + 16, dot.stamp);
 }
 
-/// One (actor, birth), one value with bytes, one expiry that is the newest of all, no totals.
+/// The types that a sibling may have, in the order in which their bytes are stored.
+constexpr ValueType kSiblingTypes[] = {ValueType::string, ValueType::json, ValueType::bloom};
+
+bool has_typed_sibling(const Cell& cell) {
+    return std::ranges::any_of(cell.siblings,
+                               [](const Sibling& sibling) { return sibling.type != ValueType::string; });
+}
+
+/// A module value begins with its layout byte. In a head it is empty.
+bool fits_its_type(const Sibling& sibling, bool is_head) {
+    if (sibling.type == ValueType::string) return true;
+    if (sibling.nil || std::ranges::count(kSiblingTypes, sibling.type) == 0) return false;
+    return is_head ? sibling.bytes.empty()
+                   : sibling.bytes.starts_with(static_cast<char>(module_layout(sibling.type)));
+}
+
+/// One (actor, birth), one string, one expiry that is the newest of all, no totals.
 bool is_plain(const Cell& cell) {
     return cell.floor == 0 && cell.collections.empty() && cell.context.size() == 1 && cell.totals.empty() && cell.siblings.size() == 1 &&
-           !cell.siblings[0].nil && cell.expiries.size() == 1 &&
+           !cell.siblings[0].nil && cell.siblings[0].type == ValueType::string && cell.expiries.size() == 1 &&
            cell.expiries[0].dot.stamp == cell.context[0].stamp;
 }
 
@@ -91,7 +107,7 @@ void read_saw(ByteReader& from, std::span<const Total> totals, std::vector<Total
     }
 }
 
-bool read_siblings(ByteReader& from, Cell& cell, Few<size_t, 4>& sizes) {
+bool read_siblings(ByteReader& from, Cell& cell, Few<size_t, 4>& sizes, bool are_typed) {
     const size_t count = read_count(from, 4);
     cell.siblings.reserve(count);
     sizes.reserve(count);
@@ -100,6 +116,7 @@ bool read_siblings(ByteReader& from, Cell& cell, Few<size_t, 4>& sizes) {
         sibling.dot = read_dot(from, cell.context);
         const uint64_t size = from.varint();  // plus one; 0 is nil
         sibling.nil = size == 0;
+        if (are_typed) sibling.type = static_cast<ValueType>(from.fixed<uint8_t>());
         read_saw(from, cell.totals, sibling.saw);
         if (!cell.siblings.empty() && !(cell.siblings.back().dot < sibling.dot)) return false;
         // A delete that saw no totals leaves nothing but the context.
@@ -108,6 +125,16 @@ bool read_siblings(ByteReader& from, Cell& cell, Few<size_t, 4>& sizes) {
         cell.siblings.push_back(std::move(sibling));
     }
     return from.ok();
+}
+
+bool read_typed_values(ByteReader& from, Cell& cell, std::span<const size_t> sizes) {
+    for (const ValueType type : kSiblingTypes)
+        for (size_t i = 0; i < sizes.size(); ++i)
+            if (cell.siblings[i].type == type) cell.siblings[i].bytes = from.bytes(sizes[i]);
+    const bool is_head = !cell.paged_tail.empty();
+    return has_typed_sibling(cell) && std::ranges::all_of(cell.siblings, [is_head](const Sibling& sibling) {
+               return fits_its_type(sibling, is_head);
+           });
 }
 
 bool read_expiries(ByteReader& from, Cell& cell) {
@@ -139,7 +166,7 @@ bool decode_general(std::string_view bytes, Cell& cell) {
     const std::string_view paged_tail = take_paged_tail(bytes);
     ByteReader from(bytes);
     const auto first = from.fixed<uint8_t>();
-    const unsigned form = first & ~(kCellOwn | kCellHasFloor | (paged_tail.empty() ? 0 : kCellPaged));
+    const unsigned form = first & ~(kCellOwn | kCellHasFloor | kCellTyped | (paged_tail.empty() ? 0 : kCellPaged));
     if (form != kGeneralForm && form != kCollectedForm) return false;
     cell.own = (first & kCellOwn) != 0;
     cell.paged_tail = paged_tail;
@@ -147,12 +174,17 @@ bool decode_general(std::string_view bytes, Cell& cell) {
         cell.floor = from.fixed<uint64_t>();
         if (cell.floor == 0) return false;
     }
+    const bool is_typed = (first & kCellTyped) != 0;
     Few<size_t, 4> sizes;
-    if (!read_context(from, cell.context, cell.totals) || !read_siblings(from, cell, sizes) ||
+    if (!read_context(from, cell.context, cell.totals) || !read_siblings(from, cell, sizes, is_typed) ||
         !read_expiries(from, cell))
         return false;
     cell.head_size = bytes.size() - from.left();
-    for (size_t i = 0; i < sizes.size(); ++i) cell.siblings[i].bytes = from.bytes(sizes[i]);
+    if (!is_typed) {
+        for (size_t i = 0; i < sizes.size(); ++i) cell.siblings[i].bytes = from.bytes(sizes[i]);
+    } else if (!read_typed_values(from, cell, {sizes.data(), sizes.size()})) {
+        return false;
+    }
     if (form == kCollectedForm && !read_collections(from, cell)) return false;
     return from.ok() && from.left() == 0 && !cell.context.empty() && !is_plain(cell);
 }
@@ -271,6 +303,8 @@ static void encode_cell(std::string& out, const Cell& cell, size_t left_out) {
     out.clear();
     out +=
         static_cast<char>((cell.collections.empty() ? kGeneralForm : kCollectedForm) | (cell.own ? kCellOwn : 0) | (cell.floor != 0 ? kCellHasFloor : 0));
+    const bool is_typed = has_typed_sibling(cell);
+    if (is_typed) out[0] = static_cast<char>(out[0] | kCellTyped);
     if (cell.floor != 0) append_le(out, cell.floor);
     append_context(out, cell.context, cell.totals);
     append_varint(out, cell.siblings.size());
@@ -278,6 +312,7 @@ static void encode_cell(std::string& out, const Cell& cell, size_t left_out) {
     for (const Sibling& sibling : cell.siblings) {
         append_dot(out, cell.context, sibling.dot);
         append_varint(out, sibling.nil ? 0 : sibling.bytes.size() + left_out + 1);
+        if (is_typed) out += static_cast<char>(sibling.type);
         append_saw(out, cell.totals, sibling.saw);
         bytes += sibling.bytes.size();
     }
@@ -288,7 +323,9 @@ static void encode_cell(std::string& out, const Cell& cell, size_t left_out) {
         append_varint(out, static_cast<uint64_t>(expiry.at_ms + 1));
     }
     out.reserve(out.size() + bytes);
-    for (const Sibling& sibling : cell.siblings) out.append(sibling.bytes);
+    for (const ValueType type : kSiblingTypes)
+        for (const Sibling& sibling : cell.siblings)
+            if (sibling.type == type) out.append(sibling.bytes);
     for (const std::string_view collection : cell.collections) {
         append_varint(out, collection.size());
         out += collection;

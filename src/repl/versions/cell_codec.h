@@ -28,7 +28,7 @@
 namespace torc {
 
 // Byte 0: the form in the upper half, flags below. Flags 2 and 4 belong to the plain form, 8 to the
-// others; in the collected one 2 says that it's in pages.
+// others. In those, 4 says that siblings have types, and in the collected one 2 says that it's in pages.
 inline constexpr uint8_t kPlainForm = 0x10;
 inline constexpr uint8_t kGeneralForm = 0x20;
 inline constexpr uint8_t kCollectedForm = 0x30;
@@ -37,6 +37,7 @@ inline constexpr uint8_t kCellExpires = 0x02;        // 8 bytes: the time
 inline constexpr uint8_t kCellExpiryChanged = 0x04;  // 8 bytes: the stamp of the EXPIRE or PERSIST
 inline constexpr uint8_t kCellHasFloor = 0x08;       // 8 bytes: the context's floor
 inline constexpr uint8_t kCellPaged = 0x02;          // at the end: paged_cell.h
+inline constexpr uint8_t kCellTyped = 0x04;          // a byte for each sibling: its ValueType
 inline constexpr size_t kPagedTailSize = 20;
 
 /// Most cells have one or two of each part: no allocation up to there.
@@ -74,6 +75,8 @@ struct Sibling {
     bool nil = false;
     std::string_view bytes;  // into the encoded cell
     std::vector<Total> saw;  // by (actor, birth)
+    /// A string or a module type. In an encoded cell the bytes of all siblings of one type are adjacent.
+    ValueType type = ValueType::string;
 };
 
 struct ExpirySibling {

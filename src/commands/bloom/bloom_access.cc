@@ -1,0 +1,87 @@
+#include "commands/bloom/bloom_access.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "commands/errors.h"
+#include "commands/large_values.h"
+#include "types/bloom/bloom_sizing.h"
+#include "types/bloom/bloom_union.h"
+
+namespace torc {
+namespace {
+
+constexpr std::string_view kMalformedBloomFilter = "CORRUPT the Bloom filter is malformed";
+
+uint64_t most_bloom_bytes(const Call& call) {
+    return static_cast<uint64_t>(std::min(call.max_collection_bytes, call.max_entry_bytes));
+}
+
+/// Each addition would log the whole record. In pages, bits that have never been set take no memory either.
+void page_bloom_if_large(Call& call, BloomFilter& filter, uint64_t value_bytes) {
+    if (filter.is_paged() || value_bytes <= LargeString::kPageBytes) return;
+    if (PageSet* const pages = pages_of_value(call.keys, call.args[1], {})) filter.move_to_pages(*pages);
+}
+
+}  // namespace
+
+std::optional<BloomFilter> open_bloom(Call& call, const Value& value) {
+    if (value.type != ValueType::bloom) {
+        call.reply.error(errors::kWrongType);
+        return std::nullopt;
+    }
+    auto filter =
+        BloomFilter::open(BloomBytes(value.bytes, named_pages(call.keys, call.args[1], value.bytes)));
+    if (!filter) call.reply.error(kMalformedBloomFilter);
+    return filter;
+}
+
+std::optional<FoundBloom> open_united_bloom(Call& call, const Value& value) {
+    auto filter = open_bloom(call, value);
+    if (!filter) return std::nullopt;
+    if (filter->parts() == 1) return FoundBloom{*std::move(filter), value.expire_at_ms};
+    if (auto united = unite_bloom_parts(*filter))
+        return FoundBloom{*std::move(united), value.expire_at_ms, true};
+    call.reply.error(kMalformedBloomFilter);
+    return std::nullopt;
+}
+
+std::optional<FoundBloom> find_bloom(Call& call) {
+    if (const auto value = call.keys.find(call.args[1])) return open_united_bloom(call, *value);
+    call.reply.error(kNoSuchBloomFilter);
+    return std::nullopt;
+}
+
+std::optional<FoundBloom> create_bloom(Call& call, const BloomShape& shape) {
+    if (shape.value_bytes() > most_bloom_bytes(call)) {
+        call.reply.error(fmt::format("ERR the filter would take {} bytes, and the limit is {}",
+                                     shape.value_bytes(), most_bloom_bytes(call)));
+        return std::nullopt;
+    }
+    FoundBloom created{BloomFilter(shape.expansion, shape.scales), kNoExpiry, true};
+    page_bloom_if_large(call, created.filter, shape.value_bytes());
+    created.filter.add_layers(shape.layers);
+    return created;
+}
+
+bool grow_bloom(Call& call, BloomFilter& filter) {
+    const auto layer = next_bloom_layer(filter.shape(), most_bloom_bytes(call));
+    if (!layer) return false;
+    page_bloom_if_large(call, filter, filter.shape().value_bytes() + layer->bytes);
+    filter.add_layers({&*layer, 1});
+    return true;
+}
+
+void store_bloom(Call& call, FoundBloom& found) {
+    if (!found.is_changed) return;
+    page_bloom_if_large(call, found.filter, found.filter.shape().value_bytes());
+    call.keys.put(call.args[1], ValueType::bloom, found.filter.finish(), found.expire_at_ms);
+}
+
+void reply_bloom_arity_error(Call& call) {
+    call.reply.error(fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
+}
+
+}  // namespace torc

@@ -1,0 +1,83 @@
+#include "rdb/bloom_payload.h"
+
+#include <cstdint>
+#include <optional>
+
+#include "rdb/module_data.h"
+#include "types/bloom/bloom_filter.h"
+#include "types/bloom/bloom_union.h"
+
+namespace torc {
+namespace {
+
+/// Appends the layer's bits to `all_bits`.
+std::optional<BloomLayer> read_bloom_layer(PayloadReader& in, std::string& all_bits) {
+    const auto capacity = read_module_unsigned(in);
+    const auto error_rate = read_module_double(in);
+    const auto hashes = read_module_unsigned(in);
+    const auto bits_per_item = read_module_double(in);
+    const auto bit_count = read_module_unsigned(in);
+    const auto used_bits_log2 = read_module_unsigned(in);
+    const auto bits = read_module_string(in);
+    const auto items = read_module_unsigned(in);
+    if (!capacity || !error_rate || !hashes || !bits_per_item || !bit_count || !used_bits_log2 || !bits ||
+        !items)
+        return std::nullopt;
+    // With a power of two, the count of bits decides nothing.
+    if (*hashes > UINT32_MAX || *used_bits_log2 > UINT8_MAX ||
+        (*used_bits_log2 == 0 && *bit_count != bits->size() * 8))
+        return std::nullopt;
+    all_bits += *bits;
+    return BloomLayer{.bytes = bits->size(),
+                      .capacity = *capacity,
+                      .items = *items,
+                      .error_rate = *error_rate,
+                      .bits_per_item = *bits_per_item,
+                      .hashes = static_cast<uint32_t>(*hashes),
+                      .used_bits_log2 = static_cast<uint8_t>(*used_bits_log2)};
+}
+
+}  // namespace
+
+bool read_bloom_fields(PayloadReader& in, unsigned version, std::string& bytes) {
+    BloomShape shape;
+    const auto items = read_module_unsigned(in);
+    const auto layers = read_module_unsigned(in);
+    const auto options = read_module_unsigned(in);
+    const auto expansion = version >= 4 ? read_module_unsigned(in) : std::optional<uint64_t>(shape.expansion);
+    if (!items || !layers || !options || !expansion || !shape.set_options(*options, *expansion)) return false;
+    std::string bits;
+    while (shape.layers.size() < *layers) {
+        const auto layer = read_bloom_layer(in, bits);
+        if (!layer) return false;
+        shape.layers.push_back(*layer);
+    }
+    if (!shape.is_valid() || shape.items() != *items) return false;
+    bytes = encode_bloom_filter(shape, bits);
+    return true;
+}
+
+void append_bloom_fields(std::string& out, std::string_view bytes, bool compress) {
+    auto filter = BloomFilter::open(BloomBytes(bytes, nullptr));
+    if (filter && filter->parts() > 1) filter = unite_bloom_parts(*filter);
+    if (!filter) return;
+    const BloomShape& shape = filter->shape();
+    append_module_unsigned(out, shape.items());
+    append_module_unsigned(out, shape.layers.size());
+    append_module_unsigned(out, shape.options());
+    append_module_unsigned(out, shape.expansion);
+    uint64_t at = 0;
+    for (const BloomLayer& layer : shape.layers) {
+        append_module_unsigned(out, layer.capacity);
+        append_module_double(out, layer.error_rate);
+        append_module_unsigned(out, layer.hashes);
+        append_module_double(out, layer.bits_per_item);
+        append_module_unsigned(out, layer.bytes * 8);
+        append_module_unsigned(out, layer.used_bits_log2);
+        append_module_string(out, filter->bits(at, at + layer.bytes), compress);
+        append_module_unsigned(out, layer.items);
+        at += layer.bytes;
+    }
+}
+
+}  // namespace torc

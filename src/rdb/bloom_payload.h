@@ -1,0 +1,23 @@
+// The fields of a Bloom filter in Redis' module type "MBbloom--", for module_payload.cc.
+//
+//   [items][layers][options][expansion, from version 4 on]
+//   for each layer: [capacity][error rate][hashes][bits per item][bits][log2 of the used bits][bytes][items]
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "rdb/payload_codec.h"
+
+namespace torc {
+
+/// Earlier versions have 32-bit hashes.
+inline constexpr unsigned kOldestBloomVersion = 3, kNewestBloomVersion = 4;
+
+/// Replaces `bytes` by the whole value (types/bloom/bloom_filter.h). Returns false if the fields are
+/// malformed.
+bool read_bloom_fields(PayloadReader& in, unsigned version, std::string& bytes);
+/// Filters that have raced are united. A malformed value gives no fields, so it can't be restored.
+void append_bloom_fields(std::string& out, std::string_view bytes, bool compress);
+
+}  // namespace torc

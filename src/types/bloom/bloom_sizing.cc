@@ -1,0 +1,75 @@
+#include "types/bloom/bloom_sizing.h"
+
+#include <algorithm>
+#include <cmath>
+
+namespace torc {
+namespace {
+
+// With exactly these digits Redis arrives at the same number of hashes, which it checks when it loads a
+// layer.
+constexpr double kBloomLn2 = 0.693147180559945, kBloomLn2Squared = 0.480453013918201;
+
+constexpr double kDoubleHashingRateTimesBits = 0.3;
+constexpr double kShareForDoubleHashing = 0.1;  // of a layer's error rate
+constexpr uint64_t kMostBytesForDoubleHashing = uint64_t{128} << 10;
+/// Three standard deviations of the share of set bits in a half-full layer, times the root of its bits.
+constexpr double kFillMargin = 3 * 0.28;
+
+constexpr double kLeastLayerErrorRate = 1e-300;
+constexpr uint64_t kMostLayerCapacity = uint64_t{1} << 40;
+
+BloomLayer padded_bloom_layer(uint64_t capacity, double error_rate, uint64_t most_bytes_for_double_hashing) {
+    BloomLayer layer = textbook_bloom_layer(capacity, error_rate);
+    const double hashes = layer.hashes;
+    const double set_bits = hashes * static_cast<double>(capacity) / (1 - error_rate);
+    const double most_fill = std::pow((1 - kShareForDoubleHashing) * error_rate, 1 / hashes);
+    double bits = std::min(kDoubleHashingRateTimesBits / kShareForDoubleHashing / error_rate,
+                           static_cast<double>(most_bytes_for_double_hashing * 8));
+    bits = std::max(bits, static_cast<double>(layer.bytes * 8));
+    while (1 - std::exp(-set_bits / bits) + kFillMargin / std::sqrt(bits) > most_fill) bits *= 1.005;
+    // Double hashing does worst if the number of bits is a power of two.
+    const uint64_t words = std::max<uint64_t>(static_cast<uint64_t>(std::ceil(bits / 64)) | 1, 3);
+    layer.bytes = words * 8;
+    return layer;
+}
+
+}  // namespace
+
+uint32_t bloom_hashes(double bits_per_item) {
+    return static_cast<uint32_t>(std::ceil(kBloomLn2 * bits_per_item));
+}
+
+BloomLayer textbook_bloom_layer(uint64_t capacity, double error_rate) {
+    BloomLayer layer{.capacity = capacity, .error_rate = error_rate};
+    layer.bits_per_item = -std::log(error_rate) / kBloomLn2Squared;
+    layer.hashes = bloom_hashes(layer.bits_per_item);
+    const auto bits = static_cast<uint64_t>(static_cast<double>(capacity) * layer.bits_per_item);
+    layer.bytes = (std::max<uint64_t>(bits, 1) + 63) / 64 * 8;
+    return layer;
+}
+
+BloomLayer first_bloom_layer(uint64_t capacity, double error_rate) {
+    return padded_bloom_layer(capacity, error_rate, kMostBytesForDoubleHashing);
+}
+
+std::optional<BloomLayer> next_bloom_layer(const BloomShape& shape, uint64_t most_value_bytes) {
+    constexpr uint64_t kLeastReducedCapacity = 1024;
+    const BloomLayer& last = shape.layers.back();
+    if (last.error_rate < kLeastLayerErrorRate || shape.layers.size() >= BloomShape::kMostLayers / 2)
+        return std::nullopt;
+    const auto expanded = [&shape](uint64_t number, uint64_t most) {
+        return number > most / shape.expansion ? most : number * shape.expansion;
+    };
+    const uint64_t most_padded = expanded(last.bytes, kMostBytesForDoubleHashing);
+    const uint64_t other_bytes = shape.value_bytes() + BloomShape::kLayerHeaderBytes;
+    uint64_t capacity = expanded(last.capacity, kMostLayerCapacity);
+    do {
+        const BloomLayer layer = padded_bloom_layer(capacity, last.error_rate / 2, most_padded);
+        if (other_bytes + layer.bytes <= most_value_bytes) return layer;
+        capacity -= capacity / 8;
+    } while (capacity >= kLeastReducedCapacity);
+    return std::nullopt;
+}
+
+}  // namespace torc
