@@ -98,3 +98,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the last backup failed"
+
+      # The age is -1 until a node's first `torc backup`. A day and two hours suits nightly backups.
+      - alert: TorcBackupTooOld
+        expr: torc_last_backup_age_seconds > 26 * 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the last torc backup ended {{ $value | humanizeDuration }} ago"

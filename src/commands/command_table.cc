@@ -94,7 +94,8 @@ CommandTable::CommandTable() {
           stream_commands(),       stream_read_commands(), stream_group_commands(), stream_claim_commands(),
           bloom_add_commands(),    bloom_read_commands(), bloom_chunk_commands(),
           stream_info_commands(),  stream_reference_commands(), replication_commands(),
-          compare_and_change_commands(), torc_on_commands(), torc_plan_commands(), history_commands()})
+          compare_and_change_commands(), torc_on_commands(), torc_plan_commands(), history_commands(),
+          torc_backup_commands()})
         for (const CommandSpec& spec : family) all_.push_back(&spec);
     slots_.resize(std::bit_ceil(all_.size() * 4));
     const size_t mask = slots_.size() - 1;

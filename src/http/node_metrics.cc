@@ -142,6 +142,12 @@ constexpr MetricRow<MetricSource> kNodeRows[] = {
      [](const MetricSource& from) { return as_double(from.facts.persistence.last_backup_ok); }},
     {"torc_backup_timestamp_seconds", Kind::gauge, "Unix time of the last good backup, else of the start.",
      [](const MetricSource& from) { return as_double(from.facts.persistence.last_backup_s); }},
+    {"torc_last_backup_age_seconds", Kind::gauge, "Time since torc backup last copied this node; -1 if never.",
+     [](const MetricSource& from) { return as_double(from.facts.persistence.copy_age_s); }},
+    {"torc_log_retention_oldest_timestamp_seconds", Kind::gauge, "Unix time from which the log is retained, or 0.",
+     [](const MetricSource& from) { return as_double(from.facts.persistence.retained_since_s); }},
+    {"torc_log_retention_bytes", Kind::gauge, "Disk space that the retained log takes beside the data.",
+     [](const MetricSource& from) { return as_double(from.facts.persistence.retained_bytes); }},
 };
 
 template <Liveness liveness>

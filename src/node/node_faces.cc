@@ -282,6 +282,7 @@ NodeFacts NodeFaces::facts() const {
     facts.cpu = cpu_facts();
     facts.scripts = script_facts();
     facts.persistence = persistence_facts(node_, backups_, maintenance_, now.changes);
+    backup_service_.add_facts(facts.persistence);
     facts.clients = client_facts(node_);
     facts.memory = memory_facts(node_, facts.persistence.log_buffered_bytes, facts.clients.memory_bytes);
 

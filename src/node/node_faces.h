@@ -7,6 +7,7 @@
 #include "commands/node_view.h"
 #include "node/core/client_control.h"
 #include "node/saving/backup_runner.h"
+#include "node/saving/backup_service.h"
 #include "node/cluster_face.h"
 #include "node/scripting/function_runner.h"
 #include "node/scripting/script_runner.h"
@@ -39,6 +40,7 @@ class NodeFaces final : public NodeView {
     Following& following() override;
     ClusterView* cluster() override;
     Followers* followers() override;
+    BackupService* backup_access() override { return &backup_service_; }
 
     NodeFacts facts() const override;
     std::vector<DatabaseFacts> databases() const override;
@@ -65,6 +67,7 @@ class NodeFaces final : public NodeView {
     const StoreMaintenance& maintenance_;
     ClientControl clients_;
     BackupRunner backups_;
+    BackupService backup_service_{node_};
     TransactionRunner transactions_{node_};
     ScriptRunner scripts_{node_};
     FunctionRunner functions_{node_};

@@ -166,11 +166,12 @@ void Node::watch_settings() {
 
 Result<void> Node::apply_log_setting() {
     const bool wanted = core_->wants_log();
-    if (core_->loading.load() || wanted == core_->store->log_enabled())
+    ArchiveKeeper& keeper = parts_->faces.backup_access()->keeper();
+    if (core_->loading.load() || (!keeper.has_borrowed_log() && wanted == core_->store->log_enabled()))
         return {};  // load() ends with a call of this
     // It locks every shard in its turn and waits for it; EXEC may hold some.
     if (inside_exec()) return fail(ErrorKind::refused, "not allowed inside a transaction");
-    return core_->store->set_log_enabled(wanted);
+    return keeper.switch_log(wanted);
 }
 
 Result<void> Node::load() {
@@ -191,6 +192,7 @@ Result<void> Node::load() {
     if (core_->cluster != nullptr) {
         if (auto loaded = load_cluster(report->unreadable_ranges != 0); !loaded) return loaded;
     }
+    parts_->faces.backup_access()->start(report->unreadable_ranges != 0);
     log_notice("{} keys found in {}", core_->loaded_keys.load(), core_->config.text("dir"));
     core_->loading.store(false, std::memory_order_release);
     if (auto applied = apply_log_setting(); !applied) return applied;  // CONFIG SET while it was loading
@@ -199,6 +201,9 @@ Result<void> Node::load() {
 }
 
 void Node::start_maintenance() {
+    parts_->maintenance.set_archiver([service = parts_->faces.backup_access()](bool is_disk_short) {
+        return service->step(is_disk_short);
+    });
     parts_->maintenance.start(*core_->store, [this](SpaceId db, SlotId slot, const std::string& name) {
         if (core_->cluster == nullptr) return;
         const int64_t now_ms = core_->environment.clock.wall_ms();

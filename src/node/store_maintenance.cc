@@ -38,8 +38,9 @@ int64_t StoreMaintenance::step(bool is_saving) {
     keep_memory_limit();
     const bool is_merging = merge_step();
     const bool has_more = free_pages() || is_saving || is_merging;
+    const bool sealing = store_->log_enabled() && store_->log().background_step();
+    space_guard_->set_has_spare_files(archiver_(store_->log_enabled() && space_guard_->is_disk_short()));
     if (!store_->log_enabled()) return has_more ? 0 : kIdleWaitUs;
-    const bool sealing = store_->log().background_step();
     const bool is_urgent = space_guard_->needs_checkpoint();
     const bool checkpointing = store_->checkpoint_step(is_urgent);
     const CompactionLimits limits = compaction_limits();

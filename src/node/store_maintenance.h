@@ -5,7 +5,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <utility>
 
 #include "base/config/config.h"
 #include "base/repeated_warning.h"
@@ -29,6 +31,10 @@ class StoreMaintenance {
 
     /// step() calls `on_damaged` for each live record that the scrubber finds corrupt.
     void start(Store& store, Scrubber::Found on_damaged);
+    /// step() calls it between sealing and compaction, and also while the log is off. It returns true while
+    /// it keeps files that it will remove when the disk is short.
+    using Archiver = std::function<bool(bool is_disk_short)>;
+    void set_archiver(Archiver archiver) { archiver_ = std::move(archiver); }
     /// Does a bounded amount of work, and returns the microseconds to wait before the next step. Errors are
     /// logged. `is_saving`: the calling thread has a save to continue, so it neither waits nor scrubs.
     int64_t step(bool is_saving);
@@ -46,6 +52,7 @@ class StoreMaintenance {
     const LiveSettings& live_;
     const Clock& clock_;
     Store* store_ = nullptr;
+    Archiver archiver_ = [](bool) { return false; };
     int64_t next_recall_us_ = 0, next_shrink_us_ = 0;
     std::unique_ptr<StoreLiveIndex> live_index_;
     std::unique_ptr<Compaction> compaction_;

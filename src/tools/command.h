@@ -21,6 +21,7 @@ inline constexpr int kExitFailed = 2;
 
 /// Goes on until it's ended.
 int run_autoscale(const std::vector<std::string>& arguments);
+int run_backup(const std::vector<std::string>& arguments);
 int run_capacity(const std::vector<std::string>& arguments);
 int run_check(const std::vector<std::string>& arguments);
 int run_drain(const std::vector<std::string>& arguments);

@@ -10,7 +10,7 @@
 namespace {
 
 constexpr const char* kHelp = R"(torc: checks and repairs data directories while no server runs on them, imports and exports Redis data,
-and sizes, scales and verifies clusters.
+backs up running servers, and sizes, scales and verifies clusters.
 
   torc check DIR           verify every byte; name each damaged record by file and offset
   torc check --repair DIR  check, then keep every intact record and set damaged files aside (nothing is deleted)
@@ -26,6 +26,11 @@ and sizes, scales and verifies clusters.
   torc export FILE [--from HOST:PORT|DIR] [--user NAME] [--field-expiry drop|keep]
                            write the data of a running server or cluster, or of a directory, as an RDB file for
                            redis-server 7.0. Hash fields with an expiry either keep it, which needs 7.4, or drop it
+  torc backup DIR --from HOST:PORT[,HOST:PORT...] [--user NAME] [--follow [--every 60s]] [--keep 7d] [--rate 100mb]
+                           copy a running server or a whole cluster into DIR; later runs copy only what is new.
+                           --follow repeats that until stopped (Ctrl-C); --keep then removes older backups
+  torc backup DIR --list | --verify | --keep 7d
+                           show the times that can be restored; read every byte; remove older backups
   torc capacity FILE | --from HOST:PORT [--user NAME] | --keys COUNT:TYPE[:key=B,value=B,field=B,elements=N]...
                            estimate the number and size of nodes for a dump.rdb, a running server's data, or keys
                            that you describe. Options:
@@ -61,6 +66,7 @@ int main(int argc, char** argv) {
         return 0;
     }
     if (command == "autoscale") return torc::run_autoscale(arguments);
+    if (command == "backup") return torc::run_backup(arguments);
     if (command == "capacity") return torc::run_capacity(arguments);
     if (command == "check") return torc::run_check(arguments);
     if (command == "drain") return torc::run_drain(arguments);

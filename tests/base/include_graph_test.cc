@@ -31,6 +31,7 @@ const std::map<std::string, Folders> kMayInclude = {
     {"engine", {"base"}},
     {"scaling", {"base"}},
     {"cluster", {"base"}},
+    {"backup", {"base", "resp", "import", "engine", "cluster"}},
     {"consensus", {"base", "cluster"}},
     {"repl", {"base", "types", "engine", "cluster"}},
     {"commands", {"base", "resp", "types", "rdb", "cluster"}},
@@ -46,7 +47,7 @@ const std::map<std::string, Folders> kMayInclude = {
     {"verify", {"base", "resp"}},
     {"sim", {"base", "resp", "verify", "cluster", "consensus", "commands", "engine", "repl", "bus", "keyspace", "control", "node"}},
     {"server", {"base", "resp", "cluster", "commands", "http", "sentinel", "bus", "node", "rdb", "import", "tls"}},
-    {"tools", {"base", "resp", "tls", "engine", "rdb", "import", "export", "scaling", "verify"}},
+    {"tools", {"base", "resp", "tls", "engine", "cluster", "backup", "rdb", "import", "export", "scaling", "verify"}},
     {"main", {"base", "server"}},
 };
 
@@ -56,7 +57,7 @@ const std::map<std::string, std::vector<std::string>> kLayers = {
     {"base", {"", "config"}},
     {"types", {"common", "list", "zset", "hash", "stream", "", "bloom"}},
     {"import", {"client", ""}},
-    {"engine", {"format", "table", "log", "index", "tier", "maintenance", "check", ""}},
+    {"engine", {"format", "table", "log", "index", "tier", "maintenance", "archive", "check", ""}},
     {"cluster", {"wire", "ring", "gossip", "paxos", ""}},
     {"consensus", {"", "state", "election", "replication", "roles"}},
     {"repl", {"versions", "collection", "cell", "paged", "merkle"}},

@@ -216,6 +216,9 @@ constexpr Directive kDirectives[] = {
     memory("compaction-rate-limit", "0", 0, kMax).live(&LiveSettings::compaction_rate_bytes_per_second),
     memory("scrub-rate", "1048576", 0, kMax).live(&LiveSettings::scrub_bytes_per_second),
     choice("tables", "yes", kTableChoices).fixed(),
+    number(Kind::duration, "log-retention", "0", 0, kMax),
+    memory("log-retention-size", "0", 0, kMax),
+    integer("bgsave-keep", "0", 0, kMaxInt),
     // ---- Memory
     memory("maxmemory", "0", 0, kMax).live(&LiveSettings::maxmemory_bytes),
     choice("maxmemory-policy", "noeviction", kMaxmemoryPolicies).live(&LiveSettings::maxmemory_policy),

@@ -29,6 +29,7 @@ struct Directive {
         integer,
         memory,             // bytes with an optional unit: 1kb is 1024, 1k is 1000
         memory_or_percent,  // likewise, or "5%"
+        duration,           // seconds with an optional unit: 90, 10m, 1h, 7d
         octal,
         fraction,  // above 0 and below 1
         choice,   // one of `allowed`

@@ -91,6 +91,12 @@ Result<std::string> accept_memory(const Directive& directive, std::string_view w
     return in_bounds(directive, *bytes);
 }
 
+Result<std::string> accept_duration(const Directive& directive, std::string_view word) {
+    int64_t seconds = 0;
+    if (!parse_duration(word, seconds)) return invalid("argument must be a time such as 90, 10m, 1h or 7d");
+    return in_bounds(directive, seconds);
+}
+
 Result<std::string> accept_octal(const Directive& directive, const std::string& word) {
     const auto value = parse_loose_number(word, 8);
     if (!value) return invalid("argument couldn't be parsed as an octal number");
@@ -299,6 +305,18 @@ bool parse_memory(std::string_view text, int64_t& bytes) {
     return false;
 }
 
+bool parse_duration(std::string_view text, int64_t& seconds) {
+    constexpr int64_t kDay = 86'400, kLongest = kDay * 365 * 100;
+    constexpr std::pair<std::string_view, int64_t> kUnits[] = {{"", 1}, {"s", 1}, {"m", 60}, {"h", 3600}, {"d", kDay}};
+    const size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+    int64_t value = 0;
+    if (std::from_chars(text.data(), text.data() + digits, value).ec != std::errc{}) return false;
+    for (const auto& [word, factor] : kUnits)
+        if (word_is(text.substr(digits), word))
+            return !__builtin_mul_overflow(value, factor, &seconds) && seconds <= kLongest;
+    return false;
+}
+
 bool takes_many_words(const Directive& directive) {
     switch (directive.kind) {
         case Kind::choices:
@@ -329,6 +347,8 @@ Result<std::string> accept_value(const Directive& directive, Words words, std::s
         case Kind::memory:
         case Kind::memory_or_percent:
             return accept_memory(directive, words[0]);
+        case Kind::duration:
+            return accept_duration(directive, words[0]);
         case Kind::octal:
             return accept_octal(directive, words[0]);
         case Kind::choice:

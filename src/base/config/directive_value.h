@@ -28,5 +28,7 @@ void publish_value(const Directive& directive, std::string_view canonical, LiveS
 
 /// Bytes: digits and an optional unit, b k kb m mb g gb. False when the text is something else.
 bool parse_memory(std::string_view text, int64_t& bytes);
+/// Seconds: digits and an optional unit, s m h d. False when the text is something else, or above 100 years.
+bool parse_duration(std::string_view text, int64_t& seconds);
 
 }  // namespace torc

@@ -12,9 +12,15 @@
 namespace torc {
 
 inline constexpr std::string_view kLossMarkName = "RECORDS-LOST";
+/// The archive's folder (archive/archive.h), and the same mark in it, which ends its chain.
+inline constexpr std::string_view kArchiveName = "archive", kArchiveBreakName = "BROKEN";
 
 /// Durable on return.
 inline Result<void> mark_loss(Disk& disk, const std::string& directory) {
+    if (const std::string archive = directory + "/" + std::string(kArchiveName); disk.exists(archive)) {
+        if (auto marked = replace_file(disk, archive + "/" + std::string(kArchiveBreakName), ""); !marked)
+            return marked;
+    }
     return replace_file(disk, directory + "/" + std::string(kLossMarkName), "");
 }
 

@@ -8,6 +8,7 @@
 #include <ctime>
 #include <memory>
 #include <thread>
+#include <tuple>
 
 #include "base/crash_point.h"
 #include "engine/format/manifest.h"
@@ -56,12 +57,14 @@ Result<void> seal_all(const SegmentSetWriter& segments, Log& log, Lsn end) {
     return {};
 }
 
+/// A backup on which a server has run may have folders in it.
 Result<void> remove_draft(Disk& disk, const std::string& draft) {
     if (!disk.exists(draft)) return {};
     const auto names = disk.list(draft);
     if (!names) return fail(names.error());
     for (const auto& name : *names) {
-        if (auto removed = disk.remove(path_in(draft, name)); !removed) return removed;
+        const std::string path = path_in(draft, name);
+        if (auto removed = disk.remove(path); !removed && !remove_draft(disk, path)) return removed;
     }
     return disk.remove(draft);
 }
@@ -82,11 +85,8 @@ Result<BackupReport> link_all(SegmentSetWriter& segments, const std::string& dra
     Disk& disk = segments.disk();
     if (auto made = disk.make_directory(draft); !made) return fail(made.error());
     TORC_CRASH_POINT("backup.before_links");
-    auto manifest = load_manifest(disk, segments.directory());
+    const auto manifest = present_manifest(segments);
     if (!manifest) return fail(manifest.error());
-    std::erase_if(manifest->segments, [&](const ManifestSegment& listed) {
-        return disk.exists(path_in(segments.directory(), gone_file_name(listed.id)));
-    });
     BackupReport report;
     report.lsn = manifest->highest_lsn;
     for (const auto& segment : manifest->segments) {
@@ -120,7 +120,52 @@ Result<BackupReport> link_all(SegmentSetWriter& segments, const std::string& dra
     return report;
 }
 
+/// True for the names that backup_path() makes.
+bool is_backup_name(std::string_view name) {
+    constexpr size_t kDateDigits = 8, kTimeEnd = 15;
+    if (name.size() < kTimeEnd || name.size() == kTimeEnd + 1) return false;
+    for (size_t i = 0; i < name.size(); ++i)
+        if (i == kDateDigits || i == kTimeEnd ? name[i] != '-' : name[i] < '0' || name[i] > '9') return false;
+    return true;
+}
+
 }  // namespace
+
+Result<void> seal_log(SegmentSet& segments, Log& log) {
+    return seal_all(SegmentSetWriter::of(segments), log, log.last_lsn());
+}
+
+Result<Manifest> present_manifest(SegmentSet& segments) {
+    Disk& disk = SegmentSetWriter::of(segments).disk();
+    auto manifest = load_manifest(disk, segments.directory());
+    if (!manifest) return manifest;
+    std::erase_if(manifest->segments, [&](const ManifestSegment& listed) {
+        return disk.exists(path_in(segments.directory(), gone_file_name(listed.id)));
+    });
+    return manifest;
+}
+
+Result<std::vector<std::string>> remove_old_backups(Disk& disk, const std::string& newest, size_t keep) {
+    const std::string parent = newest.substr(0, newest.rfind('/'));
+    auto names = disk.list(parent);
+    if (!names) return names;
+    std::erase_if(*names, [&](const auto& name) { return !is_backup_name(name) || path_in(parent, name) == newest; });
+    // By time, and then by the number behind it.
+    std::ranges::sort(*names, {}, [](const std::string& name) { return std::tuple(name.substr(0, 15), name.size(), name); });
+    std::vector<std::string> removed;
+    for (size_t i = 0; i < names->size() && names->size() - i >= keep; ++i) {
+        const std::string path = path_in(parent, (*names)[i]);
+        const auto lock = disk.lock_directory(path);
+        if (!lock && lock.error().kind == ErrorKind::busy) continue;
+        // As a draft first, so that a crash leaves nothing that passes for a backup.
+        Result<void> done = disk.rename(path, path + ".tmp");
+        if (done) done = disk.sync_directory(parent);
+        if (done) done = remove_draft(disk, path + ".tmp");
+        if (!done) return fail(done.error());
+        removed.push_back(path);
+    }
+    return removed;
+}
 
 std::string backup_path(Disk& disk, const std::string& data_directory, int64_t wall_ms) {
     const std::time_t seconds = wall_ms / 1000;

@@ -11,10 +11,12 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/disk.h"
 #include "base/result.h"
 #include "base/types.h"
+#include "engine/format/manifest.h"
 #include "engine/log/log.h"
 #include "engine/log/segment_set.h"
 
@@ -39,5 +41,15 @@ std::string backup_path(Disk& disk, const std::string& data_directory, int64_t w
 /// the data directory that aren't the log's, and never change but as a whole; those that are there come along.
 Result<BackupReport> make_backup(SegmentSet& segments, Log& log, const std::string& target,
                                  std::span<const std::string_view> others = {});
+
+/// Removes the oldest backups beside `newest`, a path from backup_path(), until `keep` are left. `newest` itself
+/// stays, and so does a backup that a server or `torc check` is using. Returns the paths that it removed.
+Result<std::vector<std::string>> remove_old_backups(Disk& disk, const std::string& newest, size_t keep);
+
+/// Closes the active segment, and seals everything that the log has taken before the call. Thread rule: as for
+/// make_backup().
+Result<void> seal_log(SegmentSet& segments, Log& log);
+/// The manifest on disk, without the segments that are gone. The caller has SegmentSetWriter::hold().
+Result<Manifest> present_manifest(SegmentSet& segments);
 
 }  // namespace torc

@@ -1,6 +1,7 @@
 #include "engine/maintenance/compaction_plan.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace torc {
 
@@ -17,6 +18,23 @@ struct Candidate {
     SegmentInfo info;
     uint64_t gain = 0;
 };
+
+/// The smallest segments, once there are many small ones. A job must have room for the hints of two at least.
+std::vector<SegmentInfo> choose_small(std::span<const SegmentInfo> segments, const CompactionLimits& limits,
+                                      const std::function<bool(uint64_t id)>& excluded) {
+    constexpr uint64_t kLeastBytesPerEntry = 16;
+    const uint64_t small_bytes = std::min(limits.segment_bytes / 4, limits.max_entries * kLeastBytesPerEntry);
+    std::vector<SegmentInfo> small;
+    for (const SegmentInfo& info : segments)
+        if (info.sealed && info.bytes < small_bytes && !excluded(info.id)) small.push_back(info);
+    if (small.size() < 2 * kMaxSources || limits.room_bytes != UINT64_MAX) return {};
+    std::ranges::sort(small, {}, [](const SegmentInfo& info) { return std::pair(info.bytes, info.id); });
+    size_t count = 0;
+    for (uint64_t output = 0; count < kMaxSources && output + small[count].bytes <= limits.segment_bytes; ++count)
+        output += small[count].bytes;
+    small.resize(count);
+    return small;
+}
 
 }  // namespace
 
@@ -51,7 +69,7 @@ std::vector<SegmentInfo> choose_sources(std::span<const SegmentInfo> segments, c
         if (info.bytes - gain > limits.room_bytes) continue;
         if (gain * percent * 2 >= info.bytes * (percent - kPercent)) candidates.push_back({info, gain});
     }
-    if (total <= space_bound(live, limits)) return {};
+    if (total <= space_bound(live, limits)) return choose_small(segments, limits, excluded);
 
     std::sort(candidates.begin(), candidates.end(), [](const Candidate& a, const Candidate& b) {
         const auto left = static_cast<__uint128_t>(a.gain) * b.info.bytes;

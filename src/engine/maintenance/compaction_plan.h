@@ -5,6 +5,8 @@
 // what is live in them. A segment that gives back too little is left alone, so that work always buys space:
 // with p the allowed factor, a segment qualifies when at least half of 1 - 1/p of it is dead. Were there
 // none, all together couldn't be above the bound.
+//
+// Frequent backups seal segments early. Each needs a file descriptor, so small ones are joined whatever the bound.
 #pragma once
 
 #include <cstdint>

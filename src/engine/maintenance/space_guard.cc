@@ -102,6 +102,7 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
         by_bound = configured.segment_bytes;
         if (by_disk != 0) gained_at_ns_ = now;
     }
+    is_working |= is_short_ && has_spare_files_;
     is_refusing_ = by_disk == 0 && !is_working;
     if (is_refusing_)
         full_.say(

@@ -42,6 +42,9 @@ class SpaceGuard {
     bool close_dead_segment();
     /// While on, look() lets writers wait whatever room there is.
     void hold_writers(bool on) { holds_writers_ = on; }
+    /// While on, writers wait at a nearly full disk instead of being refused, because the caller will remove
+    /// files.
+    void set_has_spare_files(bool on) { has_spare_files_ = on; }
 
     /// As of the last look().
     bool is_disk_short() const { return is_short_; }
@@ -82,6 +85,7 @@ class SpaceGuard {
     bool is_holding_ = false;
     bool is_refusing_ = false;
     bool holds_writers_ = false;
+    bool has_spare_files_ = false;
 };
 
 }  // namespace torc

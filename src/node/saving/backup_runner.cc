@@ -143,6 +143,12 @@ Result<void> BackupRunner::link_backup() {
     if (!made) return fail(made.error());
     log_notice("backup of {} bytes in {} segments written to {} in {} ms", made->bytes, made->segments, made->path,
                node_.environment.clock.wall_ms() - began_ms_);
+    if (const size_t keep = std::stoull(node_.config.text("bgsave-keep")); keep != 0) {
+        const auto removed = remove_old_backups(disk, made->path, keep);
+        if (!removed) log_warning("bgsave-keep: {}", removed.error().message);
+        for (const std::string& path : removed.value_or(std::vector<std::string>()))
+            log_notice("bgsave-keep: {} is removed", path);
+    }
     return {};
 }
 

@@ -7,7 +7,9 @@
 #include <string_view>
 #include <utility>
 
+#include "commands/backup_access.h"
 #include "commands/call.h"
+#include "commands/node_view.h"
 #include "commands/script/shebang.h"
 #include "export/function_file.h"
 #include "node/core/node_core.h"
@@ -152,6 +154,7 @@ Result<void> FunctionRunner::change_to(Catalogue libraries) {
         return fail(stored.error().kind,
                     fmt::format("ERR functions can't be saved: {}", stored.error().message));
     put_in_force(std::move(libraries));
+    node_.view->backup_access()->note_functions();
     if (node_.shared_functions != nullptr) node_.shared_functions->hurry();
     return {};
 }

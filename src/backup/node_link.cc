@@ -1,0 +1,168 @@
+#include "backup/node_link.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+namespace torc {
+namespace {
+
+constexpr int kSilenceSeconds = 30;
+/// A node without a log first writes all its data.
+constexpr int kSealSeconds = 120, kSealWithoutLogSeconds = 3600;
+constexpr int64_t kRenewEveryNs = 20'000'000'000;
+/// The node's I/O thread copies one reply at a time, and serves other clients in between.
+constexpr uint64_t kReplyBytes = 64 << 10;
+
+uint64_t hex_of_reply(const ReplyTree& reply) {
+    uint64_t value = 0;
+    std::from_chars(reply.text.data(), reply.text.data() + reply.text.size(), value, 16);
+    return value;
+}
+
+std::string advice_for(const std::string& error) {
+    if (error.starts_with("NOAUTH") || error.starts_with("WRONGPASS"))
+        return " The password is taken from REDISCLI_AUTH";
+    if (error.starts_with("ERR unknown command")) return " (it isn't Torc, or an older release)";
+    return "";
+}
+
+}  // namespace
+
+NodeLink::NodeLink(const CopyContext& context, std::string address, ServerConnection connection)
+    : context_(context),
+      address_(std::move(address)),
+      connection_(std::move(connection)),
+      pipe_(connection_.get()),
+      patience_seconds_(kSilenceSeconds) {}
+
+Result<std::unique_ptr<NodeLink>> NodeLink::open(const CopyContext& context, const ServerAddress& address,
+                                                 std::function<void()> while_waiting) {
+    auto connection = connect_to(address);
+    if (!connection) return fail(connection.error());
+    set_timeouts(connection->get(), 1);
+    auto link = std::make_unique<NodeLink>(context, address.host_and_port, std::move(*connection));
+    link->pipe_.wait_while([self = link.get(), while_waiting = std::move(while_waiting)](int seconds) {
+        if (self->context_.is_stopped() || seconds >= self->patience_seconds_) return false;
+        while_waiting();
+        return true;
+    });
+    if (!context.password.empty()) {
+        const auto known = link->ask(context.user.empty() ? Words{"AUTH", context.password}
+                                                          : Words{"AUTH", context.user, context.password});
+        if (!known) return fail(known.error());
+    }
+    if (const auto described = link->describe(); !described) return fail(described.error());
+    const auto lease = link->ask({"TORC.BACKUP", "OPEN"});
+    if (!lease) return fail(lease.error());
+    link->lease_ = lease->text;
+    return link;
+}
+
+NodeLink::~NodeLink() {
+    patience_seconds_ = 1;
+    if (!lease_.empty()) (void)ask({"TORC.BACKUP", "CLOSE", lease_});
+}
+
+std::unexpected<Error> NodeLink::give_up(ErrorKind kind, std::string_view why) {
+    has_failed_ = true;
+    return fail(kind, fmt::format("{}: {}", address_, why));
+}
+
+Result<std::vector<ReplyTree>> NodeLink::ask_all(const std::vector<Words>& commands) {
+    if (is_asking_) return give_up(ErrorKind::io, "the connection was lost");
+    std::vector<std::vector<std::string_view>> views;
+    views.reserve(commands.size());
+    for (const Words& words : commands) views.emplace_back(words.begin(), words.end());
+    is_asking_ = true;
+    const auto replies = pipe_.ask_together(views);
+    if (!replies) return give_up(ErrorKind::io, replies.error().message);  // and it stays "asking"
+    is_asking_ = false;
+    used_at_ns_ = context_.clock.monotonic_ns();
+    std::vector<ReplyTree> trees;
+    trees.reserve(replies->size());
+    for (const std::string& reply : *replies) {
+        const ReplyTree& tree = trees.emplace_back(reply_tree(reply));
+        if (tree.kind == '-') return give_up(ErrorKind::refused, tree.text + advice_for(tree.text));
+    }
+    return trees;
+}
+
+Result<ReplyTree> NodeLink::ask(const Words& command) {
+    auto replies = ask_all({command});
+    if (!replies) return fail(replies.error());
+    return std::move(replies->front());
+}
+
+Result<void> NodeLink::describe() {
+    const auto reply = ask({"TORC.BACKUP", "NODES"});
+    if (!reply) return fail(reply.error());
+    description_ = {hex_of_reply((*reply)["id"]),
+                    hex_of_reply((*reply)["cluster"]),
+                    (*reply)["log"].number() != 0,
+                    (*reply)["retention"].number(),
+                    {}};
+    for (const ReplyTree& member : (*reply)["members"].items) {
+        if (member.items.size() < 3) return give_up(ErrorKind::refused, "unexpected list of members");
+        const std::string& host = member.items[1].text;
+        description_.members.push_back(
+            {hex_of_reply(member.items[0]),
+             fmt::format("{}:{}", host.contains(':') ? "[" + host + "]" : host, member.items[2].text)});
+    }
+    return {};
+}
+
+Result<NodeHistory> NodeLink::seal(bool with_base) {
+    Words command = {"TORC.BACKUP", "SEAL", lease_, "COPIED", std::to_string(copied_)};
+    if (with_base) command.emplace_back("BASE");
+    patience_seconds_ = description_.has_log ? kSealSeconds : kSealWithoutLogSeconds;
+    const auto reply = ask(command);
+    patience_seconds_ = kSilenceSeconds;
+    if (!reply) return fail(reply.error());
+    auto history = decode_node_history(reply->text, "its list of files");
+    if (!history) return give_up(ErrorKind::refused, history.error().message);
+    if (history->node != description_.id || history->chains.empty() || history->chains.back().is_ended)
+        return give_up(ErrorKind::refused, "it can't keep an archive; see its log");
+    return history;
+}
+
+Result<void> NodeLink::report_done() {
+    const auto reply = ask({"TORC.BACKUP", "DONE", lease_});
+    return reply ? Result<void>() : fail(reply.error());
+}
+
+void NodeLink::keep_alive() {
+    if (is_asking_ || has_failed_ || context_.clock.monotonic_ns() - used_at_ns_ < kRenewEveryNs) return;
+    (void)ask({"TORC.BACKUP", "RENEW", lease_});  // an error shows again at the next use
+}
+
+NodeLink::Words NodeLink::range_command(std::string_view verb, uint64_t chain, const std::string& name,
+                                        uint64_t offset, uint64_t bytes) const {
+    return {"TORC.BACKUP",          std::string(verb),    lease_, fmt::format("{:016x}", chain), name,
+            std::to_string(offset), std::to_string(bytes)};
+}
+
+Result<std::string> NodeLink::read(uint64_t chain, const std::string& name, uint64_t offset, uint64_t bytes) {
+    std::vector<Words> commands;
+    commands.reserve(bytes / kReplyBytes + 1);
+    for (uint64_t at = 0; at < bytes; at += kReplyBytes)
+        commands.push_back(
+            range_command("READ", chain, name, offset + at, std::min(kReplyBytes, bytes - at)));
+    const auto replies = ask_all(commands);
+    if (!replies) return fail(replies.error());
+    std::string range;
+    range.reserve(bytes);
+    for (const ReplyTree& reply : *replies) range += reply.text;
+    if (range.size() != bytes) return give_up(ErrorKind::corrupt, name + " is cut short on the node's disk");
+    return range;
+}
+
+Result<uint64_t> NodeLink::hash(uint64_t chain, const std::string& name, uint64_t offset, uint64_t bytes) {
+    const auto reply = ask(range_command("HASH", chain, name, offset, bytes));
+    if (!reply) return fail(reply.error());
+    return hex_of_reply(*reply);
+}
+
+}  // namespace torc

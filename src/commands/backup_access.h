@@ -1,0 +1,58 @@
+// The node's side of TORC.BACKUP: leases on its archive, and the bytes of the archive's files.
+//
+// Any thread; nothing here waits for the disk. Work that needs the disk is only begun. The caller then blocks
+// its client, which the node unblocks when take_answer() has the result. The message of an error is a whole
+// error reply, with the code NOLEASE if the lease has expired or was never granted.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "base/result.h"
+#include "base/types.h"
+
+namespace torc {
+
+struct ClientState;
+
+class BackupAccess {
+  public:
+    static constexpr int64_t kDefaultLeaseSeconds = 300, kMaxLeaseSeconds = 3600;
+    static constexpr uint64_t kMaxRangeBytes = 1 << 20;
+
+    struct Terms {
+        uint64_t node = 0;  // the node's id; for a single server, the id of its directory
+        bool has_log = false;
+        int64_t retention_seconds = 0;
+    };
+    struct SealRequest {
+        bool with_base = false;
+        Lsn copied = 0;  // the client has the log up to here, so the lease no longer pins that part
+    };
+    struct RangeRequest {
+        uint64_t chain = 0;
+        std::string name;
+        uint64_t offset = 0, bytes = 0;
+        bool wants_hash = false;  // 16 hex digits instead of the bytes
+    };
+
+    virtual ~BackupAccess() = default;
+
+    virtual Terms terms() const = 0;
+    /// Returns a positive number. The lease ends `seconds` after its last use.
+    virtual Result<int64_t> open_lease(int64_t seconds) = 0;
+    virtual Result<void> renew_lease(int64_t lease) = 0;
+    virtual Result<void> close_lease(int64_t lease) = 0;
+    /// The lease's holder has stored a complete backup.
+    virtual Result<void> note_done(int64_t lease) = 0;
+
+    /// The answer is the node's history (engine/archive/node_history.h). On the client's thread, as the next.
+    virtual Result<void> begin_seal(ClientState& client, int64_t lease, const SealRequest& request) = 0;
+    virtual Result<void> begin_read(ClientState& client, int64_t lease, RangeRequest request) = 0;
+    virtual Result<std::string> take_answer(ClientState& client) = 0;
+
+    /// Call it after each change of the function libraries, which aren't in the log.
+    virtual void note_functions() = 0;
+};
+
+}  // namespace torc

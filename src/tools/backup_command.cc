@@ -1,0 +1,239 @@
+// torc backup: copies a server or cluster into a local directory, and lists, verifies and prunes such copies.
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdio>
+#include <cstdlib>
+#include <map>
+#include <optional>
+#include <thread>
+
+#include "backup/backup_check.h"
+#include "backup/backup_writer.h"
+#include "backup/moments.h"
+#include "base/config/directive_value.h"
+#include "cluster/wire/node_id.h"
+#include "tools/command.h"
+#include "tools/progress_bar.h"
+#include "tools/server_options.h"
+#include "tools/stop_signal.h"
+
+namespace torc {
+namespace {
+namespace backup_cc {
+
+constexpr int64_t kDefaultEveryMs = 60'000, kDefaultBytesPerSecond = 100 << 20;
+
+struct Wish {
+    std::string directory, user;
+    std::vector<std::string> from;
+    ServerOptions server;
+    bool lists = false, verifies = false, follows = false;
+    std::optional<int64_t> every_ms, keep_ms, bytes_per_second;
+};
+
+std::unexpected<Error> misuse(std::string_view problem) {
+    return fail(ErrorKind::invalid, fmt::format("{}; see torc --help", problem));
+}
+
+/// A unit is required: "--keep 7" must not delete all but the last seven seconds.
+CommandLine::Setter duration_option(std::string name, std::optional<int64_t>& into_ms) {
+    return [name = std::move(name), &into_ms](const std::string& value) -> Result<void> {
+        int64_t seconds = 0;
+        if (!parse_duration(value, seconds) || seconds == 0 || value.back() <= '9')
+            return misuse(name + " takes a time with a unit, such as 30s, 10m, 12h or 7d");
+        into_ms = seconds * 1000;
+        return {};
+    };
+}
+
+Result<void> check_wish(const Wish& wish) {
+    const bool copies = !wish.from.empty();
+    if (wish.directory.empty()) return misuse("missing backup directory");
+    if ((wish.lists || wish.verifies) && (copies || wish.keep_ms || wish.lists == wish.verifies))
+        return misuse("--list and --verify take no other option");
+    if (!copies && (wish.follows || wish.bytes_per_second || !wish.user.empty()))
+        return misuse("--follow, --rate and --user need --from");
+    if (!copies && !wish.lists && !wish.verifies && !wish.keep_ms)
+        return misuse("missing --from, --list, --verify or --keep");
+    if (wish.every_ms && !wish.follows) return misuse("--every needs --follow");
+    return wish.server.check_use();
+}
+
+Result<void> parse_wish(const std::vector<std::string>& arguments, Wish& wish) {
+    CommandLine line = torc_command_line();
+    line.option("--from", [&wish](const std::string& list) -> Result<void> {
+        for (size_t at = 0, end = 0; end != std::string::npos; at = end + 1) {
+            end = list.find(',', at);
+            wish.from.push_back(list.substr(at, end - at));
+        }
+        return {};
+    });
+    line.option("--user", wish.user);
+    line.flag("--list", wish.lists);
+    line.flag("--verify", wish.verifies);
+    line.flag("--follow", wish.follows);
+    line.option("--every", duration_option("--every", wish.every_ms));
+    line.option("--keep", duration_option("--keep", wish.keep_ms));
+    line.option("--rate", [&wish](const std::string& value) -> Result<void> {
+        int64_t bytes = 0;
+        if (!parse_memory(value, bytes)) return misuse("--rate takes bytes per second, such as 50mb, or 0");
+        wish.bytes_per_second = bytes;
+        return {};
+    });
+    wish.server.add_to(line);
+    const auto operand = parse_operand(line, arguments);
+    if (!operand) return fail(operand.error());
+    wish.directory = *operand;
+    while (wish.directory.size() > 1 && wish.directory.ends_with('/')) wish.directory.pop_back();
+    return check_wish(wish);
+}
+
+std::string megabytes(uint64_t bytes) {
+    return fmt::format("{:.1f} MB", static_cast<double>(bytes) / (1 << 20));
+}
+
+/// A bar on a terminal, and elsewhere a line every ten seconds.
+class Progress {
+  public:
+    explicit Progress(std::string label) : label_(std::move(label)) {}
+
+    void show(uint64_t done_bytes, uint64_t total_bytes) {
+        constexpr int64_t kLineEveryNs = 10'000'000'000;
+        const int64_t now_ns = system_clock().monotonic_ns();
+        if (!bar_) {
+            bar_.emplace(label_);
+            line_at_ns_ = now_ns;
+        }
+        bar_->show(static_cast<double>(done_bytes) / static_cast<double>(std::max<uint64_t>(total_bytes, 1)));
+        if (now_ns - line_at_ns_ < kLineEveryNs || ::isatty(STDERR_FILENO) == 1) return;
+        line_at_ns_ = now_ns;
+        fmt::print(stderr, "{}: {} of {}\n", label_, megabytes(done_bytes), megabytes(total_bytes));
+    }
+    /// Call it before printing anything else.
+    void wipe() { bar_.reset(); }
+
+  private:
+    std::string label_;
+    std::optional<ProgressBar> bar_;
+    int64_t line_at_ns_ = 0;
+};
+
+// ---- --list and --verify
+
+void print_windows(const std::vector<TimeWindow>& windows) {
+    fmt::print("{}\n", windows.empty() ? "No time can be restored." : "Times that can be restored:");
+    for (const TimeWindow& window : windows) {
+        fmt::print("  {}{}\n", iso_time(window.from_ms),
+                   window.from_ms == window.until_ms ? "" : " to " + iso_time(window.until_ms));
+    }
+}
+
+void print_nodes(const Catalog& catalog) {
+    std::map<uint64_t, const CatalogChain*> last;
+    for (const CatalogChain& entry : catalog.chains) last[entry.node] = &entry;
+    for (const auto& [node, entry] : last)
+        fmt::print("{} at {}: copied up to {}\n", catalog.is_cluster ? "Node " + node_name(node) : "Server",
+                   entry->address, iso_time(entry->chain.until_ms));
+}
+
+Result<int> inspect(const Wish& wish) {
+    const auto catalog = load_catalog(posix_disk(), wish.directory);
+    if (!catalog) return fail(catalog.error());
+    Progress progress("verify");
+    const BackupFindings findings = check_backup(
+        posix_disk(), wish.directory, *catalog, wish.verifies ? CheckDepth::contents : CheckDepth::sizes,
+        [&progress](uint64_t done, uint64_t total) { progress.show(done, total); });
+    progress.wipe();
+    const std::vector<TimeWindow> windows = restorable_windows(findings.intact);
+    for (const std::string& problem : findings.problems) fmt::print("{}\n", problem);
+    print_nodes(*catalog);
+    print_windows(windows);
+    const std::string verdict = !findings.problems.empty()
+                                    ? fmt::format(", {} DAMAGED", findings.problems.size())
+                                : wish.verifies ? ", all intact"
+                                                : "";
+    fmt::print("{} files, {}{}\n", findings.files, megabytes(findings.bytes), verdict);
+    return findings.problems.empty() && !windows.empty() ? 0 : kExitDamaged;
+}
+
+// ---- copying and pruning
+
+void print_summary(const BackupSummary& summary) {
+    std::string line = fmt::format(
+        "Backup of {}: {} of {} nodes, {} copied in {} files, {} reused", iso_time(summary.time_ms),
+        summary.nodes, summary.nodes + summary.missing_nodes, megabytes(summary.counts.copied_bytes),
+        summary.counts.copied_files, megabytes(summary.counts.reused_bytes));
+    if (summary.removed_bytes != 0) line += fmt::format(", {} removed", megabytes(summary.removed_bytes));
+    if (summary.has_damage) line += ". It has DAMAGED records; --list names the files";
+    fmt::print("{}\n", line);
+    std::fflush(stdout);
+}
+
+/// After a first success, errors are only reported: the servers may be restarting.
+Result<int> run_backups(const Wish& wish, BackupWriter& writer, Progress& progress) {
+    for (bool is_first = true;; is_first = false) {
+        const int64_t next_ns =
+            system_clock().monotonic_ns() + wish.every_ms.value_or(kDefaultEveryMs) * 1'000'000;
+        const auto summary = writer.run(wish.keep_ms);
+        progress.wipe();
+        if (summary) print_summary(*summary);
+        if (!summary && is_first && is_stopped)
+            return fail(ErrorKind::refused, "interrupted; run the same command to continue");
+        if (!summary && is_first) return fail(summary.error());
+        if (!summary && !is_stopped) report_failure("backup", summary.error());
+        if (!wish.follows) return summary->has_damage ? kExitDamaged : 0;
+        while (!is_stopped && system_clock().monotonic_ns() < next_ns) {
+            std::this_thread::sleep_for(std::chrono::milliseconds(50));
+            writer.keep_alive();
+        }
+        if (is_stopped) return 0;
+    }
+}
+
+Result<int> write(const Wish& wish) {
+    Progress progress("backup");
+    CopyContext context{posix_disk(), system_clock(), wish.directory, {}, wish.user};
+    for (const std::string& from : wish.from) {
+        const auto address = wish.server.address(from);
+        if (!address) return fail(address.error());
+        context.seeds.push_back(*address);
+    }
+    if (const char* password = std::getenv("REDISCLI_AUTH")) context.password = password;
+    context.bytes_per_second = static_cast<uint64_t>(wish.bytes_per_second.value_or(kDefaultBytesPerSecond));
+    context.stop = &is_stopped;
+    context.on_progress = [&progress](uint64_t done, uint64_t total) { progress.show(done, total); };
+    context.on_warning = [&progress](const std::string& warning) {
+        progress.wipe();
+        fmt::print(stderr, "torc backup: {}\n", warning);
+    };
+    if (wish.from.empty())
+        if (const auto catalog = load_catalog(posix_disk(), wish.directory); !catalog)
+            return fail(catalog.error());
+    const auto writer = BackupWriter::open(context);
+    if (!writer) return fail(writer.error());
+    if (!wish.from.empty()) {
+        stop_at_signals();
+        return run_backups(wish, **writer, progress);
+    }
+    const auto removed = (*writer)->prune(system_clock().wall_ms() - wish.keep_ms.value_or(0));
+    if (!removed) return fail(removed.error());
+    fmt::print("{} removed\n", megabytes(*removed));
+    return 0;
+}
+
+}  // namespace backup_cc
+}  // namespace
+
+int run_backup(const std::vector<std::string>& arguments) {
+    backup_cc::Wish wish;
+    if (const auto parsed = backup_cc::parse_wish(arguments, wish); !parsed)
+        return report_failure("backup", parsed.error());
+    const auto done = wish.lists || wish.verifies ? backup_cc::inspect(wish) : backup_cc::write(wish);
+    if (done) return *done;
+    report_failure("backup", done.error());
+    return done.error().kind == ErrorKind::corrupt ? kExitDamaged : kExitFailed;
+}
+
+}  // namespace torc
