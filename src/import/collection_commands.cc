@@ -11,6 +11,9 @@
 namespace torc {
 namespace {
 
+/// No shorter payload unpacks to more than a cluster takes at once.
+constexpr size_t kLeastLargePayload = 128 << 10;
+
 class CollectionSender {
   public:
     CollectionSender(const CommandSink& sink, std::string_view key) : sink_(sink), key_(key) {}
@@ -91,20 +94,23 @@ class CollectionSender {
 
 }  // namespace
 
-std::optional<RestoredValue> large_collection_for(CommandPipe& server, std::string_view payload) {
-    // No shorter one unpacks to more than a cluster takes at once.
-    constexpr size_t kLeastPayload = 128 << 10;
+std::optional<RestoredValue> large_collection_in(std::string_view payload) {
     constexpr size_t kLeastBytes = 1 << 20, kBytesPerElement = 32;
-    // Where the connection is gone, the next command says so.
-    if (payload.size() < kLeastPayload ||
-        !server.ask({"INFO", "cluster"}).value_or("").contains("cluster_enabled:1"))
-        return std::nullopt;
+    if (payload.size() < kLeastLargePayload) return std::nullopt;
     auto value = read_payload(payload);
     if (!value || value->type == ValueType::string || is_module_type(value->type)) return std::nullopt;
     size_t bytes = value->bytes.size();
     for (const std::string& element : value->elements) bytes += element.size() + kBytesPerElement;
     if (bytes < kLeastBytes) return std::nullopt;
     return *std::move(value);
+}
+
+std::optional<RestoredValue> large_collection_for(CommandPipe& server, std::string_view payload) {
+    // Where the connection is gone, the next command says so.
+    if (payload.size() < kLeastLargePayload ||
+        !server.ask({"INFO", "cluster"}).value_or("").contains("cluster_enabled:1"))
+        return std::nullopt;
+    return large_collection_in(payload);
 }
 
 Result<void> send_collection(const CommandSink& sink, std::string_view key, const RestoredValue& value,

@@ -18,8 +18,9 @@ namespace torc {
 
 using CommandSink = std::function<Result<void>(const std::vector<std::string_view>& words)>;
 
-/// What the payload holds, if that is a collection of a megabyte or more and the server, which is asked, is a
-/// cluster's.
+/// Returns the payload's value if that is a collection of a megabyte or more.
+std::optional<RestoredValue> large_collection_in(std::string_view payload);
+/// As large_collection_in(), but only if the server, which is asked, is a cluster's.
 std::optional<RestoredValue> large_collection_for(CommandPipe& server, std::string_view payload);
 
 /// The first is a DEL; none has more than 1000 words, or 256 KB and one element. `value`: no string.
