@@ -45,7 +45,7 @@ target_link_libraries(test_pch PRIVATE torc_base GTest::gmock GTest::gtest_main)
 target_precompile_headers(test_pch PRIVATE <gtest/gtest.h> <gmock/gmock.h> <algorithm> <chrono> <deque> <expected> <map>
   <mutex> <span> <string> <thread> <vector> <boost/container/small_vector.hpp> <fmt/format.h>)
 
-foreach(folder base tls resp types rdb import backup export scaling verify script engine cluster consensus repl commands stats http sentinel bus keyspace control node sim server scenarios)
+foreach(folder base tls resp types rdb import backup export restore scaling verify script engine cluster consensus repl commands stats http sentinel bus keyspace control node sim server scenarios)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cc)
   if(NOT sources)
     continue()

@@ -24,10 +24,12 @@ int run_autoscale(const std::vector<std::string>& arguments);
 int run_backup(const std::vector<std::string>& arguments);
 int run_capacity(const std::vector<std::string>& arguments);
 int run_check(const std::vector<std::string>& arguments);
+int run_deletions(const std::vector<std::string>& arguments);
 int run_drain(const std::vector<std::string>& arguments);
 int run_dump(const std::vector<std::string>& arguments);
 int run_export(const std::vector<std::string>& arguments);
 int run_import(const std::vector<std::string>& arguments);
+int run_restore(const std::vector<std::string>& arguments);
 int run_verify(const std::vector<std::string>& arguments);
 
 /// Prints "torc COMMAND: message" on standard error and returns kExitFailed.

@@ -10,7 +10,7 @@
 namespace {
 
 constexpr const char* kHelp = R"(torc: checks and repairs data directories while no server runs on them, imports and exports Redis data,
-backs up running servers, and sizes, scales and verifies clusters.
+backs up and restores running servers, and sizes, scales and verifies clusters.
 
   torc check DIR           verify every byte; name each damaged record by file and offset
   torc check --repair DIR  check, then keep every intact record and set damaged files aside (nothing is deleted)
@@ -31,6 +31,13 @@ backs up running servers, and sizes, scales and verifies clusters.
                            --follow repeats that until stopped (Ctrl-C); --keep then removes older backups
   torc backup DIR --list | --verify | --keep 7d
                            show the times that can be restored; read every byte; remove older backups
+  torc restore DIR|--from HOST:PORT --to HOST:PORT|FILE.rdb [--at TIME] [--match PATTERN]... [--db N] [--dry-run]
+                           write the keys of one moment, by default the latest, from a backup or from the log that
+                           a server or cluster retains. TIME: 2026-03-01T14:02:00Z, 14:02 (local), "10 minutes ago".
+                           Keys of the target are overwritten only with --replace, and deleted only with
+                           --delete-others. More options: [--user NAME] [--field-expiry drop|keep] [--scratch DIR]
+  torc deletions DIR|--from HOST:PORT [--since TIME] [--min-keys 100] [--user NAME] [--scratch DIR]
+                           list flushes and mass deletions, each with the --at that restores the moment before it
   torc capacity FILE | --from HOST:PORT [--user NAME] | --keys COUNT:TYPE[:key=B,value=B,field=B,elements=N]...
                            estimate the number and size of nodes for a dump.rdb, a running server's data, or keys
                            that you describe. Options:
@@ -69,10 +76,12 @@ int main(int argc, char** argv) {
     if (command == "backup") return torc::run_backup(arguments);
     if (command == "capacity") return torc::run_capacity(arguments);
     if (command == "check") return torc::run_check(arguments);
+    if (command == "deletions") return torc::run_deletions(arguments);
     if (command == "drain") return torc::run_drain(arguments);
     if (command == "dump") return torc::run_dump(arguments);
     if (command == "export") return torc::run_export(arguments);
     if (command == "import") return torc::run_import(arguments);
+    if (command == "restore") return torc::run_restore(arguments);
     if (command == "verify") return torc::run_verify(arguments);
     if (command == "--version" || command == "-v") {
         fmt::print("torc {}\n", torc::kTorcVersion);

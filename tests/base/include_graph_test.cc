@@ -41,13 +41,14 @@ const std::map<std::string, Folders> kMayInclude = {
     {"bus", {"base", "cluster", "repl"}},
     {"keyspace", {"base", "resp", "types", "cluster", "consensus", "commands", "engine", "repl", "bus"}},
     {"export", {"base", "types", "rdb", "cluster", "commands", "engine", "keyspace"}},
+    {"restore", {"base", "resp", "types", "rdb", "import", "engine", "cluster", "consensus", "repl", "keyspace", "export", "backup"}},
     {"control", {"base", "cluster", "consensus", "commands", "repl", "bus", "keyspace"}},
     {"script", {"base", "resp"}},
     {"node", {"base", "script", "resp", "types", "rdb", "cluster", "consensus", "commands", "engine", "repl", "stats", "bus", "keyspace", "export", "control"}},
     {"verify", {"base", "resp"}},
     {"sim", {"base", "resp", "verify", "cluster", "consensus", "commands", "engine", "repl", "bus", "keyspace", "control", "node"}},
     {"server", {"base", "resp", "cluster", "commands", "http", "sentinel", "bus", "node", "rdb", "import", "tls"}},
-    {"tools", {"base", "resp", "tls", "engine", "cluster", "backup", "rdb", "import", "export", "scaling", "verify"}},
+    {"tools", {"base", "resp", "tls", "engine", "cluster", "backup", "rdb", "import", "export", "restore", "scaling", "verify"}},
     {"main", {"base", "server"}},
 };
 

@@ -1,0 +1,152 @@
+#include "restore/key_batch.h"
+
+#include <algorithm>
+#include <deque>
+#include <optional>
+#include <tuple>
+#include <utility>
+
+#include "import/collection_commands.h"
+#include "rdb/dump_payload.h"
+
+namespace torc {
+namespace {
+
+using TargetWords = TargetLink::Words;
+
+constexpr size_t kLeastPiecewiseBytes = 256 << 20;  // half of the default proto-max-bulk-len
+
+/// Returns the value if it has to be built by commands.
+std::optional<RestoredValue> piecewise_value(const PastValue& value, bool is_cluster) {
+    if (value.is_string || (!is_cluster && value.bytes.size() < kLeastPiecewiseBytes)) return std::nullopt;
+    return large_collection_in(value.bytes);
+}
+
+Result<void> write_piecewise(TargetLink& link, unsigned db, const KeyBatch::Key& key,
+                             const RestoredValue& value, bool replaces, RestoreReport& report) {
+    const std::string mark = key.name + std::string(kUnfinishedSuffix);
+    const auto exists = link.ask(db, {"EXISTS", key.name});
+    if (!exists) return fail(exists.error());
+    const auto is_unfinished = link.ask(db, {"EXISTS", mark});
+    if (!is_unfinished) return fail(is_unfinished.error());
+    if (exists->number() != 0 && is_unfinished->number() == 0 && !replaces) {
+        report.kept.add(db, key.name);
+        return {};
+    }
+    if (const auto marked = link.ask(db, {"SET", mark, "1"}); !marked) return fail(marked.error());
+    // The first command deletes the key. Without it, a key that a client has just made loses nothing.
+    bool skips = exists->number() == 0;
+    const auto run = [&](const TargetWords& words) {
+        return std::exchange(skips, false) ? Result<void>() : link.run_once(db, words);
+    };
+    if (auto sent = send_collection(run, key.name, value, key.value.expire_at_ms); !sent) return sent;
+    if (const auto unmarked = link.ask(db, {"DEL", mark}); !unmarked) return fail(unmarked.error());
+    report.written.add(db, key.name);
+    return {};
+}
+
+/// `times` keeps the digits that the result views.
+TargetWords command_for(const KeyBatch::Key& key, bool replaces, std::deque<std::string>& times) {
+    constexpr size_t kMostWords = 6;
+    const bool expires = key.value.expire_at_ms != kNoExpiry;
+    std::string_view at_ms = "0";
+    if (expires) at_ms = times.emplace_back(std::to_string(key.value.expire_at_ms));
+    TargetWords words;
+    words.reserve(kMostWords);
+    if (key.value.is_string) {
+        words.insert(words.end(), {"SET", key.name, key.value.bytes});
+        if (expires) words.insert(words.end(), {"PXAT", at_ms});
+        if (!replaces) words.emplace_back("NX");
+    } else {
+        words.insert(words.end(), {"RESTORE", key.name, at_ms, key.value.bytes, "ABSTTL"});
+        if (replaces) words.emplace_back("REPLACE");
+    }
+    return words;
+}
+
+/// The elements of a hash, set or sorted set in an order that doesn't depend on the server.
+auto sorted_elements(const RestoredValue& value) {
+    const size_t words = value.type == ValueType::hash ? 2 : 1;
+    std::vector<std::tuple<std::string_view, std::string_view, double, int64_t>> elements;
+    elements.reserve(value.elements.size() / words);
+    for (size_t i = 0; i < value.elements.size() / words; ++i)
+        elements.emplace_back(value.elements[i * words], value.elements[i * words + words - 1],
+                              value.scores.empty() ? 0 : value.scores[i],
+                              value.fields_expire_at.empty() ? kNoExpiry : value.fields_expire_at[i]);
+    if (value.type != ValueType::list) std::ranges::sort(elements);
+    return elements;
+}
+
+bool is_same_value(const PastValue& past, std::string_view payload) {
+    if (!past.is_string && past.bytes == payload) return true;
+    if (!payload_is_intact(payload)) return false;
+    const auto theirs = read_payload(payload);
+    if (!theirs) return false;
+    if (past.is_string) return theirs->type == ValueType::string && theirs->bytes == past.bytes;
+    const auto ours = read_payload(past.bytes);
+    return ours && ours->type == theirs->type && ours->bytes == theirs->bytes &&
+           sorted_elements(*ours) == sorted_elements(*theirs);
+}
+
+}  // namespace
+
+Result<RestoreReport> write_batch(TargetLink& link, const KeyBatch& batch, const WriteRules& rules,
+                                  bool is_cluster) {
+    RestoreReport report;
+    std::deque<std::string> times;
+    std::vector<TargetWords> commands;
+    commands.reserve(batch.keys.size());
+    for (const KeyBatch::Key& key : batch.keys) {
+        const auto large = piecewise_value(key.value, is_cluster);
+        if (!large)
+            commands.push_back(command_for(key, rules.replaces, times));
+        else if (auto written = write_piecewise(link, batch.db, key, *large, rules.replaces, report);
+                 !written)
+            return fail(written.error());
+    }
+    const auto replies = link.ask_all(batch.db, commands);
+    if (!replies) return fail(replies.error());
+    for (size_t i = 0; i < commands.size(); ++i) {
+        const std::string& reply = (*replies)[i];
+        const std::string_view name = commands[i][1];
+        if (reply.starts_with('+'))
+            report.written.add(batch.db, name);
+        else if (!reply.starts_with('-') || reply.starts_with("-BUSYKEY"))
+            report.kept.add(batch.db, name);
+        else
+            report.refused.add(batch.db, name, error_text_of(reply));
+    }
+    return report;
+}
+
+Result<RestoreReport> compare_batch(TargetLink& link, const KeyBatch& batch, const WriteRules& rules) {
+    constexpr size_t kDumpedAtOnce = 128;  // the target's values may be much larger than ours
+    RestoreReport report;
+    for (size_t first = 0; first < batch.keys.size(); first += kDumpedAtOnce) {
+        const size_t count = std::min(kDumpedAtOnce, batch.keys.size() - first);
+        std::vector<TargetWords> commands;
+        commands.reserve(2 * count);
+        for (size_t i = 0; i < count; ++i) {
+            commands.push_back({"DUMP", batch.keys[first + i].name});
+            commands.push_back({"PEXPIRETIME", batch.keys[first + i].name});
+        }
+        const auto replies = link.ask_all(batch.db, commands);
+        if (!replies) return fail(replies.error());
+        for (size_t i = 0; i < count; ++i) {
+            const KeyBatch::Key& key = batch.keys[first + i];
+            const ReplyTree dumped = reply_tree((*replies)[2 * i]),
+                            expiry = reply_tree((*replies)[2 * i + 1]);
+            if (dumped.kind == '-' || expiry.kind == '-')
+                report.refused.add(batch.db, key.name, dumped.kind == '-' ? dumped.text : expiry.text);
+            else if (dumped.is_null)
+                report.written.add(batch.db, key.name);
+            else if (expiry.number() == key.value.expire_at_ms && is_same_value(key.value, dumped.text))
+                report.unchanged.add(batch.db, key.name);
+            else
+                (rules.replaces ? report.replaced : report.kept).add(batch.db, key.name);
+        }
+    }
+    return report;
+}
+
+}  // namespace torc

@@ -1,0 +1,46 @@
+// Writes some keys of one database into a running target, or compares them with it.
+//
+// A key is written by one SET or RESTORE, which the server refuses if the key exists and may not be replaced.
+// The exception is a collection of a megabyte or more for a cluster, or a huge one for a single server, which
+// is built by many commands. Meanwhile a key of the same name plus kUnfinishedSuffix marks it, so that the
+// next restore doesn't keep the half that a killed one has left.
+//
+// On the link's thread.
+#pragma once
+
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "restore/past_value.h"
+#include "restore/restore_report.h"
+#include "restore/target_link.h"
+
+namespace torc {
+
+inline constexpr std::string_view kUnfinishedSuffix = ":torc-restore-unfinished";
+
+struct KeyBatch {
+    struct Key {
+        std::string name;
+        PastValue value;
+    };
+    unsigned db = 0;
+    std::vector<Key> keys;
+};
+
+struct WriteRules {
+    bool replaces = false;
+    bool deletes_others = false;
+    bool is_dry_run = false;
+};
+
+/// Error replies to single keys are counted in the report.
+Result<RestoreReport> write_batch(TargetLink& link, const KeyBatch& batch, const WriteRules& rules,
+                                  bool is_cluster);
+/// Changes nothing.
+Result<RestoreReport> compare_batch(TargetLink& link, const KeyBatch& batch, const WriteRules& rules);
+
+}  // namespace torc

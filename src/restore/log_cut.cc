@@ -1,0 +1,121 @@
+#include "restore/log_cut.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+
+#include "engine/format/hint_file.h"
+#include "engine/format/segment_file.h"
+#include "engine/format/segment_scan.h"
+#include "engine/format/segment_scanner.h"
+
+namespace torc {
+namespace {
+
+Result<void> link_into(const std::string& directory, const MomentFile& file) {
+    std::error_code error;
+    const auto target = std::filesystem::canonical(file.path, error);
+    if (error) return fail(ErrorKind::corrupt, fmt::format("{}: {}", file.path, error.message()));
+    std::filesystem::create_symlink(target, path_in(directory, file.name), error);
+    if (!error) return {};
+    return fail(ErrorKind::io, fmt::format("{}: {}", path_in(directory, file.name), error.message()));
+}
+
+/// The offset of the first frame beyond the cut. A batch record has the LSN of its frame's last record.
+Result<uint64_t> offset_of_cut(const MomentSegment& logged, uint64_t directory_id, Lsn cut) {
+    const ChainSegment& segment = logged.segment;
+    if (segment.highest_lsn <= cut) return segment.bytes;
+    const auto file = posix_disk().open(logged.file.path, false);
+    if (!file) return fail(file.error());
+    SegmentScanner scanner(**file, directory_id, kSegmentHeaderBytes, segment.bytes, true);
+    for (;;) {
+        const auto step = scanner.next();
+        if (!step) return fail(step.error());
+        if (step->kind == SegmentScanner::Kind::end) return segment.bytes;
+        if (step->kind == SegmentScanner::Kind::record && step->record.lsn > cut) return step->offset;
+    }
+}
+
+/// Verifies the first `listed.bytes` of the file and writes their hint file. Returns `listed` with their
+/// LSNs.
+Result<ManifestSegment> write_hints(const MomentFile& source, ManifestSegment listed,
+                                    const Manifest& manifest, const std::string& directory) {
+    const auto file = posix_disk().open(source.path, false);
+    if (!file) return fail(file.error());
+    auto scan =
+        scan_segment(**file, manifest.directory_id, manifest.hash_seed, listed.bytes, listed.origin, 0);
+    if (!scan) return fail(scan.error());
+    if (!scan->flaws.empty() && !source.has_damage)
+        return fail(ErrorKind::corrupt, describe(scan->flaws.front(), source.path));
+    listed.lowest_lsn = scan->lowest_lsn;
+    listed.highest_lsn = scan->highest_lsn;
+    sort_hints(scan->entries);
+    const HintSummary summary{listed.id, scan->entries.size(), listed.lowest_lsn, listed.highest_lsn,
+                              listed.bytes};
+    const auto written = write_hint_file(posix_disk(), path_in(directory, hint_file_name(listed.id)), summary,
+                                         manifest.directory_id, scan->entries);
+    if (!written) return fail(written.error());
+    return listed;
+}
+
+Result<void> add_base_file(const MomentFile& file, const Manifest& manifest, const std::string& directory) {
+    if (auto linked = link_into(directory, file); !linked) return linked;
+    const auto listed =
+        std::ranges::find(manifest.segments, segment_id_of(file.name).value_or(0), &ManifestSegment::id);
+    if (listed == manifest.segments.end()) return {};  // a table
+    const auto hinted = write_hints(file, *listed, manifest, directory);
+    return hinted ? Result<void>() : fail(hinted.error());
+}
+
+/// Lists the segment's frames up to the cut in the manifest.
+Result<void> add_log_segment(const MomentSegment& logged, Lsn cut, Manifest& manifest,
+                             const std::string& directory) {
+    const auto bytes = offset_of_cut(logged, manifest.directory_id, cut);
+    if (!bytes) return fail(bytes.error());
+    const auto listed = write_hints(logged.file, {logged.segment.id, *bytes}, manifest, directory);
+    if (!listed) return fail(listed.error());
+    if (listed->highest_lsn == 0) return {};
+    manifest.segments.push_back(*listed);
+    manifest.sealed_lsn = std::max(manifest.sealed_lsn, listed->highest_lsn);
+    manifest.highest_lsn = std::max(manifest.highest_lsn, listed->highest_lsn);
+    manifest.next_segment_id = std::max(manifest.next_segment_id, listed->id + 1);
+    return link_into(directory, logged.file);
+}
+
+/// Compaction and merges have dropped what later changes replaced, so a base can't be taken back.
+Lsn earliest_cut(const Manifest& base) {
+    Lsn earliest = std::max(base.sealed_lsn, base.highest_lsn);
+    for (const ManifestTable& table : base.tables) earliest = std::max(earliest, table.watermark);
+    return earliest;
+}
+
+}  // namespace
+
+Result<Lsn> cut_log(const MomentFiles& files, Lsn cut, const std::string& directory,
+                    const std::function<void(double)>& progress) {
+    if (cut < earliest_cut(files.base.manifest))
+        return fail(ErrorKind::refused,
+                    fmt::format("the log can't be cut at LSN {}: its base has changes up to {}", cut,
+                                earliest_cut(files.base.manifest)));
+    if (auto made = posix_disk().make_directory(directory); !made) return fail(made.error());
+    Manifest manifest = files.base.manifest;
+    const auto all = static_cast<double>(files.base_files.size() + files.log.size());
+    double done = 0;
+    for (const MomentFile& file : files.base_files) {
+        progress(done++ / all);
+        if (auto added = add_base_file(file, manifest, directory); !added) return fail(added.error());
+    }
+    for (const MomentSegment& logged : files.log) {
+        progress(done++ / all);
+        if (logged.segment.lowest_lsn > cut) break;
+        if (auto added = add_log_segment(logged, cut, manifest, directory); !added)
+            return fail(added.error());
+    }
+    std::ranges::sort(manifest.segments, {}, &ManifestSegment::id);
+    manifest.log_tail_id = manifest.next_segment_id;
+    if (auto stored = store_manifest(posix_disk(), directory, manifest); !stored) return fail(stored.error());
+    return manifest.highest_lsn;
+}
+
+}  // namespace torc

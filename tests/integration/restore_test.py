@@ -1,0 +1,358 @@
+"""torc restore and torc deletions, from backups and from retained logs. Each comparison prints its counts.
+
+    restore_test.py path/to/torc-server path/to/torc [unittest's arguments]
+"""
+import glob
+import os
+import pathlib
+import random
+import re
+import subprocess
+import sys
+import time
+import unittest
+
+from cluster_harness import PATIENT, Cluster, Node, Workplace, wait_for
+from restore_model import DATABASES, FAR_MS, Writer, contents, differing, moment, now_ms
+from tables_case import OPTIONS, checked, figure, merge
+from tls_certificates import Authority
+
+RETAINING = [*OPTIONS, "--log-retention", "1h"]
+CLOCK_BOUND_MS = 50  # how far the cluster's clock may be from the test's on a busy machine
+
+
+def library(name, answer):
+    return f"#!lua name={name}\nredis.register_function('{name}', function() return {answer} end)"
+
+
+def address(node):
+    return f"{node.host}:{node.port}"
+
+
+class RestoreCase(unittest.TestCase):
+    server = tool = None
+
+    def setUp(self):
+        self.root = self.enterContext(Workplace("restore"))
+        self.backup_dir = os.path.join(self.root, "backup")
+        self.scratch = os.path.join(self.root, "scratch")
+        os.mkdir(self.scratch)
+        self.environment = {**os.environ, "TMPDIR": self.scratch, "TZ": "UTC"}
+
+    def node(self, name, *options):
+        node = Node(self.server, self.root, name, options).start()
+        self.addCleanup(node.kill)
+        return node.wait_ready()
+
+    def cluster(self, name, count, *options):
+        cluster = Cluster(self.server, self.root, [*PATIENT, *options], name)
+        self.addCleanup(cluster.stop)
+        return cluster.form(count)
+
+    def torc(self, *words, status=0):
+        done = subprocess.run([self.tool, *map(str, words)], env=self.environment, capture_output=True, text=True,
+                              timeout=200)
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def backup(self, node):
+        return self.torc("backup", self.backup_dir, "--from", address(node))
+
+    def restore(self, target, *options, status=0):
+        return self.torc("restore", self.backup_dir, "--to", address(target), *options, status=status)
+
+    def expect_counts(self, what, compared, different):
+        print(f"\n{what}: {compared} keys compared, {len(different)} differing", flush=True)
+        self.assertGreater(compared, 0)
+        self.assertEqual(sorted(different)[:10], [])
+
+    def expect(self, what, target, expected):
+        found = contents(target)
+        self.expect_counts(what, len(expected.keys() | found.keys()), differing(expected, found))
+
+    @staticmethod
+    def run_all(node, commands):
+        with node.client(timeout=60) as client:
+            return checked(client.pipeline(commands))
+
+    def fill(self, node, count, prefix="key:"):
+        self.run_all(node, [("SET", f"{prefix}{number}", number) for number in range(count)])
+
+    def undo_last_deletion(self, node, description):
+        listed = self.torc("deletions", "--from", address(node)).splitlines()[-1]
+        self.assertRegex(listed, description)
+        return self.torc("restore", "--from", address(node), "--to", address(node), "--at", listed.split()[-1])
+
+
+class Short(RestoreCase):
+    def test_a_flush_is_undone_from_the_retained_log_and_from_a_backup(self):
+        source = self.node("source", *RETAINING)
+        writer = Writer(source, b"w", 1).fill()
+        writer.client.close()
+        self.run_all(source, [("FUNCTION", "LOAD", library("one", 1)), ("SET", "last", 1), ("FLUSHALL",),
+                              ("SET", "since", 2)])
+        before = writer.keys | {(0, b"last"): (b"string", b"1", -1)}
+        said = self.undo_last_deletion(source, "flush of databases 0, 1, 9")
+        self.assertIn(f"{len(before)} keys restored", said)
+        after = before | {(0, b"since"): (b"string", b"2", -1)}
+        self.expect("FLUSHALL undone", source, after)
+
+        self.backup(source)
+        target = self.node("target")
+        self.assertRegex(self.restore(target), r"Understood: the latest moment\nReached: +20")
+        self.expect("backup restored", target, after)
+        self.assertEqual(target.call("FCALL", "one", 0), 1)
+        self.assertEqual(os.listdir(self.scratch), [])
+
+
+class UnderLoad(RestoreCase):
+    def load(self, nodes, prefixes):
+        """Writes through all nodes while keys move into tables and backups run. Returns moments meanwhile."""
+        self.writers = [Writer(nodes[number % len(nodes)], prefix, number).fill()
+                        for number, prefix in enumerate(prefixes)]
+        nodes[0].call("FUNCTION", "LOAD", library("answer", 1))
+        merge(*nodes)
+        self.assertGreater(figure(nodes[0], "table_keys"), 0)
+        for writer in self.writers:
+            writer.start()
+        self.backup(nodes[0])
+        moments = []
+        for _ in range(3):
+            time.sleep(0.5)
+            moments.append(moment())
+            self.backup(nodes[-1])
+        nodes[0].call("FUNCTION", "LOAD", "REPLACE", library("answer", 2))
+        for writer in self.writers:
+            writer.stop()
+        self.backup(nodes[0])
+        return moments
+
+    def check(self, what, target, at, bound_ms, exact_prefixes):
+        self.restore(target, "--at", at, "--replace", "--delete-others")
+        found = contents(target)
+        results = [writer.compare(found, at, bound_ms, writer.prefix in exact_prefixes) for writer in self.writers]
+        self.expect_counts(what, sum(count for count, _ in results), [key for _, keys in results for key in keys])
+        self.assertEqual(target.call("FCALL", "answer", 0), 1)
+
+    def check_latest(self, what, target):
+        self.restore(target, "--replace", "--delete-others")
+        self.expect(what, target, {key: state for writer in self.writers for key, state in writer.keys.items()})
+        self.assertEqual(target.call("FCALL", "answer", 0), 2)
+
+    def test_one_node(self):
+        prefixes = [b"a", b"b", b"c"]
+        moments = self.load([self.node("source", *RETAINING)], prefixes)
+        target = self.node("target")
+        self.check_latest("one node, latest", target)
+        for at in reversed(moments):
+            self.check("one node, under load", target, at, 0, prefixes)
+
+    def test_three_nodes_into_five_and_into_one(self):
+        source = self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "one")
+        source.nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "lin")
+        moments = self.load(source.nodes, [b"a", b"b", b"lin1", b"lin2"])
+        source.stop()
+        one = self.node("one")
+        for at in moments:
+            self.check("three nodes into one", one, at, CLOCK_BOUND_MS, [b"lin1", b"lin2"])
+        five = self.cluster("five", 5).nodes[0]
+        self.check_latest("three nodes into five, latest", five)
+        self.check("three nodes into five", five, moments[0], CLOCK_BOUND_MS, [b"lin1", b"lin2"])
+
+    def test_a_sharded_ring_that_grows(self):
+        source = self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "all")
+        source.nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "lin")
+        writers = [Writer(source.nodes[0], prefix, 1).fill() for prefix in (b"a", b"lin")]
+        self.backup(source.nodes[0])
+        early, early_keys = moment(), writers[0].keys | writers[1].keys
+        source.form(1)
+        for writer in writers:
+            writer.fill().client.close()
+        self.backup(source.nodes[0])
+        target = self.node("target")
+        self.restore(target)
+        self.expect("after a join", target, writers[0].keys | writers[1].keys)
+        self.restore(target, "--at", early, "--replace", "--delete-others")
+        self.expect("before a join", target, early_keys)
+
+
+class Clusters(RestoreCase):
+    def test_a_flush_is_undone_from_the_retained_logs(self):
+        nodes = self.cluster("source", 3, *RETAINING).nodes
+        nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "lin")
+        self.fill(nodes[0], 300)
+        self.fill(nodes[1], 200, "lin:")
+        before = contents(nodes[0])
+        nodes[2].call("FLUSHALL")
+        self.undo_last_deletion(nodes[1], " 500 keys deleted")
+        self.expect("a cluster's FLUSHALL undone", nodes[0], before)
+
+    def test_an_old_copy_of_a_node_brings_no_purged_deletion_back(self):
+        nodes = self.cluster("source", 3, *RETAINING, "--early-reaping", "yes", "--write-consistency", "all").nodes
+        self.fill(nodes[0], 200)
+        self.backup(nodes[0])
+        self.run_all(nodes[0], [("DEL", f"key:{number}") for number in range(100)])
+        wait_for("the tombstones are purged", lambda: not any(figure(node, "tombstones") for node in nodes))
+        expected = contents(nodes[0])
+        nodes[2].kill()
+        self.backup(nodes[0])
+        target = self.node("target")
+        self.assertIn(f"node {nodes[2].name_in_cluster} doesn't reach", self.restore(target))
+        self.expect("one node's copy is old", target, expected)
+
+    def test_a_target_that_redirects(self):
+        source = self.node("source")
+        self.fill(source, 500)
+        self.backup(source)
+        nodes = self.cluster("target", 3, "--cluster-coordinators", "all").nodes
+        self.fill(nodes[0], 100, "other:")
+        settings = {"cluster-redirect": ("yes", "no"), "cluster-keyspace-scope": ("node", "cluster")}
+        for node in nodes:
+            node.call("CONFIG", "SET", *(word for name, values in settings.items() for word in (name, values[0])))
+        self.assertIn("100 other keys deleted", self.restore(nodes[0], "--delete-others"))
+        for node in nodes:
+            node.call("CONFIG", "SET", *(word for name, values in settings.items() for word in (name, values[1])))
+        self.expect("a target that redirects", nodes[0], contents(source))
+
+    def test_a_killed_restore_is_completed_by_the_next(self):
+        source = self.node("source", *RETAINING)
+        self.fill(source, 5000)
+        self.run_all(source, [("RPUSH", "large", *(random.randbytes(100) for _ in range(1000))) for _ in range(20)])
+        self.run_all(source, [("XADD", "events", "1-1", "a", "b"), ("XGROUP", "CREATE", "events", "group", 0),
+                              ("XREADGROUP", "GROUP", "group", "consumer", "STREAMS", "events", ">")])
+        self.backup(source)
+        target = self.cluster("target", 1).nodes[0]
+        command = [self.tool, "restore", self.backup_dir, "--to", address(target)]
+        with subprocess.Popen(command, env=self.environment, stdout=subprocess.DEVNULL) as tool:
+            with target.client() as client:
+                while client.call("LLEN", "large") == 0 and tool.poll() is None:
+                    pass
+            tool.kill()
+        self.assertLess(target.call("LLEN", "large"), 20_000, "the tool was to be killed within the large list")
+        for _ in range(8):
+            with subprocess.Popen(command, env=self.environment, stdout=subprocess.DEVNULL) as tool:
+                time.sleep(random.uniform(0, 0.3))
+                tool.kill()
+        self.restore(target)
+        self.expect("killed nine times", target, contents(source))
+        self.assertEqual(glob.glob(self.scratch + "/*/*/MANIFEST"), [])
+
+
+class Options(RestoreCase):
+    def test_a_live_target_changes_only_as_far_as_the_options_allow(self):
+        source, target = self.node("source"), self.node("target")
+        self.run_all(source, [("MSET", "a:same", 1, "a:changed", 1, "a:gone", 1, "b:gone", 1), ("SADD", "a:set", "x"),
+                              ("FUNCTION", "LOAD", library("one", 1))])
+        self.run_all(target, [("MSET", "a:same", 1, "a:changed", 2, "a:new", 2, "b:new", 2), ("SADD", "a:set", "y"),
+                              ("FUNCTION", "LOAD", library("one", 2)), ("FUNCTION", "LOAD", library("two", 2))])
+        self.backup(source)
+        past, expected = contents(source), contents(target)
+
+        said = self.restore(target, "--dry-run", "--replace", "--delete-others")
+        for line in ("2 keys would be created", "2 keys would be overwritten", "1 keys are the same",
+                     "2 other keys would be deleted", '1 other libraries would be deleted: "two"'):
+            self.assertIn(line, said)
+        self.expect("--dry-run", target, expected)
+
+        self.assertIn("3 keys exist in the target and were kept", self.restore(target, "--match", "a:*"))
+        expected[0, b"a:gone"] = past[0, b"a:gone"]
+        self.expect("no option", target, expected)
+
+        self.restore(target, "--match", "a:*", "--replace", "--delete-others")
+        expected = past | {(0, b"b:new"): expected[0, b"b:new"]}
+        del expected[0, b"b:gone"]
+        self.expect("--match", target, expected)
+
+        self.assertIn('libraries differ in the target and were kept (--replace overwrites them): "one"',
+                      self.restore(target))
+        self.assertEqual([target.call("FCALL", name, 0) for name in ("one", "two")], [2, 2])
+        self.restore(target, "--replace", "--delete-others")
+        self.expect("everything", target, past)
+        self.assertEqual((target.call("FCALL", "one", 0), len(target.call("FUNCTION", "LIST"))), (1, 1))
+
+    def test_expiry_counts_as_of_now_and_swapdb_as_of_the_moment(self):
+        source = self.node("source", *RETAINING)
+        self.backup(source)
+        soon = now_ms() + 1500
+        self.run_all(source, [("SET", "brief", 1, "PXAT", soon), ("SET", "lasting", 1, "PXAT", FAR_MS),
+                              ("HSET", "hash", "a", 1, "b", 2), ("HPEXPIREAT", "hash", soon, "FIELDS", 1, "a"),
+                              ("SWAPDB", 0, 1)])
+        at = moment()
+        self.assertLess(at, soon)
+        self.run_all(source, [("SWAPDB", 1, 9), ("SELECT", 9), ("FLUSHDB",)])
+        time.sleep(max(0, soon - now_ms()) / 1000)
+        self.backup(source)
+        self.assertIn("flush of database 9;", self.torc("deletions", self.backup_dir))
+        target = self.node("target")
+        said = self.restore(target, "--at", at)
+        self.assertIn('1 keys have expired since and were skipped: "brief" in database 1', said)
+        self.assertIn("1 fields of hashes have expired", said)
+        self.expect("expiry and SWAPDB", target, {(1, b"lasting"): (b"string", b"1", FAR_MS),
+                                                  (1, b"hash"): (b"hash", {b"b": (b"2", -1)}, -1)})
+
+    def test_into_a_file(self):
+        source = self.node("source")
+        writer = Writer(source, b"w", 1).fill()
+        writer.client.close()
+        source.call("FUNCTION", "LOAD", library("one", 1))
+        self.backup(source)
+        os.mkdir(os.path.join(self.root, "loaded"))
+        path = os.path.join(self.root, "loaded", "dump.rdb")
+        self.assertIn("--field-expiry", self.torc("restore", self.backup_dir, "--to", path, status=2))
+        self.assertEqual(os.listdir(os.path.dirname(path)), [])
+        self.torc("restore", self.backup_dir, "--to", path, "--field-expiry", "drop")
+        checked_by_redis = subprocess.run(["redis-check-rdb", path], capture_output=True, text=True, check=True)
+        self.assertIn(f"{len(writer.keys)} keys read", checked_by_redis.stdout)
+        self.assertIn("exists", self.torc("restore", self.backup_dir, "--to", path, "--field-expiry", "keep", status=2))
+        self.torc("restore", self.backup_dir, "--to", path, "--field-expiry", "keep", "--replace")
+        loaded = self.node("loaded")
+        self.expect("dump.rdb", loaded, writer.keys)
+        self.assertEqual(loaded.call("FCALL", "one", 0), 1)
+
+    def test_mistakes_and_damage_change_nothing(self):
+        source, target = self.node("source"), self.node("target")
+        self.fill(source, 100)
+        self.backup(source)
+        for at, complaint in (("teatime", "not a time"), ("2 days ago", "too early"), ("2090-01-01", "in the future")):
+            self.assertIn(complaint, self.restore(target, "--at", at, status=2))
+        self.assertIn("missing --to", self.torc("restore", self.backup_dir, status=2))
+        self.torc("restore", self.scratch, "--to", address(target), status=2)
+        said = self.torc("restore", "--from", address(source), "--to", address(target), status=2)
+        self.assertIn("log-retention", said)
+        segment = pathlib.Path(glob.glob(self.backup_dir + "/*/*.seg")[0])
+        whole = segment.read_bytes()
+        segment.unlink()
+        self.assertIn(segment.name, self.restore(target, status=1))
+        for damaged in (whole[:-16], whole[:200] + bytes([whole[200] ^ 1]) + whole[201:]):
+            segment.write_bytes(damaged)
+            self.assertIn(segment.name, self.restore(target, status=1))
+        self.assertEqual(target.call("DBSIZE"), 0)
+
+        segment.write_bytes(whole)
+        said = self.restore(target, "--at", "now")
+        understood, reached = re.findall(r"(?:Understood|Reached): +([^\s,]+)", said)
+        self.assertLess(reached, understood)
+
+    def test_tls_and_acls(self):
+        source = self.node("source")
+        self.run_all(source, [command for db in DATABASES for command in (("SELECT", db), ("SET", "mine:a", db))])
+        source.call("SET", "theirs", 1)
+        self.backup(source)
+        authority = Authority(pathlib.Path(self.root))
+        certificate, key = authority.sign("server")
+        tls_port = Node(self.server, self.root, "unused").port
+        target = self.node("target", "--tls-port", str(tls_port), "--tls-cert-file", certificate, "--tls-key-file", key,
+                           "--tls-ca-cert-file", authority.certificate, "--tls-auth-clients", "no")
+        target.call("ACL", "SETUSER", "restorer", "on", ">secret", "~mine:*", "+set", "+restore", "+select")
+        command = ["restore", self.backup_dir, "--to", f"127.0.0.1:{tls_port}", "--tls", "--cacert",
+                   authority.certificate, "--user", "restorer"]
+        self.environment["REDISCLI_AUTH"] = "wrong"
+        self.assertIn("WRONGPASS", self.torc(*command, status=2))
+        self.environment["REDISCLI_AUTH"] = "secret"
+        self.assertIn('1 refused by the target: "theirs" (NOPERM', self.torc(*command, status=1))
+        self.expect("TLS and ACLs", target, {(db, b"mine:a"): (b"string", b"%d" % db, -1) for db in DATABASES})
+
+
+if __name__ == "__main__":
+    RestoreCase.server, RestoreCase.tool = map(os.path.abspath, sys.argv[1:3])
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
