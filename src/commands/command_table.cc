@@ -8,6 +8,7 @@
 #include "commands/families.h"
 #include "commands/hash/hash_commands.h"
 #include "commands/hyperloglog/hyperloglog_commands.h"
+#include "commands/json/json_commands.h"
 #include "commands/set/set_commands.h"
 #include "commands/zset/zset_commands.h"
 #include "resp/number.h"
@@ -93,6 +94,7 @@ CommandTable::CommandTable() {
           function_commands(),     eval_commands(),         sort_commands(),
           stream_commands(),       stream_read_commands(), stream_group_commands(), stream_claim_commands(),
           bloom_add_commands(),    bloom_read_commands(), bloom_chunk_commands(),
+          json_read_commands(),    json_write_commands(), json_edit_commands(),
           stream_info_commands(),  stream_reference_commands(), replication_commands(),
           compare_and_change_commands(), torc_on_commands(), torc_plan_commands(), history_commands(),
           torc_backup_commands()})

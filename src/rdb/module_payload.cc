@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "rdb/bloom_payload.h"
+#include "rdb/json_payload.h"
 #include "rdb/module_data.h"
 
 namespace torc {
@@ -21,6 +22,8 @@ struct ModuleFormat {
 };
 
 constexpr std::initializer_list<ModuleFormat> kModuleFormats = {
+    {ValueType::json, "ReJSON-RL", kOldestJsonEncoding, kJsonCborEncoding, kJsonTextEncoding,
+     read_json_fields, append_json_fields},
     {ValueType::bloom, "MBbloom--", kOldestBloomVersion, kNewestBloomVersion, kNewestBloomVersion,
      read_bloom_fields, append_bloom_fields},
 };

@@ -56,7 +56,7 @@ const std::map<std::string, Folders> kMayInclude = {
 /// "" stands for the files directly in the folder.
 const std::map<std::string, std::vector<std::string>> kLayers = {
     {"base", {"", "config"}},
-    {"types", {"common", "list", "zset", "hash", "stream", "", "bloom"}},
+    {"types", {"common", "list", "zset", "hash", "stream", "", "bloom", "json"}},
     {"import", {"client", ""}},
     {"engine", {"format", "table", "log", "index", "tier", "maintenance", "archive", "check", ""}},
     {"cluster", {"wire", "ring", "gossip", "paxos", ""}},

@@ -42,6 +42,9 @@ if(TORC_CRASH_POINTS)
   torc_test(FULL NAME process.crash_points LABELS process TIMEOUT 1500 ALSO asan COMMAND ${crash_test} --random 5)
 endif()
 torc_test(NAME process.page_deltas LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/page_deltas_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
+set(json_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/json_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.json LABELS process TIMEOUT 120 ALSO asan COMMAND ${json_test} OneServer)
+torc_test(FULL NAME process.json_clusters LABELS process TIMEOUT 400 COMMAND ${json_test} Clusters)
 torc_test(NAME process.large_values LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/large_values_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 
 # Tests in C++ drive the server through hiredis or plain sockets and find it through TORC_SERVER.

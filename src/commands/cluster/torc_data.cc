@@ -1,35 +1,41 @@
 // TORC.GET, TORC.SET, TORC.SIBLINGS: the values that raced writes leave beside each other, for clients that
 // resolve them by themselves. TORC.WITH: one command at other consistency levels. On a node without a cluster
-// a key has one value and an empty context.
+// a key has one value and an empty context. The value of a JSON document is its text.
 #include "commands/call.h"
 #include "commands/cluster/torc_with.h"
 #include "commands/command_table.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/families.h"
+#include "commands/json/json_access.h"
 #include "commands/keys/expiry_argument.h"
+#include "commands/large_values.h"
 
 namespace torc {
 namespace {
 namespace torc_data_cc {
 
-/// False when the key holds no string: the error has been replied.
-bool is_string_or_absent(Call& call, std::string_view key) {
-    const auto value = call.keys.peek(key);
-    if (!value || value->type == ValueType::string) return true;
+/// A missing key counts as a string. Nothing for a type without siblings: the error has been replied.
+std::optional<ValueType> type_with_siblings(Call& call, std::string_view key) {
+    const auto value = look_without_bytes(call.keys, key, Keyspace::kNoTrace);
+    const ValueType type = value ? value->type : ValueType::string;
+    if (type == ValueType::string || type == ValueType::json) return type;
     call.reply.error(errors::kWrongType);
-    return false;
+    return std::nullopt;
 }
 
 void get(Call& call) {
-    if (!is_string_or_absent(call, call.args[1])) return;
+    if (!type_with_siblings(call, call.args[1])) return;
     const Siblings found = call.keys.siblings(call.args[1]);
     call.reply.array(1 + found.values.size());
     call.reply.bulk(found.token);
-    for (const std::string& value : found.values) call.reply.bulk(value);
+    for (size_t i = 0; i < found.values.size(); ++i) {
+        const bool is_json = i < found.types.size() && found.types[i] == ValueType::json;
+        is_json ? call.reply.bulk(text_of_stored_json(found.values[i])) : call.reply.bulk(found.values[i]);
+    }
 }
 
 void siblings(Call& call) {
-    if (!is_string_or_absent(call, call.args[1])) return;
+    if (!type_with_siblings(call, call.args[1])) return;
     call.reply.integer(static_cast<int64_t>(call.keys.siblings(call.args[1]).values.size()));
 }
 
@@ -44,8 +50,14 @@ void set(Call& call) {
         if (!at_ms) return;
         expire_at_ms = *at_ms;
     }
-    if (!is_string_or_absent(call, call.args[1])) return;
-    if (!call.keys.put_resolved(call.args[1], call.args[4], call.args[2], expire_at_ms))
+    const std::string_view key = call.args[1], token = call.args[4];
+    const auto type = type_with_siblings(call, key);
+    if (!type) return;
+    const bool is_put =
+        type == ValueType::json
+            ? call.keys.put_resolved_as(key, token, *type, stored_json(json_argument(call.args[2])), expire_at_ms)
+            : call.keys.put_resolved(key, token, call.args[2], expire_at_ms);
+    if (!is_put)
         return call.reply.error("ERR invalid context token: it must be one that TORC.GET gave for this key");
     call.reply.ok();
 }
@@ -81,8 +93,8 @@ constexpr KeySpec kUnknowable[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate | 
 constexpr uint64_t kReadFast = kCatRead | kCatString | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    {"torc.get", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kReads, get},
-    on_write({"torc.set", -5, kWrite | kDenyOom, kCatWrite | kCatString | kCatSlow, kUpdates, set},
+    {"torc.get", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kReads, json_command<get>},
+    on_write({"torc.set", -5, kWrite | kDenyOom, kCatWrite | kCatString | kCatSlow, kUpdates, json_command<set>},
              {'$', "set"}, replicate_values),
     {"torc.siblings", 2, kReadonly | kFast | kShowsSiblings, kReadFast, kCounts, siblings},
     with_secrets({"torc.with",

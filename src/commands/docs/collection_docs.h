@@ -6,6 +6,7 @@
 namespace torc {
 
 std::span<const CommandDoc> bloom_docs();
+std::span<const CommandDoc> json_docs();
 std::span<const CommandDoc> hash_docs();
 std::span<const CommandDoc> set_docs();
 std::span<const CommandDoc> zset_docs();

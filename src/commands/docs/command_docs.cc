@@ -25,6 +25,7 @@ constexpr Group kGroups[] = {
     {"geo", geo_docs},
     {"hyperloglog", hyperloglog_docs},
     {"bf", bloom_docs},
+    {"json", json_docs},
     {"hash", hash_docs},
     {"set", set_docs},
     {"generic", generic_docs},

@@ -8,6 +8,7 @@
 #include "base/glob.h"
 #include "commands/call.h"
 #include "commands/docs/command_docs.h"
+#include "commands/server/built_in_modules.h"
 #include "commands/server/command_info.h"
 #include "commands/command_table.h"
 #include "commands/errors.h"
@@ -84,7 +85,7 @@ void list(Call& call) {
         return reply_command_names(call.reply, [](const CommandSpec&, std::string_view) { return true; });
     if (call.args.size() != 5 || !word_is(call.args[2], "filterby")) return call.reply.error(errors::kSyntax);
     const std::string_view what = call.args[4];
-    if (word_is(call.args[3], "module")) return call.reply.array(0);
+    if (word_is(call.args[3], "module")) return reply_command_names_in(call.reply, category_of_module(what));
     if (word_is(call.args[3], "aclcat")) return reply_command_names_in(call.reply, category_by_name(what));
     if (word_is(call.args[3], "pattern"))
         return reply_command_names(call.reply, [what](const CommandSpec&, std::string_view name) {

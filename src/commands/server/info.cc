@@ -19,6 +19,7 @@
 #include "commands/families.h"
 #include "commands/followers.h"
 #include "commands/following.h"
+#include "commands/server/built_in_modules.h"
 #include "commands/server/info_text.h"
 #include "commands/node_view.h"
 
@@ -381,6 +382,8 @@ void torc_section(const InfoSource& from, InfoText& out) {
 
 void modules(const InfoSource&, InfoText& out) {
     out.section("Modules");
+    for (const BuiltInModule& module : kBuiltInModules)
+        out.field("module", "name={},ver={},api=1,filters=0,usedby=[],using=[],options=[]", module.name, module.version);
 }
 
 void commandstats(const InfoSource& from, InfoText& out) {

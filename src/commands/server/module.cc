@@ -1,14 +1,23 @@
-// MODULE on a server that loads none.
+// MODULE on a server that loads none. It lists the modules of Redis whose commands are built in.
 #include "commands/call.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
+#include "commands/server/built_in_modules.h"
 
 namespace torc {
 namespace {
 namespace module_cc {
 
 void list(Call& call) {
-    call.reply.array(0);
+    call.reply.array(std::size(kBuiltInModules));
+    for (const BuiltInModule& module : kBuiltInModules) {
+        call.reply.map(4);
+        for (const std::string_view word : {std::string_view("name"), module.name, std::string_view("ver")})
+            call.reply.bulk(word);
+        call.reply.integer(module.version);
+        for (const std::string_view word : {"path", "", "args"}) call.reply.bulk(word);
+        call.reply.array(0);
+    }
 }
 
 /// LOAD, LOADEX and UNLOAD.
@@ -19,7 +28,7 @@ void refuse(Call& call) {
 void help(Call& call) {
     constexpr std::string_view kLines[] = {
         "LIST",
-        "    List the modules: there are none.",
+        "    List the modules of Redis whose commands are built in.",
         "LOAD <path> [<arg> ...]",
         "    Refused: Torc loads no modules.",
         "LOADEX <path> [CONFIG <name> <value> ...] [ARGS <arg> ...]",

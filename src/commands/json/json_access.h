@@ -1,0 +1,88 @@
+// What the JSON.* commands share: their arguments, finding and storing documents, and their rows.
+//
+// A document keeps its changes to itself until it's stored. So these commands report any error by throwing
+// JsonError, even halfway through their reply, and json_command() replaces the reply with the error.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "commands/call.h"
+#include "commands/effects/replica_feed.h"
+#include "types/json/json_document.h"
+#include "types/json/json_path.h"
+
+namespace torc {
+
+// In Redis' words, because clients match on them.
+inline constexpr std::string_view kJsonNoKey =
+    "ERR could not perform this operation on a key that doesn't exist";
+inline constexpr std::string_view kJsonNoPath = "ERR Path does not exist";
+inline constexpr std::string_view kJsonTooDeep = "ERR recursion limit exceeded";
+
+[[noreturn]] void refuse_json(std::string_view reply);
+[[noreturn]] void refuse_json_arity(const Call& call);
+
+/// The path in args[at], or the legacy root if the command ends before.
+std::string_view json_path_text(const Call& call, size_t at);
+JsonPath json_path_argument(const Call& call, size_t at);
+/// Returns canonical text.
+std::string json_argument(std::string_view text);
+int64_t json_integer_argument(std::string_view text);
+
+/// Nothing if the key is missing. Throws if it has another type.
+std::optional<Value> find_json(Call& call, std::string_view key, unsigned traces);
+
+/// A key's document, or a new one if the key is missing. It must not outlive the key's value.
+class OpenJson {
+  public:
+    OpenJson(Call& call, std::string_view key, const std::optional<Value>& value);
+
+    JsonDocument& document() { return document_; }
+    /// Does all that may fail. A command on several keys calls it for each of them before it stores the
+    /// first.
+    void prepare();
+    /// Does nothing if the document is unchanged. The key keeps its expiry.
+    void store();
+
+  private:
+    Call& call_;
+    std::string_view key_;
+    int64_t expire_at_ms_;
+    JsonDocument document_;
+    uint64_t old_bytes_;
+    bool is_prepared_ = false;
+    std::string whole_;  // empty if the document stays in its pages
+};
+
+template <CommandFn kRun>
+void json_command(Call& call) {
+    const size_t begin = call.reply.position();
+    try {
+        kRun(call);
+    } catch (const JsonError& error) {
+        call.reply.rewind(begin);
+        call.reply.error(error.reply);
+    }
+}
+
+inline constexpr KeySpec kJsonReads[] = {{.flags = kKeyRO | kKeyAccess}};
+inline constexpr KeySpec kJsonChanges[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate}};
+
+template <CommandFn kRun>
+constexpr CommandSpec json_read_row(std::string_view name, int arity,
+                                    std::span<const KeySpec> keys = kJsonReads) {
+    return {name, arity, kReadonly, kCatRead | kCatJson, keys, json_command<kRun>};
+}
+
+/// The keyspace event has the command's name, and Redis replicas get the command as it came.
+template <CommandFn kRun>
+constexpr CommandSpec json_write_row(std::string_view name, int arity, uint64_t flags,
+                                     std::span<const KeySpec> keys = kJsonChanges) {
+    return on_write({name, arity, kWrite | flags, kCatWrite | kCatJson, keys, json_command<kRun>},
+                    {'d', name}, replicate_verbatim);
+}
+
+}  // namespace torc

@@ -1,0 +1,259 @@
+// The JSON.* commands that set, merge, remove and empty values of any kind.
+#include <deque>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "commands/effects/key_events.h"
+#include "commands/errors.h"
+#include "commands/json/json_access.h"
+#include "commands/json/json_commands.h"
+#include "types/json/json_merge.h"
+#include "types/json/json_number.h"
+#include "types/json/json_select.h"
+
+namespace torc {
+namespace {
+namespace json_write_cc {
+
+constexpr std::string_view kNotAtRoot = "ERR new objects must be created at the root";
+
+enum class Condition : uint8_t { none, only_new, only_existing };
+
+/// The values that a write replaces, or the object to which it adds a member.
+struct Targets {
+    std::vector<JsonMatch> matches;
+    std::string new_name;
+
+    /// True if the document stays within the limit on nesting.
+    bool have_room_for(std::string_view text) const {
+        size_t deepest = 0;
+        for (const JsonMatch& match : matches) deepest = std::max(deepest, match.location.size());
+        if (!new_name.empty()) ++deepest;
+        return deepest == 0 || !is_json_container(json_kind(text)) ||
+               deepest + json_depth(text) <= kMostJsonDepth;
+    }
+};
+
+/// Only a path that names one place can add a member, and no path can add an element.
+Targets find_targets(JsonDocument& document, const JsonPath& path, Condition condition) {
+    Targets targets{locate_json(document, path.selectors), {}};
+    const bool exists = !targets.matches.empty();
+    if (condition == Condition::only_existing || (exists && condition == Condition::none)) return targets;
+    if (!path.is_static()) refuse_json("ERR wrong static path");
+    if (exists) return {};
+    if (path.selectors.back().names.empty()) refuse_json("ERR array index out of range");
+    return {locate_json(document, std::span(path.selectors).first(path.selectors.size() - 1)),
+            path.selectors.back().names[0]};
+}
+
+/// An earlier change may have removed the target. Returns false then.
+bool set_target(JsonDocument& document, const JsonLocation& location, std::string_view new_name,
+                std::string_view text) {
+    {
+        const auto scope = document.views();
+        const auto item = document.find(location);
+        if (!item) return false;
+        if (!new_name.empty() && (json_kind(*item) != JsonKind::object || document.member(*item, new_name)))
+            return false;
+    }
+    new_name.empty() ? document.replace(location, text) : document.add_member(location, new_name, text);
+    return true;
+}
+
+void set_targets(JsonDocument& document, Targets& targets, std::string_view text) {
+    keep_outermost(targets.matches);
+    for (const JsonMatch& match : targets.matches)
+        set_target(document, match.location, targets.new_name, text);
+}
+
+void store_and_reply(Call& call, OpenJson& json) {
+    json.store();
+    json.document().is_changed() ? call.reply.ok() : call.reply.null();
+}
+
+JsonFloatFormat float_format(std::string_view word) {
+    if (word_is(word, "fp16")) return kJsonFloat16;
+    if (word_is(word, "bf16")) return kJsonBrainFloat16;
+    if (word_is(word, "fp32")) return kJsonFloat32;
+    if (!word_is(word, "fp64")) refuse_json("ERR invalid FPHA type");
+    return kJsonFloat64;
+}
+
+struct SetOptions {
+    Condition condition = Condition::none;
+    std::optional<JsonFloatFormat> floats;
+};
+
+SetOptions set_options(Call& call, bool only_format) {
+    SetOptions options;
+    for (size_t i = 4; i < call.args.size(); ++i) {
+        const std::string_view word = call.args[i];
+        const auto value = [&] {
+            if (++i == call.args.size()) refuse_json_arity(call);
+            return call.args[i];
+        };
+        const bool takes_condition = !only_format && options.condition == Condition::none;
+        if (takes_condition && word_is(word, "nx")) {
+            options.condition = Condition::only_new;
+        } else if (takes_condition && word_is(word, "xx")) {
+            options.condition = Condition::only_existing;
+        } else if (!only_format && word_is(word, "fpha")) {
+            options.floats = float_format(value());
+        } else if (word_is(word, "format")) {
+            if (const std::string_view format = value(); format != "JSON" && format != "STRING")
+                refuse_json("ERR wrong format: Torc takes only JSON");
+        } else {
+            refuse_json(errors::kSyntax);
+        }
+    }
+    return options;
+}
+
+// JSON.SET key path value [NX | XX] [FPHA type]. As in Redis, a value that would lie too deep gives null.
+void set(Call& call) {
+    const SetOptions options = set_options(call, false);
+    const auto value = find_json(call, call.args[1], Keyspace::kUsed);
+    std::string text = json_argument(call.args[3]);
+    if (options.floats) text = narrow_json_arrays(text, *options.floats);
+    if (!value && options.condition == Condition::only_existing) return call.reply.null();
+    const JsonPath path = json_path_argument(call, 2);
+    if (!value && !path.is_root()) refuse_json(kNotAtRoot);
+    OpenJson json(call, call.args[1], value);
+    if (!path.is_root()) {
+        Targets targets = find_targets(json.document(), path, options.condition);
+        if (targets.have_room_for(text)) set_targets(json.document(), targets, text);
+    } else if (!value || options.condition != Condition::only_new) {
+        json.document().replace({}, text);
+    }
+    store_and_reply(call, json);
+}
+
+// JSON.MERGE key path patch
+void merge(Call& call) {
+    set_options(call, true);
+    const auto value = find_json(call, call.args[1], Keyspace::kUsed);
+    const std::string patch = json_argument(call.args[3]);
+    const JsonPath path = json_path_argument(call, 2);
+    if (!value && !path.is_root()) refuse_json(kNotAtRoot);
+    OpenJson json(call, call.args[1], value);
+    JsonDocument& document = json.document();
+    document.budget().allow_for(patch.size());
+    const Targets targets = find_targets(document, path, Condition::none);
+    if (!targets.have_room_for(patch)) return call.reply.null();
+    bool is_merged = false;
+    for (const JsonMatch& match : targets.matches) {
+        // A value that is new keeps the patch's nulls.
+        const bool is_new = !value || !targets.new_name.empty();
+        is_merged |= is_new ? set_target(document, match.location, targets.new_name, patch)
+                            : merge_json(document, match.location, patch);
+    }
+    json.store();
+    is_merged ? call.reply.ok() : call.reply.null();
+}
+
+// JSON.MSET key path value [key path value ...]. As in Redis, all paths are resolved before the first change.
+void mset(Call& call) {
+    struct Write {
+        JsonDocument* document;
+        Targets targets;
+        std::string text;
+    };
+    if (call.args.size() % 3 != 1) refuse_json_arity(call);
+    std::deque<OpenJson> documents;
+    std::unordered_map<std::string_view, JsonDocument*> by_key;
+    std::vector<Write> writes;
+    writes.reserve(call.args.size() / 3);
+    for (size_t at = 1; at < call.args.size(); at += 3) {
+        const auto value = find_json(call, call.args[at], Keyspace::kUsed);
+        const JsonPath path = json_path_argument(call, at + 1);
+        if (!value && !path.is_root()) refuse_json(kNotAtRoot);
+        JsonDocument*& document = by_key[call.args[at]];
+        if (document == nullptr) document = &documents.emplace_back(call, call.args[at], value).document();
+        std::string text = json_argument(call.args[at + 2]);
+        document->budget().allow_for(call.args[at + 1].size() + text.size());
+        writes.push_back({document, find_targets(*document, path, Condition::none), std::move(text)});
+        if (!writes.back().targets.have_room_for(writes.back().text)) refuse_json(kJsonTooDeep);
+    }
+    for (Write& write : writes) set_targets(*write.document, write.targets, write.text);
+    for (OpenJson& json : documents) json.prepare();
+    for (OpenJson& json : documents) json.store();
+    call.reply.ok();
+}
+
+// JSON.DEL key [path]
+void del(Call& call) {
+    if (call.args.size() > 3) refuse_json_arity(call);
+    const std::string_view key = call.args[1];
+    const auto value = find_json(call, key, Keyspace::kUsed);
+    if (!value) return call.reply.integer(0);
+    const JsonPath path = json_path_argument(call, 2);
+    std::vector<JsonMatch> matches(1);
+    if (!path.is_root()) {
+        OpenJson json(call, key, value);
+        matches = locate_json(json.document(), path.selectors);
+        keep_outermost(matches);
+        for (const JsonMatch& match : matches)
+            if (!match.location.empty()) json.document().erase(match.location);
+        json.store();
+    }
+    if (matches.empty()) return call.reply.integer(0);
+    if (matches[0].location.empty()) call.keys.erase(key);
+    call.keys.add_event(key, "json.del");
+    call.reply.integer(static_cast<int64_t>(matches.size()));
+}
+
+/// Redis sends no "del" when JSON.DEL removes the key.
+void emit_only_added(const KeyEvents& events) {
+    for (const KeyChange& change : events.changes()) events.emit_common(change);
+}
+
+/// What JSON.CLEAR makes of the value; nothing if that is no change.
+std::string_view cleared(JsonDocument& document, const JsonLocation& location) {
+    const auto scope = document.views();
+    const auto item = document.find(location);
+    if (!item) return {};
+    const JsonKind kind = json_kind(*item);
+    if (is_json_number(kind)) return read_json_number(*item).real == 0 ? "" : "0";
+    if (!is_json_container(kind) || document.size_of(*item) == 0) return {};
+    return kind == JsonKind::array ? "[]" : "{}";
+}
+
+// JSON.CLEAR key [path]
+void clear(Call& call) {
+    if (call.args.size() > 3) refuse_json_arity(call);
+    const auto value = find_json(call, call.args[1], Keyspace::kUsed);
+    if (!value) refuse_json(kJsonNoKey);
+    OpenJson json(call, call.args[1], value);
+    int64_t count = 0;
+    for (const JsonMatch& match : locate_json(json.document(), json_path_argument(call, 2).selectors)) {
+        const std::string_view empty = cleared(json.document(), match.location);
+        if (empty.empty()) continue;
+        json.document().replace(match.location, empty);
+        ++count;
+    }
+    json.store();
+    call.reply.integer(count);
+}
+
+constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
+constexpr KeySpec kUpdatesMany[] = {{.flags = kKeyRW | kKeyUpdate, .last_key = -1, .step = 3}};
+constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
+
+constexpr CommandSpec kCommands[] = {
+    json_write_row<set>("json.set", -4, kDenyOom, kUpdates),
+    json_write_row<merge>("json.merge", -4, kDenyOom, kUpdates),
+    json_write_row<mset>("json.mset", -4, kDenyOom, kUpdatesMany),
+    with_events(json_write_row<del>("json.del", -2, 0, kDeletes), {'d', emit_only_added}),
+    with_events(json_write_row<del>("json.forget", -2, 0, kDeletes), {'d', emit_only_added}),
+    json_write_row<clear>("json.clear", -2, 0, kDeletes),
+};
+
+}  // namespace json_write_cc
+}  // namespace
+
+std::span<const CommandSpec> json_write_commands() {
+    return json_write_cc::kCommands;
+}
+
+}  // namespace torc

@@ -1,0 +1,23 @@
+// JSON documents in RDB files and DUMP payloads, by the version of their encoding:
+//
+//   2   the text as a string; then a number, and two more strings unless it is 0
+//   3   the text as a string. Redis Stack and Redis 8 all read it
+//   4   the document in CBOR (json_cbor.h) as a string
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "rdb/payload_codec.h"
+
+namespace torc {
+
+inline constexpr unsigned kOldestJsonEncoding = 2, kJsonTextEncoding = 3, kJsonCborEncoding = 4;
+
+/// Replaces `bytes` by the document's stored form. Returns false if the fields are malformed.
+bool read_json_fields(PayloadReader& in, unsigned version, std::string& bytes);
+
+/// Writes kJsonTextEncoding. A malformed stored form gives an empty text, which every reader refuses.
+void append_json_fields(std::string& out, std::string_view bytes, bool compress);
+
+}  // namespace torc

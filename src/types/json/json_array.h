@@ -1,0 +1,56 @@
+// A large array in a document's heap: a B+ tree that counts its elements.
+//
+//   node   [height 1]([child 4][elements below it 4])...     the root is always a node
+//   leaf   items (json_text.h) with commas between them      below the nodes of height 1
+//
+// Leaves and nodes split when they are full and go when they are empty; they are never joined. The tree
+// doesn't own what its items refer to.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "types/json/json_heap.h"
+
+namespace torc {
+
+class JsonArray {
+  public:
+    /// A root of 0 is an empty array that has no block yet.
+    JsonArray(JsonHeap& heap, JsonAddress root) : heap_(heap), root_(root) {}
+
+    /// It may change with each splice().
+    std::string reference() const { return json_reference(JsonKind::array, root_); }
+    size_t size();
+    /// The items from `index` to the end of their leaf; none if the array is shorter.
+    JsonItems items_from(size_t index);
+    /// Puts the comma-separated items of `added` in the place of `removed` ones. index + removed <= size().
+    void splice(size_t index, size_t removed, std::string_view added);
+    void free();
+
+  private:
+    struct Child {
+        JsonAddress address;
+        uint32_t count;
+    };
+    struct Node {
+        unsigned height = 1;
+        std::vector<Child> children;
+    };
+
+    Node read_node(JsonAddress address);
+    Node read_child(const Node& parent, const Child& child);
+    Node spliced(const Node& node, size_t index, size_t removed, std::string_view added);
+    /// These two store as many blocks as are needed in the place of `old`, and add them to `parent`.
+    void store_leaves(std::string_view run, bool fills_up, JsonAddress old, Node& parent);
+    void store_nodes(const Node& node, JsonAddress old, Node& parent);
+    Child store_node(const Node& node, size_t first, size_t end, JsonAddress old);
+
+    JsonHeap& heap_;
+    JsonAddress root_;
+};
+
+}  // namespace torc

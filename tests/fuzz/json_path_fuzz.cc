@@ -1,0 +1,36 @@
+// Paths into JSON documents. Each match is found again by its location, and erasing all of them leaves JSON.
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/check.h"
+#include "types/json/json_parser.h"
+#include "types/json/json_select.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+    using namespace torc;
+    static const std::string stored =
+        stored_json(R"({"a":[1,2.5,"x\n",null,[true,{"a":1}]],"b":{"a":"^x","":-1},"c":[")" +
+                    std::string(JsonDocument::kMostRootText, 'x') + R"(",{"a":[]},3]})");
+    const auto path = parse_json_path({reinterpret_cast<const char*>(data), size});
+    if (!path) return 0;
+    JsonDocument document(stored);
+    document.budget() = JsonBudget(20'000);
+    std::vector<JsonMatch> matches;
+    try {
+        matches = locate_json(document, path->selectors);
+    } catch (const JsonError& error) {
+        TORC_CHECK(error.reply.contains("too many steps"));
+        return 0;
+    }
+    document.budget().allow_for(stored.size());
+    for (const JsonMatch& match : matches) TORC_CHECK(document.find(match.location) == match.item);
+    keep_outermost(matches);
+    for (const JsonMatch& match : matches)
+        if (!match.location.empty()) document.erase(match.location);
+    document.finish();
+    const std::string text = text_of_stored_json(document.take_whole());
+    std::string canonical;
+    TORC_CHECK(append_canonical_json(canonical, text) && canonical == text);
+    return 0;
+}

@@ -1,0 +1,269 @@
+#include "types/json/json_document.h"
+
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/rng.h"
+#include "tests/types/map_pages.h"
+
+namespace torc {
+namespace {
+namespace json_document_test {
+
+/// A document that is stored as a keyspace stores it.
+class Stored {
+  public:
+    explicit Stored(std::string_view text) { put(stored_json(text)); }
+
+    /// Runs the command again until it has met no cold page. Returns the size of the pages that it has
+    /// changed.
+    size_t run(const std::function<void(JsonDocument&)>& command) {
+        while (true) {
+            try {
+                JsonDocument document(record_, names_pages(record_) ? &pages : nullptr);
+                command(document);
+                if (!document.is_changed()) return 0;
+                document.finish();
+                if (!document.is_in_pages()) return put(document.take_whole());
+                record_ = document.store_changes();
+                const size_t changed = pages.changed_bytes();
+                pages.commit();
+                return changed;
+            } catch (const MapPages::Missing&) {
+                pages.fetch();
+            }
+        }
+    }
+    std::string text() {
+        std::string text;
+        run([&](JsonDocument& document) { document.append_text(text.erase(), document.root()); });
+        return text;
+    }
+    uint64_t bytes() {
+        uint64_t bytes = 0;
+        run([&](JsonDocument& document) { bytes = document.stored_bytes(); });
+        return bytes;
+    }
+
+    MapPages pages;
+
+  private:
+    size_t put(const std::string& whole) {
+        record_ = whole;
+        if (whole.size() <= LargeString::kMostInRecord) return whole.size();
+        pages = MapPages();
+        LargeString paged = LargeString::of_type(pages, ValueType::json);
+        paged.write(0, whole);
+        record_ = paged.record();
+        pages.commit();
+        return whole.size();
+    }
+
+    std::string record_;
+};
+
+/// A value as a tree.
+struct Model {
+    char kind = '"';  // or [ or {
+    std::string name, contents;
+    std::vector<Model> children;
+
+    std::string text() const {
+        std::string text = kind + contents;
+        for (const Model& child : children)
+            text +=
+                (&child == children.data() ? "" : ",") + (kind == '{' ? child.name + ":" : "") + child.text();
+        return text + (kind == '"' ? '"' : kind == '[' ? ']' : '}');
+    }
+};
+
+class RandomChanges {
+  public:
+    explicit RandomChanges(uint64_t seed) : rng_(seed) {
+        model.kind = '{';
+        for (int i = 0; i < 4; ++i) model.children.push_back(value(2));
+    }
+
+    /// Changes the model, and returns the same change for a document.
+    std::function<void(JsonDocument&)> next() {
+        JsonLocation at;
+        Model* target = &model;
+        while (!target->children.empty() && (at.empty() || rng_.one_in(3))) {
+            const size_t index = rng_.below(target->children.size());
+            at.push_back(target->kind == '{' ? JsonStep{target->children[index].name, 0}
+                                             : JsonStep{"", index});
+            target = &target->children[index];
+        }
+        if (rng_.one_in(25)) {
+            Model fresh = value(1 + rng_.below(2));
+            fresh.name = target->name;
+            *target = fresh;
+            return [at, text = fresh.text()](JsonDocument& document) { document.replace(at, text); };
+        }
+        return target->kind == '"'   ? append(*target, at)
+               : target->kind == '[' ? splice(*target, at)
+                                     : add_or_erase(*target, at);
+    }
+
+    Model model;
+    Rng& rng() { return rng_; }
+
+  private:
+    using Change = std::function<void(JsonDocument&)>;
+
+    Model value(size_t depth) {
+        Model made{depth == 0       ? '"'
+                   : rng_.one_in(2) ? '['
+                                    : '{',
+                   "\"n" + std::to_string(names_++) + '"',
+                   {},
+                   {}};
+        if (depth == 0) made.contents = std::string(rng_.below(rng_.one_in(40) ? 3000 : 40), 'x') + "\\\",]";
+        for (size_t left = depth == 0 ? 0 : rng_.below(depth == 1 ? 120 : 4); left != 0; --left)
+            made.children.push_back(value(depth - 1));
+        return made;
+    }
+    Change append(Model& string, const JsonLocation& at) {
+        const std::string more = value(0).contents;
+        string.contents += more;
+        return [at, more](JsonDocument& document) { document.append_string(at, more); };
+    }
+    Change splice(Model& array, const JsonLocation& at) {
+        auto& all = array.children;
+        const size_t index = rng_.below(all.size() + 1), removed = rng_.below(all.size() - index + 1) / 2;
+        const Model added = value(1);
+        const Model run{'[', {}, {}, added.children};
+        const auto place = all.begin() + static_cast<ptrdiff_t>(index);
+        all.insert(all.erase(place, place + static_cast<ptrdiff_t>(removed)), run.children.begin(),
+                   run.children.end());
+        return [=, text = run.text()](JsonDocument& document) {
+            document.splice(at, index, removed, json_contents(text));
+        };
+    }
+    Change add_or_erase(Model& object, JsonLocation at) {
+        auto& all = object.children;
+        if (all.empty() || !rng_.one_in(3)) {
+            const Model& added = all.emplace_back(value(rng_.below(2)));
+            return [at, name = added.name, text = added.text()](JsonDocument& document) {
+                document.add_member(at, name, text);
+            };
+        }
+        const size_t index = rng_.below(all.size());
+        at.push_back({all[index].name, 0});
+        std::swap(all[index], all.back());
+        all.pop_back();
+        return [at](JsonDocument& document) { document.erase(at); };
+    }
+
+    Rng rng_;
+    size_t names_ = 0;
+};
+
+TEST(JsonDocument, FollowsAModelThroughRandomChangesWithColdPages) {
+    for (uint64_t seed = 1; seed <= 4; ++seed) {
+        RandomChanges changes(seed);
+        Stored stored(changes.model.text());
+        for (int step = 0; step < 150; ++step) {
+            if (step % 10 == 0) stored.pages.cool_some(changes.rng());
+            stored.run(changes.next());
+            if (step % 30 == 29) {
+                ASSERT_EQ(stored.text(), changes.model.text()) << "seed " << seed << ", step " << step;
+            }
+        }
+    }
+}
+
+std::string large_text(size_t count) {
+    std::string elements, members;
+    for (size_t i = 0; i < count; ++i) {
+        elements += "\"" + std::string(50, 'e') + std::to_string(i) + "\",";
+        members += "\"k" + std::to_string(i) + "\":" + std::to_string(i) + ",";
+    }
+    return R"({"array":[)" + elements + R"(0],"object":{)" + members + R"("":0},"string":")" +
+           std::string(50 * count, 's') + "\"}";
+}
+
+const JsonLocation kArray = {{"\"array\"", 0}}, kObject = {{"\"object\"", 0}}, kString = {{"\"string\"", 0}};
+
+TEST(JsonDocument, ASmallChangeTouchesFewPagesOfALargeDocument) {
+    Stored stored(large_text(3000));
+    const JsonLocation member = {kObject[0], {"\"k1500\"", 0}};
+    const std::function<void(JsonDocument&)> changes[] = {
+        [&](JsonDocument& document) { document.splice(kArray, 0, 0, "1"); },
+        [&](JsonDocument& document) { document.splice(kArray, 1500, 1, {}); },
+        [&](JsonDocument& document) { document.replace(member, "\"a longer value than before\""); },
+        [&](JsonDocument& document) { document.erase(member); },
+        [&](JsonDocument& document) { document.add_member(kObject, "\"new\"", "[]"); },
+        [&](JsonDocument& document) { document.append_string(kString, "\\n"); },
+    };
+    ASSERT_GT(stored.bytes(), 400'000U);
+    for (const auto& change : changes) EXPECT_LE(stored.run(change), 10'000U) << &change - changes;
+    stored.run([&](JsonDocument& document) {
+        EXPECT_EQ(document.size_of(document.find(kArray).value()), 3001U);
+        EXPECT_EQ(document.size_of(document.find(kObject).value()), 3001U);
+        EXPECT_EQ(document.size_of(document.find(kString).value()), 150'001U);
+        EXPECT_FALSE(document.find(member));
+        EXPECT_EQ(document.member(document.find(kObject).value(), "\"k2999\""), "2999");
+    });
+}
+
+TEST(JsonDocument, AQueueUsesItsBlocksAgain) {
+    Stored stored(large_text(200));
+    const uint64_t before = stored.bytes();
+    for (int i = 0; i < 1000; ++i)
+        stored.run([&](JsonDocument& document) {
+            document.splice(kArray, 201, 0, "\"" + std::string(52, 'e') + "\"");
+            document.splice(kArray, 0, 1, {});
+        });
+    EXPECT_LT(stored.bytes(), before + 5000);
+}
+
+TEST(JsonDocument, ADocumentThatHasShrunkBecomesTextAgain) {
+    Stored stored(large_text(500));
+    for (const JsonLocation& part : {kArray, kString, kObject})
+        stored.run([&](JsonDocument& document) { document.replace(part, "1"); });
+    EXPECT_EQ(stored.text(), R"({"array":1,"object":1,"string":1})");
+    EXPECT_EQ(stored.bytes(), stored.text().size() + 1);
+}
+
+TEST(JsonDocument, ManyChangesOfASmallDocumentLeaveItText) {
+    std::string text = "[0";
+    for (int i = 1; i < 2000; ++i) text += ",0";
+    Stored stored(text + "]");
+    stored.run([](JsonDocument& document) {
+        for (size_t i = 0; i < 50; ++i) document.replace(JsonLocation{{"", i}}, "1");
+    });
+    for (size_t i = 0; i < 50; ++i) text[1 + 2 * i] = '1';
+    EXPECT_EQ(stored.text(), text + "]");
+    EXPECT_EQ(stored.bytes(), text.size() + 2);
+}
+
+TEST(JsonDocument, RefusesToGrowBeyondItsLimit) {
+    JsonDocument document({}, nullptr, {.most_bytes = 20'000});
+    EXPECT_THROW(document.replace({}, large_text(500)), JsonError);
+}
+
+TEST(JsonDocument, DamagedBytesGiveAnErrorOrSomeText) {
+    const std::string sound = stored_json(large_text(100));
+    Rng rng(1);
+    size_t errors = 0;
+    for (int round = 0; round < 100; ++round) {
+        std::string bytes = sound;
+        for (int i = 0; i < 20; ++i) bytes[rng.below(bytes.size())] = static_cast<char>(rng.next());
+        try {
+            JsonDocument document(bytes);
+            std::string text;
+            document.append_text(text, document.root());
+        } catch (const JsonError&) {
+            ++errors;
+        }
+    }
+    EXPECT_GT(errors, 10U);
+}
+
+}  // namespace json_document_test
+}  // namespace
+}  // namespace torc
