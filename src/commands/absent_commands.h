@@ -10,4 +10,8 @@ namespace torc {
 /// `name` in lower case, as in ACL rules: "command", "command|subcommand" or "@category".
 bool only_redis_has(std::string_view name);
 
+/// The feature that a command of Redis belongs to, such as "time series", if Torc lacks all of it. Otherwise
+/// empty. `command` is in lower case.
+std::string_view absent_feature(std::string_view command);
+
 }  // namespace torc

@@ -10,6 +10,9 @@
 #include "commands/hyperloglog/hyperloglog_commands.h"
 #include "commands/json/json_commands.h"
 #include "commands/set/set_commands.h"
+#include "commands/stream/idempotent_add.h"
+#include "commands/stream/released_entries.h"
+#include "commands/string/bounded_counter.h"
 #include "commands/zset/zset_commands.h"
 #include "resp/number.h"
 
@@ -95,6 +98,7 @@ CommandTable::CommandTable() {
           stream_commands(),       stream_read_commands(), stream_group_commands(), stream_claim_commands(),
           bloom_add_commands(),    bloom_read_commands(), bloom_chunk_commands(),
           json_read_commands(),    json_write_commands(), json_edit_commands(),
+          bounded_counter_commands(), stream_producer_commands(), stream_release_commands(),
           stream_info_commands(),  stream_reference_commands(), replication_commands(),
           compare_and_change_commands(), torc_on_commands(), torc_plan_commands(), history_commands(),
           torc_backup_commands()})

@@ -83,29 +83,13 @@ void restate_hsetex(CommandWords& words) {
         if (word_is(words[at], "pxat")) limit_field_expiry(words, at + 1);
 }
 
-/// XNACK key group mode IDS count id ... [RETRYCOUNT n] [FORCE] releases entries for any consumer to claim.
-/// They go to the consumer without a name, idle since 1970, as in a snapshot. XCLAIM can't count a delivery
-/// back, so after SILENT the count is one too high until the entry's next delivery sets it.
-void restate_xnack(CommandWords& words) {
-    put_list_last(words, 4, "IDS", 1);
-    const auto list = std::find_if(words.begin() + 4, words.end(),
-                                   [](std::string_view word) { return word_is(word, "ids"); });
-    if (words.end() - list < 3) return;
-    CommandWords claim = {"XCLAIM", words[1], words[2], "", "0"};
-    claim.insert(claim.end(), list + 2, words.end());
-    claim.insert(claim.end(), {"TIME", "0", "JUSTID"});
-    if (word_is(words[3], "fatal")) claim.insert(claim.end(), {"RETRYCOUNT", "9223372036854775807"});
-    claim.insert(claim.end(), words.begin() + 4, list);
-    words = std::move(claim);
-}
-
 bool is_one_of(std::string_view name, std::initializer_list<std::string_view> names) {
     return std::ranges::any_of(names, [name](std::string_view one) { return word_is(name, one); });
 }
 
-/// Arrays, vector sets, and modules, whose commands have a dot in their names.
+/// Arrays, vector sets, and the modules that Torc lacks, whose commands have a dot in their names.
 bool writes_lacking_type(std::string_view name) {
-    if (name.contains('.')) return !word_is(name.substr(0, name.find('.')), "torc");
+    if (name.contains('.')) return !is_one_of(name.substr(0, name.find('.')), {"torc", "json", "bf"});
     return is_one_of(name, {"ardel", "ardelrange", "arinsert", "armset", "arring", "arseek", "arset", "vadd",
                             "vrem", "vsetattr"});
 }
@@ -128,7 +112,6 @@ LoggedCommand to_client_form(CommandWords& words) {
     if (word_is(name, "hsetex")) restate_hsetex(words);
     if (word_is(name, "xdelex")) put_list_last(words, 2, "IDS", 1);
     if (word_is(name, "xackdel")) put_list_last(words, 3, "IDS", 1);
-    if (word_is(name, "xnack")) restate_xnack(words);
     return LoggedCommand::runs;
 }
 

@@ -39,6 +39,12 @@ std::optional<BloomLayer> read_bloom_layer(PayloadReader& in, std::string& all_b
 
 }  // namespace
 
+bool has_narrow_bloom_hashes(PayloadReader in) {
+    if (!read_module_unsigned(in) || !read_module_unsigned(in)) return false;
+    const auto options = read_module_unsigned(in);
+    return options && !BloomShape().set_options(*options, 1);
+}
+
 bool read_bloom_fields(PayloadReader& in, unsigned version, std::string& bytes) {
     BloomShape shape;
     const auto items = read_module_unsigned(in);

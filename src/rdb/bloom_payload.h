@@ -14,6 +14,8 @@ namespace torc {
 /// Earlier versions have 32-bit hashes.
 inline constexpr unsigned kOldestBloomVersion = 3, kNewestBloomVersion = 4;
 
+/// True if the fields are those of a filter with 32-bit hashes, which began its life in RedisBloom 1.
+bool has_narrow_bloom_hashes(PayloadReader in);
 /// Replaces `bytes` by the whole value (types/bloom/bloom_filter.h). Returns false if the fields are
 /// malformed.
 bool read_bloom_fields(PayloadReader& in, unsigned version, std::string& bytes);

@@ -12,6 +12,7 @@
 #include "resp/number.h"
 #include "types/list/listpack.h"
 #include "types/stream/stream_groups.h"
+#include "types/stream/stream_producers.h"
 
 namespace torc {
 namespace {
@@ -277,8 +278,9 @@ std::string dump_stream(const StreamValue& stream, bool compress) {
     append_payload_id(out, stream.size() == 0 ? StreamId() : stream.first().id());
     append_payload_id(out, stream.highest_deleted_id());
     append_length(out, stream.entries_added());
-    append_length(out, stream.groups().size());
-    for (const StreamGroup& group : stream.groups().all()) append_group(out, group, compress);
+    const std::vector<StreamGroup> groups = client_groups(stream.groups());
+    append_length(out, groups.size());
+    for (const StreamGroup& group : groups) append_group(out, group, compress);
     append_payload_footer(out);
     return out;
 }

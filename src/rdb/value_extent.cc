@@ -2,6 +2,7 @@
 
 #include <cstdint>
 
+#include "rdb/bloom_payload.h"
 #include "rdb/module_data.h"
 #include "rdb/module_payload.h"
 #include "rdb/stream_payload.h"
@@ -84,8 +85,10 @@ bool is_known_type(uint8_t type, RdbDialect dialect) {
 
 std::string lacking_type_name(uint8_t type, std::string_view value) {
     if (type == kModuleType) {
-        const uint64_t id = PayloadReader(value).length();
-        return can_read_module(id) ? "" : module_type_name(id);
+        PayloadReader in(value);
+        const uint64_t id = in.length();
+        const std::string name = module_type_name(id);
+        return can_read_module(id) && !(name == "MBbloom--" && has_narrow_bloom_hashes(in)) ? "" : name;
     }
     return type == kArrayType ? "array" : "";
 }

@@ -17,6 +17,14 @@ TEST(AbsentCommands, NoneIsInTheTableWhereRulesAboutItWouldBeIgnored) {
     }
 }
 
+TEST(AbsentCommands, KnowTheirFeature) {
+    EXPECT_EQ(absent_feature("ft.search"), "search");
+    EXPECT_EQ(absent_feature("ts.add"), "time series");
+    EXPECT_EQ(absent_feature("vsim"), "vector sets");
+    EXPECT_EQ(absent_feature("arset"), "arrays");
+    EXPECT_EQ(absent_feature("archive"), "");
+}
+
 TEST(AbsentCommands, MayBeRenamed) {
     EXPECT_TRUE(RenamedCommands::parse("HOTKEYS \nPFDEBUG other"));
 }

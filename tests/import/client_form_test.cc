@@ -38,13 +38,6 @@ TEST(ClientForm, IdempotentAddsBecomePlainOnesAndDuplicatesNothing) {
     EXPECT_EQ(client_form("XIDMPRECORD x p i 5-0"), "nothing");
 }
 
-TEST(ClientForm, ReleasedEntriesGoToTheConsumerWithoutAName) {
-    EXPECT_EQ(client_form("XNACK x g FAIL IDS 2 1-1 1-2 RETRYCOUNT 5 FORCE"),
-              "XCLAIM x g  0 1-1 1-2 TIME 0 JUSTID RETRYCOUNT 5 FORCE");
-    EXPECT_EQ(client_form("XNACK x g FATAL IDS 1 1-1"),
-              "XCLAIM x g  0 1-1 TIME 0 JUSTID RETRYCOUNT 9223372036854775807");
-}
-
 TEST(ClientForm, FieldsExpireNoLaterThanTorcAllows) {
     EXPECT_EQ(client_form("HPEXPIREAT h 9000000000000000000 FIELDS 1 a"),
               "HPEXPIREAT h 70368744177663 FIELDS 1 a");
@@ -53,14 +46,14 @@ TEST(ClientForm, FieldsExpireNoLaterThanTorcAllows) {
 }
 
 TEST(ClientForm, WritesOfLackingTypesAreRecognized) {
-    for (const char* line : {"ARSET a 0 x", "vadd v VALUES 1 1 e", "JSON.SET j $ 1"})
+    for (const char* line : {"ARSET a 0 x", "vadd v VALUES 1 1 e", "TS.ADD t 1 1"})
         EXPECT_EQ(client_form(line), "lacking");
 }
 
 TEST(ClientForm, OthersStay) {
-    for (const char* line :
-         {"xadd x maxlen = 1 9-1 limit 10", "xtrim x maxlen ~ 1 limit 10", "hsetex h keepttl fields 1 a 1",
-          "hsetex h fields 2 a 1 b", "hsetex h a b c d e"})
+    for (const char* line : {"xadd x maxlen = 1 9-1 limit 10", "xtrim x maxlen ~ 1 limit 10",
+                             "hsetex h keepttl fields 1 a 1", "hsetex h fields 2 a 1 b", "hsetex h a b c d e",
+                             "BF.ADD f a", "json.set j $ 1", "XNACK x g SILENT IDS 1 1-1"})
         EXPECT_EQ(client_form(line), line);
 }
 

@@ -94,6 +94,10 @@ torc_test(FULL NAME process.stream_groups_upgrade LABELS process TIMEOUT 400 COM
   ${CMAKE_SOURCE_DIR}/build/releases/3a1253d/torc-server)
 torc_test(NAME process.cluster_types LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/cluster_types_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.bloom LABELS process TIMEOUT 120 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/bloom_test.py $<TARGET_FILE:torc-server> OnOneServer)
+torc_test(FULL NAME process.bloom_cluster LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/bloom_test.py $<TARGET_FILE:torc-server> OnACluster)
 torc_test(NAME process.heavy_collections LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/heavy_collections_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.several_slots LABELS process TIMEOUT 300 COMMAND /usr/bin/python3

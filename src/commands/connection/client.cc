@@ -77,6 +77,8 @@ void reply_mode(Call& call) {
 constexpr std::string_view kHelp[] = {
     "CACHING (YES|NO)",
     "    Choose whether the next command's keys are tracked, under OPTIN and OPTOUT.",
+    "CAPA <capability> [<capability> ...]",
+    "    Accepted for clients of Valkey. No capability changes what Torc replies.",
     "GETNAME",
     "    Show the name that SETNAME gave this connection.",
     "GETREDIR",
@@ -120,6 +122,10 @@ constexpr std::string_view kHelp[] = {
     "    End a CLIENT PAUSE.",
 };
 
+void capa(Call& call) {
+    call.reply.ok();
+}
+
 void help(Call& call) {
     reply_help(call, "CLIENT", kHelp);
 }
@@ -130,6 +136,7 @@ constexpr uint64_t kOthers = kCatAdmin | kCatSlow | kCatDangerous | kCatConnecti
 
 constexpr CommandSpec kSubcommands[] = {
     {"caching", 3, kAnyTime, kOwn, {}, client_caching},
+    {"capa", -3, kAnyTime | kAllowBusy, kOwn, {}, capa},
     {"getname", 2, kAnyTime, kOwn, {}, getname},
     {"getredir", 2, kAnyTime, kOwn, {}, client_getredir},
     {"help", 2, kLoading | kStale | kKeepsCaching, kOwn, {}, help},

@@ -154,7 +154,8 @@ constexpr CommandDoc kDocs[] = {
      .summary = "Writes hash fields and sets their expiry.",
      .since = "8.0.0",
      .complexity = "At most O(f log n) for f of n fields",
-     .arguments = "key:key@0 condition:oneof?(fnx! fxx!) expiration:oneof?(seconds:integer=EX "
+     .arguments = "key:key@0 key-condition:oneof?(nx! xx!) "
+                  "condition:oneof?(fnx! fxx!) expiration:oneof?(seconds:integer=EX "
                   "milliseconds:integer=PX unix-time-seconds:unix-time=EXAT "
                   "unix-time-milliseconds:unix-time=PXAT keepttl!) fields:block=FIELDS(numfields:integer "
                   "data:block*(field value))"},

@@ -125,6 +125,11 @@ constexpr CommandDoc kDocs[] = {
      .complexity = "O(b) for b bytes of source to compile",
      .arguments = "script",
      .tips = "request_policy:all_nodes response_policy:all_succeeded"},
+    {.name = "script|show",
+     .summary = "Prints the text of a cached script.",
+     .since = "8.0.0",
+     .complexity = "O(b) for b bytes of source",
+     .arguments = "sha1"},
 };
 // clang-format on
 

@@ -27,6 +27,11 @@ constexpr CommandDoc kDocs[] = {
      .since = "8.4.0",
      .complexity = "O(b) to compare or hash a string of b bytes",
      .arguments = "key:key@0 condition:oneof?(ifeq-value=IFEQ ifne-value=IFNE ifdeq-digest=IFDEQ ifdne-digest=IFDNE)"},
+    {.name = "delifeq",
+     .summary = "Removes a key if it holds exactly the given string.",
+     .since = "9.0.0",
+     .complexity = "O(b) to compare a string of b bytes",
+     .arguments = "key:key@0 value"},
     {.name = "digest",
      .summary = "Returns the XXH3 digest of the string that a key holds.",
      .since = "8.4.0",
@@ -75,6 +80,14 @@ constexpr CommandDoc kDocs[] = {
      .since = "2.6.0",
      .complexity = "O(1)",
      .arguments = "key:key@0 increment:double"},
+    {.name = "increx",
+     .summary = "Adds to a number if the sum stays within bounds, and can change the key's expiry.",
+     .since = "8.8.0",
+     .complexity = "O(1)",
+     .arguments = "key:key@0 increment:oneof?(float:double=BYFLOAT integer:integer=BYINT) saturate!? "
+                  "lowerbound=LBOUND? upperbound=UBOUND? expiration:oneof?(seconds:integer=EX "
+                  "milliseconds:integer=PX unix-time-seconds:unix-time=EXAT "
+                  "unix-time-milliseconds:unix-time=PXAT persist!) enx!?"},
     {.name = "lcs",
      .summary = "Finds the longest subsequence that two strings have in common.",
      .since = "7.0.0",

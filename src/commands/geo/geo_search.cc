@@ -1,5 +1,5 @@
-// Finding places in a circle or a box: GEOSEARCH and GEOSEARCHSTORE, and the older GEORADIUS and
-// GEORADIUSBYMEMBER.
+// Finding places in a circle, a box or a polygon: GEOSEARCH and GEOSEARCHSTORE, and the older GEORADIUS
+// and GEORADIUSBYMEMBER.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -13,6 +13,7 @@
 #include "commands/zset/stored_zset.h"
 #include "commands/zset/zset_commands.h"
 #include "resp/number.h"
+#include "types/zset/geo_polygon.h"
 
 namespace torc {
 namespace {
@@ -26,6 +27,7 @@ struct Search {
     double unit_m = 1;
     bool has_center = false, center_is_member = false;
     bool has_shape = false;
+    std::vector<geo::Point> polygon;  // unless empty, only the center of `area` counts
 
     Order order = Order::none;
     int64_t count = 0;  // 0: all
@@ -89,6 +91,23 @@ class SearchReader {
         return search.has_shape = true;
     }
 
+    /// `count longitude latitude ...`. `at` is before the count, and moves to the last word.
+    bool polygon(size_t& at) {
+        const auto count = parse_integer(call_.args[++at]);
+        if (!count) return refuse("ERR invalid number of vertices");
+        if (*count < 3 || static_cast<uint64_t>(*count) > (call_.args.size() - at - 1) / 2)
+            return refuse("ERR GEOSEARCH BYPOLYGON must have at least 3 vertices");
+        search.polygon.resize(static_cast<size_t>(*count));
+        for (geo::Point& vertex : search.polygon) {
+            const auto point = point_argument(call_, at + 1);
+            if (!point) return false;
+            vertex = *point;
+            at += 2;
+        }
+        search.area.center = geo::center_of(search.polygon);
+        return search.has_center = search.has_shape = true;
+    }
+
     /// What all forms share: WITH..., COUNT, ANY, ASC, DESC. Null when the word at `at`, which moves on, is
     /// none of them.
     std::optional<bool> common_option(size_t& at) {
@@ -127,17 +146,23 @@ class SearchReader {
     const FoundZset& places_;
 };
 
+std::optional<double> distance_inside_m(const Search& search, const geo::Point& point) {
+    if (search.polygon.empty()) return geo::distance_inside_m(search.area, point);
+    if (!geo::is_inside(search.polygon, point)) return std::nullopt;
+    return geo::distance_m(search.area.center, point);
+}
+
 std::vector<Match> find_matches(const ZsetValue& places, const Search& search) {
     std::vector<Match> matches;
     const auto enough = search.any ? static_cast<size_t>(search.count) : SIZE_MAX;
-    const geo::Cover cover = geo::cover(search.area);
+    const geo::Cover cover = search.polygon.empty() ? geo::cover(search.area) : geo::cover_of(search.polygon);
     for (size_t i = 0; i < cover.count; ++i) {
         const size_t first = places.below(cover.ranges[i].low);
         const size_t end = std::max(first, places.below(cover.ranges[i].high));
         places.walk_while(first, end, false, [&](std::string_view member, double score) {
             if (matches.size() >= enough) return false;
             const geo::Point point = geo::point_of(score);
-            const auto distance = geo::distance_inside_m(search.area, point);
+            const auto distance = distance_inside_m(search, point);
             if (distance) matches.push_back({member, score, *distance, point});
             return true;
         });
@@ -236,8 +261,8 @@ void georadiusbymember_ro(Call& call) {
     search_radius(call, true, false);
 }
 
-/// One of FROMMEMBER, FROMLONLAT, BYRADIUS and BYBOX; null when the word at `at`, which moves on, is none of
-/// them here.
+/// One of FROMMEMBER, FROMLONLAT, BYRADIUS, BYBOX and BYPOLYGON; null when the word at `at`, which moves on,
+/// is none of them here.
 std::optional<bool> place_option(Call& call, SearchReader& reader, size_t& at) {
     const std::string_view word = call.args[at];
     const size_t first = at + 1;
@@ -247,6 +272,9 @@ std::optional<bool> place_option(Call& call, SearchReader& reader, size_t& at) {
         at += words;
         return first;
     };
+    const bool may_be_polygon = !search.polygon.empty() || (!search.has_center && !search.has_shape);
+    if (word_is(word, "bypolygon") && behind >= 2 && may_be_polygon) return reader.polygon(at);
+    if (!search.polygon.empty()) return std::nullopt;
     const bool has_point = search.has_center && !search.center_is_member;
     const bool has_box = search.has_shape && search.area.is_box;
     const bool has_circle = search.has_shape && !search.area.is_box;

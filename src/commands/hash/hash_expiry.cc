@@ -229,6 +229,7 @@ struct SetexOptions {
     bool only_new = false;      // FNX: none of the fields may be there
     bool only_present = false;  // FXX: all of them must be
     bool keep_ttl = false;
+    std::optional<bool> key_exists;  // NX or XX, of Valkey: whether it must
     std::optional<int64_t> at_ms;
     Args pairs;
 };
@@ -269,6 +270,9 @@ std::optional<SetexOptions> setex_options(Call& call) {
             if (options.only_new || options.only_present)
                 return refuse("ERR Only one of FXX or FNX arguments can be specified");
             (only_new ? options.only_new : options.only_present) = true;
+        } else if (const bool must_exist = word_is(word, "xx"); must_exist || word_is(word, "nx")) {
+            if (options.key_exists == !must_exist) return refuse(errors::kSyntax);
+            options.key_exists = must_exist;
         } else {
             return refuse(fmt::format("ERR unknown argument: {}", word));
         }
@@ -285,6 +289,7 @@ void hsetex(Call& as_sent) {
     if (!found) return;
     HashValue& hash = found->fields;
     const Args pairs = options->pairs;
+    if (options->key_exists == hash.empty()) return call.reply.integer(0);
     if (options->only_new || options->only_present)
         for (size_t i = 0; i < pairs.size(); i += 2)
             if (hash.find(pairs[i]).has_value() == options->only_new) return call.reply.integer(0);

@@ -151,7 +151,7 @@ constexpr uint64_t kCategory = kCatHyperLogLog;
 constexpr CommandSpec kCommands[] = {
     on_write({"pfadd", -2, kWrite | kDenyOom | kFast, kCatWrite | kCategory | kCatFast, kInserts, pfadd},
              {'$', "pfadd"}, replicate_registers),
-    {"pfcount", -2, kReadonly, kCatRead | kCategory | kCatSlow, kCounts, pfcount},
+    {"pfcount", -2, kReadonly | kMayReplicate, kCatRead | kCategory | kCatSlow, kCounts, pfcount},
     on_write({"pfmerge", -2, kWrite | kDenyOom, kCatWrite | kCategory | kCatSlow, kTargetAndSources, pfmerge},
              {'$', "pfadd"}, replicate_values),
     {"pfselftest", 1, kAdmin, kCategory | kCatAdmin | kCatSlow | kCatDangerous, {}, pfselftest},

@@ -43,7 +43,8 @@ std::optional<ScanOptions> scan_options(Call& call, size_t from, ScanOf what) {
             // An unknown type is no error but matches nothing.
             options.type = call.args[++i];
             options.by_type = true;
-        } else if (what == ScanOf::fields && word_is(word, "novalues")) {
+        } else if ((what == ScanOf::fields && word_is(word, "novalues")) ||
+                   (what == ScanOf::scored_members && word_is(word, "noscores"))) {
             options.without_values = true;
         } else {
             return refuse(errors::kSyntax);

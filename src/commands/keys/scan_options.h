@@ -11,8 +11,9 @@
 
 namespace torc {
 
-/// Which options there are besides COUNT and MATCH: TYPE for keys, NOVALUES for the fields of a hash.
-enum class ScanOf : uint8_t { keys, fields, members };
+/// Which options there are besides COUNT and MATCH: TYPE for keys, NOVALUES for the fields of a hash,
+/// NOSCORES for the members of a sorted set.
+enum class ScanOf : uint8_t { keys, fields, members, scored_members };
 
 struct ScanOptions {
     int64_t count = 10;  // at least 1

@@ -15,6 +15,7 @@
 #include "commands/families.h"
 #include "commands/large_values.h"
 #include "commands/list/list_argument.h"
+#include "commands/script/script_scope.h"
 #include "resp/number.h"
 #include "types/common/page_stream.h"
 #include "types/hash/hash_value.h"
@@ -236,9 +237,10 @@ void sort_key(Call& call, bool may_store) {
     const auto options = sort_options(call, may_store);
     if (!options) return;
     const auto value = call.keys.find(call.args[1]);
-    // What a set's own order is nobody should come to rely on by storing it.
+    // What a set's own order is nobody should come to rely on by storing it, or in a script.
     SortOptions order = *options;
-    const bool unordered = value && value->type == ValueType::set && options->store;
+    const bool unordered =
+        value && value->type == ValueType::set && (options->store || ScriptScope::is_open());
     if (order.keeps_order() && unordered) {
         order.by = std::nullopt;
         order.alphabetic = true;

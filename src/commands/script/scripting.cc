@@ -38,6 +38,11 @@ void load(Call& call) {
     call.node.scripts().load(call, call.args[2]);
 }
 
+void show(Call& call) {
+    const auto source = call.node.scripts().source(call.args[2]);
+    source ? call.reply.bulk(*source) : call.reply.error("NOSCRIPT No matching script.");
+}
+
 void help(Call& call) {
     constexpr std::string_view kLines[] = {
         "DEBUG (YES|SYNC|NO)",
@@ -50,6 +55,8 @@ void help(Call& call) {
         "    Stop the running script, unless it has written data.",
         "LOAD <script>",
         "    Cache a script without running it, and return its SHA-1 for EVALSHA.",
+        "SHOW <sha1>",
+        "    Print the text of a cached script.",
     };
     reply_help(call, "SCRIPT", kLines);
 }
@@ -61,6 +68,7 @@ constexpr CommandSpec kScript[] = {
     {"help", 2, kLoading | kStale, kSlowScripting, {}, help},
     {"kill", 2, kNoScript | kAllowBusy, kSlowScripting, {}, kill},
     {"load", 3, kNoScript | kStale, kSlowScripting, {}, load},
+    {"show", 3, kNoScript | kStale, kSlowScripting, {}, show},
 };
 
 constexpr CommandSpec kCommands[] = {

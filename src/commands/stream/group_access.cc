@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace torc {
 
 std::optional<FoundGroup> find_group(Call& call, std::string_view key, std::string_view name) {
@@ -25,7 +27,8 @@ ActingConsumer::ActingConsumer(Call& call, std::string_view key, StreamGroup& gr
 }
 
 void ActingConsumer::take(StreamId id, int64_t delivered_ms, uint64_t deliveries) {
-    const PendingEntry entry{id, delivered_ms, deliveries, consumer_.number};
+    // XNACK FATAL sets the highest count, which stays.
+    const PendingEntry entry{id, delivered_ms, std::min<uint64_t>(deliveries, INT64_MAX), consumer_.number};
     group_.give(entry);
     notes_.given(group_.name(), consumer_.name, entry);
 }

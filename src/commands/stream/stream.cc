@@ -8,6 +8,7 @@
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/large_values.h"
+#include "commands/stream/idempotent_add.h"
 #include "commands/stream/stream_argument.h"
 #include "commands/stream/stream_references.h"
 #include "resp/number.h"
@@ -150,13 +151,53 @@ std::optional<StreamId> new_id(Call& call, std::string_view word, StreamId last)
     return id;
 }
 
+void add_entry(Call& call, FoundStream& found, StreamId id, Args entry, const Trim& trim) {
+    const std::string_view key = call.args[1];
+    found.stream.append(id, entry);
+    const int64_t trimmed = apply_trim(call, found.stream, trim);
+    store_stream(call, key, found);
+    call.keys.add_event(key, "xadd");
+    if (trimmed != 0) call.keys.add_event(key, "xtrim");
+    reply_id(call, id);
+}
+
+/// XADD * with IDMP or IDMPAUTO. A duplicate is a write too: on a cluster its reply then means that a quorum
+/// has the entry, even if the first attempt ended in doubt.
+void add_once(Call& call, FoundStream& found, const IdempotencyOption& option, Args entry, const Trim& trim) {
+    const std::string_view key = call.args[1];
+    const std::string message = option.message_of(entry);
+    const auto next = new_id(call, "*", found.stream.last_id());
+    if (!next) return;
+    StreamProducers producers = producers_of(call, found.stream);
+    const auto known = producers.find(option.producer, message);
+    known ? producers.count_duplicate() : producers.remember(option.producer, message, *next);
+    producers.put_back();
+    if (known) {
+        store_stream(call, key, found, BlockedReaders::keep_waiting);
+        return reply_id(call, *known);
+    }
+    if (call.keys.is_followed()) {
+        const std::string id = next->text();
+        std::vector<std::string_view> words = {"XADD", key, id};
+        words.insert(words.end(), entry.begin(), entry.end());
+        call.keys.note_for_replicas(words);
+    }
+    add_entry(call, found, *next, entry, trim);
+}
+
 void xadd(Call& call) {
     Trim trim;
+    IdempotencyOption idempotency;
     bool only_if_there = false;
     size_t i = 2;
     for (; i < call.args.size() && call.args[i] != "*"; ++i) {
         if (word_is(call.args[i], "nomkstream")) {
             only_if_there = true;
+            continue;
+        }
+        if (const size_t words = idempotency_option_words(call.args, i); words != 0) {
+            if (!take_idempotency_option(call, i, idempotency)) return;
+            i += words - 1;
             continue;
         }
         Parsed parsed = parse_trim(call, i, trim);
@@ -166,22 +207,21 @@ void xadd(Call& call) {
     }
     const size_t words = call.args.size() - std::min(i + 1, call.args.size());
     const std::string_view id_word = i < call.args.size() ? call.args[i] : std::string_view();
-    if (id_word != "*" && !id_word.ends_with("-*") && !parse_stream_id(id_word))
+    const bool lacks_id = idempotency.is_given() && i >= call.args.size();
+    if (!lacks_id && id_word != "*" && !id_word.ends_with("-*") && !parse_stream_id(id_word))
         return call.reply.error(kBadStreamId);
+    if (!lacks_id && idempotency.is_given() && id_word != "*")
+        return call.reply.error("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
     if (words < 2 || words % 2 != 0)
         return call.reply.error("ERR wrong number of arguments for 'xadd' command");
 
-    const std::string_view key = call.args[1];
-    auto found = find_stream_to_change(call, key);
+    auto found = find_stream_to_change(call, call.args[1]);
     if (!found) return;
     if (!found->exists && only_if_there) return call.reply.null();
-    const auto id = new_id(call, id_word, found->stream.last_id());
-    if (!id) return;
-    found->stream.append(*id, call.args.subspan(i + 1));
-    const int64_t trimmed = apply_trim(call, found->stream, trim);
-    store_stream(call, key, *found);
-    if (trimmed != 0) call.keys.add_event(key, "xtrim");
-    reply_id(call, *id);
+    const Args entry = call.args.subspan(i + 1);
+    if (idempotency.is_given()) return add_once(call, *found, idempotency, entry, trim);
+    if (const auto id = new_id(call, id_word, found->stream.last_id()))
+        add_entry(call, *found, *id, entry, trim);
 }
 
 void xtrim(Call& call) {
@@ -321,16 +361,20 @@ void replicate_xtrim(ReplicaFeed& feed) {
     send_length(feed);
 }
 
-/// Sends the entry with the id from the reply, and then the trim.
+/// Sends the entry with the id from the reply, and then the trim. An idempotent add has noted its entry,
+/// unless that was a duplicate.
 void replicate_xadd(ReplicaFeed& feed) {
     const Args args = feed.args();
     const auto ids = feed.reply_strings();
     if (ids.size() != 1) return feed.send_values();
     size_t at = 2;
-    bool trims = false;
+    bool trims = false, is_idempotent = false;
     while (at < args.size()) {
         if (word_is(args[at], "nomkstream") || references_option(args[at])) {
             ++at;
+        } else if (const size_t words = idempotency_option_words(args, at); words != 0) {
+            is_idempotent = true;
+            at += words;
         } else if (word_is(args[at], "limit")) {
             at += 2;
         } else if (word_is(args[at], "maxlen") || word_is(args[at], "minid")) {
@@ -340,6 +384,11 @@ void replicate_xadd(ReplicaFeed& feed) {
         } else {
             break;
         }
+    }
+    if (is_idempotent) {
+        replicate_notes(feed);
+        if (trims) send_length(feed);
+        return;
     }
     feed.send_with_rest({"XADD", args[1], ids[0]}, at + 1);
     if (trims) trims_by_references(args.subspan(2, at - 2)) ? replicate_notes(feed) : send_length(feed);
@@ -355,7 +404,8 @@ constexpr uint64_t kReadSlow = kCatRead | kCatStream | kCatSlow;
 constexpr uint64_t kWriteFast = kCatWrite | kCatStream | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"xadd", -5, kWrite | kDenyOom | kFast, kWriteFast, kAdds, xadd}, {'t', "xadd"}, replicate_xadd),
+    on_write({"xadd", -5, kWrite | kDenyOom | kFast, kWriteFast, kAdds, xadd}, {'t', kNoEvent},
+             replicate_xadd),
     on_write({"xdel", -3, kWrite | kFast, kWriteFast, kDeletes, xdel}, {'t', "xdel"}, replicate_verbatim),
     {"xlen", 2, kReadonly | kFast, kCatRead | kCatStream | kCatFast, kMeasures, xlen},
     {"xrange", -4, kReadonly, kReadSlow, kReads, xrange},

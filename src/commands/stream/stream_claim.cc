@@ -9,6 +9,7 @@
 #include "commands/families.h"
 #include "commands/stream/group_access.h"
 #include "commands/stream/group_replication.h"
+#include "commands/stream/released_entries.h"
 #include "resp/number.h"
 #include "types/common/page_stream.h"
 
@@ -35,7 +36,7 @@ void reply_summary(Call& call, const StreamGroup& group) {
     const size_t mark = call.reply.begin_deferred();
     size_t count = 0;
     group.walk_consumers([&](const StreamConsumer& consumer) {
-        if (consumer.pending == 0) return;
+        if (consumer.pending == 0 || is_hidden_consumer(consumer)) return;
         ++count;
         call.reply.array(2);
         call.reply.bulk(consumer.name);
@@ -72,19 +73,21 @@ void xpending(Call& call) {
     const auto look = [&](const PendingEntry& entry) {
         if (entry.id > range->last || count >= *most) return false;
         const int64_t idle = std::max<int64_t>(0, call.now_ms - entry.delivered_ms);
-        if (idle < idle_ms) return true;
+        const bool has_no_owner = is_released(group, entry);
+        if (idle < idle_ms && !has_no_owner) return true;
         ++count;
         call.reply.array(4);
         call.reply.bulk(entry.id.text());
         call.reply.bulk(group.consumer_name(entry.consumer));
-        call.reply.integer(idle);
+        call.reply.integer(has_no_owner ? -1 : idle);
         call.reply.integer(static_cast<int64_t>(entry.deliveries));
         return true;
     };
     if (call.args.size() != at + 4) {
         const PageStream stream(idle_ms > 0 ? found->found.stream.pages() : nullptr);
         group.pending().walk(range->first, look, stream.is_on());
-    } else if (const auto consumer = group.find_consumer(call.args[at + 3])) {
+    } else if (const auto consumer = group.find_consumer(call.args[at + 3]);
+               consumer && !is_hidden_consumer(*consumer)) {
         group.walk_pending(*consumer, range->first, look);
     }
     call.reply.end_deferred_array(mark, static_cast<size_t>(count));
@@ -174,7 +177,7 @@ void xclaim(Call& call) {
         if (!entry) {
             if (!options->force) continue;
             entry = PendingEntry{.id = id, .deliveries = 1};
-        } else if (*min_idle > 0 && call.now_ms - entry->delivered_ms < *min_idle) {
+        } else if (*min_idle > 0 && !is_idle_for(group, *entry, *min_idle, call.now_ms)) {
             continue;
         }
         if (options->deliveries)
@@ -186,7 +189,8 @@ void xclaim(Call& call) {
         ++claimed;
     }
     call.reply.end_deferred_array(mark, claimed);
-    consumer.finish(claimed != 0);
+    // In this form a replica is told of XNACK, whose consumer has to stay hidden.
+    if (!call.args[3].empty() || options->delivered_ms != 0) consumer.finish(claimed != 0);
     // An entry that is dated back, or made pending, may be due for a reader that waits with CLAIM.
     const bool may_be_due = options->delivered_ms || options->force;
     found->store(call, call.args[1],
@@ -234,7 +238,7 @@ void xautoclaim(Call& call) {
         const StreamCursor cursor = found->found.stream.from(entry.id);
         if (cursor.at_end() || cursor.id() != entry.id)
             deleted.push_back(entry.id);
-        else if (*min_idle <= 0 || call.now_ms - entry.delivered_ms >= *min_idle)
+        else if (*min_idle <= 0 || is_idle_for(group, entry, *min_idle, call.now_ms))
             claimed.emplace_back(entry, cursor);
         return true;
     });

@@ -7,8 +7,10 @@
 #include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/stream/group_access.h"
+#include "commands/stream/released_entries.h"
 #include "commands/stream/stream_progress.h"
 #include "resp/number.h"
+#include "types/stream/stream_producers.h"
 
 namespace torc {
 namespace {
@@ -30,8 +32,20 @@ void reply_entry_or_null(Call& call, const StreamCursor& cursor) {
     cursor.at_end() ? call.reply.null() : reply_entry(call, cursor);
 }
 
-/// The seven fields with which both forms of XINFO STREAM begin.
-void reply_head(Call& call, const StreamValue& stream) {
+void reply_producers(Call& call, const ProducerFigures& figures) {
+    field(call, "idmp-duration", figures.settings.duration_s);
+    field(call, "idmp-maxsize", figures.settings.most_messages);
+    field(call, "pids-tracked", figures.producers);
+    field(call, "iids-tracked", figures.messages);
+    field(call, "iids-added", figures.added);
+    field(call, "iids-duplicates", figures.duplicates);
+}
+
+/// Begins the map of XINFO STREAM with the fields that both forms have. Only a stream with idempotent
+/// producers shows those of Redis 8.6, since older clients count the fields.
+void reply_head(Call& call, const StreamValue& stream, size_t further_fields) {
+    const auto producers = producer_figures(stream.groups(), call.now_ms);
+    call.reply.map(7 + (producers ? 6 : 0) + further_fields);
     const auto nodes = static_cast<int64_t>((stream.size() + kEntriesPerNode - 1) / kEntriesPerNode);
     field(call, "length", static_cast<int64_t>(stream.size()));
     field(call, "radix-tree-keys", nodes);
@@ -41,6 +55,7 @@ void reply_head(Call& call, const StreamValue& stream) {
     field(call, "entries-added", static_cast<int64_t>(stream.entries_added()));
     const StreamCursor first = stream.first();
     field(call, "recorded-first-entry-id", (first.at_end() ? StreamId{} : first.id()).text());
+    if (producers) reply_producers(call, *producers);
 }
 
 void reply_progress(Call& call, const StreamGroup& group, const StreamValue& stream) {
@@ -78,8 +93,9 @@ void reply_full_group(Call& call, const StreamGroup& group, const StreamValue& s
     call.reply.bulk("pending");
     reply_pending(call, group, nullptr, most);
     call.reply.bulk("consumers");
-    call.reply.array(group.consumer_count());
+    call.reply.array(shown_consumer_count(group));
     group.walk_consumers([&](const StreamConsumer& consumer) {
+        if (is_hidden_consumer(consumer)) return;
         call.reply.map(5);
         field(call, "name", consumer.name);
         field(call, "seen-time", consumer.seen_ms);
@@ -91,8 +107,7 @@ void reply_full_group(Call& call, const StreamGroup& group, const StreamValue& s
 }
 
 void reply_full(Call& call, const StreamValue& stream, size_t most) {
-    call.reply.map(9);
-    reply_head(call, stream);
+    reply_head(call, stream, 2);
     call.reply.bulk("entries");
     const size_t mark = call.reply.begin_deferred();
     size_t count = 0;
@@ -101,8 +116,9 @@ void reply_full(Call& call, const StreamValue& stream, size_t most) {
         reply_entry(call, cursor);
     call.reply.end_deferred_array(mark, count);
     call.reply.bulk("groups");
-    call.reply.array(stream.groups().size());
-    for (const StreamGroup& group : stream.groups().all()) reply_full_group(call, group, stream, most);
+    call.reply.array(client_group_count(stream.groups()));
+    for (const StreamGroup& group : client_groups(stream.groups()))
+        reply_full_group(call, group, stream, most);
 }
 
 /// XINFO STREAM key [FULL [COUNT count]]
@@ -121,9 +137,8 @@ void stream(Call& call) {
     if (!found) return;
     if (!found->exists) return call.reply.error(errors::kNoSuchKey);
     if (full) return reply_full(call, found->stream, most);
-    call.reply.map(10);
-    reply_head(call, found->stream);
-    field(call, "groups", static_cast<int64_t>(found->stream.groups().size()));
+    reply_head(call, found->stream, 3);
+    field(call, "groups", static_cast<int64_t>(client_group_count(found->stream.groups())));
     call.reply.bulk("first-entry");
     reply_entry_or_null(call, found->stream.first());
     call.reply.bulk("last-entry");
@@ -134,11 +149,11 @@ void groups(Call& call) {
     const auto found = find_stream(call, call.args[2]);
     if (!found) return;
     if (!found->exists) return call.reply.error(errors::kNoSuchKey);
-    call.reply.array(found->stream.groups().size());
-    for (const StreamGroup& group : found->stream.groups().all()) {
+    call.reply.array(client_group_count(found->stream.groups()));
+    for (const StreamGroup& group : client_groups(found->stream.groups())) {
         call.reply.map(6);
         field(call, "name", group.name());
-        field(call, "consumers", static_cast<int64_t>(group.consumer_count()));
+        field(call, "consumers", static_cast<int64_t>(shown_consumer_count(group)));
         field(call, "pending", static_cast<int64_t>(group.pending().size()));
         field(call, "last-delivered-id", group.last_id.text());
         reply_progress(call, group, found->stream);
@@ -153,8 +168,9 @@ void consumers(Call& call) {
     if (!group)
         return call.reply.error(
             fmt::format("NOGROUP No such consumer group '{}' for key name '{}'", call.args[3], call.args[2]));
-    call.reply.array(group->consumer_count());
+    call.reply.array(shown_consumer_count(*group));
     group->walk_consumers([&](const StreamConsumer& consumer) {
+        if (is_hidden_consumer(consumer)) return;
         call.reply.map(4);
         field(call, "name", consumer.name);
         field(call, "pending", int64_t{consumer.pending});

@@ -10,6 +10,7 @@
 #include "commands/node_view.h"
 #include "commands/stream/group_access.h"
 #include "commands/stream/group_replication.h"
+#include "commands/stream/released_entries.h"
 #include "commands/stream/stream_progress.h"
 #include "commands/timeout_argument.h"
 #include "resp/number.h"
@@ -169,7 +170,6 @@ void read_history(Call& call, std::string_view key, FoundStream& found, const Re
             reader.take(entry.id, call.now_ms, entry.deliveries + 1);
             reply_entry(call, cursor);
         } else {
-            group.give({entry.id, call.now_ms, entry.deliveries + 1, entry.consumer});
             call.reply.array(2);  // deleted since
             call.reply.bulk(entry.id.text());
             call.reply.null_array();
@@ -188,19 +188,16 @@ void reply_delivery(Call& call, const StreamCursor& entry, int64_t idle_ms, uint
     call.reply.integer(static_cast<int64_t>(deliveries));
 }
 
-/// Pending entries that have waited for so long, the longest first. Those on the way that the stream has no
-/// more go into `deleted` instead.
+/// Pending entries that have waited for so long, the longest first. Those that the stream no longer has stay
+/// with their consumers, as in Redis.
 std::vector<PendingEntry> find_idle(Call& call, const StreamValue& stream, StreamGroup& group,
-                                    const ReadRequest& request, std::vector<StreamId>& deleted) {
+                                    const ReadRequest& request) {
     std::vector<PendingEntry> idle;
     group.index_by_time();
     group.walk_by_time([&](const PendingEntry& entry) {
         if (group.is_late(entry)) return true;
-        if (call.now_ms - entry.delivered_ms < *request.claim_idle_ms) return false;
-        if (stream.contains(entry.id))
-            idle.push_back(entry);
-        else
-            deleted.push_back(entry.id);
+        if (!is_idle_for(group, entry, *request.claim_idle_ms, call.now_ms)) return false;
+        if (stream.contains(entry.id)) idle.push_back(entry);
         return request.most == 0 || std::cmp_less(idle.size(), request.most);
     });
     return idle;
@@ -231,13 +228,11 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
     const uint64_t read =
         static_cast<uint64_t>(group.entries_read) + found.stream.size() - found.stream.entries_added();
     StreamCursor cursor = from ? found.stream.from_near(*from, read) : StreamCursor();
-    std::vector<StreamId> deleted;
     std::vector<PendingEntry> idle;
-    if (request.claim_idle_ms) idle = find_idle(call, found.stream, group, request, deleted);
+    if (request.claim_idle_ms) idle = find_idle(call, found.stream, group, request);
     const size_t most = request.most == 0 ? SIZE_MAX : static_cast<size_t>(request.most);
     const std::vector<StreamId> late = take_late(found.stream, group, most - idle.size());
     ActingConsumer reader(call, key, group, request.consumer);
-    for (const StreamId id : deleted) reader.drop(id);
     const bool any = !cursor.at_end() || !idle.empty() || !late.empty();
     size_t count = idle.size() + late.size();
     if (any) {
@@ -270,6 +265,7 @@ int64_t first_claim_ms(Call& call, const ReadRequest& request) {
     for (size_t i = 0; i < request.keys; ++i) {
         const auto found = find_stream(call, request.key(call, i), Keyspace::kNoTrace);
         found->stream.groups().find(request.group)->walk_by_time([&](const PendingEntry& first) {
+            if (!found->stream.contains(first.id)) return true;
             oldest_ms = std::min(oldest_ms, first.delivered_ms);
             return false;
         });

@@ -8,6 +8,7 @@
 #include "commands/families.h"
 #include "commands/stream/group_access.h"
 #include "resp/number.h"
+#include "types/stream/stream_producers.h"
 
 namespace torc {
 
@@ -19,7 +20,7 @@ std::optional<References> references_option(std::string_view word) {
 }
 
 std::vector<StreamGroup>& GroupReferences::all() {
-    if (!all_) all_ = groups_.all();
+    if (!all_) all_ = client_groups(groups_);
     return *all_;
 }
 

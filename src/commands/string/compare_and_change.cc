@@ -1,4 +1,4 @@
-// DELEX, DIGEST and MSETEX, of Redis 8.4.
+// DELEX, DIGEST and MSETEX, of Redis 8.4, and DELIFEQ of Valkey 9.
 #include <fmt/format.h>
 
 #include "commands/effects/key_events.h"
@@ -38,6 +38,14 @@ void delex(Call& call) {
         if (!bytes || !condition.holds(bytes->bytes)) return call.reply.integer(0);
     }
     call.reply.integer(call.keys.erase(key) ? 1 : 0);
+}
+
+/// DELIFEQ key value
+void delifeq(Call& call) {
+    const auto value = find_string_to_change(call, call.args[1]);
+    if (!value) return;
+    call.reply.integer(value->exists && value->bytes == call.args[2] && call.keys.erase(call.args[1]) ? 1
+                                                                                                      : 0);
 }
 
 struct ManyOptions {
@@ -95,6 +103,7 @@ void msetex_events(const KeyEvents& events) {
 
 constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete | kKeyVariableFlags}};
+constexpr KeySpec kRemoves[] = {{.flags = kKeyRM | kKeyDelete}};
 constexpr KeySpec kOverwritesMany[] = {{.flags = kKeyOW | kKeyUpdate,
                                         .find = KeySpec::Find::keynum,
                                         .step = 2,
@@ -103,6 +112,8 @@ constexpr KeySpec kOverwritesMany[] = {{.flags = kKeyOW | kKeyUpdate,
 
 constexpr CommandSpec kCommands[] = {
     on_write({"delex", -2, kWrite | kFast, kCatWrite | kCatString | kCatFast, kDeletes, delex},
+             {'g', kNoEvent}, replicate_values),
+    on_write({"delifeq", 3, kWrite | kFast, kCatWrite | kCatString | kCatFast, kRemoves, delifeq},
              {'g', kNoEvent}, replicate_values),
     {"digest", 2, kReadonly | kFast, kCatRead | kCatString | kCatFast, kReads, digest},
     on_write({"msetex", -4, kWrite | kDenyOom | kMovableKeys, kCatWrite | kCatString | kCatSlow,

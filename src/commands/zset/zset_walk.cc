@@ -58,16 +58,18 @@ void zscan(Call& call) {
     if (!found) return;
     const ZsetValue& value = found->value;
     const bool is_empty = value.size() == 0;
-    scan_collection(call, ScanOf::members, is_empty, [&](const ScanOptions& options, ScanBatch& batch) {
-        const auto add = [&](std::string_view member, double score) {
-            if (!options.matches(member)) return;
-            batch.add(member);
-            batch.add_score(score);
-        };
-        if (value.outgrown()) return value.scan(*cursor, static_cast<uint64_t>(options.count), add);
-        value.walk(0, value.size(), false, add);  // as redis-server: small ones at once
-        return uint64_t{0};
-    });
+    scan_collection(call, ScanOf::scored_members, is_empty,
+                    [&](const ScanOptions& options, ScanBatch& batch) {
+                        const auto add = [&](std::string_view member, double score) {
+                            if (!options.matches(member)) return;
+                            batch.add(member);
+                            if (!options.without_values) batch.add_score(score);
+                        };
+                        if (value.outgrown())
+                            return value.scan(*cursor, static_cast<uint64_t>(options.count), add);
+                        value.walk(0, value.size(), false, add);  // as redis-server: small ones at once
+                        return uint64_t{0};
+                    });
 }
 
 constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};

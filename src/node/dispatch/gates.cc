@@ -260,6 +260,7 @@ uint32_t declared_flags(NodeCore& node, const CommandSpec& spec, std::string_vie
 
 template <class Words>
 bool may_have_effects(NodeCore& node, const CommandSpec& spec, const Words& words) {
+    if ((spec.flags & kMayReplicate) != 0) return true;  // Redis pauses it, since it may write there
     if (!runs_lua(spec) || (spec.flags & kReadonly) != 0) return has_effects(spec);
     return (declared_flags(node, spec, words[1]) & kScriptNoWrites) == 0;
 }

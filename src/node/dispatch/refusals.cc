@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cctype>
 
+#include "commands/absent_commands.h"
 #include "commands/transactions.h"
 #include "node/clients/client_core.h"
 #include "node/core/worker_core.h"
@@ -20,6 +21,9 @@ std::string_view shown(std::string_view word, size_t bytes) {
 }  // namespace
 
 std::string unknown_command(Args args) {
+    // Clients that probe for a module look for the words "unknown command", so the error begins with them.
+    if (const auto feature = absent_feature(lower_case(shown(args[0], 128))); !feature.empty())
+        return fmt::format("ERR unknown command '{}', because Torc doesn't have {}", shown(args[0], 128), feature);
     // At most 128 bytes of the name and of the arguments each, as clients' logs expect it.
     std::string text =
         fmt::format("ERR unknown command '{}', with args beginning with: ", shown(args[0], 128));

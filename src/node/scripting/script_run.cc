@@ -8,8 +8,10 @@
 #include "base/log.h"
 #include "base/script_flags.h"
 #include "cluster/wire/slots.h"
+#include "commands/absent_commands.h"
 #include "commands/call.h"
 #include "commands/command_table.h"
+#include "commands/script/script_scope.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cluster_state/deadline_extensions.h"
 #include "keyspace/key_refused.h"
@@ -161,11 +163,18 @@ std::string ScriptRun::refuse_other_slots(std::string_view why) {
     return fmt::format("{}. {}", why, cluster.several_slots_remedy());
 }
 
+static std::string unknown_in_script(std::string_view name) {
+    constexpr std::string_view kUnknown = "ERR Unknown Redis command called from script";
+    const std::string_view feature = absent_feature(lower_case(name));
+    return feature.empty() ? std::string(kUnknown)
+                           : fmt::format("{}: Torc doesn't have {}", kUnknown, feature);
+}
+
 void ScriptRun::run_command(std::span<const std::string_view> words, int protocol, Buffer& reply) {
     ReplyWriter writer(reply, protocol);
     if (runs_again_) return writer.error(kRunsAgain);
     const CommandSpec* const spec = find_spec(node_, words);
-    if (spec == nullptr) return writer.error("ERR Unknown Redis command called from script");
+    if (spec == nullptr) return writer.error(unknown_in_script(words[0]));
     if (const std::string why = refusal_of(*spec, words); !why.empty()) return writer.error(why);
     if ((spec->flags & kWrite) != 0) {
         if (!settle(Fate::written)) return writer.error(kKilled);
@@ -181,6 +190,7 @@ void ScriptRun::run_command(std::span<const std::string_view> words, int protoco
     const size_t mark = client_.reply.position();
     const int own_protocol = client_.reply.protocol();
     client_.reply.set_protocol(protocol);
+    const ScriptScope scope;
     run_inside(client_.worker, client_, *spec, words);
     client_.reply.set_protocol(own_protocol);
     reply.append(client_.output.view().substr(mark));

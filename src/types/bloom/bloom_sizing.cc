@@ -10,24 +10,29 @@ namespace {
 // layer.
 constexpr double kBloomLn2 = 0.693147180559945, kBloomLn2Squared = 0.480453013918201;
 
-constexpr double kDoubleHashingRateTimesBits = 0.3;
-constexpr double kShareForDoubleHashing = 0.1;  // of a layer's error rate
-constexpr uint64_t kMostBytesForDoubleHashing = uint64_t{128} << 10;
+/// Double hashing adds at most this, times the share of set bits, divided by the bits.
+constexpr double kDoubleHashingFactor = 0.6;
+constexpr double kUsedShareOfRate = 0.9;
+constexpr double kMostBitsForDoubleHashing = 128 * 1024 * 8;
 /// Three standard deviations of the share of set bits in a half-full layer, times the root of its bits.
 constexpr double kFillMargin = 3 * 0.28;
 
 constexpr double kLeastLayerErrorRate = 1e-300;
 constexpr uint64_t kMostLayerCapacity = uint64_t{1} << 40;
 
-BloomLayer padded_bloom_layer(uint64_t capacity, double error_rate, uint64_t most_bytes_for_double_hashing) {
+/// `negligible_rate`: what double hashing may add beyond the error rate.
+BloomLayer padded_bloom_layer(uint64_t capacity, double error_rate, double negligible_rate) {
     BloomLayer layer = textbook_bloom_layer(capacity, error_rate);
-    const double hashes = layer.hashes;
-    const double set_bits = hashes * static_cast<double>(capacity) / (1 - error_rate);
-    const double most_fill = std::pow((1 - kShareForDoubleHashing) * error_rate, 1 / hashes);
-    double bits = std::min(kDoubleHashingRateTimesBits / kShareForDoubleHashing / error_rate,
-                           static_cast<double>(most_bytes_for_double_hashing * 8));
-    bits = std::max(bits, static_cast<double>(layer.bytes * 8));
-    while (1 - std::exp(-set_bits / bits) + kFillMargin / std::sqrt(bits) > most_fill) bits *= 1.005;
+    const double set_bits = layer.hashes * static_cast<double>(capacity) / (1 - error_rate);
+    const auto expected_rate = [&](double bits) {
+        const double fill = 1 - std::exp(-set_bits / bits);
+        const double of_double_hashing = kDoubleHashingFactor * fill / bits;
+        const bool counts = of_double_hashing > negligible_rate && bits < kMostBitsForDoubleHashing;
+        return std::pow(fill + kFillMargin / std::sqrt(bits), layer.hashes) +
+               (counts ? of_double_hashing : 0);
+    };
+    auto bits = static_cast<double>(layer.bytes * 8);
+    while (expected_rate(bits) > kUsedShareOfRate * error_rate) bits *= 1.005;
     // Double hashing does worst if the number of bits is a power of two.
     const uint64_t words = std::max<uint64_t>(static_cast<uint64_t>(std::ceil(bits / 64)) | 1, 3);
     layer.bytes = words * 8;
@@ -50,7 +55,7 @@ BloomLayer textbook_bloom_layer(uint64_t capacity, double error_rate) {
 }
 
 BloomLayer first_bloom_layer(uint64_t capacity, double error_rate) {
-    return padded_bloom_layer(capacity, error_rate, kMostBytesForDoubleHashing);
+    return padded_bloom_layer(capacity, error_rate, 0);
 }
 
 std::optional<BloomLayer> next_bloom_layer(const BloomShape& shape, uint64_t most_value_bytes) {
@@ -58,14 +63,12 @@ std::optional<BloomLayer> next_bloom_layer(const BloomShape& shape, uint64_t mos
     const BloomLayer& last = shape.layers.back();
     if (last.error_rate < kLeastLayerErrorRate || shape.layers.size() >= BloomShape::kMostLayers / 2)
         return std::nullopt;
-    const auto expanded = [&shape](uint64_t number, uint64_t most) {
-        return number > most / shape.expansion ? most : number * shape.expansion;
-    };
-    const uint64_t most_padded = expanded(last.bytes, kMostBytesForDoubleHashing);
+    // Over all layers this adds up to less than the share of the filter's rate that is left unused.
+    const double negligible_rate = shape.layers[0].error_rate * 0.05 / std::pow(shape.layers.size(), 2);
     const uint64_t other_bytes = shape.value_bytes() + BloomShape::kLayerHeaderBytes;
-    uint64_t capacity = expanded(last.capacity, kMostLayerCapacity);
+    uint64_t capacity = std::min(last.capacity, kMostLayerCapacity / shape.expansion) * shape.expansion;
     do {
-        const BloomLayer layer = padded_bloom_layer(capacity, last.error_rate / 2, most_padded);
+        const BloomLayer layer = padded_bloom_layer(capacity, last.error_rate / 2, negligible_rate);
         if (other_bytes + layer.bytes <= most_value_bytes) return layer;
         capacity -= capacity / 8;
     } while (capacity >= kLeastReducedCapacity);

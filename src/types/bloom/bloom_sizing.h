@@ -5,9 +5,8 @@
 //
 // - The number of hashes is rounded up, and items that were false positives don't count toward the capacity.
 // - The share of set bits varies between filters, the more the smaller they are.
-// - Redis' format derives all positions from two hashes. That adds about 0.3 / bits to the rate (Dillinger
-//   and Manolios 2004), which dominates in a small filter with a low rate. A layer is enlarged for this up to
-//   128 KB.
+// - Redis' format derives all positions from two hashes, so some items get only a few different ones. That
+//   dominates the rate of a small filter with a low rate. A layer is enlarged for this up to 128 KB.
 //
 // Pure functions; thread-safe.
 #pragma once

@@ -1,0 +1,81 @@
+// What a stream remembers of its idempotent producers (XADD IDMP): for each producer its latest message ids,
+// and the entry that each has become.
+//
+// The record is stored as a consumer group that clients don't see. It therefore has the groups' pages, deltas
+// and merging, and an older release keeps it intact. The group's consumers hold two numbers each:
+//
+//   "s"                                         the settings: duration, most messages
+//   "c"                                         the counts: messages added, duplicates
+//   "p" + name                                  a producer: its next sequence number, its messages
+//   "m" + producer's number + hash of the id    a message: the two parts of its entry's id
+//
+// Each message also has a pending entry, whose id is the producer's number and the sequence number, and whose
+// time is that of the stream's entry. These order the messages by producer and by age.
+//
+// Thread rule: one thread.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <forward_list>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "types/stream/stream_groups.h"
+
+namespace torc {
+
+/// All groups but the record of producers, and their number.
+std::vector<StreamGroup> client_groups(const StreamGroups& groups);
+size_t client_group_count(const StreamGroups& groups);
+
+struct ProducerSettings {
+    int64_t duration_s = 0;     // for which a message is remembered
+    int64_t most_messages = 0;  // of each producer
+
+    friend bool operator==(const ProducerSettings&, const ProducerSettings&) = default;
+};
+
+struct ProducerFigures {
+    ProducerSettings settings;
+    int64_t producers = 0, messages = 0;  // that are remembered now
+    int64_t added = 0, duplicates = 0;    // ever
+};
+/// Returns nothing for a stream without a record. Reads all messages.
+std::optional<ProducerFigures> producer_figures(const StreamGroups& groups, int64_t now_ms);
+
+/// Takes the record out of the groups, to change it. put_back() must follow.
+class StreamProducers {
+  public:
+    /// A stream without a record gets one with the settings that `usual` returns.
+    StreamProducers(StreamGroups& groups, const std::function<ProducerSettings()>& usual, int64_t now_ms);
+
+    ProducerSettings settings() const;
+    /// Forgets all messages if the settings differ from the present ones.
+    void configure(const ProducerSettings& wanted);
+
+    /// The entry that this message has become, if it is still remembered.
+    std::optional<StreamId> find(std::string_view producer, std::string_view message) const;
+    /// The message must not be found. The producer's oldest message may go, and so do some expired ones.
+    void remember(std::string_view producer, std::string_view message, StreamId entry);
+    void count_duplicate();
+
+    void put_back() { groups_.put(group_); }
+
+  private:
+    StreamConsumer row(std::string name);
+    void set(StreamConsumer row, int64_t first, int64_t second);
+    void forget(const PendingEntry& message);
+    void forget_some_expired();
+    void forget_oldest(const StreamConsumer& producer);
+
+    StreamGroups& groups_;
+    StreamGroup group_;
+    int64_t now_ms_;
+    std::forward_list<std::string> names_;  // a listed group views them
+};
+
+}  // namespace torc
