@@ -22,7 +22,7 @@ if(TORC_TEST_BUILD STREQUAL "tsan")
 endif()
 list(JOIN left_out ":" left_out)
 
-# Under ASan each of these takes five seconds or more, so only `scripts/test --full` runs them.
+# Under a sanitizer each of these takes five seconds or more, so only `scripts/test --full` runs them.
 set(slow_script JsonLibraryTest.DecodesWhatItEncodes)
 set(slow_types SetValueTest.AgreesWithAModel* PagedZset.DoesWhatAModelDoes LargeString.DoesWhatAStringDoes
     ZsetValue.AgreesWithAMap PendingEntries.AreTheSameInPagesAndInTheRecord)
@@ -82,9 +82,10 @@ foreach(folder base tls resp types rdb import backup export restore scaling veri
     list(APPEND by_default tsan)
   endif()
   set(slow "")
-  if(DEFINED slow_${folder} AND TORC_TEST_BUILD STREQUAL "asan")
+  if(DEFINED slow_${folder} AND TORC_SANITIZE)
     list(JOIN slow_${folder} ":" slow)
-    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 600 ALSO asan COMMAND ${folder}_test --gtest_filter=${slow})
+    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 600 ALSO asan tsan
+      COMMAND ${folder}_test --gtest_filter=${slow}-${left_out})
   endif()
   torc_test(NAME unit.${folder} LABELS unit TIMEOUT 600 ALSO asan tsan BY_DEFAULT ${by_default}
     COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
