@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <deque>
 #include <filesystem>
+#include <future>
+#include <vector>
 
 #include "engine/format/hint_file.h"
 #include "engine/format/segment_file.h"
@@ -59,28 +62,56 @@ Result<ManifestSegment> write_hints(const MomentFile& source, ManifestSegment li
     return listed;
 }
 
-Result<void> add_base_file(const MomentFile& file, const Manifest& manifest, const std::string& directory) {
-    if (auto linked = link_into(directory, file); !linked) return linked;
-    const auto listed =
-        std::ranges::find(manifest.segments, segment_id_of(file.name).value_or(0), &ManifestSegment::id);
-    if (listed == manifest.segments.end()) return {};  // a table
-    const auto hinted = write_hints(file, *listed, manifest, directory);
-    return hinted ? Result<void>() : fail(hinted.error());
+struct SegmentToHint {
+    const MomentFile* file = nullptr;
+    ManifestSegment listed;
+};
+
+/// The base's segments, and the log's up to the cut.
+Result<std::vector<SegmentToHint>> segments_up_to(const MomentFiles& files, Lsn cut) {
+    const Manifest& base = files.base.manifest;
+    std::vector<SegmentToHint> segments;
+    segments.reserve(base.segments.size() + files.log.size());
+    for (const ManifestSegment& listed : base.segments) {
+        const std::string name = segment_file_name(listed.id);
+        const auto file = std::ranges::find(files.base_files, name, &MomentFile::name);
+        if (file == files.base_files.end())
+            return fail(ErrorKind::corrupt, name + " is missing from the base");
+        segments.push_back({&*file, listed});
+    }
+    for (const MomentSegment& logged : files.log) {
+        if (logged.segment.lowest_lsn > cut) break;
+        const auto bytes = offset_of_cut(logged, base.directory_id, cut);
+        if (!bytes) return fail(bytes.error());
+        segments.push_back({&logged.file, {logged.segment.id, *bytes}});
+    }
+    return segments;
 }
 
-/// Lists the segment's frames up to the cut in the manifest.
-Result<void> add_log_segment(const MomentSegment& logged, Lsn cut, Manifest& manifest,
-                             const std::string& directory) {
-    const auto bytes = offset_of_cut(logged, manifest.directory_id, cut);
-    if (!bytes) return fail(bytes.error());
-    const auto listed = write_hints(logged.file, {logged.segment.id, *bytes}, manifest, directory);
-    if (!listed) return fail(listed.error());
-    if (listed->highest_lsn == 0) return {};
-    manifest.segments.push_back(*listed);
-    manifest.sealed_lsn = std::max(manifest.sealed_lsn, listed->highest_lsn);
-    manifest.highest_lsn = std::max(manifest.highest_lsn, listed->highest_lsn);
-    manifest.next_segment_id = std::max(manifest.next_segment_id, listed->id + 1);
-    return link_into(directory, logged.file);
+/// Links the segments, writes their hint files on several threads, and returns those that have records.
+Result<std::vector<ManifestSegment>> add_segments(const std::vector<SegmentToHint>& segments,
+                                                  const Manifest& base, const std::string& directory,
+                                                  const std::function<void(double)>& progress) {
+    constexpr size_t kThreads = 4;
+    std::vector<ManifestSegment> added;
+    added.reserve(segments.size());
+    std::deque<std::future<Result<ManifestSegment>>> running;
+    for (size_t done = 0; done < segments.size(); ++done) {
+        while (running.size() < kThreads && done + running.size() < segments.size()) {
+            const SegmentToHint* const next = &segments[done + running.size()];
+            running.push_back(std::async(std::launch::async, [next, &base, &directory] {
+                return write_hints(*next->file, next->listed, base, directory);
+            }));
+        }
+        progress(static_cast<double>(done) / static_cast<double>(segments.size()));
+        const Result<ManifestSegment> listed = running.front().get();
+        running.pop_front();
+        if (!listed) return fail(listed.error());
+        if (listed->highest_lsn == 0) continue;
+        if (auto linked = link_into(directory, *segments[done].file); !linked) return fail(linked.error());
+        added.push_back(*listed);
+    }
+    return added;
 }
 
 /// Compaction and merges have dropped what later changes replaced, so a base can't be taken back.
@@ -99,19 +130,22 @@ Result<Lsn> cut_log(const MomentFiles& files, Lsn cut, const std::string& direct
                     fmt::format("the log can't be cut at LSN {}: its base has changes up to {}", cut,
                                 earliest_cut(files.base.manifest)));
     if (auto made = posix_disk().make_directory(directory); !made) return fail(made.error());
-    Manifest manifest = files.base.manifest;
-    const auto all = static_cast<double>(files.base_files.size() + files.log.size());
-    double done = 0;
     for (const MomentFile& file : files.base_files) {
-        progress(done++ / all);
-        if (auto added = add_base_file(file, manifest, directory); !added) return fail(added.error());
+        if (segment_id_of(file.name)) continue;
+        if (auto linked = link_into(directory, file); !linked) return fail(linked.error());
     }
-    for (const MomentSegment& logged : files.log) {
-        progress(done++ / all);
-        if (logged.segment.lowest_lsn > cut) break;
-        if (auto added = add_log_segment(logged, cut, manifest, directory); !added)
-            return fail(added.error());
+    const auto segments = segments_up_to(files, cut);
+    if (!segments) return fail(segments.error());
+    auto added = add_segments(*segments, files.base.manifest, directory, progress);
+    if (!added) return fail(added.error());
+
+    Manifest manifest = files.base.manifest;
+    manifest.segments = std::move(*added);
+    for (const ManifestSegment& listed : manifest.segments) {
+        manifest.highest_lsn = std::max(manifest.highest_lsn, listed.highest_lsn);
+        manifest.next_segment_id = std::max(manifest.next_segment_id, listed.id + 1);
     }
+    manifest.sealed_lsn = manifest.highest_lsn;
     std::ranges::sort(manifest.segments, {}, &ManifestSegment::id);
     manifest.log_tail_id = manifest.next_segment_id;
     if (auto stored = store_manifest(posix_disk(), directory, manifest); !stored) return fail(stored.error());

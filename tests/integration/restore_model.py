@@ -6,6 +6,7 @@ import random
 import threading
 import time
 
+from cluster_harness import ErrorReply
 from tables_case import checked, scan
 
 DATABASES = (0, 1, 9)
@@ -118,7 +119,10 @@ class Writer(threading.Thread):
         total = int(self.keys.get((db, counter), (0, 0))[1]) + 1
         changes = {(db, name): state, (db, counter): (b"string", b"%d" % total, -1)}
         sent = now_ms()
-        replies = self.client.pipeline([("SELECT", db), ("MULTI",), *commands, ("INCR", counter), ("EXEC",)])
+        for _ in range(10):  # a busy machine may take long to elect leaders
+            replies = self.client.pipeline([("SELECT", db), ("MULTI",), *commands, ("INCR", counter), ("EXEC",)])
+            if not isinstance(replies[-1], ErrorReply) or "NOREPLICAS" not in str(replies[-1]):
+                break
         checked(checked(replies)[-1])
         self.steps.append((sent, now_ms(), changes))
         self.keys = self.after(self.keys, changes)

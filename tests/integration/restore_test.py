@@ -200,6 +200,25 @@ class Clusters(RestoreCase):
         self.assertIn(f"node {nodes[2].name_in_cluster} doesn't reach", self.restore(target))
         self.expect("one node's copy is old", target, expected)
 
+    def test_documents_filters_and_other_strings_go_into_a_cluster_and_back(self):
+        source = self.node("source")
+        self.run_all(source, [
+            ("JSON.SET", "small document", "$", '{"a":[1,2.5,null]}'), ("BF.ADD", "small filter", "item"),
+            ("JSON.SET", "large document", "$", str(list(range(9000)))), ("BF.RESERVE", "large filter", 0.001, 50_000),
+            ("PFADD", "visitors", *range(5000)), ("SETBIT", "bits", 900_000, 1), ("GEOADD", "places", 13.4, 52.5, "a"),
+            ("SET", b"\xff\x00 binary\r\n", b""), ("PEXPIREAT", "large filter", FAR_MS)])
+        self.backup(source)
+        middle = self.cluster("middle", 1, *RETAINING).nodes[0]
+        self.restore(middle)
+        for node in (source, middle):
+            self.run_all(node, [("BF.ADD", "large filter", "item"), ("JSON.SET", "large document", "$[7]", '"seven"'),
+                                ("SETBIT", "bits", 5, 1)])
+        target = self.node("target")
+        command = ["restore", "--from", address(middle), "--to", address(target)]
+        self.torc(*command)
+        self.expect("documents and filters", target, contents(source))
+        self.assertIn("8 keys are the same", self.torc(*command, "--dry-run"))
+
     def test_a_target_that_redirects(self):
         source = self.node("source")
         self.fill(source, 500)
