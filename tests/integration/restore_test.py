@@ -139,6 +139,11 @@ class UnderLoad(RestoreCase):
         self.expect(what, target, {key: state for writer in self.writers for key, state in writer.keys.items()})
         self.assertEqual(target.call("FCALL", "answer", 0), 2)
 
+    @staticmethod
+    def wait_for_leaders(nodes):
+        names = ("groups_without_leader", "groups_transferring", "groups_max_lag")
+        wait_for("all groups have leaders", lambda: not any(figure(node, name) for node in nodes for name in names))
+
     def test_one_node(self):
         prefixes = [b"a", b"b", b"c"]
         moments = self.load([self.node("source", *RETAINING)], prefixes)
@@ -162,10 +167,11 @@ class UnderLoad(RestoreCase):
     def test_a_sharded_ring_that_grows(self):
         source = self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "all")
         source.nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "lin")
+        self.wait_for_leaders(source.nodes)
         writers = [Writer(source.nodes[0], prefix, 1).fill() for prefix in (b"a", b"lin")]
         self.backup(source.nodes[0])
         early, early_keys = moment(), writers[0].keys | writers[1].keys
-        source.form(1)
+        self.wait_for_leaders(source.form(1).nodes)
         for writer in writers:
             writer.fill().client.close()
         self.backup(source.nodes[0])
