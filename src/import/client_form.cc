@@ -1,6 +1,7 @@
 #include "import/client_form.h"
 
 #include <algorithm>
+#include <charconv>
 
 #include "base/ascii.h"
 #include "resp/number.h"
@@ -96,11 +97,25 @@ bool writes_lacking_type(std::string_view name) {
 
 }  // namespace
 
-LoggedCommand to_client_form(CommandWords& words) {
+unsigned major_version_of(std::string_view snapshot) {
+    constexpr std::string_view kName = "redis-ver";  // the first fact; a byte of length follows
+    const std::string_view head = snapshot.substr(0, kSnapshotHeadBytes);
+    const size_t at = head.find(kName);
+    unsigned version = 0;
+    if (at != std::string_view::npos && at + kName.size() < head.size())
+        std::from_chars(head.data() + at + kName.size() + 1, head.data() + head.size(), version);
+    return version;
+}
+
+LoggedCommand to_client_form(CommandWords& words, unsigned source_version) {
     const std::string_view name = words[0];
     if (words.size() > 1 && writes_lacking_type(name)) return LoggedCommand::lacking_type;
     // What a stream remembers of its producers, and a HyperLogLog's encoding.
     if (is_one_of(name, {"xcfgset", "xidmprecord", "pfdebug"})) return LoggedCommand::has_no_effect;
+    // Before Redis 8 an emptied document stayed, and later commands may fill it. If the version is unknown,
+    // an empty document too many is better than losing those.
+    if (source_version < 8 && words.size() == 3 && is_one_of(name, {"json.del", "json.forget"}))
+        words.emplace_back("KEEPEMPTY");
     constexpr size_t kFewestWords = 6;  // of any of the following
     if (words.size() < kFewestWords) return LoggedCommand::runs;
     if (word_is(name, "xadd") && !drop_idempotency(words)) return LoggedCommand::has_no_effect;

@@ -14,7 +14,13 @@ enum class LoggedCommand : uint8_t {
     lacking_type,   // it writes an array or a module's value to the key words[1]
 };
 
-/// `words` must not be empty. Words that are added are string literals.
-[[nodiscard]] LoggedCommand to_client_form(std::vector<std::string_view>& words);
+/// The number of bytes at the start of a snapshot that major_version_of() looks at.
+inline constexpr size_t kSnapshotHeadBytes = 24;
+/// The major version of the server that wrote the snapshot; 0 if it doesn't say.
+[[nodiscard]] unsigned major_version_of(std::string_view snapshot);
+
+/// `words` must not be empty. Words that are added are string literals. `source_version` is the major version
+/// of the server that logged the command, or 0.
+[[nodiscard]] LoggedCommand to_client_form(std::vector<std::string_view>& words, unsigned source_version = 0);
 
 }  // namespace torc

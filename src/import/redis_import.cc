@@ -181,6 +181,7 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
     auto reader = RdbReader::open(bytes);
     if (!reader) return fail(in_file(reader.error()));
     if (ignores_checksums_) reader->ignore_checksum();
+    source_version_ = major_version_of(bytes);
     for (size_t step = 0;; ++step) {
         if (step % kStepsPerShow == 0) show(reader->position());
         if (is_stopped()) return reader->position();
@@ -248,7 +249,7 @@ Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
         return ask_for(words[1]);
     }
     scripts_.expand(words);
-    const LoggedCommand form = to_client_form(words);
+    const LoggedCommand form = to_client_form(words, source_version_);
     if (form == LoggedCommand::lacking_type) report_.left_out.add(words[1], words[0]);
     if (const std::string type = restored_lacking_type(words); !type.empty()) {
         report_.left_out.add(words[1], type);

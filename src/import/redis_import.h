@@ -72,6 +72,7 @@ class RedisImport {
     std::function<bool()> told_to_stop_;
     uint64_t done_before_ = 0;
     bool ignores_checksums_ = false;
+    unsigned source_version_ = 0;  // of the last snapshot
     std::optional<DeferredExpiry> deferred_;
     DeferredExpiry::Undo undo_;
     LoggedScripts scripts_;

@@ -186,6 +186,7 @@ SourceTalk::Step SourceTalk::on_answer(std::string_view line) {
 }
 
 SourceTalk::Step SourceTalk::on_snapshot_head(std::string_view line) {
+    snapshot_head_.clear();
     if (line.starts_with(kMarkedSnapshot) && line.size() == kMarkedSnapshot.size() + kMarkBytes) {
         mark_ = line.substr(kMarkedSnapshot.size());
         snapshot_size_ = 0;
@@ -209,7 +210,15 @@ SourceTalk::Step SourceTalk::read_sized() {
     shown_ = static_cast<size_t>(std::min<uint64_t>(snapshot_left_, rest().size()));
     if (shown_ == 0) return Step::wait;
     snapshot_left_ -= shown_;
+    return show_snapshot_bytes();
+}
+
+SourceTalk::Step SourceTalk::show_snapshot_bytes() {
     bytes_ = rest().substr(0, shown_);
+    if (snapshot_head_.size() < kSnapshotHeadBytes) {
+        snapshot_head_ += bytes_.substr(0, kSnapshotHeadBytes);
+        source_version_ = major_version_of(snapshot_head_);
+    }
     return Step::snapshot_bytes;
 }
 
@@ -224,8 +233,7 @@ SourceTalk::Step SourceTalk::read_marked() {
     // The mark's beginning may be there already.
     shown_ = end != std::string_view::npos ? end : rest().size() - std::min(rest().size(), mark_.size() - 1);
     if (shown_ == 0) return Step::wait;
-    bytes_ = rest().substr(0, shown_);
-    return Step::snapshot_bytes;
+    return show_snapshot_bytes();
 }
 
 SourceTalk::Step SourceTalk::read_command() {
@@ -240,7 +248,7 @@ SourceTalk::Step SourceTalk::read_command() {
         if (result.status == ParseStatus::error) return refuse("its stream is malformed: " + parser_.error());
         if (result.status == ParseStatus::incomplete) return Step::wait;
         const bool asks = words_.size() > 1 && word_is(words_[0], "replconf") && word_is(words_[1], "getack");
-        const LoggedCommand form = to_client_form(words_);
+        const LoggedCommand form = to_client_form(words_, source_version_);
         const bool is_shown = note_command() && form != LoggedCommand::has_no_effect;
         if (!in_transaction_) {
             position_.offset = read_offset_;

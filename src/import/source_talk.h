@@ -107,6 +107,7 @@ class SourceTalk {
     Step on_snapshot_head(std::string_view line);
     Step read_sized();
     Step read_marked();
+    Step show_snapshot_bytes();
     Step read_command();
     /// False: it's for us, and nothing to show.
     bool note_command();
@@ -122,6 +123,8 @@ class SourceTalk {
 
     uint64_t snapshot_size_ = 0, snapshot_left_ = 0;
     std::string mark_;  // that ends a snapshot of unknown size
+    std::string snapshot_head_;
+    unsigned source_version_ = 0;  // 0 unless this talk has brought a snapshot
     std::string_view bytes_;
 
     RequestParser parser_;

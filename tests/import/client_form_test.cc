@@ -9,11 +9,11 @@
 namespace torc {
 namespace {
 
-std::string client_form(const std::string& line) {
+std::string client_form(const std::string& line, unsigned source_version = 0) {
     std::istringstream text(line);
     const std::vector<std::string> kept(std::istream_iterator<std::string>(text), {});
     std::vector<std::string_view> words(kept.begin(), kept.end());
-    const LoggedCommand form = to_client_form(words);
+    const LoggedCommand form = to_client_form(words, source_version);
     if (form != LoggedCommand::runs) return form == LoggedCommand::lacking_type ? "lacking" : "nothing";
     return fmt::format("{}", fmt::join(words, " "));
 }
@@ -21,6 +21,20 @@ std::string client_form(const std::string& line) {
 TEST(ClientForm, AnExactTrimHasNoLimit) {
     EXPECT_EQ(client_form("xadd x delref maxlen = 1 limit 10 9-1 a 1"), "xadd x delref maxlen = 1 9-1 a 1");
     EXPECT_EQ(client_form("XTRIM x LIMIT 10 MINID = 5-0"), "XTRIM x MINID = 5-0");
+}
+
+TEST(ClientForm, OnlyRedis8DeletesEmptiedDocuments) {
+    EXPECT_EQ(client_form("JSON.DEL k $.a", 7), "JSON.DEL k $.a KEEPEMPTY");
+    EXPECT_EQ(client_form("json.forget k $.a"), "json.forget k $.a KEEPEMPTY");
+    EXPECT_EQ(client_form("JSON.DEL k $.a", 8), "JSON.DEL k $.a");
+    EXPECT_EQ(client_form("JSON.DEL k", 7), "JSON.DEL k");
+}
+
+TEST(ClientForm, ASnapshotTellsItsServersVersion) {
+    EXPECT_EQ(major_version_of("REDIS0012\372\011redis-ver\0058.2.1\372"), 8U);
+    EXPECT_EQ(major_version_of("REDIS0014\372\011redis-ver\00610.0.0\372"), 10U);
+    EXPECT_EQ(major_version_of("REDIS0012\372\011redis-ver"), 0U);
+    EXPECT_EQ(major_version_of("REDIS0006\376"), 0U);
 }
 
 TEST(ClientForm, OptionsStandBeforeLists) {

@@ -90,9 +90,10 @@ class OneServer(SingleServerCase):
         self.start(*tables_case.OPTIONS)
         models, client = [Model("small", 30), Model("large", 1000)], self.connect()
         checked(client.pipeline([model.set() for model in models] + [("SET", "string", "@1")]))
+        tables_case.merge(self.node)
+        self.assertCountEqual(client.call("SCAN", 0, "COUNT", 10**6, "TYPE", "ReJSON-RL")[1], [b"small", b"large"])
         for model in models:
             tables_case.merge(self.node)
-            self.assertCountEqual(client.call("SCAN", 0, "COUNT", 10**6, "TYPE", "ReJSON-RL")[1], [b"small", b"large"])
             model.run(client, 40)
             for command in [("COPY", model.key, "copy", "REPLACE"), ("RENAME", "copy", "moved"),
                             ("JSON.MSET", "small", "$.new", 1, "large", "$.new", 1),
@@ -108,8 +109,8 @@ class OneServer(SingleServerCase):
         client, listener = self.connect(), self.connect()
         listener.call("PSUBSCRIBE", "__keyevent*")
         checked(client.pipeline([("JSON.SET", "k", "$", "[1]"), ("JSON.SET", "k", "$", "1", "NX"),
-                                 ("JSON.ARRAPPEND", "k", "$", 2), ("JSON.FORGET", "k", "$[0]"), ("JSON.DEL", "k", "$.x"),
-                                 ("JSON.DEL", "k"), ("JSON.MSET", "k", "$", 1)]))
+                                 ("JSON.ARRAPPEND", "k", "$", 2), ("JSON.FORGET", "k", "$[0]"),
+                                 ("JSON.DEL", "k", "$.x"), ("JSON.DEL", "k"), ("JSON.MSET", "k", "$", 1)]))
         self.assertEqual([listener.read()[2].split(b":")[1] for _ in range(5)],
                          [b"json.set", b"json.arrappend", b"json.del", b"json.del", b"json.mset"])
 
@@ -119,7 +120,7 @@ class OneServer(SingleServerCase):
         return node
 
     def test_documents_pass_through_rdb_files_and_the_replication_stream(self):
-        self.start()
+        self.start("--rdb-on-save", "yes")
         models, client = [Model("small", 30), Model("large", 500)], self.connect()
         checked(client.pipeline([model.set() for model in models] + [("SAVE",)]))
         importer = self.other_server("importer")
@@ -132,6 +133,12 @@ class OneServer(SingleServerCase):
         for model in models:
             model.run(client, 40)
             wait_for("the replica has the changes", lambda model=model: model.is_in(replica))
+        checked(client.pipeline([("JSON.SET", "gone", "$", "[1]"), ("JSON.DEL", "gone", "$[0]"),
+                                 ("JSON.SET", "kept", "$", "[1]"), ("JSON.DEL", "kept", "$[0]", "KEEPEMPTY"),
+                                 ("JSON.ARRAPPEND", "kept", "$", 2)]))
+        wait_for("the replica has filled the emptied document",
+                 lambda: replica.call("JSON.GET", "kept") == b"[2]")
+        self.assertEqual(replica.call("EXISTS", "gone"), 0)
         self.assertEqual(self.node.info("stats")["sync_full"], "1")
 
     def test_documents_come_along_into_a_cluster(self):
@@ -217,7 +224,8 @@ class Clusters(ClusterCase):
         self.cluster.wait_settled()
         for model in models:
             token, *values = nodes[0].call("TORC.GET", model.key)
-            self.assertEqual([json.loads(value) for value in values], [{**model.value, "side": side} for side in (1, 0)])
+            self.assertEqual([json.loads(value) for value in values],
+                             [{**model.value, "side": side} for side in (1, 0)])
             self.assertEqual(nodes[1].call("JSON.GET", model.key, "side"), b"1")
             nodes[1].call("TORC.SET", model.key, text(model.value), "CONTEXT", token)
             self.assertEqual(nodes[1].call("TORC.SIBLINGS", model.key), 1)

@@ -181,24 +181,30 @@ void mset(Call& call) {
     call.reply.ok();
 }
 
-// JSON.DEL key [path]
+// JSON.DEL key [path [KEEPEMPTY]]
 void del(Call& call) {
-    if (call.args.size() > 3) refuse_json_arity(call);
+    const bool keeps_empty = call.args.size() == 4 && word_is(call.args[3], "keepempty");
+    if (call.args.size() > 3 && !keeps_empty) refuse_json_arity(call);
     const std::string_view key = call.args[1];
     const auto value = find_json(call, key, Keyspace::kUsed);
     if (!value) return call.reply.integer(0);
     const JsonPath path = json_path_argument(call, 2);
     std::vector<JsonMatch> matches(1);
+    bool removes_key = true;
     if (!path.is_root()) {
         OpenJson json(call, key, value);
-        matches = locate_json(json.document(), path.selectors);
+        JsonDocument& document = json.document();
+        matches = locate_json(document, path.selectors);
+        if (matches.empty()) return call.reply.integer(0);
         keep_outermost(matches);
-        for (const JsonMatch& match : matches)
-            if (!match.location.empty()) json.document().erase(match.location);
-        json.store();
+        if (!matches[0].location.empty()) {
+            for (const JsonMatch& match : matches) document.erase(match.location);
+            const auto scope = document.views();
+            removes_key = !keeps_empty && document.size_of(document.root()) == 0;
+        }
+        if (!removes_key) json.store();
     }
-    if (matches.empty()) return call.reply.integer(0);
-    if (matches[0].location.empty()) call.keys.erase(key);
+    if (removes_key) call.keys.erase(key);
     call.keys.add_event(key, "json.del");
     call.reply.integer(static_cast<int64_t>(matches.size()));
 }
@@ -206,6 +212,12 @@ void del(Call& call) {
 /// Redis sends no "del" when JSON.DEL removes the key.
 void emit_only_added(const KeyEvents& events) {
     for (const KeyChange& change : events.changes()) events.emit_common(change);
+}
+
+/// Whether a replica keeps an emptied document depends on its version, and no Redis knows KEEPEMPTY.
+void replicate_del(ReplicaFeed& feed) {
+    if (feed.changes().front()->what == KeyChange::What::removed) return feed.send_for_each_key("DEL");
+    feed.send_words(feed.args().first(3));
 }
 
 /// What JSON.CLEAR makes of the value; nothing if that is no change.
@@ -240,12 +252,17 @@ constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
 constexpr KeySpec kUpdatesMany[] = {{.flags = kKeyRW | kKeyUpdate, .last_key = -1, .step = 3}};
 constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
 
+constexpr CommandSpec del_row(std::string_view name) {
+    return on_write({name, -2, kWrite, kCatWrite | kCatJson, kDeletes, json_command<del>},
+                    {'d', emit_only_added}, replicate_del);
+}
+
 constexpr CommandSpec kCommands[] = {
     json_write_row<set>("json.set", -4, kDenyOom, kUpdates),
     json_write_row<merge>("json.merge", -4, kDenyOom, kUpdates),
     json_write_row<mset>("json.mset", -4, kDenyOom, kUpdatesMany),
-    with_events(json_write_row<del>("json.del", -2, 0, kDeletes), {'d', emit_only_added}),
-    with_events(json_write_row<del>("json.forget", -2, 0, kDeletes), {'d', emit_only_added}),
+    del_row("json.del"),
+    del_row("json.forget"),
     json_write_row<clear>("json.clear", -2, 0, kDeletes),
 };
 

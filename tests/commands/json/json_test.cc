@@ -100,6 +100,17 @@ TEST_F(JsonTest, DelMovesTheLastMemberIntoTheGap) {
     EXPECT_EQ(json("JSON.DEL k"), ":0");
 }
 
+TEST_F(JsonTest, DelRemovesAnEmptiedDocumentUnlessToldToKeepIt) {
+    set(R"({"a":[1]})");
+    EXPECT_EQ(json("JSON.DEL k $.a[0]"), ":1");
+    EXPECT_EQ(json("JSON.DEL k $.a keepempty"), ":1");
+    EXPECT_EQ(json("JSON.DEL k $.*"), ":0");
+    EXPECT_EQ(text(), "{}");
+    set("[1,2]");
+    EXPECT_EQ(json("JSON.DEL k $[*]"), ":2");
+    EXPECT_EQ(json("EXISTS k"), ":0");
+}
+
 TEST_F(JsonTest, MergeFollowsRfc7396) {
     EXPECT_EQ(json(R"(JSON.MERGE k $ {"a":{"b":1,"c":2},"d":[1],"n":null})"), "+OK");
     EXPECT_EQ(json(R"(JSON.MERGE k $ {"a":{"b":null,"e":{"f":null,"g":1}},"d":{"h":null},"x":null})"), "+OK");
