@@ -37,6 +37,7 @@ std::string event_letters_for(uint64_t categories) {
     if ((categories & kCatHash) != 0) letters += 'h';
     if ((categories & (kCatSortedSet | kCatGeo)) != 0) letters += 'z';
     if ((categories & kCatStream) != 0) letters += 't';
+    if ((categories & (kCatJson | kCatBloom)) != 0) letters += 'd';
     return letters;
 }
 

@@ -99,6 +99,15 @@ class OnOneServer(SingleServerCase):
         shutil.copy(os.path.join(node.directory, "dump.rdb"), other.directory)
         self.expect_filled(other.start().wait_ready().call)
 
+    def test_a_logged_filter_gets_the_size_that_it_had_in_redis(self):
+        commands = ["BF.RESERVE f 0.01 3 NONSCALING", "BF.MADD f a b c", "BF.ADD f refused"]
+        other = self.other("--appendonly", "yes")
+        with open(os.path.join(other.directory, "appendonly.aof"), "w", encoding="ascii", newline="") as file:
+            for words in map(str.split, commands):
+                file.write(f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words))
+        self.assertEqual(other.start().wait_ready().call("BF.DEBUG", "f"),
+                         [b"size:3", b"bytes:8 bits:64 hashes:7 hashwidth:64 capacity:3 size:3 ratio:0.01"])
+
     def test_a_replica_gets_the_same_bits_whatever_its_defaults(self):
         node = self.start("--repl-diskless-sync-delay", 0)
         replica = self.other("--replicaof", f"127.0.0.1 {node.port}", "--bf-initial-size", 7).start().wait_ready()

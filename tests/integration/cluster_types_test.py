@@ -13,7 +13,7 @@ import unittest
 
 import redis
 
-from cluster_harness import PATIENT, Cluster, Workplace
+from cluster_harness import PATIENT, Cluster, Workplace, as_map
 from ending_test_case import EndingTestCase
 
 SERVER = None
@@ -65,6 +65,26 @@ class Types(EndingTestCase):
                 client.get(f"huge{number}")
         self.cluster.wait_for("buffers are given back", lambda: used() < before + 15_000_000)
         self.cluster.wait_settled()
+
+    def test_every_copy_of_a_stream_knows_its_producers_and_released_entries(self):
+        connections = [self.enterContext(node.client(30)) for node in self.cluster.nodes]
+
+        def call(turn, *command):
+            return connections[turn % 3].call("TORC.WITH", "W", "ALL", *command)
+
+        call(0, "XGROUP", "CREATE", "once", "g", 0, "MKSTREAM")
+        call(1, "XCFGSET", "once", "IDMP-MAXSIZE", 15)
+        ids = [call(turn, "XADD", "once", "IDMP", turn % 2, turn, "*", "a", 1) for turn in range(70)]
+        self.assertEqual([call(turn + 1, "XADD", "once", "IDMP", turn % 2, turn, "*", "a", 1)
+                          for turn in range(40, 70)], ids[40:])
+        call(2, "XREADGROUP", "GROUP", "g", "c", "STREAMS", "once", ">")
+        self.assertEqual(call(0, "XNACK", "once", "g", "SILENT", "IDS", 1, ids[7]), 1)
+        for node in self.cluster.nodes:
+            info = as_map(node.call("TORC.WITH", "R", "ONE", "XINFO", "STREAM", "once"))
+            self.assertEqual([info[name] for name in ("length", "groups", "iids-tracked", "iids-duplicates")],
+                             [70, 1, 30, 30])
+            self.assertEqual(node.call("TORC.WITH", "R", "ONE", "XPENDING", "once", "g", ids[7], "+", 1),
+                             [[ids[7], b"", -1, 0]])
 
     def test_any_node_takes_any_command(self):
         a, b, c = self.clients

@@ -6,6 +6,7 @@
 
 #include "base/config/config.h"
 #include "commands/bloom/bloom_access.h"
+#include "commands/connection/import_connection.h"
 #include "commands/errors.h"
 #include "commands/node_view.h"
 #include "resp/number.h"
@@ -140,9 +141,8 @@ BloomShape bloom_shape_of(const Call& call, const BloomOptions& options) {
     const double error_rate =
         std::clamp(given_or_configured(call, options.error_rate, "bf-error-rate"),
                    std::numeric_limits<double>::min(), bloom_options_cc::kMostErrorRate);
-    // With the same bits as on the primary, a filter that doesn't scale is full at the same item.
-    const bool follows_redis = call.client.source_epoch != 0;
-    const auto make_layer = follows_redis ? textbook_bloom_layer : first_bloom_layer;
+    // With the same bits as in Redis, a filter that doesn't scale is full at the same item.
+    const auto make_layer = repeats_another_server(call.client) ? textbook_bloom_layer : first_bloom_layer;
     shape.layers.push_back(make_layer(capacity, shape.scales ? error_rate / 2 : error_rate));
     return shape;
 }

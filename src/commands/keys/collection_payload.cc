@@ -2,6 +2,7 @@
 
 #include <deque>
 
+#include "commands/collection_limit.h"
 #include "commands/hash/hash_access.h"
 #include "commands/list/list_argument.h"
 #include "commands/module_values.h"
@@ -81,6 +82,7 @@ std::string dump_value(const Value& value, PageSet* pages, int64_t now_ms, bool 
 
 bool put_collection(Call& call, std::string_view key, const RestoredValue& value, int64_t expire_at_ms) {
     if (is_module_type(value.type)) {
+        if (!collection_fits(call, value.bytes.size())) return false;
         put_module_value(call.keys, key, value.bytes, expire_at_ms);
         return true;
     }

@@ -17,6 +17,8 @@
 #include "node/core/node_core.h"
 #include "commands/script/shebang.h"
 #include "node/core/worker_core.h"
+#include "rdb/module_data.h"
+#include "rdb/rdb_mark.h"
 #include "repl/paged/paged_cell.h"
 
 namespace torc {
@@ -65,10 +67,12 @@ bool may_make_collection(const GateInput& in) {
     return has(in, kTakesPayload) && in.args.size() > 3 && !in.args[3].starts_with('\0');
 }
 
+/// Behind a key's metadata a payload may have any type.
 bool uses_module_value(const GateInput& in) {
-    constexpr char kModulePayload = 7;
     if ((in.spec.categories & (kCatJson | kCatBloom)) != 0) return true;
-    return has(in, kTakesPayload) && in.args.size() > 3 && in.args[3].starts_with(kModulePayload);
+    if (!has(in, kTakesPayload) || in.args.size() <= 3 || in.args[3].empty()) return false;
+    const auto first = static_cast<uint8_t>(in.args[3][0]);
+    return first == kModuleType || first == rdb_mark::kKeyMetadata;
 }
 
 /// The bus version that has brought module values has brought numbered databases, too.

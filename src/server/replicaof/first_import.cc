@@ -7,6 +7,7 @@
 #include "base/config/config.h"
 #include "base/log.h"
 #include "base/time.h"
+#include "commands/connection/import_connection.h"
 #include "import/redis_import.h"
 #include "node/node.h"
 #include "server/clients/own_connection.h"
@@ -23,6 +24,7 @@ constexpr std::string_view kErrorsOfRedisToo[] = {"WRONGTYPE",
                                                   "BUSYGROUP",
                                                   "BUSYKEY",
                                                   "ERR no such key",
+                                                  "ERR non scaling filter is full",
                                                   "ERR index out of range",
                                                   "ERR value is not an integer",
                                                   "ERR value is not a valid float",
@@ -50,7 +52,7 @@ struct ImportRefusals {
 }  // namespace
 
 Result<void> import_redis_data(Node& node, EventLoop& loop, const std::string& path) {
-    const auto ours = connect_inside(loop, "import:0");
+    const auto ours = connect_inside(loop, std::string(kImportAddress));
     if (!ours) return fail(ours.error());
     if (auto begun = node.begin_import(!is_bare_snapshot(path)); !begun) return begun;
     log_notice("Reading data of redis-server from {}", path);

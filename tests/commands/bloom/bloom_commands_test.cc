@@ -102,6 +102,16 @@ TEST_F(BloomCommands, ChunksAndPayloadsGiveTheSameFilterBack) {
         EXPECT_EQ(keys().peek(key).value().bytes, keys().peek("f").value().bytes) << key;
 }
 
+TEST_F(BloomCommands, ASmallPayloadCannotBringAFilterAboveTheLimit) {
+    run("BF.RESERVE f 0.01 10000");
+    const std::string dump = run("DUMP f");
+    const size_t payload_at = dump.find('\n') + 1;
+    const std::string payload = dump.substr(payload_at, dump.size() - payload_at - 2);
+    max_string_bytes = 1000;
+    EXPECT_TRUE(run_words({"RESTORE", "restored", "0", payload}).starts_with("-ERR value exceeds"));
+    EXPECT_EQ(run("EXISTS restored"), integer(0));
+}
+
 TEST_F(BloomCommands, RacedFiltersAreReadTogetherAndUnitedByAWrite) {
     run("BF.ADD f a");
     run("BF.INSERT g CAPACITY 7 ITEMS b");
