@@ -112,6 +112,8 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
     else if (by_disk != 0)
         full_.over("The disk has room again");
     if (holds_writers_) by_bound = 0;
+    // Fast writers must wait for the look that finds the disk short, and not run into the refusal before it.
+    if (has_spare_files_ && !is_short_) by_bound = std::min(by_bound, by_disk / 2);
     log_.limit_growth(
         {.by_bound = appended + by_bound, .by_disk = appended + by_disk, .room_is_coming = is_working});
     keep_reserve(use, configured);

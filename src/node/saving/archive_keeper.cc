@@ -9,7 +9,7 @@
 namespace torc {
 namespace {
 
-constexpr int64_t kRetentionEveryNs = 250'000'000, kRetentionWhenShortEveryNs = 10'000'000;
+constexpr int64_t kRetentionEveryNs = 250'000'000;
 
 }  // namespace
 
@@ -62,8 +62,8 @@ bool ArchiveKeeper::step(std::optional<Lsn> pinned_from, bool is_disk_short) {
         note_ring();
     }
     const int64_t now_ns = node_.environment.clock.monotonic_ns();
-    const int64_t every_ns = is_disk_short ? kRetentionWhenShortEveryNs : kRetentionEveryNs;
-    if (looked_at_ns_ != 0 && now_ns - looked_at_ns_ < every_ns) return false;
+    const bool is_urgent = is_disk_short && has_chains();
+    if (!is_urgent && looked_at_ns_ != 0 && now_ns - looked_at_ns_ < kRetentionEveryNs) return false;
     looked_at_ns_ = now_ns;
     // CONFIG SET takes our mutex while it holds the configuration's, so these come first.
     RetentionTerms terms = configured_terms();
@@ -131,6 +131,11 @@ void ArchiveKeeper::note_functions(ChainNote note) {
 std::string ArchiveKeeper::encoded_history() {
     const std::lock_guard guard(mutex_);
     return encode_node_history(parts_->archive.history());
+}
+
+bool ArchiveKeeper::has_chains() {
+    const std::lock_guard guard(mutex_);
+    return !parts_->archive.history().chains.empty();
 }
 
 Result<void> ArchiveKeeper::switch_log(bool on) {

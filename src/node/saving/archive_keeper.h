@@ -41,6 +41,7 @@ class ArchiveKeeper {
     Result<void> seal(bool with_base);
     void note_functions(ChainNote note);
     std::string encoded_history();
+    bool has_chains();
 
     /// Applies `appendonly` and `save`. Any thread that holds no shard lock.
     Result<void> switch_log(bool on);

@@ -69,7 +69,7 @@ bool BackupService::step(bool is_disk_short) {
         const std::lock_guard guard(mutex_);
         leases_.revoke_all();
     }
-    return keeper_.own_bytes() != 0;
+    return !is_disk_short && keeper_.has_chains();
 }
 
 void BackupService::archive_functions() {
