@@ -51,6 +51,10 @@ class BackupAccess {
     virtual Result<void> begin_read(ClientState& client, int64_t lease, RangeRequest request) = 0;
     virtual Result<std::string> take_answer(ClientState& client) = 0;
 
+    /// On a cluster: sends the client an RDB file of all nodes' keys, or an error reply, and then unblocks
+    /// it.
+    virtual Result<void> begin_cluster_rdb(ClientState& client) = 0;
+
     /// Call it after each change of the function libraries, which aren't in the log.
     virtual void note_functions() = 0;
 };

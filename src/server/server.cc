@@ -19,10 +19,12 @@
 #include "base/time.h"
 #include "base/version.h"
 #include "node/node.h"
+#include "node/node_parts.h"
 #include "server/background.h"
 #include "server/bus/bus_admission.h"
 #include "server/bus/bus_greeting.h"
 #include "server/replicaof/cluster_follower.h"
+#include "server/replicaof/cluster_rdb.h"
 #include "server/bus/control_loop.h"
 #include "server/secret_files.h"
 #include "server/io/disk_pool.h"
@@ -306,6 +308,11 @@ int Server::run() {
         cluster_follower_ = std::make_unique<ClusterFollower>(*node_, *loops_.front(), source_tls);
     else
         follower_ = std::make_unique<Follower>(*node_, *loops_.front(), source_tls);
+    if (control_loop_) {
+        cluster_rdb_ = std::make_unique<ClusterRdb>(*node_, *loops_.front());
+        node_->parts().faces.backup_access()->set_rdb_sender(
+            [this](ClientState& client) { return cluster_rdb_->begin(client); });
+    }
     background_ =
         std::make_unique<Background>(*node_, [this](const Result<void>& result) { on_loaded(result); });
     for (const auto& loop : loops_) threads_.emplace_back([&loop = *loop] { loop.run(); });
@@ -429,6 +436,7 @@ int Server::stop() {
         http_thread_.join();
         http_loop_.reset();
     }
+    if (cluster_rdb_) cluster_rdb_->stop();
     if (cluster_follower_) cluster_follower_->stop();
     if (control_loop_) {
         control_loop_->stop();

@@ -34,6 +34,7 @@ class ControlLoop;
 class DiskPool;
 class EventLoop;
 class ClusterFollower;
+class ClusterRdb;
 class Follower;
 class HttpLoop;
 class Listener;
@@ -93,6 +94,7 @@ class Server {
     std::thread control_thread_;
     std::unique_ptr<Follower> follower_;  // null on a cluster
     std::unique_ptr<ClusterFollower> cluster_follower_;  // null without one
+    std::unique_ptr<ClusterRdb> cluster_rdb_;            // likewise
     std::unique_ptr<Background> background_;
     TlsContexts tls_contexts_;
     std::unique_ptr<TlsGreeter> tls_greeter_;  // from the first connection by TLS on

@@ -8,9 +8,9 @@
 #include "base/time.h"
 #include "export/directory_export.h"
 #include "export/field_expiry.h"
+#include "import/client/cluster_export.h"
 #include "rdb/mapped_file.h"
 #include "rdb/rdb_reader.h"
-#include "tools/cluster_export.h"
 #include "tools/command.h"
 #include "tools/progress_bar.h"
 #include "tools/rdb_download.h"
@@ -108,6 +108,14 @@ Result<void> rewrite(const std::string& path, FieldExpiry field_expiry) {
     return posix_disk().rename(draft, path);
 }
 
+Result<bool> is_torc_cluster(const Source& server) {
+    auto node = connect_as(server.user, server.address);
+    if (!node) return fail(node.error());
+    const auto info = node->pipe.ask({"INFO", "cluster", "torc"});
+    if (!info) return fail(info.error());
+    return info->contains("cluster_enabled:1") && info->contains("# Torc");
+}
+
 Result<void> fetch_from_server(const ExportWish& wish, File& file) {
     const auto address = wish.server.address(wish.from);
     if (!address) return fail(address.error());
@@ -117,7 +125,13 @@ Result<void> fetch_from_server(const ExportWish& wish, File& file) {
     ProgressBar bar("export");
     if (*is_cluster) {
         RdbWriter out(sink_to(file));
-        return export_cluster(server, out, [&bar](double part) { bar.show(part); });
+        const auto connect = [&server](const std::string& node) -> Result<ServerConnection> {
+            auto made = connect_as(server.user, {node, server.address.tls, server.address.tls_name});
+            if (!made) return fail(made.error());
+            return std::move(made->connection);
+        };
+        return export_cluster({server.address.host_and_port, connect}, out,
+                              [&bar](double part) { bar.show(part); });
     }
     // Making the file takes the server longer than sending it takes.
     return download_rdb(

@@ -47,7 +47,7 @@ const std::map<std::string, Folders> kMayInclude = {
     {"node", {"base", "script", "resp", "types", "rdb", "cluster", "consensus", "commands", "engine", "repl", "stats", "bus", "keyspace", "export", "control"}},
     {"verify", {"base", "resp"}},
     {"sim", {"base", "resp", "verify", "cluster", "consensus", "commands", "engine", "repl", "bus", "keyspace", "control", "node"}},
-    {"server", {"base", "resp", "cluster", "commands", "http", "sentinel", "bus", "node", "rdb", "import", "tls"}},
+    {"server", {"base", "resp", "cluster", "commands", "http", "sentinel", "bus", "node", "rdb", "import", "export", "tls"}},
     {"tools", {"base", "resp", "tls", "engine", "cluster", "backup", "rdb", "import", "export", "restore", "scaling", "verify"}},
     {"main", {"base", "server"}},
 };

@@ -1,9 +1,10 @@
 // What a redis-server that follows this node asks for, and tools that read its data or its changes as
-// replicas do (commands/followers.h). A node of a cluster has all functions to give, but not all keys.
+// replicas do (commands/followers.h). A node of a cluster gives an RDB file, but no stream of changes.
 #include <fmt/format.h>
 
 #include <algorithm>
 
+#include "commands/backup_access.h"
 #include "commands/call.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
@@ -70,9 +71,14 @@ void replconf(Call& call) {
 
 void follow(Call& call, std::string_view stream, int64_t offset) {
     Followers* const all = call.node.followers();
-    if (all == nullptr || (call.node.cluster() != nullptr && !all->introduction(call.client).only_functions))
-        return call.reply.error(kNoReplicas);
-    all->follow(call, stream, offset);
+    if (all == nullptr) return call.reply.error(kNoReplicas);
+    const Followers::Introduction itself = all->introduction(call.client);
+    if (call.node.cluster() == nullptr || itself.only_functions) return all->follow(call, stream, offset);
+    BackupAccess* const access = call.node.backup_access();
+    if (!itself.only_data || !stream.empty() || access == nullptr) return call.reply.error(kNoReplicas);
+    if (const auto begun = access->begin_cluster_rdb(call.client); !begun)
+        return call.reply.error(begun.error().message);
+    call.client.block = {.kind = Block::Kind::time};
 }
 
 void psync(Call& call) {

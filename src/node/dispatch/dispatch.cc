@@ -232,8 +232,9 @@ void begin_walk(WorkerCore& worker, ClientCore& client, const CommandSpec& spec)
     run.steps = client.fetch.steps;
     run.task = nullptr;
     run.task_result = client.fetch.task_result();
-    // A forwarded command is one part of an answer for the whole cluster.
-    run.own_shards_only = client.feeder == nullptr && worker.node.config.live.scope_is_node();
+    // A forwarded command is one part of an answer for the whole cluster, which the node's own connections get too.
+    run.own_shards_only =
+        client.feeder == nullptr && worker.node.config.live.scope_is_node() && client.state->user != kPeerUser;
     run.wanted.clear();
     run.lock_missed = false;
     if (worker.coordinator != nullptr) prepare_retry(worker, client, spec);

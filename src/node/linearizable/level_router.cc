@@ -125,7 +125,8 @@ std::optional<Routed> LevelRouter::route_without_keys(const RouteInput& in) {
     }
     // A peer that asks for the keys of this node has split the walk already.
     const bool is_whole_walk = walks_keys(spec) && in.is_from_client() &&
-                               (is_flush_command(spec) || !parts_.peers.local.settings().scope_is_node());
+                               (is_flush_command(spec) || !parts_.peers.local.settings().scope_is_node() ||
+                                in.client.state->user == kPeerUser);
     if (!is_whole_walk && !runs_script(spec))
         return walks_keys(spec) ? leave_to_leaderless(in) : std::nullopt;
     if (state.level_switch && (is_flush_command(spec) || runs_script(spec) || has_one_group_of_all_keys()))

@@ -158,7 +158,7 @@ bool KeyRouter::redirects(const RouteInput& in, SlotId slot, NodeId target, bool
     // A client that takes this node for a replica may read here without READONLY. After a redirect it would
     // come back again and again.
     if ((!write && peers_.plans.ring().owns(peers_.cluster.self, shard_of(slot))) ||
-        in.client.state->source_epoch != 0)
+        in.client.state->user == kPeerUser)  // a connection inside the process can't go elsewhere
         return false;
     const auto moved = moved_to(peers_.plans.topology().peer(target), slot);
     if (!moved) return false;

@@ -36,7 +36,7 @@ Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
     if (!in.is_from_client() || spread == Spread::this_node) return Routed::here;
     if (peers_.plans.ring().state().members.empty()) return in.refuse(kNotInACluster);
     if (spread == Spread::flush) return flush_all_shards(in);
-    if (peers_.local.settings().scope_is_node()) return Routed::here;
+    if (peers_.local.settings().scope_is_node() && in.client.state->user != kPeerUser) return Routed::here;
     if (spread == Spread::by_cursor) return route_by_cursor(in);
     return spread == Spread::to_nodes && !peers_.plans.is_alone() ? ask_all_owners(in) : Routed::here;
 }

@@ -203,6 +203,11 @@ Result<void> BackupService::begin_read(ClientState& client, int64_t lease, Range
     return {};
 }
 
+Result<void> BackupService::begin_cluster_rdb(ClientState& client) {
+    if (!rdb_sender_) return fail(ErrorKind::refused, "ERR this node can't make an RDB file of its cluster");
+    return rdb_sender_(client);
+}
+
 void BackupService::deliver(const Ticket& ticket, Result<std::string> answer) {
     const std::lock_guard guard(mutex_);
     const auto awaited = awaited_.find(ticket.client);

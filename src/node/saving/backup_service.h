@@ -6,10 +6,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "commands/backup_access.h"
@@ -26,10 +28,13 @@ class BackupService final : public BackupAccess {
     /// Once, after the store has loaded. `has_gaps`: recovery has missed records.
     void start(bool has_gaps);
     /// On the maintenance thread, after sealing and before compaction. Returns true while removing the
-    /// archive would free disk space.
+    /// archive may free disk space.
     bool step(bool is_disk_short);
     ArchiveKeeper& keeper() { return keeper_; }
     void add_facts(PersistenceFacts& facts) const;
+    /// Does the work of begin_cluster_rdb(), which needs a thread. Set it before any client connects.
+    using RdbSender = std::function<Result<void>(ClientState&)>;
+    void set_rdb_sender(RdbSender sender) { rdb_sender_ = std::move(sender); }
 
     Terms terms() const override;
     Result<int64_t> open_lease(int64_t seconds) override;
@@ -39,6 +44,7 @@ class BackupService final : public BackupAccess {
     Result<void> begin_seal(ClientState& client, int64_t lease, const SealRequest& request) override;
     Result<void> begin_read(ClientState& client, int64_t lease, RangeRequest request) override;
     Result<std::string> take_answer(ClientState& client) override;
+    Result<void> begin_cluster_rdb(ClientState& client) override;
     void note_functions() override;
 
   private:
@@ -65,6 +71,7 @@ class BackupService final : public BackupAccess {
 
     NodeCore& node_;
     ArchiveKeeper keeper_{node_};
+    RdbSender rdb_sender_;
     std::atomic<int64_t> done_ms_{0};
     int64_t stored_done_ms_ = 0;  // the maintenance thread's
 

@@ -1,4 +1,4 @@
-#include "tools/cluster_export.h"
+#include "import/client/cluster_export.h"
 
 #include <fmt/format.h>
 
@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "base/time.h"
+#include "import/client/command_pipe.h"
 #include "resp/reply_tree.h"
-#include "tools/command.h"
 
 namespace torc {
 namespace {
@@ -18,14 +18,18 @@ constexpr size_t kDumpedAtOnce = 200;
 
 class ClusterExport {
   public:
-    ClusterExport(const Source& any_node, RdbWriter& out, const std::function<void(double)>& progress)
-        : first_(any_node), out_(out), progress_(progress) {}
+    ClusterExport(const ExportedCluster& cluster, RdbWriter& out, const std::function<void(double)>& progress)
+        : cluster_(cluster), out_(out), progress_(progress) {}
 
     Result<void> run();
 
   private:
     using Question = std::vector<std::string_view>;
     using Listers = std::map<std::string, int64_t>;  // nodes, and for how many slots
+    struct Link {
+        ServerConnection connection;
+        CommandPipe pipe;
+    };
 
     Result<CommandPipe*> pipe_to(const std::string& node);
     Result<ReplyTree> ask(const std::string& node, const Question& question);
@@ -37,10 +41,10 @@ class ClusterExport {
     Result<void> add_listed_by(const std::string& node, size_t listers);
     Result<void> add_keys(const std::string& node, std::span<const ReplyTree> names);
 
-    const Source& first_;
+    const ExportedCluster& cluster_;
     RdbWriter& out_;
     const std::function<void(double)>& progress_;
-    std::map<std::string, LoggedIn> nodes_;     // by HOST:PORT
+    std::map<std::string, Link> nodes_;         // by HOST:PORT
     std::map<std::string, unsigned> selected_;  // by node
     unsigned db_ = 0;                           // that is being exported
     unsigned listers_done_ = 0;
@@ -48,9 +52,12 @@ class ClusterExport {
 
 Result<CommandPipe*> ClusterExport::pipe_to(const std::string& node) {
     if (const auto known = nodes_.find(node); known != nodes_.end()) return &known->second.pipe;
-    auto made = connect_as(first_.user, {node, first_.address.tls, first_.address.tls_name});
+    auto made = cluster_.connect(node);
     if (!made) return fail(made.error());
-    return &nodes_.emplace(node, std::move(*made)).first->second.pipe;
+    set_timeouts(made->get(), 1);
+    CommandPipe pipe(made->get());
+    pipe.wait_while([this](int) { return cluster_.is_wanted(); });
+    return &nodes_.emplace(node, Link{std::move(*made), std::move(pipe)}).first->second.pipe;
 }
 
 /// An error reply is an error, but for "MOVED slot node" (cluster-redirect), which is followed once.
@@ -88,21 +95,23 @@ Result<void> ClusterExport::add_keys(const std::string& node, std::span<const Re
         questions.push_back({"DUMP", name.text});
         questions.push_back({"PEXPIRETIME", name.text});
     }
-    const auto replies = ask_all(node, questions);
+    auto replies = ask_all(node, questions);
     if (!replies) return fail(replies.error());
     constexpr int64_t kNoKey = -2;
     for (size_t i = 0; i < names.size(); ++i) {
-        const ReplyTree& payload = (*replies)[2 * i];
+        ReplyTree& payload = (*replies)[2 * i];
         const int64_t at_ms = (*replies)[2 * i + 1].number();
-        if (!payload.is_null && at_ms != kNoKey)
-            out_.add_key(db_, names[i].text, payload.text, at_ms < 0 ? kNoExpiry : at_ms);
+        if (payload.is_null || at_ms == kNoKey) continue;
+        cluster_.convert(payload.text);
+        out_.add_key(db_, names[i].text, payload.text, at_ms < 0 ? kNoExpiry : at_ms);
     }
     return {};
 }
 
 /// Any node lists all keys, but with cluster-keyspace-scope node: then each master those of its slots.
 Result<ClusterExport::Listers> ClusterExport::who_lists() {
-    const std::string& first = first_.address.host_and_port;
+    const std::string& first = cluster_.first_node;
+    if (cluster_.lists_all_keys) return Listers{{first, kSlots}};
     const auto scope = ask(first, {"CONFIG", "GET", "cluster-keyspace-scope"});
     if (!scope) return fail(scope.error());
     if ((*scope)["cluster-keyspace-scope"].text != "node") return Listers{{first, kSlots}};
@@ -147,7 +156,7 @@ Result<void> ClusterExport::add_listed_by(const std::string& node, size_t lister
 
 /// False once SELECT refuses the number. That is an error if the node has keys in this or a later database.
 Result<bool> ClusterExport::has_database(unsigned db) {
-    const std::string& first = first_.address.host_and_port;
+    const std::string& first = cluster_.first_node;
     const auto chosen = ask(first, {"SELECT", std::to_string(db)});
     if (chosen) {
         selected_[first] = db;
@@ -176,8 +185,8 @@ Result<void> ClusterExport::add_database(const Listers& listers) {
 }
 
 Result<void> ClusterExport::run() {
-    out_.begin(system_clock().wall_ms());
-    const auto libraries = ask(first_.address.host_and_port, {"FUNCTION", "LIST", "WITHCODE"});
+    out_.begin(system_clock().wall_ms(), cluster_.for_7_4);
+    const auto libraries = ask(cluster_.first_node, {"FUNCTION", "LIST", "WITHCODE"});
     if (!libraries) return fail(libraries.error());
     for (const ReplyTree& library : libraries->items) out_.add_function(library["library_code"].text);
     const auto before = who_lists();
@@ -196,17 +205,9 @@ Result<void> ClusterExport::run() {
 
 }  // namespace
 
-Result<bool> is_torc_cluster(const Source& server) {
-    auto node = connect_as(server.user, server.address);
-    if (!node) return fail(node.error());
-    const auto info = node->pipe.ask({"INFO", "cluster", "torc"});
-    if (!info) return fail(info.error());
-    return info->contains("cluster_enabled:1") && info->contains("# Torc");
-}
-
-Result<void> export_cluster(const Source& any_node, RdbWriter& out,
+Result<void> export_cluster(const ExportedCluster& cluster, RdbWriter& out,
                             const std::function<void(double)>& progress) {
-    return ClusterExport(any_node, out, progress).run();
+    return ClusterExport(cluster, out, progress).run();
 }
 
 }  // namespace torc
