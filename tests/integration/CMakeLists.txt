@@ -173,3 +173,9 @@ torc_test(NAME process.tables_cluster LABELS process TIMEOUT 240 COMMAND ${table
 torc_test(FULL NAME process.tables_cluster_all LABELS process TIMEOUT 1200 COMMAND ${tables_cluster})
 torc_test(FULL NAME process.tables_soak LABELS process TIMEOUT 900 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/tables_soak.py $<TARGET_FILE:torc-server>)
+# torc backup and log-retention.
+set(backup_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/backup_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
+torc_test(NAME process.backup LABELS process TIMEOUT 120 COMMAND ${backup_test} Short FullDisk)
+torc_test(FULL NAME process.backup_all LABELS process TIMEOUT 900 ALSO asan tsan COMMAND ${backup_test})
+torc_test(FULL NAME process.bench_backup LABELS process TIMEOUT 120 COMMAND ${CMAKE_SOURCE_DIR}/bench/backup --smoke
+  $<TARGET_FILE:torc-server> $<TARGET_FILE:torc> $<TARGET_FILE:bench-load>)

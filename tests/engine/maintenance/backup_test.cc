@@ -76,6 +76,19 @@ TEST(Backup, StaysAsItIsWhateverTheServerDoesAfterwards) {
     EXPECT_EQ(scene.store.contents().size(), 99u);
 }
 
+TEST(Backup, OldOnesAreRemovedExceptThoseInUseAndTheNewest) {
+    Scene scene;
+    // The newest has the earliest name, as after the clock was set back.
+    for (const char* name : {"20261122-130000", "20261122-140000-2", "20261122-140000-9", "20261122-140000-10",
+                             "mine", "20261122-120000"})
+        ASSERT_TRUE(scene.backup(std::string("data/backups/") + name));
+    ASSERT_TRUE(scene.disk.make_directory("data/backups/20261122-140000-2/archive/inner"));
+    const auto in_use = scene.disk.lock_directory("data/backups/20261122-130000");
+    EXPECT_EQ(remove_old_backups(scene.disk, kTarget, 2)->size(), 2u);
+    EXPECT_THAT(scene.disk.list("data/backups").value(),
+                ::testing::ElementsAre("20261122-120000", "20261122-130000", "20261122-140000-10", "mine"));
+}
+
 TEST(Backup, CostsNoSpaceButTheManifest) {
     Scene scene;
     ASSERT_TRUE(scene.store.seal());

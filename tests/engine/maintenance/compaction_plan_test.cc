@@ -41,6 +41,15 @@ TEST(CompactionPlan, RestsWhileSpaceIsWithinTheBound) {
     EXPECT_FALSE(choose(segments).empty());
 }
 
+TEST(CompactionPlan, JoinsTheSmallestOfManySmallSegmentsWithinTheBound) {
+    std::vector<SegmentInfo> segments = {segment(1, 25, 25), segment(2, 1, 1, false)};
+    for (uint64_t id = 3; id < 34; ++id) segments.push_back(segment(id, 24, 24));
+    EXPECT_THAT(choose(segments), IsEmpty());
+    segments.push_back(segment(34, 2, 2));
+    EXPECT_THAT(choose(segments), ElementsAre(34, 3, 4, 5, 6));
+    EXPECT_THAT(choose(segments, {.segment_bytes = 100, .room_bytes = 1000}), IsEmpty());
+}
+
 TEST(CompactionPlan, TakesTheDeadestUntilOneOutputIsFull) {
     std::vector<SegmentInfo> segments;
     for (uint64_t id = 1; id <= 20; ++id) segments.push_back(segment(id, 100, id <= 10 ? 40 : 50));
