@@ -118,6 +118,8 @@ bool TargetRestorer::is_other(unsigned db, const std::string& key) {
 }
 
 Result<void> TargetRestorer::delete_others_of(const std::string& node, unsigned db) {
+    // A cluster's SCAN takes a call for each range of slots, even in an empty database.
+    if (const auto size = link_.ask(db, {"DBSIZE"}, node); size && size->number() == 0) return {};
     const std::vector<std::string>& patterns = restore_.filter.patterns;
     const std::string pattern = patterns.size() == 1 ? patterns.front() : "*";
     std::string cursor = "0";

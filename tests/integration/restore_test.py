@@ -139,11 +139,6 @@ class UnderLoad(RestoreCase):
         self.expect(what, target, {key: state for writer in self.writers for key, state in writer.keys.items()})
         self.assertEqual(target.call("FCALL", "answer", 0), 2)
 
-    @staticmethod
-    def wait_for_leaders(nodes):
-        names = ("groups_without_leader", "groups_transferring", "groups_max_lag")
-        wait_for("all groups have leaders", lambda: not any(figure(node, name) for node in nodes for name in names))
-
     def test_one_node(self):
         prefixes = [b"a", b"b", b"c"]
         moments = self.load([self.node("source", *RETAINING)], prefixes)
@@ -164,22 +159,35 @@ class UnderLoad(RestoreCase):
         self.check_latest("three nodes into five, latest", five)
         self.check("three nodes into five", five, moments[0], CLOCK_BOUND_MS, [b"lin1", b"lin2"])
 
-    def test_a_sharded_ring_that_grows(self):
-        source = self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "all")
-        source.nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "lin")
-        self.wait_for_leaders(source.nodes)
-        writers = [Writer(source.nodes[0], prefix, 1).fill() for prefix in (b"a", b"lin")]
+    def grow(self, source, wait_until_ready):
+        wait_until_ready()
+        writer = Writer(source.nodes[0], b"w", 1).fill()
+        self.addCleanup(writer.client.close)
         self.backup(source.nodes[0])
-        early, early_keys = moment(), writers[0].keys | writers[1].keys
-        self.wait_for_leaders(source.form(1).nodes)
-        for writer in writers:
-            writer.fill().client.close()
+        writer.fill()
+        early, early_keys = moment(), writer.keys
+        source.form(1)
+        wait_until_ready()
+        writer.fill()
         self.backup(source.nodes[0])
+        source.stop()
         target = self.node("target")
         self.restore(target)
-        self.expect("after a join", target, writers[0].keys | writers[1].keys)
+        self.expect("after a join", target, writer.keys)
         self.restore(target, "--at", early, "--replace", "--delete-others")
         self.expect("before a join", target, early_keys)
+
+    def test_a_sharded_ring_that_grows(self):
+        self.grow(self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "all"), lambda: None)
+
+    def test_a_ring_with_a_group_per_shard_that_grows(self):
+        source = self.cluster("source", 3, *RETAINING, "--cluster-coordinators", "all")
+        source.nodes[0].call("TORC.RING", "LINEARIZABLE", "ADD", "w")
+
+        def have_leaders():
+            return all(node.info("linearizable").get("linearizable_groups_" + name) == "0"
+                       for node in source.nodes for name in ("without_leader", "transferring"))
+        self.grow(source, lambda: wait_for("all groups have leaders", have_leaders))
 
 
 class Clusters(RestoreCase):

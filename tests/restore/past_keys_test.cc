@@ -46,17 +46,19 @@ class PastKeysOfACluster : public testing::Test {
     void hold(size_t node, std::string_view key, std::string_view cell) {
         nodes_[node].set(key, cell, ValueType::cell);
     }
-    void reach(size_t node, Position position) {
+    void reach(size_t node, Position position, GroupId group = kGroupOfAllShards) {
         LoggedNode& at = nodes_[node];
-        at.frame([&] { store_position(*at.store, at.batch, node + 1, 0, {kGroupOfAllShards, 0, position}); });
+        at.frame([&] {
+            store_position(*at.store, at.batch, node + 1, first_shard_of(group), {group, 0, position});
+        });
     }
-    Shown joined() {
+    Shown joined(bool has_one_group = true) {
         RingState ring;
         ring.cluster_id = ring.epoch = ring.groups_since = 1;
         ring.members = {{1, "", "", 1}, {2, "", "", 1}, {3, "", "", 1}};
         ring.tokens = {{0, 1}, {512, 2}};
         ring.linearizable.prefixes = {"lock:"};
-        ring.has_one_group = true;
+        ring.has_one_group = has_one_group;
         RestorePlan plan = plan_of(kEndOfLog, {nodes_[0].backup(), nodes_[1].backup(), nodes_[2].backup()});
         plan.ring = std::make_shared<RingTable>(ring);
         return OpenedPast(plan).strings();
@@ -98,6 +100,17 @@ TEST_F(PastKeysOfACluster, ComeFromTheHighestPositionIfLinearizable) {
     hold(1, "lock:a", written({}, {2, 20}, "committed"));
     reach(1, {{1, 2, 2}, 7});
     EXPECT_EQ(joined(), (Shown{{"0:lock:a", "committed"}}));
+}
+
+TEST_F(PastKeysOfACluster, ComeFromTheHighestPositionOfTheirOwnShard) {
+    const std::string_view keys[] = {"lock:a", "lock:b"};
+    for (size_t node = 0; node < 2; ++node) {
+        for (size_t key = 0; key < 2; ++key) {
+            hold(node, keys[key], written({}, {1, 10}, node == key ? "ahead" : "behind"));
+            reach(node, {{1, 1, 1}, node == key ? 8U : 7U}, shard_of(key_slot(keys[key])));
+        }
+    }
+    EXPECT_EQ(joined(false), (Shown{{"0:lock:a", "ahead"}, {"0:lock:b", "ahead"}}));
 }
 
 TEST_F(PastKeysOfACluster, NeverComeFromABrokenCopy) {
