@@ -46,12 +46,12 @@ def seconds_of(words: list[str], directory: str) -> float:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("programs", type=os.path.abspath)
+    parser.add_argument("programs")
     parser.add_argument("--keys", type=int, default=2_000_000)
     parser.add_argument("--nodes", type=int, default=1)
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
-    torc = os.path.join(options.programs, "torc")
+    torc = os.path.abspath(os.path.join(options.programs, "torc"))
     with Workplace("restore-speed") as root:
         source = start(options.programs, root, "source", options.nodes)
         fill(source, options.keys)
