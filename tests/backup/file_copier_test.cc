@@ -56,7 +56,8 @@ TEST_F(FileCopierTest, AFileWithAKnownNameAndSizeButOtherContentsIsCopied) {
     node.store.put("key", "first");
     ASSERT_TRUE(back_up());
     const int64_t first_ms = clock.wall_ms();
-    // The same directory id and segment ids, as on a server that was started on an older copy.
+    // The copy has the original's directory id and segment ids, as on a server that was started on an older
+    // copy.
     SimDisk other_disk;
     clock.advance_ms(1000);
     ArchivedStore other(other_disk, clock);

@@ -1,4 +1,4 @@
-// What COMMAND DOCS tells about the commands on Bloom filters. The arguments' notation: command_docs.h.
+// The COMMAND DOCS of the commands on Bloom filters. command_docs.h explains the arguments' notation.
 #include "commands/docs/collection_docs.h"
 
 namespace torc {

@@ -1,5 +1,5 @@
-// What COMMAND DOCS tells about the commands on JSON documents. Versions are those of Redis' JSON module. The
-// arguments' notation: command_docs.h.
+// The COMMAND DOCS of the commands on JSON documents. Versions are those of Redis' JSON module.
+// command_docs.h explains the arguments' notation.
 #include "commands/docs/collection_docs.h"
 
 namespace torc {

@@ -1,4 +1,4 @@
-// What the JSON.* commands share: their arguments, finding and storing documents, and their rows.
+// The parts that the JSON.* commands share: their arguments, finding and storing documents, and their rows.
 //
 // A document keeps its changes to itself until it's stored. So these commands report any error by throwing
 // JsonError, even halfway through their reply, and json_command() replaces the reply with the error.

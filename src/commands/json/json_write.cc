@@ -220,7 +220,7 @@ void replicate_del(ReplicaFeed& feed) {
     feed.send_words(feed.args().first(3));
 }
 
-/// What JSON.CLEAR makes of the value; nothing if that is no change.
+/// Returns the value after JSON.CLEAR, or nothing if it stays as it is.
 std::string_view cleared(JsonDocument& document, const JsonLocation& location) {
     const auto scope = document.views();
     const auto item = document.find(location);

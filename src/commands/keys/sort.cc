@@ -237,7 +237,7 @@ void sort_key(Call& call, bool may_store) {
     const auto options = sort_options(call, may_store);
     if (!options) return;
     const auto value = call.keys.find(call.args[1]);
-    // What a set's own order is nobody should come to rely on by storing it, or in a script.
+    // A set's own order is arbitrary, so a stored result or a script must not depend on it.
     SortOptions order = *options;
     const bool unordered =
         value && value->type == ValueType::set && (options->store || ScriptScope::is_open());

@@ -50,7 +50,7 @@ struct Options {
     }
 };
 
-/// What differs between BYINT and BYFLOAT. `Sum` holds the sum of any two numbers, or becomes infinite.
+/// The arithmetic of BYINT or BYFLOAT. `Sum` holds the sum of any two numbers, or becomes infinite.
 struct Integers {
     using Number = int64_t;
     using Sum = __int128;

@@ -71,7 +71,7 @@ class CellView {
 
     /// Expiry not looked at: the caller compares expire_at_ms() with the time.
     bool exists() const { return exists_; }
-    /// Of what is shown: a string, a module value, or a collection, whose record is its value.
+    /// The type that clients see: a string, a module value, or a collection, whose record is its value.
     ValueType type() const { return type_; }
     /// The winner's bytes; a sum or a union is made in `scratch`. Only when exists().
     std::string_view value(std::string& scratch) const;

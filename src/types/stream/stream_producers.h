@@ -1,4 +1,4 @@
-// What a stream remembers of its idempotent producers (XADD IDMP): for each producer its latest message ids,
+// A stream's record of its idempotent producers (XADD IDMP): for each producer its latest message ids,
 // and the entry that each has become.
 //
 // The record is stored as a consumer group that clients don't see. It therefore has the groups' pages, deltas
