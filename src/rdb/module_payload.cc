@@ -1,7 +1,6 @@
 #include "rdb/module_payload.h"
 
 #include <algorithm>
-#include <initializer_list>
 
 #include "base/check.h"
 #include "rdb/bloom_payload.h"
@@ -21,7 +20,7 @@ struct ModuleFormat {
     void (*append)(std::string& out, std::string_view bytes, bool compress);
 };
 
-constexpr std::initializer_list<ModuleFormat> kModuleFormats = {
+constexpr ModuleFormat kModuleFormats[] = {
     {ValueType::json, "ReJSON-RL", kOldestJsonEncoding, kJsonCborEncoding, kJsonTextEncoding,
      read_json_fields, append_json_fields},
     {ValueType::bloom, "MBbloom--", kOldestBloomVersion, kNewestBloomVersion, kNewestBloomVersion,
@@ -53,7 +52,7 @@ bool read_module_value(PayloadReader& in, RestoredValue& value) {
 
 std::string dump_module_value(std::string_view bytes, bool compress) {
     const auto* const format = std::ranges::find(kModuleFormats, type_by_layout(bytes), &ModuleFormat::type);
-    TORC_CHECK(format != kModuleFormats.end());
+    TORC_CHECK(format != std::ranges::end(kModuleFormats));
     std::string out(1, static_cast<char>(kModuleType));
     append_length(out, module_type_id(format->name, format->written_version));
     format->append(out, bytes, compress);

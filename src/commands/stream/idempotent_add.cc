@@ -103,9 +103,9 @@ std::string IdempotencyOption::message_of(Args entry) const {
         const Hash128 pair = hash128(entry[at + 1], hash64(entry[at], 0));
         sum = {sum.low + pair.low, sum.high + pair.high};
     }
-    std::string bytes;
-    append_le(bytes, sum.low);
-    append_le(bytes, sum.high);
+    std::string bytes(sizeof sum.low + sizeof sum.high, '\0');
+    store_le(bytes.data(), sum.low);
+    store_le(bytes.data() + sizeof sum.low, sum.high);
     return bytes;
 }
 
