@@ -9,10 +9,10 @@ constexpr uint64_t kOutsideHeapBytes = 20 << 20;  // code, stacks and the heap o
 constexpr uint64_t kLeastGapsBytes = 2 << 20;
 constexpr int64_t kLookEveryUs = 100'000;
 constexpr int64_t kLookNearLimitUs = 20'000;
-constexpr int64_t kLeastRestUs = 200;  // a step that meets a lock ends at once
+constexpr int64_t kLeastWorkUs = 10, kLeastRestUs = 200;  // a step that meets a lock ends at once
 constexpr int64_t kWasteLastsUs = 3'000'000;
 // After work, the thread rests for so many times as long.
-constexpr int64_t kRestAfterRelease = 10, kRestInPass = 4, kRestInUrgentPass = 1, kRestAfterPass = 20;
+constexpr int64_t kRestAfterRelease = 10, kRestInPass = 4, kRestAfterPass = 20;
 
 /// Unused bytes in pages that are partly used.
 uint64_t gaps_of(const AllocatorUse& use) {
@@ -68,8 +68,10 @@ int64_t ResidentLimit::continue_pass(bool is_urgent) {
         least_gaps_bytes_ = gaps_of(process_.allocator_use());
         pass_ended_us_ = now_us();
     }
-    const int64_t rest_us = (now_us() - began_us) * (is_urgent ? kRestInUrgentPass : kRestInPass);
-    return std::clamp(rest_us, kLeastRestUs, kLookNearLimitUs);
+    const int64_t work_us = now_us() - began_us;
+    // With rests, writers at full speed would open gaps faster than the pass closes them.
+    if (is_urgent && work_us >= kLeastWorkUs) return 0;
+    return std::clamp(work_us * kRestInPass, kLeastRestUs, kLookNearLimitUs);
 }
 
 void ResidentLimit::release(uint64_t goal_bytes) {
