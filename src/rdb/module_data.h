@@ -1,4 +1,4 @@
-// What modules write into RDB files and DUMP payloads: a run of fields, each behind a mark that says its
+// The data of modules in RDB files and DUMP payloads: a run of fields, each behind a mark that says its
 // kind.
 #pragma once
 
