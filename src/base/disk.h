@@ -31,6 +31,9 @@ class File {
     virtual bool try_read_at(uint64_t /*offset*/, std::span<char> /*into*/) const { return false; }
     /// A hint that these bytes will be read soon.
     virtual void will_read(uint64_t /*offset*/, uint64_t /*bytes*/) const {}
+    /// A hint that these bytes needn't stay in the page cache. Those that the device doesn't have yet begin to be
+    /// written instead, which spares a later sync() the burst.
+    virtual void will_not_read(uint64_t /*offset*/, uint64_t /*bytes*/) const {}
     /// fdatasync: all bytes written before the call are durable when it succeeds.
     virtual Result<void> sync() = 0;
     virtual Result<void> truncate(uint64_t size) = 0;

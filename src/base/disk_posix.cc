@@ -135,6 +135,10 @@ class PosixFile : public File {
         ::posix_fadvise(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(bytes), POSIX_FADV_WILLNEED);
     }
 
+    void will_not_read(uint64_t offset, uint64_t bytes) const override {
+        ::posix_fadvise(fd_.get(), static_cast<off_t>(offset), static_cast<off_t>(bytes), POSIX_FADV_DONTNEED);
+    }
+
     Result<void> sync() override {
         if (repeat_when_interrupted([&] { return ::fdatasync(fd_.get()); }) != 0)
             return system_error(errno, "cannot sync", path_);
