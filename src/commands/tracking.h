@@ -18,6 +18,7 @@ struct TrackingChoice {
     std::atomic<bool> broadcasts{false};  // BCAST: all keys with one of the prefixes, read or not
     std::atomic<bool> is_broken{false};   // who the messages were to go to isn't there any more
     std::atomic<uint64_t> redirect{0};    // another connection's id; 0: they come to this one
+    std::atomic<uint64_t> period{0};      // rises when tracking ends: earlier reads are no longer reported
     bool opts_in = false, opts_out = false, no_loop = false;
     Caching caching = Caching::unsaid;
     std::vector<std::string> prefixes;

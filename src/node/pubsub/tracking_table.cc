@@ -29,6 +29,7 @@ void TrackingTable::begin(ClientState& client) {
 
 void TrackingTable::end(ClientState& client) {
     if (!client.tracking.on.exchange(false)) return;
+    ++client.tracking.period;
     const std::lock_guard guard(mutex_);
     tracking_.erase(client.id);
     std::erase_if(listeners_, [&](const auto& one) { return one.second == client.id; });
@@ -44,7 +45,7 @@ void TrackingTable::ran(ClientState& client, const CommandSpec& spec, Args args,
         std::vector<KeyPosition> positions;
         find_keys(spec, args, positions);
         for (const KeyPosition& position : positions)
-            remember(client.id, args[static_cast<size_t>(position.index)]);
+            remember(client, args[static_cast<size_t>(position.index)]);
     }
     // CLIENT CACHING speaks of one command, or of a transaction.
     if (!inside_another && !client.in_multi && (spec.flags & kKeepsCaching) == 0)
@@ -63,20 +64,25 @@ void TrackingTable::may_read(ClientState& client, const CommandSpec& spec, Args 
     std::vector<KeyPosition> positions;
     find_keys(spec, args, positions);
     for (const KeyPosition& position : positions)
-        remember(client.id, args[static_cast<size_t>(position.index)]);
+        remember(client, args[static_cast<size_t>(position.index)]);
 }
 
-void TrackingTable::remember(uint64_t client, std::string_view key) {
+void TrackingTable::remember(const ClientState& client, std::string_view key) {
+    const uint64_t period = client.tracking.period.load(std::memory_order_relaxed);
     Part& part = part_of(key);
     {
         const std::lock_guard guard(part.mutex);
         auto found = part.readers.find(key);
         if (found == part.readers.end()) {
-            found = part.readers.emplace(std::string(key), std::vector<uint64_t>()).first;
+            found = part.readers.emplace(std::string(key), std::vector<Reader>()).first;
             keys_.fetch_add(1, std::memory_order_relaxed);
         }
-        if (std::ranges::find(found->second, client) != found->second.end()) return;
-        found->second.push_back(client);
+        if (const auto known = std::ranges::find(found->second, client.id, &Reader::client);
+            known != found->second.end()) {
+            known->period = period;
+            return;
+        }
+        found->second.push_back({client.id, period});
         items_.fetch_add(1, std::memory_order_relaxed);
     }
     const uint64_t most = most_keys_.load(std::memory_order_relaxed);
@@ -130,7 +136,7 @@ bool TrackingTable::any() const {
 }
 
 void TrackingTable::tell_readers(std::string_view key, uint64_t by) {
-    std::vector<uint64_t> readers;
+    std::vector<Reader> readers;
     Part& part = part_of(key);
     {
         const std::lock_guard guard(part.mutex);
@@ -142,7 +148,7 @@ void TrackingTable::tell_readers(std::string_view key, uint64_t by) {
         items_.fetch_sub(readers.size(), std::memory_order_relaxed);
     }
     const std::vector<std::string_view> keys = {key};
-    for (const uint64_t reader : readers) send(reader, &keys, by);
+    for (const Reader& reader : readers) send(reader, &keys, by);
 }
 
 void TrackingTable::tell_listeners(std::span<const KeyChange> changes, uint64_t by) {
@@ -154,7 +160,7 @@ void TrackingTable::tell_listeners(std::span<const KeyChange> changes, uint64_t 
                 keys.insert(change.key);
         std::vector<std::string_view> list(keys.begin(), keys.end());
         if (!list.empty()) keep_readable(client, list);
-        if (!list.empty()) send(client, &list, by);
+        if (!list.empty()) send({client, kAnyPeriod}, &list, by);
     }
 }
 
@@ -170,7 +176,7 @@ void TrackingTable::keep_readable(uint64_t client, std::vector<std::string_view>
 void TrackingTable::tell_all_flushed() {
     forget_all();
     const std::lock_guard guard(mutex_);
-    for (const auto& [client, broadcasts] : tracking_) send(client, nullptr, 0);
+    for (const auto& [client, broadcasts] : tracking_) send({client, kAnyPeriod}, nullptr, 0);
 }
 
 size_t TrackingTable::prefixes() const {
@@ -180,12 +186,14 @@ size_t TrackingTable::prefixes() const {
     return different.size();
 }
 
-void TrackingTable::send(uint64_t client, const std::vector<std::string_view>* keys, uint64_t by) {
+void TrackingTable::send(Reader reader, const std::vector<std::string_view>* keys, uint64_t by) {
+    const uint64_t client = reader.client;
     uint64_t target = 0;
     clients_.visit(client, [&](ClientCore& core) {
         const TrackingChoice& choice = core.state->tracking;
         const bool is_own_change = client == by && choice.no_loop;  // then this is its own thread
-        if (!choice.on || is_own_change) return;
+        const bool is_current = reader.period == kAnyPeriod || reader.period == choice.period;
+        if (!choice.on || !is_current || is_own_change) return;
         const uint64_t redirect = choice.redirect;
         target = redirect != 0 ? redirect : client;
     });

@@ -65,14 +65,19 @@ class TrackingTable final : public Tracking {
     struct Hash : std::hash<std::string_view> {
         using is_transparent = void;
     };
+    struct Reader {
+        uint64_t client = 0;
+        uint64_t period = 0;  // TrackingChoice::period at the time of the read
+    };
+    static constexpr uint64_t kAnyPeriod = UINT64_MAX;
     struct Part {
         std::mutex mutex;
-        std::unordered_map<std::string, std::vector<uint64_t>, Hash, std::equal_to<>> readers;  // ids
+        std::unordered_map<std::string, std::vector<Reader>, Hash, std::equal_to<>> readers;
     };
     static constexpr size_t kParts = 64;
 
     Part& part_of(std::string_view key) { return parts_[std::hash<std::string_view>{}(key) % kParts]; }
-    void remember(uint64_t client, std::string_view key);
+    void remember(const ClientState& client, std::string_view key);
     void make_room();
     void forget_all();
     void tell_readers(std::string_view key, uint64_t by);
@@ -80,7 +85,7 @@ class TrackingTable final : public Tracking {
     /// Removes the keys that the connection's user may not read at this moment.
     void keep_readable(uint64_t client, std::vector<std::string_view>& keys);
     /// `keys` null: all of them.
-    void send(uint64_t client, const std::vector<std::string_view>* keys, uint64_t by);
+    void send(Reader reader, const std::vector<std::string_view>* keys, uint64_t by);
 
     ClientRegistry& clients_;
     UserTable& users_;
