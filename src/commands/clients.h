@@ -9,6 +9,8 @@
 
 namespace torc {
 
+class MigratingKeys;
+
 class Clients {
   public:
     virtual ~Clients() = default;
@@ -30,6 +32,8 @@ class Clients {
     /// thread has seen it, so that after the reply nothing paused is still under way.
     virtual void pause(ClientState& asker, Pause what, int64_t until_ms) = 0;
     virtual void unpause() = 0;
+    /// The keys whose writers wait for MIGRATE (commands/keys/migrating_keys.h). Null if the node has no such table.
+    virtual MigratingKeys* migrating_keys() { return nullptr; }
 
     /// Is everything that this connection has written on the disk (synced)? For WAITAOF.
     virtual bool writes_synced(const ClientState& client) const = 0;

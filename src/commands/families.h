@@ -29,6 +29,7 @@ std::span<const CommandSpec> scan_commands();
 std::span<const CommandSpec> object_commands();
 std::span<const CommandSpec> copy_move_commands();
 std::span<const CommandSpec> dump_restore_commands();
+std::span<const CommandSpec> migrate_commands();
 std::span<const CommandSpec> wait_commands();
 std::span<const CommandSpec> connection_commands();
 std::span<const CommandSpec> client_commands();

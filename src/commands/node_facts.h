@@ -38,6 +38,7 @@ struct ClientFacts {
     uint64_t tracking = 0;                                    // clients (CLIENT TRACKING)
     uint64_t tracked_keys = 0, tracked_items = 0, tracked_prefixes = 0;
     uint64_t memory_bytes = 0;  // of all clients' buffers
+    uint64_t migrate_sockets = 0;  // idle connections to targets of MIGRATE
 };
 
 struct MemoryFacts {

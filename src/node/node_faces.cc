@@ -19,8 +19,8 @@ namespace torc {
 NodeFaces::NodeFaces(NodeCore& node, const StoreMaintenance& maintenance)
     : node_(node),
       maintenance_(maintenance),
-      clients_(node.clients, node.pause, node.followers, node.environment.clock, node.workers_mutex,
-               node.workers),
+      clients_(node.clients, node.pause, node.migrating, node.followers, node.environment.clock,
+               node.workers_mutex, node.workers),
       backups_(node) {}
 
 /// Counters of all workers together, since the start.
@@ -215,6 +215,7 @@ PersistenceFacts persistence_facts(const NodeCore& node, const BackupRunner& bac
 ClientFacts client_facts(NodeCore& node) {
     ClientFacts facts;
     facts.connected = node.clients.size();
+    facts.migrate_sockets = node.migrate_sockets.load();
     facts.awaited_keys = node.key_waits.key_count();
     node.clients.for_each([&](ClientState& client) {
         facts.blocked += client.blocked.load() || client.paused.load() ? 1 : 0;

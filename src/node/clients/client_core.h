@@ -25,6 +25,7 @@ namespace torc {
 
 struct FollowerLink;
 struct KeyWait;
+struct PendingMigration;
 struct WorkerCore;
 struct Prepared;
 enum class Outcome : uint8_t;
@@ -106,6 +107,7 @@ struct ClientCore {
     uint64_t channels_generation = 0;    // of the users, when its channels were last held against its rules
     std::shared_ptr<FollowerLink> follower;  // from its first REPLCONF on
     uint64_t change_end = 0;             // in the followers' stream: behind this connection's last write
+    std::shared_ptr<PendingMigration> migration;  // while its MIGRATE, or its EXEC with one, has no reply
 
     // ---- on a cluster
     CommandFeeder* const feeder;

@@ -1,6 +1,7 @@
 #include "node/clients/reply_queue.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "node/clients/client_core.h"
 
@@ -78,7 +79,12 @@ void ReplyQueue::drain() {
     if (size_ == 0 || !slot_of(first_).ready) return;
     while (size_ != 0 && slot_of(first_).ready) {
         Slot& slot = slot_of(first_);
-        if (!slot.muted) client_->output.append(slot.bytes);
+        if (__builtin_expect(diverted_ != nullptr, 0)) {
+            *std::exchange(diverted_, nullptr) = slot.bytes;
+            slot.replies = 0;
+        } else if (!slot.muted) {
+            client_->output.append(slot.bytes);
+        }
         bytes_ -= slot.bytes.size();
         client_->seen_lsn = std::max(client_->seen_lsn, slot.seen);
         client_->own_lsn = std::max(client_->own_lsn, slot.own);

@@ -39,6 +39,8 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
     uint64_t next_number() const { return first_ + size_; }
     /// Those from this one on were pushed before their changes had an LSN (shared_frame.h).
     void logged_from(uint64_t number, Lsn lsn);
+    /// The next reply that leaves the queue goes to `to` instead of the output. Null cancels that.
+    void divert_next(std::string* to) { diverted_ = to; }
     /// The connection dies.
     void detach() { client_ = nullptr; }
     ClientCore* client() const { return client_; }
@@ -58,6 +60,7 @@ class ReplyQueue : public std::enable_shared_from_this<ReplyQueue> {
     void drain();
 
     ClientCore* client_;
+    std::string* diverted_ = nullptr;
     std::vector<Slot> ring_;  // a power of two of them, or none; those that aren't in use have no bytes
     size_t size_ = 0;         // slots in use
     size_t bytes_ = 0;    // in them

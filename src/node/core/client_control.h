@@ -20,10 +20,12 @@ struct WorkerCore;
 class ClientControl final : public Clients {
   public:
     /// `workers_mutex` guards `workers`.
-    ClientControl(ClientRegistry& registry, ClientPause& pause, const FollowerTable& followers,
-                  const Clock& clock, std::mutex& workers_mutex, const std::vector<WorkerCore*>& workers)
+    ClientControl(ClientRegistry& registry, ClientPause& pause, MigratingKeys& migrating,
+                  const FollowerTable& followers, const Clock& clock, std::mutex& workers_mutex,
+                  const std::vector<WorkerCore*>& workers)
         : registry_(registry),
           pause_(pause),
+          migrating_(migrating),
           followers_(followers),
           clock_(clock),
           workers_mutex_(workers_mutex),
@@ -40,6 +42,7 @@ class ClientControl final : public Clients {
     bool unblock(uint64_t id, bool with_error) override { return registry_.unblock(id, with_error); }
     void pause(ClientState& asker, Clients::Pause what, int64_t until_ms) override;
     void unpause() override;
+    MigratingKeys* migrating_keys() override { return &migrating_; }
     bool writes_synced(const ClientState& client) const override;
     int64_t writes_replicated(const ClientState& client) const override;
     int64_t replicas_synced(const ClientState& client) const override;
@@ -50,6 +53,7 @@ class ClientControl final : public Clients {
 
     ClientRegistry& registry_;
     ClientPause& pause_;
+    MigratingKeys& migrating_;
     const FollowerTable& followers_;
     const Clock& clock_;
     std::mutex& workers_mutex_;

@@ -12,6 +12,7 @@
 #include "base/mutant.h"
 #include "commands/acl/user_table.h"
 #include "commands/command_table.h"
+#include "commands/keys/migrating_keys.h"
 #include "commands/renamed_commands.h"
 #include "engine/store.h"
 #include "keyspace/cluster_state/cluster_core.h"
@@ -39,6 +40,7 @@
 
 namespace torc {
 
+struct MigrationJob;
 struct WorkerCore;
 class ControlPlane;
 class NodeView;
@@ -69,6 +71,7 @@ struct NodeCore {
     KeyWaits key_waits;
     RunningScript running_script;
     ClientPause pause;
+    MigratingKeys migrating;
     Monitors monitors;
     SlowLog slow_log;
     LatencyMonitor latency;
@@ -92,6 +95,10 @@ struct NodeCore {
     /// Workers live as long as the maker's threads; registered at their construction.
     mutable std::mutex workers_mutex;
     std::vector<WorkerCore*> workers;
+
+    /// Runs a job of MIGRATE on another thread. Empty where the node has no network.
+    std::function<void(std::shared_ptr<MigrationJob>)> start_migration;
+    std::atomic<uint64_t> migrate_sockets{0};  // idle connections to its targets
 
     /// Wakes the background sync: someone waits for durability.
     std::function<void()> sync_wanted;

@@ -25,7 +25,7 @@ namespace torc {
                           state.reply_mode != ReplyMode::on ||
                           state.tracking.on.load(std::memory_order_relaxed);
     if (has_mode || worker.scripting != nullptr || node.replays_commands.load(std::memory_order_relaxed) ||
-        !lasting_gates_are_open(node, state))
+        node.migrating.holds_any(worker.now_ms) || !lasting_gates_are_open(node, state))
         return false;
     const LiveSettings& live = node.config.live;
     worker.short_path = {
