@@ -189,6 +189,7 @@ class ControlPlane final : public BusControl, public BusUser {
     void log_coordination(const RingState& before, const RingState& after) const;
     // ---- control_plane_levels.cc
     void tend_levels();
+    bool stop_stranded_move(const RingState& ring);
     void check_level_directive(const RingState& ring);
     bool groups_have_moved(const RingTable& table) const;
     static void log_levels(const RingState& before, const RingState& after);
@@ -231,6 +232,8 @@ class ControlPlane final : public BusControl, public BusUser {
     bool members_changed_ = false;
     std::string saved_places_;  // of the members, as the file has them
     uint64_t seeks_ = 0, seeks_in_vain_ = 0;
+    NodeId refused_by_ = 0;  // the node that last refused to let this one join, and when
+    int64_t refused_at_ms_ = 0;
     // Since when nobody here knows the node that the ring's move is for, and in which epoch.
     int64_t unknown_since_ms_ = 0;
     uint64_t unknown_in_epoch_ = 0;

@@ -24,6 +24,8 @@ class TableHook {
     };
     virtual ~TableHook() = default;
     virtual std::unique_ptr<Builder> begin(ShardId shard) = 0;
+    /// A block of the shard's table was found damaged, and the store's counts now leave its keys out.
+    virtual void on_lost_entries(ShardId /*shard*/) {}
 };
 
 }  // namespace torc

@@ -165,6 +165,8 @@ class ClusterCore {
     const std::unique_ptr<PageSnapshots> snapshots;
     std::array<ShardCells, kShards> cells;
     std::array<ShardDues, kShards> dues;
+    /// Until this monotonic time the shard can't move, because its only copy is damaged (control/levels/joint_move.h).
+    std::array<std::atomic<int64_t>, kShards> stranded_until_ms{};
     EvictionsUnderWay evictions;
     ActorHistory actors;
     WriteSources sources;
