@@ -22,6 +22,12 @@ class LargeValues {
     virtual void rename(std::string_view from, std::string_view to) = 0;
     /// The same, keeping it; `target`: a database of the same node.
     virtual void copy(std::string_view from, Keyspace& target, std::string_view to) = 0;
+    /// Moves the key to another database, in which it doesn't exist. Returns false, with nothing done, if the
+    /// caller has to copy it.
+    virtual bool move(std::string_view /*key*/, Keyspace& /*target*/) { return false; }
+    /// Comes before Keyspace::flush(), and copies the pages that move() has left in this database.
+    /// `flushes_all`: the command flushes every database. Returns nothing while Keyspace::unfinished().
+    virtual std::optional<Result<void>> prepare_flush(bool /*flushes_all*/) { return Result<void>(); }
 };
 
 inline PageSet* pages_of_value(Keyspace& keys, std::string_view key, std::string_view record) {
@@ -54,6 +60,11 @@ inline void rename_value(Keyspace& keys, std::string_view from, std::string_view
     if (LargeValues* const large = keys.large_values()) return large->rename(from, to);
     copy_value(keys, from, keys, to);
     keys.erase(from);
+}
+inline void move_value(Keyspace& keys, std::string_view key, Keyspace& target) {
+    if (LargeValues* const large = keys.large_values(); large != nullptr && large->move(key, target)) return;
+    copy_value(keys, key, target, key);
+    keys.erase(key);
 }
 
 }  // namespace torc

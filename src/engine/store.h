@@ -38,6 +38,7 @@
 #include "engine/format/pages.h"
 #include "engine/index/record.h"
 #include "engine/index/shard_lock.h"
+#include "engine/moved_keys.h"
 #include "engine/table_access.h"
 
 namespace torc {
@@ -57,10 +58,12 @@ enum class MaxmemoryPolicy : uint8_t {
     volatile_lfu,
     volatile_random,
     volatile_ttl,
+    volatile_lrm,
+    allkeys_lrm,
 };
 /// Deletes only keys that have a time to live.
 inline bool is_volatile(MaxmemoryPolicy policy) {
-    return policy >= MaxmemoryPolicy::volatile_lru;
+    return policy >= MaxmemoryPolicy::volatile_lru && policy <= MaxmemoryPolicy::volatile_lrm;
 }
 
 /// The changes of one command, or of several that follow each other under the same lock: what goes to the log, and
@@ -194,17 +197,18 @@ class Store {
     bool erase_cold(WriteBatch& batch, SpaceId db, const KeyRef& key, LogAddress address,
                     const StoredRecord& stored, Removal why);
 
-    // ---- pages in another slot than their key (format/pages.h). `db` and `slot` are the key's.
-    /// False if no key's pages have been in another slot since the start. Any lock held.
+    // ---- pages in another slot or database than their key (format/pages.h)
+    /// False if no key's pages have been elsewhere since the start. Any lock held.
     bool has_moved_pages() const { return has_moved_pages_.load(std::memory_order_relaxed); }
-    /// The slot of the collection's pages.
-    SlotId home_of_pages(SpaceId db, SlotId slot, uint64_t collection) {
-        return has_moved_pages() ? find_home(pages_of(db), slot, collection) : slot;
+    /// The place of the collection's pages.
+    PagePlace home_of_pages(PagePlace of_key, uint64_t collection) {
+        return has_moved_pages() ? find_home(of_key, collection) : of_key;
     }
-    /// The slot of the key's pages; its own slot if it has none, or isn't in RAM.
-    SlotId home_of_key(SpaceId db, const KeyRef& key);
-    /// A key in slot `to` names the collection from now on, instead of one in `from`. Both are locked.
-    void pass_pages_on(WriteBatch& batch, SpaceId db, SlotId from, SlotId to, uint64_t collection);
+    /// The place of the key's pages; its own if it has none, or isn't in RAM.
+    PagePlace home_of_key(DbId db, const KeyRef& key);
+    /// From now on `key` at `to` names the collection, instead of a key at `from`. Both are locked.
+    void pass_pages_on(WriteBatch& batch, uint64_t collection, PagePlace from, PagePlace to, std::string_view key);
+    const MovedKeys& moved_keys() const { return moved_keys_; }
 
     // ---- changes. `old`: what lookup() returned for the key just now, resident or null (absent).
     void begin(WriteBatch& batch, int64_t now_ms);
@@ -233,6 +237,7 @@ class Store {
     Record* set_expiry(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* record, int64_t expire_at_ms);
     void erase(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* record, Removal why);
     /// All shards locked; with its pages. What would take long to free is left to free_pages_step(); `lazily`: all.
+    /// Keys in moved_keys() lose their pages if those are here, and leave orphans if they are here themselves.
     void flush_db(WriteBatch& batch, DbId db, bool lazily);
     /// All shards locked; logical indexes.
     void swap_dbs(WriteBatch& batch, unsigned a, unsigned b);
@@ -279,6 +284,8 @@ class Store {
                            unsigned lfu_log_factor, unsigned lfu_decay_minutes);
     /// Notes a read of the record for LRU/LFU.
     void touch(Record* record, int64_t now_ms);
+    /// Notes for the LRM policies that a key's value has changed in place or in its pages. put() does it itself.
+    void note_change(Record* record, int64_t now_ms);
     /// Seconds since last use / LFU counter, for OBJECT.
     uint64_t idle_seconds(const Record* record, int64_t now_ms) const;
     unsigned frequency(const Record* record, int64_t now_ms) const;
@@ -456,9 +463,9 @@ class Store {
     /// The pages belong to no key any more.
     void condemn(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner);
 
-    SlotId find_home(SpaceId pages, SlotId slot, uint64_t collection);
-    Record* home_record(SpaceId pages, SlotId slot, uint64_t collection);
-    void note_home_record(SlotId slot);
+    PagePlace find_home(PagePlace of_key, uint64_t collection);
+    Record* home_record(PagePlace of_key, uint64_t collection);
+    void note_home_record(PagePlace of_key, uint64_t collection, std::string_view value);
     Result<void> load_home_record(const RecoveredKey& key);
 
     struct Impl;
@@ -466,6 +473,7 @@ class Store {
     std::atomic<bool> has_moved_pages_{false};
     std::array<bool, kShards> has_home_records_{};  // now or earlier; each under its shard's lock
     HeldPages held_pages_;
+    MovedKeys moved_keys_;
 };
 
 }  // namespace torc

@@ -12,6 +12,7 @@ constexpr uint64_t kFreedPerStep = 256;  // buckets, which may hold pages of kil
 
 void Store::flush_db(WriteBatch& batch, DbId db, bool lazily) {
     Impl& im = *impl_;
+    moved_keys_.remove_database(db);
     const bool is_in_tables = im.has_tables() && im.flush_tables(db);
     if (im.space(db) == nullptr && im.space(pages_of(db)) == nullptr && !is_in_tables) return;
     if (im.logging()) {

@@ -1,4 +1,5 @@
-// Pages that stay in their slot, their *home*, when their key is renamed to another slot (format/pages.h).
+// Pages that stay where they are, at their *home*, when their key is renamed to another slot or moved to
+// another database (format/pages.h).
 //
 // The home record is pinned in RAM from its creation or from startup on, so finding the pages never reads the
 // disk. A flag per shard and one per store keep that look-up away from all other values.
@@ -6,55 +7,88 @@
 #include "engine/store_impl.h"
 
 namespace torc {
+namespace {
 
-Record* Store::home_record(SpaceId pages, SlotId slot, uint64_t collection) {
-    if (!has_home_records_[shard_of(slot)]) return nullptr;
+// The value of a home record:
+//   [slot 2]                                 the home is in the key's database
+//   [0][slot 2][database 1][key's name]      it is in another; page_owner() finds nothing in an even first
+//   byte
+constexpr size_t kOtherHomeBytes = 4;
+
+std::string encode_home(PagePlace home, DbId db, std::string_view key) {
+    std::string value(home.db == db ? 0 : 1, '\0');
+    append_le(value, home.slot);
+    if (home.db != db) value.append(1, static_cast<char>(home.db)).append(key);
+    return value;
+}
+
+/// `db`: the key's.
+PagePlace decode_home(std::string_view value, DbId db) {
+    if (value.size() == sizeof(SlotId)) return {db, load_le<SlotId>(value.data())};
+    return {load_le<DbId>(value.data() + 1 + sizeof(SlotId)), load_le<SlotId>(value.data() + 1)};
+}
+
+bool is_valid_home(std::string_view value) {
+    const bool has_form =
+        value.size() == sizeof(SlotId) || (value.size() >= kOtherHomeBytes && value[0] == 0);
+    return has_form && decode_home(value, 0).slot < kSlots;
+}
+
+}  // namespace
+
+Record* Store::home_record(PagePlace of_key, uint64_t collection) {
+    if (!has_home_records_[shard_of(of_key.slot)]) return nullptr;
     const PageName name(collection, PageName::kHome);
-    return lookup(pages, name.ref(slot, impl_->hash_seed)).record;
+    return lookup(pages_of(of_key.db), name.ref(of_key.slot, impl_->hash_seed)).record;
 }
 
-void Store::note_home_record(SlotId slot) {
-    has_home_records_[shard_of(slot)] = true;
+void Store::note_home_record(PagePlace of_key, uint64_t collection, std::string_view value) {
+    has_home_records_[shard_of(of_key.slot)] = true;
     has_moved_pages_.store(true, std::memory_order_relaxed);
+    if (const PagePlace home = decode_home(value, of_key.db); home.db != of_key.db)
+        moved_keys_.add({collection, of_key, home, std::string(value.substr(kOtherHomeBytes))});
 }
 
-SlotId Store::find_home(SpaceId pages, SlotId slot, uint64_t collection) {
-    const Record* const home = home_record(pages, slot, collection);
-    return home == nullptr ? slot : load_le<SlotId>(home->value().data());
+PagePlace Store::find_home(PagePlace of_key, uint64_t collection) {
+    const Record* const home = home_record(of_key, collection);
+    return home == nullptr ? of_key : decode_home(home->value(), of_key.db);
 }
 
-SlotId Store::home_of_key(SpaceId db, const KeyRef& key) {
-    if (!has_home_records_[key.shard()]) return key.slot;
+PagePlace Store::home_of_key(DbId db, const KeyRef& key) {
+    const PagePlace own{db, key.slot};
+    if (!has_home_records_[key.shard()]) return own;
     const Record* const record = lookup(db, key).record;
     const auto owner = record == nullptr ? std::nullopt : page_owner(record->type(), record->value());
-    return owner ? find_home(pages_of(db), key.slot, owner->collection) : key.slot;
+    return owner ? find_home(own, owner->collection) : own;
 }
 
-void Store::pass_pages_on(WriteBatch& batch, SpaceId db, SlotId from, SlotId to, uint64_t collection) {
-    if (from == to) return;
+void Store::pass_pages_on(WriteBatch& batch, uint64_t collection, PagePlace from, PagePlace to,
+                          std::string_view key) {
+    const PagePlace home = home_of_pages(from, collection);
+    if (from == to && home.db == to.db) return;
     const PageName name(collection, PageName::kHome);
-    const SlotId home = home_of_pages(db, from, collection);
-    if (Record* const old = home_record(pages_of(db), from, collection))
-        erase(batch, pages_of(db), name.ref(from, impl_->hash_seed), old, Removal::deleted);
+    if (Record* const old = home_record(from, collection))
+        erase(batch, pages_of(from.db), name.ref(from.slot, impl_->hash_seed), old, Removal::deleted);
+    if (home.db != from.db) moved_keys_.remove(collection);
     if (home == to) return;
-    char value[sizeof(SlotId)];
-    store_le(value, home);
-    Record* const record = put(batch, pages_of(db), name.ref(to, impl_->hash_seed), nullptr, kHomeType,
-                               {value, sizeof value}, kNoExpiry);
-    record->set_pinned(true);
-    note_home_record(to);
+    const std::string value = encode_home(home, to.db, key);
+    put(batch, pages_of(to.db), name.ref(to.slot, impl_->hash_seed), nullptr, kHomeType, value, kNoExpiry)
+        ->set_pinned(true);
+    note_home_record(to, collection, value);
 }
 
 Result<void> Store::load_home_record(const RecoveredKey& key) {
     const auto stored = impl_->segments->read(key.address, 0);
     if (!stored && stored.error().kind != ErrorKind::corrupt) return fail(stored.error());
-    const bool is_valid = stored && !stored->value_damaged && stored->value.size() == sizeof(SlotId) &&
-                          load_le<SlotId>(stored->value.data()) < kSlots;
+    const bool is_valid = stored && !stored->value_damaged && stored->key.size() == PageName::kBytes &&
+                          is_valid_home(stored->value);
     if (is_valid && install(key.db, {stored->key, key.hash, key.slot}, key.address, *stored))
-        note_home_record(key.slot);
+        note_home_record({static_cast<DbId>(key.db), key.slot}, load_le<uint64_t>(stored->key.data()),
+                         stored->value);
     else
         log_warning(
-            "The record that locates the pages of a renamed key in slot {} is damaged. See `torc check`",
+            "The record that locates the pages of a renamed or moved key in slot {} is damaged. See `torc "
+            "check`",
             key.slot);
     return {};
 }

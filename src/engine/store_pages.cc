@@ -15,8 +15,12 @@ constexpr int64_t kPostponedMs = 10'000;
 }  // namespace
 
 void Store::condemn(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner) {
-    mark_unnamed_pages(batch, db, slot, owner);
-    free_unnamed_pages(db, slot, owner);
+    // The mark goes to the pages' database, so that a flush takes both or neither.
+    const PagePlace of_key{static_cast<DbId>(db), slot};
+    const PagePlace of_mark{home_of_pages(of_key, owner.collection).db, slot};
+    if (of_mark != of_key) pass_pages_on(batch, owner.collection, of_key, of_mark, {});
+    mark_unnamed_pages(batch, of_mark.db, slot, owner);
+    free_unnamed_pages(of_mark.db, slot, owner);
 }
 
 void Store::mark_unnamed_pages(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner) {
@@ -179,7 +183,7 @@ bool Store::free_pages_step(int64_t now_ms) {
     const SlotId slot_of_key = next.slot;
     if (pages_left && has_moved_pages()) {
         const std::lock_guard guard(im.shards[shard_of(slot_of_key)].lock);
-        next.slot = find_home(next.db, slot_of_key, next.owner.collection);
+        next.slot = find_home({static_cast<DbId>(next.db), slot_of_key}, next.owner.collection).slot;
     }
     std::vector<Impl::ColdPage> cold;
     {

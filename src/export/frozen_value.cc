@@ -47,24 +47,28 @@ class FrozenPages final : public ReadOnlyPages {
 
 }  // namespace
 
-FrozenValue::FrozenValue(Store& store, PageSnapshots& snapshots, const StoredKey& key)
+FrozenValue::FrozenValue(Store& store, PageSnapshots& snapshots, const StoredKey& key, PagePlace home)
     : store_(&store),
       snapshots_(&snapshots),
-      snapshot_(&snapshots.open(shard_of(key.slot), key.value, 0)),
-      slot_(key.slot),
+      snapshot_(&snapshots.open(shard_of(home.slot), key.value, 0)),
+      db_(key.db),
+      slot_(home.slot),
       expire_at_ms_(key.expire_at_ms) {
-    snapshot_->db = key.db;
+    snapshot_->db = home.db;
     snapshot_->type = key.type;
     store.hold_pages(snapshot_->owner().collection);
 }
 
 StoredKey FrozenValue::key() const {
-    return {snapshot_->db, slot_, snapshot_->type, snapshot_->head, expire_at_ms_};
+    return {db_, slot_, snapshot_->type, snapshot_->head, expire_at_ms_};
+}
+
+std::unique_ptr<ReadOnlyPages> FrozenValue::pages() const {
+    return std::make_unique<FrozenPages>(*store_, slot_, *snapshot_);
 }
 
 std::optional<DumpedKey> FrozenValue::dump(int64_t now_ms, bool compress) const {
-    FrozenPages pages(*store_, slot_, *snapshot_);
-    return dump_stored(key(), &pages, now_ms, compress);
+    return dump_stored(key(), pages().get(), now_ms, compress);
 }
 
 void FrozenValue::release() {

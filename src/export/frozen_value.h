@@ -2,6 +2,7 @@
 // copies only the key's record. A page is copied when a command first changes it (keyspace/page_snapshots.h).
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,11 +14,13 @@ namespace torc {
 
 class FrozenValue {
   public:
-    /// `key` must own pages, and the caller holds their lock. Call release() once afterwards.
-    FrozenValue(Store& store, PageSnapshots& snapshots, const StoredKey& key);
+    /// `key` must own pages, and the caller holds the lock of their `home`. Call release() once afterwards.
+    FrozenValue(Store& store, PageSnapshots& snapshots, const StoredKey& key, PagePlace home);
 
     /// The key's record as it was. The view lives as long as this object.
     StoredKey key() const;
+    /// The pages as they were. Each read takes the shard's lock briefly. Valid until release().
+    std::unique_ptr<ReadOnlyPages> pages() const;
     /// As dump_stored(). Takes the shard's lock briefly for each page, so the caller must hold no lock.
     std::optional<DumpedKey> dump(int64_t now_ms, bool compress) const;
     /// Frees the copied pages, and lets the store free a deleted value. The caller must hold no lock.
@@ -27,7 +30,8 @@ class FrozenValue {
     Store* store_;
     PageSnapshots* snapshots_;
     PageSnapshot* snapshot_;
-    SlotId slot_;
+    DbId db_;      // of the key
+    SlotId slot_;  // of the pages
     int64_t expire_at_ms_;
 };
 

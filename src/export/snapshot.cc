@@ -58,9 +58,9 @@ std::optional<DumpedKey> Snapshot::dump(const StoredKey& key, std::string_view n
     return dumped;
 }
 
-bool Snapshot::freeze(const StoredKey& key, std::string_view name) {
+bool Snapshot::freeze(const StoredKey& key, std::string_view name, PagePlace home) {
     if (!page_owner(key.type, key.value)) return false;
-    Frozen frozen{std::string(name), FrozenValue(store_, pages_, key)};
+    Frozen frozen{std::string(name), FrozenValue(store_, pages_, key, home)};
     const std::lock_guard guard(mutex_);
     frozen_.push_back(std::move(frozen));
     return true;
@@ -71,20 +71,20 @@ void Snapshot::add_key(unsigned db, std::string_view name, const DumpedKey& valu
     terms_.out->add_key(db, name, value.payload, value.expire_at_ms);
 }
 
-void Snapshot::write(StoredKey key, std::string_view name, Names& seen) {
+void Snapshot::write(const StoredKey& key, std::string_view name, Names& seen) {
     const auto [place, is_new] = seen.emplace(name);
     if (!is_new) return;
-    const ShardId shard = shard_of(key.slot);
+    PagePlace home{key.db, key.slot};
     if (const auto owner = page_owner(key.type, key.value))
-        key.slot = store_.home_of_pages(key.db, key.slot, owner->collection);
-    std::unique_lock home(store_.shard_lock(shard_of(key.slot)), std::defer_lock);
+        home = store_.home_of_pages(home, owner->collection);
+    std::unique_lock home_lock(store_.shard_lock(shard_of(home.slot)), std::defer_lock);
     // Waiting with a lock held could deadlock with a script.
-    if (shard_of(key.slot) != shard && !home.try_lock()) {
+    if (shard_of(home.slot) != shard_of(key.slot) && !home_lock.try_lock()) {
         seen.erase(place);
-        missed_lock_ = shard_of(key.slot);
+        missed_lock_ = shard_of(home.slot);
         return;
     }
-    if (freeze(key, name)) return;
+    if (freeze(key, name, home)) return;
     if (const auto dumped = dump(key, name)) add_key(logical_[key.db], name, *dumped);
 }
 
@@ -187,9 +187,8 @@ void Snapshot::keep(DbId physical, const KeyRef& key) {
     const Lookup found = store_.lookup(physical, key);
     if (found.state != Lookup::State::resident) return;  // there is none, so far
     const Record& record = *found.record;
-    const StoredKey stored{physical, store_.home_of_key(physical, key), record.type(), record.value(),
-                           record.expire_at_ms()};
-    if (freeze(stored, key.bytes)) return;
+    const StoredKey stored{physical, key.slot, record.type(), record.value(), record.expire_at_ms()};
+    if (freeze(stored, key.bytes, store_.home_of_key(physical, key))) return;
     auto dumped = dump(stored, key.bytes);
     if (!dumped) return;
     std::unique_lock lock(mutex_);

@@ -84,10 +84,10 @@ class Snapshot final : public PastValues {
     std::optional<DumpedKey> dump(const StoredKey& key, std::string_view name,
                                   const FrozenValue* frozen = nullptr);
     /// Returns false, and does nothing, if the value has no pages.
-    bool freeze(const StoredKey& key, std::string_view name);
+    bool freeze(const StoredKey& key, std::string_view name, PagePlace home);
     void add_key(unsigned db, std::string_view name, const DumpedKey& value);
     /// For the walk. `key.slot` is the key's own.
-    void write(StoredKey key, std::string_view name, Names& seen);
+    void write(const StoredKey& key, std::string_view name, Names& seen);
     void write_cold(DbId physical, LogAddress address, Names& seen);
     void write_kept();
     void write_frozen();

@@ -18,15 +18,6 @@ namespace {
 
 /// What an index entry takes of its bucket on average, for MEMORY USAGE.
 constexpr uint64_t kIndexBytesPerKey = 12;
-/// RENAME copies a collection of so few pages to the key's new slot, which saves later commands a second lock.
-constexpr PageNumber kMostPagesCopied = 16;
-
-/// The record of a hash expires with its last field; what was set for the key stands in the value.
-int64_t key_expiry(const Record* record) {
-    if (record->has_expiry() && record->type() == ValueType::hash)
-        if (const auto end = hash_end(record->value())) return end->key_expire_at_ms;
-    return record->expire_at_ms();
-}
 
 /// Strings in parts that the running command reads as wholes, until finish(). A set, because a command may name
 /// one key any number of times.
@@ -44,6 +35,12 @@ KeyRef make_key_ref(std::string_view key, uint64_t seed) {
 
 KeyRef make_key_ref(std::string_view name, SlotId slot, uint64_t seed) {
     return {name, hash64(name, seed), slot};
+}
+
+int64_t StoreKeyspace::key_expiry(const Record* record) {
+    if (record->has_expiry() && record->type() == ValueType::hash)
+        if (const auto end = hash_end(record->value())) return end->key_expire_at_ms;
+    return record->expire_at_ms();
 }
 
 KeyRef StoreKeyspace::other_ref(std::string_view key) {
@@ -269,14 +266,14 @@ void StoreKeyspace::set_expiry(std::string_view key, int64_t at_ms) {
 // Store::kUndeclaredKeys, such as a script, can have to wait in widen().
 
 void StoreKeyspace::tell_past(const KeyRef& key) {
-    if (run_.store.has_moved_pages()) run_.locks.widen(shard_of(run_.store.home_of_key(physical_, key)));
+    if (run_.store.has_moved_pages()) run_.locks.widen(shard_of(run_.store.home_of_key(physical_, key).slot));
     run_.past->keep(physical_, key);
 }
 
 PageSet& StoreKeyspace::open_pages(const KeyRef& key, uint64_t collection) {
-    const SlotId home = run_.store.home_of_pages(physical_, key.slot, collection);
-    if (__builtin_expect(home != key.slot, 0)) run_.locks.widen(shard_of(home));
-    return run_.pages.open(physical_, home, collection);
+    const PagePlace home = run_.store.home_of_pages({physical_, key.slot}, collection);
+    if (__builtin_expect(home.slot != key.slot, 0)) run_.locks.widen(shard_of(home.slot));
+    return run_.pages.open(home.db, home.slot, collection);
 }
 
 PageSet* StoreKeyspace::pages(std::string_view key, std::string_view record) {
@@ -317,28 +314,6 @@ void StoreKeyspace::copy(std::string_view from, Keyspace& target, std::string_vi
     const std::string record =
         with_own_pages(ref(from), *owner, static_cast<StoreKeyspace&>(target), ref(to));
     target.put(to, type, record, expire_at_ms);
-}
-
-void StoreKeyspace::rename(std::string_view from, std::string_view to) {
-    const Record* const source = existing(from);
-    const KeyRef at = ref(from);
-    const SlotId new_slot = ref(to).slot;
-    const auto owner = page_owner(source->type(), source->value());
-    const bool is_few = owner && owner->bound <= kMostPagesCopied && source->type() != kLargeString;
-    if (!owner || (is_few && at.slot != new_slot)) {
-        copy(from, *this, to);
-        erase(from);
-        return;
-    }
-    keep_past(at);
-    if (source->type() == ValueType::stream) note_ready(from);
-    put(to, source->type(), source->value(), key_expiry(source));
-    run_.store.pass_pages_on(run_.batch, physical_, at.slot, new_slot, owner->collection);
-    run_.store.erase(run_.batch, physical_, at, record(at), Store::Removal::moved);
-    cached_ = at;
-    cached_record_ = nullptr;
-    changed(at);
-    note(KeyChange::What::removed, from);
 }
 
 uint64_t StoreKeyspace::idle_seconds(std::string_view key) {
@@ -390,13 +365,15 @@ bool StoreKeyspace::holds(DbId physical, std::string_view key) const {
 
 void StoreKeyspace::flush(bool lazily) {
     const uint64_t keys = run_.store.db_size(physical_);
-    if (run_.past != nullptr && keys != 0) run_.past->spoil();
+    // A snapshot may still need the pages of a key that was deleted or moved away.
+    if (run_.past != nullptr && keys + run_.store.db_size(pages_of(physical_)) != 0) run_.past->spoil();
     finish();
     for (unsigned shard = 0; shard < kShards; ++shard)
         run_.watches.touch_db(static_cast<ShardId>(shard), watch_db(), [&](std::string_view key) {
             return holds(physical_, key) ? WatchTable::Fate::removed : WatchTable::Fate::untouched;
         });
     KeyspaceCounters::add(run_.counters.changes, keys);
+    erase_moved_keys();
     run_.store.flush_db(run_.batch, physical_, lazily);
     note(KeyChange::What::flushed, {});
     if (run_.has_waiting()) run_.ready_dbs.push_back(watch_db());

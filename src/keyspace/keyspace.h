@@ -162,6 +162,8 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     PageSet* pages(std::string_view key, std::string_view record) override;
     void rename(std::string_view from, std::string_view to) override;
     void copy(std::string_view from, Keyspace& target, std::string_view to) override;
+    bool move(std::string_view key, Keyspace& target) override;
+    std::optional<Result<void>> prepare_flush(bool flushes_all) override;
 
     uint64_t idle_seconds(std::string_view key) override;
     unsigned frequency(std::string_view key) override;
@@ -207,6 +209,12 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     Value shown_string(std::string_view key, const Value& in_parts, unsigned traces);
     std::string with_own_pages(const KeyRef& from, const PageOwner& owner, const StoreKeyspace& target,
                                const KeyRef& to);
+    /// Gives the value to another key. Returns false, with nothing done, if it is small and should be copied.
+    bool hand_over(std::string_view from, StoreKeyspace& target, std::string_view to);
+    /// Deletes the keys of this database whose pages are in another. All shards are locked.
+    void erase_moved_keys();
+    /// The record of a hash expires with its last field; what was set for the key stands in the value.
+    static int64_t key_expiry(const Record* record);
     void count_look(std::string_view key, bool hit) {
         KeyspaceCounters::add(hit ? run_.counters.hits : run_.counters.misses);
         if (hit || !run_.news.any_wish()) return;
@@ -227,7 +235,7 @@ class StoreKeyspace : public Keyspace, public LargeValues {
             tell_past(key);
     }
     void tell_past(const KeyRef& key);
-    /// The pages of a key's value, in whichever slot they are.
+    /// The pages of a key's value, wherever they are.
     PageSet& open_pages(const KeyRef& key, uint64_t collection);
     /// Name and type of an entry, or nothing when it's expired or still has to be read.
     virtual std::optional<ColdName> name_of(Record* record, LogAddress address);

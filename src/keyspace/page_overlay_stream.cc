@@ -4,17 +4,16 @@
 // rest in place, and unloads them again window by window.
 //
 // Changed pages can't be unloaded, because a command's changes reach the log in one frame. When they become
-// too many, the value is copied to a *draft*: new pages that no key names yet, and that a restart would free.
+// too many, the value is copied to a draft (page_draft.h).
 // The command goes on in the draft, whose pages are logged and unloaded window by window. Its last frame
 // gives the key the draft and condemns the old pages, so the command is still atomic.
 #include <algorithm>
-#include <thread>
 #include <utility>
 
-#include "base/thread_rng.h"
 #include "keyspace/cold_fetch.h"
 #include "keyspace/key_refused.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/page_draft.h"
 #include "keyspace/page_overlay.h"
 #include "keyspace/stored_pages.h"
 
@@ -32,75 +31,6 @@ constexpr std::string_view kNoRoomForDraft =
     "OOM this command changes more of a value than 'maxmemory' allows, and the disk takes no copy of it";
 
 }  // namespace
-
-/// The pages of a collection that will be a key's once the command has succeeded. The key's shard is locked.
-class PageDraft {
-  public:
-    PageDraft(Store& store, DbId db, const KeyRef& key, int64_t now_ms)
-        : store_(store), db_(db), slot_(key.slot), key_(key.bytes), owner_{thread_rng().next(), 0} {
-        store_.begin(batch_, now_ms);
-    }
-
-    uint64_t collection() const { return owner_.collection; }
-    SlotId slot() const { return slot_; }
-    uint64_t unwritten_bytes() const { return batch_.byte_size(); }
-
-    /// Makes a restart free the pages below `bound`. Call it before writing them.
-    void cover(PageNumber bound) {
-        if (bound <= owner_.bound) return;
-        if (owner_.bound != 0) erase_mark(batch_);
-        owner_.bound = bound;
-        store_.mark_unnamed_pages(batch_, db_, slot_, owner_);
-    }
-
-    /// Replaces or erases a page that is new or in RAM.
-    void set(PageNumber page, const std::optional<std::string>& bytes) {
-        const PageName name(collection(), page);
-        const KeyRef key = name.ref(slot_, store_.hash_seed());
-        Record* const old = store_.lookup(pages_of(db_), key).record;
-        if (bytes)
-            unwritten_.push_back(store_.put(batch_, pages_of(db_), key, old, kPageType, *bytes, kNoExpiry));
-        else if (old != nullptr)
-            store_.erase(batch_, pages_of(db_), key, old, Store::Removal::deleted);
-    }
-
-    /// Logs and unloads the pages that were set, each at most once. Returns false if the disk takes no more.
-    bool write() {
-        Log& log = store_.log();
-        store_.commit(batch_);
-        while (!log.flush() && log.state() == Log::State::ok) std::this_thread::yield();
-        for (Record* const record : std::exchange(unwritten_, {}))
-            store_.unload(pages_of(db_), slot_, record);
-        return log.state() == Log::State::ok && log.growth(kMostWindowBytes / 16) != Log::Growth::refused;
-    }
-
-    /// Keeps the pages if the key names them now, and frees them otherwise. `batch`: the command's.
-    void finish(WriteBatch& batch, bool is_stored) {
-        store_.commit(batch_);
-        const Record* const root = store_.lookup(db_, make_key_ref(key_, slot_, store_.hash_seed())).record;
-        const auto named = root == nullptr ? std::nullopt : page_owner(root->type(), root->value());
-        if (is_stored && named && named->collection == collection())
-            erase_mark(batch);
-        else
-            store_.free_unnamed_pages(db_, slot_, owner_);
-    }
-
-  private:
-    void erase_mark(WriteBatch& batch) {
-        const PageName name(collection(), PageName::kCondemned);
-        const KeyRef key = name.ref(slot_, store_.hash_seed());
-        store_.erase(batch, pages_of(db_), key, store_.lookup(pages_of(db_), key).record,
-                     Store::Removal::deleted);
-    }
-
-    Store& store_;
-    const DbId db_;
-    const SlotId slot_;
-    const std::string key_;
-    PageOwner owner_;
-    WriteBatch batch_;
-    std::vector<Record*> unwritten_;
-};
 
 class PageOverlay::Stream {
   public:
@@ -189,7 +119,8 @@ class PageOverlay::Stream {
     /// A draft costs a copy of the whole value. A change to a small part of a huge one may fill maxmemory
     /// instead.
     void move_to_draft_if_worth() {
-        const auto db = static_cast<DbId>(changed_->db_);
+        const auto moved = store_.moved_keys().find(changed_->collection_);
+        const DbId db = moved ? moved->place.db : static_cast<DbId>(changed_->db_);
         const KeyRef key = make_key_ref(key_, store_.hash_seed());
         const Record& root = *store_.lookup(db, key).record;
         const PageNumber bound = page_owner(root.type(), root.value())->bound;

@@ -28,9 +28,8 @@ std::optional<StoredPages> pages_of_copy(const KeyCopy& copy) {
     const auto owner = page_owner(copy.type, copy.value);
     if (!owner) return std::nullopt;
     Store& store = copy.node->store();
-    return std::optional<StoredPages>(std::in_place, store,
-                                      store.home_of_pages(copy.db, copy.slot, owner->collection),
-                                      owner->collection, nullptr, copy.db);
+    const PagePlace home = store.home_of_pages({copy.db, copy.slot}, owner->collection);
+    return std::optional<StoredPages>(std::in_place, store, home.slot, owner->collection, nullptr, home.db);
 }
 
 bool has_passed(int64_t expire_at_ms, int64_t ms) {

@@ -184,6 +184,21 @@ TEST_F(PagedSnapshotTest, FindsPagesThatStayedInAnotherSlot) {
     EXPECT_EQ(written(), before);
 }
 
+TEST_F(PagedSnapshotTest, FindsPagesThatStayedInAnotherDatabase) {
+    start({"--rdbcompression", "no"});
+    Connection& client = connect();
+    fill(client);
+    client(
+        "COPY text walked DB 4\nCOPY text changed DB 4\nSELECT 4\nMOVE walked 3\nMOVE changed 3\nSELECT 3");
+    const auto before =
+        dumped(client, {"3:hash", "3:zset", "3:set", "3:list", "3:text", "3:walked", "3:changed"});
+    ASSERT_EQ(node->core().store->moved_keys().in_database(3).size(), 2U);
+    begin();
+    client("SELECT 3\nSETRANGE changed 30000 END");
+    finish();
+    EXPECT_EQ(written(), before);
+}
+
 TEST_F(PagedSnapshotTest, AWriteReadsOnlyThePageThatItChanges) {
     start();
     fill(connect());

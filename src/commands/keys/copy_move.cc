@@ -47,8 +47,7 @@ void move(Call& call) {
     if (!has_key(call.keys, key, Keyspace::kUsed)) return call.reply.integer(0);
     Keyspace& target = call.keys.in_db(*db);
     if (has_key(target, key)) return call.reply.integer(0);
-    copy_value(call.keys, key, target, key);
-    call.keys.erase(key);
+    move_value(call.keys, key, target);
     call.reply.integer(1);
 }
 

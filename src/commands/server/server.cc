@@ -14,6 +14,7 @@
 #include "commands/families.h"
 #include "commands/followers.h"
 #include "commands/following.h"
+#include "commands/large_values.h"
 #include "commands/node_view.h"
 #include "resp/number.h"
 
@@ -36,9 +37,19 @@ std::optional<bool> lazily(Call& call) {
     return std::nullopt;
 }
 
+/// Returns false after replying with an error.
+bool prepare_flush(Call& call, Keyspace& keys, bool flushes_all) {
+    LargeValues* const large = keys.large_values();
+    const auto prepared = large == nullptr ? Result<void>() : large->prepare_flush(flushes_all);
+    if (prepared && *prepared) return true;
+    // The reply of an unfinished command is taken back, but only an error keeps it from Redis replicas.
+    call.reply.error("ERR " + (prepared ? prepared->error().message : "unfinished"));
+    return false;
+}
+
 void flushdb(Call& call) {
     const auto lazy = lazily(call);
-    if (!lazy) return;
+    if (!lazy || !prepare_flush(call, call.keys, false)) return;
     call.keys.flush(*lazy);
     call.reply.ok();
 }
@@ -46,6 +57,8 @@ void flushdb(Call& call) {
 void flushall(Call& call) {
     const auto lazy = lazily(call);
     if (!lazy) return;
+    for (unsigned db = 0; db < call.keys.databases(); ++db)
+        if (!prepare_flush(call, call.keys.in_db(db), true)) return;
     for (unsigned db = 0; db < call.keys.databases(); ++db) call.keys.in_db(db).flush(*lazy);
     call.reply.ok();
 }

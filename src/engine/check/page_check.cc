@@ -41,20 +41,20 @@ class PageCounter {
     bool has_pages() const { return !pages_.empty(); }
 
     PageCount count() const {
-        std::unordered_map<std::string, bool> named;  // by database and collection; true: condemned
+        std::unordered_map<uint64_t, bool>
+            named;  // by collection, which may be in any database; true: condemned
         for (const auto& [name, newest] : owners_)
-            if (is_live(name, newest) && newest.collection != 0)
-                named.emplace(collection_in(name, newest.collection), false);
+            if (is_live(name, newest) && newest.collection != 0) named.emplace(newest.collection, false);
         for (const auto& [name, newest] : pages_)
             if (is_live(name, newest) && newest.number == PageName::kCondemned)
-                named[collection_in(name, newest.collection)] = true;
+                named[newest.collection] = true;
         PageCount sum;
         for (const auto& [name, newest] : pages_) {
             if (!is_live(name, newest) || newest.number >= PageName::kHome ||
                 newest.collection == kPositionCollection)
                 continue;
             ++sum.pages;
-            const auto found = named.find(collection_in(name, newest.collection));
+            const auto found = named.find(newest.collection);
             if (found == named.end())
                 ++sum.orphans;
             else
@@ -76,11 +76,6 @@ class PageCounter {
     }
     static std::string name_of(const RecordView& record) {
         return std::string(1, static_cast<char>(record.db)).append(record.key);
-    }
-    static std::string collection_in(const std::string& name, uint64_t collection) {
-        std::string text(1, name[0]);
-        append_le(text, collection);
-        return text;
     }
     static void keep_newest(Newest& newest, const RecordView& record) {
         if (record.lsn < newest.lsn) return;

@@ -12,7 +12,8 @@
 // freed in the background, and the record that condemned them last (Store::free_pages_step).
 //
 // RENAME leaves the pages in their slot, their *home*. A record under the number kHome, in the key's new
-// slot, then holds the home's number (2 bytes). A command on such a key holds the locks of both slots.
+// slot, then says where the home is. A command on such a key holds the locks of both slots. MOVE leaves the
+// pages in their database in the same way.
 #pragma once
 
 #include <array>
@@ -46,6 +47,14 @@ class PageName {
 
   private:
     std::array<char, kBytes> bytes_;
+};
+
+/// Where a key is, or its pages.
+struct PagePlace {
+    DbId db = 0;  // physical
+    SlotId slot = 0;
+
+    bool operator==(const PagePlace&) const = default;
 };
 
 /// No value has this number. Its records are the positions of consensus groups (keyspace/entries).

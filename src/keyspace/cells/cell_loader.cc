@@ -14,6 +14,7 @@
 #include "keyspace/cells/shard_tally.h"
 #include "keyspace/keyspace.h"
 #include "repl/paged/history_ledger.h"
+#include "repl/paged/paged_cell.h"
 #include "types/elements.h"
 #include "types/hash/hash_value.h"
 #include "types/large_string.h"
@@ -228,16 +229,16 @@ class Loader {
         const KeyRef key = make_key_ref(large.key, store_.hash_seed());
         const std::lock_guard guard(store_.shard_lock(key.shard()));
         const uint64_t collection = page_owner(large.type, large.record)->collection;
-        const SlotId home = store_.home_of_pages(large.db, key.slot, collection);
-        const auto home_lock = lock_if_other(home, key);
+        const PagePlace home = store_.home_of_pages({large.db, key.slot}, collection);
+        const auto home_lock = lock_if_other(home.slot, key);
         WriteBatch batch;
         PageOverlay overlay(store_, batch, now_ms_);
         overlay.cold.read_in_place = true;
         if (is_module_type(large.type))
-            return check_module_value(large, overlay.open(large.db, home, collection));
+            return check_module_value(large, overlay.open(home.db, home.slot, collection));
         uint64_t weight = 0;
         try {
-            const Elements elements(large.type, large.record, &overlay.open(large.db, home, collection));
+            const Elements elements(large.type, large.record, &overlay.open(home.db, home.slot, collection));
             for (const Element& element : elements.all())
                 weight += element.name.size() + element.value.size() + kElementWeight;
         } catch (const PageIsDamaged&) {
@@ -292,9 +293,9 @@ class Loader {
     void leave_pages(WriteBatch& batch, DbId db, const KeyRef& key, Record* record, const PageOwner& owner) {
         PageOverlay overlay(store_, batch, now_ms_);
         overlay.cold.read_in_place = true;
-        const SlotId home = store_.home_of_pages(db, key.slot, owner.collection);
-        const auto home_lock = lock_if_other(home, key);
-        PageSet& pages = overlay.open(db, home, owner.collection);
+        const PagePlace home = store_.home_of_pages({db, key.slot}, owner.collection);
+        const auto home_lock = lock_if_other(home.slot, key);
+        PageSet& pages = overlay.open(home.db, home.slot, owner.collection);
         const ValueType type = record->type() == kLargeString ? ValueType::string : record->type();
         if (is_sibling_type(type)) {
             const LargeString text(pages, record->value());

@@ -91,7 +91,7 @@ bool keys_are_resident(WorkerCore& worker, ClientCore& client, bool other_dbs) {
 bool lock_page_homes(WorkerCore& worker, DbId db, Lsn& seen) {
     Store& store = worker.run.store;
     for (const KeyRef& key : worker.run.known) {
-        const ShardId home = shard_of(store.home_of_key(db, key));
+        const ShardId home = shard_of(store.home_of_key(db, key).slot);
         if (home == key.shard()) continue;
         if (!worker.locks.try_add(home)) return false;
         seen = std::max(seen, store.shard_lsn(home));

@@ -148,8 +148,8 @@ void prefetch_pages(WorkerCore& worker, const Prepared& first) {
     if (!owner) return;
     const std::span commands(&first, first.same_key + size_t{1});
     const uint64_t luck = run.pages.luck;
-    const SlotId home = run.store.home_of_pages(run.found.db, run.found.key.slot, owner->collection);
-    PageSet& pages = run.pages.open(run.found.db, home, owner->collection);
+    const PagePlace home = run.store.home_of_pages({run.found.db, run.found.key.slot}, owner->collection);
+    PageSet& pages = run.pages.open(home.db, home.slot, owner->collection);
     run.pages.cold.is_skipped = true;
     try {
         if (record->type() == ValueType::cell)
