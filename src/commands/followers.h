@@ -1,5 +1,5 @@
 // Servers that follow this one as redis-server replicas do, and tools that read its data or its changes that
-// way. Implemented by node/; a node of a cluster gives only its functions. Any thread.
+// way. Implemented by node/. Any thread.
 #pragma once
 
 #include <cstdint>
@@ -46,6 +46,7 @@ class Followers {
         std::optional<int64_t> good_replicas;  // within min-replicas-max-lag, if min-replicas-to-write is set
         std::string stream;
         uint64_t offset = 0;
+        uint64_t unsent_keys = 0;  // on a cluster: changed, but not in the stream yet
         bool has_backlog = false;
         uint64_t first_offset = 0, backlog_bytes = 0;
         uint64_t full_syncs = 0, partial_syncs = 0, refused_partial_syncs = 0;

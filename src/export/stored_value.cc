@@ -23,8 +23,7 @@ std::string dump(const StoredKey& key, PageSet* pages, int64_t now_ms, bool comp
 
 }  // namespace
 
-std::optional<DumpedKey> dump_stored(const StoredKey& key, ReadOnlyPages* pages, int64_t now_ms,
-                                     bool compress) {
+std::optional<DumpedKey> dump_stored(const StoredKey& key, PageSet* pages, int64_t now_ms, bool compress) {
     try {
         return DumpedKey{dump(key, pages, now_ms, compress), expiry_of(key)};
     } catch (const ReadOnlyPages::Missing&) {

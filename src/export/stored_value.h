@@ -27,7 +27,6 @@ struct DumpedKey {
 
 /// `pages` is null if the record names none. Returns nothing when a page can't be read any more. Fields that
 /// have expired by `now_ms` are left out.
-std::optional<DumpedKey> dump_stored(const StoredKey& key, ReadOnlyPages* pages, int64_t now_ms,
-                                     bool compress);
+std::optional<DumpedKey> dump_stored(const StoredKey& key, PageSet* pages, int64_t now_ms, bool compress);
 
 }  // namespace torc

@@ -27,7 +27,8 @@ void PageSnapshots::expire(Store& store, int64_t now_ms) {
         if (!lock) continue;
         // The clock may have been set back.
         for (auto next = shards_[shard].begin(); next != shards_[shard].end();)
-            if (const PageSnapshot& snapshot = *next++; std::abs(now_ms - snapshot.used_ms) > kIdleMs)
+            if (const PageSnapshot& snapshot = *next++;
+                snapshot.used_ms != 0 && std::abs(now_ms - snapshot.used_ms) > kIdleMs)
                 close(store, shard, snapshot);
     }
 }

@@ -20,7 +20,7 @@ namespace torc {
 struct PageSnapshot {
     uint64_t number = 0;
     std::string head;
-    int64_t used_ms = 0;
+    int64_t used_ms = 0;  // 0: expire() never closes it
     PageCheck check = {};
     PageCopies earlier = {};
     int64_t bytes = 0;                 // counted in the store's memory

@@ -13,6 +13,7 @@
 #include "node/log_progress.h"
 #include "node/node.h"
 #include "node/node_parts.h"
+#include "node/psync/command_source.h"
 #include "node/saving/redis_files.h"
 
 namespace torc {
@@ -126,7 +127,8 @@ Result<void> Node::open_store() {
     core_->disk_free_bytes = disk.free_bytes(options.directory).value_or(0);
     core_->snapshots = std::make_unique<Snapshots>(*core_->store, core_->config, core_->environment.clock,
                                                    parts_->faces.functions(), core_->news_wishes);
-    core_->followers.attach(*core_->store, *core_->snapshots);
+    core_->followers.attach(*core_->store,
+                            std::make_unique<CommandSource>(*core_->snapshots, core_->news_wishes));
     const bool on_cluster = live.cluster_enabled.load();
     if (!has_own_data && !on_cluster)
         parts_->redis_data = torc::redis_data(disk, core_->config);

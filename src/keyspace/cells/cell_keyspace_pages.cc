@@ -83,6 +83,7 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     write_delta(patch_, *delta);
     opened.recorder.clear();
     store_head(key, opened.pages->all, head, next);
+    run_.cells->note_delta(key, patch_);
 
     if (!run_.is_linearizable) {
         DeltaBacklog& backlog = run_.cells->cluster().deltas;
@@ -168,6 +169,7 @@ size_t CellKeyspace::take_deltas(std::span<const std::string_view> pairs) {
     for (size_t i = 0; i < deltas.size(); ++i) {
         cluster.stamps.observe(deltas[i].dot.stamp, run_.now_ms + StampClock::kObserveAheadMs);
         cluster.deltas.add(key.shard(), key.bytes, pairs[2 * i + 1], {nullptr, run_.now_ms});
+        run_.cells->note_delta(key, pairs[2 * i + 1]);
     }
     return deltas.size();
 }

@@ -92,6 +92,7 @@ void CellStore::account(const KeyRef& key, const CellFacts* before, const CellFa
         one(after, after != nullptr && after->has_ttl) - one(before, before != nullptr && before->has_ttl);
     if (keys != 0 || with_expiry != 0) cells.by_db.add(split_cell_name(key.bytes).db, keys, with_expiry);
     add(cells.keys, keys);
+    add(cells.slot_keys[key.slot % kSlotsPerShard], keys);
     add(cells.tombstones, one(after, !lives) - one(before, !lived));
     add(cells.with_expiry, with_expiry);
     add(cells.with_siblings, one(after, after != nullptr && after->has_siblings) -
@@ -204,6 +205,8 @@ Record* CellStore::replace(WriteBatch& batch, const KeyRef& key, Record* old, st
     const CellFacts after = cell_facts(key.bytes, view);
     account(key, old != nullptr ? &before : nullptr, &after);
     if (cluster_.changed_keys.wanted()) cluster_.changed_keys.note(split_cell_name(key.bytes).key);
+    if (CellObserver* const told = observer(); __builtin_expect(told != nullptr, 0))
+        told->on_change(key, old != nullptr ? old->value() : std::string_view(), cell);
     if (!after.exists && store_.log_enabled()) {
         ShardDues& dues = cluster_.dues[key.shard()];
         const DueIndex::Ref ref = DueIndex::ref_of(key);
@@ -216,6 +219,8 @@ Record* CellStore::replace(WriteBatch& batch, const KeyRef& key, Record* old, st
 void CellStore::forget(WriteBatch& batch, const KeyRef& key, Record* record) {
     const CellFacts before = cell_facts(key.bytes, CellView::of_valid(record->value()));
     account(key, &before, nullptr);
+    if (CellObserver* const told = observer(); told != nullptr && before.exists)
+        told->on_change(key, record->value(), {});
     store_.erase(batch, 0, key, record, Store::Removal::deleted);
 }
 
@@ -228,6 +233,7 @@ bool CellStore::lose(WriteBatch& batch, const KeyRef& key, LogAddress address, c
     if (!store_.erase_cold(batch, 0, key, address, damaged, Store::Removal::deleted)) return false;
     const CellFacts before = facts_of_damaged(key, damaged.value_length);
     account(key, &before, nullptr);
+    if (CellObserver* const told = observer()) told->on_change(key, {}, {});
     cluster_.forest_of(cluster_.placement.copies(key.bytes)).spoil(key.slot, key.bytes);
     return true;
 }

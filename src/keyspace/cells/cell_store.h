@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "engine/store.h"
+#include "keyspace/cell_observer.h"
 #include "keyspace/cells/cell_undo.h"
 #include "keyspace/cluster_state/cluster_core.h"
 
@@ -45,6 +46,10 @@ class CellStore {
     /// the old cell, if the caller has one.
     Record* replace(WriteBatch& batch, const KeyRef& key, Record* old, std::string_view cell,
                     const CellView& view, const CellView* of_old = nullptr);
+    /// Call it after replace() with each delta that has led to the new cell.
+    void note_delta(const KeyRef& key, std::string_view delta) {
+        if (CellObserver* const told = observer()) told->on_delta(key, delta);
+    }
     /// Whatever its size. It stays as it is unless it's one collection or one string.
     Record* force_into_pages(WriteBatch& batch, const KeyRef& key, Record* whole);
     /// This node's copy goes, and nothing is said to anybody: it has been handed to those it belongs to, or
@@ -89,6 +94,7 @@ class CellStore {
     void unload_tombstones(ShardId shard);
 
   private:
+    CellObserver* observer() const { return cluster_.observer.load(std::memory_order_relaxed); }
     /// Returns the head; empty when the cell can't have pages.
     std::string store_pages(WriteBatch& batch, const KeyRef& key, std::string_view whole);
     void account(const KeyRef& key, const CellFacts* before, const CellFacts* after);

@@ -37,6 +37,7 @@
 
 namespace torc {
 
+class CellObserver;
 class GroupTable;
 class PageSnapshots;
 class ReapingRounds;
@@ -118,6 +119,7 @@ struct ShardCells {
     std::atomic<int64_t> tombstone_bytes{0};   // of those
     std::atomic<int64_t> foreign_since_ms{0};  // since when there has been data of a shard that isn't ours
     DatabaseSizes by_db;
+    std::array<std::atomic<int64_t>, kSlotsPerShard> slot_keys{};  // `keys`, by slot % kSlotsPerShard
 };
 
 /// What one shard's cells have to come. Under the shard's lock but for the atomics.
@@ -175,6 +177,8 @@ class ClusterCore {
     DeadlineExtensions extensions;
     SwitchRequest switch_request;
     ChangedKeys changed_keys;
+    /// Set with all shards locked, and cleared at any time. The observer outlives all writes.
+    std::atomic<CellObserver*> observer{nullptr};
     TrackingPeers tracking_peers{changed_keys};
     const std::unique_ptr<ReapingRounds> rounds;
     /// The consensus groups. None may be used while the node is loading.

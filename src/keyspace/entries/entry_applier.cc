@@ -176,6 +176,7 @@ bool EntryApplier::replay(const KeyChange& change) {
     // The head is stored even on the way to a whole cell: its bound says which pages are to be freed.
     record = cells_.replace(batch_, key, record, head_, CellView::of_valid(head_));
     if (whole) cells_.replace(batch_, key, record, *whole, CellView::of_valid(*whole));
+    cells_.note_delta(key, change.cell);
     cluster_.stamps.observe(delta.dot.stamp, now_ms_ + StampClock::kObserveAheadMs);
     return true;
 }

@@ -24,6 +24,8 @@ class ChangeDraft {
     void add(DbId db, std::initializer_list<std::string_view> words) {
         add(db, std::span(words.begin(), words.size()));
     }
+    /// Appends the commands of another draft.
+    void add(const ChangeDraft& more);
 
     bool empty() const { return commands_ == 0; }
     size_t commands() const { return commands_; }  // SELECTs between them don't count
@@ -33,6 +35,8 @@ class ChangeDraft {
     void clear();
 
   private:
+    void select(DbId db);
+
     std::string text_;
     size_t commands_ = 0;
     DbId first_db_ = 0, last_db_ = 0;

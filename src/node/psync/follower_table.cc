@@ -30,11 +30,11 @@ constexpr size_t kPieceBytes = 512 * 1024;
 constexpr int64_t kCheckMs = 1000, kOwnPauseMs = 3 * kCheckMs;
 constexpr double kSigns = 1000;  // of life, while the file is made
 
-std::string new_stream_id() {
+std::string new_stream_id(std::string id = {}) {
     std::array<std::byte, 20> bytes;
     fill_secure_random(bytes);
-    std::string id;
     for (const std::byte byte : bytes) id += fmt::format("{:02x}", static_cast<unsigned>(byte));
+    id.resize(2 * bytes.size());
     return id;
 }
 
@@ -64,9 +64,9 @@ FollowerTable::FollowerTable(const Config& config, const Clock& clock, Disk& dis
       own_primary_(own_primary),
       wishes_(wishes) {}
 
-void FollowerTable::attach(Store& store, Snapshots& snapshots) {
+void FollowerTable::attach(Store& store, std::unique_ptr<ReplicaSource> source) {
     store_ = &store;
-    snapshots_ = &snapshots;
+    source_ = std::move(source);
 }
 
 // ---- who they are
@@ -113,17 +113,26 @@ bool FollowerTable::continues(std::string_view stream, int64_t offset) const {
     return has >= stream_.first() && has <= stream_.end();
 }
 
-void FollowerTable::begin_stream() {
-    if (id_.empty()) id_ = new_stream_id();
-    wishes_.fetch_or(KeyNews::kFollowed);
+void FollowerTable::begin_stream(WorkerHost& host) {
+    if (id_.empty()) {
+        id_ = new_stream_id(source_->stream_prefix());
+        source_->start(host);
+    }
     stream_.begin_anew();
 }
 
+void FollowerTable::end_stream() {
+    source_->stop();
+    id_.clear();
+    stream_.trim(stream_.end());
+    bytes_.store(stream_.bytes(), std::memory_order_relaxed);
+}
+
 void FollowerTable::begin_snapshot(WorkerHost& host, bool field_expiry) {
-    begin_stream();
+    begin_stream(host);
     std::string path = fmt::format("{}/export-{:016x}.tmp", config_.text("dir"),
                                    static_cast<uint64_t>(clock_.monotonic_ns()));
-    job_ = std::make_shared<SnapshotJob>(*snapshots_, host, disk_, std::move(path), field_expiry,
+    job_ = std::make_shared<SnapshotJob>(*source_, host, disk_, std::move(path), field_expiry,
                                          [this] { snapshot_ended(); });
     job_offset_ = stream_.end();
     job_->begin();
@@ -135,6 +144,8 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
         return call.reply.error("NOMASTERLINK Can't SYNC while not connected with my master");
     const Introduction itself = introduction(call.client);
     if (itself.only_functions) return reply_with_functions(call, !stream.empty());
+    if (const auto admitted = source_->admits_replica(); !admitted)
+        return call.reply.error(admitted.error().message);
     introduce(call.client, itself);
     ClientCore& client = clients_.core_of(call.client);
     FollowerLink& follower = *client.follower;
@@ -151,7 +162,7 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
         call.reply.simple(follower.itself.knows_continue_id ? "CONTINUE " + id_ : "CONTINUE");
     } else {
         const bool field_expiry = follower.itself.field_expiry || config_.text("repl-field-expiry") == "yes";
-        if (job_ != nullptr && job_->has_field_expiry() != field_expiry)
+        if (job_ != nullptr && (id_.empty() || job_->has_field_expiry() != field_expiry))
             return call.reply.error(
                 "LOADING Torc is making a snapshot for another replica: try again in a moment");
         if (by_stream && stream != "?") ++refused_partial_syncs_;
@@ -162,7 +173,8 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
         follower.state = FollowerLink::State::waits_for_file;
         if (by_stream) call.reply.simple(fmt::format("FULLRESYNC {} {}", id_, job_offset_));
     }
-    has_had_replica_ |= by_stream && !follower.itself.only_data;
+    // A cluster's writes depend on its own replicas, so min-replicas-to-write doesn't apply there.
+    has_had_replica_ |= by_stream && !follower.itself.only_data && call.node.cluster() == nullptr;
     call.client.follows = true;
     followers_.push_back(client.follower);
     client.handle->wake();
@@ -186,6 +198,15 @@ uint64_t FollowerTable::publish(ChangeDraft& draft) {
     draft.clear();
     wake_idle();
     return stream_.end();
+}
+
+bool FollowerTable::publish_if(const ChangeDraft& draft, const std::function<bool()>& is_current) {
+    const std::lock_guard guard(mutex_);
+    if (!is_current()) return false;
+    if (draft.empty()) return true;
+    stream_.append(draft);
+    wake_idle();
+    return true;
 }
 
 void FollowerTable::publish_removal(DbId db, std::string_view key) {
@@ -294,7 +315,11 @@ bool FollowerTable::send_stream(ClientCore& client, FollowerLink& follower) {
 void FollowerTable::break_off() {
     const std::lock_guard guard(mutex_);
     if (id_.empty()) return;
-    id_ = new_stream_id();
+    id_ = new_stream_id(source_->stream_prefix());
+    disconnect_all();
+}
+
+void FollowerTable::disconnect_all() {
     for (const auto& follower : followers_)
         if (clients_.kill(follower->client))
             log_notice("Replica {} is disconnected and needs a full synchronization", follower->address);
@@ -302,9 +327,22 @@ void FollowerTable::break_off() {
 
 // ---- now and then
 
+bool FollowerTable::is_stream_awaited() const {
+    return std::ranges::any_of(followers_, [this](const auto& follower) {
+        return follower->state == FollowerLink::State::follows &&
+               stream_.end() - follower->sent < kMostUnsent;
+    });
+}
+
 void FollowerTable::on_timer(int64_t now_ms) {
     const std::lock_guard guard(mutex_);
-    if (id_.empty() || (now_ms >= checked_ms_ && now_ms - checked_ms_ < kCheckMs)) return;
+    if (id_.empty()) return;
+    if (const auto fed = source_->on_timer(is_stream_awaited()); !fed) {
+        log_warning("The stream for Redis replicas ends: {}", fed.error().message);
+        disconnect_all();
+        return end_stream();
+    }
+    if (now_ms >= checked_ms_ && now_ms - checked_ms_ < kCheckMs) return;
     // After a pause of this process, or a jump of the clock, the silence isn't the followers' fault.
     if (std::abs(now_ms - std::exchange(checked_ms_, now_ms)) > kOwnPauseMs)
         for (const auto& follower : followers_) follower->progress_ms = now_ms;
@@ -321,12 +359,10 @@ void FollowerTable::on_timer(int64_t now_ms) {
         ping(now_ms);
     }
     trim();
-    const int64_t patience_seconds = std::stoll(config_.text("repl-backlog-ttl"));
+    const int64_t patience_seconds = source_->linger_seconds(std::stoll(config_.text("repl-backlog-ttl")));
     if (patience_seconds == 0 || (now_ms - alone_since_ms_) / 1000 < patience_seconds || job_ != nullptr)
         return;
-    wishes_.fetch_and(~static_cast<unsigned>(KeyNews::kFollowed));
-    id_.clear();
-    stream_.trim(stream_.end());
+    end_stream();
 }
 
 void FollowerTable::ping(int64_t now_ms) {
@@ -424,6 +460,7 @@ Followers::Facts FollowerTable::facts() const {
     facts.good_replicas = good_replicas();
     facts.stream = id_;
     facts.offset = stream_.end();
+    facts.unsent_keys = id_.empty() ? 0 : source_->unsent_keys();
     facts.has_backlog = !id_.empty();
     facts.first_offset = stream_.first() + 1;
     facts.backlog_bytes = stream_.bytes();

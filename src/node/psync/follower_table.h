@@ -8,10 +8,13 @@
 // keeps what a follower hasn't been sent yet, within client-output-buffer-limit's class `replica`, and
 // repl-backlog-size besides. While nobody follows nothing is written; after repl-backlog-ttl without anybody
 // it's given up. A follower that is silent for repl-timeout is disconnected.
+//
+// On a cluster the snapshot and the stream have another source (replica_source.h).
 #pragma once
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -21,6 +24,7 @@
 #include "node/clients/wake_handle.h"
 #include "node/psync/change_draft.h"
 #include "node/psync/change_stream.h"
+#include "node/psync/replica_source.h"
 #include "node/psync/snapshot_job.h"
 
 namespace torc {
@@ -68,7 +72,7 @@ class FollowerTable final : public Followers {
     FollowerTable(const Config& config, const Clock& clock, Disk& disk, ClientRegistry& clients,
                   const FollowBoard& own_primary, std::atomic<unsigned>& wishes);
     /// Call it once the store is open, before any client connects.
-    void attach(Store& store, Snapshots& snapshots);
+    void attach(Store& store, std::unique_ptr<ReplicaSource> source);
 
     void introduce(ClientState& client, const Introduction& itself) override;
     Introduction introduction(const ClientState& client) const override;
@@ -78,6 +82,8 @@ class FollowerTable final : public Followers {
 
     /// The effects of one commit, with its keys' locks held. Returns the stream's end.
     uint64_t publish(ChangeDraft& draft);
+    /// Publishes unless `is_current` returns false. No snapshot begins and no stream ends in between.
+    bool publish_if(const ChangeDraft& draft, const std::function<bool()>& is_current);
     /// A key went by itself; its shard is locked.
     void publish_removal(DbId db, std::string_view key);
     /// Something can't be told: who follows has to begin anew.
@@ -97,15 +103,18 @@ class FollowerTable final : public Followers {
     bool feed(ClientCore& client);
     void remove(ClientCore& client);
 
-    /// About once a second. One thread.
+    /// `hz` times a second. One thread.
     void on_timer(int64_t now_ms);
-    /// That the stream takes.
-    uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+    /// The memory of the stream, and of the changes that wait for it.
+    uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed) + source_->unsent_bytes(); }
 
   private:
     bool continues(std::string_view stream, int64_t offset) const;
     std::optional<int64_t> good_replicas() const;
-    void begin_stream();
+    void begin_stream(WorkerHost& host);
+    void end_stream();
+    void disconnect_all();
+    bool is_stream_awaited() const;
     void begin_snapshot(WorkerHost& host, bool field_expiry);
     void snapshot_ended();
     void wake_idle();
@@ -124,9 +133,9 @@ class FollowerTable final : public Followers {
     const FollowBoard& own_primary_;
     std::atomic<unsigned>& wishes_;
     Store* store_ = nullptr;
-    Snapshots* snapshots_ = nullptr;
+    std::unique_ptr<ReplicaSource> source_;
     mutable std::mutex mutex_;
-    std::string id_;  // of the stream; empty before the first
+    std::string id_;  // of the stream; empty while there is none
     ChangeStream stream_;
     std::vector<std::shared_ptr<FollowerLink>> followers_;
     std::shared_ptr<SnapshotJob> job_;

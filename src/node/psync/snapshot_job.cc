@@ -4,7 +4,7 @@
 
 #include "base/log.h"
 #include "bus/worker_host.h"
-#include "node/psync/snapshots.h"
+#include "node/psync/replica_source.h"
 
 namespace torc {
 namespace {
@@ -13,9 +13,9 @@ constexpr unsigned kBucketsAtOnce = 512;  // then the thread looks after other w
 
 }  // namespace
 
-SnapshotJob::SnapshotJob(Snapshots& snapshots, WorkerHost& host, Disk& disk, std::string path,
+SnapshotJob::SnapshotJob(ReplicaSource& source, WorkerHost& host, Disk& disk, std::string path,
                          bool field_expiry, std::function<void()> on_end)
-    : snapshots_(snapshots),
+    : source_(source),
       host_(host),
       disk_(disk),
       path_(std::move(path)),
@@ -24,7 +24,7 @@ SnapshotJob::SnapshotJob(Snapshots& snapshots, WorkerHost& host, Disk& disk, std
       out_([this](std::string_view piece) { return write(piece); }) {}
 
 void SnapshotJob::begin() {
-    snapshots_.begin(snapshots_.for_followers, out_, field_expiry_);
+    source_.begin_snapshot(out_, field_expiry_);
     host_.run_blocking([self = shared_from_this()] { self->go_on(); });
 }
 
@@ -42,28 +42,18 @@ Result<void> SnapshotJob::write(std::string_view piece) {
 }
 
 double SnapshotJob::progress() const {
-    return snapshots_.for_followers.progress();
+    return source_.snapshot_progress();
 }
 
 void SnapshotJob::go_on() {
-    switch (snapshots_.for_followers.step(kBucketsAtOnce)) {
-        case Snapshot::State::goes_on:
-            if (out_.failed()) break;
-            return host_.run_blocking([self = shared_from_this()] { self->go_on(); });
-        case Snapshot::State::done:
-            return finish(true);
-        case Snapshot::State::spoiled:
-            log_notice(
-                "A database was flushed or swapped while a snapshot for replicas was being made: they must "
-                "synchronize again");
-            return finish(false);
-    }
-    snapshots_.for_followers.give_up();
-    finish(false);
+    const Snapshot::State state = source_.step_snapshot(kBucketsAtOnce);
+    const bool has_more = state == Snapshot::State::goes_on;
+    if (has_more && !out_.failed()) return host_.run_blocking([self = shared_from_this()] { self->go_on(); });
+    source_.end_snapshot(has_more);
+    finish(state == Snapshot::State::done);
 }
 
 void SnapshotJob::finish(bool complete) {
-    snapshots_.note_end();
     if (const auto ended = out_.end(); !ended) {
         log_warning("The snapshot for replicas can't be written: {}", ended.error().message);
         complete = false;

@@ -1,4 +1,4 @@
-// The file that a full synchronisation sends: an RDB file of one moment (export/snapshot.h), made by the
+// The file that a full synchronisation sends: an RDB file from a ReplicaSource, made by the
 // threads that may block, and without a name, so that no crash leaves it behind. Everybody who asks while
 // it's being made gets the same one.
 #pragma once
@@ -10,22 +10,21 @@
 #include <string>
 
 #include "base/disk.h"
-#include "export/snapshot.h"
 #include "rdb/rdb_writer.h"
 
 namespace torc {
 
-class Snapshots;
+class ReplicaSource;
 class WorkerHost;
 
 class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
   public:
     /// The file is created at `path` and unlinked at once. `on_end` runs on a thread of the disk pool when
     /// the job is done or has failed.
-    SnapshotJob(Snapshots& snapshots, WorkerHost& host, Disk& disk, std::string path, bool field_expiry,
+    SnapshotJob(ReplicaSource& source, WorkerHost& host, Disk& disk, std::string path, bool field_expiry,
                 std::function<void()> on_end);
 
-    /// All shards are locked: this is the moment.
+    /// All shards are locked.
     void begin();
 
     enum class State : uint8_t { runs, done, failed };
@@ -44,7 +43,7 @@ class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
     void go_on();
     void finish(bool complete);
 
-    Snapshots& snapshots_;
+    ReplicaSource& source_;
     WorkerHost& host_;
     Disk& disk_;
     const std::string path_;

@@ -36,20 +36,29 @@ bool erase_consumer(StreamGroup& group, ByteReader& from) {
     return consumer && group.remove_consumer(std::string(consumer->name)) == size_t{0};
 }
 
+void read_times(ByteReader& from, StreamConsumer& consumer) {
+    consumer.seen_ms = static_cast<int64_t>(from.varint());
+    consumer.active_ms = static_cast<int64_t>(from.varint() - 1);
+}
+
 bool set_times(StreamGroup& group, ByteReader& from) {
     auto consumer = group.find_consumer(read_number(from));
     if (!consumer) return false;
-    consumer->seen_ms = static_cast<int64_t>(from.varint());
-    consumer->active_ms = static_cast<int64_t>(from.varint() - 1);
+    read_times(from, *consumer);
     group.set_times(*consumer);
     return true;
 }
 
-bool give(StreamGroup& group, ByteReader& from) {
+PendingEntry read_pending(ByteReader& from) {
     PendingEntry entry{.id = read_id(from)};
     entry.delivered_ms = static_cast<int64_t>(from.varint());
     entry.deliveries = from.varint();
     entry.consumer = read_number(from);
+    return entry;
+}
+
+bool give(StreamGroup& group, ByteReader& from) {
+    const PendingEntry entry = read_pending(from);
     if (!group.find_consumer(entry.consumer)) return false;
     group.give(entry);
     return true;
@@ -73,6 +82,35 @@ bool replay_edit(StreamGroup& group, Tag tag, ByteReader& from) {
             return group.acknowledge(read_id(from));
         default:
             return false;
+    }
+}
+
+void tell_edit(GroupJournal& journal, std::string_view group, Tag tag, ByteReader& from) {
+    switch (tag) {
+        case Tag::position: {
+            const StreamId last_id = read_id(from);
+            return journal.put_group(group, last_id, from.fixed<int64_t>());
+        }
+        case Tag::erase_group:
+            return journal.erase_group(group);
+        case Tag::add_consumer: {
+            const std::string_view name = from.text();
+            return journal.add_consumer(group, name, read_number(from));
+        }
+        case Tag::erase_consumer:
+            return journal.erase_consumer(group, read_number(from));
+        case Tag::times: {
+            StreamConsumer consumer;
+            consumer.number = read_number(from);
+            read_times(from, consumer);
+            return journal.set_times(group, consumer);
+        }
+        case Tag::give:
+            return journal.give(group, read_pending(from));
+        case Tag::acknowledge:
+            return journal.acknowledge(group, read_id(from));
+        default:
+            return from.fail();
     }
 }
 
@@ -156,6 +194,19 @@ bool replay_group_edits(StreamGroups& groups, std::string_view edits) {
         }
     }
     if (group) groups.put(*group);
+    return from.ok();
+}
+
+bool read_group_edits(std::string_view edits, GroupJournal& journal) {
+    std::string_view group;
+    ByteReader from(edits);
+    while (!from.at_end()) {
+        const auto tag = static_cast<GroupEdits::Tag>(from.fixed<uint8_t>());
+        if (tag == GroupEdits::Tag::group)
+            group = from.text();
+        else
+            group_edits_cc::tell_edit(journal, group, tag, from);
+    }
     return from.ok();
 }
 

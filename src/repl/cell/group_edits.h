@@ -62,5 +62,7 @@ class GroupEdits final : public GroupJournal {
 
 /// False if the edits are malformed or don't fit these groups. The pages' changes must then be dropped.
 bool replay_group_edits(StreamGroups& groups, std::string_view edits);
+/// Repeats on `journal` the calls that recorded the edits, except may_change(). False if they are malformed.
+bool read_group_edits(std::string_view edits, GroupJournal& journal);
 
 }  // namespace torc
