@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/thread_rng.h"
 #include "engine/format/pages.h"
 #include "engine/index/record_ttl.h"
 #include "engine/store_impl.h"
@@ -30,14 +31,6 @@ constexpr uint64_t kMostDilution = 128;
 constexpr uint64_t kRestShare = 64;
 constexpr unsigned kRoundsBeforeRest = 8;
 constexpr int64_t kRestMs = 100;
-
-uint64_t cheap_random() {
-    static thread_local uint64_t state = 0x9e3779b97f4a7c15ULL ^ reinterpret_cast<uintptr_t>(&state);
-    state ^= state << 13;
-    state ^= state >> 7;
-    state ^= state << 17;
-    return state;
-}
 
 /// Walks on from `position` until it has `wanted` records or the round has no bucket left. The records are seldom in
 /// the processor's cache, so they are all prefetched before the caller looks at the first.
@@ -86,7 +79,7 @@ void Store::touch(Record* record, int64_t now_ms) {
         const unsigned counter =
             lfu_counter(record->access(), now_ms, im.lfu_decay_minutes.load(std::memory_order_relaxed));
         access = lfu_access(
-            lfu_increment(counter, im.lfu_log_factor.load(std::memory_order_relaxed), cheap_random()),
+            lfu_increment(counter, im.lfu_log_factor.load(std::memory_order_relaxed), thread_rng().next()),
             now_ms);
     }
     if (access != record->access()) record->set_access(access);  // no write, no dirty cache line
@@ -157,7 +150,7 @@ uint64_t Store::Impl::eviction_score(const Record* record, int64_t expire_at_ms,
             return UINT64_MAX - static_cast<uint64_t>(expire_at_ms);
         case MaxmemoryPolicy::allkeys_random:
         case MaxmemoryPolicy::volatile_random:
-            return cheap_random() >> 1;
+            return thread_rng().next() >> 1;
         default:
             return lru_idle_seconds(record->access(), now_ms);
     }

@@ -1,5 +1,6 @@
 // Commands on values that are larger than maxmemory, through a whole node.
 #include <fmt/format.h>
+#include <gmock/gmock.h>
 
 #include "tests/node/node_fixture.h"
 
@@ -22,7 +23,7 @@ class PageStreams : public NodeFixture {
     }
     Store& store() { return *node->core().store; }
     std::string element(int number) const { return fmt::format("{:.<{}}", number, element_bytes_); }
-    /// A list's first fetches read 400 KB ahead, so only a longer list shows that the rest is unloaded.
+    /// Fetches read ahead, so only a long list shows that the rest is unloaded.
     void use_long_list() {
         element_bytes_ = 1500;
         most_used_bytes_ = 900 << 10;
@@ -67,6 +68,15 @@ TEST_F(PageStreams, ListsAreSearchedInBothDirections) {
     EXPECT_EQ(call_within_limit("EVAL \"return redis.call('LPOS', KEYS[1], 'new')\" 1 l"), integer(1100));
     EXPECT_EQ(call_within_limit("LREM l -1 new"), integer(1));
     EXPECT_EQ(call_within_limit("LPOS l new"), "$-1\r\n");
+}
+
+TEST_F(PageStreams, AShortRangeOfAListFetchesFewPages) {
+    use_long_list();
+    fill("RPUSH l", [this](int i) { return element(i); });
+    crash_and_restart();
+    const uint64_t reads = disk->read_operations();
+    EXPECT_THAT(call("LRANGE l 600 607"), testing::EndsWith(element(607) + "\r\n"));
+    EXPECT_THAT(disk->read_operations() - reads, testing::AllOf(testing::Ge(2U), testing::Lt(20U)));
 }
 
 TEST_F(PageStreams, RemovingFromEveryLeafKeepsTheRestAndTheExpiry) {
@@ -157,10 +167,11 @@ TEST_F(PageStreams, BitsAreCountedAndStringsCopied) {
 TEST_F(PageStreams, AStreamIsTrimmedWithItsReferences) {
     for (int i = 1; i <= 300; ++i) call(fmt::format("XADD x {}-0 f {:.<1600}", i, i));
     call("XGROUP CREATE x g 0");
-    for (int i = 0; i < 15; ++i) call("XREADGROUP GROUP g c COUNT 20 STREAMS x >");
+    for (int i = 0; i < 15; ++i)
+        ASSERT_THAT(call("XREADGROUP GROUP g c COUNT 20 STREAMS x >"), testing::HasSubstr("x\r\n*20\r\n"));
     EXPECT_EQ(call_within_limit("XTRIM x MAXLEN 10 DELREF"), integer(290));
     crash_and_restart();
-    EXPECT_TRUE(call("XPENDING x g").starts_with("*4\r\n:10\r\n$5\r\n291-0"));
+    EXPECT_THAT(call("XPENDING x g"), testing::StartsWith("*4\r\n:10\r\n$5\r\n291-0"));
     EXPECT_EQ(call("XLEN x"), integer(10));
 }
 

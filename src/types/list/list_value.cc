@@ -31,9 +31,12 @@ void ListCursor::enter_next_page() {
     enter(next_page_);
 }
 
-/// The page with this element.
+/// Enters the page with this element. The cursor doesn't know how far its user will go, so it fetches cold
+/// pages ahead in proportion to the elements that it has passed.
 void ListCursor::enter(size_t index) {
-    const PagedList::Run run = pages_->run_at(index, backwards_ ? 0 : left_);
+    constexpr size_t kAheadPerPassed = 3;
+    const size_t ahead = backwards_ ? 0 : std::min(left_, kAheadPerPassed * (left_at_start_ - left_));
+    const PagedList::Run run = pages_->run_at(index, ahead);
     enter(run.entries, run.count, run.index);
     next_page_ = backwards_ ? index - left_here_ : index + left_here_;
 }
@@ -56,7 +59,7 @@ ListCursor ListValue::from(size_t index, bool backwards) const {
     const size_t count = size();
     if (index >= count) return cursor;
     cursor.backwards_ = backwards;
-    cursor.left_ = backwards ? index + 1 : count - index;
+    cursor.left_at_start_ = cursor.left_ = backwards ? index + 1 : count - index;
     if (paged_ != nullptr) {
         cursor.pages_ = paged_.get();
         cursor.enter(index);

@@ -54,6 +54,7 @@ class ListCursor {
     const char* at_ = nullptr;  // the left side of the next element, or the right side when walking backwards
     packed_list::Found found_;
     size_t left_ = 0;
+    size_t left_at_start_ = 0;
     size_t left_here_ = 0;              // in this page
     const PagedList* pages_ = nullptr;  // null: there's but one run of elements
     size_t next_page_ = 0;              // index of its nearest element
