@@ -45,6 +45,9 @@ target_link_libraries(test_pch PRIVATE torc_base GTest::gmock GTest::gtest_main)
 target_precompile_headers(test_pch PRIVATE <gtest/gtest.h> <gmock/gmock.h> <algorithm> <chrono> <deque> <expected> <map>
   <mutex> <span> <string> <thread> <vector> <boost/container/small_vector.hpp> <fmt/format.h>)
 
+add_library(fixed_seed OBJECT fixed_seed.cc)
+target_link_libraries(fixed_seed PRIVATE torc_base GTest::gmock GTest::gtest_main)
+
 foreach(folder base tls resp types rdb import backup export restore scaling verify script engine cluster consensus repl commands stats http sentinel bus keyspace control node sim server scenarios)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*_test.cc)
   if(NOT sources)
@@ -70,7 +73,7 @@ foreach(folder base tls resp types rdb import backup export restore scaling veri
   elseif(folder MATCHES "^(bus|export|keyspace|control)$")
     set(subject torc_node)  # their fixtures are whole nodes
   endif()
-  target_link_libraries(${folder}_test PRIVATE ${subject} torc_sim GTest::gmock GTest::gtest_main)
+  target_link_libraries(${folder}_test PRIVATE ${subject} torc_sim fixed_seed GTest::gmock GTest::gtest_main)
   target_precompile_headers(${folder}_test REUSE_FROM test_pch)
   # These link a fake instead of the node. Its library would be drawn in all the same, for functions of std::string that
   # unoptimized code calls and any library may define: the standard library has to come first.
