@@ -92,6 +92,7 @@ struct ClientState {
     std::atomic<bool> blocked{false};  // by its own command, whose reply is still to come
     std::atomic<bool> paused{false};   // CLIENT PAUSE holds its next command
     std::atomic<bool> readonly{false};  // READONLY: reads from the nearest replica will do
+    std::atomic<bool> takes_redirects{false};  // CLIENT CAPA REDIRECT; only the filter CAPA looks at it
     std::atomic<bool> close_asap{false};
     std::atomic<Excess> closed_for{Excess::none};  // unless none, its unsent replies are dropped
     TrackingChoice tracking;

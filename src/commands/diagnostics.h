@@ -14,7 +14,7 @@ namespace torc {
 struct SlowLogEntry {
     uint64_t id = 0;
     int64_t unix_seconds = 0;
-    int64_t microseconds = 0;
+    int64_t amount = 0;              // microseconds; bytes in the logs of large requests and replies
     std::vector<std::string> words;  // shortened
     std::string client_address;
     std::string client_name;

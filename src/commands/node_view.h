@@ -31,6 +31,7 @@ class Scripts;
 class SlowLogView;
 class Tracking;
 class Transactions;
+class UsageView;
 class UserTable;
 struct ClientState;
 
@@ -65,6 +66,7 @@ class NodeView {
     virtual ClusterView* cluster() = 0;  // commands/cluster_view.h; null: a node on its own
     virtual Followers* followers() { return nullptr; }  // commands/followers.h; null: nobody can follow
     virtual BackupAccess* backup_access() { return nullptr; }  // commands/backup_access.h; null: none
+    virtual UsageView* usage() { return nullptr; }  // commands/usage_view.h; null: nothing is measured
 
     virtual NodeFacts facts() const = 0;
     /// Databases that hold keys, by number.

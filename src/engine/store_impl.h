@@ -392,7 +392,7 @@ struct Store::Impl {
     std::atomic<int64_t> report_above{kReportAbove};
     std::atomic<uint64_t> maxmemory{0};
     std::atomic<MaxmemoryPolicy> policy{MaxmemoryPolicy::noeviction};
-    std::atomic<bool> lfu{false};
+    std::atomic<bool> lfu{false}, lrm{false};  // by the policy
     std::atomic<unsigned> samples{5}, lfu_log_factor{10}, lfu_decay_minutes{1};
 
     alignas(64) std::atomic<uint64_t> dirty_count{0}, dirty_bytes{0};

@@ -46,6 +46,14 @@ std::vector<ClusterLink> ClusterFace::links() const {
     return snapshot == nullptr ? std::vector<ClusterLink>{} : snapshot->links;
 }
 
+std::vector<uint64_t> ClusterFace::keys_by_slot() const {
+    std::vector<uint64_t> counts;
+    counts.reserve(kSlots);
+    for (const ShardCells& cells : node_.cluster->cells)
+        for (const std::atomic<int64_t>& keys : cells.slot_keys) counts.push_back(count_of(keys));
+    return counts;
+}
+
 ClusterFigures ClusterFace::figures() const {
     const ClusterCounters& counters = node_.cluster->counters;
     ClusterFigures figures;

@@ -20,6 +20,7 @@ class ClusterFace final : public ClusterView {
     ClusterFigures figures() const override;
     ConsensusFigures consensus() const override;
     std::vector<ClusterLink> links() const override;
+    std::vector<uint64_t> keys_by_slot() const override;
 
     void publish(const ClientState& from, ChannelKind kind, std::string_view channel,
                  std::string_view message) override;

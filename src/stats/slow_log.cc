@@ -8,11 +8,11 @@
 
 namespace torc {
 
-void SlowLog::add(Args words, int64_t microseconds, int64_t unix_seconds, std::string_view client_address,
+void SlowLog::add(Args words, int64_t amount, int64_t unix_seconds, std::string_view client_address,
                   std::string_view client_name, size_t max_length) {
     SlowLogEntry entry;
     entry.unix_seconds = unix_seconds;
-    entry.microseconds = microseconds;
+    entry.amount = amount;
     entry.client_address = client_address;
     entry.client_name = client_name;
     const size_t kept = std::min(words.size(), kMaxWords);

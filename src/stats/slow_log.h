@@ -1,5 +1,5 @@
 // The slow log: the newest commands that took longer than `slowlog-log-slower-than`. The caller decides what
-// is slow; this keeps and shortens.
+// is slow; this keeps and shortens. The logs of large requests and replies are of this class, too.
 #pragma once
 
 #include <cstddef>
@@ -20,7 +20,7 @@ class SlowLog final : public SlowLogView {
     static constexpr size_t kMaxWordBytes = 128;  // of a word, likewise
 
     /// Any thread. Keeps at most `max_length` entries; 0 keeps none.
-    void add(Args words, int64_t microseconds, int64_t unix_seconds, std::string_view client_address,
+    void add(Args words, int64_t amount, int64_t unix_seconds, std::string_view client_address,
              std::string_view client_name, size_t max_length);
 
     std::vector<SlowLogEntry> newest(size_t count) const override;

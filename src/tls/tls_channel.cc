@@ -5,6 +5,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509_vfy.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 
@@ -68,6 +69,14 @@ const BIO_METHOD* buffers_method() {
     return method;
 }
 
+/// Keeps NUL bytes, so that a name can't pass for a prefix of itself.
+void append_as_utf8(std::vector<std::string>& names, const ASN1_STRING* text) {
+    unsigned char* bytes = nullptr;
+    const int length = ASN1_STRING_to_UTF8(&bytes, text);
+    if (length > 0) names.emplace_back(reinterpret_cast<const char*>(bytes), static_cast<size_t>(length));
+    OPENSSL_free(bytes);
+}
+
 }  // namespace
 
 TlsChannel::TlsChannel(std::shared_ptr<const TlsContext> context, const std::string& host)
@@ -99,6 +108,26 @@ TlsChannel::State TlsChannel::shake_hands() {
     else
         note_failure(result);
     return state_;
+}
+
+std::vector<std::string> TlsChannel::peer_names(NameField field) const {
+    std::vector<std::string> names;
+    const X509* const certificate = SSL_get0_peer_certificate(ssl_);
+    if (certificate == nullptr || SSL_get_verify_result(ssl_) != X509_V_OK) return names;
+    if (field == NameField::common_name) {
+        const X509_NAME* const subject = X509_get_subject_name(certificate);
+        const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+        if (at >= 0) append_as_utf8(names, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+        return names;
+    }
+    auto* const all =
+        static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
+    for (int i = 0; i < sk_GENERAL_NAME_num(all); ++i) {
+        const GENERAL_NAME* const name = sk_GENERAL_NAME_value(all, i);
+        if (name->type == GEN_URI) append_as_utf8(names, name->d.uniformResourceIdentifier);
+    }
+    GENERAL_NAMES_free(all);
+    return names;
 }
 
 TlsChannel::State TlsChannel::open(Buffer& into) {

@@ -14,6 +14,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/buffer.h"
 #include "tls/tls_context.h"
@@ -40,6 +41,11 @@ class TlsChannel {
 
     State state() const { return state_; }
     const std::string& failure() const { return failure_; }
+
+    enum class NameField : uint8_t { common_name, uri };
+    /// After the handshake: the first common name of the subject of the peer's certificate, or all URIs among its
+    /// alternative names. Empty unless the peer has shown a certificate and that was verified.
+    std::vector<std::string> peer_names(NameField field) const;
 
     /// What the peer has sent is put here, as it came. After open() it's empty.
     Buffer& incoming() { return incoming_; }

@@ -16,6 +16,7 @@ class FakeCluster final : public ClusterView {
     ClusterFigures counted;
     ConsensusFigures groups;
     std::vector<ClusterLink> connections;
+    std::vector<uint64_t> slot_keys = std::vector<uint64_t>(kSlots);
     std::vector<std::string> asked;  // "meet host 7000 17000", "forget 3" ...
     std::string refusal;             // of every action, when not empty
     std::optional<RepairReport> report;
@@ -30,6 +31,7 @@ class FakeCluster final : public ClusterView {
     ClusterFigures figures() const override { return counted; }
     ConsensusFigures consensus() const override { return groups; }
     std::vector<ClusterLink> links() const override { return connections; }
+    std::vector<uint64_t> keys_by_slot() const override { return slot_keys; }
 
     void publish(const ClientState&, ChannelKind, std::string_view channel, std::string_view message) override {
         asked.push_back(fmt::format("publish {} {}", channel, message));

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <string>
@@ -18,6 +19,7 @@ struct Recount {
     struct Shard {
         int64_t keys = 0, tombstones = 0, with_expiry = 0, bytes = 0;
         uint64_t root = 0;
+        std::array<int64_t, kSlotsPerShard> slot_keys{};
     };
     std::vector<Shard> shards{kShards};
     int64_t tombstones = 0;
@@ -41,6 +43,7 @@ inline Recount recount(Store& store) {
             }
             const CellFacts facts = cell_facts(key, *CellView::parse(cell));
             (facts.exists ? shard.keys : shard.tombstones) += 1;
+            shard.slot_keys[slot % kSlotsPerShard] += facts.exists ? 1 : 0;
             shard.with_expiry += facts.has_expiry ? 1 : 0;
             shard.bytes += static_cast<int64_t>(facts.bytes);
             shard.root ^= facts.entry;
@@ -57,6 +60,7 @@ inline void expect_recount(Store& store, const ClusterCore& cluster) {
         const ShardCells& cells = cluster.cells[s];
         const Recount::Shard& shard = all.shards[s];
         EXPECT_EQ(cells.keys.load(), shard.keys) << s;
+        EXPECT_TRUE(std::ranges::equal(cells.slot_keys, shard.slot_keys, {}, [](const auto& n) { return n.load(); })) << s;
         EXPECT_EQ(cells.tombstones.load(), shard.tombstones) << s;
         EXPECT_EQ(cells.with_expiry.load(), shard.with_expiry) << s;
         EXPECT_EQ(cells.bytes.load(), shard.bytes) << s;

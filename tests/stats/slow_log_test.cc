@@ -17,7 +17,7 @@ TEST(SlowLogTest, NewestFirstWithIdsThatGoOn) {
     ASSERT_EQ(entries.size(), 2u);
     EXPECT_EQ(entries[0].id, 1u);
     EXPECT_EQ(entries[0].words, (std::vector<std::string>{"set", "b", "c"}));
-    EXPECT_EQ(entries[0].microseconds, 1500);
+    EXPECT_EQ(entries[0].amount, 1500);
     EXPECT_EQ(entries[0].unix_seconds, 1700000000);
     EXPECT_EQ(entries[0].client_address, "127.0.0.1:1234");
     EXPECT_EQ(entries[0].client_name, "worker");

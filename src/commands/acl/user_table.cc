@@ -141,7 +141,12 @@ void UserTable::greet(ClientState& client) const {
 
 bool UserTable::login(ClientState& client, std::string_view name, std::string_view password) const {
     const Rules rules = find(name);
-    if (rules == nullptr || !rules->is_on() || !rules->accepts(password)) return false;
+    return rules != nullptr && rules->accepts(password) && login_without_password(client, name);
+}
+
+bool UserTable::login_without_password(ClientState& client, std::string_view name) const {
+    const Rules rules = find(name);
+    if (rules == nullptr || !rules->is_on()) return false;
     {
         const std::lock_guard guard(client.names_mutex);
         client.user = name;

@@ -58,6 +58,8 @@ class UserTable {
     void greet(ClientState& client) const;
     /// False when the name or the password is wrong, or the user is off.
     bool login(ClientState& client, std::string_view name, std::string_view password) const;
+    /// For a client that has proved its name in another way. False when there's no such user, or it is off.
+    bool login_without_password(ClientState& client, std::string_view name) const;
 
     /// May this connection's user run it? One comparison for who may do everything.
     Denial check(ClientState& client, const CommandSpec& spec, Args args) const;

@@ -29,7 +29,7 @@ void get(Call& call) {
         call.reply.array(6);
         call.reply.integer(static_cast<int64_t>(entry.id));
         call.reply.integer(entry.unix_seconds);
-        call.reply.integer(entry.microseconds);
+        call.reply.integer(entry.amount);
         call.reply.array(entry.words.size());
         for (const std::string& word : entry.words) call.reply.bulk(word);
         call.reply.bulk(entry.client_address);

@@ -10,7 +10,7 @@
 namespace torc {
 namespace {
 
-constexpr uint8_t kSummaryVersion = 1;
+constexpr uint8_t kSummaryVersion = 2;
 
 /// The replication factors decide which tree counts a key.
 uint64_t hash_of_factors(const KeyPlacement& placement) {
@@ -47,6 +47,7 @@ CellFacts ShardTally::count(SlotId slot, std::string_view name, const CellView& 
     const int64_t bytes = sign * static_cast<int64_t>(facts.bytes);
     if (facts.exists) {
         keys_ += sign;
+        slot_keys_[slot % kSlotsPerShard] += sign;
         DatabaseTally& database = databases_[split_cell_name(name).db];
         database.keys += sign;
         if (facts.has_ttl) database.with_expiry += sign;
@@ -69,6 +70,7 @@ std::string ShardTally::summary() const {
     append_le<uint64_t>(out, hash_of_factors(placement_));
     append_le<uint64_t>(out, newest_);
     for (const int64_t count : {keys_, tombstones_, with_siblings_, tombstone_bytes_}) append_le(out, count);
+    for (const int64_t count : slot_keys_) append_le(out, count);
     append_le(out, static_cast<uint16_t>(databases_.size()));
     for (const auto& [db, database] : databases_) {
         append_le<uint8_t>(out, db);
@@ -89,6 +91,7 @@ bool ShardTally::read_summary(std::string_view summary) {
     newest_ = in.fixed<uint64_t>();
     for (int64_t* count : {&keys_, &tombstones_, &with_siblings_, &tombstone_bytes_})
         *count = in.fixed<int64_t>();
+    for (int64_t& count : slot_keys_) count = in.fixed<int64_t>();
     for (unsigned left = in.fixed<uint16_t>(); left != 0 && in.ok(); --left) {
         DatabaseTally& database = databases_[in.fixed<uint8_t>()];
         for (int64_t* count : {&database.keys, &database.with_expiry}) *count = in.fixed<int64_t>();
@@ -106,6 +109,7 @@ bool ShardTally::read_summary(std::string_view summary) {
 void ShardTally::add_to(ClusterCore& cluster, ShardId shard) const {
     ShardCells& counts = cluster.cells[shard];
     counts.keys += keys_;
+    for (unsigned i = 0; i < kSlotsPerShard; ++i) counts.slot_keys[i] += slot_keys_[i];
     counts.tombstones += tombstones_;
     counts.with_siblings += with_siblings_;
     counts.tombstone_bytes += tombstone_bytes_;
@@ -139,6 +143,7 @@ void clear_tally(ClusterCore& cluster, ShardId shard) {
     for (auto* count : {&counts.keys, &counts.tombstones, &counts.with_expiry, &counts.with_siblings,
                         &counts.bytes, &counts.tombstone_bytes})
         *count = 0;
+    for (auto& count : counts.slot_keys) count = 0;
     counts.by_db.clear();
 }
 

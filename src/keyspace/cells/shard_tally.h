@@ -52,6 +52,7 @@ class ShardTally {
     const KeyPlacement& placement_;
     int64_t keys_ = 0, tombstones_ = 0, with_siblings_ = 0, tombstone_bytes_ = 0;
     Stamp newest_ = 0;
+    std::array<int64_t, kSlotsPerShard> slot_keys_{};
     std::map<DbId, DatabaseTally> databases_;
     std::map<Copies, TreeTally> trees_;
 };

@@ -48,6 +48,7 @@ class PromiseFile;
 class ScriptRunner;
 class SharedFunctions;
 class Transactions;
+class UsageStats;
 
 struct NodeCore {
     NodeCore(Config& config, NodeEnvironment environment);
@@ -124,6 +125,7 @@ struct NodeCore {
     NodeView* view = nullptr;
     ScriptRunner* scripts = nullptr;
     Transactions* transactions = nullptr;
+    UsageStats* usage = nullptr;
 
     std::atomic<uint64_t> rejected_connections{0}, loaded_keys{0};
 

@@ -28,7 +28,8 @@ struct ClientCore;
 struct Prepared {
     uint32_t first_word = 0;  // in WorkerCore::words
     uint32_t word_count = 0;
-    size_t end = 0;                          // bytes of the input up to and with this command
+    /// Bytes of the input up to and with this command, and so a bound on its size. Huge if it isn't in the input.
+    size_t end = SIZE_MAX / 2;
     const CommandSpec* container = nullptr;  // as found by its name; null: unknown
     const CommandSpec* spec = nullptr;       // the row that runs; null: unknown (sub)command
     bool one_key = false;                    // the usual case, planned without a LockPlan
