@@ -224,6 +224,8 @@ class Store {
     /// in which they were made. They must cover every byte that has changed, or a crash loses the change.
     void touch_page(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* record, size_t size_before,
                     std::span<const PageSplice> splices);
+    /// Brings what touch_page() will need for this page into the cache.
+    void prefetch_for_change(SlotId slot, const Record* page) const;
     /// As put() for a page, of which only the difference to `old` is logged if that is much smaller. `bytes` must
     /// not be a view of `old`, and all changes in place must have been passed to touch_page().
     Record* put_page(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* old, std::string_view bytes);

@@ -14,6 +14,13 @@ constexpr int64_t kPostponedMs = 10'000;
 
 }  // namespace
 
+void Store::prefetch_for_change(SlotId slot, const Record* page) const {
+    if (!page->dirty()) return;
+    const DirtyPage& entry = impl_->shards[shard_of(slot)].dirty.of(page);
+    __builtin_prefetch(&entry.record, 1);
+    __builtin_prefetch(&entry.has_delta, 1);  // may be on the next cache line
+}
+
 void Store::condemn(WriteBatch& batch, SpaceId db, SlotId slot, const PageOwner& owner) {
     // The mark goes to the pages' database, so that a flush takes both or neither.
     const PagePlace of_key{static_cast<DbId>(db), slot};

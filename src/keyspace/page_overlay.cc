@@ -166,9 +166,13 @@ class PageOverlay::Set final : public StreamedSet {
                 return one.likely != nullptr;
             });
         }
-        for (const Prefetched& one : prefetched_)
-            if (one.likely != nullptr && has_name(*one.likely, one.page) && find(one.page) == nullptr)
-                cache(one.page, one.likely, one.hash);
+        for (const Prefetched& one : prefetched_) {
+            if (one.likely == nullptr || !has_name(*one.likely, one.page) || find(one.page) != nullptr)
+                continue;
+            cache(one.page, one.likely, one.hash);
+            if (was_written_) overlay_.store_.prefetch_for_change(slot_, one.likely);
+        }
+        was_written_ = false;
         prefetched_.clear();
     }
 
@@ -254,6 +258,7 @@ class PageOverlay::Set final : public StreamedSet {
     [[gnu::always_inline]] PageChange& add(PageNumber page, Record* record, uint64_t hash) {
         if (overlay_.snapshots != nullptr)
             overlay_.snapshots->preserve(overlay_.store_, slot_, collection_, page);
+        was_written_ = true;
         PageChange& change = overlay_.new_change();
         change.number = page;
         change.hash = hash;
@@ -485,6 +490,7 @@ class PageOverlay::Set final : public StreamedSet {
     HashIndex* table_ = nullptr;  // null: the database had no pages
     const ShardLock* lock_ = nullptr;
     Moment cached_at_;
+    bool was_written_ = false;  // since the last prefetch, so the next pages will probably change too
     std::vector<PageChange*> changes_;
     boost::unordered_flat_map<PageNumber, PageChange*> by_number_;  // only when there are more than a few
     std::vector<Prefetched> prefetched_;
