@@ -19,7 +19,8 @@ class PagePositions {
     static constexpr uint32_t kNone = UINT32_MAX;
 
     /// kNone for a page that has no position.
-    uint32_t find(const PageId& page) const {
+    /// The reference lets a caller prefetch the position. It is valid until the next change.
+    const uint32_t& find(const PageId& page) const {
         const auto found = groups_by_first_.find(page.rounded_down(kGroupPages));
         return found == groups_by_first_.end() ? kNone : groups_[found->second][page.number() % kGroupPages];
     }

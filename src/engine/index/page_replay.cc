@@ -121,7 +121,7 @@ class PageReplay {
 
     /// A damaged value is empty here, which the reader takes for malformed.
     void apply_record(const RecordView& record) {
-        find_targets(record);
+        if (!find_targets(record)) return;
         DeltaReader reader(record.value);
         for (ReplayedPage* const page : targets_) {
             const auto link = reader.next_page();
@@ -131,15 +131,17 @@ class PageReplay {
         }
     }
 
-    /// Each pass starts the loads that the next one waits for.
-    void find_targets(const RecordView& record) {
+    /// Returns false if the record changes none of the plan's pages. Each pass starts the loads that the next
+    /// one waits for.
+    bool find_targets(const RecordView& record) {
+        ids_.clear();
+        positions_.clear();
         targets_.clear();
         DeltaPages names(record.key);
-        while (const auto name = names.next()) {
-            const uint32_t found = by_name_.find(PageId(record.db, record.slot, *name));
-            targets_.push_back(found == PagePositions::kNone ? nullptr : &pages_[found]);
-            __builtin_prefetch(targets_.back());
-        }
+        while (const auto name = names.next()) ids_.emplace_back(record.db, record.slot, *name);
+        for (const PageId& id : ids_) __builtin_prefetch(positions_.emplace_back(&by_name_.find(id)));
+        for (const uint32_t* const at : positions_)
+            __builtin_prefetch(targets_.emplace_back(*at == PagePositions::kNone ? nullptr : &pages_[*at]));
         const auto is_changed = [&](const ReplayedPage* page) {
             return page != nullptr && page->record != nullptr && page->lsn < record.lsn;
         };
@@ -147,13 +149,17 @@ class PageReplay {
             if (is_changed(page)) __builtin_prefetch(page->record.get());
         for (const ReplayedPage* const page : targets_)
             if (is_changed(page)) prefetch_rest(page->record->value(), kMostPrefetchedOfPage);
+        return std::ranges::any_of(targets_, is_changed);
     }
 
     SegmentSetWriter& segments_;
     const RedoPlan& plan_;
     std::vector<ReplayedPage> pages_;
-    PagePositions by_name_;               // the pages whose image was read
-    std::vector<ReplayedPage*> targets_;  // of one record's pages; null: not in the plan
+    PagePositions by_name_;  // the pages whose image was read
+    // These three have an element for each page of the current record.
+    std::vector<PageId> ids_;
+    std::vector<const uint32_t*> positions_;
+    std::vector<ReplayedPage*> targets_;  // null: not in the plan
     std::string bytes_;
 };
 
