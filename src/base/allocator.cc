@@ -27,6 +27,7 @@ __attribute__((weak)) int mallctlnametomib(const char* name, size_t* path, size_
 __attribute__((weak)) int mallctlbymib(const size_t* path, size_t length, void* old_value, size_t* old_size,
                                        void* value, size_t size);
 __attribute__((weak)) void* mallocx(size_t size, int flags);
+__attribute__((weak)) void sdallocx(void* allocation, size_t size, int flags);
 }
 
 namespace torc {
@@ -80,6 +81,17 @@ T read_number(const char* name) {
     size_t size = sizeof value;
     return mallctl(name, &value, &size, nullptr, 0) == 0 ? value : T{};
 }
+
+/// False also if jemalloc is linked, but a preloaded library has replaced malloc().
+bool malloc_is_jemalloc() {
+    if (sdallocx == nullptr || mallctl == nullptr) return false;
+    const auto before = read_number<uint64_t>("thread.allocated");
+    void* volatile const probe = std::malloc(1);
+    const bool has_counted = read_number<uint64_t>("thread.allocated") != before;
+    std::free(probe);
+    return has_counted;
+}
+const bool frees_by_size = malloc_is_jemalloc();
 
 /// As jemalloc finds out. Where the kernel promises no more memory than it has (vm.overcommit_memory 2), or doesn't
 /// tell, jemalloc only reserves addresses, and what makes them memory is its own hook for "committing".
@@ -217,6 +229,13 @@ void* copy_if_sparse(const void* allocation) {
     void* const copy = mallocx(bytes, kNoCache | static_cast<int>((arena + 1) << kArenaShift));
     if (copy != nullptr) std::memcpy(copy, allocation, bytes);
     return copy;
+}
+
+void free_sized(void* allocation, size_t bytes) {
+    if (frees_by_size)
+        sdallocx(allocation, bytes, 0);
+    else
+        std::free(allocation);
 }
 
 void free_without_cache() {

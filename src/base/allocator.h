@@ -2,6 +2,7 @@
 // Any thread. About jemalloc and huge pages: allocator.cc.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -40,6 +41,10 @@ void release_down_to(uint64_t goal_bytes);
 /// Returns a copy of the allocation if it lies in a run of pages that is partly unused, and null otherwise, or if
 /// the allocator doesn't tell. The copy fills a gap elsewhere, and the caller frees the original.
 void* copy_if_sparse(const void* allocation);
+
+/// As std::free(), but spares the allocator a look-up that usually misses the cache. `bytes` must be of the size
+/// class that was asked for (allocation.h).
+void free_sized(void* allocation, size_t bytes);
 
 /// From now on, memory that this thread frees returns to its page at once instead of waiting in a cache.
 void free_without_cache();

@@ -303,7 +303,13 @@ class PageOverlay::Set final : public StreamedSet {
                                             size_t added) {
         std::vector<Splice>& splices = overlay_.splices_;
         const uint32_t previous = std::exchange(change.last_splice, static_cast<uint32_t>(splices.size()));
-        splices.push_back({offset, removed.size(), added, overlay_.replaced_.size(), previous});
+        // Member by member: copying a struct that was just made would wait for all earlier stores.
+        Splice& splice = splices.emplace_back();
+        splice.offset = offset;
+        splice.removed = removed.size();
+        splice.added = added;
+        splice.replaced_at = overlay_.replaced_.size();
+        splice.previous = previous;
         overlay_.replaced_.append(removed);
     }
 
@@ -334,17 +340,18 @@ class PageOverlay::Set final : public StreamedSet {
 
     void log_splices(const PageChange& change, const KeyRef& key) {
         size_t size_before = change.record->value_size();
-        const bool is_logged = overlay_.store_.log_enabled();
-        std::vector<PageSplice>& in_order = overlay_.splices_of_page_;
-        in_order.clear();
+        size_t count = 0;
+        for (uint32_t at = change.last_splice; at != kNoSplice; at = overlay_.splices_[at].previous, ++count)
+            size_before += overlay_.splices_[at].removed - overlay_.splices_[at].added;
+        if (!overlay_.store_.log_enabled())
+            return overlay_.store_.touch_value(overlay_.batch_, db_, key, change.record, size_before);
+        std::vector<PageSplice>& room = overlay_.splices_of_page_;
+        if (room.size() < count) room.resize(count);
+        const std::span in_order(room.data(), count);
         for (uint32_t at = change.last_splice; at != kNoSplice; at = overlay_.splices_[at].previous) {
             const Splice& splice = overlay_.splices_[at];
-            size_before += splice.removed - splice.added;
-            if (is_logged) in_order.push_back({splice.offset, splice.removed, splice.added});
+            in_order[--count] = {splice.offset, splice.removed, splice.added};
         }
-        if (!is_logged)
-            return overlay_.store_.touch_value(overlay_.batch_, db_, key, change.record, size_before);
-        std::ranges::reverse(in_order);
         overlay_.store_.touch_page(overlay_.batch_, db_, key, change.record, size_before, in_order);
     }
 

@@ -50,20 +50,24 @@ void ChangedRanges::add(const PageSplice& splice) {
         added_before += first->added;
         removed_before += first->removed;
     }
-    const PageSplice merged{begin, end - begin - added_before + removed_before,
-                            end - begin - splice.removed + splice.added};
+    const size_t removed = end - begin - added_before + removed_before;
+    const size_t added = end - begin - splice.removed + splice.added;
     if (first == last) {
-        if (first == ranges_.end())
-            ranges_.push_back(merged);
-        else
-            ranges_.insert(first, merged);
+        const auto position = first - ranges_.begin();
+        ranges_.emplace_back();
+        first = ranges_.begin() + position;
+        std::move_backward(first, ranges_.end() - 1, ranges_.end());
         is_complete_ = ranges_.size() <= kMostRanges;
-    } else if (merged.removed == 0 && merged.added == 0) {
+    } else if (removed == 0 && added == 0) {
         ranges_.erase(first, last);
+        return;
     } else {
-        *first = merged;
         ranges_.erase(first + 1, last);
     }
+    // Member by member: copying a struct that was just made would wait for all earlier stores.
+    first->offset = begin;
+    first->removed = removed;
+    first->added = added;
 }
 
 void ChangedRanges::add_difference(std::string_view before, std::string_view after) {

@@ -6,6 +6,7 @@
 #include <new>
 
 #include "base/allocation.h"
+#include "base/allocator.h"
 #include "base/check.h"
 
 namespace torc {
@@ -70,7 +71,7 @@ thread_local constinit uint64_t Record::destroyed_ = 0;
 
 void Record::destroy(Record* record) {
     ++destroyed_;
-    std::free(record);
+    free_sized(record, allocation_size(record->allocated_size()));
 }
 
 /// Without another allocation.
