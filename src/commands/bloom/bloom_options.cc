@@ -142,7 +142,8 @@ BloomShape bloom_shape_of(const Call& call, const BloomOptions& options) {
         std::clamp(given_or_configured(call, options.error_rate, "bf-error-rate"),
                    std::numeric_limits<double>::min(), bloom_options_cc::kMostErrorRate);
     // With the same bits as in Redis, a filter that doesn't scale is full at the same item.
-    const auto make_layer = repeats_another_server(call.client) ? textbook_bloom_layer : first_bloom_layer;
+    const auto own_layer = shape.scales ? first_scaling_bloom_layer : first_bloom_layer;
+    const auto make_layer = repeats_another_server(call.client) ? textbook_bloom_layer : own_layer;
     shape.layers.push_back(make_layer(capacity, shape.scales ? error_rate / 2 : error_rate));
     return shape;
 }

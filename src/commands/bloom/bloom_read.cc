@@ -40,6 +40,12 @@ void card(Call& call) {
         call.reply.integer(static_cast<int64_t>(found->filter.shape().items()));
 }
 
+/// The bits, and as much for the filter and for each layer as Redis counts. That covers Torc's header.
+uint64_t reported_bytes(const BloomShape& shape) {
+    constexpr uint64_t kOfFilter = 32, kOfLayer = 64;
+    return shape.bit_bytes() + kOfFilter + kOfLayer * shape.layers.size();
+}
+
 struct InfoField {
     std::string_view option, name;
     std::optional<uint64_t> (*value)(const BloomShape& shape);
@@ -47,7 +53,7 @@ struct InfoField {
 using Number = std::optional<uint64_t>;
 constexpr InfoField kInfoFields[] = {
     {"capacity", "Capacity", [](const BloomShape& shape) -> Number { return shape.capacity(); }},
-    {"size", "Size", [](const BloomShape& shape) -> Number { return shape.value_bytes(); }},
+    {"size", "Size", [](const BloomShape& shape) -> Number { return reported_bytes(shape); }},
     {"filters", "Number of filters", [](const BloomShape& shape) -> Number { return shape.layers.size(); }},
     {"items", "Number of items inserted", [](const BloomShape& shape) -> Number { return shape.items(); }},
     {"expansion", "Expansion rate",

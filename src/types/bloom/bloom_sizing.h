@@ -8,6 +8,10 @@
 // - Redis' format derives all positions from two hashes, so some items get only a few different ones. That
 //   dominates the rate of a small filter with a low rate. A layer is enlarged for this up to 128 KB.
 //
+// A scaling filter needs no padding at first, because its first layer is meant for half of the rate. That
+// layer has Redis' size wherever it can, and so gives Redis' answers. The later layers make up for its
+// excess.
+//
 // Pure functions; thread-safe.
 #pragma once
 
@@ -22,6 +26,9 @@ uint32_t bloom_hashes(double bits_per_item);
 
 /// `capacity` is from 1 to 2^40, and `error_rate` above 0 and below 1.
 BloomLayer first_bloom_layer(uint64_t capacity, double error_rate);
+/// As first_bloom_layer(), where `error_rate` is half of the filter's and next_bloom_layer() makes the
+/// others.
+BloomLayer first_scaling_bloom_layer(uint64_t capacity, double error_rate);
 /// The layer that Redis makes of these numbers.
 BloomLayer textbook_bloom_layer(uint64_t capacity, double error_rate);
 

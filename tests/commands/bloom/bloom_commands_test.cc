@@ -35,6 +35,11 @@ TEST_F(BloomCommands, AFilterThatDoesNotScaleEndsTheReplyWhenItIsFull) {
     EXPECT_EQ(run("BF.CARD f"), integer(2));
 }
 
+TEST_F(BloomCommands, AScalingFilterBeginsWithTheSizeThatRedisReports) {
+    run("BF.RESERVE f 0.001 2000");
+    EXPECT_EQ(run("BF.INFO f SIZE"), "*1\r\n:4056\r\n");
+}
+
 TEST_F(BloomCommands, TheDirectivesShapeAnImplicitFilter) {
     configure("bf-initial-size", "3");
     configure("bf-expansion-factor", "5");

@@ -18,7 +18,8 @@ constexpr uint64_t kNoLimit = uint64_t{1} << 30;
 
 BloomFilter empty_filter(uint64_t capacity, double layer_error_rate, bool scales = true) {
     BloomFilter filter(2, scales);
-    const BloomLayer layer = first_bloom_layer(capacity, layer_error_rate);
+    const BloomLayer layer =
+        (scales ? first_scaling_bloom_layer : first_bloom_layer)(capacity, layer_error_rate);
     filter.add_layers({&layer, 1});
     return filter;
 }
@@ -70,6 +71,14 @@ TEST(BloomFilter, AGrownFilterHasAllItemsAndStaysWithinItsErrorRate) {
     EXPECT_EQ(filter.shape().items(), grown.shape().items());
     EXPECT_EQ(found(filter, "item", 6200), 6200);
     EXPECT_LE(found(filter, "absent", 20'000), 200);
+}
+
+TEST(BloomFilter, LaterLayersMakeUpForAFirstOneOfTheTextbookSize) {
+    const BloomShape plain{{first_scaling_bloom_layer(100, 0.005)}}, padded{{first_bloom_layer(100, 0.005)}};
+    EXPECT_EQ(plain.layers[0].bytes, textbook_bloom_layer(100, 0.005).bytes);
+    EXPECT_GT(next_bloom_layer(plain, kNoLimit).value().bytes,
+              next_bloom_layer(padded, kNoLimit).value().bytes);
+    EXPECT_EQ(first_scaling_bloom_layer(10, 0.0005).bytes, first_bloom_layer(10, 0.0005).bytes);
 }
 
 TEST(BloomFilter, TheLastLayersShrinkToFitTheLimit) {
