@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "base/ascii.h"
+#include "rdb/json_payload.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -115,7 +116,7 @@ LoggedCommand to_client_form(CommandWords& words, unsigned source_version) {
     // Before Redis 8 an emptied document stayed, and later commands may fill it. If the version is unknown,
     // an empty document too many is better than losing those.
     if (source_version < 8 && words.size() == 3 && is_one_of(name, {"json.del", "json.forget"}))
-        words.emplace_back("KEEPEMPTY");
+        words.push_back(kKeepEmptyJsonMark);
     constexpr size_t kFewestWords = 6;  // of any of the following
     if (words.size() < kFewestWords) return LoggedCommand::runs;
     if (word_is(name, "xadd") && !drop_idempotency(words)) return LoggedCommand::has_no_effect;

@@ -14,6 +14,10 @@ namespace torc {
 
 inline constexpr unsigned kOldestJsonEncoding = 2, kJsonTextEncoding = 3, kJsonCborEncoding = 4;
 
+/// An import puts this behind the path of a JSON.DEL that Redis Stack has logged, so that an emptied document
+/// stays as it did there. The zero byte keeps it apart from any surplus argument of an application.
+inline constexpr std::string_view kKeepEmptyJsonMark{"\0torc:keep-empty", 16};
+
 /// Replaces `bytes` by the document's stored form. Returns false if the fields are malformed.
 bool read_json_fields(PayloadReader& in, unsigned version, std::string& bytes);
 

@@ -29,7 +29,8 @@ bool read_module_end(PayloadReader& in);
 /// Leaves `in` behind the data's end mark. False: malformed.
 bool pass_module_data(PayloadReader& in);
 
-/// The same for what modules have attached to a key (Redis 8.6), behind rdb_mark::kKeyMetadata.
+/// As pass_module_data(), for the data that modules have attached to a key (Redis 8.6), behind
+/// rdb_mark::kKeyMetadata.
 bool pass_key_metadata(PayloadReader& in);
 
 /// The name that is packed into the id of a module's type, such as "vectorset" or "ReJSON-RL".

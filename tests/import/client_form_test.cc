@@ -6,6 +6,8 @@
 #include <iterator>
 #include <sstream>
 
+#include "rdb/json_payload.h"
+
 namespace torc {
 namespace {
 
@@ -24,8 +26,8 @@ TEST(ClientForm, AnExactTrimHasNoLimit) {
 }
 
 TEST(ClientForm, OnlyRedis8DeletesEmptiedDocuments) {
-    EXPECT_EQ(client_form("JSON.DEL k $.a", 7), "JSON.DEL k $.a KEEPEMPTY");
-    EXPECT_EQ(client_form("json.forget k $.a"), "json.forget k $.a KEEPEMPTY");
+    EXPECT_EQ(client_form("JSON.DEL k $.a", 7), "JSON.DEL k $.a " + std::string(kKeepEmptyJsonMark));
+    EXPECT_EQ(client_form("json.forget k $.a"), "json.forget k $.a " + std::string(kKeepEmptyJsonMark));
     EXPECT_EQ(client_form("JSON.DEL k $.a", 8), "JSON.DEL k $.a");
     EXPECT_EQ(client_form("JSON.DEL k", 7), "JSON.DEL k");
 }

@@ -134,7 +134,7 @@ class OneServer(SingleServerCase):
             model.run(client, 40)
             wait_for("the replica has the changes", lambda model=model: model.is_in(replica))
         checked(client.pipeline([("JSON.SET", "gone", "$", "[1]"), ("JSON.DEL", "gone", "$[0]"),
-                                 ("JSON.SET", "kept", "$", "[1]"), ("JSON.DEL", "kept", "$[0]", "KEEPEMPTY"),
+                                 ("JSON.SET", "kept", "$", "[1]"), ("JSON.DEL", "kept", "$[0]", "\0torc:keep-empty"),
                                  ("JSON.ARRAPPEND", "kept", "$", 2)]))
         wait_for("the replica has filled the emptied document",
                  lambda: replica.call("JSON.GET", "kept") == b"[2]")

@@ -17,6 +17,14 @@ uint64_t most_json_bytes(const Call& call) {
     return static_cast<uint64_t>(std::min(call.max_entry_bytes, call.max_collection_bytes));
 }
 
+bool is_well_formed_utf8(std::string_view text) {
+    for (size_t size = 0; !text.empty(); text.remove_prefix(size)) {
+        size = utf8_sequence_size(text);
+        if (size == 0) return false;
+    }
+    return true;
+}
+
 }  // namespace
 
 void refuse_json(std::string_view reply) {
@@ -41,7 +49,7 @@ std::string json_argument(std::string_view text) {
     std::string canonical;
     canonical.reserve(text.size());
     if (const auto read = append_canonical_json(canonical, text); !read)
-        refuse_json("ERR " + read.error().message);
+        refuse_json(is_well_formed_utf8(text) ? "ERR " + read.error().message : std::string(kJsonNotUtf8));
     return canonical;
 }
 
@@ -53,7 +61,7 @@ int64_t json_integer_argument(std::string_view text) {
 
 std::optional<Value> find_json(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, traces | kInParts);
-    if (value && value->type != ValueType::json) refuse_json(errors::kWrongType);
+    if (value && value->type != ValueType::json) refuse_json(kJsonWrongType);
     return value;
 }
 

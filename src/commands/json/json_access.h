@@ -2,6 +2,8 @@
 //
 // A document keeps its changes to itself until it's stored. So these commands report any error by throwing
 // JsonError, even halfway through their reply, and json_command() replaces the reply with the error.
+//
+// As in Redis, most commands whose last argument is optional ignore any further ones.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +23,9 @@ inline constexpr std::string_view kJsonNoKey =
     "ERR could not perform this operation on a key that doesn't exist";
 inline constexpr std::string_view kJsonNoPath = "ERR Path does not exist";
 inline constexpr std::string_view kJsonTooDeep = "ERR recursion limit exceeded";
+inline constexpr std::string_view kJsonNotUtf8 = "ERR Couldn't parse as UTF-8 string";
+/// Redis sends this one without an error code. With it, clients that match on either part find theirs.
+inline constexpr std::string_view kJsonWrongType = "WRONGTYPE Existing key has wrong Redis type";
 
 [[noreturn]] void refuse_json(std::string_view reply);
 [[noreturn]] void refuse_json_arity(const Call& call);

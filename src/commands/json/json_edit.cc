@@ -120,9 +120,9 @@ int64_t size_of(const Target& target) {
 
 // JSON.STRAPPEND key [path] string
 void strappend(Call& call) {
-    if (call.args.size() > 4) refuse_json_arity(call);
-    const JsonPath path = json_path_argument(call, call.args.size() == 4 ? 2 : call.args.size());
-    const std::string text = json_argument(call.args.back());
+    const bool has_path = call.args.size() > 3;
+    const JsonPath path = json_path_argument(call, has_path ? 2 : call.args.size());
+    const std::string text = json_argument(call.args[has_path ? 3 : 2]);
     edit_and_reply(call, path, kStrings, [&](const Target& target) {
         if (const JsonKind kind = json_kind(text); kind != JsonKind::string)
             refuse_json(fmt::format("WRONGTYPE wrong type of path value - expected string but found {}",
@@ -174,13 +174,13 @@ void arrpop(Call& call) {
     const JsonShape shape =
         has_format ? json_shape_argument(call.reply, call.args[3], "strings") : JsonShape::text;
     const size_t path_at = has_format ? 4 : 2;
-    if (call.args.size() > path_at + 2) refuse_json_arity(call);
     const JsonPath path = json_path_argument(call, path_at);
     if (path.is_legacy && shape != JsonShape::text)
         refuse_json("ERR a legacy path allows only FORMAT STRINGS");
-    const int64_t index = call.args.size() > path_at + 1 ? json_integer_argument(call.args[path_at + 1]) : -1;
+    const std::string_view index = call.args.size() > path_at + 1 ? call.args[path_at + 1] : "-1";
     edit_and_reply(call, path, kArrays, [&](const Target& target) {
-        const int64_t at = nearest_index(index, size_of(target));
+        // Redis takes a malformed index for -1. Torc refuses it, but only where it would pop an element.
+        const int64_t at = nearest_index(json_integer_argument(index), size_of(target));
         {
             const auto scope = target.document.views();
             const auto element = target.document.element(target.item, static_cast<size_t>(at));

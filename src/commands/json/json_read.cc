@@ -130,7 +130,7 @@ void mget(Call& call) {
     }
 }
 
-/// How a command answers where it finds nothing. An empty text stands for the null reply.
+/// A command's replies where it finds nothing. An empty text stands for the null reply.
 struct Misses {
     std::string_view key_with_json_path;
     std::string_view key_with_legacy_path;
@@ -160,10 +160,6 @@ void answer_matches(Call& call, size_t key_at, const Misses& misses, const Answe
     }
 }
 
-void allow_only_path(const Call& call, size_t key_at = 1) {
-    if (call.args.size() > key_at + 2) refuse_json_arity(call);
-}
-
 /// False, with null replied, if the item is of another kind. For a legacy path that is an error:
 /// `legacy_error`, or one that names both kinds.
 bool has_kind(Call& call, JsonItem item, JsonKind kind, bool is_legacy, std::string_view legacy_error = {}) {
@@ -177,7 +173,6 @@ bool has_kind(Call& call, JsonItem item, JsonKind kind, bool is_legacy, std::str
 }
 
 void reply_sizes(Call& call, JsonKind kind, const Misses& misses, std::string_view legacy_error = {}) {
-    allow_only_path(call);
     answer_matches(call, 1, misses, [&](JsonDocument& document, JsonItem item, bool is_legacy) {
         if (has_kind(call, item, kind, is_legacy, legacy_error))
             call.reply.integer(static_cast<int64_t>(document.size_of(item)));
@@ -200,7 +195,6 @@ void objlen(Call& call) {
 }
 
 void objkeys(Call& call) {
-    allow_only_path(call);
     answer_matches(call, 1, {kJsonNoKey, {}, {}}, [&](JsonDocument& document, JsonItem item, bool is_legacy) {
         if (!has_kind(call, item, JsonKind::object, is_legacy, kNoObject)) return;
         const size_t mark = call.reply.begin_deferred();
@@ -213,7 +207,6 @@ void objkeys(Call& call) {
 }
 
 void type(Call& call) {
-    allow_only_path(call);
     if (call.reply.resp3()) call.reply.array(1);
     answer_matches(call, 1, {}, [&](JsonDocument&, JsonItem item, bool) {
         call.reply.bulk(json_kind_name(json_kind(item)));
@@ -221,7 +214,6 @@ void type(Call& call) {
 }
 
 void resp(Call& call) {
-    allow_only_path(call);
     answer_matches(call, 1, {{}, {}, kJsonNoPath}, [&](JsonDocument& document, JsonItem item, bool) {
         reply_json(call.reply, document, item, JsonShape::tagged);
     });
@@ -253,7 +245,6 @@ void arrindex(Call& call) {
 
 // JSON.DEBUG MEMORY key [path]: the stored size of the document, or the size of a part's text.
 void debug_memory(Call& call) {
-    allow_only_path(call, 2);
     if (!find_json(call, call.args[2], Keyspace::kNoTrace))
         return is_legacy_json_path(json_path_text(call, 3)) ? call.reply.integer(0) : call.reply.array(0);
     answer_matches(call, 2, {{}, {}, kJsonNoPath}, [&](JsonDocument& document, JsonItem item, bool) {

@@ -8,6 +8,7 @@
 #include "commands/errors.h"
 #include "commands/json/json_access.h"
 #include "commands/json/json_commands.h"
+#include "rdb/json_payload.h"
 #include "types/json/json_merge.h"
 #include "types/json/json_number.h"
 #include "types/json/json_select.h"
@@ -181,10 +182,9 @@ void mset(Call& call) {
     call.reply.ok();
 }
 
-// JSON.DEL key [path [KEEPEMPTY]]
+// JSON.DEL key [path]
 void del(Call& call) {
-    const bool keeps_empty = call.args.size() == 4 && word_is(call.args[3], "keepempty");
-    if (call.args.size() > 3 && !keeps_empty) refuse_json_arity(call);
+    const bool keeps_empty = call.args.size() > 3 && call.args[3] == kKeepEmptyJsonMark;
     const std::string_view key = call.args[1];
     const auto value = find_json(call, key, Keyspace::kUsed);
     if (!value) return call.reply.integer(0);
@@ -214,7 +214,7 @@ void emit_only_added(const KeyEvents& events) {
     for (const KeyChange& change : events.changes()) events.emit_common(change);
 }
 
-/// Whether a replica keeps an emptied document depends on its version, and no Redis knows KEEPEMPTY.
+/// Whether a replica keeps an emptied document depends on its version, so it is told the outcome.
 void replicate_del(ReplicaFeed& feed) {
     if (feed.changes().front()->what == KeyChange::What::removed) return feed.send_for_each_key("DEL");
     feed.send_words(feed.args().first(3));
@@ -233,7 +233,6 @@ std::string_view cleared(JsonDocument& document, const JsonLocation& location) {
 
 // JSON.CLEAR key [path]
 void clear(Call& call) {
-    if (call.args.size() > 3) refuse_json_arity(call);
     const auto value = find_json(call, call.args[1], Keyspace::kUsed);
     if (!value) refuse_json(kJsonNoKey);
     OpenJson json(call, call.args[1], value);

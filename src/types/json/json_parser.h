@@ -1,7 +1,7 @@
 // Checks the JSON that a client sends (RFC 8259, in UTF-8), and rewrites it as canonical text (json_text.h).
 //
 // Most input is nearly canonical already, so the parser builds no tree: it copies the input in long runs, and
-// rewrites only white space, escapes and numbers. Of two members with one name, the first gives the place and
+// rewrites only white space, escapes and numbers. If two members have one name, the first gives the place and
 // the last the value.
 #pragma once
 

@@ -212,7 +212,7 @@ Result<JsonPath> parse_json_path(std::string_view text) {
     json_path_cc::PathParser parser(text);
     if (parser.whole(path)) return path;
     return fail(ErrorKind::invalid,
-                fmt::format("JSON Path error: path error at position {}", text.size() - parser.unread() + 1));
+                fmt::format("Error occurred at position {} of the path", text.size() - parser.unread() + 1));
 }
 
 }  // namespace torc

@@ -86,7 +86,7 @@ class JsonItems {
 /// The comma-separated `run` with the items of `added` in the place of `removed` items from `index` on.
 std::string splice_json_run(std::string_view run, size_t index, size_t removed, std::string_view added);
 
-/// How deep arrays and objects are nested in canonical text; 0 for other values.
+/// The depth to which arrays and objects are nested in canonical text; 0 for other values.
 size_t json_depth(std::string_view text);
 
 /// Appends UTF-8 as the contents of a canonical string.

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "rdb/json_payload.h"
 #include "tests/commands/expected_replies.h"
 #include "tests/commands/map_keyspace.h"
 
@@ -42,7 +43,7 @@ TEST_F(JsonTest, GetAnswersByTheSyntaxOfItsPaths) {
     EXPECT_EQ(json("JSON.GET k a b.a a"), R"($17 {"a":1,"b.a":"x"})");
     EXPECT_EQ(json("JSON.GET k a $.c"), R"($18 {"a":[1],"$.c":[]})");
     EXPECT_EQ(json("JSON.GET k INDENT - NEWLINE / SPACE _ NOESCAPE $.b"), R"($20 [/-{/--"a":_"x"/-}/])");
-    EXPECT_EQ(json("JSON.GET k $["), "-ERR JSON Path error: path error at position 3");
+    EXPECT_EQ(json("JSON.GET k $["), "-ERR Error occurred at position 3 of the path");
     EXPECT_EQ(json("JSON.GET missing $"), "$-1");
     run("SET s 1");
     EXPECT_EQ(json("JSON.MGET k missing s $.a"), "*3 $3 [1] $-1 $-1");
@@ -65,6 +66,7 @@ TEST_F(JsonTest, SetReplacesMatchesOrAddsOneMember) {
     EXPECT_EQ(json("JSON.SET k $.l [0.12345678] FPHA FP16"), "+OK");
     EXPECT_EQ(json("JSON.SET k $ 1 NX XX"), "-ERR syntax error");
     EXPECT_EQ(json("JSON.SET k $ [1"), "-ERR expected `,` or `]` at line 1 column 2");
+    EXPECT_EQ(json("JSON.ARRAPPEND k $.l \x80"), "-ERR Couldn't parse as UTF-8 string");
     EXPECT_EQ(text(), R"({"a":2,"l":[0.1235],"b":3})");
 }
 
@@ -86,7 +88,7 @@ TEST_F(JsonTest, ADocumentIsAKeyLikeAnyOther) {
     EXPECT_EQ(text(), "[1.5]");
     run("SET s 1");
     for (const char* line : {"JSON.GET s", "JSON.SET s $ 1", "JSON.DEL s", "JSON.ARRPOP s", "JSON.TYPE s"})
-        EXPECT_EQ(run(line), kWrongTypeError) << line;
+        EXPECT_EQ(json(line), "-WRONGTYPE Existing key has wrong Redis type") << line;
 }
 
 TEST_F(JsonTest, DelMovesTheLastMemberIntoTheGap) {
@@ -100,14 +102,14 @@ TEST_F(JsonTest, DelMovesTheLastMemberIntoTheGap) {
     EXPECT_EQ(json("JSON.DEL k"), ":0");
 }
 
-TEST_F(JsonTest, DelRemovesAnEmptiedDocumentUnlessToldToKeepIt) {
+TEST_F(JsonTest, DelRemovesAnEmptiedDocumentUnlessAnImportKeepsIt) {
     set(R"({"a":[1]})");
     EXPECT_EQ(json("JSON.DEL k $.a[0]"), ":1");
-    EXPECT_EQ(json("JSON.DEL k $.a keepempty"), ":1");
+    EXPECT_EQ(json("JSON.DEL k $.a " + std::string(kKeepEmptyJsonMark)), ":1");
     EXPECT_EQ(json("JSON.DEL k $.*"), ":0");
     EXPECT_EQ(text(), "{}");
     set("[1,2]");
-    EXPECT_EQ(json("JSON.DEL k $[*]"), ":2");
+    EXPECT_EQ(json("JSON.DEL k $[*] KEEPEMPTY"), ":2");
     EXPECT_EQ(json("EXISTS k"), ":0");
 }
 
@@ -187,6 +189,18 @@ TEST_F(JsonTest, ObjectsKindsAndClear) {
     EXPECT_EQ(json("JSON.DEBUG MEMORY k $['s','z']"), "*2 :3 :4");
     EXPECT_EQ(json("JSON.CLEAR k $..*"), ":2");
     EXPECT_EQ(text(), R"({"o":{},"i":0,"n":0.0,"s":"x","z":null})");
+}
+
+TEST_F(JsonTest, SurplusArgumentsAreIgnored) {
+    set(R"({"a":[1,2],"s":"x","n":1})");
+    EXPECT_EQ(json("JSON.ARRLEN k $.a more"), "*1 :2");
+    EXPECT_EQ(json("JSON.TYPE k n more"), "$7 integer");
+    EXPECT_EQ(json(R"(JSON.STRAPPEND k s "y" "z")"), ":2");
+    EXPECT_EQ(json("JSON.ARRPOP k a 0 more"), "$1 1");
+    EXPECT_EQ(json("JSON.ARRPOP k $.s word"), "*1 $-1");
+    EXPECT_EQ(json("JSON.ARRPOP k $.a word"), "-ERR value is not an integer or out of range");
+    EXPECT_EQ(json("JSON.CLEAR k $.n $.a"), ":1");
+    EXPECT_EQ(text(), R"({"a":[2],"s":"xy","n":0})");
 }
 
 TEST_F(JsonTest, MissingKeysAndPaths) {
