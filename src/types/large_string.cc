@@ -79,10 +79,20 @@ std::string_view LargeString::read(PageNumber page, uint64_t end) const {
 std::string LargeString::copy(uint64_t first, uint64_t end) const {
     std::string bytes;
     bytes.reserve(end - first);
-    visit(first, end, [&](std::string_view part) {
-        bytes += part;
-        return true;
-    });
+    try {
+        visit(first, end, [&](std::string_view part) {
+            bytes += part;
+            return true;
+        });
+    } catch (...) {
+        // Each run of the command copies from the start, so the fetches grow with the part that is copied.
+        // They don't bring all at once, because the memory limit is checked between them.
+        const uint64_t missed_at = first + bytes.size();
+        const uint64_t last = std::min(end - 1, missed_at + bytes.size() / 4) / page_bytes_;
+        for (uint64_t next = missed_at / page_bytes_ + kFetchedAhead + 1; next <= last; ++next)
+            pages_->fetch_too(static_cast<PageNumber>(next));
+        throw;
+    }
     return bytes;
 }
 

@@ -53,5 +53,27 @@ TEST(LargeString, DoesWhatAStringDoes) {
     }
 }
 
+TEST(LargeString, TheFetchesOfACopyGrowWithIt) {
+    MapPages pages;
+    Rng random(1);
+    const std::string bytes(10'000 * kPageBytes, 'x');
+    LargeString text(pages, kPageBytes);
+    text.write(0, bytes);
+    pages.commit();
+    pages.cool_some(random);
+    int fetches = 0;
+    for (bool is_done = false; !is_done;) {
+        try {
+            EXPECT_EQ(text.copy(0, text.size()), bytes);
+            is_done = true;
+        } catch (const MapPages::Missing&) {
+            pages.fetch();
+            ++fetches;
+        }
+    }
+    EXPECT_GT(fetches, 5);
+    EXPECT_LT(fetches, 20);  // 256 pages at a time would need 39
+}
+
 }  // namespace
 }  // namespace torc
