@@ -8,6 +8,7 @@ extern "C" {
 #include <cmath>
 #include <cstdlib>
 #include <cstring>
+#include <ctime>
 
 #include "script/json.h"
 
@@ -183,6 +184,12 @@ int seed_random(lua_State* lua) {
     return 0;
 }
 
+/// os.clock(), the only function of that library that Redis 7.4 has.
+int processor_seconds(lua_State* lua) {
+    lua_pushnumber(lua, static_cast<double>(std::clock()) / CLOCKS_PER_SEC);
+    return 1;
+}
+
 // ---- the globals
 
 void open(lua_State* lua, lua_CFunction library, const char* name) {
@@ -204,6 +211,9 @@ void open_libraries(lua_State* lua, ScriptState& state, ScriptKind kind) {
     lua_setglobal(lua, "cmsgpack");
     push_struct_library(lua);
     lua_setglobal(lua, "struct");
+    lua_createtable(lua, 0, 1);
+    set_function(lua, "clock", processor_seconds, state);
+    lua_setglobal(lua, "os");
     push_redis_table(lua, state, kind);
     lua_setglobal(lua, "redis");
     lua_getglobal(lua, LUA_MATHLIBNAME);
@@ -280,7 +290,7 @@ void build_sandbox(lua_State* lua, ScriptState& state, ScriptKind kind) {
     guard_libraries(lua, state);
     restrict_globals(lua);
     for (const char* name :
-         {"table", "string", "math", "bit", "cjson", "cmsgpack", "struct", "redis", "coroutine"}) {
+         {"table", "string", "math", "bit", "cjson", "cmsgpack", "struct", "os", "redis", "coroutine"}) {
         lua_getglobal(lua, name);
         seal(lua);
         lua_setglobal(lua, name);

@@ -83,7 +83,7 @@ def jedis(client, node, ports):
 
 def lettuce(client, node, ports):
     hello = client.call("HELLO", 3, "SETNAME", "lettuce")
-    assert hello["proto"] == 3 and hello["mode"] == b"cluster" and hello["version"] == b"7.2.4"
+    assert hello["proto"] == 3 and hello["mode"] == b"cluster" and hello["version"] == b"7.4.0"
     for name, value in (("lib-name", "Lettuce"), ("lib-ver", "6.4.0.RELEASE/abc")):
         assert client.call("CLIENT", "SETINFO", name, value) == b"OK"
     assert client.call("PING") == b"PONG"

@@ -118,10 +118,13 @@ TEST_F(InterpreterTest, ForgetsOneScript) {
 // CVE-2022-24735, CVE-2022-24736, CVE-2025-46818, and Debian's CVE-2022-0543.
 TEST_F(InterpreterTest, NoScriptCanChangeWhatAnotherOneSees) {
     for (const char* name : {"getfenv", "setfenv", "newproxy", "debug", "package", "require", "module", "io",
-                             "os", "dofile", "loadfile"})
+                             "dofile", "loadfile"})
         EXPECT_THAT(run(std::string("return ") + name), testing::HasSubstr("nonexistent global")) << name;
+    EXPECT_EQ(run("local names = {} for name in pairs(os) do table.insert(names, name) end return names"),
+              "*1\r\n$5\r\nclock\r\n");
+    EXPECT_EQ(run("return os.clock() >= 0"), ":1\r\n");
     for (const char* change :
-         {"cjson.encode = nil", "cmsgpack.pack = nil", "struct.pack = nil", "bit.bor = nil",
+         {"os.clock = nil", "cjson.encode = nil", "cmsgpack.pack = nil", "struct.pack = nil", "bit.bor = nil",
           "coroutine.wrap = nil", "loadstring('pcall = nil')()", "rawset(cjson, 'null', 1)",
           "coroutine.wrap(function() type = nil end)()", "setmetatable(redis, nil)"})
         EXPECT_THAT(run(change), testing::HasSubstr("readonly table")) << change;

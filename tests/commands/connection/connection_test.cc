@@ -64,7 +64,7 @@ TEST_F(ConnectionCommands, AuthWithPassword) {
 
 TEST_F(ConnectionCommands, HelloSwitchesTheProtocol) {
     const std::string facts =
-        "$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:"
+        "$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.4.0\r\n$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:"
         "7\r\n"
         "$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n";
     EXPECT_EQ(run("HELLO 3"), "%7\r\n" + facts);

@@ -16,7 +16,7 @@ class InfoTest : public ServerCommands {};
 TEST_F(InfoTest, DefaultSectionsHaveWhatClientsLookFor) {
     const std::string text = text_of("INFO");
     for (const char* line :
-         {"# Server\r\nredis_version:7.2.4\r\n", "redis_mode:standalone\r\n", "# Clients\r\n",
+         {"# Server\r\nredis_version:7.4.0\r\n", "redis_mode:standalone\r\n", "# Clients\r\n",
           "maxclients:10000\r\n", "# Memory\r\n", "maxmemory_policy:noeviction\r\n",
           "# Persistence\r\nloading:0\r\n", "# Stats\r\n", "role:master\r\n", "connected_slaves:0\r\n",
           "# CPU\r\n", "# Cluster\r\ncluster_enabled:0\r\n", "# Keyspace\r\n", "# Errorstats\r\n",

@@ -77,7 +77,7 @@ TEST_F(ServerTest, Monitor) {
 
 TEST_F(ServerTest, LolwutDrawsWithinBounds) {
     const auto lines = [](const std::string& text) { return std::ranges::count(text, '\n'); };
-    EXPECT_NE(text_of("LOLWUT").find("Redis ver. 7.2.4 (Torc "), std::string::npos);
+    EXPECT_NE(text_of("LOLWUT").find("Redis ver. 7.4.0 (Torc "), std::string::npos);
     EXPECT_EQ(lines(run("LOLWUT VERSION 5 30")) - lines(run("LOLWUT")), 10);
     EXPECT_EQ(lines(run("LOLWUT 1000000")) - lines(run("LOLWUT 100")), 0);
     EXPECT_EQ(run("LOLWUT VERSION x"), kNotIntegerError);
