@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/coding.h"
 #include "rdb/dump_payload.h"
 #include "resp/number.h"
 #include "types/list/listpack.h"
@@ -268,7 +269,71 @@ bool read_stream_groups(PayloadReader& in, PayloadType type, StreamValue& stream
     return !in.failed();
 }
 
+/// `has_hashes`: the message ids are those of append_producers().
+std::optional<ProducerRecord> read_producer_record(PayloadReader& in, bool has_hashes) {
+    const auto number = [&in](uint64_t least, uint64_t most) {
+        return static_cast<int64_t>(std::clamp(in.length(), least, most));
+    };
+    ProducerRecord record;
+    record.settings.duration_s = number(1, INT32_MAX);
+    record.settings.most_messages = number(1, INT32_MAX);
+    for (uint64_t producers = in.length(); producers > 0 && !in.failed(); --producers) {
+        auto name = in.string();
+        if (!name || name->size() > kMostNameBytes) return std::nullopt;
+        auto& messages =
+            record.producers.emplace_back(ProducerRecord::Producer{std::move(*name), {}}).messages;
+        for (uint64_t left = in.length(); left > 0 && !in.failed(); --left) {
+            const auto id = in.string();
+            if (!id || (has_hashes && id->size() != sizeof(Hash128))) return std::nullopt;
+            const Hash128 hash =
+                has_hashes ? Hash128{load_le<uint64_t>(id->data()), load_le<uint64_t>(id->data() + 8)}
+                           : message_hash(*id);
+            messages.push_back({hash, read_payload_id(in)});
+        }
+    }
+    record.added = number(0, INT64_MAX / 2);
+    record.duplicates = number(0, INT64_MAX / 2);
+    return in.failed() ? std::nullopt : std::optional(std::move(record));
+}
+
+bool read_producers(PayloadReader& in, PayloadType type, StreamValue& stream) {
+    const bool is_from_torc = type == PayloadType::stream_of_7_0 && !in.at_end();
+    if (!is_from_torc && type < PayloadType::stream_of_8_6) return true;
+    const auto record = read_producer_record(in, is_from_torc);
+    if (!record || client_group_count(stream.groups()) != stream.groups().size()) return false;
+    // Redis writes this for every stream that has never used IDMP.
+    constexpr ProducerSettings kUnused{100, 100};
+    if (!is_from_torc && record->settings == kUnused && record->added == 0 && record->producers.empty())
+        return true;
+    StreamProducers producers(stream.groups(), [&record] { return record->settings; }, 0);
+    producers.load(*record);
+    producers.put_back();
+    return true;
+}
+
 }  // namespace
+
+void append_producers(std::string& payload, const StreamValue& stream) {
+    const auto record = producer_record(stream.groups());
+    if (!record) return;
+    payload.resize(payload.size() - kPayloadFooterBytes);
+    append_length(payload, static_cast<uint64_t>(record->settings.duration_s));
+    append_length(payload, static_cast<uint64_t>(record->settings.most_messages));
+    append_length(payload, record->producers.size());
+    for (const ProducerRecord::Producer& producer : record->producers) {
+        append_string(payload, producer.name, false);
+        append_length(payload, producer.messages.size());
+        for (const ProducerRecord::Message& message : producer.messages) {
+            append_length(payload, sizeof message.hash);
+            append_le(payload, message.hash.low);
+            append_le(payload, message.hash.high);
+            append_payload_id(payload, message.entry);
+        }
+    }
+    append_length(payload, static_cast<uint64_t>(record->added));
+    append_length(payload, static_cast<uint64_t>(record->duplicates));
+    append_payload_footer(payload);
+}
 
 std::string dump_stream(const StreamValue& stream, bool compress) {
     std::string out(1, static_cast<char>(PayloadType::stream_of_7_0));
@@ -303,7 +368,7 @@ bool read_stream(PayloadReader& in, PayloadType type, StreamValue& stream) {
         stream.set_entries_added(in.length());
     }
     if (in.failed() || !read_stream_groups(in, type, stream)) return false;
-    return (type < PayloadType::stream_of_8_6 || pass_producers(in)) && in.at_end();
+    return read_producers(in, type, stream) && in.at_end();
 }
 
 /// Two limits; names with what each has sent; two counts.

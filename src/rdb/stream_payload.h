@@ -6,6 +6,11 @@
 //   count, deleted, number of fields, fields..., 0
 //   flags, milliseconds and sequence since the first id, [number, fields and values | values], elements so
 //   far
+//
+// That format has no place for the record of idempotent producers. DUMP puts it behind the value, where the
+// RESTORE of Redis and Valkey doesn't look. It has the layout of Redis 8.6, with hashes for the message ids:
+//
+//   duration, most messages, producers, [name, messages, [message id, entry id]...]..., added, duplicates
 #pragma once
 
 #include <string>
@@ -18,11 +23,13 @@ namespace torc {
 /// A whole payload.
 std::string dump_stream(const StreamValue& stream, bool compress);
 
+/// Appends the stream's record of producers, if it has one, to its payload. An RDB file must not get that.
+void append_producers(std::string& payload, const StreamValue& stream);
+
 /// What follows the type. False when it's malformed: `stream` is of no use then.
 bool read_stream(PayloadReader& in, PayloadType type, StreamValue& stream);
 
-/// Behind a stream of 8.6: what producers have sent lately, so that nothing is added twice. Torc doesn't look
-/// for that.
+/// Skips the record of producers behind a stream of 8.6.
 bool pass_producers(PayloadReader& in);
 
 }  // namespace torc

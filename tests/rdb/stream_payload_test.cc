@@ -7,6 +7,7 @@
 
 #include "rdb/dump_payload.h"
 #include "types/stream/stream_groups.h"
+#include "types/stream/stream_producers.h"
 
 namespace torc {
 namespace {
@@ -85,7 +86,7 @@ TEST(StreamPayload, IsAsRedisWritesIt) {
 }
 
 /// What redis-server 8.6.2 has behind a stream to which a producer named "prod" has sent "i1" (XADD IDMP).
-TEST(StreamPayload, WhatProducersHaveSentIsPassedOver) {
+TEST(StreamPayload, TheRecordOfProducersIsRead) {
     constexpr std::string_view kProducers(
         "\x40\x64\x40\x64\x01\x04prod\x01\x02i1\x81\x00\x00\x01\xa2\xa0\xa7\x31\x2d\x00\x01\x00", 26);
     StreamValue stream;
@@ -98,15 +99,22 @@ TEST(StreamPayload, WhatProducersHaveSentIsPassedOver) {
         append_payload_footer(whole);
         const auto value = read_payload(whole);
         ASSERT_EQ(value.has_value(), size == kProducers.size()) << size;
-        if (value) {
-            EXPECT_EQ(value->bytes, stream.bytes());
-        }
+        if (!value) continue;
+        StreamValue read(value->bytes);
+        const StreamProducers producers(read.groups(), [] { return ProducerSettings{}; }, 0);
+        EXPECT_EQ(producers.find("prod", "i1"), (StreamId{0x1a2a0a7312d, 0}));
+        EXPECT_EQ(producers.settings(), (ProducerSettings{100, 100}));
     }
 }
 
 TEST(StreamPayload, HarmedOnesAreRefusedOrMakeAStream) {
     StreamValue stream = stream_with_a_group();
-    const std::string payload = dump_stream(stream, false);
+    const size_t plain_size = dump_stream(stream, false).size() - kPayloadFooterBytes;
+    StreamProducers producers(stream.groups(), [] { return ProducerSettings{9, 9}; }, 0);
+    producers.remember("p", "1", {1, 1});
+    producers.put_back();
+    std::string payload = dump_stream(stream, false);
+    append_producers(payload, stream);
     for (size_t at = 1; at < payload.size() - kPayloadFooterBytes; ++at)
         for (const int change : {1, 0x80, 0xff}) {
             std::string harmed = payload;
@@ -115,8 +123,9 @@ TEST(StreamPayload, HarmedOnesAreRefusedOrMakeAStream) {
             if (value) (void)StreamValue(value->bytes).size();
         }
     for (size_t size = 1; size < payload.size() - kPayloadFooterBytes; ++size)
-        EXPECT_FALSE(
-            read_payload(payload.substr(0, size) + payload.substr(payload.size() - kPayloadFooterBytes)))
+        EXPECT_EQ(read_payload(payload.substr(0, size) + payload.substr(payload.size() - kPayloadFooterBytes))
+                      .has_value(),
+                  size == plain_size)
             << size;
 }
 

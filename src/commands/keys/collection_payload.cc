@@ -2,10 +2,13 @@
 
 #include <deque>
 
+#include "base/config/config.h"
 #include "commands/collection_limit.h"
 #include "commands/hash/hash_access.h"
+#include "commands/large_values.h"
 #include "commands/list/list_argument.h"
 #include "commands/module_values.h"
+#include "commands/node_view.h"
 #include "commands/set/set_access.h"
 #include "commands/stream/stream_argument.h"
 #include "commands/zset/stored_zset.h"
@@ -78,6 +81,14 @@ std::string dump_value(const Value& value, PageSet* pages, int64_t now_ms, bool 
         });
     }
     return dump_collection(view, compress);
+}
+
+std::string dump_key(Call& call, std::string_view key, const Value& value) {
+    const bool compress = call.node.config().text("rdbcompression") != "no";
+    PageSet* const pages = named_pages(call.keys, key, value.bytes);
+    std::string payload = dump_value(value, pages, call.now_ms, compress);
+    if (value.type == ValueType::stream) append_producers(payload, StreamValue(value.bytes, pages));
+    return payload;
 }
 
 bool put_collection(Call& call, std::string_view key, const RestoredValue& value, int64_t expire_at_ms) {

@@ -23,8 +23,7 @@ namespace dump_restore_cc {
 void dump(Call& call) {
     const auto value = call.keys.find(call.args[1]);
     if (!value) return call.reply.null();
-    const bool compress = call.node.config().text("rdbcompression") != "no";
-    call.reply.bulk(dump_value(*value, named_pages(call.keys, call.args[1], value->bytes), call.now_ms, compress));
+    call.reply.bulk(dump_key(call, call.args[1], *value));
 }
 
 struct RestoreOptions {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "base/coding.h"
 #include "base/config/config.h"
@@ -98,20 +99,25 @@ constexpr CommandSpec kCommands[] = {
 
 std::string IdempotencyOption::message_of(Args entry) const {
     if (!message.empty()) return std::string(message);
-    Hash128 sum;
+    Hash128 sum, parity;
+    std::string bytes;
     for (size_t at = 0; at + 1 < entry.size(); at += 2) {
-        const Hash128 pair = hash128(entry[at + 1], hash64(entry[at], 0));
+        bytes = entry[at];
+        append_le(bytes, uint64_t{entry[at].size()});
+        const Hash128 pair = hash128(bytes.append(entry[at + 1]), 0);
+        parity = {parity.low ^ pair.low, parity.high ^ pair.high};
         sum = {sum.low + pair.low, sum.high + pair.high};
     }
-    std::string bytes(sizeof sum.low + sizeof sum.high, '\0');
-    store_le(bytes.data(), sum.low);
-    store_le(bytes.data() + sizeof sum.low, sum.high);
+    bytes.clear();
+    append_le(bytes, sum.low ^ std::rotl(parity.high, 1));
+    append_le(bytes, sum.high ^ std::rotl(parity.low, 1));
     return bytes;
 }
 
 size_t idempotency_option_words(Args args, size_t at) {
     const size_t words = word_is(args[at], "idmp") ? 3 : word_is(args[at], "idmpauto") ? 2 : 0;
-    return at + words <= args.size() ? words : 0;
+    if (words == 0 || at + words > args.size()) return 0;
+    return at + words < args.size() && word_is(args[at + words], "replayed") ? words + 1 : words;
 }
 
 bool take_idempotency_option(Call& call, size_t at, IdempotencyOption& option) {
@@ -122,6 +128,7 @@ bool take_idempotency_option(Call& call, size_t at, IdempotencyOption& option) {
     if (option.is_given()) return refuse("IDMP/IDMPAUTO specified multiple times");
     const bool is_automatic = word_is(call.args[at], "idmpauto");
     option = {call.args[at + 1], is_automatic ? std::string_view() : call.args[at + 2]};
+    option.is_replayed = idempotency_option_words(call.args, at) > (is_automatic ? 2 : 3);
     if (option.producer.empty())
         return refuse(fmt::format("{} requires a non-empty producer ID", is_automatic ? "IDMPAUTO" : "IDMP"));
     return is_automatic || !option.message.empty() || refuse("IDMP requires a non-empty idempotent ID");

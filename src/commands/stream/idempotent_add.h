@@ -16,9 +16,11 @@ namespace torc {
 struct IdempotencyOption {
     std::string_view producer;  // empty: the option isn't given
     std::string_view message;   // empty: IDMPAUTO
+    bool is_replayed = false;   // REPLAYED: a Redis primary has chosen the entry's id, which follows
 
     bool is_given() const { return !producer.empty(); }
     /// The id of the message. IDMPAUTO makes it from the entry's names and values, in any order of the pairs.
+    /// That id equals the one of Redis, so a retry after an import is recognized.
     std::string message_of(Args entry) const;
 };
 

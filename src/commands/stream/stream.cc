@@ -163,13 +163,14 @@ void add_entry(Call& call, FoundStream& found, StreamId id, Args entry, const Tr
 
 /// XADD * with IDMP or IDMPAUTO. A duplicate is a write too: on a cluster its reply then means that a quorum
 /// has the entry, even if the first attempt ended in doubt.
-void add_once(Call& call, FoundStream& found, const IdempotencyOption& option, Args entry, const Trim& trim) {
+void add_once(Call& call, FoundStream& found, const IdempotencyOption& option, std::string_view id_word,
+              Args entry, const Trim& trim) {
     const std::string_view key = call.args[1];
     const std::string message = option.message_of(entry);
-    const auto next = new_id(call, "*", found.stream.last_id());
+    const auto next = new_id(call, id_word, found.stream.last_id());
     if (!next) return;
     StreamProducers producers = producers_of(call, found.stream);
-    const auto known = producers.find(option.producer, message);
+    const auto known = option.is_replayed ? std::nullopt : producers.find(option.producer, message);
     known ? producers.count_duplicate() : producers.remember(option.producer, message, *next);
     producers.put_back();
     if (known) {
@@ -210,7 +211,7 @@ void xadd(Call& call) {
     const bool lacks_id = idempotency.is_given() && i >= call.args.size();
     if (!lacks_id && id_word != "*" && !id_word.ends_with("-*") && !parse_stream_id(id_word))
         return call.reply.error(kBadStreamId);
-    if (!lacks_id && idempotency.is_given() && id_word != "*")
+    if (!lacks_id && idempotency.is_given() && !idempotency.is_replayed && id_word != "*")
         return call.reply.error("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
     if (words < 2 || words % 2 != 0)
         return call.reply.error("ERR wrong number of arguments for 'xadd' command");
@@ -219,7 +220,7 @@ void xadd(Call& call) {
     if (!found) return;
     if (!found->exists && only_if_there) return call.reply.null();
     const Args entry = call.args.subspan(i + 1);
-    if (idempotency.is_given()) return add_once(call, *found, idempotency, entry, trim);
+    if (idempotency.is_given()) return add_once(call, *found, idempotency, id_word, entry, trim);
     if (const auto id = new_id(call, id_word, found->stream.last_id()))
         add_entry(call, *found, *id, entry, trim);
 }

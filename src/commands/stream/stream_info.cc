@@ -84,12 +84,28 @@ void reply_pending(Call& call, const StreamGroup& group, const StreamConsumer* c
     call.reply.end_deferred_array(mark, count);
 }
 
+/// Returns nothing for a group that has never had released entries.
+std::optional<int64_t> count_released(const StreamGroup& group) {
+    const auto nameless = group.find_consumer("");
+    if (!nameless) return std::nullopt;
+    if (is_hidden_consumer(*nameless)) return nameless->pending;
+    int64_t count = 0;
+    group.walk_pending(*nameless, {}, [&](const PendingEntry& entry) {
+        count += is_released(group, entry) ? 1 : 0;
+        return true;
+    });
+    return count == 0 ? std::nullopt : std::optional(count);
+}
+
+/// Only a group that has used XNACK shows the field of Redis 8.8, since older clients refuse unknown fields.
 void reply_full_group(Call& call, const StreamGroup& group, const StreamValue& stream, size_t most) {
-    call.reply.map(7);
+    const auto released = count_released(group);
+    call.reply.map(released ? 8 : 7);
     field(call, "name", group.name());
     field(call, "last-delivered-id", group.last_id.text());
     reply_progress(call, group, stream);
     field(call, "pel-count", static_cast<int64_t>(group.pending().size()));
+    if (released) field(call, "nacked-count", *released);
     call.reply.bulk("pending");
     reply_pending(call, group, nullptr, most);
     call.reply.bulk("consumers");

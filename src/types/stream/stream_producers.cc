@@ -20,13 +20,27 @@ std::string producer_row(std::string_view producer) {
     return std::string("p").append(producer);
 }
 
-std::string message_row(uint32_t producer, std::string_view message) {
-    const Hash128 hash = hash128(message, 0);
+std::string message_row(uint32_t producer, Hash128 hash) {
     std::string name = "m";
     append_le(name, producer);
     append_le(name, hash.low);
     append_le(name, hash.high);
     return name;
+}
+
+/// Returns nothing if the row isn't a message's.
+std::optional<Hash128> hash_in_row(std::string_view name) {
+    constexpr size_t kHashAt = 1 + sizeof(uint32_t);
+    if (name.size() != kHashAt + sizeof(Hash128)) return std::nullopt;
+    return Hash128{load_le<uint64_t>(name.data() + kHashAt), load_le<uint64_t>(name.data() + kHashAt + 8)};
+}
+
+StreamId entry_of(const StreamConsumer& message) {
+    return {static_cast<uint64_t>(message.seen_ms), static_cast<uint64_t>(message.active_ms)};
+}
+
+StreamConsumer counts_of(const StreamGroup& record) {
+    return record.find_consumer(kCountsRow).value_or(StreamConsumer{.name = {}, .active_ms = 0});
 }
 
 int64_t time_of(StreamId entry) {
@@ -69,8 +83,7 @@ std::optional<ProducerFigures> producer_figures(const StreamGroups& groups, int6
     using namespace stream_producers_cc;
     const auto record = groups.find(kRecordGroup);
     if (!record) return std::nullopt;
-    const StreamConsumer counts =
-        record->find_consumer(kCountsRow).value_or(StreamConsumer{.name = {}, .active_ms = 0});
+    const StreamConsumer counts = counts_of(*record);
     ProducerFigures figures{
         .settings = settings_of(*record), .added = counts.seen_ms, .duplicates = counts.active_ms};
     const int64_t expired_ms = latest_expired_ms(*record, now_ms);
@@ -82,6 +95,30 @@ std::optional<ProducerFigures> producer_figures(const StreamGroups& groups, int6
         return true;
     });
     return figures;
+}
+
+Hash128 message_hash(std::string_view message) {
+    return hash128(message, 0);
+}
+
+std::optional<ProducerRecord> producer_record(const StreamGroups& groups) {
+    using namespace stream_producers_cc;
+    const auto group = groups.find(kRecordGroup);
+    if (!group) return std::nullopt;
+    const StreamConsumer counts = counts_of(*group);
+    ProducerRecord record{settings_of(*group), {}, counts.seen_ms, counts.active_ms};
+    uint64_t last_producer = UINT64_MAX;
+    group->pending().walk({}, [&](const PendingEntry& message) {
+        const auto sender = group->find_consumer(static_cast<uint32_t>(message.id.ms));
+        const auto sent = group->find_consumer(message.consumer);
+        const auto hash = sent ? hash_in_row(sent->name) : std::nullopt;
+        if (!sender || sender->name.empty() || !sent || !hash) return true;
+        if (std::exchange(last_producer, message.id.ms) != message.id.ms || record.producers.empty())
+            record.producers.push_back({std::string(sender->name.substr(1)), {}});
+        record.producers.back().messages.push_back({*hash, entry_of(*sent)});
+        return true;
+    });
+    return record;
 }
 
 StreamProducers::StreamProducers(StreamGroups& groups, const std::function<ProducerSettings()>& usual,
@@ -122,15 +159,27 @@ void StreamProducers::configure(const ProducerSettings& wanted) {
 std::optional<StreamId> StreamProducers::find(std::string_view producer, std::string_view message) const {
     using namespace stream_producers_cc;
     const auto sender = group_.find_consumer(producer_row(producer));
-    const auto sent = sender ? group_.find_consumer(message_row(sender->number, message)) : std::nullopt;
+    const auto sent =
+        sender ? group_.find_consumer(message_row(sender->number, message_hash(message))) : std::nullopt;
     if (!sent) return std::nullopt;
-    const StreamId entry{static_cast<uint64_t>(sent->seen_ms), static_cast<uint64_t>(sent->active_ms)};
+    const StreamId entry = entry_of(*sent);
     return time_of(entry) > latest_expired_ms(group_, now_ms_) ? std::optional(entry) : std::nullopt;
 }
 
 void StreamProducers::remember(std::string_view producer, std::string_view message, StreamId entry) {
-    using namespace stream_producers_cc;
     forget_some_expired();
+    remember(producer, message_hash(message), entry);
+}
+
+void StreamProducers::load(const ProducerRecord& record) {
+    for (const ProducerRecord::Producer& producer : record.producers)
+        for (const ProducerRecord::Message& message : producer.messages)
+            remember(producer.name, message.hash, message.entry);
+    set(row(stream_producers_cc::kCountsRow), record.added, record.duplicates);
+}
+
+void StreamProducers::remember(std::string_view producer, Hash128 message, StreamId entry) {
+    using namespace stream_producers_cc;
     if (const auto sender = group_.find_consumer(producer_row(producer))) {
         const auto expired = group_.find_consumer(message_row(sender->number, message));
         if (const auto pending = expired ? group_.pending().find(expired->oldest) : std::nullopt)

@@ -24,6 +24,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/hash.h"
 #include "types/stream/stream_groups.h"
 
 namespace torc {
@@ -47,6 +48,24 @@ struct ProducerFigures {
 /// Returns nothing for a stream without a record. Reads all messages.
 std::optional<ProducerFigures> producer_figures(const StreamGroups& groups, int64_t now_ms);
 
+/// A whole record, as it travels in a payload.
+struct ProducerRecord {
+    struct Message {
+        Hash128 hash;  // message_hash() of its id
+        StreamId entry;
+    };
+    struct Producer {
+        std::string name;
+        std::vector<Message> messages;  // the oldest first
+    };
+    ProducerSettings settings;
+    std::vector<Producer> producers;
+    int64_t added = 0, duplicates = 0;
+};
+Hash128 message_hash(std::string_view message);
+/// Returns nothing for a stream without a record.
+std::optional<ProducerRecord> producer_record(const StreamGroups& groups);
+
 /// Takes the record out of the groups, to change it. put_back() must follow.
 class StreamProducers {
   public:
@@ -59,15 +78,19 @@ class StreamProducers {
 
     /// The entry that this message has become, if it is still remembered.
     std::optional<StreamId> find(std::string_view producer, std::string_view message) const;
-    /// The message must not be found. The producer's oldest message may go, and so do some expired ones.
+    /// Replaces an earlier entry of this message. The producer's oldest message may go, and so do some
+    /// expired ones.
     void remember(std::string_view producer, std::string_view message, StreamId entry);
     void count_duplicate();
+    /// Adds the messages of `record`, and takes its counts.
+    void load(const ProducerRecord& record);
 
     void put_back() { groups_.put(group_); }
 
   private:
     StreamConsumer row(std::string name);
     void set(StreamConsumer row, int64_t first, int64_t second);
+    void remember(std::string_view producer, Hash128 message, StreamId entry);
     void forget(const PendingEntry& message);
     void forget_some_expired();
     void forget_oldest(const StreamConsumer& producer);

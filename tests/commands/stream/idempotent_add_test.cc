@@ -50,6 +50,14 @@ TEST_F(IdempotentAdds, TheRecordIsNoGroupForClients) {
     EXPECT_EQ(run("XTRIM s MAXLEN 0 ACKED"), integer(1));
 }
 
+TEST_F(IdempotentAdds, AReplayedAddHasItsOwnIdAndIsRemembered) {
+    const std::string id = std::to_string(world.now_ms) + "-7";
+    const std::string added = run("XADD s IDMP p 1 REPLAYED " + id + " a 1");
+    EXPECT_TRUE(added.contains(id));
+    EXPECT_EQ(run("XADD s IDMP p 1 * a 1"), added);
+    EXPECT_TRUE(run("XADD s IDMP p 2 " + id + "0 a 1").starts_with("-ERR syntax"));
+}
+
 class ReleasedEntries : public ConnectedCommands {
   protected:
     ReleasedEntries() {
