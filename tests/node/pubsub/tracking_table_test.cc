@@ -20,6 +20,18 @@ TEST_F(ClientTracking, AKeyThatWasReadIsToldOnce) {
     EXPECT_EQ(reader.take(), "");
 }
 
+TEST_F(ClientTracking, ReadsAreForgottenWhenTrackingIsTurnedOff) {
+    start();
+    Connection& reader = connect();
+    Connection& writer = connect();
+    writer("CLIENT TRACKING ON");  // keeps the table in use
+    for (const char* command : {"HELLO 3", "CLIENT TRACKING ON", "GET a", "GET b", "CLIENT TRACKING OFF",
+                                "CLIENT TRACKING ON", "GET b"})
+        reader(command);
+    writer("MSET a 1 b 1");
+    EXPECT_EQ(reader.take(), ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nb\r\n");
+}
+
 TEST_F(ClientTracking, TheTableIsBounded) {
     start({"--tracking-table-max-keys", "10"});
     Connection& reader = connect();
