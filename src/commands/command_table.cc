@@ -101,7 +101,7 @@ CommandTable::CommandTable() {
           bounded_counter_commands(), stream_producer_commands(), stream_release_commands(),
           stream_info_commands(),  stream_reference_commands(), replication_commands(),
           compare_and_change_commands(), torc_on_commands(), torc_plan_commands(), history_commands(),
-          torc_backup_commands()})
+          torc_backup_commands(), migrate_commands()})
         for (const CommandSpec& spec : family) all_.push_back(&spec);
     slots_.resize(std::bit_ceil(all_.size() * 4));
     const size_t mask = slots_.size() - 1;

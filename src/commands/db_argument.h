@@ -31,6 +31,11 @@ inline std::optional<int> int_argument(Call& call, std::string_view word, std::s
     return std::nullopt;
 }
 
+/// True for SELECT. The other rows that name a database are writes.
+constexpr bool selects_database(const CommandSpec& spec) {
+    return (spec.flags & (kOtherDb | kWrite)) == kOtherDb;
+}
+
 /// The number of a database of this node.
 inline std::optional<unsigned> db_argument(Call& call, std::string_view word) {
     const auto db = int_argument(call, word);

@@ -18,6 +18,7 @@
 #include "commands/node_view.h"
 #include "base/time.h"
 #include "base/version.h"
+#include "node/core/node_core.h"
 #include "node/node.h"
 #include "node/node_parts.h"
 #include "server/background.h"
@@ -33,6 +34,7 @@
 #include "server/replicaof/follower.h"
 #include "server/clients/http_loop.h"
 #include "server/io/listener.h"
+#include "server/migrate/migrator.h"
 #include "server/process.h"
 #include "server/sentinel/sentinel_loop.h"
 #include "server/clients/tls_greeter.h"
@@ -313,6 +315,10 @@ int Server::run() {
         node_->parts().faces.backup_access()->set_rdb_sender(
             [this](ClientState& client) { return cluster_rdb_->begin(client); });
     }
+    migrator_ = std::make_unique<Migrator>(node_->core(), *loops_.front(), [this] {
+        return bus_tls() != nullptr ? tls_contexts_.for_connecting() : nullptr;
+    });
+    node_->core().start_migration = [this](std::shared_ptr<MigrationJob> job) { migrator_->start(std::move(job)); };
     background_ =
         std::make_unique<Background>(*node_, [this](const Result<void>& result) { on_loaded(result); });
     for (const auto& loop : loops_) threads_.emplace_back([&loop = *loop] { loop.run(); });
@@ -436,6 +442,7 @@ int Server::stop() {
         http_thread_.join();
         http_loop_.reset();
     }
+    migrator_->stop();
     if (cluster_rdb_) cluster_rdb_->stop();
     if (cluster_follower_) cluster_follower_->stop();
     if (control_loop_) {

@@ -35,6 +35,7 @@ class DiskPool;
 class EventLoop;
 class ClusterFollower;
 class ClusterRdb;
+class Migrator;
 class Follower;
 class HttpLoop;
 class Listener;
@@ -95,6 +96,7 @@ class Server {
     std::unique_ptr<Follower> follower_;  // null on a cluster
     std::unique_ptr<ClusterFollower> cluster_follower_;  // null without one
     std::unique_ptr<ClusterRdb> cluster_rdb_;            // likewise
+    std::unique_ptr<Migrator> migrator_;
     std::unique_ptr<Background> background_;
     TlsContexts tls_contexts_;
     std::unique_ptr<TlsGreeter> tls_greeter_;  // from the first connection by TLS on

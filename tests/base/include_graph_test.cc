@@ -67,7 +67,7 @@ const std::map<std::string, std::vector<std::string>> kLayers = {
      {"clients", "pubsub", "psync", "core", "dispatch", "scripting", "saving",  // a single server
       "peers", "transfer", "quorum", "cleanup", "repair",                       // the cluster
       "groups", "state_transfer", "routing", "leader", "linearizable", "replica", ""}},
-    {"server", {"io", "bus", "clients", "sentinel", "replicaof", ""}},
+    {"server", {"io", "bus", "clients", "sentinel", "replicaof", "migrate", ""}},
 };
 
 constexpr size_t kLongestFile = 600;

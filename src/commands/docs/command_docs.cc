@@ -102,8 +102,9 @@ class ArgumentReader {
         if (take('!')) {
             argument.type = "pure-token";
             argument.has_token = true;
+            const bool is_quoted = rest_.starts_with('\'');
             argument.token = name();
-            if (argument.token.empty())
+            if (argument.token.empty() && !is_quoted)
                 for (const char c : argument.name)
                     argument.token += static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
         }

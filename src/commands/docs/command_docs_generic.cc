@@ -50,9 +50,14 @@ constexpr CommandDoc kDocs[] = {
      .arguments = "pattern:pattern",
      .tips = "nondeterministic_output_order"},
     {.name = "migrate",
-     .summary = "Refused: use DUMP, RESTORE and DEL instead.",
+     .summary = "Sends keys to another server, and deletes them here once that server has them.",
      .since = "2.6.0",
-     .arguments = "host port:integer key:key@0 destination-db:integer timeout:integer"},
+     .complexity = "O(b) for values of b bytes",
+     .arguments = "host port:integer key_or_empty_string:oneof(key:key@0 empty_string!'') "
+                  "destination-db:integer timeout:integer copy!?+3.0.0 replace!?+3.0.0 "
+                  "authentication:oneof?(password=AUTH?+4.0.7 "
+                  "username_password:block=AUTH2?+6.0.0(username password)) key:key=KEYS@1?*+3.0.6",
+     .tips = "nondeterministic_output"},
     {.name = "move",
      .summary = "Moves a key into another database.",
      .since = "1.0.0",

@@ -6,7 +6,6 @@
 
 #include "commands/backup_access.h"
 #include "commands/call.h"
-#include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/followers.h"
@@ -91,25 +90,10 @@ void sync(Call& call) {
     follow(call, {}, 0);
 }
 
-void migrate(Call& call) {
-    call.reply.error("ERR MIGRATE is not available yet: DUMP the key here, RESTORE it there, and DEL it");
-}
-
 constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 constexpr uint64_t kOfReplicas = kAdmin | kNoScript | kNoAsyncLoading | kNoMulti | kLocksAll;
-constexpr uint32_t kMoved = kKeyRW | kKeyAccess | kKeyDelete;
-constexpr KeySpec kMigrated[] = {{.flags = kMoved, .begin_index = 3},
-                                 {.flags = kMoved | kKeyIncomplete,
-                                  .begin = KeySpec::Begin::keyword,
-                                  .begin_index = -2,
-                                  .begin_keyword = "KEYS",
-                                  .last_key = -1}};
 
 constexpr CommandSpec kCommands[] = {
-    with_secrets(on_write({"migrate", -6, kWrite | kMovableKeys,
-                           kCatKeyspace | kCatWrite | kCatSlow | kCatDangerous, kMigrated, migrate},
-                          {'g', kNoEvent}, replicate_values),
-                 Secrets::auth_or_auth2, 4),
     {"psync", -3, kOfReplicas, kAdminSlow, {}, psync},
     {"replconf", -1, kAdmin | kNoScript | kLoading | kStale | kAllowBusy, kAdminSlow, {}, replconf},
     {"sync", 1, kOfReplicas, kAdminSlow, {}, sync},

@@ -16,6 +16,7 @@
 #include "node/dispatch/effects.h"
 #include "node/dispatch/fetched_keys.h"
 #include "node/dispatch/gates.h"
+#include "node/dispatch/migration.h"
 #include "node/dispatch/refusals.h"
 #include "node/dispatch/reply_room.h"
 #include "node/dispatch/script_retry.h"
@@ -454,6 +455,7 @@ Outcome done_or_blocked(ClientCore& client) {
 
 [[gnu::noinline]] Outcome dispatch_through_gates(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     worker.short_path.close();
+    if (__builtin_expect(client.migration != nullptr, 0)) return resume_migration(worker, client);
     const Args args = words_of(worker, command);
     ClientState& state = *client.state;
     const size_t mark = client.reply.position();
@@ -494,10 +496,14 @@ Outcome done_or_blocked(ClientCore& client) {
         finish_early_reply(client, mark);
         return Outcome::done;
     }
-    if (__builtin_expect(worker.node.pause.holds(true, worker.now_ms), 0) && is_paused(asked)) {
+    if ((__builtin_expect(worker.node.pause.holds(true, worker.now_ms), 0) && is_paused(asked)) ||
+        (__builtin_expect(worker.node.migrating.holds_any(worker.now_ms), 0) &&
+         waits_for_migration(worker, state, spec, args))) {
         client.pause = Pause::client_pause;
         return Outcome::again;
     }
+    if (__builtin_expect((spec.flags & (kMigrates | kRunsQueue)) != 0, 0) && has_migration(client, spec))
+        return begin_migration(worker, client, command);
     if (__builtin_expect(!log_has_room(worker, client, spec, args), 0)) {
         client.pause = Pause::room;
         return Outcome::again;

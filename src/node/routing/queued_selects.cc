@@ -2,7 +2,7 @@
 
 #include <limits>
 
-#include "commands/command.h"
+#include "commands/db_argument.h"
 #include "resp/number.h"
 #include "resp/reply_tree.h"
 
@@ -11,9 +11,7 @@ namespace torc {
 QueuedSelects::QueuedSelects(const ClientState& client) {
     for (size_t place = 0; place < client.queue.size(); ++place) {
         const QueuedCommand& queued = client.queue[place];
-        // The other rows that name a database are writes.
-        const bool selects = (queued.spec->flags & (kOtherDb | kWrite)) == kOtherDb;
-        const auto db = selects ? parse_integer(queued.words[1]) : std::nullopt;
+        const auto db = selects_database(*queued.spec) ? parse_integer(queued.words[1]) : std::nullopt;
         if (db && *db >= 0 && *db <= std::numeric_limits<DbId>::max())
             selects_.push_back({place, static_cast<DbId>(*db)});
     }

@@ -18,7 +18,6 @@
 namespace torc {
 namespace {
 
-constexpr int kWriteWaitMs = 10'000;
 constexpr size_t kSealedBytes = 64 << 10;
 
 std::unexpected<Error> gone(std::string_view why) {
@@ -28,7 +27,11 @@ std::unexpected<Error> gone(std::string_view why) {
 /// True when `events` have come to the socket; the alarm keeps ringing.
 bool wait_for(int fd, short events, int alarm, SourceSocket::Time longest) {
     pollfd both[] = {{fd, events, 0}, {alarm, POLLIN, 0}};
-    return ::poll(both, 2, static_cast<int>(longest.count())) > 0 && both[0].revents != 0;
+    int ready = 0;
+    do {
+        ready = ::poll(both, 2, static_cast<int>(longest.count()));
+    } while (ready < 0 && errno == EINTR);
+    return ready > 0 && both[0].revents != 0;
 }
 
 /// 0, or what the system says went wrong.
@@ -97,8 +100,8 @@ Result<void> SourceSocket::shake_hands(Time longest) {
     return fail(ErrorKind::refused, "the TLS handshake: " + tls_->failure());
 }
 
-Result<void> SourceSocket::send_sealed() {
-    auto sent = write_socket(tls_->outgoing().view());
+Result<void> SourceSocket::send_sealed(Time longest) {
+    auto sent = write_socket(tls_->outgoing().view(), longest);
     tls_->outgoing().clear();
     return sent;
 }
@@ -121,15 +124,15 @@ Result<size_t> SourceSocket::read(std::span<char> into, Time longest) {
     return bytes;
 }
 
-Result<void> SourceSocket::write(std::string_view bytes) {
-    if (!tls_) return write_socket(bytes);
+Result<void> SourceSocket::write(std::string_view bytes, Time longest) {
+    if (!tls_) return write_socket(bytes, longest);
     tls_->seal(bytes);
-    return send_sealed();
+    return send_sealed(longest);
 }
 
 Result<size_t> SourceSocket::read_socket(std::span<char> into, Time longest) {
     while (true) {
-        const ssize_t got = ::recv(fd_.get(), into.data(), into.size(), 0);
+        const ssize_t got = ::recv(fd_.get(), into.data(), into.size(), MSG_DONTWAIT);
         if (got > 0) return static_cast<size_t>(got);
         if (got == 0) return gone("the other side closed it");
         if (errno != EAGAIN && errno != EINTR) return gone(std::strerror(errno));
@@ -137,16 +140,16 @@ Result<size_t> SourceSocket::read_socket(std::span<char> into, Time longest) {
     }
 }
 
-Result<void> SourceSocket::write_socket(std::string_view bytes) {
+Result<void> SourceSocket::write_socket(std::string_view bytes, Time longest) {
     while (!bytes.empty()) {
-        const ssize_t sent = ::send(fd_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
+        const ssize_t sent = ::send(fd_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
         if (sent > 0) {
             bytes.remove_prefix(static_cast<size_t>(sent));
             continue;
         }
         if (errno != EAGAIN && errno != EINTR) return gone(std::strerror(errno));
-        pollfd self{fd_.get(), POLLOUT, 0};
-        if (::poll(&self, 1, kWriteWaitMs) == 0) return gone("the peer accepts no more data");
+        if (!wait_for(fd_.get(), POLLOUT, alarm_->fd(), longest))
+            return gone("the peer accepts no more data");
     }
     return {};
 }

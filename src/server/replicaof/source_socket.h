@@ -1,4 +1,4 @@
-// A connection to a followed server, for a thread of its own: it waits for bytes, but no longer than it's
+// A connection to another server, for a thread of its own: it waits for bytes, but no longer than it's
 // told, and not when it's wanted elsewhere.
 #pragma once
 
@@ -33,22 +33,24 @@ class SourceSocket {
   public:
     using Time = std::chrono::milliseconds;
 
+    /// Takes a connected socket, without TLS.
+    SourceSocket(OwnedFd fd, Alarm& alarm) : fd_(std::move(fd)), alarm_(&alarm) {}
     /// Tries all addresses of a name. refused: the alarm has rung, too. `tls`: null: plain.
     static Result<SourceSocket> connect(const std::string& host, int port, Time longest, Alarm& alarm,
                                         const std::shared_ptr<const TlsContext>& tls);
 
     /// How many bytes came; 0: none in this time, or the alarm has rung. io: the connection is gone.
     Result<size_t> read(std::span<char> into, Time longest);
-    /// A few bytes, which may wait for room.
-    Result<void> write(std::string_view bytes);
+    /// Fails if the socket has no room for `longest`, or has none and the alarm has rung.
+    Result<void> write(std::string_view bytes, Time longest = kUsualWriteWait);
 
   private:
-    SourceSocket(OwnedFd fd, Alarm& alarm) : fd_(std::move(fd)), alarm_(&alarm) {}
+    static constexpr Time kUsualWriteWait{10'000};
 
     Result<void> shake_hands(Time longest);
     Result<size_t> read_socket(std::span<char> into, Time longest);
-    Result<void> write_socket(std::string_view bytes);
-    Result<void> send_sealed();
+    Result<void> write_socket(std::string_view bytes, Time longest);
+    Result<void> send_sealed(Time longest = kUsualWriteWait);
 
     OwnedFd fd_;
     Alarm* alarm_;

@@ -1,0 +1,209 @@
+#include "commands/keys/migrate.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+#include "base/config/config.h"
+#include "base/sha1.h"
+#include "commands/call.h"
+#include "commands/clients.h"
+#include "commands/cluster_view.h"
+#include "commands/effects/replica_feed.h"
+#include "commands/errors.h"
+#include "commands/families.h"
+#include "commands/help_reply.h"
+#include "commands/keys/collection_payload.h"
+#include "commands/keys/migrating_keys.h"
+#include "commands/node_view.h"
+#include "resp/number.h"
+
+namespace torc {
+namespace {
+namespace migrate_cc {
+
+constexpr size_t kKeyAt = 3, kFirstOption = 6;
+constexpr int64_t kDefaultTimeoutMs = 1000, kLongestTimeoutMs = 86'400'000;
+constexpr int64_t kShortestLeaseMs = 30'000, kLongestLeaseMs = 600'000, kLongestHoldMs = 10'000;
+
+/// The number of values that follow this option.
+size_t values_of_option(std::string_view word) {
+    return word_is(word, "auth2") ? 2 : word_is(word, "auth") ? 1 : 0;
+}
+
+/// The position of the option KEYS, or the number of words. A password may be spelt "keys", too.
+size_t keys_option_at(Args args) {
+    size_t at = kFirstOption;
+    while (at < args.size() && !word_is(args[at], "keys")) at += 1 + values_of_option(args[at]);
+    return std::min(at, args.size());
+}
+
+int migrated_keys(Args args, KeyPosition* out, int room) {
+    if (args.size() < kFirstOption) return -1;
+    const size_t option = keys_option_at(args);
+    const bool has_list = option != args.size();
+    if (has_list && !args[kKeyAt].empty()) return -1;
+    const size_t end = has_list ? args.size() : kKeyAt + 1;
+    int count = 0;
+    for (size_t at = has_list ? option + 1 : kKeyAt; at < end && count < room; ++at)
+        out[count++] = {static_cast<int>(at), kKeyRW | kKeyAccess | kKeyDelete};
+    return count;
+}
+
+/// The dispatcher takes MIGRATE from clients and from their transactions, so only a script gets here.
+void migrate(Call& call) {
+    call.reply.error("ERR MIGRATE is not allowed in a script, which can't wait for another server");
+}
+
+MigratingKeys* migrating_keys(Call& call) {
+    MigratingKeys* const keys = call.node.clients().migrating_keys();
+    if (keys == nullptr) call.reply.error("ERR this server can't migrate keys");
+    return keys;
+}
+
+/// Commands that other nodes have forwarded must not be held until they time out.
+int64_t longest_hold_ms(Call& call) {
+    if (call.node.cluster() == nullptr) return kLongestHoldMs;
+    return std::min(kLongestHoldMs, call.node.config().live.cluster_request_timeout_ms.load() / 4);
+}
+
+// TORC.MIGRATE TAKE key token digest timeout
+void take(Call& call) {
+    const std::string_view key = call.args[2], token = call.args[3], sent = call.args[4];
+    const auto timeout_ms = parse_integer(call.args[5]);
+    if (!timeout_ms || *timeout_ms <= 0 || *timeout_ms > kLongestTimeoutMs)
+        return call.reply.error(errors::kNotInteger);
+    MigratingKeys* const migrating = migrating_keys(call);
+    if (migrating == nullptr) return;
+    const auto db = static_cast<DbId>(call.keys.db());
+    const auto value = call.keys.find_to_change(key);
+    // Without the lease, another migration may have moved the key, and the target's copy has to stay.
+    if (!value) return migrating->release(db, key, token) ? call.reply.simple(kTakeGone) : call.reply.null();
+
+    const std::string payload = dump_key(call, key, *value);
+    const int64_t expire_at_ms = value->expire_at_ms;
+    const std::string digest = fmt::format("{}:{}", sha1_hex(payload), expire_at_ms);
+    const bool has_changed = !sent.empty() && sent != digest;
+    const MigratingKeys::Lease lease{
+        std::string(token), call.now_ms + std::clamp(4 * *timeout_ms, kShortestLeaseMs, kLongestLeaseMs),
+        has_changed ? call.now_ms + std::min(*timeout_ms, longest_hold_ms(call)) : 0};
+    if (!migrating->lease(db, key, lease, call.now_ms)) return call.reply.simple(kTakeLeased);
+    if (sent == digest) {
+        call.keys.erase(key);
+        migrating->release(db, key, token);
+        return call.reply.integer(1);
+    }
+    call.reply.array(3);
+    call.reply.bulk(digest);
+    call.reply.integer(expire_at_ms == kNoExpiry ? 0 : std::max<int64_t>(expire_at_ms - call.now_ms, 1));
+    call.reply.bulk(payload);
+}
+
+// TORC.MIGRATE RELEASE key token
+void release(Call& call) {
+    if (MigratingKeys* const migrating = migrating_keys(call))
+        call.reply.integer(
+            migrating->release(static_cast<DbId>(call.keys.db()), call.args[2], call.args[3]) ? 1 : 0);
+}
+
+/// Its row has kNoAuth so that every user may ask, whatever the ACL says.
+void id(Call& call) {
+    if (!call.client.authenticated) return call.reply.error("NOAUTH Authentication required.");
+    call.reply.bulk(dataset_id(call.node));
+}
+
+void help(Call& call) {
+    constexpr std::string_view kLines[] = {
+        "ID",
+        "    Return an id that all nodes with this data share.",
+        "TAKE <key> <token> <digest> <timeout>",
+        "    Delete the key if it has this digest. Otherwise lease it, and return digest, TTL and payload.",
+        "RELEASE <key> <token>",
+        "    End the lease.",
+    };
+    reply_help(call, "TORC.MIGRATE", kLines);
+}
+
+constexpr uint32_t kMoved = kKeyRW | kKeyAccess | kKeyDelete;
+constexpr KeySpec kMigrated[] = {{.flags = kMoved, .begin_index = 3},
+                                 {.flags = kMoved | kKeyIncomplete,
+                                  .begin = KeySpec::Begin::keyword,
+                                  .begin_index = -2,
+                                  .begin_keyword = "KEYS",
+                                  .last_key = -1}};
+constexpr KeySpec kTaken[] = {{.flags = kKeyRM | kKeyAccess | kKeyDelete, .begin_index = 2}};
+constexpr uint64_t kMoving = kCatKeyspace | kCatWrite | kCatSlow | kCatDangerous;
+/// The steps are writes, so that a cluster runs them all on the key's coordinator.
+constexpr uint64_t kStep = kWrite | kNoScript | kSkipMonitor | kPassesHolds;
+
+constexpr CommandSpec kSubcommands[] = {
+    {"help", 2, kLoading | kStale, kCatSlow, {}, help},
+    {"id", 2, kNoAuth | kNoScript | kLoading | kStale | kAllowBusy, kCatSlow | kCatConnection, {}, id},
+    on_write({"release", 4, kStep, kMoving, kTaken, release}, {'g', kNoEvent}, replicate_values),
+    on_write({"take", 6, kStep, kMoving, kTaken, take}, {'g', kNoEvent}, replicate_values),
+};
+
+constexpr CommandSpec kCommands[] = {
+    with_secrets(on_write({"migrate",
+                           -6,
+                           kWrite | kMovableKeys | kMigrates,
+                           kMoving,
+                           kMigrated,
+                           migrate,
+                           {},
+                           migrated_keys},
+                          {'g', kNoEvent}, replicate_values),
+                 Secrets::auth_or_auth2, 4),
+    {"torc.migrate", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
+};
+
+}  // namespace migrate_cc
+}  // namespace
+
+std::expected<MigrateRequest, std::string> parse_migrate(Args args) {
+    using namespace migrate_cc;
+    const auto refuse = [](std::string_view why) { return std::unexpected(std::string(why)); };
+    MigrateRequest request;
+    const size_t keys_at = keys_option_at(args);
+    for (size_t at = kFirstOption; at < keys_at; ++at) {
+        const size_t values = values_of_option(args[at]);
+        if (word_is(args[at], "copy")) {
+            request.copies = true;
+        } else if (word_is(args[at], "replace")) {
+            request.replaces = true;
+        } else if (values != 0 && at + values < args.size()) {
+            const Args login = args.subspan(at + 1, values);
+            request.login.assign(login.begin(), login.end());
+            at += values;
+        } else {
+            return refuse(errors::kSyntax);
+        }
+    }
+    const bool has_list = keys_at != args.size();
+    if (has_list && !args[kKeyAt].empty())
+        return refuse("ERR When using MIGRATE KEYS option, the key argument must be set to the empty string");
+    const auto db = parse_integer(args[4]), timeout_ms = parse_integer(args[5]);
+    if (!db || !timeout_ms) return refuse(errors::kNotInteger);
+    const auto port = parse_integer(args[2]);
+    request.host = args[1];
+    request.port = port && *port > 0 && *port <= UINT16_MAX ? static_cast<int>(*port) : 0;
+    request.target_db = *db;
+    request.timeout_ms = *timeout_ms <= 0 ? kDefaultTimeoutMs : std::min(*timeout_ms, kLongestTimeoutMs);
+    std::set<std::string_view> seen;
+    for (const std::string_view key : has_list ? args.subspan(keys_at + 1) : args.subspan(kKeyAt, 1))
+        if (seen.insert(key).second) request.keys.emplace_back(key);
+    return request;
+}
+
+std::string dataset_id(NodeView& node) {
+    if (const ClusterView* const cluster = node.cluster())
+        return fmt::format("{:016x}", cluster->picture().cluster_id);
+    return node.facts().server.run_id;
+}
+
+std::span<const CommandSpec> migrate_commands() {
+    return migrate_cc::kCommands;
+}
+
+}  // namespace torc

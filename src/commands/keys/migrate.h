@@ -1,0 +1,39 @@
+// MIGRATE's arguments, and TORC.MIGRATE, the commands by which a migration reads and deletes its keys.
+//
+// A migration never holds a lock while it waits for the target. It reads a key with TAKE, sends the value,
+// and calls TAKE again with the digest of what it has sent. That deletes the key only if it is unchanged.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "commands/args.h"
+
+namespace torc {
+
+class NodeView;
+
+struct MigrateRequest {
+    std::string host;
+    int port = 0;
+    int64_t target_db = 0;
+    int64_t timeout_ms = 0;  // for each wait on the target; positive
+    bool copies = false, replaces = false;
+    std::vector<std::string> login;  // the arguments of AUTH; empty: no AUTH
+    std::vector<std::string> keys;   // each once
+};
+
+/// `args` has MIGRATE's arity. Returns the request, or the error reply.
+std::expected<MigrateRequest, std::string> parse_migrate(Args args);
+
+/// Status replies of TORC.MIGRATE TAKE.
+inline constexpr std::string_view kTakeLeased = "LEASED";  // another migration is moving the key
+inline constexpr std::string_view kTakeGone = "GONE";      // the key was deleted since this migration read it
+
+/// The reply of TORC.MIGRATE ID: equal on two servers only if they serve the same keys. Any thread.
+std::string dataset_id(NodeView& node);
+
+}  // namespace torc

@@ -1,0 +1,167 @@
+#include "server/migrate/key_mover.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <thread>
+#include <utility>
+
+#include "base/secure_random.h"
+
+namespace torc {
+namespace {
+namespace key_mover_cc {
+
+using Failure = CommandLink::Answers::Failure;
+
+constexpr size_t kKeysPerBatch = 32;  // their payloads are in memory at once
+constexpr unsigned kMostTransfers = 5;
+constexpr std::chrono::milliseconds kLeasePoll{5};
+/// This node answers in the end, though CLIENT PAUSE may delay that.
+constexpr std::chrono::hours kLongestStep{24};
+
+}  // namespace key_mover_cc
+}  // namespace
+
+KeyMover::KeyMover(const MigrateRequest& request, Source source, TargetLinks& targets)
+    : request_(request),
+      source_(source),
+      targets_(targets),
+      token_(std::to_string(secure_random_seed())),
+      timeout_(std::to_string(request.timeout_ms)) {}
+
+std::string KeyMover::run() {
+    source_.commands.add({"SELECT", std::to_string(source_.db)});
+    const std::vector<ReplyTree> selected = run_steps();
+    std::span<const std::string> rest = request_.keys;
+    if (selected.empty() || selected.front().kind == '-') rest = {};
+    while (!rest.empty() && !target_has_failed_) {
+        const size_t count = std::min(rest.size(), key_mover_cc::kKeysPerBatch);
+        move_batch(rest.first(count));
+        rest = rest.subspan(count);
+    }
+    if (target_) targets_.keep(std::move(*target_));
+    if (!error_.empty()) return fmt::format("-{}\r\n", error_);
+    return found_any_ ? "+OK\r\n" : "+NOKEY\r\n";
+}
+
+void KeyMover::move_batch(std::span<const std::string> names) {
+    std::vector<Key> keys;
+    keys.reserve(names.size());
+    for (const std::string& name : names) keys.push_back({name});
+    while (!keys.empty()) {
+        keys = run_round(std::move(keys));
+        for (const std::string_view name : std::exchange(to_release_, {}))
+            add_step({"RELEASE", name, token_});
+        // A lease that can't be released ends by itself.
+        (void)source_.commands.exchange(key_mover_cc::kLongestStep);
+    }
+}
+
+std::vector<KeyMover::Key> KeyMover::run_round(std::vector<Key> keys) {
+    using namespace key_mover_cc;
+    for (const Key& key : keys) add_step({"TAKE", key.name, token_, key.digest, timeout_});
+    const std::vector<ReplyTree> replies = run_steps();
+    std::vector<Key> sent, again;
+    for (size_t i = 0; i < replies.size(); ++i) {
+        const ReplyTree& taken = replies[i];
+        if (taken.is_null || taken.kind == ':') continue;
+        const bool is_leased = taken.kind == '+' && taken.text == kTakeLeased;
+        if (is_leased && waited_for_leases_.count() < request_.timeout_ms)
+            again.push_back(std::move(keys[i]));
+        else if (is_leased)
+            note_error("TRYAGAIN another MIGRATE is moving this key");
+        else if (taken.kind != '-' && add_transfer(keys[i], taken))
+            sent.push_back(std::move(keys[i]));
+        else
+            to_release_.push_back(keys[i].name);
+    }
+    if (!sent.empty()) {
+        finish_transfers(sent, again);
+    } else if (!again.empty()) {
+        std::this_thread::sleep_for(kLeasePoll);
+        waited_for_leases_ += kLeasePoll;
+    }
+    return again;
+}
+
+bool KeyMover::add_transfer(Key& key, const ReplyTree& taken) {
+    found_any_ = true;
+    if (!has_target() || !target_) return false;
+    key.is_gone = taken.items.size() != 3;
+    if (key.is_gone) {
+        target_->commands.add({"DEL", key.name});
+        return true;
+    }
+    if (key.transfers == key_mover_cc::kMostTransfers) {
+        note_error(
+            "TRYAGAIN the key changed during each transfer. It stays here, and the target has an older "
+            "value");
+        return false;
+    }
+    std::vector<std::string_view> words = {source_.is_cluster ? "RESTORE-ASKING" : "RESTORE", key.name,
+                                           taken.items[1].text, taken.items[2].text};
+    if (request_.replaces || key.transfers != 0) words.emplace_back("REPLACE");
+    target_->commands.add(words);
+    key.digest = taken.items[0].text;
+    ++key.transfers;
+    return true;
+}
+
+void KeyMover::finish_transfers(std::vector<Key>& sent, std::vector<Key>& again) {
+    if (!target_) return;
+    const auto answers = target_->commands.exchange(SourceSocket::Time(request_.timeout_ms));
+    for (size_t i = 0; i < sent.size(); ++i) {
+        const bool is_answered = i < answers.replies.size();
+        const bool is_taken = is_answered && answers.replies[i].kind == (sent[i].is_gone ? ':' : '+');
+        if (!is_taken) note_error(is_answered ? target_error(answers.replies[i]) : link_error(answers));
+        if (sent[i].is_gone) continue;
+        if (is_taken && !request_.copies)
+            again.push_back(std::move(sent[i]));
+        else
+            to_release_.push_back(sent[i].name);
+    }
+    if (answers.failure == key_mover_cc::Failure::none) return;
+    target_.reset();
+    target_has_failed_ = true;
+}
+
+/// Connects when the first key is found, as Redis does.
+bool KeyMover::has_target() {
+    if (target_ || target_has_failed_) return !target_has_failed_;
+    auto opened = targets_.open(request_);
+    // With REPLACE, the key would be restored onto itself and then deleted.
+    if (opened && opened->has_own_data && request_.target_db == source_.db)
+        opened = std::unexpected(
+            "ERR the target is this server or a node of its cluster, so it has the key already");
+    if (opened)
+        target_.emplace(std::move(*opened));
+    else
+        note_error(std::move(opened.error()));
+    target_has_failed_ = !target_;
+    return !target_has_failed_;
+}
+
+void KeyMover::add_step(std::initializer_list<std::string_view> words) {
+    std::vector<std::string_view> all;
+    if (!source_.write_level.empty()) all = {"TORC.WITH", "W", source_.write_level};
+    all.emplace_back("TORC.MIGRATE");
+    all.insert(all.end(), words.begin(), words.end());
+    source_.commands.add(all);
+}
+
+/// Notes the errors among the replies. Returns fewer replies than steps if the connection has ended.
+std::vector<ReplyTree> KeyMover::run_steps() {
+    auto answers = source_.commands.exchange(key_mover_cc::kLongestStep);
+    for (const ReplyTree& reply : answers.replies)
+        if (reply.kind == '-') note_error(reply.text);
+    if (answers.failure != key_mover_cc::Failure::none)
+        note_error("IOERR the migration was interrupted. Each key is here, on the target, or on both");
+    return std::move(answers.replies);
+}
+
+void KeyMover::note_error(std::string error) {
+    if (error_.empty()) error_ = std::move(error);
+}
+
+}  // namespace torc

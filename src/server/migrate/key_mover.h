@@ -1,0 +1,68 @@
+// Runs one MIGRATE: reads its keys, restores them on the target, and deletes those that haven't changed
+// meanwhile (commands/keys/migrate.h). A key that has changed is sent again, and one that a client has
+// deleted is deleted on the target too. So a key leaves this server only when the target has its last value.
+//
+// Thread rule: one thread, which may wait.
+#pragma once
+
+#include <chrono>
+#include <initializer_list>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/types.h"
+#include "commands/keys/migrate.h"
+#include "server/migrate/command_link.h"
+#include "server/migrate/target_links.h"
+
+namespace torc {
+
+class KeyMover {
+  public:
+    struct Source {
+        CommandLink& commands;  // a connection to this node
+        DbId db = 0;
+        std::string_view write_level;  // empty for the default
+        bool is_cluster = false;
+    };
+
+    KeyMover(const MigrateRequest& request, Source source, TargetLinks& targets);
+
+    /// Returns the encoded reply. Call it once.
+    std::string run();
+
+  private:
+    struct Key {
+        std::string_view name;
+        std::string digest = {};  // of the value that the target has; empty until it has one
+        unsigned transfers = 0;
+        bool is_gone = false;  // the command that is on its way to the target deletes it
+    };
+
+    void move_batch(std::span<const std::string> names);
+    /// One TAKE for each key, and then one command to the target for each key that needs it. Returns the keys
+    /// that need another round.
+    std::vector<Key> run_round(std::vector<Key> keys);
+    /// Adds the command for a reply of TAKE that has a value or is GONE. Returns false if it can't be sent.
+    bool add_transfer(Key& key, const ReplyTree& taken);
+    void finish_transfers(std::vector<Key>& sent, std::vector<Key>& again);
+    bool has_target();
+    void add_step(std::initializer_list<std::string_view> words);
+    std::vector<ReplyTree> run_steps();
+    void note_error(std::string error);
+
+    const MigrateRequest& request_;
+    const Source source_;
+    TargetLinks& targets_;
+    const std::string token_, timeout_;
+    std::optional<TargetLink> target_;
+    bool target_has_failed_ = false, found_any_ = false;
+    std::chrono::milliseconds waited_for_leases_{0};
+    std::vector<std::string_view> to_release_;
+    std::string error_;  // the first one
+};
+
+}  // namespace torc

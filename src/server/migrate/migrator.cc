@@ -1,0 +1,73 @@
+#include "server/migrate/migrator.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "node/core/node_core.h"
+#include "node/dispatch/migration.h"
+#include "server/clients/own_connection.h"
+#include "server/io/thread_name.h"
+#include "server/migrate/key_mover.h"
+
+namespace torc {
+
+Migrator::Migrator(NodeCore& node, EventLoop& loop, TargetLinks::Tls tls)
+    : node_(node), loop_(loop), targets_(*node.view, std::move(tls), stop_, node.migrate_sockets) {}
+
+void Migrator::start(std::shared_ptr<MigrationJob> job) {
+    const std::lock_guard guard(mutex_);
+    if (is_stopping_) return;
+    jobs_.push_back(std::move(job));
+    if (jobs_.size() > idle_threads_ && threads_.size() < kMostThreads)
+        threads_.emplace_back([this] { work(); });
+    wanted_.notify_one();
+}
+
+void Migrator::stop() {
+    std::vector<std::thread> running;
+    {
+        const std::lock_guard guard(mutex_);
+        is_stopping_ = true;
+        running.swap(threads_);
+    }
+    stop_.ring();
+    wanted_.notify_all();
+    for (std::thread& thread : running) thread.join();
+}
+
+void Migrator::work() {
+    name_this_thread("torc-migrate");
+    while (const std::shared_ptr<MigrationJob> job = next_job()) {
+        run(*job);
+        job->finish();
+    }
+}
+
+std::shared_ptr<MigrationJob> Migrator::next_job() {
+    std::unique_lock guard(mutex_);
+    ++idle_threads_;
+    for (targets_.close_unused(); jobs_.empty() && !is_stopping_; targets_.close_unused())
+        wanted_.wait_for(guard, std::chrono::seconds(1));
+    --idle_threads_;
+    if (is_stopping_) return nullptr;
+    std::shared_ptr<MigrationJob> job = std::move(jobs_.front());
+    jobs_.pop_front();
+    return job;
+}
+
+void Migrator::run(MigrationJob& job) {
+    for (MigrationJob::Move& move : job.moves) {
+        if (!move.reply.empty()) continue;
+        auto socket = connect_inside(loop_, "migrate:0");
+        if (!socket) {
+            move.reply = fmt::format("-IOERR {}\r\n", socket.error().message);
+            continue;
+        }
+        CommandLink own(SourceSocket(std::move(*socket), stop_), SIZE_MAX);
+        const KeyMover::Source source{own, move.db, job.write_level, node_.cluster != nullptr};
+        move.reply = KeyMover(move.request, source, targets_).run();
+    }
+}
+
+}  // namespace torc
