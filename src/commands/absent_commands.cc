@@ -8,7 +8,7 @@ namespace {
 // clang-format off
 constexpr std::string_view kAbsent[] = {
     "@array", "@cms", "@cuckoo", "@search", "@tdigest", "@timeseries", "@topk",
-    "cluster|migration", "cluster|slot-stats", "cluster|syncslots", "hotkeys", "pfdebug", "trimslots",
+    "cluster|migration", "cluster|syncslots", "pfdebug", "trimslots",
 };
 constexpr std::string_view kArrayCommands[] = {
     "arcount", "ardel", "ardelrange", "arget", "argetrange", "argrep", "arinfo", "arinsert", "arlastitems",

@@ -9,6 +9,7 @@
 #include "commands/hash/hash_commands.h"
 #include "commands/hyperloglog/hyperloglog_commands.h"
 #include "commands/json/json_commands.h"
+#include "commands/server/hotkeys.h"
 #include "commands/set/set_commands.h"
 #include "commands/stream/idempotent_add.h"
 #include "commands/stream/released_entries.h"
@@ -101,7 +102,7 @@ CommandTable::CommandTable() {
           bounded_counter_commands(), stream_producer_commands(), stream_release_commands(),
           stream_info_commands(),  stream_reference_commands(), replication_commands(),
           compare_and_change_commands(), torc_on_commands(), torc_plan_commands(), history_commands(),
-          torc_backup_commands(), migrate_commands()})
+          hotkeys_commands(), torc_backup_commands(), migrate_commands()})
         for (const CommandSpec& spec : family) all_.push_back(&spec);
     slots_.resize(std::bit_ceil(all_.size() * 4));
     const size_t mask = slots_.size() - 1;

@@ -93,6 +93,7 @@ ChangedRanges* Store::Impl::edits_of(WriteBatch& batch, SpaceId db, SlotId slot,
 void Store::touch_page(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* record, size_t size_before,
                        std::span<const PageSplice> splices) {
     if (splices.empty()) return;
+    note_change(record, batch.now_ms_);
     ChangedRanges* const edits = impl_->edits_of(batch, db, key.slot, record, size_before);
     if (edits == nullptr) return touch_value(batch, db, key, record, size_before);
     batch.touched_ = true;

@@ -58,6 +58,8 @@ void Store::set_memory_policy(uint64_t maxmemory, MaxmemoryPolicy policy, unsign
     im.rest.until_used_bytes.store(0, std::memory_order_relaxed);
     im.policy.store(policy, std::memory_order_relaxed);
     im.lfu.store(is_lfu(policy), std::memory_order_relaxed);
+    im.lrm.store(policy == MaxmemoryPolicy::allkeys_lrm || policy == MaxmemoryPolicy::volatile_lrm,
+                 std::memory_order_relaxed);
     im.samples.store(std::max(1U, samples), std::memory_order_relaxed);
     im.lfu_log_factor.store(lfu_log_factor, std::memory_order_relaxed);
     im.lfu_decay_minutes.store(lfu_decay_minutes, std::memory_order_relaxed);
@@ -82,7 +84,12 @@ void Store::touch(Record* record, int64_t now_ms) {
             lfu_increment(counter, im.lfu_log_factor.load(std::memory_order_relaxed), thread_rng().next()),
             now_ms);
     }
-    if (access != record->access()) record->set_access(access);  // no write, no dirty cache line
+    // No write, no dirty cache line.
+    if (access != record->access() && !im.lrm.load(std::memory_order_relaxed)) record->set_access(access);
+}
+
+void Store::note_change(Record* record, int64_t now_ms) {
+    if (impl_->lrm.load(std::memory_order_relaxed)) record->set_access(lru_access(now_ms));
 }
 
 uint64_t Store::idle_seconds(const Record* record, int64_t now_ms) const {

@@ -112,6 +112,7 @@ Record* Store::put(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* old
         im.account_record(w, record, +1);
         w.part.keys.add(1);
     } else {
+        if (im.lrm.load(std::memory_order_relaxed)) old->set_access(lru_access(batch.now_ms_));
         if (!again) im.forget_log_copy(batch, w.shard, old, old->value_size());
         if (old->has_expiry() == expires && old->assign_in_place(value)) {
             old->set_type(type);

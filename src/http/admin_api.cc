@@ -79,6 +79,15 @@ HttpOutcome node(const Form& form) {
                     {"slow", on_node(id, {"SLOWLOG", "GET", "20"})}});
 }
 
+HttpOutcome hot_keys(const Form& form) {
+    return ask(on_node(value_of(form, "id"), {"HOTKEYS", "GET"}));
+}
+
+HttpOutcome track_hot_keys(const Form& form) {
+    return ask(on_node(value_of(form, "id"), {"HOTKEYS", "START", "METRICS", "2", "CPU", "NET", "COUNT", "20",
+                                              "DURATION", value_of(form, "seconds", "10")}));
+}
+
 HttpOutcome plan(const Form& form) {
     const std::string kind = value_of(form, "kind");
     if (kind != "join") return ask({"TORC.PLAN", kind, value_of(form, "node")});
@@ -163,9 +172,15 @@ HttpOutcome keys(const Form& form) {
 }
 
 constexpr ApiCall kCalls[] = {
-    {"GET", "/api/overview", overview}, {"GET", "/api/node", node},    {"GET", "/api/keys", keys},
-    {"GET", "/api/plan", plan},         {"POST", "/api/drain", drain}, {"POST", "/api/meet", meet},
+    {"GET", "/api/overview", overview},
+    {"GET", "/api/node", node},
+    {"GET", "/api/keys", keys},
+    {"GET", "/api/plan", plan},
+    {"POST", "/api/drain", drain},
+    {"POST", "/api/meet", meet},
     {"POST", "/api/forget", forget},
+    {"GET", "/api/hot-keys", hot_keys},
+    {"POST", "/api/track-hot-keys", track_hot_keys},
 };
 
 }  // namespace

@@ -1,11 +1,12 @@
 // What the admin page asks for and has done, as commands: whoever is signed in gets what these users may run
 // anywhere. Answers are JSON. What changes something is a POST.
 //
-//   GET  /api/overview                       ring, members, who holds which slots
-//   GET  /api/node?id=                       one node's INFO, its last hour, its slow commands; without id
-//   this one's GET  /api/keys?db=&cursor=               the largest keys of a step through the keyspace, and
-//   the next cursor GET  /api/plan?kind=join|leave|replace&node=   what would move POST
-//   /api/drain node=                    /api/meet host=&port=      /api/forget node=&at=
+//   GET  /api/overview                             ring, members, who holds which slots
+//   GET  /api/node?id=                             a node's INFO, last hour and slow commands; without id
+//   this one's GET  /api/keys?db=&cursor=                     the largest keys of a step through the
+//   keyspace, and the next cursor GET  /api/hot-keys?id=                         a node's HOTKEYS GET GET
+//   /api/plan?kind=join|leave|replace&node=   what would move POST /api/drain node=      /api/meet
+//   host=&port=      /api/forget node=&at=      /api/track-hot-keys id=&seconds=
 //
 // What is refused answers 409 (403 where the user may not) and {"error": ...}.
 #pragma once

@@ -136,6 +136,7 @@ bool StoreKeyspace::put_head(const KeyRef& key, Record& old, ValueType type, std
         !page_owner(type, bytes) || std::memcmp(before.data(), bytes.data(), kNamesPages) != 0 ||
         (type == ValueType::hash && has_expiring_fields(bytes)))
         return false;
+    run_.store.note_change(&old, run_.now_ms);
     if (before == bytes) return true;  // the pages' changes give the command its place in the log
     std::memmove(old.mutable_value(), bytes.data(), bytes.size());
     run_.store.touch_value(run_.batch, physical_, key, &old, bytes.size());
@@ -215,6 +216,7 @@ void StoreKeyspace::finish() {
         const KeyRef at = make_key_ref(name, run_.store.hash_seed());
         const Lookup found = run_.store.lookup(db, at);
         if (found.state != Lookup::State::resident) continue;  // erased later in the same command
+        run_.store.note_change(found.record, run_.now_ms);
         run_.store.touch_value(run_.batch, db, at, found.record, found.record->value_size());
         KeyspaceCounters::add(run_.counters.changes);
         if (run_.watches.any(at.shard())) run_.watches.touch(at.shard(), logical, name);

@@ -21,6 +21,7 @@ Node::Node(Config& config, Environment environment)
     core_->view = &parts_->faces;
     core_->scripts = &parts_->faces.scripts();
     core_->transactions = &parts_->faces.transactions();
+    core_->usage = parts_->faces.usage();
 }
 
 Node::~Node() = default;

@@ -15,13 +15,27 @@
 #include "node/store_maintenance.h"
 
 namespace torc {
+namespace {
+
+CpuFacts cpu_facts() {
+    CpuFacts facts;
+    rusage usage{};
+    getrusage(RUSAGE_SELF, &usage);
+    const auto seconds = [](const timeval& t) { return static_cast<double>(t.tv_sec) + t.tv_usec / 1e6; };
+    facts.user = facts.main_user = seconds(usage.ru_utime);
+    facts.system = facts.main_system = seconds(usage.ru_stime);
+    return facts;
+}
+
+}  // namespace
 
 NodeFaces::NodeFaces(NodeCore& node, const StoreMaintenance& maintenance)
     : node_(node),
       maintenance_(maintenance),
       clients_(node.clients, node.pause, node.migrating, node.followers, node.environment.clock,
                node.workers_mutex, node.workers),
-      backups_(node) {}
+      backups_(node),
+      usage_(static_cast<unsigned>(node.config.live.io_threads.load()), cpu_facts) {}
 
 /// Counters of all workers together, since the start.
 struct NodeFaces::Sums {
@@ -138,16 +152,6 @@ ServerFacts server_facts(const NodeCore& node) {
         listener.binds.push_back(socket);
     }
     if (tls_port != 0) add_tcp_listener(facts, "tls", tls_port, node.config.text("bind"));
-    return facts;
-}
-
-CpuFacts cpu_facts() {
-    CpuFacts facts;
-    rusage usage{};
-    getrusage(RUSAGE_SELF, &usage);
-    const auto seconds = [](const timeval& t) { return static_cast<double>(t.tv_sec) + t.tv_usec / 1e6; };
-    facts.user = facts.main_user = seconds(usage.ru_utime);
-    facts.system = facts.main_system = seconds(usage.ru_stime);
     return facts;
 }
 
@@ -372,6 +376,7 @@ std::vector<DatabaseFacts> NodeFaces::databases() const {
 void NodeFaces::reset_stats() {
     node_.users.reset_refusal_counts();
     scripts_.reset_stats();
+    usage_.reset_slots();
     node_.client_memory.reset_counts();
     const Sums now = sums();
     std::lock_guard guard(mutex_);

@@ -12,6 +12,7 @@
 #include "node/scripting/function_runner.h"
 #include "node/scripting/script_runner.h"
 #include "node/dispatch/transaction.h"
+#include "stats/usage_stats.h"
 
 namespace torc {
 
@@ -41,6 +42,7 @@ class NodeFaces final : public NodeView {
     ClusterView* cluster() override;
     Followers* followers() override;
     BackupService* backup_access() override { return &backup_service_; }
+    UsageStats* usage() override { return &usage_; }
 
     NodeFacts facts() const override;
     std::vector<DatabaseFacts> databases() const override;
@@ -67,6 +69,7 @@ class NodeFaces final : public NodeView {
     const StoreMaintenance& maintenance_;
     ClientControl clients_;
     BackupRunner backups_;
+    UsageStats usage_;
     BackupService backup_service_{node_};
     TransactionRunner transactions_{node_};
     ScriptRunner scripts_{node_};

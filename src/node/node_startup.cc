@@ -147,6 +147,12 @@ void Node::watch_settings() {
             apply_memory_policy(*core_->store, core_->config.live);
             return {};
         });
+    core_->usage->configure(core_->config);
+    for (const char* name : UsageStats::kDirectives)
+        core_->config.on_change(name, [this]() -> Result<void> {
+            core_->usage->configure(core_->config);
+            return {};
+        });
     for (const char* name : {"notify-keyspace-events", "tracking-table-max-keys"})
         core_->config.on_change(name, [this]() -> Result<void> {
             apply_key_event_settings(core_->notifier, core_->tracking, core_->config);

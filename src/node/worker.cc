@@ -15,6 +15,7 @@
 #include "node/core/worker_core.h"
 #include "node/node.h"
 #include "script/interpreter.h"
+#include "stats/usage_stats.h"
 
 namespace torc {
 namespace {
@@ -183,6 +184,7 @@ void WorkerCore::on_timer() {
     if (index == 0) {
         node.memory_overhead.sample(store, node.followers.bytes() + node.base_memory_bytes.load());
         node.followers.on_timer(now_ms);
+        node.usage->on_timer(now_ms);
     }
     if (coordinator != nullptr) {
         coordinator->on_timer();

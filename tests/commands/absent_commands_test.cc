@@ -26,7 +26,7 @@ TEST(AbsentCommands, KnowTheirFeature) {
 }
 
 TEST(AbsentCommands, MayBeRenamed) {
-    EXPECT_TRUE(RenamedCommands::parse("HOTKEYS \nPFDEBUG other"));
+    EXPECT_TRUE(RenamedCommands::parse("TRIMSLOTS \nPFDEBUG other"));
 }
 
 }  // namespace

@@ -180,6 +180,24 @@ TEST_F(StoreMemory, AKeyThatIsUsedAfterItsRecallIsNotEvictedFirst) {
     EXPECT_EQ(get("wanted"), "v");
 }
 
+TEST_F(StoreMemory, UnderLrmOnlyAWriteEndsAKeysIdleTime) {
+    one_slot_ = true;
+    open(true);
+    limit(25'000, MaxmemoryPolicy::allkeys_lrm);
+    set("written", std::string(10'000, 'v'));
+    clock_.now_ms += 5000;
+    set("read", std::string(10'000, 'v'));
+    clock_.now_ms += 5000;
+    set("written", std::string(10'000, 'w'));
+    clock_.now_ms += 5000;
+    Record* const read = store_->lookup(0, ref("read")).record;
+    store_->touch(read, clock_.now_ms);
+    EXPECT_EQ(store_->idle_seconds(read, clock_.now_ms), 10U);
+    EXPECT_EQ(store_->idle_seconds(store_->lookup(0, ref("written")).record, clock_.now_ms), 5U);
+    EXPECT_FALSE(is_volatile(MaxmemoryPolicy::allkeys_lrm));
+    EXPECT_TRUE(is_volatile(MaxmemoryPolicy::volatile_lrm));
+}
+
 TEST_F(StoreMemory, ALimitClosesSegmentsByTheirNumberOfRecords) {
     Store::Options options;  // segments of the default size
     options.directory = directory_;

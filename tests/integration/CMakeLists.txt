@@ -22,6 +22,7 @@ torc_test(NAME process.follow LABELS process TIMEOUT 240 COMMAND /usr/bin/python
 torc_test(NAME process.followers LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/follower_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.redis_files LABELS process TIMEOUT 180 ALSO asan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/redis_files_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(FULL NAME process.newer_servers LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/newer_servers_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
+torc_test(FULL NAME process.admin_commands LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/admin_commands_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.package LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/package_test.py ${CMAKE_BINARY_DIR})
 torc_test(NAME process.maintainer_scripts LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/maintainer_scripts_test.py ${CMAKE_SOURCE_DIR}/packaging)
 torc_test(NAME process.field_ttl LABELS process TIMEOUT 180 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/field_ttl_test.py $<TARGET_FILE:torc-server>)

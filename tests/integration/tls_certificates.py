@@ -17,12 +17,13 @@ class Authority:
     def certificate(self):
         return self.file(self.name, "crt")
 
-    def sign(self, name, subject=None):
+    def sign(self, name, subject=None, uris=()):
         """Anew, if there's one of that name: the files are other ones then."""
         request = self.file(name, "csr")
-        self._run("req", *self._new_key(name), "-subj", f"/CN={subject or name}", "-out", request)
-        self._run("x509", "-req", "-in", request, "-days", "2", "-CA", self.certificate, "-CAkey",
-                  self.file(self.name, "key"), "-CAcreateserial", "-out", self.file(name, "crt"))
+        names = ["-addext", "subjectAltName=" + ",".join(f"URI:{uri}" for uri in uris)] if uris else []
+        self._run("req", *self._new_key(name), "-subj", f"/CN={subject or name}", "-out", request, *names)
+        self._run("x509", "-req", "-copy_extensions", "copy", "-in", request, "-days", "2", "-CA", self.certificate,
+                  "-CAkey", self.file(self.name, "key"), "-CAcreateserial", "-out", self.file(name, "crt"))
         return self.file(name, "crt"), self.file(name, "key")
 
     def _new_key(self, name):

@@ -37,12 +37,13 @@ constexpr Choice kAppendFsync[] = {{"everysec", static_cast<int>(AppendFsync::ev
 constexpr Choice kMaxmemoryPolicies[] = {{"volatile-lru", 4},   {"volatile-lfu", 5}, {"volatile-random", 6},
                                          {"volatile-ttl", 7},   {"allkeys-lru", 1},  {"allkeys-lfu", 2},
                                          {"allkeys-random", 3}, {"noeviction", 0},
-                                         {"allkeys-lrm", 1, false}, {"volatile-lrm", 4, false}};
+                                         {"allkeys-lrm", 9, false}, {"volatile-lrm", 8, false}};
 constexpr Choice kLogLevels[] = {{"debug"}, {"verbose"}, {"notice"}, {"warning"}, {"nothing"}};
 constexpr Choice kWho[] = {{"no"}, {"yes"}, {"local"}};
 constexpr Choice kSupervision[] = {{"upstart"}, {"systemd"}, {"auto"}, {"no"}};
 constexpr Choice kTlsClients[] = {{"no"}, {"yes"}, {"optional"}};
-constexpr Choice kOnlyOff[] = {{"off"}};
+constexpr Choice kCertificateFields[] = {{"CN"}, {"URI"}, {"off"}};
+constexpr Choice kSlotMetrics[] = {{"no"}, {"yes"}, {"cpu"}, {"net"}, {"mem"}};
 constexpr Choice kSyslogFacilities[] = {{"user"},   {"local0"}, {"local1"}, {"local2"}, {"local3"},
                                         {"local4"}, {"local5"}, {"local6"}, {"local7"}};
 constexpr Choice kOomScoreAdjust[] = {{"no"}, {"yes"}, {"relative"}, {"absolute"}};
@@ -140,7 +141,7 @@ constexpr Directive kDirectives[] = {
     text("tls-ca-cert-file", "").reread(),
     text("tls-ca-cert-dir", "").reread(),
     choice("tls-auth-clients", "yes", kTlsClients),
-    choice("tls-auth-clients-user", "off", kOnlyOff).no_effect(),  // the one value that asks for nothing: kRefused
+    choice("tls-auth-clients-user", "off", kCertificateFields),
     text("tls-protocols", ""),
     text("tls-ciphers", ""),
     text("tls-ciphersuites", ""),
@@ -259,8 +260,13 @@ constexpr Directive kDirectives[] = {
     choice("acl-pubsub-default", "resetchannels", kAclPubsub),
     choice("sanitize-dump-payload", "no", kSanitize).no_effect(),
     // ---- Observability
-    integer("slowlog-log-slower-than", "10000", -1, kMax).live(&LiveSettings::slowlog_log_slower_than_us),
-    integer("slowlog-max-len", "128", 0, kMax).live(&LiveSettings::slowlog_max_len),
+    integer("slowlog-log-slower-than", "10000", -1, kMax).alias("commandlog-execution-slower-than").live(&LiveSettings::slowlog_log_slower_than_us),
+    integer("slowlog-max-len", "128", 0, kMax).alias("commandlog-slow-execution-max-len").live(&LiveSettings::slowlog_max_len),
+    integer("commandlog-request-larger-than", "1048576", -1, kMax),
+    integer("commandlog-large-request-max-len", "128", 0, kMax),
+    integer("commandlog-reply-larger-than", "1048576", -1, kMax),
+    integer("commandlog-large-reply-max-len", "128", 0, kMax),
+    choices("cluster-slot-stats-enabled", "no", kSlotMetrics),
     integer("slowlog-entry-max-argc", "32", 1, kMaxInt).no_effect().hide(),
     integer("slowlog-entry-max-string-len", "128", 1, kMax).no_effect().hide(),
     yes_no("key-memory-histograms", "no").no_effect().hide(),
@@ -359,7 +365,6 @@ constexpr Directive kDirectives[] = {
     choice("cluster-preferred-endpoint-type", "ip", kEndpointTypes).no_effect(),
     memory("cluster-link-sendbuf-limit", "0", 0, kMax).no_effect(),
     integer("cluster-ping-interval", "0", 0, kMax).no_effect().hide(),
-    words("cluster-slot-stats-enabled", "no").no_effect().hide(),
     integer("cluster-compatibility-sample-ratio", "0", 0, 100).no_effect().hide(),
     memory("cluster-slot-migration-handoff-max-lag-bytes", "1048576", 0, kMax).no_effect().hide(),
     integer("cluster-slot-migration-write-pause-timeout", "10000", 0, kMax).no_effect().hide(),
@@ -405,7 +410,6 @@ struct Refused {
 };
 constexpr Refused kRefused[] = {
     {"loadmodule", "Torc loads no modules; remove the line"},
-    {"tls-auth-clients-user", "users log in by AUTH, not by their certificates; remove the line"},
 };
 
 /// Of older versions of Redis, which its later ones pass over as well.

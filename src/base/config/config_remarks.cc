@@ -22,8 +22,6 @@ std::vector<std::string> config_remarks(const Config& config) {
                   "sloppy-quorum "
                   "decide how many copies a write needs"
                 : "min-replicas-to-write is NOT enforced until the first replica has connected");
-    if (config.text("maxmemory-policy").ends_with("-lrm"))
-        remarks.emplace_back("Keys are evicted by their last use, reads included: -lrm counts as -lru");
     if (config.text("notify-keyspace-events").find_first_of(kUnpublishedEventClasses) != std::string::npos)
         remarks.push_back(fmt::format("Keyspace events of the classes {} are never published",
                                       fmt::join(kUnpublishedEventClasses, ", ")));

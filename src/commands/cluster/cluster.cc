@@ -6,7 +6,9 @@
 #include "cluster/wire/slots.h"
 #include "commands/cluster/cluster_admin.h"
 #include "commands/cluster/cluster_replies.h"
+#include "commands/cluster/cluster_scan.h"
 #include "commands/cluster/clustered.h"
+#include "commands/cluster/slot_stats.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
@@ -82,6 +84,8 @@ void help(Call& call, ClusterView&) {
         "    Discard the ring of a node that is its only member.",
         "SHARDS",
         "    Show the slots of each set of replicas, and its nodes.",
+        "SLOT-STATS (SLOTSRANGE <first> <last> | ORDERBY <metric> [LIMIT <count>] [ASC|DESC])",
+        "    Show the keys and the load of the slots that this node coordinates.",
         "SLOTS",
         "    Show each slot range with its replicas, the coordinator first.",
         "Slots are placed by the ring: see TORC.RING, TORC.MEMBERS, TORC.DRAIN and TORC.REPAIR.",
@@ -136,12 +140,18 @@ constexpr CommandSpec kSubcommands[] = {
     {"setslot", -4, kSteering, kAdminSlow, {}, clustered<cluster_setslot>},
     {"shards", 2, kLoading | kStale, kCatSlow, {}, clustered<cluster_shards>},
     {"slaves", 3, kAdmin | kStale, kAdminSlow, {}, clustered<cluster_replicas>},
+    {"slot-stats", -4, kLoading | kStale, kCatSlow, {}, clustered<cluster_slot_stats>},
     {"slots", 2, kLoading | kStale, kCatSlow, {}, clustered<cluster_slots>},
 };
+
+constexpr KeySpec kRoutedByCursor[] = {{.flags = kKeyNotKey}};
 
 constexpr CommandSpec kCommands[] = {
     {"asking", 1, kFast, kFastConnection, {}, clustered<asking>},
     {"cluster", -2, kRunsOnNamedNode, kCatSlow, {}, nullptr, kSubcommands},
+    on_cluster({"clusterscan", -2, kReadonly | kLocksScan, kCatKeyspace | kCatRead | kCatSlow, kRoutedByCursor,
+                clustered<cluster_scan>},
+               Spread::by_cursor),
     {"readonly", 1, kLoading | kStale | kFast, kFastConnection, {}, clustered<readonly>},
     {"readwrite", 1, kLoading | kStale | kFast, kFastConnection, {}, clustered<readwrite>},
 };

@@ -13,6 +13,7 @@
 #include "commands/cluster/cluster_map.h"
 #include "commands/cluster/clustered.h"
 #include "commands/errors.h"
+#include "commands/slot_argument.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -45,14 +46,6 @@ std::optional<ClusterNode> node_argument(Call& call, const ClusterView& view, st
     auto node = find_node(view, word);
     if (!node) call.reply.error(fmt::format("ERR Unknown node {}", word));
     return node;
-}
-
-/// Nothing when it's none: the error has been replied.
-std::optional<SlotId> slot_argument(Call& call, std::string_view word) {
-    const auto slot = parse_integer(word);
-    if (slot && *slot >= 0 && *slot < static_cast<int64_t>(kSlots)) return static_cast<SlotId>(*slot);
-    call.reply.error("ERR Invalid or out of range slot");
-    return std::nullopt;
 }
 
 /// Of a subcommand whose row can't say how many are too many.

@@ -90,16 +90,22 @@ constexpr std::string_view kHelp[] = {
     "KILL <ip:port>",
     "    Close the connection that comes from this address.",
     "KILL <option> <value> [<option> <value> [...]]",
-    "    Close all connections that match every option:",
+    "    Close all connections that match every option. All but the last three can be negated, as in NOT-ID:",
     "    * ADDR (<ip:port>|<unixsocket>:0)",
-    "    * ID <client-id>",
+    "    * CAPA r: has sent CLIENT CAPA REDIRECT",
+    "    * DB <number>",
+    "    * FLAGS <letters>: has all of them in the field flags",
+    "    * ID <client-id> [<client-id> ...]",
+    "    * IP <ip>",
     "    * LADDR (<ip:port>|<unixsocket>:0)",
-    "    * MAXAGE <seconds>: connected for at least this long",
-    "    * SKIPME (YES|NO): spare the calling connection (the default)",
+    "    * (NAME|LIB-NAME|LIB-VER) <text>",
     "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
     "    * USER <username>",
-    "LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB) | ID <client-id> [<client-id> ...]]",
-    "    List the connections, one per line.",
+    "    * IDLE <seconds>: silent for at least this long",
+    "    * MAXAGE <seconds>: connected for at least this long",
+    "    * SKIPME (YES|NO): spare the calling connection (the default)",
+    "LIST [<option> <value> [...]]",
+    "    List the connections, one per line. The options are those of KILL, but SKIPME defaults to NO.",
     "NO-EVICT (ON|OFF)",
     "    Exempt this connection from being closed at maxmemory-clients.",
     "NO-TOUCH (ON|OFF)",
@@ -123,6 +129,8 @@ constexpr std::string_view kHelp[] = {
 };
 
 void capa(Call& call) {
+    for (const std::string_view word : call.args.subspan(2))
+        if (word_is(word, "redirect")) call.client.takes_redirects = true;
     call.reply.ok();
 }
 

@@ -11,28 +11,6 @@
 namespace torc {
 namespace {
 
-std::string flags_of(const ClientState& client, bool spoiled) {
-    std::string flags;
-    const auto add = [&](bool on, char letter) {
-        if (on) flags.push_back(letter);
-    };
-    add(client.follows, 'S');
-    add(client.monitor, 'O');
-    add(is_listening(client), 'P');
-    add(client.queued_commands >= 0, 'x');
-    add(client.blocked || client.paused, 'b');
-    add(client.tracking.on, 't');
-    add(client.tracking.on && client.tracking.is_broken, 'R');
-    add(client.tracking.on && client.tracking.broadcasts, 'B');
-    add(spoiled, 'd');
-    add(client.close_asap, 'A');
-    add(client.address.ends_with(":0"), 'U');  // no TCP connection has that port
-    add(client.readonly, 'r');
-    add(client.no_evict, 'e');
-    add(client.no_touch, 'T');
-    return flags.empty() ? "N" : flags;
-}
-
 std::string last_command(const ClientState& client) {
     const CommandSpec* const command = client.last_command;
     const CommandSpec* const container = client.last_container;
@@ -46,6 +24,28 @@ int64_t seconds_since(int64_t then_ms, int64_t now_ms) {
 }
 
 }  // namespace
+
+std::string client_flags(const ClientState& client, const Transactions& transactions) {
+    std::string flags;
+    const auto add = [&](bool on, char letter) {
+        if (on) flags.push_back(letter);
+    };
+    add(client.follows, 'S');
+    add(client.monitor, 'O');
+    add(is_listening(client), 'P');
+    add(client.queued_commands >= 0, 'x');
+    add(client.blocked || client.paused, 'b');
+    add(client.tracking.on, 't');
+    add(client.tracking.on && client.tracking.is_broken, 'R');
+    add(client.tracking.on && client.tracking.broadcasts, 'B');
+    add(transactions.spoiled(client), 'd');
+    add(client.close_asap, 'A');
+    add(client.address.ends_with(":0"), 'U');  // no TCP connection has that port
+    add(client.readonly, 'r');
+    add(client.no_evict, 'e');
+    add(client.no_touch, 'T');
+    return flags.empty() ? "N" : flags;
+}
 
 std::string client_line(ClientState& client, const Transactions& transactions, int64_t now_ms) {
     std::string name, library_name, library_version, user;
@@ -62,7 +62,7 @@ std::string client_line(ClientState& client, const Transactions& transactions, i
         "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={}",
         client.id, client.address, client.local_address, client.fd, name,
         seconds_since(client.created_ms, now_ms), seconds_since(client.last_used_ms, now_ms),
-        flags_of(client, transactions.spoiled(client)), client.db.load(), client.channels.load(),
+        client_flags(client, transactions), client.db.load(), client.channels.load(),
         client.patterns.load(), client.shard_channels.load());
     line +=
         fmt::format(" multi={} qbuf={} qbuf-free={} argv-mem={} multi-mem=0 rbs=0 rbp=0 obl=0 oll={} omem={}",
@@ -77,7 +77,7 @@ std::string client_line(ClientState& client, const Transactions& transactions, i
 
 bool is_client_type(std::string_view word) {
     return word_is(word, "normal") || word_is(word, "master") || word_is(word, "replica") ||
-           word_is(word, "slave") || word_is(word, "pubsub");
+           word_is(word, "slave") || word_is(word, "primary") || word_is(word, "pubsub");
 }
 
 bool client_has_type(const ClientState& client, std::string_view type) {

@@ -6,6 +6,7 @@
 
 #include "base/config/config.h"
 #include "base/version.h"
+#include "commands/acl/login.h"
 #include "commands/acl/user_table.h"
 #include "commands/call.h"
 #include "commands/cluster/shown_role.h"
@@ -25,18 +26,7 @@ namespace connection_cc {
 constexpr std::string_view kServerName = "redis";  // what clients look for
 
 bool authenticate(Call& call, std::string_view user, std::string_view password) {
-    if (call.node.users().login(call.client, user, password)) return true;
-    const int64_t now_ms = call.now_ms;
-    RefusedAccess refused;
-    refused.reason = "auth";
-    refused.context = "toplevel";
-    refused.object = "AUTH";
-    refused.user = user;
-    refused.first_ms = refused.last_ms = now_ms;
-    refused.client = client_line(call.client, call.node.transactions(), now_ms);
-    refused.client.pop_back();
-    call.node.users().note(std::move(refused),
-                           static_cast<size_t>(std::stoll(call.node.config().text("acllog-max-len"))));
+    if (login_by_password(call.node, call.client, user, password, call.now_ms)) return true;
     call.reply.error("WRONGPASS invalid username-password pair or user is disabled.");
     return false;
 }

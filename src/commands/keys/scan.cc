@@ -1,54 +1,23 @@
 // Commands that walk a database: SCAN in steps, KEYS at once, RANDOMKEY by chance.
-#include "base/buffer.h"
+#include <string>
+
 #include "base/glob.h"
 #include "commands/call.h"
 #include "commands/families.h"
 #include "commands/keys/scan_options.h"
-#include "commands/keys/type_name.h"
+#include "commands/keys/scanned_keys.h"
 
 namespace torc {
 namespace {
 namespace scan_cc {
-
-constexpr uint64_t kStepsAhead = 100;
-constexpr uint64_t kKeysPerStep = 4;  // about
 
 void scan(Call& call) {
     const auto start = cursor_argument(call, 1);
     if (!start) return;
     const auto options = scan_options(call, 2, ScanOf::keys);
     if (!options) return;
-    const auto admits = [&](std::string_view key, ValueType type) {
-        return options->matches(key) && (!options->by_type || word_is(type_name(type), options->type));
-    };
-
-    // The keys come before the cursor is known, but the cursor is first in the reply.
-    Buffer found;
-    ReplyWriter keys(found, call.reply.protocol());
-    size_t visited = 0;
-    size_t admitted = 0;
-    uint64_t cursor = *start;
-    // Nearly empty tables end the walk by steps, not by keys.
-    const auto wanted = static_cast<uint64_t>(options->count);
-    uint64_t steps_left = wanted > UINT64_MAX / 10 ? UINT64_MAX : wanted * 10;
-    uint64_t before = 0;
-    do {
-        before = cursor;
-        cursor = call.keys.scan(before, [&](std::string_view key, ValueType type) {
-            ++visited;
-            if (!admits(key, type)) return;
-            ++admitted;
-            keys.bulk(key);
-        });
-        // Names that have to be read first aren't counted above; far more than are wanted would be read in vain.
-        if (call.keys.unfinished()) steps_left = std::min(steps_left, std::max(kStepsAhead, wanted / kKeysPerStep));
-    } while (cursor != 0 && cursor != before && visited < wanted && --steps_left != 0);
-    if (call.keys.unfinished()) return;
-
-    call.reply.array(2);
-    reply_cursor(call, cursor);
-    call.reply.array(admitted);
-    call.reply.raw(found.view());
+    ScannedKeys found(call, *options);
+    found.reply(std::to_string(found.scan_from(*start)));
 }
 
 void keys(Call& call) {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "commands/errors.h"
+#include "commands/slot_argument.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -39,10 +40,15 @@ std::optional<ScanOptions> scan_options(Call& call, size_t from, ScanOf what) {
             options.count = *count;
         } else if (has_value && word_is(word, "match")) {
             options.pattern = call.args[++i];
-        } else if (has_value && what == ScanOf::keys && word_is(word, "type")) {
+        } else if (has_value && (what == ScanOf::keys || what == ScanOf::cluster_keys) &&
+                   word_is(word, "type")) {
             // An unknown type is no error but matches nothing.
             options.type = call.args[++i];
             options.by_type = true;
+        } else if (has_value && what == ScanOf::cluster_keys && word_is(word, "slot")) {
+            if (options.slot) return refuse("ERR SLOT option can only be specified once");
+            options.slot = slot_argument(call, call.args[++i]);
+            if (!options.slot) return std::nullopt;
         } else if ((what == ScanOf::fields && word_is(word, "novalues")) ||
                    (what == ScanOf::scored_members && word_is(word, "noscores"))) {
             options.without_values = true;

@@ -12,13 +12,14 @@
 namespace torc {
 
 /// Which options there are besides COUNT and MATCH: TYPE for keys, NOVALUES for the fields of a hash,
-/// NOSCORES for the members of a sorted set.
-enum class ScanOf : uint8_t { keys, fields, members, scored_members };
+/// NOSCORES for the members of a sorted set, TYPE and SLOT for the keys of a cluster.
+enum class ScanOf : uint8_t { keys, fields, members, scored_members, cluster_keys };
 
 struct ScanOptions {
     int64_t count = 10;  // at least 1
     std::string_view pattern = "*";
     std::string_view type;
+    std::optional<SlotId> slot;
     bool by_type = false;
     bool without_values = false;
 

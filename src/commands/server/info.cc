@@ -21,6 +21,7 @@
 #include "commands/following.h"
 #include "commands/server/built_in_modules.h"
 #include "commands/server/info_text.h"
+#include "commands/usage_view.h"
 #include "commands/node_view.h"
 
 namespace torc {
@@ -232,7 +233,9 @@ void stats(const InfoSource& from, InfoText& out) {
     out.field("pubsub_channels", from.facts.clients.channels);
     out.field("pubsub_patterns", from.facts.clients.patterns);
     out.field("pubsubshard_channels", from.facts.clients.shard_channels);
-    out.zeros({"latest_fork_usec", "total_forks", "migrate_cached_sockets", "slave_expires_tracked_keys",
+    out.zeros({"latest_fork_usec", "total_forks"});
+    out.field("migrate_cached_sockets", from.facts.clients.migrate_sockets);
+    out.zeros({"slave_expires_tracked_keys",
                "active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits",
                "active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time"});
     out.field("tracking_total_keys", from.facts.clients.tracked_keys);
@@ -254,6 +257,7 @@ void stats(const InfoSource& from, InfoText& out) {
     out.field("acl_access_denied_cmd", users.refusal_count("command"));
     out.field("acl_access_denied_key", users.refusal_count("key"));
     out.field("acl_access_denied_channel", users.refusal_count("channel"));
+    out.field("acl_access_denied_tls_cert", users.refusal_count("tls-cert"));
 }
 
 void write_followers(const Followers::Facts& facts, InfoText& out) {
@@ -437,6 +441,15 @@ void cluster(const InfoSource& from, InfoText& out) {
     if (view != nullptr) write_cluster_figures(view->picture(), view->figures(), from.now_ms, out);
 }
 
+void hotkeys(const InfoSource& from, InfoText& out) {
+    UsageView* const usage = from.node.usage();
+    const auto summary = usage != nullptr ? usage->hot_keys().summary(from.now_ms) : std::nullopt;
+    if (!summary) return;
+    out.section("Hotkeys");
+    out.field("hotkeys-tracking-active", summary->is_active);
+    out.field("hotkeys-cmd-cpu-time", summary->overhead_ns / 1'000'000);
+}
+
 void linearizable(const InfoSource& from, InfoText& out) {
     if (ClusterView* const view = from.node.cluster()) write_linearizable_section(view->consensus(), out);
 }
@@ -470,6 +483,7 @@ constexpr Section kSections[] = {
     {"stats", true, true, stats},
     {"replication", true, true, replication},
     {"cpu", true, true, cpu},
+    {"hotkeys", true, true, hotkeys},
     {"torc", true, true, torc_section},
     {"modules", true, true, modules},
     {"commandstats", false, true, commandstats},

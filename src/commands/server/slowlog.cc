@@ -1,29 +1,29 @@
-// SLOWLOG: what the slow log (stats/slow_log.h) has kept.
+// SLOWLOG and COMMANDLOG: what the logs of slow and of large commands (stats/slow_log.h) have kept.
 #include <limits>
+#include <optional>
 
 #include "commands/call.h"
 #include "commands/diagnostics.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/node_view.h"
+#include "commands/usage_view.h"
 #include "resp/number.h"
 
 namespace torc {
 namespace {
 namespace slowlog_cc {
 
-void get(Call& call) {
-    if (call.args.size() > 3)
-        return call.reply.error(fmt::format(
-            "ERR unknown subcommand or wrong number of arguments for '{}'. Try SLOWLOG HELP.", call.args[1]));
-    size_t count = 10;
-    if (call.args.size() == 3) {
-        const auto wanted = parse_integer(call.args[2]);
-        if (!wanted || *wanted < -1)
-            return call.reply.error("ERR count should be greater than or equal to -1");
-        count = *wanted == -1 ? std::numeric_limits<size_t>::max() : static_cast<size_t>(*wanted);
-    }
-    const auto entries = call.node.slow_log().newest(count);
+/// Returns nothing, and replies with the error, if the word is no count.
+std::optional<size_t> count_argument(Call& call, std::string_view word) {
+    const auto wanted = parse_integer(word);
+    if (wanted && *wanted >= -1) return *wanted == -1 ? std::numeric_limits<size_t>::max() : static_cast<size_t>(*wanted);
+    call.reply.error("ERR count should be greater than or equal to -1");
+    return std::nullopt;
+}
+
+void reply_newest(Call& call, const SlowLogView& log, size_t count) {
+    const auto entries = log.newest(count);
     call.reply.array(entries.size());
     for (const SlowLogEntry& entry : entries) {
         call.reply.array(6);
@@ -35,6 +35,12 @@ void get(Call& call) {
         call.reply.bulk(entry.client_address);
         call.reply.bulk(entry.client_name);
     }
+}
+
+void get(Call& call) {
+    if (call.args.size() > 3) return reply_too_many_words(call, "SLOWLOG");
+    const auto count = count_argument(call, call.args.size() == 3 ? call.args[2] : "10");
+    if (count) reply_newest(call, call.node.slow_log(), *count);
 }
 
 void len(Call& call) {
@@ -60,6 +66,51 @@ void help(Call& call) {
     reply_help(call, "SLOWLOG", kLines);
 }
 
+/// The log that COMMANDLOG's last argument names. Returns null, and replies with the error, if there is none.
+SlowLogView* named_log(Call& call) {
+    const std::string_view type = call.args.back();
+    if (word_is(type, "slow")) return &call.node.slow_log();
+    const bool is_requests = word_is(type, "large-request");
+    UsageView* const usage = call.node.usage();
+    if (!is_requests && !word_is(type, "large-reply"))
+        call.reply.error("ERR type should be one of the following: slow, large-request, large-reply");
+    else if (usage == nullptr)
+        call.reply.error(kUsageNotMeasured);
+    else
+        return is_requests ? &usage->large_requests() : &usage->large_replies();
+    return nullptr;
+}
+
+void commandlog_get(Call& call) {
+    const auto count = count_argument(call, call.args[2]);
+    if (!count) return;
+    if (const SlowLogView* const log = named_log(call)) reply_newest(call, *log, *count);
+}
+
+void commandlog_len(Call& call) {
+    if (const SlowLogView* const log = named_log(call)) call.reply.integer(static_cast<int64_t>(log->size()));
+}
+
+void commandlog_reset(Call& call) {
+    SlowLogView* const log = named_log(call);
+    if (log == nullptr) return;
+    log->reset();
+    call.reply.ok();
+}
+
+void commandlog_help(Call& call) {
+    constexpr std::string_view kLines[] = {
+        "GET <count> (SLOW|LARGE-REQUEST|LARGE-REPLY)",
+        "    Show the newest <count> entries of one log (-1 for all), as SLOWLOG GET does.",
+        "    In the two logs of sizes an entry has bytes in place of microseconds.",
+        "LEN (SLOW|LARGE-REQUEST|LARGE-REPLY)",
+        "    Show how many entries that log has.",
+        "RESET (SLOW|LARGE-REQUEST|LARGE-REPLY)",
+        "    Drop all entries of that log.",
+    };
+    reply_help(call, "COMMANDLOG", kLines);
+}
+
 constexpr uint64_t kAdminAlways = kAdmin | kLoading | kStale;
 constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
@@ -70,7 +121,15 @@ constexpr CommandSpec kSubcommands[] = {
     {"reset", 2, kAdminAlways, kAdminSlow, {}, reset},
 };
 
+constexpr CommandSpec kCommandlogSubcommands[] = {
+    {"get", 4, kAdminAlways, kAdminSlow, {}, commandlog_get},
+    {"help", 2, kLoading | kStale, kCatSlow, {}, commandlog_help},
+    {"len", 3, kAdminAlways, kAdminSlow, {}, commandlog_len},
+    {"reset", 3, kAdminAlways, kAdminSlow, {}, commandlog_reset},
+};
+
 constexpr CommandSpec kCommands[] = {
+    {"commandlog", -2, kRunsOnNamedNode, kCatSlow, {}, nullptr, kCommandlogSubcommands},
     {"slowlog", -2, kRunsOnNamedNode, kCatSlow, {}, nullptr, kSubcommands},
 };
 

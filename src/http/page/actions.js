@@ -19,7 +19,7 @@ async function read(answer) {
   return body;
 }
 
-async function change(path, fields) {
+export async function change(path, fields) {
   const token = document.querySelector("meta[name=torc-token]").content;
   return read(await fetch(path, { method: "POST", headers: { "X-Torc-Token": token }, body: new URLSearchParams(fields) }));
 }

@@ -1,8 +1,9 @@
 // The page: asks the node every few seconds and shows what it says. Other nodes are asked through it.
-import { add, ask, drain, forget, replace, whenDone } from "/actions.js";
+import { add, ask, change, drain, forget, replace, whenDone } from "/actions.js";
 import { bytes, duration, element, hourChart, slotStrip, table } from "/charts.js";
 
 const EVERY_MS = 3000;
+const HOT_SECONDS = 5;
 const place = (id) => document.getElementById(id);
 const cards = new Map(); // by node's id: { root, facts, buttons }
 let cluster = { names: new Map(), alive: [], seeds: [], bytesPerSlot: 0, databases: ["0"] };
@@ -220,6 +221,37 @@ async function findKeys() {
   button.disabled = false;
 }
 
+/** Measures on one node, and returns its report. A measurement that is under way is shown, not replaced. */
+async function measureHotKeys(id) {
+  const node = id ? { id } : {};
+  const [earlier] = (await ask("/api/hot-keys", node)) ?? [];
+  if (!earlier?.["tracking-active"]) await change("/api/track-hot-keys", { ...node, seconds: HOT_SECONDS });
+  await new Promise((resolve) => setTimeout(resolve, HOT_SECONDS * 1000));
+  return ((await ask("/api/hot-keys", node)) ?? [{}])[0];
+}
+
+async function findHotKeys() {
+  const button = place("find-hot");
+  button.disabled = true;
+  place("hot-state").textContent = "Measuring …";
+  const results = await Promise.allSettled(cluster.alive.map(measureHotKeys));
+  const reports = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+  const ranking = (field, title, format) => {
+    const sums = new Map();
+    for (const list of reports.map((report) => report[field] ?? []))
+      for (let at = 0; at < list.length; at += 2) sums.set(list[at], (sums.get(list[at]) ?? 0) + list[at + 1]);
+    const rows = [...sums].sort((a, b) => b[1] - a[1]).slice(0, 10).map(([key, sum]) => [format(sum), key]);
+    return rows.length ? [table([[title, "number"], ["Key", "foreign"]], rows, "wide")] : [];
+  };
+  const tables = [...ranking("by-cpu-time-us", "CPU time", (us) => duration(us * 1000)),
+    ...ranking("by-net-bytes", "Network", bytes)];
+  place("hot").replaceChildren(...tables);
+  const failure = results.find((result) => result.status === "rejected");
+  place("hot-state").textContent = failure ? `${reports.length} of ${results.length} nodes measured: ${failure.reason.message}`
+    : tables.length ? "Done." : "No command used a key.";
+  button.disabled = false;
+}
+
 async function watch() {
   if (!document.hidden) {
     try {
@@ -235,5 +267,6 @@ async function watch() {
 place("add").onclick = () => add(cluster);
 place("each-group").onchange = () => refresh().catch(() => {});
 place("find-keys").onclick = findKeys;
+place("find-hot").onclick = findHotKeys;
 whenDone(() => refresh().catch(() => {}));
 watch();

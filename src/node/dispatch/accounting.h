@@ -1,17 +1,23 @@
-// Records commands in INFO's statistics, the slow log, the latency monitor and MONITOR. Called on the
-// worker's own thread. The functions are inline because every command passes through them.
+// Records commands in INFO's statistics, the slow log, the latency monitor, the usage statistics and MONITOR.
+// Called on the worker's own thread. The functions are inline because every command passes through them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
+#include "cluster/wire/slots.h"
 #include "commands/args.h"
 #include "commands/command.h"
+#include "commands/command_table.h"
+#include "commands/script/script_scope.h"
 #include "node/clients/client_core.h"
 #include "node/core/node_core.h"
 #include "node/core/worker_core.h"
 #include "stats/shown_words.h"
 #include "stats/stopwatch.h"
+#include "stats/usage_stats.h"
 
 namespace torc {
 
@@ -47,11 +53,34 @@ inline void count_failure(WorkerCore& worker, const CommandSpec& spec, std::stri
                                 worker.now_ms / 1000);
 }
 
+/// Records a command for COMMANDLOG, HOTKEYS and CLUSTER SLOT-STATS. A script stands for the commands that it
+/// runs.
+[[gnu::noinline]] inline void note_usage(WorkerCore& worker, const ClientCore& client,
+                                         const MeasuredCommand& command) {
+    if (ScriptScope::is_open()) return;
+    UsageStats& usage = *worker.node.usage;
+    usage.record_sizes(command, *client.state, worker.now_ms);
+    if (!usage.wants_keys()) return;
+    thread_local std::vector<KeyPosition> positions;
+    thread_local std::vector<UsedKey> keys;
+    positions.clear();
+    keys.clear();
+    if (!find_keys(command.spec, command.args, positions)) return;
+    keys.reserve(positions.size());
+    for (const KeyPosition& position : positions) {
+        const std::string_view key = command.args[static_cast<size_t>(position.index)];
+        keys.push_back({key, key_slot(key)});
+    }
+    usage.record_keys(worker.index, command, keys);
+}
+
 /// Records a command that has run, and returns its end in ticks. Its reply begins at `reply_mark`, and
-/// `errors_before` is the number of errors that the client had been sent until then.
+/// `errors_before` is the number of errors that the client had been sent until then. The request has at most
+/// `request_bound` bytes.
 [[gnu::always_inline]] inline uint64_t account(WorkerCore& worker, ClientCore& client,
                                                const CommandSpec& spec, Args args, const Timing& timing,
-                                               size_t reply_mark, uint64_t errors_before) {
+                                               size_t reply_mark, uint64_t errors_before,
+                                               size_t request_bound = Prepared().end) {
     if (__builtin_expect((spec.flags & kInternal) != 0, 0)) return timing.start;
     const LiveSettings& live = worker.live;
     const uint64_t end = Stopwatch::ticks();
@@ -65,6 +94,9 @@ inline void count_failure(WorkerCore& worker, const CommandSpec& spec, std::stri
     if (__builtin_expect(us >= 1000 || us >= live.slowlog_log_slower_than_us.load(std::memory_order_relaxed),
                          0))
         note_if_slow(worker, client, spec, args, us);
+    const size_t reply_bytes = client.reply.position() - reply_mark;
+    if (__builtin_expect(std::max(request_bound, reply_bytes) >= worker.node.usage->least_bytes(), 0))
+        note_usage(worker, client, {spec, args, ns, request_size(args), reply_bytes});
     return end;
 }
 

@@ -8,6 +8,7 @@
 #include "node/clients/key_waits.h"
 #include "node/core/worker_core.h"
 #include "node/core/command_databases.h"
+#include "node/dispatch/accounting.h"
 #include "node/dispatch/dispatch.h"
 #include "node/dispatch/fetched_keys.h"
 #include "node/dispatch/serve_waits.h"
@@ -317,6 +318,10 @@ void ClientCore::finish_key_wait() {
     pause = Pause::none;
     ++unmarked_replies;
     output.append(wait->reply);
+    if (wait->reply.size() >= worker.node.usage->least_bytes()) {
+        const std::vector<std::string_view> args(wait->words.begin(), wait->words.end());
+        note_usage(worker, *this, {*wait->spec, args, 0, 0, wait->reply.size()});
+    }
     if (wait->reply.starts_with('-')) count_late_error(worker, *wait->spec, std::string_view(wait->reply).substr(1));
     seen_lsn = std::max(seen_lsn, wait->lsn);
     own_lsn = std::max(own_lsn, wait->lsn);

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "bus/bus.h"
 #include "commands/call.h"
+#include "commands/cluster/cluster_scan.h"
 #include "commands/node_view.h"
 #include "commands/transactions.h"
 #include "node/dispatch/accounting.h"
@@ -234,8 +235,8 @@ void begin_walk(WorkerCore& worker, ClientCore& client, const CommandSpec& spec)
     run.task = nullptr;
     run.task_result = client.fetch.task_result();
     // A forwarded command is one part of an answer for the whole cluster, which the node's own connections get too.
-    run.own_shards_only =
-        client.feeder == nullptr && worker.node.config.live.scope_is_node() && client.state->user != kPeerUser;
+    run.own_shards_only = client.feeder == nullptr && worker.node.config.live.scope_is_node() &&
+                          client.state->user != kPeerUser && !has_tagged_cursor(spec);
     run.wanted.clear();
     run.lock_missed = false;
     if (worker.coordinator != nullptr) prepare_retry(worker, client, spec);
@@ -386,7 +387,7 @@ template <bool kShort>
 
     if (__builtin_expect(walks, 0) && !end_walk(run)) return retry_walk(worker, client, command, mark);
     if (__builtin_expect(!client.fetch.idle(), 0)) end_fetch(worker, client);
-    worker.short_path.ticks = account(worker, client, spec, args, timing, mark, errors_before);
+    worker.short_path.ticks = account(worker, client, spec, args, timing, mark, errors_before, command.end);
     if (!kShort) apply_reply_mode(client, answers_by_pushes(spec) ? client.reply.position() : mark);
     if (!kShort && __builtin_expect(worker.coordinator != nullptr, 0))
         worker.coordinator->ran(client, command, args, mark, seen, appended);

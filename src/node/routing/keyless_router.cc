@@ -8,6 +8,7 @@
 
 #include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
+#include "commands/cluster/cluster_scan.h"
 #include "commands/cluster/torc_on.h"
 #include "commands/command_table.h"
 #include "commands/renamed_commands.h"
@@ -36,6 +37,7 @@ Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
     if (!in.is_from_client() || spread == Spread::this_node) return Routed::here;
     if (peers_.plans.ring().state().members.empty()) return in.refuse(kNotInACluster);
     if (spread == Spread::flush) return flush_all_shards(in);
+    if (has_tagged_cursor(in.spec())) return route_by_cursor(in);
     if (peers_.local.settings().scope_is_node() && in.client.state->user != kPeerUser) return Routed::here;
     if (spread == Spread::by_cursor) return route_by_cursor(in);
     return spread == Spread::to_nodes && !peers_.plans.is_alone() ? ask_all_owners(in) : Routed::here;
@@ -44,7 +46,13 @@ Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
 Routed KeylessRouter::route_by_cursor(const RouteInput& in) {
     const std::string_view cursor = in.args[1];
     unsigned slot = 0;
-    std::from_chars(cursor.data(), cursor.data() + cursor.size(), slot);
+    if (has_tagged_cursor(in.spec())) {
+        const auto named = slot_of_tagged_cursor(cursor);
+        if (!named) return Routed::here;  // the command only returns the first cursor, or an error
+        slot = *named;
+    } else {
+        std::from_chars(cursor.data(), cursor.data() + cursor.size(), slot);
+    }
     const ShardId shard = shard_of(static_cast<SlotId>(slot % kSlots));
     if (has_linearizable_cells(peers_.plans.ring())) {
         const NodeId owner = shown_owner(peers_.plans.topology(), peers_.cluster, shard);

@@ -11,6 +11,7 @@
 #include "base/config/config.h"
 #include "base/log.h"
 #include "base/time.h"
+#include "commands/acl/login.h"
 #include "node/node.h"
 #include "node/clients/output_bounds.h"
 #include "server/clients/event_loop.h"
@@ -29,12 +30,20 @@ void shrink_sealed(Buffer& sealed) {
     if (sealed.empty() && sealed.capacity() > kKeptSealed) sealed.release();
 }
 
+void apply_certificate(Node& node, const TlsChannel& tls, ClientState& client) {
+    const std::string field = node.config().text("tls-auth-clients-user");
+    if (field == "off") return;
+    using enum TlsChannel::NameField;
+    login_by_certificate(node.view(), client, tls.peer_names(field == "URI" ? uri : common_name), client.created_ms);
+}
+
 }  // namespace
 
 Session::Session(EventLoop& loop, int fd, std::unique_ptr<ClientState> state, std::unique_ptr<TlsChannel> tls)
     : loop_(loop), socket_(loop.poller(), fd, *this), tls_(std::move(tls)), open_fd_(fd) {
     // Last, when every member stands: from here on other threads may wake us.
     client_ = std::make_unique<Client>(loop.worker(), *this, std::move(state));
+    if (tls_) apply_certificate(loop.node(), *tls_, client_->state());
 }
 
 Session::~Session() = default;

@@ -237,7 +237,6 @@ TEST_F(ConfigFileTest, EachMalformedLineStopsTheStartWithPlaceAndRemedy) {
 }
 
 TEST_F(ConfigFileTest, WhatTorcCannotDoIsRefusedWithTheReason) {
-    EXPECT_NE(refusal("tls-auth-clients-user CN\n").find("AUTH"), std::string::npos);
     EXPECT_NE(refusal("loadmodule x.so\n").find("modules"), std::string::npos);
 }
 

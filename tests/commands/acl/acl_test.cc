@@ -31,7 +31,7 @@ TEST_F(AclTest, ThePasswordIsShownAsItsHash) {
 }
 
 TEST_F(AclTest, RulesMayNameWhatOnlyRedisHas) {
-    const std::string rules = "+@all -pfdebug -@array -cluster|slot-stats -hotkeys|start";
+    const std::string rules = "+@all -pfdebug -@array -cluster|syncslots -trimslots";
     EXPECT_EQ(run("ACL SETUSER eve on " + rules), kOk);
     EXPECT_NE(run("ACL LIST").find(rules), std::string::npos);
     EXPECT_EQ(run("ACL DRYRUN eve CLUSTER SLOTS"), kOk);

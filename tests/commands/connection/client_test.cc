@@ -31,6 +31,28 @@ class ClientCommands : public ConnectedCommands {
 constexpr auto kOk = "+OK\r\n";
 constexpr auto kSyntax = "-ERR syntax error\r\n";
 
+TEST_F(ClientCommands, EachFilterAndItsNegation) {
+    other.name = "worker";
+    other.library_name = "lib";
+    other.library_version = "1";
+    other.db = 3;
+    other.no_touch = other.no_evict = other.takes_redirects = true;
+    const auto lists_other = [this](const std::string& filters) {
+        return run("CLIENT LIST " + filters).contains("id=9 ");
+    };
+    for (const std::string filter : {"ID 8 9", "NAME worker", "LIB-NAME lib", "LIB-VER 1", "DB 3", "FLAGS Te", "CAPA r",
+                                     "IP 10.0.0.1", "ADDR 10.0.0.1:40000", "USER default", "TYPE normal"}) {
+        EXPECT_TRUE(lists_other(filter)) << filter;
+        EXPECT_FALSE(lists_other("NOT-" + filter)) << filter;
+    }
+    EXPECT_TRUE(lists_other("IDLE 3 MAXAGE 65 NOT-FLAGS Tx"));
+    for (const std::string filter : {"IDLE 4", "MAXAGE 66", "IP 10.0.0", "FLAGS Tx", "NAME worker DB 0"})
+        EXPECT_FALSE(lists_other(filter)) << filter;
+    EXPECT_EQ(run("CLIENT KILL NAME worker NOT-IDLE 1"), kSyntax);
+    EXPECT_EQ(run("CLIENT KILL NAME worker NOT-DB 3"), ":0\r\n");
+    EXPECT_EQ(run("CLIENT KILL ID 7 9 NOT-DB 1"), ":1\r\n");
+}
+
 TEST_F(ClientCommands, IdAndName) {
     EXPECT_EQ(run("CLIENT ID"), ":7\r\n");
     EXPECT_EQ(run("CLIENT GETNAME"), "$-1\r\n");

@@ -1,0 +1,91 @@
+#include "commands/cluster/cluster_scan.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <vector>
+
+#include "cluster/wire/slots.h"
+#include "commands/keys/scanned_keys.h"
+#include "commands/keys/type_name.h"
+
+namespace torc {
+namespace {
+namespace cluster_scan_cc {
+
+using Tag = std::array<char, 3>;
+
+/// Three letters or digits are enough to reach every slot.
+std::vector<Tag> find_tags() {
+    constexpr std::string_view kCharacters = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+    std::vector<Tag> tags(kSlots);
+    for (const char first : kCharacters)
+        for (const char second : kCharacters)
+            for (const char third : kCharacters) {
+                const Tag tag{first, second, third};
+                Tag& known = tags[crc16({tag.data(), tag.size()}) % kSlots];
+                if (known[0] == 0) known = tag;
+            }
+    return tags;
+}
+
+std::string cursor_at(SlotId slot) {
+    static const std::vector<Tag> tags = find_tags();
+    return fmt::format("0-{{{}}}-0", std::string_view(tags[slot].data(), tags[slot].size()));
+}
+
+/// The slot of all keys that can match, if they have only one.
+std::optional<SlotId> slot_of_pattern(std::string_view pattern) {
+    const std::string_view literal = pattern.substr(0, pattern.find_first_of("*?[\\"));
+    const size_t open = literal.find('{'), close = literal.find('}', open);
+    const bool has_tag = close != std::string_view::npos && close > open + 1;
+    if (!has_tag && literal.size() != pattern.size()) return std::nullopt;
+    return key_slot(literal);
+}
+
+bool is_type_name(std::string_view word) {
+    using enum ValueType;
+    return std::ranges::any_of(std::array{string, list, set, zset, hash, stream, json, bloom},
+                               [word](ValueType type) { return word_is(type_name(type), word); });
+}
+
+}  // namespace cluster_scan_cc
+}  // namespace
+
+std::optional<SlotId> slot_of_tagged_cursor(std::string_view cursor) {
+    const size_t open = cursor.find("-{"), close = cursor.find("}-", open);
+    if (close == std::string_view::npos) return std::nullopt;
+    const std::string_view position = cursor.substr(close + 2);
+    if (position.empty() || position.find_first_not_of("0123456789") != std::string_view::npos)
+        return std::nullopt;
+    return crc16(cursor.substr(open + 2, close - open - 2)) % kSlots;
+}
+
+void cluster_scan(Call& call, ClusterView& /*view*/) {
+    using cluster_scan_cc::cursor_at;
+    const auto options = scan_options(call, 2, ScanOf::cluster_keys);
+    if (!options) return;
+    if (options->by_type && !cluster_scan_cc::is_type_name(options->type))
+        return call.reply.error(fmt::format("ERR unknown type name '{}'", options->type));
+    const auto at = slot_of_tagged_cursor(call.args[1]);
+    if (!at && call.args[1] != "0") return call.reply.error("ERR Invalid cursor");
+    if (at && options->slot && at != options->slot)
+        return call.reply.error("ERR Cursor slot mismatch with SLOT argument");
+
+    ScannedKeys found(call, *options);
+    const auto matching = cluster_scan_cc::slot_of_pattern(options->pattern);
+    const auto only = options->slot ? options->slot : matching;
+    if (matching && matching != only) return found.reply("0");
+    // The call wasn't routed to the slot that comes next, so this node may not have its keys.
+    if (!at || (only && *at < *only)) return found.reply(cursor_at(only.value_or(0)));
+    if (only) {
+        if (*at == *only) found.scan_slot(*only);
+        return found.reply("0");
+    }
+    const uint64_t next = found.scan_from(*at);
+    found.reply(next == 0 ? "0" : cursor_at(static_cast<SlotId>(next)));
+}
+
+}  // namespace torc

@@ -1,0 +1,46 @@
+#include "commands/keys/scanned_keys.h"
+
+#include <algorithm>
+
+#include "commands/keys/type_name.h"
+
+namespace torc {
+
+void ScannedKeys::visit(std::string_view key, ValueType type) {
+    ++visited_;
+    if (!options_.matches(key) || (options_.by_type && !word_is(type_name(type), options_.type))) return;
+    ++admitted_;
+    keys_.bulk(key);
+}
+
+uint64_t ScannedKeys::scan_from(uint64_t cursor) {
+    constexpr uint64_t kStepsAhead = 100;
+    constexpr uint64_t kKeysPerStep = 4;  // about
+    // Nearly empty tables end the walk by steps, not by keys.
+    const auto wanted = static_cast<uint64_t>(options_.count);
+    uint64_t steps_left = wanted > UINT64_MAX / 10 ? UINT64_MAX : wanted * 10;
+    uint64_t before = 0;
+    do {
+        before = cursor;
+        cursor = call_.keys.scan(before, [this](std::string_view key, ValueType type) { visit(key, type); });
+        // Names that have to be read first aren't counted above; far more than are wanted would be read in
+        // vain.
+        if (call_.keys.unfinished())
+            steps_left = std::min(steps_left, std::max(kStepsAhead, wanted / kKeysPerStep));
+    } while (cursor != 0 && cursor != before && visited_ < wanted && --steps_left != 0);
+    return cursor;
+}
+
+void ScannedKeys::scan_slot(SlotId slot) {
+    call_.keys.scan_slot(slot, SIZE_MAX, [this](std::string_view key, ValueType type) { visit(key, type); });
+}
+
+void ScannedKeys::reply(std::string_view cursor) {
+    if (call_.keys.unfinished()) return;
+    call_.reply.array(2);
+    call_.reply.bulk(cursor);
+    call_.reply.array(admitted_);
+    call_.reply.raw(found_.view());
+}
+
+}  // namespace torc
