@@ -8,7 +8,7 @@ foreach(source ${sources})
   target_compile_options(${target} PRIVATE -fsanitize=fuzzer -O2)
   target_link_options(${target} PRIVATE -fsanitize=fuzzer)
   target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR})
-  target_link_libraries(${target} PRIVATE torc_backup torc_commands torc_script torc_bus torc_sim)
+  target_link_libraries(${target} PRIVATE torc_backup torc_restore torc_commands torc_script torc_bus torc_sim)
   # What a run finds goes to the first folder, so that isn't the seeds'.
   set(found ${CMAKE_CURRENT_BINARY_DIR}/found/${corpus})
   file(MAKE_DIRECTORY ${found})
