@@ -42,6 +42,8 @@ void drop_void_limit(CommandWords& words) {
         } else if (word_is(words[at], "maxlen") || word_is(words[at], "minid")) {
             is_exact = words[at + 1] == "=";
             at += 2;
+        } else if (word_is(words[at], "idmp") || word_is(words[at], "idmpauto")) {
+            at += word_is(words[at], "idmp") ? 3 : 2;  // with REPLAYED
         } else if (!is_stream_flag(words[at])) {
             break;
         }
@@ -60,16 +62,15 @@ void put_list_last(CommandWords& words, ptrdiff_t from, std::string_view head, i
         std::rotate(list, list + 2 + count * words_each, words.end());
 }
 
-/// XADD's IDMP and IDMPAUTO options go: the source has already checked for duplicates. It logs a duplicate
-/// too, with `*` where an added entry has its id. False for such a duplicate.
-bool drop_idempotency(CommandWords& words) {
+/// The source logs an XADD with IDMP or IDMPAUTO with the id that it chose, which Torc takes with REPLAYED.
+/// It logs a duplicate too, with `*` for the id. Returns false for such a duplicate.
+bool mark_replayed(CommandWords& words) {
     const size_t at = end_of_stream_options(words, 2);
     if (at + 3 >= words.size()) return true;
     const ptrdiff_t length = word_is(words[at], "idmp") ? 3 : word_is(words[at], "idmpauto") ? 2 : 0;
     if (length == 0) return true;
-    const auto first = words.begin() + static_cast<ptrdiff_t>(at);
-    words.erase(first, first + length);
-    const size_t id = end_of_stream_options(words, at);
+    const auto mark = words.insert(words.begin() + static_cast<ptrdiff_t>(at) + length, "REPLAYED");
+    const size_t id = end_of_stream_options(words, static_cast<size_t>(mark - words.begin()) + 1);
     return id >= words.size() || words[id] != "*";
 }
 
@@ -111,15 +112,14 @@ unsigned major_version_of(std::string_view snapshot) {
 LoggedCommand to_client_form(CommandWords& words, unsigned source_version) {
     const std::string_view name = words[0];
     if (words.size() > 1 && writes_lacking_type(name)) return LoggedCommand::lacking_type;
-    // What a stream remembers of its producers, and a HyperLogLog's encoding.
-    if (is_one_of(name, {"xcfgset", "xidmprecord", "pfdebug"})) return LoggedCommand::has_no_effect;
+    if (word_is(name, "pfdebug")) return LoggedCommand::has_no_effect;  // it changes only the encoding
     // Before Redis 8 an emptied document stayed, and later commands may fill it. If the version is unknown,
     // an empty document too many is better than losing those.
     if (source_version < 8 && words.size() == 3 && is_one_of(name, {"json.del", "json.forget"}))
         words.push_back(kKeepEmptyJsonMark);
     constexpr size_t kFewestWords = 6;  // of any of the following
     if (words.size() < kFewestWords) return LoggedCommand::runs;
-    if (word_is(name, "xadd") && !drop_idempotency(words)) return LoggedCommand::has_no_effect;
+    if (word_is(name, "xadd") && !mark_replayed(words)) return LoggedCommand::has_no_effect;
     if (word_is(name, "xadd") || word_is(name, "xtrim")) drop_void_limit(words);
     if (word_is(name, "hpexpireat")) {
         put_list_last(words, 2, "FIELDS", 1);

@@ -46,12 +46,13 @@ TEST(ClientForm, OptionsStandBeforeLists) {
     EXPECT_EQ(client_form("HPEXPIREAT fields 5 fields 2 a b gt"), "HPEXPIREAT fields 5 gt fields 2 a b");
 }
 
-TEST(ClientForm, IdempotentAddsBecomePlainOnesAndDuplicatesNothing) {
-    EXPECT_EQ(client_form("XADD x IDMP p i 5-0 a 1"), "XADD x 5-0 a 1");
-    EXPECT_EQ(client_form("XADD x MAXLEN = 6 IDMPAUTO p LIMIT 9 5-0 a 1"), "XADD x MAXLEN = 6 5-0 a 1");
+TEST(ClientForm, IdempotentAddsAreReplayedAndDuplicatesDropped) {
+    EXPECT_EQ(client_form("XADD x IDMP p i 5-0 a 1"), "XADD x IDMP p i REPLAYED 5-0 a 1");
+    EXPECT_EQ(client_form("XADD x MAXLEN = 6 IDMPAUTO p LIMIT 9 5-0 a 1"),
+              "XADD x MAXLEN = 6 IDMPAUTO p REPLAYED 5-0 a 1");
     EXPECT_EQ(client_form("XADD x KEEPREF IDMP p i MAXLEN 9 * a 1"), "nothing");
     EXPECT_EQ(client_form("XADD x 5-0 idmp p i 1"), "XADD x 5-0 idmp p i 1");
-    EXPECT_EQ(client_form("XIDMPRECORD x p i 5-0"), "nothing");
+    EXPECT_EQ(client_form("XIDMPRECORD x p i 5-0"), "XIDMPRECORD x p i 5-0");
 }
 
 TEST(ClientForm, FieldsExpireNoLaterThanTorcAllows) {

@@ -127,7 +127,7 @@ TEST(SourceTalk, IsAskedHowFarItIs) {
 TEST(SourceTalk, CommandsThatAreLeftOutStillCountForTheOffset) {
     SourceTalk talk({}, {kHistory, 41, 0});
     const std::string stream =
-        command({"ARSET", "a", "0", "x"}) + command({"XCFGSET", "s", "IDMP-MAXSIZE", "9"});
+        command({"ARSET", "a", "0", "x"}) + command({"PFDEBUG", "TODENSE", "visitors"});
     const Heard heard = hear(talk, std::string(kGreeting) + "+CONTINUE\r\n" + stream, 7);
     EXPECT_THAT(heard.steps, ElementsAre("continues", "lacks a"));
     talk.acknowledge(41);

@@ -206,6 +206,30 @@ class Redis(BothServers, RedisFilesCase):
         saved = (torc.directory / "dump.rdb").read_bytes()
         self.expect_same(self.start_on(self.program("redis-server"), "restored", saved), torc)
 
+    def test_retries_of_producers_are_recognized_after_a_move(self):
+        source, follower = self.source("--appendonly", "yes"), self.start(TORC_SERVER, "follower")
+        self.link(follower, source)
+        adds = ["XADD x IDMP p i * a 1", "XADD x IDMPAUTO q * a 1 b 2", "XADD x IDMPAUTO q * a 1 a 1"]
+        ids = [source(add) for add in adds]
+        run_all(source, "XADD x MAXLEN 9 IDMP p j * a 1 | WAIT 1 20000 | SAVE")
+        follower("REPLICAOF NO ONE")
+        restored, of_torc = self.start(TORC_SERVER, "restored"), self.start(TORC_SERVER, "of-torc")
+        restored("RESTORE", "x", 0, source("DUMP x"))
+        of_torc("RESTORE", "x", 0, restored("DUMP x"))
+        of_snapshot = self.start_on(TORC_SERVER, "snapshot", (source.directory / "dump.rdb").read_bytes())
+        for torc in (restored, of_torc, of_snapshot, follower, self.start_on_append_only_files(source, "logged")):
+            self.assertEqual(([torc(add) for add in adds], torc("XLEN x")), (ids, 4), torc.directory.name)
+        source("RESTORE", "back", 0, restored("DUMP x"))
+        self.assertEqual(source.value("back"), source.value("x"))
+
+    def test_released_entries_are_counted(self):
+        servers = self.source(), self.start(TORC_SERVER, "torc")
+        for server in servers:
+            run_all(server, """XADD x 1 a 1 | XADD x 2 a 1 | XGROUP CREATE x g 0 | XREADGROUP GROUP g c STREAMS x >
+                               XNACK x g FAIL IDS 2 1 2 | XCLAIM x g d 0 1""")
+            group = server("XINFO STREAM x FULL")[-1][0]
+            self.assertEqual(group[8:12], [b"pel-count", 2, b"nacked-count", 1])
+
     def test_a_groups_lag_after_trimming_and_deleting(self):
         servers = self.source(), self.start(TORC_SERVER, "torc")
         rng = random.Random(1)
