@@ -4,8 +4,11 @@
 usage: newer_servers_test.py TORC_SERVER TORC [TEST ...]
 TORC_REDIS8_BIN and TORC_VALKEY9_BIN name the directories with their programs.
 """
+import fnmatch
 import os
+import pathlib
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -162,6 +165,16 @@ class BothServers:
         subprocess.run([TORC, "export", "out.rdb", "--from", f"127.0.0.1:{source.port}", "--field-expiry", "keep"],
                        cwd=self.root, check=True, capture_output=True)
         self.expect_same(source, self.start_on(TORC_SERVER, "torc", (self.root / "out.rdb").read_bytes()))
+
+    def test_the_manual_has_a_reason_for_each_missing_command(self):
+        theirs, ours = ({name.decode().upper().replace("|", " ") for name in server("COMMAND LIST")}
+                        for server in (self.source(), self.start(TORC_SERVER, "torc")))
+        page = (pathlib.Path(__file__).parents[2] / "docs/reference/commands.md").read_text(encoding="utf-8")
+        section = page.split("## Commands that Torc lacks")[1].split("\n## ")[0]
+        rows = re.findall(r"(?m)^\| (`.*`) \| \w.* \|$", section)
+        patterns = re.findall(r"`(.*?)`", " ".join(rows))
+        explained = {name for pattern in patterns for name in fnmatch.filter(theirs | ours, pattern)}
+        self.assertEqual(explained, theirs - ours)
 
     def test_a_failed_synchronization_is_logged(self):
         source, torc = self.source("--rdb-key-save-delay", 1_000_000), self.start(TORC_SERVER, "torc")
