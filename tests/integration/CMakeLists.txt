@@ -46,6 +46,10 @@ torc_test(NAME process.page_deltas LABELS process TIMEOUT 120 COMMAND /usr/bin/p
 set(json_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/json_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.json LABELS process TIMEOUT 120 ALSO asan COMMAND ${json_test} OneServer)
 torc_test(FULL NAME process.json_clusters LABELS process TIMEOUT 400 COMMAND ${json_test} Clusters)
+set(migrate_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/migrate_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.migrate LABELS process TIMEOUT 120 COMMAND ${migrate_test} FromOneServer)
+torc_test(FULL NAME process.migrate_more LABELS process TIMEOUT 300 ALSO asan COMMAND ${migrate_test} MoreFromOneServer)
+torc_test(FULL NAME process.migrate_clusters LABELS process TIMEOUT 400 COMMAND ${migrate_test} FromClusters)
 torc_test(NAME process.large_values LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/large_values_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 
 # Tests in C++ drive the server through hiredis or plain sockets and find it through TORC_SERVER.
