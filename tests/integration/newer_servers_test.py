@@ -235,6 +235,18 @@ class Redis(BothServers, RedisFilesCase):
         source("RESTORE", "back", 0, restored("DUMP x"))
         self.assertEqual(source.value("back"), source.value("x"))
 
+    def test_events_of_fields_that_expire_at_once(self):
+        def events(server):
+            run_all(server, "CONFIG SET notify-keyspace-events Kh | HSET h a 1 b 2 c 3")
+            with server.client.pubsub() as listener:
+                listener.subscribe("__keyspace@0__:h")
+                listener.get_message(timeout=20)
+                run_all(server, """HSETEX h PXAT 1 FIELDS 1 d 4 | HGETEX h FIELDS 1 a EX 0 | HGETEX h EX 9 FIELDS 1 b
+                                   HSETEX h FIELDS 1 ex 0 EXAT 9999999999 | PUBLISH __keyspace@0__:h end""")
+                return list(iter(lambda: listener.get_message(timeout=20)["data"], b"end"))
+
+        self.assertEqual(events(self.start(TORC_SERVER, "torc")), events(self.source()))
+
     def test_released_entries_are_counted(self):
         servers = self.source(), self.start(TORC_SERVER, "torc")
         for server in servers:

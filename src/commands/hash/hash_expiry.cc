@@ -314,14 +314,28 @@ void hexpireat_events(const KeyEvents& events) {
     events.emit_each(has_come ? "hdel" : "hexpire");
 }
 
+/// The event of a command with EX, PX, EXAT or PXAT. Each field takes `step` words.
+std::string_view expiry_event(const KeyEvents& events, size_t step) {
+    const auto has_come = [&events](std::string_view option, std::string_view value) {
+        const ExpiryUnit unit = expiry_unit(option);
+        const int64_t now = unit == ExpiryUnit::at_seconds ? events.now_ms() / 1000 : events.now_ms();
+        return unit != ExpiryUnit::none && parse_integer(value).value_or(0) <= (is_absolute(unit) ? now : 0);
+    };
+    const FieldPlaces fields = find_fields(events.args(), step);
+    for (const Args options :
+         {events.args().first(fields.first).subspan(2), events.args().subspan(fields.end)})
+        if (std::ranges::adjacent_find(options, has_come) != options.end()) return "hdel";
+    return "hexpire";
+}
+
 void hgetex_events(const KeyEvents& events) {
     const auto is_persist = [](std::string_view word) { return word_is(word, "persist"); };
-    events.emit_each(has_option(events.args(), 1, is_persist) ? "hpersist" : "hexpire");
+    events.emit_each(has_option(events.args(), 1, is_persist) ? "hpersist" : expiry_event(events, 1));
 }
 
 void hsetex_events(const KeyEvents& events) {
     events.emit_each("hset");
-    if (has_option(events.args(), 2, is_expiry_option)) events.emit_for_last('h', "hexpire");
+    if (has_option(events.args(), 2, is_expiry_option)) events.emit_for_last('h', expiry_event(events, 2));
 }
 
 void replicate_fields(ReplicaFeed& feed) {
