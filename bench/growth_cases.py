@@ -68,7 +68,7 @@ STRING_EDITS = plain("APPEND $k x; SETRANGE $k 5 $i; SETBIT $k 8 1; BITFIELD $k 
 STRING_WHOLES = [
     *whole("GET $k; MGET $k; GETEX $k; BITCOUNT $k; DIGEST $k; BITOP NOT $t $k; BITOP AND $t $k $k"),
     *prepared("COPY $k $t REPLACE", "GETSET $t v; SETEX $t 900 v; PSETEX $t 900000 v; MSET $t v; MSETEX 1 $t v;"
-              "GETDEL $t; DELEX $t"),
+              "GETDEL $t; DELEX $t; DELIFEQ $t v"),
 ]
 STRING_EXPIRY = [Case("GETEX $k PX 9000$i"), Case("GETEX $k PERSIST", before="EXPIRE $k 9000")]
 
@@ -118,15 +118,24 @@ DELIVER = ADD_ENTRY + "; XREADGROUP GROUP g c STREAMS $k >"
 NEW_STREAM = "XGROUP CREATE $k g 0 MKSTREAM"
 STREAM_ENTRY = [
     *plain(ADD_ENTRY + "; XLEN $k; XREVRANGE $k + - COUNT 1; XRANGE $k 1-0 + COUNT 1; XREAD COUNT 1 STREAMS $k 1-0;"
-           "XTRIM $k MINID 0; XSETID $k 1-$i"),
-    *prepared(ADD_ENTRY, "XDEL $k 1-$i; XDELEX $k IDS 1 1-$i"),
+           "XTRIM $k MINID 0; XSETID $k 1-$i; XCFGSET $k IDMP-DURATION 100"),
+    *prepared(ADD_ENTRY, "XDEL $k 1-$i; XDELEX $k IDS 1 1-$i; XIDMPRECORD $k p m$i 1-$i"),
     Case("XREADGROUP GROUP g c STREAMS $k >", before="XGROUP SETID $k g $$; " + ADD_ENTRY, after="XACK $k g 1-$i"),
     *prepared(DELIVER, """XACK $k g 1-$i; XACKDEL $k g IDS 1 1-$i; XCLAIM $k g d 0 1-$i; XPENDING $k g 1-0 + 1;
               XAUTOCLAIM $k g d 0 1-$i COUNT 1; XPENDING $k g - + 1 c; XREADGROUP GROUP g c COUNT 1 STREAMS $k 0;
-              XGROUP DELCONSUMER $k g c; XGROUP SETID $k g 1-$i"""),
+              XGROUP DELCONSUMER $k g c; XGROUP SETID $k g 1-$i; XNACK $k g FAIL IDS 1 1-$i"""),
     *plain("XPENDING $k g; XINFO STREAM $k; XINFO GROUPS $k; XINFO CONSUMERS $k g; XGROUP CREATECONSUMER $k g n$i"),
     Case("XGROUP CREATE $k h 0", after="XGROUP DESTROY $k h"),
     Case("XGROUP DESTROY $k h", before="XGROUP CREATE $k h 0"),
+]
+
+JSON_MEMBER = [
+    *plain("""JSON.GET $k .n; JSON.MGET $k .n; JSON.TYPE $k .n; JSON.RESP $k .n; JSON.STRLEN $k .s; JSON.OBJLEN $k;
+           JSON.OBJKEYS $k .o; JSON.ARRLEN $k .a; JSON.ARRINDEX $k .a 0; JSON.DEBUG MEMORY $k .n; JSON.SET $k .n $i;
+           JSON.MSET $k .n $i; JSON.MERGE $k .o {"x":$i}; JSON.NUMINCRBY $k .n 1; JSON.NUMMULTBY $k .n 1;
+           JSON.NUMPOWBY $k .n 1; JSON.STRAPPEND $k .s "x"; JSON.TOGGLE $k .b; JSON.CLEAR $k .o;
+           JSON.ARRAPPEND $k .a 1; JSON.ARRINSERT $k .a 0 0; JSON.ARRPOP $k .a; JSON.ARRTRIM $k .a 1 -1"""),
+    *prepared("JSON.SET $k .x 1", "JSON.DEL $k .x; JSON.FORGET $k .x"),
 ]
 
 SHAPES = [
@@ -137,7 +146,7 @@ SHAPES = [
     Shape("HyperLogLog, elements", 200, each="PFADD $k $i", cases=plain("PFCOUNT $k; PFADD $k n$i; PFMERGE $t $k")),
     Shape("database, keys", 500, each="SET key:$i v", cases=[
         *plain("""SET $k 1; GET $k; INCR $k; DECR $k; INCRBY $k 2; DECRBY $k 2; INCRBYFLOAT $k 1; LCS $k $k; DBSIZE;
-               RANDOMKEY; SCAN 0 COUNT 10"""),
+               INCREX $k; RANDOMKEY; SCAN 0 COUNT 10"""),
         *whole("KEYS none*")]),
 
     Shape("list, elements", 500, each="RPUSH $k element:$i", cases=[
@@ -190,6 +199,13 @@ SHAPES = [
     Shape("stream, pending entries", 200, first=NEW_STREAM, each="XADD $k 0-$i f v",
           last="XREADGROUP GROUP g other STREAMS $k >", cases=STREAM_ENTRY),
 
+    Shape("JSON document, members", 200, first='JSON.SET $k . {"n":1,"s":"x","b":true,"o":{},"a":[0]}',
+          each="JSON.SET $k .member$i $i; JSON.ARRAPPEND $k .a $i", cases=[*JSON_MEMBER, *whole("JSON.GET $k")]),
+    Shape("Bloom filter, capacity", 20_000, first="BF.RESERVE $k 0.01 $n", cases=[
+        *plain("""BF.ADD $k $i; BF.MADD $k $i 1; BF.INSERT $k ITEMS $i; BF.EXISTS $k 1; BF.MEXISTS $k 1 2; BF.CARD $k;
+               BF.INFO $k; BF.DEBUG $k; BF.SCANDUMP $k 0"""),
+        Case("BF.RESERVE $t 0.01 $n", after="DEL $t", whole=True)]),
+
     Shape("list, waiting clients", 3, waiter="BLPOP $k 0", cases=plain("RPUSH $k e; RPUSH $t e; SET $k2 v")),
     Shape("list, clients waiting for other keys", 3, waiter="BLPOP key:$i 0", cases=plain("RPUSH $k e; RPUSH key:1 e")),
     Shape("sorted set, waiting clients", 3, waiter="BZPOPMIN $k 0", cases=plain("ZADD $k 1 m")),
@@ -204,7 +220,7 @@ LEFT_OUT = {
     "has no value to grow": """function|delete function|flush function|load function|restore lolwut object|help
                                spublish ssubscribe sunsubscribe""",
     "works on whole databases": "flushall flushdb swapdb",
-    "replaces the value with its argument": "restore restore-asking torc.set",
+    "replaces the value with its argument": "bf.loadchunk restore restore-asking torc.set",
     "has no counterpart in Redis": "torc.get torc.siblings",
     "needs a second server": "migrate",
     "needs an LFU policy": "object|freq",
