@@ -106,3 +106,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: the last torc backup ended {{ $value | humanizeDuration }} ago"
+
+      # A new node gets the same time for its first backup. The offset covers a node that restarts often.
+      # Remove this rule if you don't use `torc backup`.
+      - alert: TorcBackupMissing
+        expr: >-
+          torc_last_backup_age_seconds < 0
+          and (torc_uptime_seconds > 26 * 3600 or torc_last_backup_age_seconds offset 26h)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has never been copied by torc backup"

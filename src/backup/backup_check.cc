@@ -21,7 +21,7 @@ bool cut_before_bad_file(const std::string& directory, CatalogChain& entry,
         if (std::ranges::any_of(files_of(base), is_bad)) return false;
     const auto first_bad = std::ranges::find_if(chain.log, is_bad, file_of);
     if (first_bad != chain.log.end())
-        chain.until_ms = std::min(chain.until_ms, time_of_lsn(first_bad->lowest_lsn) - 1);
+        chain.until_ms = std::min(chain.until_ms, ms_of_lsn(first_bad->lowest_lsn) - 1);
     return true;
 }
 

@@ -6,12 +6,11 @@
 #include <string>
 #include <vector>
 
+#include "backup/backup_files.h"
 #include "backup/catalog.h"
 #include "base/disk.h"
 
 namespace torc {
-
-enum class CheckDepth : uint8_t { sizes, contents };
 
 struct BackupFindings {
     uint64_t files = 0, bytes = 0;      // that the catalog names, each once

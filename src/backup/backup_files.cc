@@ -9,6 +9,7 @@
 #include "engine/archive/file_checksum.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scan.h"
+#include "engine/format/segment_scanner.h"
 #include "engine/table/table_verifier.h"
 
 namespace torc {
@@ -17,13 +18,9 @@ namespace {
 constexpr size_t kIdDigits = 16;
 constexpr std::string_view kPartialName = "partial";
 
-using Damage = std::optional<std::string>;
+constexpr uint64_t kCheckStepBytes = 256 << 10;
 
-uint64_t leading_hex(std::string_view text) {
-    uint64_t value = 0;
-    std::from_chars(text.begin(), text.end(), value, 16);
-    return value;
-}
+using Damage = std::optional<std::string>;
 
 bool is_segment_or_table(std::string_view name) {
     return segment_id_of(name) || table_id_of(name);
@@ -46,25 +43,46 @@ Result<Damage> damage_or_error(const Error& error) {
     return fail(error);
 }
 
+/// Finds the first of scan_segment()'s flaws, in small steps and without listing the records.
 Result<Damage> find_segment_damage(Disk& disk, const std::string& folder, const ChainFile& segment,
-                                   const Manifest& manifest) {
+                                   const Manifest& manifest, const OnBytesRead& on_read) {
+    using Flaw = SegmentFlaw::Kind;
     const auto file = disk.open(path_in(folder, segment.name), false);
     if (!file) return fail(file.error());
     const auto header = read_segment_header(**file, segment.name, manifest.directory_id);
     if (!header) return damage_or_error(header.error());
-    const auto scan = scan_segment(**file, manifest.directory_id, manifest.hash_seed, segment.bytes,
-                                   static_cast<format::SegmentOrigin>(header->origin), 0);
-    if (!scan) return fail(scan.error());
-    return scan->flaws.empty() ? Damage() : Damage(describe(scan->flaws.front(), segment.name));
+    SegmentScanner scanner(**file, manifest.directory_id, kSegmentHeaderBytes, segment.bytes, false);
+    Lsn last_lsn = 0;
+    for (uint64_t reported = 0;;) {
+        const auto step = scanner.next();
+        if (!step) return fail(step.error());
+        if (step->kind == SegmentScanner::Kind::end) return Damage();
+        const auto damage = [&](Flaw kind) {
+            return Damage(describe({kind, step->offset, step->size, step->offset, last_lsn}, segment.name));
+        };
+        const RecordView& record = step->record;
+        if (step->kind == SegmentScanner::Kind::gap) return damage(Flaw::gap);
+        if (record.cut || step->offset + step->size + record.batch_bytes > segment.bytes)
+            return damage(Flaw::cut);
+        if (record.value_damaged) return damage(Flaw::damaged);
+        last_lsn = record.lsn;
+        if (step->offset - reported < kCheckStepBytes) continue;
+        on_read(step->offset - reported);
+        reported = step->offset;
+    }
 }
 
-Result<Damage> find_table_damage(Disk& disk, const std::string& folder, uint64_t id,
-                                 const Manifest& manifest) {
+Result<Damage> find_table_damage(Disk& disk, const std::string& folder, uint64_t id, const Manifest& manifest,
+                                 const OnBytesRead& on_read) {
     TableFiles files(disk, {folder, manifest.directory_id, manifest.hash_seed});
     const auto table = Table::open(files, id);
     if (!table) return damage_or_error(table.error());
     TableVerifier verifier(*table);
-    if (const auto done = verifier.step(UINT64_MAX); !done) return fail(done.error());
+    for (;; on_read(kCheckStepBytes)) {
+        const auto has_more = verifier.step(kCheckStepBytes);
+        if (!has_more) return fail(has_more.error());
+        if (!*has_more) break;
+    }
     const TableFindings& found = verifier.findings();
     const bool has_lost_data =
         !found.damaged_blocks.empty() || found.damaged_values != 0 || !(*table)->footer().damage.empty();
@@ -98,6 +116,12 @@ Result<uint64_t> remove_files_if(Disk& disk, const std::string& folder,
 }
 
 }  // namespace
+
+uint64_t leading_hex(std::string_view text) {
+    uint64_t value = 0;
+    std::from_chars(text.begin(), text.end(), value, 16);
+    return value;
+}
 
 std::string node_folder(const std::string& directory, uint64_t node) {
     return fmt::format("{}/{:016x}", directory, node);
@@ -149,9 +173,10 @@ Result<void> verify_file(Disk& disk, const std::string& path, uint64_t bytes, ui
 }
 
 Result<Damage> find_damage(Disk& disk, const std::string& folder, const ChainFile& file,
-                           const Manifest& manifest) {
-    if (const auto table = table_id_of(file.name)) return find_table_damage(disk, folder, *table, manifest);
-    return find_segment_damage(disk, folder, file, manifest);
+                           const Manifest& manifest, const OnBytesRead& on_read) {
+    if (const auto table = table_id_of(file.name))
+        return find_table_damage(disk, folder, *table, manifest, on_read);
+    return find_segment_damage(disk, folder, file, manifest, on_read);
 }
 
 Result<uint64_t> remove_unused_files(Disk& disk, const std::string& directory, const Catalog& catalog,

@@ -19,6 +19,11 @@ namespace torc {
 /// Called with the number of bytes that were read since the last call.
 using OnBytesRead = std::function<void(uint64_t)>;
 
+enum class CheckDepth : uint8_t { sizes, contents };
+
+/// The number that the hexadecimal digits at the start of the text spell; 0 if there are none.
+uint64_t leading_hex(std::string_view text);
+
 std::string node_folder(const std::string& directory, uint64_t node);
 std::string partial_folder(const std::string& directory, uint64_t node);
 /// "<id>-<checksum>.seg", or "<id>-<checksum>-damaged.seg", for the data directory's "<id>.seg".
@@ -35,9 +40,10 @@ Result<void> verify_file(Disk& disk, const std::string& path, uint64_t bytes, ui
                          const OnBytesRead& on_read = {});
 
 /// Checks each record of a segment or table that lies in `folder` under its own name. Returns a sentence
-/// about the first damage, or nothing. `manifest` is any one of the file's data directory.
+/// about the first damage, or nothing. `manifest` is any one of the file's data directory. `on_read` is
+/// called about every 256 KB.
 Result<std::optional<std::string>> find_damage(Disk& disk, const std::string& folder, const ChainFile& file,
-                                               const Manifest& manifest);
+                                               const Manifest& manifest, const OnBytesRead& on_read);
 
 /// Removes the files that the catalog doesn't name, and unfinished ones, except those of `spared_nodes`.
 /// Files with other names than ours stay. Returns the number of bytes.

@@ -48,10 +48,12 @@ BackupWriter::BackupWriter(const CopyContext& context, std::unique_ptr<Directory
 
 Result<BackupSummary> BackupWriter::run(std::optional<int64_t> keep_ms) {
     if (const auto connected = connect(); !connected) return fail(connected.error());
-    const auto histories =
-        nodes_.seal([this](const NodeHistory& history) { return needs_new_base(catalog_, history); });
+    // Only a newer base lets the old one be pruned.
+    const int64_t max_age_ms = keep_ms.value_or(INT64_MAX);
+    const auto histories = nodes_.seal(
+        [&](const NodeHistory& history) { return needs_new_base(catalog_, history, max_age_ms); });
     if (!histories) return fail(histories.error());
-    Plans plans = plan(*histories);
+    Plans plans = plan(*histories, max_age_ms);
     const auto counts = copy(plans, *histories);
     if (!counts) return fail(counts.error());
     auto summary = commit(std::move(plans));
@@ -98,11 +100,11 @@ void BackupWriter::end_chains_with_missing_files() {
     }
 }
 
-BackupWriter::Plans BackupWriter::plan(const NodeGroup::Histories& histories) {
+BackupWriter::Plans BackupWriter::plan(const NodeGroup::Histories& histories, int64_t max_age_ms) {
     Plans plans;
     for (const auto& [node, history] : histories) {
         const NodeLink& link = *nodes_.links().at(node);
-        ChainPlan planned = plan_chains(catalog_, history, link.address());
+        ChainPlan planned = plan_chains(catalog_, history, link.address(), max_age_ms);
         const CatalogChain* const last =
             planned.extended ? &*planned.extended : last_chain_of(catalog_, node);
         if (planned.added && last != nullptr && link.description().retention_seconds != 0) {

@@ -42,7 +42,7 @@ class BackupWriter {
 
     Result<void> connect();
     void end_chains_with_missing_files();
-    Plans plan(const NodeGroup::Histories& histories);
+    Plans plan(const NodeGroup::Histories& histories, int64_t max_age_ms);
     /// Removes the plans of nodes that fail. An error is the local disk's, or that of the last node.
     Result<CopyCounts> copy(Plans& plans, const NodeGroup::Histories& histories);
     Result<void> copy_node(FileCopier& copier, ChainPlan& plan, const NodeHistory& history);

@@ -36,12 +36,17 @@ std::optional<CatalogChain> extend_chain(const CatalogChain* last, const NodeHis
     return longer;
 }
 
-bool has_outgrown_base(const Chain& chain) {
-    return bytes_of(chain.log) > std::max(bytes_of(files_of(chain.bases.front())), kLeastLogForNewBase);
+bool has_outgrown_base(const Chain& chain, int64_t max_age_ms) {
+    const ChainBase& base = chain.bases.front();
+    if (chain.log.empty()) return false;
+    if (chain.until_ms - base.time_ms > max_age_ms) return true;
+    // A large base has many segments of its own.
+    if (chain.log.size() > std::max(kMostSegmentsPerChain, base.manifest.segments.size())) return true;
+    return bytes_of(chain.log) > std::max(bytes_of(files_of(base)), kLeastLogForNewBase);
 }
 
-bool wants_new_chain(const std::optional<CatalogChain>& extended) {
-    return !extended || extended->chain.is_ended || has_outgrown_base(extended->chain);
+bool wants_new_chain(const std::optional<CatalogChain>& extended, int64_t max_age_ms) {
+    return !extended || extended->chain.is_ended || has_outgrown_base(extended->chain, max_age_ms);
 }
 
 /// A node that joined, or whose chain broke, is copied from as early as possible: otherwise the times since
@@ -59,8 +64,9 @@ const CatalogChain* last_chain_of(const Catalog& catalog, uint64_t node) {
     return last == catalog.chains.rend() ? nullptr : &*last;
 }
 
-bool needs_new_base(const Catalog& catalog, const NodeHistory& history) {
-    if (!wants_new_chain(extend_chain(last_chain_of(catalog, history.node), history))) return false;
+bool needs_new_base(const Catalog& catalog, const NodeHistory& history, int64_t max_age_ms) {
+    if (!wants_new_chain(extend_chain(last_chain_of(catalog, history.node), history), max_age_ms))
+        return false;
     const Chain& live = history.chains.back();
     return live.bases.empty() ||
            (!wants_oldest_base(catalog, history) && live.bases.back().lsn() != live.end().lsn);
@@ -74,16 +80,18 @@ CatalogChain chain_from_base(const NodeHistory& history, const Chain& chain, con
     return entry;
 }
 
-ChainPlan plan_chains(const Catalog& catalog, const NodeHistory& history, const std::string& address) {
+ChainPlan plan_chains(const Catalog& catalog, const NodeHistory& history, const std::string& address,
+                      int64_t max_age_ms) {
     const CatalogChain* const last = last_chain_of(catalog, history.node);
     ChainPlan plan{extend_chain(last, history), std::nullopt};
     if (plan.extended) plan.extended->address = address;
     const Chain& live = history.chains.back();
-    if (!wants_new_chain(plan.extended) || live.bases.empty()) return plan;
+    if (!wants_new_chain(plan.extended, max_age_ms) || live.bases.empty()) return plan;
     const ChainBase& base = wants_oldest_base(catalog, history) ? live.bases.front() : live.bases.back();
     // The log may have outgrown its base only since needs_new_base() was asked.
     const bool is_continued = plan.extended && !plan.extended->chain.is_ended;
-    if (!is_continued || base.lsn() > last->chain.end().lsn)
+    if (!is_continued ||
+        (base.lsn() >= last->chain.end().lsn && base.lsn() > last->chain.bases.front().lsn()))
         plan.added = chain_from_base(history, live, base, address);
     return plan;
 }

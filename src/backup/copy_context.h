@@ -9,7 +9,7 @@
 
 #include "base/disk.h"
 #include "base/time.h"
-#include "import/client/connect.h"
+#include "import/client/server_link.h"
 
 namespace torc {
 
@@ -19,14 +19,15 @@ struct CopyContext {
     std::string directory;
     /// Not empty. The first that answers names the cluster's other nodes, which get its TLS settings.
     std::vector<ServerAddress> seeds;
-    std::string user = {}, password = {};     // without a password there is no AUTH
-    uint64_t bytes_per_second = 0;            // 0: unlimited
-    const std::atomic<bool>* stop = nullptr;  // once true, the copy fails with ErrorKind::refused
+    Login login = {};
+    /// 0: unlimited. A limited copy also takes its files out of the page cache.
+    uint64_t bytes_per_second = 0;
+    const std::atomic<bool>* stop = &kNeverStops;  // once true, the copy fails with ErrorKind::refused
     std::function<void(uint64_t done_bytes, uint64_t total_bytes)> on_progress = [](uint64_t, uint64_t) {};
     /// Gets a sentence about a node that is down, a gap in a log, or a damaged file.
     std::function<void(const std::string&)> on_warning = [](const std::string&) {};
 
-    bool is_stopped() const { return stop != nullptr && stop->load(); }
+    bool is_stopped() const { return stop->load(); }
 };
 
 }  // namespace torc

@@ -16,6 +16,8 @@ namespace {
 
 /// A hashed byte isn't sent, so it counts as a quarter against the rate limit.
 constexpr uint64_t kHashedBytesPerSent = 4;
+/// Checking the local copy is paced too, since the node may be on the same machine.
+constexpr uint64_t kCheckedBytesPerSent = 8;
 constexpr int64_t kLongestNapNs = 100'000'000;
 
 }  // namespace
@@ -24,7 +26,7 @@ FileCopier::FileCopier(const CopyContext& context, uint64_t total_bytes, std::fu
     : context_(context),
       total_bytes_(total_bytes),
       between_blocks_(std::move(between_blocks)),
-      paced_until_ns_(context.clock.monotonic_ns()) {}
+      pacer_(context.bytes_per_second, context.clock.monotonic_ns()) {}
 
 Result<void> FileCopier::copy(ArchiveSource& source, CatalogChain& chain, std::span<const ChainFile> files,
                               const Checksums& known) {
@@ -78,7 +80,8 @@ Result<std::optional<FileChecksum>> FileCopier::find_copy(const Job& job,
         }
         if (wanted != candidate.value) continue;
         const auto intact = verify_file(context_.disk, path, job.file.bytes, candidate.value,
-                                        [this](uint64_t) { between_blocks_(); });
+                                        [this](uint64_t bytes) { pace(bytes / kCheckedBytesPerSent); });
+        release_cache(path, job.file.bytes);
         if (!intact) {
             context_.on_warning(intact.error().message + ", so it is copied again");
             continue;
@@ -110,6 +113,24 @@ Result<uint64_t> FileCopier::keep_equal_blocks(const Job& job, File& partial, Bl
     return at;
 }
 
+Result<uint64_t> FileCopier::download_block(const Job& job, File& partial, uint64_t offset) {
+    const uint64_t end = std::min(offset + kChecksumBlockBytes, job.file.bytes);
+    block_.clear();
+    for (uint64_t at = offset; at < end; at = offset + block_.size()) {
+        const uint64_t bytes = std::min(pacer_.piece_bytes(context_.clock.monotonic_ns()), end - at);
+        const auto read = job.source.read(job.chain.chain.id, job.file.name, at, bytes);
+        if (!read) return fail(read.error());
+        const std::string_view piece = *read;
+        if (const auto written = partial.write_at(at, {&piece, 1}); !written) return fail(written.error());
+        block_ += piece;
+        counts_.copied_bytes += bytes;
+        if (const auto going = advance(bytes, bytes); !going) return fail(going.error());
+    }
+    // This only starts the writing, so the check still finds the block in the cache.
+    if (context_.bytes_per_second != 0) partial.will_not_read(offset, end - offset);
+    return hash_of_block(block_);
+}
+
 /// Returns the file's checksum.
 Result<uint64_t> FileCopier::download(const Job& job, const std::string& path) {
     const bool is_begun = context_.disk.exists(path);
@@ -119,14 +140,9 @@ Result<uint64_t> FileCopier::download(const Job& job, const std::string& path) {
     const auto kept = is_begun ? keep_equal_blocks(job, **file, hashes) : Result<uint64_t>(0);
     if (!kept) return fail(kept.error());
     for (uint64_t at = *kept; at < job.file.bytes; at += kChecksumBlockBytes) {
-        const uint64_t bytes = std::min(kChecksumBlockBytes, job.file.bytes - at);
-        const auto block = job.source.read(job.chain.chain.id, job.file.name, at, bytes);
-        if (!block) return fail(block.error());
-        const std::string_view piece = *block;
-        if (const auto written = (*file)->write_at(at, {&piece, 1}); !written) return fail(written.error());
-        hashes.add(hash_of_block(piece));
-        counts_.copied_bytes += bytes;
-        if (const auto going = advance(bytes, bytes); !going) return fail(going.error());
+        const auto hash = download_block(job, **file, at);
+        if (!hash) return fail(hash.error());
+        hashes.add(*hash);
     }
     if (const auto synced = (*file)->sync(); !synced) return fail(synced.error());
     return hashes.checksum();
@@ -137,7 +153,9 @@ Result<FileChecksum> FileCopier::fetch(const Job& job) {
     const std::string partial = path_in(folder, job.file.name);
     const auto value = download(job, partial);
     if (!value) return fail(value.error());
-    const auto found = find_damage(context_.disk, folder, job.file, job.chain.chain.bases.front().manifest);
+    const auto found = find_damage(context_.disk, folder, job.file, job.chain.chain.bases.front().manifest,
+                                   [this](uint64_t bytes) { pace(bytes / kCheckedBytesPerSent); });
+    release_cache(partial, job.file.bytes);
     if (!found) return fail(found.error());
     const std::optional<std::string>& damage = *found;
     if (damage) context_.on_warning(fmt::format("{} has a damaged file: {}", job.chain.address, *damage));
@@ -149,24 +167,32 @@ Result<FileChecksum> FileCopier::fetch(const Job& job) {
     return checksum;
 }
 
+void FileCopier::release_cache(const std::string& path, uint64_t bytes) {
+    constexpr uint64_t kStepBytes = 4 << 20;  // the kernel keeps a folio that a range cuts
+    if (context_.bytes_per_second == 0) return;
+    const auto file = context_.disk.open(path, false);
+    for (uint64_t at = 0; file && at < bytes; at += kStepBytes) {
+        (*file)->will_not_read(at, kStepBytes);
+        pace(Pacer::kLeastPieceBytes);
+    }
+}
+
 Result<void> FileCopier::advance(uint64_t done_bytes, uint64_t transferred_bytes) {
     done_bytes_ += done_bytes;
     context_.on_progress(done_bytes_, total_bytes_);
-    int64_t now_ns = context_.clock.monotonic_ns();
-    if (context_.bytes_per_second != 0) {
-        const auto cost_ns =
-            static_cast<int64_t>(transferred_bytes * 1'000'000'000 / context_.bytes_per_second);
-        // The time that the transfer took counts, but an earlier pause earns no burst.
-        paced_until_ns_ = std::max(paced_until_ns_ + cost_ns, now_ns);
-    }
-    between_blocks_();
-    for (; now_ns < paced_until_ns_ && !context_.is_stopped(); now_ns = context_.clock.monotonic_ns()) {
-        std::this_thread::sleep_for(
-            std::chrono::nanoseconds(std::min(paced_until_ns_ - now_ns, kLongestNapNs)));
-        between_blocks_();
-    }
+    pace(transferred_bytes);
     if (context_.is_stopped()) return fail(ErrorKind::refused, "interrupted");
     return {};
+}
+
+void FileCopier::pace(uint64_t transferred_bytes) {
+    int64_t now_ns = context_.clock.monotonic_ns();
+    const int64_t until_ns = pacer_.spend(transferred_bytes, now_ns);
+    between_blocks_();
+    for (; now_ns < until_ns && !context_.is_stopped(); now_ns = context_.clock.monotonic_ns()) {
+        std::this_thread::sleep_for(std::chrono::nanoseconds(std::min(until_ns - now_ns, kLongestNapNs)));
+        between_blocks_();
+    }
 }
 
 }  // namespace torc

@@ -14,6 +14,7 @@
 #include "backup/archive_source.h"
 #include "backup/catalog.h"
 #include "backup/copy_context.h"
+#include "backup/pacer.h"
 #include "engine/archive/file_checksum.h"
 
 namespace torc {
@@ -27,8 +28,8 @@ class FileCopier {
   public:
     using Checksums = std::map<std::string, FileChecksum>;
 
-    /// `total_bytes`: of all calls of copy(), for the progress. `between_blocks` is called after each
-    /// megabyte.
+    /// `total_bytes`: of all calls of copy(), for the progress. `between_blocks` is called at least after
+    /// each megabyte.
     FileCopier(const CopyContext& context, uint64_t total_bytes, std::function<void()> between_blocks);
 
     /// Adds the files' checksums to `chain`; the files are durable on return. `known`: checksums by name that
@@ -49,17 +50,22 @@ class FileCopier {
                                                   const Checksums& known);
     /// Returns the length of the part that equals the node's file, and adds its blocks.
     Result<uint64_t> keep_equal_blocks(const Job& job, File& partial, BlockHashes& hashes);
+    /// Appends one block to the file, piece by piece, and returns its hash.
+    Result<uint64_t> download_block(const Job& job, File& partial, uint64_t offset);
     Result<uint64_t> download(const Job& job, const std::string& path);
     Result<FileChecksum> fetch(const Job& job);
     /// Reports progress, and waits as the rate limit asks. Fails if the copy is stopped.
     Result<void> advance(uint64_t done_bytes, uint64_t transferred_bytes);
+    void pace(uint64_t transferred_bytes);
+    void release_cache(const std::string& path, uint64_t bytes);
 
     const CopyContext& context_;
     const uint64_t total_bytes_;
     const std::function<void()> between_blocks_;
     CopyCounts counts_;
     uint64_t done_bytes_ = 0;
-    int64_t paced_until_ns_ = 0;
+    Pacer pacer_;
+    std::string block_;
 };
 
 }  // namespace torc

@@ -59,25 +59,28 @@ unsigned count_short_shards(const RingTable& ring, const ChainsByNode& chains) {
 }
 
 Result<MomentFile> verified_file(Disk& disk, const std::string& directory, const CatalogChain& chain,
-                                 const ChainFile& file, const OnBytesRead& on_read) {
+                                 const ChainFile& file, CheckDepth depth) {
     const auto checksum = chain.checksums.find(file.name);
     if (checksum == chain.checksums.end())
         return fail(ErrorKind::corrupt, fmt::format("{} of {} was not copied", file.name, chain.address));
-    MomentFile found{file.name, stored_path(directory, chain, file.name), checksum->second.has_damage};
-    if (const auto intact = verify_file(disk, found.path, file.bytes, checksum->second.value, on_read);
-        !intact)
-        return fail(intact.error());
+    MomentFile found{file.name, stored_path(directory, chain, file.name), checksum->second.has_damage,
+                     file.bytes};
+    if (depth == CheckDepth::sizes) found.unverified_checksum = checksum->second.value;
+    const auto intact = depth == CheckDepth::sizes
+                            ? check_file_size(disk, found.path, file.bytes)
+                            : verify_file(disk, found.path, file.bytes, checksum->second.value);
+    if (!intact) return fail(intact.error());
     return found;
 }
 
 Result<std::vector<MomentSegment>> verified_log(Disk& disk, const std::string& directory,
                                                 const CatalogChain& chain, std::span<const ChainSegment> log,
-                                                const TimeWindow& window, const OnBytesRead& on_read) {
+                                                const TimeWindow& window, CheckDepth depth) {
     std::vector<MomentSegment> segments;
     for (const ChainSegment& segment : log) {
-        if (time_of_lsn(segment.lowest_lsn) > window.until_ms) break;
-        if (time_of_lsn(segment.highest_lsn) < window.from_ms) continue;
-        auto file = verified_file(disk, directory, chain, file_of(segment), on_read);
+        if (ms_of_lsn(segment.lowest_lsn) > window.until_ms) break;
+        if (ms_of_lsn(segment.highest_lsn) < window.from_ms) continue;
+        auto file = verified_file(disk, directory, chain, file_of(segment), depth);
         if (!file) return fail(file.error());
         segments.push_back({std::move(*file), segment});
     }
@@ -136,7 +139,7 @@ std::vector<TimeWindow> restorable_windows(const Catalog& catalog) {
 }
 
 Result<MomentFiles> files_at(Disk& disk, const std::string& directory, const CatalogChain& chain,
-                             int64_t time_ms, const OnBytesRead& on_read) {
+                             int64_t time_ms, CheckDepth depth) {
     if (!chain.chain.covers(time_ms))
         return fail(ErrorKind::not_found,
                     fmt::format("the log of {} doesn't cover that time", chain.address));
@@ -144,21 +147,20 @@ Result<MomentFiles> files_at(Disk& disk, const std::string& directory, const Cat
     files.base = *chain.chain.base_at(time_ms);
     files.functions = note_at(chain.chain.functions, time_ms);
     for (const ChainFile& file : files_of(files.base)) {
-        auto found = verified_file(disk, directory, chain, file, on_read);
+        auto found = verified_file(disk, directory, chain, file, depth);
         if (!found) return fail(found.error());
         files.base_files.push_back(std::move(*found));
     }
     auto log =
-        verified_log(disk, directory, chain, chain.chain.log_after(files.base.lsn()), {0, time_ms}, on_read);
+        verified_log(disk, directory, chain, chain.chain.log_after(files.base.lsn()), {0, time_ms}, depth);
     if (!log) return fail(log.error());
     files.log = std::move(*log);
     return files;
 }
 
 Result<std::vector<MomentSegment>> log_within(Disk& disk, const std::string& directory,
-                                              const CatalogChain& chain, const TimeWindow& window,
-                                              const OnBytesRead& on_read) {
-    return verified_log(disk, directory, chain, chain.chain.log, window, on_read);
+                                              const CatalogChain& chain, const TimeWindow& window) {
+    return verified_log(disk, directory, chain, chain.chain.log, window, CheckDepth::contents);
 }
 
 }  // namespace torc

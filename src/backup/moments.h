@@ -41,6 +41,8 @@ struct MomentFile {
     std::string name;         // in a data directory
     std::string path;         // in the backup; never write to it
     bool has_damage = false;  // see FileChecksum
+    uint64_t bytes = 0;
+    std::optional<uint64_t> unverified_checksum = {};  // for verify_file(), if only the size was checked
 };
 struct MomentSegment {
     MomentFile file;
@@ -55,14 +57,13 @@ struct MomentFiles {
     std::string functions;  // as FUNCTION DUMP returns them
 };
 
-/// The files that give the node's data at a time that the chain covers. Reads them all. corrupt: one is
-/// missing, has another size, or fails its checksum; the message names it.
+/// The files that give the node's data at a time that the chain covers. corrupt: one is missing, has another
+/// size, or fails its checksum; the message names it.
 Result<MomentFiles> files_at(Disk& disk, const std::string& directory, const CatalogChain& chain,
-                             int64_t time_ms, const OnBytesRead& on_read = {});
+                             int64_t time_ms, CheckDepth depth = CheckDepth::contents);
 
-/// The chain's log segments that overlap the window, verified in the same way.
+/// The chain's log segments that overlap the window, with their contents verified.
 Result<std::vector<MomentSegment>> log_within(Disk& disk, const std::string& directory,
-                                              const CatalogChain& chain, const TimeWindow& window,
-                                              const OnBytesRead& on_read = {});
+                                              const CatalogChain& chain, const TimeWindow& window);
 
 }  // namespace torc

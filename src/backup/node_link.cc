@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
+
+#include "backup/backup_files.h"
 
 namespace torc {
 namespace {
@@ -16,12 +17,6 @@ constexpr int64_t kRenewEveryNs = 20'000'000'000;
 /// The node's I/O thread copies one reply at a time, and serves other clients in between.
 constexpr uint64_t kReplyBytes = 64 << 10;
 
-uint64_t hex_of_reply(const ReplyTree& reply) {
-    uint64_t value = 0;
-    std::from_chars(reply.text.data(), reply.text.data() + reply.text.size(), value, 16);
-    return value;
-}
-
 std::string advice_for(const std::string& error) {
     if (error.starts_with("NOAUTH") || error.starts_with("WRONGPASS"))
         return " The password is taken from REDISCLI_AUTH";
@@ -31,29 +26,29 @@ std::string advice_for(const std::string& error) {
 
 }  // namespace
 
-NodeLink::NodeLink(const CopyContext& context, std::string address, ServerConnection connection)
+NodeLink::NodeLink(const CopyContext& context, const ServerAddress& address)
     : context_(context),
-      address_(std::move(address)),
-      connection_(std::move(connection)),
-      pipe_(connection_.get()),
+      address_(address.host_and_port),
+      server_({address_, [address] { return connect_to(address); }, [&context] { return context.login; },
+               kSilenceSeconds},
+              *context.stop, context.on_warning),
       patience_seconds_(kSilenceSeconds) {}
 
 Result<std::unique_ptr<NodeLink>> NodeLink::open(const CopyContext& context, const ServerAddress& address,
                                                  std::function<void()> while_waiting) {
-    auto connection = connect_to(address);
-    if (!connection) return fail(connection.error());
-    set_timeouts(connection->get(), 1);
-    auto link = std::make_unique<NodeLink>(context, address.host_and_port, std::move(*connection));
-    link->pipe_.wait_while([self = link.get(), while_waiting = std::move(while_waiting)](int seconds) {
-        if (self->context_.is_stopped() || seconds >= self->patience_seconds_) return false;
-        while_waiting();
-        return true;
-    });
-    if (!context.password.empty()) {
-        const auto known = link->ask(context.user.empty() ? Words{"AUTH", context.password}
-                                                          : Words{"AUTH", context.user, context.password});
-        if (!known) return fail(known.error());
+    auto link = std::make_unique<NodeLink>(context, address);
+    if (const auto connected = link->server_.connect(); !connected) {
+        const ErrorKind kind = connected.error().kind;
+        const std::string& why = connected.error().message;
+        if (why.contains(link->address_)) return fail(kind, why);
+        return link->give_up(kind, why + advice_for(why));
     }
+    link->server_.pipe().wait_while(
+        [self = link.get(), while_waiting = std::move(while_waiting)](int seconds) {
+            if (self->context_.is_stopped() || seconds >= self->patience_seconds_) return false;
+            while_waiting();
+            return true;
+        });
     if (const auto described = link->describe(); !described) return fail(described.error());
     const auto lease = link->ask({"TORC.BACKUP", "OPEN"});
     if (!lease) return fail(lease.error());
@@ -77,7 +72,7 @@ Result<std::vector<ReplyTree>> NodeLink::ask_all(const std::vector<Words>& comma
     views.reserve(commands.size());
     for (const Words& words : commands) views.emplace_back(words.begin(), words.end());
     is_asking_ = true;
-    const auto replies = pipe_.ask_together(views);
+    const auto replies = server_.pipe().ask_together(views);
     if (!replies) return give_up(ErrorKind::io, replies.error().message);  // and it stays "asking"
     is_asking_ = false;
     used_at_ns_ = context_.clock.monotonic_ns();
@@ -99,8 +94,8 @@ Result<ReplyTree> NodeLink::ask(const Words& command) {
 Result<void> NodeLink::describe() {
     const auto reply = ask({"TORC.BACKUP", "NODES"});
     if (!reply) return fail(reply.error());
-    description_ = {hex_of_reply((*reply)["id"]),
-                    hex_of_reply((*reply)["cluster"]),
+    description_ = {leading_hex((*reply)["id"].text),
+                    leading_hex((*reply)["cluster"].text),
                     (*reply)["log"].number() != 0,
                     (*reply)["retention"].number(),
                     {}};
@@ -108,7 +103,7 @@ Result<void> NodeLink::describe() {
         if (member.items.size() < 3) return give_up(ErrorKind::refused, "unexpected list of members");
         const std::string& host = member.items[1].text;
         description_.members.push_back(
-            {hex_of_reply(member.items[0]),
+            {leading_hex(member.items[0].text),
              fmt::format("{}:{}", host.contains(':') ? "[" + host + "]" : host, member.items[2].text)});
     }
     return {};
@@ -162,7 +157,7 @@ Result<std::string> NodeLink::read(uint64_t chain, const std::string& name, uint
 Result<uint64_t> NodeLink::hash(uint64_t chain, const std::string& name, uint64_t offset, uint64_t bytes) {
     const auto reply = ask(range_command("HASH", chain, name, offset, bytes));
     if (!reply) return fail(reply.error());
-    return hex_of_reply(*reply);
+    return leading_hex(reply->text);
 }
 
 }  // namespace torc

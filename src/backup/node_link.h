@@ -13,7 +13,7 @@
 #include "backup/copy_context.h"
 #include "base/result.h"
 #include "engine/archive/node_history.h"
-#include "import/client/command_pipe.h"
+#include "import/client/server_link.h"
 #include "resp/reply_tree.h"
 
 namespace torc {
@@ -37,7 +37,7 @@ class NodeLink final : public ArchiveSource {
     /// second while the node is silent.
     static Result<std::unique_ptr<NodeLink>> open(const CopyContext& context, const ServerAddress& address,
                                                   std::function<void()> while_waiting);
-    NodeLink(const CopyContext& context, std::string address, ServerConnection connection);
+    NodeLink(const CopyContext& context, const ServerAddress& address);
     /// Closes the lease, if the connection still works.
     ~NodeLink() override;
     NodeLink(const NodeLink&) = delete;
@@ -72,8 +72,7 @@ class NodeLink final : public ArchiveSource {
 
     const CopyContext& context_;
     const std::string address_;
-    ServerConnection connection_;
-    CommandPipe pipe_;
+    ServerLink server_;
     NodeDescription description_;
     std::string lease_;
     Lsn copied_ = 0;

@@ -66,9 +66,8 @@ Result<void> copy_retained(const CopyContext& context, NodeGroup& nodes, Catalog
 CatalogChain chain_for_moment(const CatalogChain& whole, int64_t time_ms) {
     const NodeHistory origin{whole.node, whole.run_id, whole.prefix_factors, {}};
     CatalogChain entry = chain_from_base(origin, whole.chain, *whole.chain.base_at(time_ms), whole.address);
-    std::erase_if(entry.chain.log, [time_ms](const ChainSegment& segment) {
-        return time_of_lsn(segment.lowest_lsn) > time_ms;
-    });
+    std::erase_if(entry.chain.log,
+                  [time_ms](const ChainSegment& segment) { return ms_of_lsn(segment.lowest_lsn) > time_ms; });
     entry.chain.until_ms = time_ms;
     return entry;
 }
@@ -109,7 +108,7 @@ Result<Catalog> fetch_retained_log(const CopyContext& context, int64_t from_ms) 
     const auto copied = copy_retained(context, nodes, *catalog, [from_ms](const Chain& chain) {
         std::vector<ChainFile> files;
         for (const ChainSegment& segment : chain.log)
-            if (time_of_lsn(segment.highest_lsn) >= from_ms) files.push_back(file_of(segment));
+            if (ms_of_lsn(segment.highest_lsn) >= from_ms) files.push_back(file_of(segment));
         return files;
     });
     if (!copied) return fail(copied.error());

@@ -4,37 +4,10 @@
 // The home record is pinned in RAM from its creation or from startup on, so finding the pages never reads the
 // disk. A flag per shard and one per store keep that look-up away from all other values.
 #include "base/log.h"
+#include "engine/format/home_record.h"
 #include "engine/store_impl.h"
 
 namespace torc {
-namespace {
-
-// The value of a home record:
-//   [slot 2]                                 the home is in the key's database
-//   [0][slot 2][database 1][key's name]      it is in another; page_owner() finds nothing in an even first
-//   byte
-constexpr size_t kOtherHomeBytes = 4;
-
-std::string encode_home(PagePlace home, DbId db, std::string_view key) {
-    std::string value(home.db == db ? 0 : 1, '\0');
-    append_le(value, home.slot);
-    if (home.db != db) value.append(1, static_cast<char>(home.db)).append(key);
-    return value;
-}
-
-/// `db`: the key's.
-PagePlace decode_home(std::string_view value, DbId db) {
-    if (value.size() == sizeof(SlotId)) return {db, load_le<SlotId>(value.data())};
-    return {load_le<DbId>(value.data() + 1 + sizeof(SlotId)), load_le<SlotId>(value.data() + 1)};
-}
-
-bool is_valid_home(std::string_view value) {
-    const bool has_form =
-        value.size() == sizeof(SlotId) || (value.size() >= kOtherHomeBytes && value[0] == 0);
-    return has_form && decode_home(value, 0).slot < kSlots;
-}
-
-}  // namespace
 
 Record* Store::home_record(PagePlace of_key, uint64_t collection) {
     if (!has_home_records_[shard_of(of_key.slot)]) return nullptr;

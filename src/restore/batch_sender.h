@@ -1,13 +1,16 @@
 // Collects keys into batches and sends several batches at once, each on its own connection and thread. The
-// caller reads the next keys meanwhile. Memory holds a few megabytes per connection, or one larger value.
+// caller reads the next keys meanwhile.
+//
+// Keys wait in a queue for each shard, and batches take whole queues in turn. A target that gets a shard's
+// keys together needs about a sixth less CPU time, and its threads don't compete for shards.
 //
 // Call it from one thread.
 #pragma once
 
 #include <cstddef>
 #include <future>
-#include <map>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -17,10 +20,11 @@ namespace torc {
 
 class BatchSender {
   public:
-    BatchSender(const TargetAccess& access, const WriteRules& rules, bool is_cluster);
+    /// The queues hold `queue_bytes`. Each connection holds a few megabytes more, or one larger value.
+    BatchSender(const TargetAccess& access, const WriteRules& rules, bool is_cluster, size_t queue_bytes);
 
     /// An error may be that of an earlier key.
-    Result<void> add(unsigned db, std::string_view key, PastValue value);
+    Result<void> add(unsigned db, std::string_view key, const PastValue& value);
     /// Returns when the target has answered for all keys.
     Result<RestoreReport> finish();
 
@@ -30,13 +34,19 @@ class BatchSender {
         std::future<Result<RestoreReport>> outcome;  // its destructor waits, so it comes after the link
     };
 
-    Result<void> send_collected();
+    struct Queue {
+        std::string bytes;
+        size_t keys = 0;
+    };
+
+    Result<void> send_next_queues();
     Result<void> wait_for(Lane& lane);
 
     WriteRules rules_;
     bool is_cluster_;
-    std::map<unsigned, KeyBatch> collected_;  // by database
-    size_t collected_keys_ = 0, collected_bytes_ = 0;
+    size_t most_queued_bytes_;
+    std::vector<Queue> queues_ = std::vector<Queue>(kShards);
+    size_t queued_bytes_ = 0, next_queue_ = 0;
     RestoreReport report_;
     std::vector<Lane> lanes_;
     size_t next_lane_ = 0;

@@ -22,9 +22,9 @@ Result<RestoreReport> write_past_keys(PastKeys& keys, const FileRestore& restore
         for (const std::string& source : restore.functions) out.add_function(source);
         report.libraries_written.count = restore.functions.size();
     }
-    const auto add = [&](unsigned db, std::string_view key, PastValue value) -> Result<void> {
+    const auto add = [&](unsigned db, std::string_view key, const PastValue& value) -> Result<void> {
         if (!report.admits(db, key, value)) return {};
-        std::string payload = value.is_string ? dump_string(value.bytes, true) : std::move(value.bytes);
+        std::string payload = value.is_string ? dump_string(value.bytes, true) : value.bytes;
         if (restore.field_expiry == Fields::refuse && has_field_expiry(payload))
             return fail(
                 ErrorKind::refused,

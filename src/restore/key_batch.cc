@@ -17,14 +17,14 @@ using TargetWords = TargetLink::Words;
 constexpr size_t kLeastPiecewiseBytes = 256 << 20;  // half of the default proto-max-bulk-len
 
 /// Returns the value if it has to be built by commands.
-std::optional<RestoredValue> piecewise_value(const PastValue& value, bool is_cluster) {
+std::optional<RestoredValue> piecewise_value(const KeyBatch::Value& value, bool is_cluster) {
     if (value.is_string || (!is_cluster && value.bytes.size() < kLeastPiecewiseBytes)) return std::nullopt;
     return large_collection_in(value.bytes);
 }
 
 Result<void> write_piecewise(TargetLink& link, unsigned db, const KeyBatch::Key& key,
                              const RestoredValue& value, bool replaces, RestoreReport& report) {
-    const std::string mark = key.name + std::string(kUnfinishedSuffix);
+    const std::string mark = std::string(key.name).append(kUnfinishedSuffix);
     const auto exists = link.ask(db, {"EXISTS", key.name});
     if (!exists) return fail(exists.error());
     const auto is_unfinished = link.ask(db, {"EXISTS", mark});
@@ -77,7 +77,7 @@ auto sorted_elements(const RestoredValue& value) {
     return elements;
 }
 
-bool is_same_value(const PastValue& past, std::string_view payload) {
+bool is_same_value(const KeyBatch::Value& past, std::string_view payload) {
     if (!past.is_string && past.bytes == payload) return true;
     if (!payload_is_intact(payload)) return false;
     const auto theirs = read_payload(payload);

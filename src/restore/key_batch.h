@@ -23,9 +23,16 @@ namespace torc {
 inline constexpr std::string_view kUnfinishedSuffix = ":torc-restore-unfinished";
 
 struct KeyBatch {
+    /// The fields of a PastValue that is present.
+    struct Value {
+        std::string_view bytes;
+        int64_t expire_at_ms = kNoExpiry;
+        bool is_string = false;
+    };
+    /// The views are the caller's.
     struct Key {
-        std::string name;
-        PastValue value;
+        std::string_view name;
+        Value value;
     };
     unsigned db = 0;
     std::vector<Key> keys;

@@ -7,18 +7,33 @@
 // Blocks on the disk; any thread.
 #pragma once
 
+#include <cstdint>
 #include <functional>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "backup/moments.h"
 #include "base/result.h"
+#include "restore/shard_weights.h"
 
 namespace torc {
 
-/// Keeps every frame whose last LSN is at most `cut`, and nothing of the others. `directory` must not exist.
-/// `progress`: 0 to 1. Returns the LSN of the last change that is kept, or 0. ErrorKind::refused: the base
-/// has later changes. ErrorKind::corrupt names the damaged file.
-Result<Lsn> cut_log(const MomentFiles& files, Lsn cut, const std::string& directory,
-                    const std::function<void(double)>& progress);
+struct CutLog {
+    std::string directory;
+    Manifest manifest;  // its highest LSN is that of the last change that is kept, or 0
+    ShardWeights weights;
+    /// The shard of a renamed key, and the shard that has its pages. It may include keys that are gone.
+    std::set<std::pair<ShardId, ShardId>> homes;
+};
+
+/// Verifies the files, and keeps every frame whose last LSN is at most `cut`. `directory` must not exist.
+/// Segments are read in parallel as far as `memory_bytes` allows. `progress`: 0 to 1. ErrorKind::refused: the
+/// base has later changes. ErrorKind::corrupt names the damaged file.
+Result<CutLog> cut_log(const MomentFiles& files, Lsn cut, const std::string& directory, uint64_t memory_bytes,
+                       const std::function<void(double)>& progress);
+
+/// Makes the symbolic link `directory`/`name`. ErrorKind::corrupt: the target is missing.
+Result<void> link_into(const std::string& directory, const std::string& name, const std::string& target);
 
 }  // namespace torc

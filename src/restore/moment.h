@@ -9,16 +9,13 @@
 
 #include "base/result.h"
 #include "base/types.h"
+#include "engine/archive/chain.h"
 
 namespace torc {
 
-/// A moment is an LSN, and includes all changes up to that one. An LSN is a millisecond and a counter.
-inline constexpr unsigned kLsnCounterBits = 16;
+/// A moment is an LSN, and includes all changes up to that one.
 inline constexpr Lsn kEndOfLog = UINT64_MAX;
 
-inline constexpr int64_t ms_of_lsn(Lsn lsn) {
-    return static_cast<int64_t>(lsn >> kLsnCounterBits);
-}
 /// Includes all changes of that millisecond.
 inline constexpr Lsn lsn_at_end_of(int64_t ms) {
     return (static_cast<Lsn>(ms + 1) << kLsnCounterBits) - 1;

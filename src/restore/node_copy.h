@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/result.h"
-#include "consensus/position.h"
 #include "engine/store.h"
+#include "restore/shard_weights.h"
 
 namespace torc {
 
@@ -33,10 +33,9 @@ struct KeyCopy {
 
 class NodeCopy {
   public:
-    /// Opening writes a few small files into the directory.
-    static Result<std::unique_ptr<NodeCopy>> open(const std::string& directory, NodeId id);
+    /// Opening writes a few small files into the directory. Only keys of these shards may be asked for.
+    static Result<std::unique_ptr<NodeCopy>> open(const std::string& directory, ShardRange shards = {});
 
-    NodeId id() const { return id_; }
     Store& store() { return *store_; }
     /// The number by which clients selected this physical database.
     unsigned logical_db(DbId physical) const { return logical_[physical]; }
@@ -44,7 +43,7 @@ class NodeCopy {
     /// if there is none.
     const std::string& loss() const { return loss_; }
 
-    /// Visits every key once, reading the files from end to end. The view is valid during the call. An error
+    /// Visits every key once, in the order of the files. The view is valid during the call. An error
     /// from `visit` ends the walk. `progress`: 0 to 1.
     using Visit = std::function<Result<void>(const RecordView&)>;
     Result<void> walk(const Visit& visit, const std::function<void(double)>& progress);
@@ -52,27 +51,18 @@ class NodeCopy {
     /// A record that can't be read counts as a damaged one of this key.
     std::optional<KeyCopy> find(DbId db, SlotId slot, std::string_view name);
 
-    /// The last entry of the group that this copy has. Zero if it has none since that epoch of the ring, and
-    /// nothing if the copy is unusable.
-    std::optional<Position> position(GroupId group, uint64_t since_epoch) const;
-
   private:
-    NodeCopy(std::unique_ptr<Store> store, NodeId id) : store_(std::move(store)), id_(id) {}
+    NodeCopy(std::unique_ptr<Store> store, ShardRange shards) : store_(std::move(store)), shards_(shards) {}
 
-    void read_positions();
-    Result<void> walk_segment(const SegmentInfo& segment, const Visit& visit);
+    /// The addresses of the keys in the log, by their places. Each is an offset in LogAddress::kUnit.
+    std::vector<std::vector<uint32_t>> list_log();
+    Result<void> walk_log(const Visit& visit, const std::function<void(double)>& progress);
+    Result<void> visit_logged(LogAddress address, const RecordHead* head, const Visit& visit);
     Result<void> walk_table(ShardId shard, const Visit& visit);
 
-    struct GroupCopy {
-        uint32_t generation = 0;
-        bool is_broken = false;
-        Position position;
-    };
-
     std::unique_ptr<Store> store_;
-    NodeId id_;
+    ShardRange shards_;
     std::array<unsigned, 256> logical_{};
-    std::vector<GroupCopy> groups_ = std::vector<GroupCopy>(kGroups);
     std::string loss_;
 };
 

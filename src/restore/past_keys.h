@@ -1,11 +1,10 @@
 // The keys that a server or a cluster had at one moment.
 //
-// The walk reads each node's files in sequence, and looks each key up on the other nodes. So memory holds the
-// nodes' indexes and one value, however the keys are spread over the slots.
+// The shards are split into *parts* whose indexes fit the memory limit, and one part is open at a time. The
+// walk reads each node's records in the order of its files, and looks each key up on the other nodes.
 //
 // - A leaderless key is the merge of all nodes' cells, those of fallback replicas included. The first node
-// that
-//   has the key reports it.
+//   that has the key reports it.
 // - A linearizable key comes from the replica with the highest position in its group, which would also win an
 //   election. A merge would bring back keys that were deleted without a tombstone.
 //
@@ -15,12 +14,14 @@
 #include <array>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/result.h"
 #include "restore/key_filter.h"
+#include "restore/log_cut.h"
 #include "restore/past_value.h"
 #include "restore/restore_plan.h"
 
@@ -30,9 +31,10 @@ class PastKeys {
   public:
     using Progress = std::function<void(double)>;  // 0 to 1
 
-    /// Cuts the plan's logs into folders below `scratch`, which must outlive the result, and opens them.
+    /// Verifies the plan's files and cuts its logs into folders below `scratch`, which must outlive the
+    /// result. `memory_bytes` limits the indexes of all nodes together.
     static Result<PastKeys> open(const RestorePlan& plan, const std::string& scratch, const ValueTerms& terms,
-                                 const Progress& progress);
+                                 uint64_t memory_bytes, const Progress& progress);
 
     /// The LSN of the last change up to the moment, on any node; 0 if there was none.
     Lsn last_change() const { return last_change_; }
@@ -40,25 +42,37 @@ class PastKeys {
     std::vector<std::string> losses() const;
 
     /// Visits each key once that isn't absent, in no order. An error from `visit` ends the walk.
-    using Visit = std::function<Result<void>(unsigned db, std::string_view key, PastValue value)>;
+    using Visit = std::function<Result<void>(unsigned db, std::string_view key, const PastValue& value)>;
     Result<void> walk(const KeyFilter& filter, const Visit& visit, const Progress& progress);
+
+    size_t parts() const { return parts_.size(); }
+    size_t part_of(std::string_view key) const;
+    /// Closes the part that was open.
+    Result<void> open_part(size_t part);
+    /// The key's part must be open, as it is while walk() visits the key.
     PastValue find(unsigned db, std::string_view key);
 
   private:
     /// For each shard of a node, the keys that were found there from an earlier node.
     using Reported = std::array<uint64_t, kShards>;
+    static constexpr size_t kNone = SIZE_MAX;
 
     void note_damage(const MomentFiles& files);
-    void choose_replicas_for_groups();
+    Result<void> choose_replicas_for_groups(const RestorePlan& plan);
     bool is_reported(size_t node, ShardId shard) const;
     /// Returns all copies that count, or none if another node reports the key.
     std::vector<KeyCopy> gather(size_t node, const RecordView& record);
+    Result<void> walk_node(size_t index, const KeyFilter& filter, const Visit& visit,
+                           const Progress& progress);
 
-    std::vector<std::unique_ptr<NodeCopy>> nodes_;
-    std::shared_ptr<const RingTable> ring_;     // null for a single server
-    std::vector<NodeCopy*> linearizable_from_;  // by shard; null if no replica is usable
-    std::vector<Reported> reported_;            // by node
-    std::vector<std::string> losses_;
+    std::vector<CutLog> logs_;  // by node
+    std::vector<ShardRange> parts_;
+    size_t open_part_ = kNone;
+    std::vector<std::unique_ptr<NodeCopy>> nodes_;  // with the open part
+    std::shared_ptr<const RingTable> ring_;         // null for a single server
+    std::vector<size_t> linearizable_from_;         // a node for each shard; kNone if no replica is usable
+    std::vector<Reported> reported_;                // by node
+    std::set<std::string> losses_;
     ValueTerms terms_;
     Lsn last_change_ = 0;
 };

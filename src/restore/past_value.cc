@@ -109,6 +109,18 @@ PastValue value_of_merged(const std::vector<KeyCopy>& copies, const ValueTerms& 
 
 }  // namespace
 
+bool take_plain_string(const RecordView& record, const ValueTerms& terms, PastValue& into) {
+    if (record.type != ValueType::string || record.value_damaged ||
+        has_passed(record.expire_at_ms, terms.now_ms))
+        return false;
+    into.state = PastState::present;
+    into.is_string = true;
+    into.bytes.assign(record.value);
+    into.expire_at_ms = record.expire_at_ms;
+    into.expired_fields = 0;
+    return true;
+}
+
 PastValue past_value_of(std::vector<KeyCopy> copies, const ValueTerms& terms) {
     std::erase_if(copies, [](const KeyCopy& copy) {
         return copy.is_damaged || (copy.type == ValueType::cell && !CellView::parse(copy.value));

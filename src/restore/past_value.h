@@ -31,6 +31,10 @@ struct ValueTerms {
     bool compress = false;
 };
 
+/// A shortcut for the only copy of a key, which reuses the memory of `into`. False unless the record is a
+/// sound string that is still present.
+bool take_plain_string(const RecordView& record, const ValueTerms& terms, PastValue& into);
+
 /// Cells are merged as replicas merge them, and damaged copies are passed over. `copies` must not be empty.
 PastValue past_value_of(std::vector<KeyCopy> copies, const ValueTerms& terms);
 

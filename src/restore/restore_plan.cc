@@ -41,8 +41,7 @@ Result<Lsn> reachable_moment(const std::vector<TimeWindow>& windows, Lsn wanted)
                             time_text(windows.front().from_ms)));
 }
 
-Result<RestorePlan> plan_restore(const std::string& directory, const Catalog& catalog, Lsn moment,
-                                 const std::function<void(double)>& progress) {
+Result<RestorePlan> plan_restore(const std::string& directory, const Catalog& catalog, Lsn moment) {
     const auto found = moment_at(catalog, ms_of_lsn(moment));
     if (!found) return fail(found.error());
     RestorePlan plan;
@@ -52,8 +51,7 @@ Result<RestorePlan> plan_restore(const std::string& directory, const Catalog& ca
         if (plan.ring && !plan.ring->state().is_spare(node)) plan.missing.push_back(node);
     plan.nodes.reserve(found->chains.size());
     for (const CatalogChain* const chain : found->chains) {
-        progress(static_cast<double>(plan.nodes.size()) / static_cast<double>(found->chains.size()));
-        auto files = files_at(posix_disk(), directory, *chain, ms_of_lsn(moment));
+        auto files = files_at(posix_disk(), directory, *chain, ms_of_lsn(moment), CheckDepth::sizes);
         if (!files) return fail(files.error());
         plan.nodes.push_back({catalog.is_cluster ? chain->node : 0, std::move(*files)});
     }

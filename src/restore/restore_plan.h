@@ -3,7 +3,6 @@
 // Blocks on the disk; any thread.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -30,9 +29,8 @@ struct RestorePlan {
 /// if there is none.
 Result<Lsn> reachable_moment(const std::vector<TimeWindow>& windows, Lsn wanted);
 
-/// `moment` must be reachable. Verifies all files that the plan names; ErrorKind::corrupt names a bad one.
-/// `progress`: 0 to 1.
-Result<RestorePlan> plan_restore(const std::string& directory, const Catalog& catalog, Lsn moment,
-                                 const std::function<void(double)>& progress);
+/// `moment` must be reachable. ErrorKind::corrupt names a file that is missing or has another size. The
+/// files' contents are verified by cut_log().
+Result<RestorePlan> plan_restore(const std::string& directory, const Catalog& catalog, Lsn moment);
 
 }  // namespace torc

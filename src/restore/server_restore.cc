@@ -2,10 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <functional>
 #include <map>
 #include <set>
 
+#include "engine/format/segment_file.h"
 #include "restore/batch_sender.h"
+#include "restore/name_spool.h"
+#include "restore/scratch_disk.h"
 
 namespace torc {
 namespace {
@@ -32,8 +36,8 @@ class TargetRestorer {
     Result<void> restore_keys(const PastKeys::Progress& progress);
     Result<void> delete_others();
     Result<std::set<std::string>> nodes_to_scan();
-    Result<void> delete_others_of(const std::string& node, unsigned db);
-    bool is_other(unsigned db, const std::string& key);
+    Result<void> list_target(const std::string& node, unsigned db, NameSpool& names);
+    Result<void> delete_others_among(unsigned db, const std::vector<std::string_view>& names);
 
     PastKeys& keys_;
     const ServerRestore& restore_;
@@ -85,9 +89,9 @@ Result<void> TargetRestorer::restore_functions() {
 }
 
 Result<void> TargetRestorer::restore_keys(const PastKeys::Progress& progress) {
-    BatchSender sender(restore_.target, rules_, is_cluster_);
-    const auto send = [&](unsigned db, std::string_view key, PastValue value) {
-        return report_.admits(db, key, value) ? sender.add(db, key, std::move(value)) : Result<void>();
+    BatchSender sender(restore_.target, rules_, is_cluster_, restore_.queue_bytes);
+    const auto send = [&](unsigned db, std::string_view key, const PastValue& value) {
+        return report_.admits(db, key, value) ? sender.add(db, key, value) : Result<void>();
     };
     if (auto walked = keys_.walk(restore_.filter, send, progress); !walked) return walked;
     const auto sent = sender.finish();
@@ -111,13 +115,24 @@ Result<std::set<std::string>> TargetRestorer::nodes_to_scan() {
     return nodes;
 }
 
-bool TargetRestorer::is_other(unsigned db, const std::string& key) {
-    if (!restore_.filter.takes(db, key)) return false;
-    const PastValue::State state = keys_.find(db, key).state;
-    return state == PastValue::State::absent || (state == PastValue::State::expired && rules_.replaces);
+Result<void> TargetRestorer::delete_others_among(unsigned db, const std::vector<std::string_view>& names) {
+    std::vector<TargetLink::Words> commands;
+    for (const std::string_view name : names) {
+        const PastValue::State state = keys_.find(db, name).state;
+        if (state == PastValue::State::absent || (state == PastValue::State::expired && rules_.replaces))
+            commands.push_back({rules_.is_dry_run ? "EXISTS" : "UNLINK", name});
+    }
+    const auto replies = link_.ask_all(db, commands);
+    if (!replies) return fail(replies.error());
+    for (size_t i = 0; i < commands.size(); ++i) {
+        const std::string& reply = (*replies)[i];
+        if (reply.starts_with('-')) report_.refused.add(db, commands[i][1], error_text_of(reply));
+        if (reply.starts_with(":1")) report_.deleted.add(db, commands[i][1]);
+    }
+    return {};
 }
 
-Result<void> TargetRestorer::delete_others_of(const std::string& node, unsigned db) {
+Result<void> TargetRestorer::list_target(const std::string& node, unsigned db, NameSpool& names) {
     // A cluster's SCAN takes a call for each range of slots, even in an empty database.
     if (const auto size = link_.ask(db, {"DBSIZE"}, node); size && size->number() == 0) return {};
     const std::vector<std::string>& patterns = restore_.filter.patterns;
@@ -128,16 +143,9 @@ Result<void> TargetRestorer::delete_others_of(const std::string& node, unsigned 
         if (!step) return fail(step.error());
         if (step->items.size() != 2)
             return fail(ErrorKind::refused, "the target's reply to SCAN is malformed");
-        std::vector<TargetLink::Words> commands;
-        for (const ReplyTree& name : step->items[1].items)
-            if (is_other(db, name.text))
-                commands.push_back({rules_.is_dry_run ? "EXISTS" : "UNLINK", name.text});
-        const auto replies = link_.ask_all(db, commands);
-        if (!replies) return fail(replies.error());
-        for (size_t i = 0; i < commands.size(); ++i) {
-            const std::string& reply = (*replies)[i];
-            if (reply.starts_with('-')) report_.refused.add(db, commands[i][1], error_text_of(reply));
-            if (reply.starts_with(":1")) report_.deleted.add(db, commands[i][1]);
+        for (const ReplyTree& name : step->items[1].items) {
+            if (!restore_.filter.takes(db, name.text)) continue;
+            if (auto added = names.add(keys_.part_of(name.text), db, name.text); !added) return added;
         }
         cursor = step->items[0].text;
     } while (cursor != "0");
@@ -149,10 +157,20 @@ Result<void> TargetRestorer::delete_others() {
     if (!nodes) return fail(nodes.error());
     const auto databases = link_.databases();
     if (!databases) return fail(databases.error());
+    auto file = scratch_disk().create(path_in(restore_.scratch, "names"));
+    if (!file) return fail(file.error());
+    NameSpool names(std::move(*file), keys_.parts());
     for (unsigned db = 0; db < *databases; ++db) {
         if (restore_.filter.db.value_or(db) != db) continue;
         for (const std::string& node : *nodes)
-            if (auto deleted = delete_others_of(node, db); !deleted) return deleted;
+            if (auto listed = list_target(node, db, names); !listed) return listed;
+    }
+    for (size_t part = keys_.parts(); part-- > 0;) {  // the walk has left the last part open
+        if (!names.has_names(part)) continue;
+        if (auto opened = keys_.open_part(part); !opened) return opened;
+        if (auto deleted = names.read(part, std::bind_front(&TargetRestorer::delete_others_among, this));
+            !deleted)
+            return deleted;
     }
     return {};
 }

@@ -20,6 +20,8 @@ struct ServerRestore {
     KeyFilter filter;  // functions are restored only if it takes all keys
     WriteRules rules;
     std::vector<std::string> functions;
+    std::string scratch;     // a folder for working files
+    size_t queue_bytes = 0;  // see BatchSender
 };
 
 /// Fails unless the target can be reached and takes the login.

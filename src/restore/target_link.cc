@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <atomic>
 #include <thread>
 
 namespace torc {
@@ -11,7 +10,6 @@ namespace {
 constexpr int kTargetSilenceSeconds = 300;
 constexpr std::chrono::milliseconds kRetryPause{100};
 constexpr unsigned kMostTargetDatabases = 256;
-const std::atomic<bool> kNeverStops{false};
 
 /// Returns the node to which the command has to be sent again, or nothing if this reply stands.
 std::string next_node_for(std::string_view reply, const std::string& node, bool may_repeat) {

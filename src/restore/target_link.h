@@ -41,6 +41,8 @@ class TargetLink {
     Result<void> run_once(unsigned db, const Words& words);
     /// The number of databases that SELECT takes.
     Result<unsigned> databases();
+    /// Frees the connections and their buffers. The next command connects again.
+    void disconnect() { links_.clear(); }
 
   private:
     Result<ServerLink*> link_to(const std::string& node);

@@ -1,7 +1,11 @@
 // torc backup: copies a server or cluster into a local directory, and lists, verifies and prunes such copies.
 #include <fmt/format.h>
+#include <sched.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
@@ -148,6 +152,10 @@ Result<int> inspect(const Wish& wish) {
     progress.wipe();
     const std::vector<TimeWindow> windows = restorable_windows(findings.intact);
     for (const std::string& problem : findings.problems) fmt::print("{}\n", problem);
+    if (findings.intact != *catalog)
+        fmt::print(
+            "Delete the files that have changed, and the next backup takes a new base if it needs one. "
+            "The times below can still be restored with --skip-damaged.\n");
     print_nodes(*catalog);
     print_windows(windows);
     const std::string verdict = !findings.problems.empty()
@@ -159,6 +167,23 @@ Result<int> inspect(const Wish& wish) {
 }
 
 // ---- copying and pruning
+
+/// Lets a server on the same machine preempt this thread. SCHED_IDLE would do that too, but on a busy machine
+/// the backup would then never end. Failures are harmless.
+void yield_to_other_programs() {
+    constexpr int kNiceness = 10;
+    struct SchedulingAttributes {  // struct sched_attr of sched_setattr(2), which glibc lacks before 2.41
+        uint32_t size = sizeof(SchedulingAttributes), policy = SCHED_BATCH;
+        uint64_t flags = 0;
+        int32_t nice = 0;
+        uint32_t priority = 0;
+        uint64_t slice_ns = 100'000'000;  // from Linux 6.12 on, threads with a shorter slice go first
+        uint64_t deadline_ns = 0, period_ns = 0;
+    } attributes;
+    if (::sched_getscheduler(0) != SCHED_OTHER) return;  // the user has chosen
+    attributes.nice = std::max(::getpriority(PRIO_PROCESS, 0), kNiceness);
+    (void)::syscall(SYS_sched_setattr, 0, &attributes, 0);
+}
 
 void print_summary(const BackupSummary& summary) {
     std::string line = fmt::format(
@@ -194,13 +219,13 @@ Result<int> run_backups(const Wish& wish, BackupWriter& writer, Progress& progre
 
 Result<int> write(const Wish& wish) {
     Progress progress("backup");
-    CopyContext context{posix_disk(), system_clock(), wish.directory, {}, wish.user};
+    CopyContext context{posix_disk(), system_clock(), wish.directory, {}, {wish.user, ""}};
     for (const std::string& from : wish.from) {
         const auto address = wish.server.address(from);
         if (!address) return fail(address.error());
         context.seeds.push_back(*address);
     }
-    if (const char* password = std::getenv("REDISCLI_AUTH")) context.password = password;
+    if (const char* password = std::getenv("REDISCLI_AUTH")) context.login.password = password;
     context.bytes_per_second = static_cast<uint64_t>(wish.bytes_per_second.value_or(kDefaultBytesPerSecond));
     context.stop = &is_stopped;
     context.on_progress = [&progress](uint64_t done, uint64_t total) { progress.show(done, total); };
@@ -215,6 +240,7 @@ Result<int> write(const Wish& wish) {
     if (!writer) return fail(writer.error());
     if (!wish.from.empty()) {
         stop_at_signals();
+        if (context.bytes_per_second != 0) yield_to_other_programs();
         return run_backups(wish, **writer, progress);
     }
     const auto removed = (*writer)->prune(system_clock().wall_ms() - wish.keep_ms.value_or(0));

@@ -62,6 +62,21 @@ TEST_F(ChainPlanTest, MoreLogThanBaseBeginsANewBaseWithoutAGapAndLetsTheOldOneBe
     EXPECT_EQ(prune_catalog(grown, INT64_MAX), 0U);
 }
 
+TEST_F(ChainPlanTest, AnOldOrLongChainBeginsANewBaseEvenIfTheNodeIsIdle) {
+    ASSERT_TRUE(back_up());
+    node.write("second");
+    ASSERT_TRUE(back_up());
+    Catalog idle = catalog();
+    Chain& chain = idle.chains[0].chain;
+    const int64_t age_ms = chain.until_ms - chain.bases[0].time_ms;
+    EXPECT_FALSE(needs_new_base(idle, node.archive->history(), age_ms));
+    EXPECT_TRUE(needs_new_base(idle, node.archive->history(), age_ms - 1));
+    chain.log.insert(chain.log.begin(), kMostSegmentsPerChain, ChainSegment{});
+    EXPECT_TRUE(needs_new_base(idle, node.archive->history()));
+    ASSERT_TRUE(node.seal(true));
+    EXPECT_TRUE(plan_chains(idle, node.archive->history(), "").added);
+}
+
 TEST_F(ChainPlanTest, AChainKeepsTheFunctionsThatTheNodeHasDropped) {
     node.archive->note_functions({0, "one"});
     ASSERT_TRUE(back_up());

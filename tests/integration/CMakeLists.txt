@@ -16,6 +16,7 @@ torc_test(NAME process.import LABELS process TIMEOUT 300 COMMAND /usr/bin/python
 set(restore_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/restore_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.restore LABELS process TIMEOUT 120 COMMAND ${restore_test} Short)
 torc_test(FULL NAME process.restore_all LABELS process TIMEOUT 600 ALSO asan COMMAND ${restore_test} Options Clusters UnderLoad)
+torc_test(FULL NAME process.restore_memory LABELS process TIMEOUT 300 COMMAND ${restore_test} Memory)
 torc_test(NAME process.verify LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/verify_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.state_transfer LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/state_transfer_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.follow LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/follow_test.py $<TARGET_FILE:torc-server>)

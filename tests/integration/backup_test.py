@@ -6,6 +6,7 @@ FullDisk needs root, for a small tmpfs.
 """
 import glob
 import itertools
+import json
 import os
 import pathlib
 import random
@@ -124,10 +125,10 @@ class BackupCase(unittest.TestCase):
     def files(self):
         return sorted(glob.glob(os.path.join(self.directory, "?" * 16, "*")))
 
-    def expect(self, what, expected, *options, whole=True):
+    def expect(self, what, expected, *options, whole=True, status=0):
         """Restores into an empty server. Unless `whole`, that may have more keys."""
         target = self.node()
-        self.torc("restore", self.directory, "--to", address(target), *options)
+        self.torc("restore", self.directory, "--to", address(target), *options, status=status)
         found = strings(target)
         target.kill()
         keys = expected.keys() | found.keys() if whole else expected.keys()
@@ -346,6 +347,18 @@ class SingleServer(BackupCase):
         self.assertEqual(len(self.windows()), 1)
         self.expect("after pruning", latest)
 
+    def test_keep_prunes_a_chain_with_little_log(self):
+        node = self.node(*RETAINING)
+        self.fill(node, 100)
+        self.copy(node)
+        (start, *_), = self.windows()
+        pairs = self.fill(node, 100, "b")
+        for _ in range(2):
+            time.sleep(1.1)
+            self.copy(node, "--keep", "1s")
+        self.assertGreater(self.windows()[0][0], start)
+        self.expect("a quiet server, pruned", pairs)
+
     def test_tables_and_page_deltas(self):
         node = self.node(*RETAINING, "--tables", "eager", "--maxmemory", "8mb")
         pairs = self.fill(node, 1200, size=10_000)
@@ -359,6 +372,29 @@ class SingleServer(BackupCase):
         self.assertGreater(figure(node, "dirty_pages"), 0)
         self.assertLess(megabytes(self.copy(node), "copied"), 0.5)
         self.expect("tables and deltas", pairs | {b"paged": b"x........." * 300 + b"." * 47_000})
+
+
+class Alerts(BackupCase):
+    @unittest.skipUnless(shutil.which("promtool"), "needs promtool")
+    def test_an_old_backup_fires_and_so_does_none_at_all(self):
+        minutes = 27 * 60
+        growing, never = f"0+60x{minutes}", f"-1+0x{minutes}"
+        series = {"stale": (growing, growing), "fresh": (f"9+0x{minutes}", growing), "never": (never, growing),
+                  "restarting": (never, f"9+0x{minutes}"), "new": ("_x1500 -1+0x120", "_x1500 0+60x120")}
+        firing = {"stale": "TorcBackupTooOld", "never": "TorcBackupMissing", "restarting": "TorcBackupMissing"}
+        rules = pathlib.Path(__file__).resolve().parents[2] / "conf/prometheus-alerts.yml"
+        path = pathlib.Path(self.root, "alerts.json")
+        path.write_text(json.dumps({"rule_files": [str(rules)], "tests": [{
+            "interval": "1m",
+            "input_series": [{"series": f'torc_{metric}_seconds{{instance="{node}"}}', "values": values}
+                             for node, both in series.items()
+                             for metric, values in zip(("last_backup_age", "uptime"), both)],
+            "promql_expr_test": [{
+                "expr": 'sum by (instance, alertname) (ALERTS{alertname=~"TorcBackup.*"})', "eval_time": "27h",
+                "exp_samples": [{"labels": f'{{instance="{node}", alertname="{alert}"}}', "value": 1}
+                                for node, alert in firing.items()]}]}]}))
+        done = subprocess.run(["promtool", "test", "rules", path], capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
 
 class FullDisk(BackupCase):
@@ -397,6 +433,17 @@ class Clusters(BackupCase):
                 self.assertEqual(self.windows()[0], windows[0])
                 self.expect(f"a node down {options}", pairs)
                 cluster.stop()
+
+    def test_the_other_replicas_stand_in_for_a_damaged_file_on_request(self):
+        first = self.cluster(3, "--write-consistency", "all").nodes[0]
+        pairs = self.fill(first, 300)
+        self.copy(first)
+        path = pathlib.Path(max(self.files(), key=os.path.getsize))
+        path.write_bytes(path.read_bytes().replace(b"aaaa", b"bbbb", 1))
+        self.assertRegex(self.backup("--verify", status=1), "(?s)--skip-damaged.*Times that can be restored")
+        said = self.torc("restore", self.directory, "--to", self.root + "/dump.rdb", status=1)
+        self.assertRegex(said, f"{path}.*--skip-damaged")
+        self.expect("a damaged file skipped", pairs, "--skip-damaged", status=1)
 
     def test_backups_during_ring_changes_have_every_shard(self):
         cluster = self.cluster(2, "--replication-factor", "1", "--cluster-coordinators", "all",

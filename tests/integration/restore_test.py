@@ -3,6 +3,7 @@
     restore_test.py path/to/torc-server path/to/torc [unittest's arguments]
 """
 import glob
+import itertools
 import os
 import pathlib
 import random
@@ -108,6 +109,7 @@ class Short(RestoreCase):
 class UnderLoad(RestoreCase):
     def load(self, nodes, prefixes):
         """Writes through all nodes while keys move into tables and backups run. Returns moments meanwhile."""
+        self.memories = itertools.cycle(["256kb", "512mb"])  # in several parts, and in one
         self.writers = [Writer(nodes[number % len(nodes)], prefix, number).fill()
                         for number, prefix in enumerate(prefixes)]
         nodes[0].call("FUNCTION", "LOAD", library("answer", 1))
@@ -128,7 +130,7 @@ class UnderLoad(RestoreCase):
         return moments
 
     def check(self, what, target, at, bound_ms, exact_prefixes):
-        self.restore(target, "--at", at, "--replace", "--delete-others")
+        self.restore(target, "--at", at, "--replace", "--delete-others", "--memory", next(self.memories))
         found = contents(target)
         results = [writer.compare(found, at, bound_ms, writer.prefix in exact_prefixes) for writer in self.writers]
         self.expect_counts(what, sum(count for count, _ in results), [key for _, keys in results for key in keys])
@@ -323,6 +325,19 @@ class Options(RestoreCase):
         self.expect("expiry and SWAPDB", target, {(1, b"lasting"): (b"string", b"1", FAR_MS),
                                                   (1, b"hash"): (b"hash", {b"b": (b"2", -1)}, -1)})
 
+    def test_renamed_and_moved_collections_keep_their_pages_in_other_parts(self):
+        source, target = self.node("source", *OPTIONS), self.node("target")
+        self.fill(source, 2000)
+        for number in range(8):
+            self.run_all(source, [("RPUSH", f"old{number}", *range(5000)), ("RENAME", f"old{number}", f"new{number}")])
+            if number == 3:
+                merge(source)
+        self.run_all(source, [("LSET", "new0", 2500, "changed"), ("MOVE", "new1", 9), ("MOVE", "new7", 1)])
+        self.backup(source)
+        self.fill(target, 500, "other:")
+        self.assertIn("500 other keys deleted", self.restore(target, "--memory", "16kb", "--delete-others"))
+        self.expect("in parts", target, contents(source))
+
     def test_into_a_file(self):
         source = self.node("source")
         writer = Writer(source, b"w", 1).fill()
@@ -384,6 +399,41 @@ class Options(RestoreCase):
         self.environment["REDISCLI_AUTH"] = "secret"
         self.assertIn('1 refused by the target: "theirs" (NOPERM', self.torc(*command, status=1))
         self.expect("TLS and ACLs", target, {(db, b"mine:a"): (b"string", b"%d" % db, -1) for db in DATABASES})
+
+
+class Memory(RestoreCase):
+    """Needs an optimized build without sanitizers."""
+
+    def peak_megabytes(self, *words):
+        """The rusage of a child would include this process, from before the exec."""
+        peak = 0
+        with subprocess.Popen([self.tool, *words], env=self.environment, stdout=subprocess.DEVNULL) as tool:
+            while tool.poll() is None:
+                found = re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{tool.pid}/status").read_text())
+                peak = int(found[1]) >> 10 if found else peak
+                time.sleep(0.01)
+        self.assertEqual(tool.returncode, 0)
+        return peak
+
+    def test_data_of_many_times_the_memory(self):
+        keys, step = 3_000_000, 20_000
+        source, target = self.node("source", "--segment-size", "8mb"), self.node("target")
+        value = "string.rep(i, 20)"
+        fill = f"for i = ARGV[1] + 0, ARGV[2] - 1 do redis.call('SET', i, {value}, 'PXAT', '{FAR_MS}') end"
+        self.run_all(source, [("EVAL", fill, 0, first, first + step) for first in range(0, keys, step)])
+        self.torc("backup", self.backup_dir, "--from", address(source), "--rate", 0)
+        source.kill()
+        megabytes = sum(map(os.path.getsize, glob.glob(self.backup_dir + "/*/*"))) >> 20
+        limited = self.peak_megabytes("restore", self.backup_dir, "--to", address(target), "--memory", "8mb")
+        unlimited = self.peak_megabytes("restore", self.backup_dir, "--to", address(target), "--match", "none")
+        print(f"\n{megabytes} MB restored with {limited} MB of memory; all indexes at once take {unlimited} MB")
+        self.assertLess(limited, 64)
+        self.assertGreater(unlimited, 64)
+        compare = f"""local wrong = {{}} for i = ARGV[1] + 0, ARGV[2] - 1 do
+            if redis.call('GET', i) ~= {value} then table.insert(wrong, i) end end return wrong"""
+        wrong = self.run_all(target, [("EVAL", compare, 0, first, first + step) for first in range(0, keys, step)])
+        self.assertEqual(target.call("DBSIZE"), keys)
+        self.expect_counts("many times the memory", keys, sum(wrong, []))
 
 
 if __name__ == "__main__":

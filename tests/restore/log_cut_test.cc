@@ -79,8 +79,8 @@ TEST(LogCut, AppliesDeltasUpToTheCutToAnImageInTheBase) {
 
     const auto scratch = test_scratch();
     const std::string directory = scratch->path() + "/cut";
-    ASSERT_TRUE(cut_log(node.backup().files, cut, directory, [](double) {}));
-    const auto copy = NodeCopy::open(directory, 0).value();
+    ASSERT_TRUE(cut_log(node.backup().files, cut, directory, 0, [](double) {}));
+    const auto copy = NodeCopy::open(directory).value();
     const Record* const record = copy->store().lookup(pages_of(0), key).record;
     ASSERT_NE(record, nullptr);
     EXPECT_EQ(record->value(), expected);

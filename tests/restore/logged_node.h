@@ -95,14 +95,14 @@ class LoggedNode {
 
 /// The keys of a plan, by "DB:KEY".
 struct OpenedPast {
-    explicit OpenedPast(const RestorePlan& plan, ValueTerms terms = {})
-        : keys(PastKeys::open(plan, scratch->path(), terms, [](double) {})) {}
+    explicit OpenedPast(const RestorePlan& plan, ValueTerms terms = {}, uint64_t memory_bytes = UINT64_MAX)
+        : keys(PastKeys::open(plan, scratch->path(), terms, memory_bytes, [](double) {})) {}
 
     std::map<std::string, PastValue> values(const KeyFilter& filter = {}) {
         std::map<std::string, PastValue> found;
-        const auto add = [&](unsigned db, std::string_view key, PastValue value) {
+        const auto add = [&](unsigned db, std::string_view key, const PastValue& value) {
             EXPECT_EQ(keys->find(db, key).bytes, value.bytes) << key;
-            EXPECT_TRUE(found.emplace(fmt::format("{}:{}", db, key), std::move(value)).second) << key;
+            EXPECT_TRUE(found.emplace(fmt::format("{}:{}", db, key), value).second) << key;
             return Result<void>();
         };
         EXPECT_TRUE(keys.value().walk(filter, add, [](double) {}));

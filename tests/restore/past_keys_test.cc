@@ -35,6 +35,26 @@ TEST(PastKeysOfAServer, AreExpiredOnlyIfTheyExistedAtTheMoment) {
     EXPECT_EQ(values.at("0:later").expire_at_ms, moment_ms + 6);
 }
 
+TEST(PastKeysOfAServer, AreTheSameInParts) {
+    LoggedNode node;
+    node.set("flushed", "0", ValueType::string, kNoExpiry, 1);
+    node.set("merged", "1");
+    node.set("deleted", "1");
+    ASSERT_TRUE(node.store->merge_all(false));
+    node.take_base();
+    node.set("empty", "");
+    node.set("long", std::string(5000, 'x'));
+    node.frame([&] {
+        node.erase("deleted");
+        node.store->flush_db(node.batch, 1, false);
+        node.store->swap_dbs(node.batch, 0, 2);
+    });
+    OpenedPast past(plan_of(kEndOfLog, {node.backup()}), {}, 1);
+    EXPECT_EQ(past.keys->parts(), 5U);
+    EXPECT_EQ(past.strings(),
+              (Shown{{"2:merged", "1"}, {"2:empty", ""}, {"2:long", std::string(5000, 'x')}}));
+}
+
 /// Two nodes own every shard. The third is a member that owns none, as a fallback replica is for a key.
 class PastKeysOfACluster : public testing::Test {
   protected:
@@ -61,7 +81,9 @@ class PastKeysOfACluster : public testing::Test {
         ring.has_one_group = has_one_group;
         RestorePlan plan = plan_of(kEndOfLog, {nodes_[0].backup(), nodes_[1].backup(), nodes_[2].backup()});
         plan.ring = std::make_shared<RingTable>(ring);
-        return OpenedPast(plan).strings();
+        Shown whole = OpenedPast(plan).strings();
+        EXPECT_EQ(OpenedPast(plan, {}, 1).strings(), whole) << "with a part for each shard";
+        return whole;
     }
 
     LoggedNode nodes_[3] = {LoggedNode(1), LoggedNode(2), LoggedNode(3)};

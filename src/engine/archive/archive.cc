@@ -120,7 +120,7 @@ void Archive::collect() {
             return end_chain(linked.error().message);
         chain->log.push_back(segment);
         // The next segment may have more records of the last millisecond.
-        chain->until_ms = std::max(chain->until_ms, time_of_lsn(info.highest_lsn) - 1);
+        chain->until_ms = std::max(chain->until_ms, ms_of_lsn(info.highest_lsn) - 1);
     }
     (void)store();
 }
@@ -135,7 +135,7 @@ Result<void> Archive::seal(int64_t now_ms, bool with_base, bool may_renew_base) 
     if (live_chain() != nullptr && live_chain()->end().lsn != manifest->sealed_lsn)
         end_chain("a later part of the log is gone");
     // After the clock was set back, LSNs are ahead of it.
-    int64_t time_ms = std::max(now_ms, time_of_lsn(manifest->sealed_lsn));
+    int64_t time_ms = std::max(now_ms, ms_of_lsn(manifest->sealed_lsn));
     if (!history_.chains.empty()) time_ms = std::max(time_ms, history_.chains.back().until_ms);
     if (with_base || live_chain() == nullptr) {
         if (auto added = add_base(time_ms, *manifest, may_renew_base); !added) {

@@ -102,8 +102,8 @@ void Chain::drop_before(Lsn lsn) {
     if (kept != log.begin()) start = {(kept - 1)->highest_lsn, (kept - 1)->link};
     log.erase(log.begin(), kept);
     std::erase_if(bases, [lsn](const ChainBase& base) { return base.lsn() < lsn; });
-    drop_notes_before(functions, time_of_lsn(start.lsn));
-    drop_notes_before(rings, time_of_lsn(start.lsn));
+    drop_notes_before(functions, ms_of_lsn(start.lsn));
+    drop_notes_before(rings, ms_of_lsn(start.lsn));
 }
 
 std::vector<ChainFile> files_of(const ChainBase& base) {

@@ -21,8 +21,11 @@
 
 namespace torc {
 
-inline int64_t time_of_lsn(Lsn lsn) {
-    return static_cast<int64_t>(lsn >> 16);
+/// An LSN is a millisecond and a counter.
+inline constexpr unsigned kLsnCounterBits = 16;
+
+inline constexpr int64_t ms_of_lsn(Lsn lsn) {
+    return static_cast<int64_t>(lsn >> kLsnCounterBits);
 }
 
 /// The node's segments and tables at one moment. Hint files are left out, since recovery rebuilds them.

@@ -21,15 +21,20 @@ std::unexpected<Error> gone(std::string_view why) {
     return fail(ErrorKind::io, fmt::format("the connection to the server was lost: {}", why));
 }
 
-void append_count(std::string& to, char kind, size_t count) {
-    char digits[20];
-    const char* const end = std::to_chars(digits, digits + sizeof digits, count).ptr;
-    to += kind;
-    to.append(digits, static_cast<size_t>(end - digits));
-    to += "\r\n";
+constexpr size_t kMostCountBytes = 1 + 20 + 2;
+
+char* write_line_end(char* to) {
+    *to++ = '\r';
+    *to++ = '\n';
+    return to;
 }
 
-/// Reads back what append_count() wrote.
+char* write_count(char* to, char kind, size_t count) {
+    *to = kind;
+    return write_line_end(std::to_chars(to + 1, to + kMostCountBytes, count).ptr);
+}
+
+/// Reads back what write_count() wrote.
 size_t take_count(std::string_view& from) {
     size_t count = 0;
     std::from_chars(from.data() + 1, from.data() + from.size(), count);
@@ -47,12 +52,15 @@ std::string_view take_bulk(std::string_view& from) {
 }  // namespace
 
 Result<void> CommandPipe::send(const std::string_view* words, size_t count) {
-    append_count(out_, '*', count);
-    for (size_t i = 0; i < count; ++i) {
-        append_count(out_, '$', words[i].size());
-        out_ += words[i];
-        out_ += "\r\n";
-    }
+    size_t most_bytes = kMostCountBytes;
+    for (size_t i = 0; i < count; ++i) most_bytes += kMostCountBytes + words[i].size() + 2;
+    out_.resize_and_overwrite(out_.size() + most_bytes, [&, had = out_.size()](char* begin, size_t) {
+        char* to = write_count(begin + had, '*', count);
+        for (size_t i = 0; i < count; ++i)
+            to = write_line_end(
+                std::copy_n(words[i].data(), words[i].size(), write_count(to, '$', words[i].size())));
+        return static_cast<size_t>(to - begin);
+    });
     ++waiting_;
     ++sent_;
     if (++unwritten_ < kMostCommands && out_.size() < kMostBytes) return {};

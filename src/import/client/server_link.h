@@ -26,6 +26,9 @@ struct ServerAccess {
     int silence_seconds = 0;  // after which a connection counts as lost; 0: never
 };
 
+/// For a link that nobody stops.
+inline const std::atomic<bool> kNeverStops{false};
+
 class ServerLink {
   public:
     /// `stop`: ends attempts to connect, and waits. `warn`: is told what it waits for.

@@ -37,7 +37,7 @@ Result<Catalog> HistorySource::fetch(bool is_log_only, int64_t time_ms) const {
     if (!address) return fail(address.error());
     if (auto made = posix_disk().make_directory(directory_); !made) return fail(made.error());
     ProgressBar bar("copy");
-    CopyContext context{posix_disk(), system_clock(), directory_, {*address}, user_, login().password};
+    CopyContext context{posix_disk(), system_clock(), directory_, {*address}, login()};
     context.on_progress = [&bar](uint64_t done, uint64_t total) {
         if (total != 0) bar.show(static_cast<double>(done) / static_cast<double>(total));
     };

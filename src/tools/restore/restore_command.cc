@@ -1,11 +1,16 @@
 // torc restore: the keys of one past moment, into a running server or cluster, or into an RDB file.
 #include <fmt/format.h>
+#include <malloc.h>
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <charconv>
 #include <filesystem>
 
+#include "backup/backup_check.h"
+#include "base/config/directive_value.h"
 #include "base/log.h"
+#include "base/machine_limits.h"
 #include "base/time.h"
 #include "restore/file_restore.h"
 #include "restore/moment.h"
@@ -17,6 +22,8 @@
 namespace torc {
 namespace {
 
+constexpr uint64_t kDefaultRestoreMemory = 512 << 20, kMostRestoreQueueBytes = 16 << 20;
+
 class RestoreCommand {
   public:
     Result<int> run(const std::vector<std::string>& arguments);
@@ -26,6 +33,8 @@ class RestoreCommand {
     void add_options(CommandLine& line);
     bool is_to_file() const { return to_.ends_with(".rdb") || to_.contains('/'); }
     Result<void> check_destination();
+    Catalog intact_catalog();
+    Error with_advice(Error error) const;
     Result<RestorePlan> plan();
     Result<RestoreReport> write(PastKeys& keys, const RestorePlan& plan);
     void say_moment(const RestorePlan& plan, const PastKeys& keys) const;
@@ -37,6 +46,8 @@ class RestoreCommand {
     WriteRules rules_;
     FileRestore::FieldExpiry field_expiry_ = FileRestore::FieldExpiry::refuse;
     TargetAccess target_;
+    uint64_t memory_bytes_ = std::min(kDefaultRestoreMemory, usable_memory_bytes() / 4);
+    bool skips_damaged_ = false, has_skipped_ = false;
     const int64_t now_ms_ = system_clock().wall_ms();
 };
 
@@ -52,11 +63,27 @@ void allow_many_files() {
     (void)::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+/// By default, glibc keeps up to 64 MB of freed buffers for each thread.
+void return_large_buffers() {
+    constexpr int kLargeBytes = 2 << 20;
+    (void)::mallopt(M_MMAP_THRESHOLD, kLargeBytes);
+    (void)::mallopt(M_TRIM_THRESHOLD, 2 * kLargeBytes);
+}
+
 void RestoreCommand::add_options(CommandLine& line) {
     line.option("--to", to_);
     line.flag("--replace", rules_.replaces);
     line.flag("--delete-others", rules_.deletes_others);
     line.flag("--dry-run", rules_.is_dry_run);
+    line.flag("--skip-damaged", skips_damaged_);
+    line.option("--memory", [this](const std::string& text) -> Result<void> {
+        constexpr int64_t kLeastBytes = 16 << 10;  // a smaller number lacks its unit
+        int64_t bytes = 0;
+        if (!parse_memory(text, bytes) || bytes < kLeastBytes)
+            return restore_usage("--memory takes a size, such as 256mb");
+        memory_bytes_ = static_cast<uint64_t>(bytes);
+        return {};
+    });
     line.option("--at", [this](const std::string& text) -> Result<void> {
         const auto moment = parse_moment(text, now_ms_);
         if (!moment) return fail(moment.error());
@@ -111,18 +138,37 @@ Result<void> RestoreCommand::check_destination() {
     return check_target(target_);
 }
 
+Error RestoreCommand::with_advice(Error error) const {
+    if (error.kind == ErrorKind::corrupt && !skips_damaged_ && !source_.catalog().chains.empty())
+        error.message += ". With --skip-damaged, other replicas or an earlier moment may do";
+    return error;
+}
+
+Catalog RestoreCommand::intact_catalog() {
+    BackupFindings findings;
+    {
+        ProgressBar bar("verify");
+        findings = check_backup(posix_disk(), source_.directory(), source_.catalog(), CheckDepth::contents,
+                                [&bar](uint64_t done, uint64_t total) {
+                                    bar.show(static_cast<double>(done) / static_cast<double>(total));
+                                });
+    }
+    for (const std::string& problem : findings.problems) fmt::print("{}\n", problem);
+    has_skipped_ = !findings.problems.empty();
+    return std::move(findings.intact);
+}
+
 Result<RestorePlan> RestoreCommand::plan() {
     constexpr int64_t kClocksDifferMs = 60'000;
     if (auto opened = source_.open_moment(ms_of_lsn(wanted_)); !opened) return fail(opened.error());
-    const auto moment = reachable_moment(restorable_windows(source_.catalog()), wanted_);
+    const Catalog catalog = skips_damaged_ ? intact_catalog() : source_.catalog();
+    const auto moment = reachable_moment(restorable_windows(catalog), wanted_);
     if (!moment) return fail(moment.error());
     // This is usually a wrong zone. The latest data would then have the very mistake that is to be undone.
     if (wanted_ != kEndOfLog && *moment < wanted_ && ms_of_lsn(wanted_) > now_ms_ + kClocksDifferMs)
         return fail(ErrorKind::invalid, fmt::format("{} is in the future: it is {} now",
                                                     time_text(ms_of_lsn(wanted_)), time_text(now_ms_)));
-    ProgressBar bar("verify");
-    return plan_restore(source_.directory(), source_.catalog(), *moment,
-                        [&bar](double part) { bar.show(part); });
+    return plan_restore(source_.directory(), catalog, *moment);
 }
 
 void RestoreCommand::say_moment(const RestorePlan& plan, const PastKeys& keys) const {
@@ -151,7 +197,9 @@ Result<RestoreReport> RestoreCommand::write(PastKeys& keys, const RestorePlan& p
     if (is_to_file())
         return restore_into_file(
             keys, {to_, filter_, plan.functions, field_expiry_, rules_.is_dry_run, now_ms_}, show);
-    auto report = restore_into_server(keys, {target_, filter_, rules_, plan.functions}, show);
+    const size_t queue_bytes = std::min(kMostRestoreQueueBytes, memory_bytes_ / 8);
+    auto report = restore_into_server(
+        keys, {target_, filter_, rules_, plan.functions, source_.scratch(), queue_bytes}, show);
     if (!report && !rules_.is_dry_run)
         report.error().message +=
             ". The target may have a part of the keys; it is safe to run the command again";
@@ -166,15 +214,17 @@ Result<int> RestoreCommand::run(const std::vector<std::string>& arguments) {
     std::fflush(stdout);
     set_log_level(LogLevel::nothing);  // the engine logs to standard output, and the report has its findings
     allow_many_files();
+    return_large_buffers();
     const auto planned = plan();
-    if (!planned) return fail(planned.error());
+    if (!planned) return fail(with_advice(planned.error()));
     auto keys = [&] {
         ProgressBar bar("open");
         const int64_t now_ms = system_clock().wall_ms();
         const ValueTerms terms{std::min(ms_of_lsn(planned->moment), now_ms), now_ms, is_to_file()};
-        return PastKeys::open(*planned, source_.scratch(), terms, [&bar](double part) { bar.show(part); });
+        return PastKeys::open(*planned, source_.scratch(), terms, memory_bytes_,
+                              [&bar](double part) { bar.show(part); });
     }();
-    if (!keys) return fail(keys.error());
+    if (!keys) return fail(with_advice(keys.error()));
     say_moment(*planned, *keys);
     const auto report = write(*keys, *planned);
     if (!report) return fail(report.error());
@@ -184,7 +234,9 @@ Result<int> RestoreCommand::run(const std::vector<std::string>& arguments) {
     for (const std::string& loss : losses) fmt::print("Keys may be missing or outdated: {}\n", loss);
     if (!losses.empty() && rules_.deletes_others) fmt::print("So no other keys are deleted\n");
     if (rules_.is_dry_run) fmt::print("Nothing was changed (--dry-run)\n");
-    return losses.empty() && report->damaged.count == 0 && report->refused.count == 0 ? 0 : kExitDamaged;
+    const bool is_whole =
+        !has_skipped_ && losses.empty() && report->damaged.count == 0 && report->refused.count == 0;
+    return is_whole ? 0 : kExitDamaged;
 }
 
 }  // namespace
