@@ -146,7 +146,13 @@ class Monitoring(unittest.TestCase):
         browser.wait_for("document.querySelectorAll('.node dl').length === 3")
         browser.run("document.getElementById('find-keys').click()")
         browser.wait_for("document.querySelectorAll('#keys tbody tr').length === 6")
+        browser.run("document.getElementById('find-hot').click()")
+        for node in cluster.nodes:
+            cluster.wait_for("it tracks hot keys", lambda node=node: node.call("HOTKEYS", "GET"))
+        first.call("SET", HOSTILE[0], "<b>bold</b>")
+        browser.wait_for("document.querySelectorAll('#hot tbody tr').length === 2")
         # Clients' text is text, wherever it shows.
+        self.assertIn(HOSTILE[0], browser.run("document.getElementById('hot').innerText"))
         shown = browser.run("document.getElementById('keys').innerText")
         for word in (HOSTILE[0], HOSTILE[1], "a\\u{202e}gnp.exe", "\\x00\\xff\\x0d\\x0aX: y", "{{token}}"):
             self.assertIn(word, shown)
