@@ -105,6 +105,50 @@ struct Store::Impl::Merges final : MergedIndex {
 
     void uncount(const TableEntry& entry) override { im.uncount(entry); }
 
+    Census take_census(ShardId shard, SpaceId db) override {
+        DbSpace& space = im.make_space(db);
+        const Part& part = space.parts[shard];
+        Census census{{-part.keys.get(), -part.expires.get(), -part.expires_by_fields.get()}, {}};
+        const auto count = [&](IndexEntry entry, HashIndex::Place) {
+            if (entry.is_cold()) return census.cold.push_back(entry.address());
+            if (const Record* const record = entry.record(); !is_table_backed(record))
+                census.uncounted.add(record->type(), record->value(), record->expire_at_ms());
+        };
+        for (unsigned slot = shard * kSlotsPerShard; slot < (shard + 1U) * kSlotsPerShard; ++slot)
+            for (uint64_t position = 0; position < HashIndex::kEndPosition;)
+                position = space.tables[slot].walk(position, count);
+        return census;
+    }
+
+    void add_counts(ShardId shard, SpaceId db, const KeyCounts& change) override {
+        Part& part = im.make_space(db).parts[shard];
+        part.keys.add(change.keys);
+        part.expires.add(change.expires);
+        part.expires_by_fields.add(change.expires_by_fields);
+    }
+
+    void log_copies_again(std::span<const TableRange> ranges) override {
+        if (!ranges.empty()) log_table_backed(shard_of(ranges.front().first.slot), ranges);
+    }
+
+    /// A table-backed record may be the only copy of a lost entry, and would vanish when it is unloaded.
+    /// Shard locked; any thread.
+    void log_table_backed(ShardId shard, std::span<const TableRange> ranges) {
+        WriteBatch own_batch;
+        for (const SpaceId db : spaces()) {
+            for (unsigned i = 0; i < kSlotsPerShard; ++i) {
+                const auto slot = static_cast<SlotId>(shard * kSlotsPerShard + i);
+                for (Record* const record : table_backed(db, slot)) {
+                    const KeyRef key{record->key(), hash64(record->key(), im.hash_seed), slot};
+                    if (!is_in_ranges(ranges, {slot, db, table_position(key.hash)})) continue;
+                    store.begin(own_batch, im.clock.wall_ms());
+                    store.touch_value(own_batch, db, key, record, record->value_size());
+                    store.commit(own_batch);
+                }
+            }
+        }
+    }
+
     MergeConditions conditions(bool is_disk_short) const {
         const Options::Merging merging = im.merging.load(std::memory_order_relaxed);
         const uint64_t maxmemory = im.maxmemory.load(std::memory_order_relaxed);
@@ -216,6 +260,7 @@ Result<bool> Store::merge_step(bool is_disk_short) {
     const std::unique_lock guard(merger.mutex(), std::try_to_lock);
     if (!guard.owns_lock()) return false;  // the log is being switched
     if (!merger.is_settled()) return merger.settle_step(im.merges->is_memory_exhausted());
+    if (merger.damage_step(im.logging())) return true;
     if (!im.logging()) return false;
     return merger.merge_step(conditions);
 }
@@ -232,8 +277,14 @@ Result<void> Store::merge_all(bool unloads) {
 }
 
 Result<void> Store::settle_shard(ShardId shard, const std::function<void(const RecordView&)>& on_replaced) {
-    const std::lock_guard guard(impl_->merger().mutex());
-    return impl_->merger().settle(shard, on_replaced);
+    TableMerger& merger = impl_->merger();
+    const std::lock_guard guard(merger.mutex());
+    auto settled = merger.settle(shard, on_replaced);
+    // Neither a node that is still loading nor a reader of a backup may write.
+    if (on_replaced || !impl_->admits_deltas || !merger.is_settled()) return settled;
+    while (merger.damage_step(impl_->logging())) {
+    }
+    return settled;
 }
 
 bool Store::merges_lag() const {
@@ -245,7 +296,7 @@ bool Store::tables_are_at_rest() const {
 }
 
 bool Store::has_exact_counts() const {
-    return impl_->is_loaded.load(std::memory_order_acquire) && impl_->merger().is_settled();
+    return impl_->is_loaded.load(std::memory_order_acquire) && impl_->merger().has_exact_counts();
 }
 
 bool Store::has_tables() const {
@@ -290,18 +341,8 @@ bool Store::is_table_damaged(ShardId shard) const {
 void Store::forget_table_damage(ShardId shard) {
     const auto table = impl_->tables.table(shard);
     if (table == nullptr) return;
-    // A table-backed record may be the only copy of a lost entry, and would vanish when it is unloaded.
-    WriteBatch batch;
-    for (const SpaceId db : impl_->merges->spaces()) {
-        for (unsigned i = 0; i < kSlotsPerShard; ++i) {
-            const auto slot = static_cast<SlotId>(shard * kSlotsPerShard + i);
-            for (Record* const record : impl_->merges->table_backed(db, slot)) {
-                begin(batch, impl_->clock.wall_ms());
-                touch_value(batch, db, {record->key(), 0, slot}, record, record->value_size());
-                commit(batch);
-            }
-        }
-    }
+    const TableRange everything;
+    impl_->merges->log_table_backed(shard, {&everything, 1});
     table->forget_damage();
 }
 

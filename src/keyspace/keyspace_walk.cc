@@ -2,6 +2,7 @@
 #include <memory>
 
 #include "base/glob.h"
+#include "engine/tier/table_address.h"
 #include "keyspace/keyspace.h"
 
 namespace torc {
@@ -14,7 +15,9 @@ uint64_t StoreKeyspace::size() const {
     run_.locks.widen_to_all();
     uint64_t keys = 0;
     for (unsigned slot = 0; slot < kSlots; ++slot)
-        store.walk_slot(physical_, static_cast<SlotId>(slot), [&](Record*, LogAddress) { ++keys; });
+        store.walk_slot(physical_, static_cast<SlotId>(slot), [&](const Record* record, LogAddress address) {
+            keys += record != nullptr || !table_address::is_unreadable(address) ? 1 : 0;
+        });
     return keys;
 }
 

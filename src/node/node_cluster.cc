@@ -9,6 +9,7 @@
 #include "control/control_plane.h"
 #include "keyspace/cells/cell_loader.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/entries/damaged_copy.h"
 #include "node/cleanup/former_self.h"
 #include "node/coordinator.h"
 #include "node/core/worker_core.h"
@@ -67,7 +68,9 @@ Result<void> Node::open_cluster() {
     if (auto applied = apply_key_policies(); !applied) return applied;
     if (const auto policies = core_->cluster->key_policies())
         core_->cluster->placement.set(policies->replication_factors());
-    parts_->table_hook = std::make_unique<CellTableHook>(core_->cluster->placement);
+    parts_->table_hook = std::make_unique<CellTableHook>(core_->cluster->placement, [this](ShardId shard) {
+        uncount_lost_cells({*core_->store, *core_->cluster}, shard);
+    });
     core_->store->set_table_hook(parts_->table_hook.get());
     config.on_change("key-policy", [this] { return apply_key_policies(); });
     parts_->round_file = std::make_unique<RoundFile>(*core_);

@@ -186,12 +186,18 @@ class Tables(SingleServerCase):
         client = self.crash()
         for _ in range(2):
             replies = dict(zip(model.names, client.pipeline([("GET", name) for name in model.names])))
-            damaged = [name for name, reply in replies.items() if reply != model.values[name]]
+            damaged = [name for name, reply in replies.items() if reply != model.values.get(name)]
             self.assertTrue(0 < len(damaged) < 250, len(damaged))
             self.assertEqual({getattr(replies[name], "code", None) for name in damaged}, {"CORRUPT"})
             self.assertEqual(client.call("SET", damaged[0], model.values[damaged[0]]), b"OK")
+            client.call("DEL", damaged[1])
+            del model.values[damaged[1]]
+            readable = len(model.values) - len(damaged[2:])
+            self.assertEqual(client.call("DBSIZE"), readable)
+            client = self.crash()
+            self.assertEqual(client.call("DBSIZE"), readable)
             merge(self.node)
-        checked(client.pipeline([("SET", name, model.values[name]) for name in damaged]))
+        checked(client.pipeline([("SET", name, model.values[name]) for name in damaged[2:]]))
         model.expect_values(self.crash())
 
     def test_all_shards_have_tables_with_few_file_descriptors(self):

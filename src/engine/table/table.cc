@@ -98,7 +98,7 @@ int64_t Table::footer_memory() const {
     return static_cast<int64_t>(allocation_size(sizeof(Table)) +
                                 allocation_size(footer_.runs.size() * sizeof(TableRun)) +
                                 footer_.parts.size() * (sizeof(TablePart) + sizeof(void*)) +
-                                footer_.damage.size() * sizeof(TableRange));
+                                footer_.damage.size() * sizeof(TableRange) + footer_.losses.memory_bytes());
 }
 
 const TableRun* Table::run(SlotId slot, SpaceId space) const {

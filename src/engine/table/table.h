@@ -32,7 +32,8 @@ struct TableLookup {
     /// `damaged`: the key may have been in a block that is lost.
     enum class State : uint8_t { absent, found, damaged };
     State state = State::absent;
-    TableEntry entry = {};  // if found; views the TableBuffer
+    TableEntry entry = {};          // if found; views the TableBuffer
+    bool is_block_damaged = false;  // in this file, and not in an earlier table
 };
 
 class Table {

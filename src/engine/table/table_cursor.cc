@@ -22,6 +22,20 @@ void TableCursor::seek(const TableRange& range) {
     next_entry_ = 0;
     damage_.clear();
     for (const TableRange& lost : table_->footer().damage) note_damage(lost);
+    marked_ = damage_.size();
+}
+
+Result<TableLosses> TableCursor::losses() const {
+    TableLosses losses = table_->footer().losses;
+    // Ranges without a filter must not come under that of a block nearby.
+    if (losses.filters.empty())
+        for (const TableRange& lost : table_->footer().damage) losses.filters.push_back({lost, {}});
+    for (const TableRange& block : damaged_blocks()) {
+        const auto index = table_->index_of(table_->part_at(block.first).value_or(0));
+        if (!index) return fail(index.error());
+        losses.add_block(block, (*index)->filter_bits());
+    }
+    return losses;
 }
 
 Result<const TableEntry*> TableCursor::next() {

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,10 @@ class TableCursor {
     /// The parts of the range in which entries are missing: all that the table has marked, and the damaged
     /// blocks that next() has passed. A merge must give them to TableWriter::add_damage().
     const std::vector<TableRange>& damage() const { return damage_; }
+    /// Those of damage() that the table hasn't marked.
+    std::span<const TableRange> damaged_blocks() const { return std::span(damage_).subspan(marked_); }
+    /// The table's losses, with the damaged blocks added.
+    Result<TableLosses> losses() const;
     /// Where the block of the last entry lies in the file: a measure of progress.
     uint64_t block_offset() const { return block_offset_; }
 
@@ -53,6 +58,7 @@ class TableCursor {
     std::vector<TableEntry> entries_;  // of the current block, in raw_
     size_t next_entry_ = 0;
     std::vector<TableRange> damage_;
+    size_t marked_ = 0;  // how many of those come from the footer
 };
 
 /// Hands out each due time of a table once. It needs 24 bytes for each part of the table.

@@ -80,6 +80,17 @@ TableRange read_table_range(ByteReader& from) {
     return {first, read_table_point(from)};
 }
 
+void append_lost_filter(std::string& to, const TableLosses::Filter& filter) {
+    append_table_range(to, filter.span);
+    append_varint(to, filter.bits.size());
+    to.append(filter.bits);
+}
+
+TableLosses::Filter read_lost_filter(ByteReader& from) {
+    const TableRange span = read_table_range(from);
+    return {span, std::string(from.text())};
+}
+
 template <class Item>
 void append_footer_list(std::string& to, const std::vector<Item>& items,
                         void (*append)(std::string&, const Item&)) {
@@ -140,7 +151,7 @@ bool has_sound_damage(const TableFooter& footer) {
             return false;
         last = &range;
     }
-    return true;
+    return std::ranges::is_sorted(footer.losses.replaced);
 }
 
 }  // namespace
@@ -167,6 +178,9 @@ std::string encode_table_footer(const TableFooter& footer, std::string_view anne
     append_footer_list(bytes, footer.damage, append_table_range);
     append_varint(bytes, annex.size());
     bytes.append(annex);
+    if (footer.losses.filters.empty() && footer.losses.replaced.empty()) return bytes;
+    append_footer_list(bytes, footer.losses.filters, append_lost_filter);
+    append_footer_list(bytes, footer.losses.replaced, append_table_point);
     return bytes;
 }
 
@@ -182,6 +196,10 @@ std::optional<TableFooter> decode_table_footer(std::string_view bytes, uint64_t 
     footer.parts = read_footer_list(from, read_table_part);
     footer.damage = read_footer_list(from, read_table_range);
     const std::string_view kept = from.text();
+    if (from.ok() && !from.at_end()) {
+        footer.losses.filters = read_footer_list(from, read_lost_filter);
+        footer.losses.replaced = read_footer_list(from, read_table_point);
+    }
     if (!from.ok() || !from.at_end() || footer.shard >= kShards ||
         footer.largest_raw_block > kLargestRawTableBlock)
         return std::nullopt;

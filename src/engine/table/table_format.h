@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "engine/table/table_entry.h"
+#include "engine/table/table_losses.h"
 
 namespace torc {
 
@@ -64,6 +65,7 @@ struct TableFooter {
     std::vector<TablePart> parts;    // in order
     /// Ranges in which earlier tables lost entries. In order and disjoint; each lies within one slot.
     std::vector<TableRange> damage;
+    TableLosses losses;  // within those ranges
 };
 
 /// `annex`: bytes that the table keeps for its owner.

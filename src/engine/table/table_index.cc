@@ -78,6 +78,22 @@ bool TableIndex::may_contain(uint64_t filter_key) const {
            });
 }
 
+std::string TableIndex::filter_bits() const {
+    std::string bits;
+    for (size_t i = 0; i < filter_words_; ++i) append_le(bits, word(i));
+    return bits;
+}
+
+bool TableIndex::passes(std::string_view filter_bits, uint64_t filter_key) {
+    const size_t words = filter_bits.size() / 8;
+    return words < kFilterLineWords ||
+           for_filter_bits(
+               filter_key, words,
+               [&](size_t i, uint64_t mask) {
+                   return (load_le<uint64_t>(filter_bits.data() + 8 * i) & mask) != 0;
+               });
+}
+
 int64_t TableIndex::memory_bytes() const {
     return static_cast<int64_t>(allocation_size(sizeof(TableIndex)) + allocation_size(head_.size() * 8) +
                                 allocation_size(tail_.size() * 8));

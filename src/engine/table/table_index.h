@@ -31,6 +31,9 @@ class TableIndex {
     uint64_t prefix(size_t block) const { return table_prefix(word(filter_words_ + block)); }
     uint64_t offset(size_t block) const { return word(filter_words_ + block) & (kLargestTableBytes - 1); }
     bool may_contain(uint64_t filter_key) const;
+    /// A copy of the filter, and the test of a key against such a copy.
+    std::string filter_bits() const;
+    static bool passes(std::string_view filter_bits, uint64_t filter_key);
     int64_t memory_bytes() const;
 
   private:

@@ -74,8 +74,7 @@ Table::Block Table::block_in_run(const TableRun& run, size_t part, const TableIn
 }
 
 bool Table::is_marked_damaged(const TablePoint& point) const {
-    const auto found = std::ranges::lower_bound(footer_.damage, point, {}, &TableRange::last);
-    return found != footer_.damage.end() && found->contains(point);
+    return is_in_ranges(footer_.damage, point) && footer_.losses.may_include(point);
 }
 
 TableLookup Table::not_found(const TablePoint& point) const {
@@ -123,7 +122,8 @@ Result<TableLookup> Table::find(SpaceId space, const KeyRef& key, TableBuffer& b
     const auto block = candidate(*part, **index, point);
     if (!block) return not_found(point);
     if (auto done = read(block->offset, block->bytes, buffer.stored); !done) return fail(done.error());
-    return search(*block, space, key, buffer).value_or(TableLookup{.state = TableLookup::State::damaged});
+    return search(*block, space, key, buffer)
+        .value_or(TableLookup{.state = TableLookup::State::damaged, .is_block_damaged = true});
 }
 
 std::optional<TableLookup> Table::try_find(SpaceId space, const KeyRef& key, TableBuffer& buffer) const {

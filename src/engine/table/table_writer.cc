@@ -85,6 +85,12 @@ void TableWriter::add_damage(const TableRange& range) {
     footer_.damage.push_back(range);
 }
 
+void TableWriter::set_losses(TableLosses losses, std::span<const TablePoint> replaced) {
+    normalize_ranges(footer_.damage);
+    footer_.losses = std::move(losses);
+    footer_.losses.add_replaced(replaced, footer_.damage);
+}
+
 bool TableWriter::ends_block(const TablePoint& point, size_t entry_bytes) const {
     if (block_.empty()) return false;
     if (point.slot != last_point_.slot || point.space != last_point_.space) return true;

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -44,6 +45,9 @@ class TableWriter {
     Result<void> copy(const TableCursor& cursor, int64_t due_ms, uint8_t due_kind = 0);
     /// Keys in this range of one slot that the table lacks are reported as damaged. At any time.
     void add_damage(const TableRange& range);
+    /// Limits the damage to the keys that may be lost. Those at the points `replaced` are not. After the last
+    /// add_damage().
+    void set_losses(TableLosses losses, std::span<const TablePoint> replaced);
     /// The size of the file so far, with the bytes that wait to be written.
     uint64_t bytes() const { return written_ + output_.size(); }
 

@@ -4,16 +4,34 @@
 
 #include <cstdint>
 #include <span>
+#include <string_view>
 #include <vector>
 
 #include "engine/format/address.h"
+#include "engine/format/key_ttl.h"
 #include "engine/index/shard_lock.h"
 #include "engine/table/table_entry.h"
 
 namespace torc {
 
+/// One shard's counts of keys in one space, or a change of them.
+struct KeyCounts {
+    int64_t keys = 0, expires = 0, expires_by_fields = 0;
+
+    void add(ValueType type, std::string_view value, int64_t expire_at_ms) {
+        ++keys;
+        expires += expire_at_ms != kNoExpiry ? 1 : 0;
+        expires_by_fields += torc::expires_by_fields(type, value, expire_at_ms) ? 1 : 0;
+    }
+};
+
 class MergedIndex {
   public:
+    /// One shard's share of the index in one space, without table-backed records.
+    struct Census {
+        KeyCounts uncounted;  // its records in RAM, minus the shard's present counts
+        std::vector<LogAddress> cold;
+    };
     /// One shard's share of the index, without table-backed records. Empty if unchanged since a merge.
     struct Load {
         uint64_t entries = 0;
@@ -40,6 +58,10 @@ class MergedIndex {
     virtual bool purge_wheel(ShardId shard) = 0;
     /// Takes an entry of the table out of the counts of keys.
     virtual void uncount(const TableEntry& entry) = 0;
+    virtual Census take_census(ShardId shard, SpaceId space) = 0;
+    virtual void add_counts(ShardId shard, SpaceId space, const KeyCounts& change) = 0;
+    /// Logs the table-backed records in these ranges of one shard, which are in order and disjoint.
+    virtual void log_copies_again(std::span<const TableRange> ranges) = 0;
 };
 
 }  // namespace torc

@@ -124,14 +124,24 @@ Result<uint64_t> ShardMerge::write_logged() {
     return cost_of(entry);
 }
 
-Result<void> ShardMerge::finish() {
-    if (cursor_ && !old_->forgets_damage()) {
-        for (const TableRange& lost : cursor_->damage()) {
-            if (lost.first.space == lost.last.space && flushed_[database_of(lost.first.space)]) continue;
-            old_->note_damage();
+Result<void> ShardMerge::pass_damage_on() {
+    if (!cursor_ || cursor_->damage().empty()) return {};
+    for (const TableRange& block : cursor_->damaged_blocks()) old_->note_damaged_block(block.first);
+    if (old_->forgets_damage()) return {};
+    for (const TableRange& lost : cursor_->damage())
+        if (lost.first.space != lost.last.space || !flushed_[database_of(lost.first.space)])
             writer_->add_damage(lost);
-        }
-    }
+    auto losses = cursor_->losses();
+    if (!losses) return fail(losses.error());
+    std::vector<TablePoint> replaced;
+    replaced.reserve(superseded_->size());
+    for (const KeyId& key : superseded_->list()) replaced.push_back(key.point_in(shard()));
+    writer_->set_losses(std::move(*losses), replaced);
+    return {};
+}
+
+Result<void> ShardMerge::finish() {
+    if (auto passed = pass_damage_on(); !passed) return passed;
     const auto bytes =
         writer_->finish(listing_.watermark, summary_ == nullptr ? std::string() : summary_->finish());
     if (!bytes) return fail(bytes.error());

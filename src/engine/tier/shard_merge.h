@@ -57,6 +57,7 @@ class ShardMerge {
     Result<uint64_t> write_old();
     Result<uint64_t> write_logged();
     int64_t due_ms_of(const TableEntry& entry);
+    Result<void> pass_damage_on();
     Result<void> finish();
 
     const Context context_;

@@ -22,7 +22,7 @@ ShardSettling::ShardSettling(MergedIndex& index, TableSet& tables, ShardId shard
 }
 
 TablePoint ShardSettling::point_of(const KeyId& key) const {
-    return {key.slot_in(shard_), key.space(), table_position(key.hash())};
+    return key.point_in(shard_);
 }
 
 std::span<const KeyId> ShardSettling::keys_of_next_block() const {

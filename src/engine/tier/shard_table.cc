@@ -14,8 +14,12 @@ constexpr size_t kKeptLookupBytes = size_t{64} * 1024;  // by each thread's buff
 }  // namespace
 
 ShardTable::ShardTable(std::shared_ptr<TableFiles> files, std::shared_ptr<const Table> file,
-                       const ManifestTable& listing, uint64_t generation)
-    : files_(std::move(files)), file_(std::move(file)), listing_(listing), generation_(generation) {
+                       const ManifestTable& listing, uint64_t generation, RecountRequests recount_requests)
+    : files_(std::move(files)),
+      file_(std::move(file)),
+      listing_(listing),
+      generation_(generation),
+      recount_requests_(std::move(recount_requests)) {
     if (file_ == nullptr) {
         databases_.set();
         is_damaged_ = true;
@@ -71,13 +75,13 @@ Result<StoredRecord> ShardTable::find(SpaceId space, const KeyRef& key, bool may
         if (!cached) return fail(ErrorKind::busy, "not cached");
         found = *cached;
     }
+    if (found.is_block_damaged) note_damaged_block({key.slot, space, table_position(key.hash)});
     StoredRecord result;
     if (found.state == TableLookup::State::found) {
         result = stored(found.entry);
     } else if (found.state == TableLookup::State::absent || forgets_damage()) {
         result = absent(space, key);
     } else {
-        note_damage();
         result = stored({.space = space, .key = key, .value_damaged = true});
         result.is_in_lost_block = true;
     }
@@ -104,9 +108,8 @@ Result<bool> ShardTable::read(const TableRange& range, const Visit& visit) const
         if (point >= range.first) visit(**entry, table_address::of_walk(generation_, point, number));
         number = std::min(number + 1, table_address::kUnreadable - 1);
     }
-    if (cursor.damage().empty() || forgets_damage()) return true;
-    note_damage();
-    return false;
+    for (const TableRange& block : cursor.damaged_blocks()) note_damaged_block(block.first);
+    return cursor.damage().empty() || forgets_damage();
 }
 
 StoredRecord ShardTable::stored(const TableEntry& entry) const {
@@ -140,7 +143,25 @@ RecordView view_of(const TableEntry& entry, Lsn watermark) {
             .value_damaged = entry.value_damaged};
 }
 
+void ShardTable::note_damaged_block(const TablePoint& within) const {
+    note_damage();
+    const std::lock_guard guard(damage_mutex_);
+    if (!is_in_ranges(counted_damage_, within)) want_recount();
+}
+
+void ShardTable::want_recount() const {
+    if (!wants_recount_.exchange(true)) recount_requests_->fetch_add(1);
+}
+
+void ShardTable::set_counted_damage(std::vector<TableRange> ranges) const {
+    if (ranges != file_->footer().damage) note_damage();
+    const std::lock_guard guard(damage_mutex_);
+    counted_damage_ = std::move(ranges);
+}
+
 void ShardTable::note_damage() const {
+    has_damaged_block_ = true;
+    want_rewrite();
     if (!is_damaged_.exchange(true, std::memory_order_relaxed))
         log_warning("{} has a damaged block: reads of the keys in its range fail. See `torc check`",
                     files_->path_of(listing_.id));

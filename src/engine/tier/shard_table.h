@@ -21,9 +21,12 @@ namespace torc {
 
 class ShardTable {
   public:
+    /// Counts the calls of want_recount() of all tables of a store.
+    using RecountRequests = std::shared_ptr<std::atomic<uint64_t>>;
+
     /// A null `file` stands for one that is missing or unreadable: any key of the shard may have been in it.
     ShardTable(std::shared_ptr<TableFiles> files, std::shared_ptr<const Table> file,
-               const ManifestTable& listing, uint64_t generation);
+               const ManifestTable& listing, uint64_t generation, RecountRequests recount_requests);
 
     const std::shared_ptr<const Table>& file() const { return file_; }
     const ManifestTable& listing() const { return listing_; }
@@ -45,7 +48,15 @@ class ShardTable {
     StoredRecord stored(const TableEntry& entry) const;
 
     bool is_damaged() const { return is_damaged_.load(std::memory_order_relaxed) && !forgets_damage(); }
-    void note_damage() const;
+    /// Makes a recount and a rewrite due, unless the last recount has already left the block out.
+    void note_damaged_block(const TablePoint& within) const;
+    /// True once a block of this very file was found damaged, so that its footer counts lost entries.
+    bool has_damaged_block() const { return has_damaged_block_.load(); }
+    bool wants_recount() const { return wants_recount_.load(); }
+    void want_recount() const;
+    void begin_recount() const { wants_recount_.store(false); }
+    /// `ranges` in order and disjoint.
+    void set_counted_damage(std::vector<TableRange> ranges) const;
     bool forgets_damage() const { return forgets_damage_.load(std::memory_order_relaxed); }
     void forget_damage() const { forgets_damage_.store(true, std::memory_order_relaxed); }
     bool wants_rewrite() const { return wants_rewrite_.load(std::memory_order_relaxed) || forgets_damage(); }
@@ -63,16 +74,21 @@ class ShardTable {
 
     static uint64_t miss_of(SpaceId space, const KeyRef& key);
     StoredRecord absent(SpaceId space, const KeyRef& key) const;
+    void note_damage() const;
     void update_next_due() const;
 
     const std::shared_ptr<TableFiles> files_;  // outlives file_
     const std::shared_ptr<const Table> file_;
     const ManifestTable listing_;
     const uint64_t generation_;
+    const RecountRequests recount_requests_;
     std::bitset<kPagesOf> databases_;
 
     mutable std::array<std::atomic<uint64_t>, kMisses> misses_{};  // recent false positives of the filter
     mutable std::atomic<bool> is_damaged_{false}, forgets_damage_{false}, wants_rewrite_{false};
+    mutable std::atomic<bool> has_damaged_block_{false}, wants_recount_{false};
+    mutable std::mutex damage_mutex_;  // of the next one
+    mutable std::vector<TableRange> counted_damage_;
 
     mutable std::mutex due_mutex_;  // of the next two
     mutable std::optional<TableDueCursor> due_;

@@ -12,6 +12,7 @@
 
 #include "base/types.h"
 #include "engine/format/space.h"
+#include "engine/table/table_entry.h"
 
 namespace torc {
 
@@ -31,6 +32,7 @@ class KeyId {
     SlotId slot_in(ShardId shard) const {
         return static_cast<SlotId>(shard * kSlotsPerShard + (rest_ & 0xf));
     }
+    TablePoint point_in(ShardId shard) const { return {slot_in(shard), space(), table_position(hash())}; }
     friend bool operator==(const KeyId&, const KeyId&) = default;
 
   private:

@@ -39,6 +39,10 @@ inline bool is_of_walk(LogAddress address) {
     return address.units >> 62 == 3;
 }
 
+inline bool is_unreadable(LogAddress address) {
+    return is_of_walk(address) && (address.units >> 8 & 0xff) == kUnreadable;
+}
+
 inline bool has_generation(LogAddress address, uint64_t generation) {
     return ((address.units ^ generation) & kGenerationMask) == 0;
 }

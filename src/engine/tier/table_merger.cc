@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/log.h"
+#include "engine/tier/shard_recount.h"
+
 namespace torc {
 namespace {
 
@@ -65,6 +68,31 @@ Result<void> TableMerger::settle(ShardId shard, const ShardSettling::OnReplaced&
                 table_file_name(context_.tables.table(shard)->listing().id) + " is damaged");
 }
 
+bool TableMerger::damage_step(bool may_merge) {
+    TableSet& tables = context_.tables;
+    const uint64_t requests = tables.recount_requests();
+    if (requests == served_recount_requests_.load()) return false;
+    const auto all = tables.tables();
+    const auto found = std::ranges::find_if(
+        *all, [](const auto& table) { return table != nullptr && table->wants_recount(); });
+    if (found == all->end()) {
+        served_recount_requests_ = requests;
+        return true;
+    }
+    const ShardId shard = (*found)->listing().shard;
+    stop();
+    // After a failure the rewrite stays due, and merge_step() reports why.
+    if (may_merge && tables.table(shard)->has_damaged_block())
+        (void)merge_now({shard}, {compaction_room(free_disk_bytes())});
+    tables.table(shard)->begin_recount();
+    if (const auto counted = recount_damaged_shard(context_.segments, context_.index, tables, shard);
+        !counted)
+        log_warning("The counts of shard {} may include lost keys: {}", shard, counted.error().message);
+    if (context_.hook != nullptr) context_.hook->on_lost_entries(shard);
+    if (may_merge) context_.log.flush();  // the copies that the recount has saved
+    return true;
+}
+
 // ---- choosing
 
 ShardLoad TableMerger::load_of(ShardId shard, std::span<const SpaceId> spaces) {
@@ -111,15 +139,22 @@ uint64_t TableMerger::least_spare_bytes() const {
     return std::min(segment_bytes_ / 16, kMostSpareDiskBytes);
 }
 
+uint64_t TableMerger::free_disk_bytes() const {
+    return context_.tables.files().disk().free_bytes(context_.segments.directory()).value_or(UINT64_MAX / 2);
+}
+
+/// The log's space comes back only through compaction, so tables must not grow into the room that is kept for
+/// its outputs (maintenance/space_guard.h).
+uint64_t TableMerger::compaction_room(uint64_t free_bytes) const {
+    return std::min(segment_bytes_, (context_.segments.total_bytes() + free_bytes) / 8);
+}
+
 /// Starts a job if one is due and none runs.
 void TableMerger::plan(MergeConditions conditions, int64_t now_ns) {
     surveyed_at_ns_ = now_ns;
-    TableFiles& files = context_.tables.files();
-    files.remove_retired();
-    // The log's space comes back only through compaction, so tables must not grow into the room that is kept
-    // for its outputs (maintenance/space_guard.h).
-    const uint64_t free = files.disk().free_bytes(context_.segments.directory()).value_or(UINT64_MAX / 2);
-    const uint64_t floor = std::min(segment_bytes_, (context_.segments.total_bytes() + free) / 8);
+    context_.tables.files().remove_retired();
+    const uint64_t free = free_disk_bytes();
+    const uint64_t floor = compaction_room(free);
     conditions.has_room_to_grow = free >= floor + floor / 4;
 
     std::vector<ShardLoad> loads = survey();
@@ -195,8 +230,13 @@ Result<void> TableMerger::merge_all(Scope scope) {
         if (!load.is_excluded && (scope == Scope::tables ? load.has_table : has_changed))
             shards.push_back(static_cast<ShardId>(shard));
     }
+    return merge_now(std::move(shards), {least_spare_bytes(), scope == Scope::tables});
+}
+
+/// No job may be running.
+Result<void> TableMerger::merge_now(std::vector<ShardId> shards, const MergeJob::Terms& terms) {
     while (!shards.empty()) {
-        job_.emplace(context_, shards, MergeJob::Terms{least_spare_bytes(), scope == Scope::tables});
+        job_.emplace(context_, shards, terms);
         const uint64_t before = merges_.load(std::memory_order_relaxed);
         while (job_) {
             if (auto stepped = job_step(); !stepped) {

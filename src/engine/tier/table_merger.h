@@ -32,6 +32,9 @@ class TableMerger {
     Result<bool> settle_step(bool is_memory_exhausted);
     /// As Store::settle_shard().
     Result<void> settle(ShardId shard, const ShardSettling::OnReplaced& on_replaced);
+    /// Deals with one table that has a damaged block: rewrites it if `may_merge`, so that a start knows the
+    /// damage too, and then recounts its shard. Returns false if none needs it. The shards must be settled.
+    bool damage_step(bool may_merge);
     /// Does a bounded part of a merge that is due. Returns false when there is nothing to do now. The shards
     /// must be settled, and the log on. It sets `is_idle` by itself if the log doesn't grow.
     Result<bool> merge_step(MergeConditions conditions);
@@ -44,6 +47,9 @@ class TableMerger {
     void stop();
 
     bool is_settled() const { return unsettled_count_.load(std::memory_order_acquire) == 0; }
+    bool has_exact_counts() const {
+        return is_settled() && served_recount_requests_.load() == context_.tables.recount_requests();
+    }
     bool lags() const { return lags_.load(std::memory_order_relaxed); }
     bool is_at_rest() const { return is_at_rest_.load(std::memory_order_relaxed); }
     void add_stats(TableStats& stats) const;
@@ -54,6 +60,9 @@ class TableMerger {
     ShardLoad load_of(ShardId shard, std::span<const SpaceId> spaces);
     void plan(MergeConditions conditions, int64_t now_ns);
     uint64_t least_spare_bytes() const;
+    uint64_t free_disk_bytes() const;
+    uint64_t compaction_room(uint64_t free_bytes) const;
+    Result<void> merge_now(std::vector<ShardId> shards, const MergeJob::Terms& terms);
     Result<void> job_step();
     void end_job();
 
@@ -75,6 +84,7 @@ class TableMerger {
     bool has_merged_under_load_ = false;  // since the tables were last at rest
 
     std::atomic<unsigned> unsettled_count_{0};
+    std::atomic<uint64_t> served_recount_requests_{0};
     std::atomic<bool> lags_{false}, is_at_rest_{false};
     std::atomic<uint64_t> merges_{0}, failed_merges_{0}, bytes_written_{0};
 };

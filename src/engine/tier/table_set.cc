@@ -30,7 +30,8 @@ Result<void> TableSet::open(Disk& disk, TableFiles::Options options, std::span<c
             return fail(file.error());
         if (!file)
             report.messages.push_back(file.error().message + "; reads of the keys of its shard will fail");
-        const auto table = std::make_shared<ShardTable>(files_, file.value_or(nullptr), listing, 1);
+        const auto table =
+            std::make_shared<ShardTable>(files_, file.value_or(nullptr), listing, 1, recount_requests_);
         if (table->is_damaged()) ++report.unreadable_ranges;
         tiers_[listing.shard].table = (*tables)[listing.shard] = table;
         generations_[listing.shard] = table->generation();
@@ -69,11 +70,12 @@ void TableSet::thaw(ShardTier& tier, const SupersededKeys& kept) {
 
 void TableSet::install(ShardTier& tier, std::shared_ptr<const Table> file, const ManifestTable& listing) {
     const std::shared_ptr<const ShardTable> old = std::move(tier.table);
-    tier.table =
-        std::make_shared<ShardTable>(files_, std::move(file), listing, old ? old->generation() + 1 : 1);
+    tier.table = std::make_shared<ShardTable>(files_, std::move(file), listing,
+                                              old ? old->generation() + 1 : 1, recount_requests_);
     if (old != nullptr && old->file() != nullptr) old->file()->retire();
     // The merge may have passed the damage before it was forgotten.
     if (old != nullptr && old->forgets_damage() && tier.table->is_damaged()) tier.table->forget_damage();
+    if (old != nullptr && old->has_damaged_block()) tier.table->want_recount();
     // Copied outside the mutex: only the thread that merges replaces the list.
     std::shared_ptr<const Tables> before = tables();
     const auto after = std::make_shared<Tables>(*before);

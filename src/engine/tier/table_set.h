@@ -64,6 +64,9 @@ class TableSet {
     /// Call it after taking or repeating due times of the shard's table.
     void update_next_due(ShardId shard);
 
+    /// Grows whenever a table comes to want a recount.
+    uint64_t recount_requests() const { return recount_requests_->load(); }
+
     /// The lowest watermark of the merges that run; UINT64_MAX: none does.
     std::atomic<Lsn> merging_since{UINT64_MAX};
 
@@ -72,6 +75,7 @@ class TableSet {
     /// Points to the store's count until this is destroyed. A reader may keep its table longer.
     std::shared_ptr<std::atomic<std::atomic<int64_t>*>> used_bytes_;
     std::atomic<int64_t> superseded_bytes_{0};
+    const ShardTable::RecountRequests recount_requests_ = std::make_shared<std::atomic<uint64_t>>(0);
     std::shared_ptr<TableFiles> files_;
     std::vector<ShardTier> tiers_;
     mutable TableWindows windows_;

@@ -232,7 +232,7 @@ void CellStore::erase(WriteBatch& batch, const KeyRef& key, Record* record) {
 bool CellStore::lose(WriteBatch& batch, const KeyRef& key, LogAddress address, const StoredRecord& damaged) {
     if (!store_.erase_cold(batch, 0, key, address, damaged, Store::Removal::deleted)) return false;
     const CellFacts before = facts_of_damaged(key, damaged.value_length);
-    account(key, &before, nullptr);
+    if (!damaged.is_in_lost_block) account(key, &before, nullptr);  // the counts leave such keys out
     if (CellObserver* const told = observer()) told->on_change(key, {}, {});
     cluster_.forest_of(cluster_.placement.copies(key.bytes)).spoil(key.slot, key.bytes);
     return true;

@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -71,11 +72,14 @@ inline bool is_due_time_of_tombstone(int64_t at_ms) {
 /// Gives each new table its summary and its due times.
 class CellTableHook final : public TableHook {
   public:
-    explicit CellTableHook(const KeyPlacement& placement) : placement_(placement) {}
+    CellTableHook(const KeyPlacement& placement, std::function<void(ShardId)> recount)
+        : placement_(placement), recount_(std::move(recount)) {}
     std::unique_ptr<Builder> begin(ShardId shard) override;
+    void on_lost_entries(ShardId shard) override { recount_(shard); }
 
   private:
     const KeyPlacement& placement_;
+    const std::function<void(ShardId)> recount_;
 };
 
 }  // namespace torc

@@ -62,8 +62,8 @@ void give_up_group(CellStore& cells, WriteBatch& batch, GroupId id, ShardId shar
 }
 
 /// Sets the shard's counts and trees from its readable cells. Returns false, with no change, if the disk
-/// fails.
-bool recount_shard(CellStore& cells, ShardId shard, std::vector<std::string>& lacking_pages) {
+/// fails. Reads all pages too, unless `lacking_pages` is null.
+bool recount_shard(CellStore& cells, ShardId shard, std::vector<std::string>* lacking_pages) {
     Store& store = cells.store();
     ShardTally tally(cells.cluster().placement);
     std::vector<std::pair<std::string, size_t>> damaged;
@@ -72,8 +72,9 @@ bool recount_shard(CellStore& cells, ShardId shard, std::vector<std::string>& la
         const auto slot = static_cast<SlotId>(number);
         const auto add = [&](std::string_view name, const CellView& cell) {
             tally.add(slot, name, cell);
-            if (is_paged_cell(cell.bytes()) && !has_sound_pages(store, slot, cell.bytes()))
-                lacking_pages.emplace_back(name);
+            if (lacking_pages != nullptr && is_paged_cell(cell.bytes()) &&
+                !has_sound_pages(store, slot, cell.bytes()))
+                lacking_pages->emplace_back(name);
         };
         store.walk_slot(0, slot, [&](Record* record, LogAddress address) {
             if (record != nullptr) return add(record->key(), CellView::of_valid(record->value()));
@@ -119,12 +120,18 @@ void give_up_if_damaged(CellStore cells, std::string_view name, int64_t now_ms) 
     store.commit(batch);
 }
 
+void uncount_lost_cells(CellStore cells, ShardId shard) {
+    const std::lock_guard guard(cells.store().shard_lock(shard));
+    if (recount_shard(cells, shard, nullptr) && cells.store().is_table_damaged(shard))
+        spoil_all_leaves(cells.cluster(), shard);
+}
+
 std::vector<std::string> forget_table_damage(CellStore cells, ShardId shard, int64_t now_ms) {
     Store& store = cells.store();
     ClusterCore& cluster = cells.cluster();
     const std::lock_guard guard(store.shard_lock(shard));
     std::vector<std::string> lacking_pages;
-    if (!recount_shard(cells, shard, lacking_pages)) return {};
+    if (!recount_shard(cells, shard, &lacking_pages)) return {};
     const auto topology = cluster.topology();
     const RingTable& ring = *topology->ring;
     if (ring.owns(cluster.self, shard) || ring.will_own(cluster.self, shard)) {

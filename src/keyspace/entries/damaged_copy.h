@@ -17,6 +17,10 @@ namespace torc {
 /// no other node owns it.
 void give_up_if_damaged(CellStore cells, std::string_view name, int64_t now_ms);
 
+/// Recounts the shard, with its lock held, after a block of its table was lost. Its trees then differ from
+/// those of every other copy. Changes nothing if the disk fails.
+void uncount_lost_cells(CellStore cells, ShardId shard);
+
 /// Makes the keys in the damaged blocks of the shard's table absent, and recounts the shard with its lock
 /// held. The shard then catches up, and its group's copy is given up if it may have had linearizable keys
 /// there. Returns the collections that have lost pages. Changes nothing if the disk fails.
