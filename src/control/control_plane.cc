@@ -392,7 +392,7 @@ bool ControlPlane::move_is_complete(const RingState& ring) const {
 /// the one who comes is gone.
 void ControlPlane::tend_move() {
     const RingState& ring = agreement_.ring();
-    if (ring.cluster_id == 0 || ring.level_switch || wish_ != 0) return;
+    if (ring.cluster_id == 0 || ring.level_switch || wish_ != 0 || stop_stranded_move(ring)) return;
     if (draining_ && !ring.move && ring.member(settings_.self.id) != nullptr) {
         wish_ = agreement_.propose(drain_step(), now().monotonic_ms);
         return;

@@ -28,6 +28,27 @@ void ControlPlane::tend_levels() {
     wish_ = agreement_.propose(*step, now_ms);
 }
 
+/// Aborts a move, or ends a drain, that a stranded shard would hold up for good. Returns false if there is
+/// none.
+bool ControlPlane::stop_stranded_move(const RingState& ring) {
+    if ((!ring.move && !draining_) || cluster_.topology()->ring->epoch() != ring.epoch) return false;
+    const std::string obstacle = obstacle_to_moving(cluster_, now().monotonic_ms);
+    if (obstacle.empty()) return false;
+    if (!ring.move) {
+        note("This node can't be drained: " + obstacle);
+        const std::lock_guard guard(mutex_);
+        status_.draining = draining_ = false;
+        return true;
+    }
+    note_once("The move is aborted: " + obstacle);
+    if (ring.move->kind != RingMove::Kind::leave) send(ring.move->subject, kJoinRefusal, obstacle);
+    RingStep step;
+    step.kind = RingStep::Kind::abort;
+    step.of_epoch = ring.epoch;
+    wish_ = agreement_.propose(step, now().monotonic_ms);
+    return true;
+}
+
 void ControlPlane::check_level_directive(const RingState& ring) {
     if (std::exchange(checked_cluster_id_, ring.cluster_id) == ring.cluster_id) return;
     if (!settings_.is_linearizable || ring.linearizable.covers_all()) return;

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "cluster/wire/wire.h"
 #include "control/control_plane.h"
+#include "control/levels/joint_move.h"
 
 namespace torc {
 namespace {
@@ -13,6 +14,7 @@ namespace {
 constexpr size_t kLongestName = 255, kLongestRefusal = 1024;
 /// Before the next one is asked: so long it may take who was asked to propose it.
 constexpr uint64_t kSeeksOfOne = 20;
+constexpr int64_t kRefusalLastsMs = 5000;
 /// Nobody to ask: said after some seconds, and then once a minute.
 constexpr uint64_t kSeeksBeforeWarning = 10, kSeeksPerWarning = 120;
 constexpr int64_t kMeetMs = 30'000, kMeetAgainMs = 1000;
@@ -115,9 +117,10 @@ void ControlPlane::on_join_request(RingStep step, const AdmissionTerms& terms) {
     // Forgotten, and not yet heard of again: nobody would listen to it.
     if (membership_->find(joiner) == nullptr) return;
     const bool is_old = link_version(joiner) < kBusVersionLinearizable;
-    const std::string obstacle = is_old && ring.has_used_levels()
-                                     ? "it runs a release that doesn't support linearizable keys"
-                                     : obstacle_to_joining(terms, ring.linearizable);
+    std::string obstacle = is_old && ring.has_used_levels()
+                               ? "it runs a release that doesn't support linearizable keys"
+                               : obstacle_to_joining(terms, ring.linearizable);
+    if (obstacle.empty()) obstacle = obstacle_to_moving(cluster_, now().monotonic_ms);
     if (!obstacle.empty()) {
         note_once(fmt::format("Node {} can't join: {}", node_name(joiner), obstacle));
         return send(joiner, kJoinRefusal, obstacle);
@@ -132,6 +135,8 @@ void ControlPlane::on_join_request(RingStep step, const AdmissionTerms& terms) {
 }
 
 void ControlPlane::on_join_refusal(NodeId from, std::string_view reason) {
+    refused_by_ = from;
+    refused_at_ms_ = now().monotonic_ms;
     if (agreement_.ring().cluster_id != 0 || reason.size() > kLongestRefusal) return;
     note_once(fmt::format("Node {} refuses to let this node join: {}", node_name(from), reason));
 }
@@ -198,7 +203,10 @@ void ControlPlane::seek_ring() {
     }
     // One after the other, so that they don't propose against each other; and not the same one for ever,
     // which may be outside the ring itself: drained, or removed.
-    const NodeId to = asked[seeks_++ / kSeeksOfOne % asked.size()];
+    NodeId to = asked[seeks_++ / kSeeksOfOne % asked.size()];
+    // Another member may not know the reason for a refusal, and would begin a move that is aborted again.
+    if (now().monotonic_ms - refused_at_ms_ < kRefusalLastsMs && std::ranges::count(asked, refused_by_) != 0)
+        to = refused_by_;
     const RequestKind kind = settings_.replaces != 0 ? RequestKind::replace : RequestKind::join;
     send_request(to, settings_.comes_back ? RequestKind::come_back : kind, settings_.self, settings_.replaces);
 }

@@ -3,11 +3,12 @@
     tables_cluster_test.py path/to/torc-server [unittest's arguments]
 """
 import os
+import subprocess
 import sys
 import time
 import unittest
 
-from cluster_harness import PATIENT, Cluster, Workplace, wait_for
+from cluster_harness import PATIENT, Cluster, Node, Workplace, wait_for
 from tables_case import OPTIONS, Model, checked, damage_largest_table, figure, merge
 
 
@@ -155,6 +156,37 @@ class Changes(Leaderless):
         self.restart(*self.nodes)
         wait_for("the third copies are dropped", lambda: self.total("hints_delivered") == self.keys // 12)
         model.expect(self.connect())
+
+    def test_a_sole_owner_with_a_damaged_block_lets_no_node_join(self):
+        self.founder_options = Linearizable.founder_options
+        model = self.form(1, "--scrub-rate", "0")
+        owner = self.nodes[0]
+        owner.terminate()
+        damage_largest_table(owner)
+        self.restart(owner)
+        joiner = Node(self.binary, self.cluster.root, "joiner", [*self.cluster.options, "--cluster-seeds", owner.bus])
+        self.addCleanup(joiner.kill)
+        joiner.start()  # nothing has read the block yet, so the move begins
+        wait_for("the join is refused", lambda: "torc check --repair" in joiner.log_end(), 30)
+        self.assertIn("The move is aborted: the only copy of slots", owner.log_end(100))
+        self.assertEqual(len(owner.ring()["members"]), 1)
+
+        client = self.connect()
+        replies = zip(model.names, client.pipeline([("GET", name) for name in model.names]))
+        lost = {name: reply.code for name, reply in replies if reply != model.values[name]}
+        self.assertEqual(set(lost.values()), {"CORRUPT"})
+        name = lost.popitem()[0]
+        client.call("SET", name, model.values[name])
+        self.assertEqual(client.call("DBSIZE"), self.keys - len(lost))
+
+        owner.terminate()
+        tool = os.path.join(os.path.dirname(self.binary), "torc")
+        subprocess.run([tool, "check", "--repair", owner.directory], check=True, capture_output=True)
+        owner.start().wait_ready()
+        self.nodes.append(joiner)
+        expected = [None if name in lost else model.values[name] for name in model.names]
+        wait_for("the node has joined", lambda: len(joiner.ring()["members"]) == 2)
+        wait_for("it has the other keys", lambda: self.own_copy(joiner, model.names) == expected)
 
     def test_a_single_server_with_tables_becomes_a_cluster(self):
         self.cluster = Cluster(self.binary, self.enterContext(Workplace("tables")))

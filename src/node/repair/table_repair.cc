@@ -12,6 +12,7 @@ namespace torc {
 namespace {
 
 constexpr int64_t kLookForDamageMs = 500;
+constexpr int64_t kStrandedByTableMs = 10 * kLookForDamageMs;
 constexpr unsigned kCollectionsPerLook = 4;
 
 }  // namespace
@@ -40,8 +41,12 @@ void TableRepair::repair(ShardId shard) {
         if (has_only_linearizable_cells(ring) || peers_.cluster.cells[shard].bytes <= 0) forget_damage(shard);
         return;
     }
-    if (under_way_.contains(shard) || std::ranges::none_of(ring.owners(shard), is_other) ||
-        std::ranges::any_of(ring.owners(shard), is_away) || !peers_.local.log_takes_more())
+    if (std::ranges::none_of(ring.owners(shard), is_other)) {
+        peers_.cluster.stranded_until_ms[shard] = peers_.clock.now_ms() + kStrandedByTableMs;
+        return;
+    }
+    if (under_way_.contains(shard) || std::ranges::any_of(ring.owners(shard), is_away) ||
+        !peers_.local.log_takes_more())
         return;
     std::unique_lock lock(peers_.local.store().shard_lock(shard), std::try_to_lock);
     if (!lock) return;

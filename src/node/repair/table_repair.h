@@ -1,7 +1,7 @@
 // Repairs a shard whose table has a damaged block. The block's keys are unknown, so the whole shard is
 // compared with all other owners, which brings them back. Until then every key in the block's range counts as
 // damaged, and not as absent, so no quorum relies on this copy. Then the damage is forgotten and the shard
-// recounted.
+// recounted. A shard without another owner is marked as stranded instead (control/levels/joint_move.h).
 //
 // Thread rule: its worker's, with no shard lock held. It serves that worker's share of the shards.
 #pragma once

@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "keyspace/entries/entry_format.h"
+#include "keyspace/keyspace.h"
 #include "node/groups/group_members.h"
 
 namespace torc {
@@ -12,6 +13,8 @@ namespace {
 /// An answer ends with the key that fills it, so it usually fits one piece.
 constexpr size_t kTransferPieceBytes = CopyReader::kLargestAnswerBytes + (size_t{64} << 10);
 constexpr int64_t kIdleTransferChannelMs = 30'000;
+/// A join is tried again after this time, since a client may have replaced the damaged key.
+constexpr int64_t kStrandedByKeyMs = 60'000;
 
 }  // namespace
 
@@ -106,9 +109,15 @@ void TransferServer::read_aside(const std::shared_ptr<Channel>& channel, std::st
         [this, &read = *channel](Result<std::string> outcome) {
             read.is_reading = false;
             if (!outcome && outcome.error().kind == ErrorKind::corrupt)
-                context_.peers.runner.check_pages(read.reader->damaged_key());
+                on_damaged_key(read.reader->damaged_key());
             answer(read, std::move(outcome));
         });
+}
+
+void TransferServer::on_damaged_key(const std::string& name) const {
+    const ShardId shard = make_key_ref(name, context_.worker.node.store->hash_seed()).shard();
+    if (context_.ring().owners(shard).size() > 1) return context_.peers.runner.check_pages(name);
+    context_.peers.cluster.stranded_until_ms[shard] = context_.now_ms() + kStrandedByKeyMs;
 }
 
 void TransferServer::answer(Channel& channel, Result<std::string> answer) {

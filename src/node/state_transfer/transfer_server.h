@@ -45,6 +45,7 @@ class TransferServer {
     bool lacks_majority(const Group& group, GroupId id, NodeId follower) const;
     Result<std::string> read_entries(GroupId group, std::string_view question) const;
     void read_aside(const std::shared_ptr<Channel>& channel, std::string_view question);
+    void on_damaged_key(const std::string& name) const;
     void answer(Channel& channel, Result<std::string> answer);
     void send_piece(Channel& channel, uint64_t offset);
     void refuse(LinkNumber link, const TransferRequest& request) const;
