@@ -38,7 +38,12 @@ bool Evictor::evicts_leaderless(ShardId shard) {
     const ClusterCore& cluster = *worker_.node.cluster;
     const bool sloppy = worker_.node.config.live.sloppy_quorum.load(std::memory_order_relaxed);
     unsigned have = 0, need = 0;
-    return !has_only_linearizable_cells(plans_.ring()) && plans_.trusts_own_copy(shard) &&
+    // Just after taking the shard, a node with a log moves keys to disk. One without has to delete them, or
+    // refuse writes. A write of the previous coordinator that is still on its way survives the deletion.
+    const bool is_in_charge =
+        plans_.trusts_own_copy(shard) || (!worker_.node.store->log_enabled() && plans_.may_expire(shard) &&
+                                          plans_.plan(shard).self == plans_.plan(shard).first);
+    return !has_only_linearizable_cells(plans_.ring()) && is_in_charge &&
            answers_for(plans_.topology(), cluster.self, shard) &&
            WriteOp::possible(plans_.plan(shard), kLevel, sloppy, have, need) &&
            !worker_.node.log_is_failing();

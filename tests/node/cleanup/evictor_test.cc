@@ -270,6 +270,16 @@ TEST_F(Evictions, WithoutALogMemoryIsKeptByDeleting) {
     EXPECT_FALSE(workers[0]->core().is_above_maxmemory());
 }
 
+TEST_F(Evictions, WithoutALogANodeThatHasJustTakenItsShardsRefusesNoWrite) {
+    begin({}, {"--appendonly", "no", "--save", ""});
+    core().unsettle_all();
+    settle_all();
+    limit(100 * 1024);
+    Connection& client = connect();
+    for (int i = 0; i < 150; ++i) ASSERT_EQ(client("SET k" + std::to_string(i) + " " + kValue), "+OK\r\n");
+    EXPECT_GT(recount(*node->core().store).tombstones, 10);
+}
+
 /// Whoever decides about the keys keeps to its own limit; and a deletion frees memory, whatever the policy.
 TEST_F(Evictions, MergesAreRefusedForMemoryOnlyWhereNothingIsEvicted) {
     begin({kB, kC}, {"--appendonly", "no", "--save", ""});
