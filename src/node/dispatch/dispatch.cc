@@ -19,7 +19,7 @@
 #include "node/dispatch/gates.h"
 #include "node/dispatch/migration.h"
 #include "node/dispatch/refusals.h"
-#include "node/dispatch/reply_room.h"
+#include "node/clients/reply_room.h"
 #include "node/dispatch/script_retry.h"
 #include "node/dispatch/serve_waits.h"
 #include "node/dispatch/short_path.h"

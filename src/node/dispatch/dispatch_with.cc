@@ -3,7 +3,7 @@
 #include "commands/cluster/torc_with.h"
 #include "node/dispatch/dispatch.h"
 #include "node/dispatch/refusals.h"
-#include "node/dispatch/reply_room.h"
+#include "node/clients/reply_room.h"
 
 namespace torc {
 

@@ -9,10 +9,10 @@
 #include "base/config/consistency.h"
 #include "commands/command_table.h"
 #include "commands/db_argument.h"
+#include "node/clients/reply_room.h"
 #include "node/dispatch/accounting.h"
 #include "node/dispatch/gates.h"
 #include "node/dispatch/refusals.h"
-#include "node/dispatch/reply_room.h"
 #include "resp/number.h"
 #include "resp/reply_reader.h"
 

@@ -23,7 +23,7 @@ constexpr std::chrono::hours kLongestStep{24};
 }  // namespace key_mover_cc
 }  // namespace
 
-KeyMover::KeyMover(const MigrateRequest& request, Source source, TargetLinks& targets)
+KeyMover::KeyMover(const MigrateRequest& request, Source source, TargetPool& targets)
     : request_(request),
       source_(source),
       targets_(targets),

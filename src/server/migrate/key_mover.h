@@ -16,7 +16,7 @@
 #include "base/types.h"
 #include "commands/keys/migrate.h"
 #include "server/migrate/command_link.h"
-#include "server/migrate/target_links.h"
+#include "server/migrate/target_pool.h"
 
 namespace torc {
 
@@ -29,7 +29,7 @@ class KeyMover {
         bool is_cluster = false;
     };
 
-    KeyMover(const MigrateRequest& request, Source source, TargetLinks& targets);
+    KeyMover(const MigrateRequest& request, Source source, TargetPool& targets);
 
     /// Returns the encoded reply. Call it once.
     std::string run();
@@ -56,9 +56,9 @@ class KeyMover {
 
     const MigrateRequest& request_;
     const Source source_;
-    TargetLinks& targets_;
+    TargetPool& targets_;
     const std::string token_, timeout_;
-    std::optional<TargetLink> target_;
+    std::optional<TargetConnection> target_;
     bool target_has_failed_ = false, found_any_ = false;
     std::chrono::milliseconds waited_for_leases_{0};
     std::vector<std::string_view> to_release_;

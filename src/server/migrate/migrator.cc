@@ -12,7 +12,7 @@
 
 namespace torc {
 
-Migrator::Migrator(NodeCore& node, EventLoop& loop, TargetLinks::Tls tls)
+Migrator::Migrator(NodeCore& node, EventLoop& loop, TargetPool::Tls tls)
     : node_(node), loop_(loop), targets_(*node.view, std::move(tls), stop_, node.migrate_sockets) {}
 
 void Migrator::start(std::shared_ptr<MigrationJob> job) {

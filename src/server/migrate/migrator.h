@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include "server/migrate/target_links.h"
+#include "server/migrate/target_pool.h"
 
 namespace torc {
 
@@ -25,7 +25,7 @@ class Migrator {
   public:
     static constexpr size_t kMostThreads = 32;
 
-    Migrator(NodeCore& node, EventLoop& loop, TargetLinks::Tls tls);
+    Migrator(NodeCore& node, EventLoop& loop, TargetPool::Tls tls);
     ~Migrator() { stop(); }
     Migrator(const Migrator&) = delete;
     Migrator& operator=(const Migrator&) = delete;
@@ -43,7 +43,7 @@ class Migrator {
     NodeCore& node_;
     EventLoop& loop_;
     Alarm stop_;
-    TargetLinks targets_;
+    TargetPool targets_;
     std::mutex mutex_;
     std::condition_variable wanted_;
     std::deque<std::shared_ptr<MigrationJob>> jobs_;

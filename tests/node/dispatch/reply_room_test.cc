@@ -1,4 +1,4 @@
-#include "node/dispatch/reply_room.h"
+#include "node/clients/reply_room.h"
 
 #include "tests/node/follower_fixture.h"
 

@@ -23,7 +23,7 @@ namespace torc {
 
 class NodeView;
 
-struct TargetLink {
+struct TargetConnection {
     CommandLink commands;
     std::string host;
     int port = 0;
@@ -36,30 +36,30 @@ struct TargetLink {
 std::string link_error(const CommandLink::Answers& answers);
 std::string target_error(const ReplyTree& reply);
 
-class TargetLinks {
+class TargetPool {
   public:
     using Tls = std::function<std::shared_ptr<const TlsContext>()>;  // returns null for plain TCP
 
     /// `idle_count` is kept at the number of idle connections. `stop` ends all waits.
-    TargetLinks(NodeView& node, Tls tls, Alarm& stop, std::atomic<uint64_t>& idle_count)
+    TargetPool(NodeView& node, Tls tls, Alarm& stop, std::atomic<uint64_t>& idle_count)
         : node_(node), tls_(std::move(tls)), stop_(stop), idle_count_(idle_count) {}
 
     /// Returns a connection that has logged in and selected the database, or the error reply.
-    std::expected<TargetLink, std::string> open(const MigrateRequest& request);
+    std::expected<TargetConnection, std::string> open(const MigrateRequest& request);
     /// Takes back a connection that hasn't failed.
-    void keep(TargetLink link);
+    void keep(TargetConnection link);
     void close_unused();
 
   private:
-    std::optional<TargetLink> take_idle(const MigrateRequest& request);
-    std::expected<TargetLink, std::string> connect(const MigrateRequest& request);
+    std::optional<TargetConnection> take_idle(const MigrateRequest& request);
+    std::expected<TargetConnection, std::string> connect(const MigrateRequest& request);
 
     NodeView& node_;
     const Tls tls_;
     Alarm& stop_;
     std::atomic<uint64_t>& idle_count_;
     std::mutex mutex_;
-    std::list<TargetLink> idle_;  // the one used last comes first
+    std::list<TargetConnection> idle_;  // the one used last comes first
 };
 
 }  // namespace torc

@@ -1,4 +1,4 @@
-#include "server/migrate/target_links.h"
+#include "server/migrate/target_pool.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,7 @@
 
 namespace torc {
 namespace {
-namespace target_links_cc {
+namespace target_pool_cc {
 
 using Failure = CommandLink::Answers::Failure;
 
@@ -31,12 +31,12 @@ std::string first_error(const CommandLink::Answers& answers) {
     return answers.failure == Failure::none ? "" : link_error(answers);
 }
 
-}  // namespace target_links_cc
+}  // namespace target_pool_cc
 }  // namespace
 
 std::string link_error(const CommandLink::Answers& answers) {
     return fmt::format("IOERR error or timeout {} to target instance",
-                       answers.failure == target_links_cc::Failure::writing ? "writing" : "reading");
+                       answers.failure == target_pool_cc::Failure::writing ? "writing" : "reading");
 }
 
 std::string target_error(const ReplyTree& reply) {
@@ -44,8 +44,8 @@ std::string target_error(const ReplyTree& reply) {
     return "ERR Target instance replied with error: " + reply.text;
 }
 
-std::expected<TargetLink, std::string> TargetLinks::open(const MigrateRequest& request) {
-    using namespace target_links_cc;
+std::expected<TargetConnection, std::string> TargetPool::open(const MigrateRequest& request) {
+    using namespace target_pool_cc;
     auto idle = take_idle(request);
     if (!idle) return connect(request);
     add_greeting(idle->commands, request);
@@ -56,16 +56,16 @@ std::expected<TargetLink, std::string> TargetLinks::open(const MigrateRequest& r
     return std::move(*idle);
 }
 
-std::expected<TargetLink, std::string> TargetLinks::connect(const MigrateRequest& request) {
-    using namespace target_links_cc;
+std::expected<TargetConnection, std::string> TargetPool::connect(const MigrateRequest& request) {
+    using namespace target_pool_cc;
     const SourceSocket::Time longest(request.timeout_ms);
     // Redis notices a connection that is refused when it writes.
     const std::string no_connection = link_error({.replies = {}, .failure = Failure::writing});
     if (request.port == 0 || request.host.contains('\0')) return std::unexpected(no_connection);
     auto socket = SourceSocket::connect(request.host, request.port, longest, stop_, tls_());
     if (!socket) return std::unexpected(no_connection);
-    TargetLink link{CommandLink(std::move(*socket), kLongestTargetReplyBytes), request.host, request.port,
-                    request.login};
+    TargetConnection link{CommandLink(std::move(*socket), kLongestTargetReplyBytes), request.host,
+                          request.port, request.login};
     add_greeting(link.commands, request);
     link.commands.add({"TORC.MIGRATE", "ID"});
     auto answers = link.commands.exchange(longest);
@@ -79,30 +79,30 @@ std::expected<TargetLink, std::string> TargetLinks::connect(const MigrateRequest
     return link;
 }
 
-std::optional<TargetLink> TargetLinks::take_idle(const MigrateRequest& request) {
+std::optional<TargetConnection> TargetPool::take_idle(const MigrateRequest& request) {
     const std::lock_guard guard(mutex_);
-    const auto found = std::ranges::find_if(idle_, [&](const TargetLink& link) {
+    const auto found = std::ranges::find_if(idle_, [&](const TargetConnection& link) {
         return link.host == request.host && link.port == request.port && link.login == request.login;
     });
     if (found == idle_.end()) return std::nullopt;
-    TargetLink link = std::move(*found);
+    TargetConnection link = std::move(*found);
     idle_.erase(found);
     idle_count_ = idle_.size();
     return link;
 }
 
-void TargetLinks::keep(TargetLink link) {
+void TargetPool::keep(TargetConnection link) {
     link.idle_since = std::chrono::steady_clock::now();
     const std::lock_guard guard(mutex_);
     idle_.push_front(std::move(link));
-    if (idle_.size() > target_links_cc::kMostIdleLinks) idle_.pop_back();
+    if (idle_.size() > target_pool_cc::kMostIdleLinks) idle_.pop_back();
     idle_count_ = idle_.size();
 }
 
-void TargetLinks::close_unused() {
-    const auto oldest = std::chrono::steady_clock::now() - target_links_cc::kLongestIdle;
+void TargetPool::close_unused() {
+    const auto oldest = std::chrono::steady_clock::now() - target_pool_cc::kLongestIdle;
     const std::lock_guard guard(mutex_);
-    idle_.remove_if([oldest](const TargetLink& link) { return link.idle_since < oldest; });
+    idle_.remove_if([oldest](const TargetConnection& link) { return link.idle_since < oldest; });
     idle_count_ = idle_.size();
 }
 
