@@ -96,6 +96,7 @@ class Migrations(SingleServerCase):
         relay.await_restore()
         self.assertEqual(writer.call("INCR", "changed"), 2)
         self.fails("TRYAGAIN another MIGRATE", *migrate(target, "changed", "REPLACE", timeout_ms=20))
+        self.fails("TRYAGAIN MIGRATE is moving", "RESTORE", "changed", 0, writer.call("DUMP", "changed"), "REPLACE")
         relay.allowed.release(2)
         self.assertEqual((client.read(), client.read(), target.call("GET", "changed")), (b"OK", 0, b"2"))
         relay.await_restore()

@@ -11,6 +11,7 @@
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/keys/collection_payload.h"
+#include "commands/keys/migrate.h"
 #include "commands/large_values.h"
 #include "commands/node_view.h"
 #include "rdb/dump_payload.h"
@@ -69,6 +70,8 @@ void restore(Call& call) {
     const std::string_view key = call.args[1];
     const bool exists = has_key(call.keys, key);
     if (exists && !options->replace) return call.reply.error("BUSYKEY Target key name already exists.");
+    // The target of a migration may be moving the key back. With an equal value here, both sides would delete it.
+    if (exists && is_being_migrated(call, key)) return call.reply.error("TRYAGAIN MIGRATE is moving this key");
     const auto ttl = parse_integer(call.args[2]);
     if (!ttl) return call.reply.error(errors::kNotInteger);
     if (*ttl < 0) return call.reply.error("ERR Invalid TTL value, must be >= 0");

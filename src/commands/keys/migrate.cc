@@ -196,6 +196,16 @@ std::expected<MigrateRequest, std::string> parse_migrate(Args args) {
     return request;
 }
 
+bool is_being_migrated(Call& call, std::string_view key) {
+    MigratingKeys* const migrating = call.node.clients().migrating_keys();
+    if (migrating == nullptr) return false;
+    // Only a key without a lease can get one.
+    const auto db = static_cast<DbId>(call.keys.db());
+    if (!migrating->lease(db, key, {}, call.now_ms)) return true;
+    migrating->release(db, key, {});
+    return false;
+}
+
 std::string dataset_id(NodeView& node) {
     if (const ClusterView* const cluster = node.cluster())
         return fmt::format("{:016x}", cluster->picture().cluster_id);

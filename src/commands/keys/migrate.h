@@ -15,6 +15,7 @@
 namespace torc {
 
 class NodeView;
+struct Call;
 
 struct MigrateRequest {
     std::string host;
@@ -32,6 +33,9 @@ std::expected<MigrateRequest, std::string> parse_migrate(Args args);
 /// Status replies of TORC.MIGRATE TAKE.
 inline constexpr std::string_view kTakeLeased = "LEASED";  // another migration is moving the key
 inline constexpr std::string_view kTakeGone = "GONE";      // the key was deleted since this migration read it
+
+/// True while a migration has a lease on this key, which the command has locked.
+bool is_being_migrated(Call& call, std::string_view key);
 
 /// The reply of TORC.MIGRATE ID: equal on two servers only if they serve the same keys. Any thread.
 std::string dataset_id(NodeView& node);
