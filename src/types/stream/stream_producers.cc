@@ -172,10 +172,22 @@ void StreamProducers::remember(std::string_view producer, std::string_view messa
 }
 
 void StreamProducers::load(const ProducerRecord& record) {
+    using namespace stream_producers_cc;
+    // Rows that come in the order of their names are appended. In any other order, each would move the
+    // others.
+    std::vector<std::string> rows;
+    for (const ProducerRecord::Producer& producer : record.producers) {
+        if (producer.messages.empty()) continue;
+        const uint32_t number = row(producer_row(producer.name)).number;
+        for (const ProducerRecord::Message& message : producer.messages)
+            rows.push_back(message_row(number, message.hash));
+    }
+    std::ranges::sort(rows);
+    for (std::string& name : rows) row(std::move(name));
     for (const ProducerRecord::Producer& producer : record.producers)
         for (const ProducerRecord::Message& message : producer.messages)
             remember(producer.name, message.hash, message.entry);
-    set(row(stream_producers_cc::kCountsRow), record.added, record.duplicates);
+    set(row(kCountsRow), record.added, record.duplicates);
 }
 
 void StreamProducers::remember(std::string_view producer, Hash128 message, StreamId entry) {
