@@ -10,6 +10,7 @@
 #include "keyspace/cells/cell_loader.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/entries/damaged_copy.h"
+#include "node/cell_feed/cell_source.h"
 #include "node/cleanup/former_self.h"
 #include "node/coordinator.h"
 #include "node/core/worker_core.h"
@@ -76,6 +77,7 @@ Result<void> Node::open_cluster() {
     parts_->round_file = std::make_unique<RoundFile>(*core_);
     parts_->promise_file = std::make_unique<PromiseFile>(environment.disk, directory);
     core_->promises = parts_->promise_file.get();
+    core_->followers.attach(*core_->store, std::make_unique<CellSource>(*core_, parts_->faces.functions()));
     core_->tracking.is_on_cluster(core_->cluster->tracking_peers);
     core_->shared_users = std::make_unique<SharedUsers>(core_->users, parts_->faces.clients(),
                                                         environment.disk, environment.clock, directory);

@@ -65,7 +65,7 @@ const std::map<std::string, std::vector<std::string>> kLayers = {
     {"keyspace", {"walks", "", "cluster_state", "cells", "entries"}},
     {"node",
      {"clients", "pubsub", "psync", "core", "dispatch", "scripting", "saving",  // a single server
-      "peers", "transfer", "quorum", "cleanup", "repair",                       // the cluster
+      "cell_feed", "peers", "transfer", "quorum", "cleanup", "repair",          // the cluster
       "groups", "state_transfer", "routing", "leader", "linearizable", "replica", ""}},
     {"server", {"io", "bus", "clients", "sentinel", "replicaof", "migrate", ""}},
 };

@@ -270,6 +270,17 @@ void write_followers(const Followers::Facts& facts, InfoText& out) {
     }
 }
 
+/// On a cluster `slave<n>` lists other nodes, so that no client takes a Redis replica for one of them.
+void write_redis_replicas(const Followers::Facts& facts, InfoText& out) {
+    out.field("redis_replicas", facts.followers.size());
+    for (size_t i = 0; i < facts.followers.size(); ++i) {
+        const Followers::Fact& one = facts.followers[i];
+        out.field(fmt::format("redis_replica{}", i), "ip={},port={},state={},lag={},keys_behind={},bytes_behind={}",
+                  one.address, one.port, one.state, one.lag_seconds, facts.unsent_keys,
+                  facts.offset - std::min(facts.offset, one.offset));
+    }
+}
+
 /// What monitoring tools ask of a replica.
 void write_source(const InfoSource& from, const FollowFacts& facts, bool is_read_only, InfoText& out) {
     const auto seconds_since = [&](int64_t then_ms) {
@@ -302,7 +313,8 @@ void write_source(const InfoSource& from, const FollowFacts& facts, bool is_read
 void replication(const InfoSource& from, InfoText& out) {
     const FollowFacts followed = from.node.following().facts();
     const Followers::Facts followers = followers_of(from);
-    const bool has_own_stream = !followed.follows() && !followers.stream.empty();
+    const bool has_own_stream =
+        !followed.follows() && !followers.stream.empty() && from.node.cluster() == nullptr;
     const std::string& history = has_own_stream ? followers.stream : followed.history;
     out.section("Replication");
     const std::optional<FollowFacts> primary = shown_primary(from.node);
@@ -312,10 +324,12 @@ void replication(const InfoSource& from, InfoText& out) {
         write_source(from, *primary, false, out);
         out.field("master_in_cluster", 1);
     }
-    if (from.node.cluster() != nullptr)
+    if (from.node.cluster() != nullptr) {
         write_replicas(primary ? nullptr : from.node.cluster(), from.now_ms, out);
-    else
+        write_redis_replicas(followers, out);
+    } else {
         write_followers(followers, out);
+    }
     out.field("master_failover_state", "no-failover");
     out.field("master_replid", history.empty() ? from.facts.server.run_id : history);
     out.field("master_replid2", std::string(40, '0'));

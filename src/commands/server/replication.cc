@@ -1,5 +1,5 @@
 // What a redis-server that follows this node asks for, and tools that read its data or its changes as
-// replicas do (commands/followers.h). A node of a cluster gives an RDB file, but no stream of changes.
+// replicas do (commands/followers.h).
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -16,9 +16,7 @@ namespace torc {
 namespace {
 namespace replication_cc {
 
-constexpr std::string_view kNoReplicas =
-    "ERR a node of a Torc cluster has no Redis replicas: `torc export` writes the cluster's data as an RDB "
-    "file";
+constexpr std::string_view kNoReplicas = "ERR this server can have no Redis replicas";
 
 /// False: the error has been replied.
 bool introduce(Call& call, std::string_view option, std::string_view value, Followers::Introduction& itself) {
@@ -72,9 +70,11 @@ void follow(Call& call, std::string_view stream, int64_t offset) {
     Followers* const all = call.node.followers();
     if (all == nullptr) return call.reply.error(kNoReplicas);
     const Followers::Introduction itself = all->introduction(call.client);
-    if (call.node.cluster() == nullptr || itself.only_functions) return all->follow(call, stream, offset);
     BackupAccess* const access = call.node.backup_access();
-    if (!itself.only_data || !stream.empty() || access == nullptr) return call.reply.error(kNoReplicas);
+    // `redis-cli --rdb` gets a file that is read from all nodes, so it works on a sharded ring too.
+    const bool wants_file = itself.only_data && !itself.only_functions && stream.empty();
+    if (call.node.cluster() == nullptr || !wants_file || access == nullptr)
+        return all->follow(call, stream, offset);
     if (const auto begun = access->begin_cluster_rdb(call.client); !begun)
         return call.reply.error(begun.error().message);
     call.client.block = {.kind = Block::Kind::time};

@@ -4,7 +4,9 @@
 
 #include "base/config/config.h"
 #include "base/log.h"
+#include "node/core/node_core.h"
 #include "node/node.h"
+#include "node/psync/replica_source.h"
 #include "resp/reply_tree.h"
 #include "server/clients/own_connection.h"
 #include "server/io/backoff.h"
@@ -165,6 +167,9 @@ LiveImport::Wish ClusterFollower::import_wish() const {
 // ---- what the import asks and tells
 
 Result<bool> ClusterFollower::drops_data_for(const std::string& history) {
+    // Each write would come back, and be written again for ever.
+    if (history.starts_with(stream_prefix_of(node_.core().cluster->topology()->ring->state().cluster_id)))
+        return fail(ErrorKind::exists, "the primary is a node of this cluster: send REPLICAOF NO ONE");
     auto has_keys = cluster_has_keys();
     if (!has_keys) return has_keys;
     if (*has_keys && history != history_) return keeps_its_keys();
