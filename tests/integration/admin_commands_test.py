@@ -129,8 +129,8 @@ class Compared(RedisFilesCase):
                                   (VALKEY, ["CONFIG", "SET", "cluster-slot-stats-enabled", "yes"])):
             asked = commands("CLUSTER SLOT-STATS", SLOT_STATS)
             self.expect_same(self.both(variable, clustered=True), [
-                *commands("", "CONFIG SET cluster-slot-stats-enabled no; MSET {a}1 1 {a}2 2; SET b 1; DEL {a}1"), *asked,
-                enabled, *commands("", "CONFIG RESETSTAT; SET a 1; GET a; GET b"), *asked])
+                *commands("", "CONFIG SET cluster-slot-stats-enabled no; MSET {a}1 1 {a}2 2; SET b 1; DEL {a}1"),
+                *asked, enabled, *commands("", "CONFIG RESETSTAT; SET a 1; GET a; GET b"), *asked])
 
     def test_clusterscan(self):
         self.expect_same(self.both(VALKEY), [["CLUSTERSCAN", "0"]])
@@ -238,7 +238,8 @@ class OnACluster(unittest.TestCase):
     def test_slot_stats_name_each_slot_once(self):
         self.client.pipeline([("DEL", key) for key in self.keys[100:]])
         expected = collections.Counter(self.client.pipeline([("CLUSTER", "KEYSLOT", key) for key in self.keys[:100]]))
-        rows = [row for node in self.cluster.nodes for row in node.call("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 16383)]
+        rows = [row for node in self.cluster.nodes
+                for row in node.call("CLUSTER", "SLOT-STATS", "SLOTSRANGE", 0, 16383)]
         self.assertEqual(sorted((slot, as_map(row)["key-count"]) for slot, row in rows),
                          [(slot, expected[slot]) for slot in range(16384)])
 
@@ -251,10 +252,12 @@ class OnACluster(unittest.TestCase):
         self.client.call("SET", self.key, "v" * 2**20)
         [[_, _, size, words, _, _]] = on_far("COMMANDLOG", "GET", -1, "large-request")
         self.assertEqual(words[:2], [b"SET", self.key.encode()])
-        self.assertEqual(as_map(on_far("HOTKEYS", "GET")[0])["by-net-bytes"], [self.key.encode(), size + len("+OK\r\n")])
+        [report] = on_far("HOTKEYS", "GET")
+        self.assertEqual(as_map(report)["by-net-bytes"], [self.key.encode(), size + len("+OK\r\n")])
         self.assertEqual(as_map(self.client.call("HOTKEYS", "GET")[0])["by-net-bytes"], [])
         [[slot, row]] = on_far("CLUSTER", "SLOT-STATS", "ORDERBY", "network-bytes-in", "LIMIT", 1)
-        self.assertEqual((slot, as_map(row)["network-bytes-in"]), (self.client.call("CLUSTER", "KEYSLOT", self.key), size))
+        self.assertEqual(slot, self.client.call("CLUSTER", "KEYSLOT", self.key))
+        self.assertEqual(as_map(row)["network-bytes-in"], size)
 
     def test_the_large_reply_of_a_blocked_command_is_logged(self):
         key = tag_of(self.near, "jobs")
@@ -269,7 +272,8 @@ class OnACluster(unittest.TestCase):
         self.client.call("ACL", "SETUSER", "ann", "on", ">secret", f"~{self.key}*", "+@all", "-del")
         ann = self.enterContext(tls_client(self.authority, self.tls_port, self.authority.sign("ann")))
         self.assertEqual(ann.call("SET", self.key, 1), b"OK")
-        self.assertEqual(ann.pipeline([("MULTI",), ("GET", self.key), ("ACL", "WHOAMI"), ("EXEC",)])[-1], [b"1", b"ann"])
+        replies = ann.pipeline([("MULTI",), ("GET", self.key), ("ACL", "WHOAMI"), ("EXEC",)])
+        self.assertEqual(replies[-1], [b"1", b"ann"])
         for words in (("GET", "key-1"), ("DEL", self.key), ("EVAL", "return redis.call('del', KEYS[1])", 1, self.key)):
             with self.assertRaisesRegex(ErrorReply, "(?i)permissions"):
                 ann.call(*words)
