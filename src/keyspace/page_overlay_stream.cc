@@ -49,6 +49,7 @@ class PageOverlay::Stream {
         result_bytes_ = 0;
         changed_ = changed_key.data() != nullptr && stands_alone() ? &set : nullptr;
         key_ = changed_key;
+        if (changed_ != nullptr && overlay_.cold.fetch != nullptr) adopt_fetched_pages(set);
     }
     void close() { is_open_ = false; }
 
@@ -64,28 +65,33 @@ class PageOverlay::Stream {
     }
 
     void pass() {
-        if (!is_open_ || read_bytes_ <= window_bytes_) return;
+        const uint64_t most_changed_bytes = draft_ ? window_bytes_ : maxmemory_ / kFetchedShare;
+        if (!is_open_ || (read_bytes_ <= window_bytes_ && undo_bytes() <= most_changed_bytes)) return;
         unload_read_pages();
         if (changed_ != nullptr && draft_)
             write_changes(changed_->take_changes());
-        else if (changed_ != nullptr && changed_bytes_ > maxmemory_ / kFetchedShare)
+        else if (changed_ != nullptr && changed_bytes_ + undo_bytes() > most_changed_bytes)
             move_to_draft_if_worth();
         overlay_.renew_caches();
     }
 
-    /// Makes the draft: the set's pages as the store has them, and `changes` in their place.
-    uint64_t make_draft(const StreamedSet& from, PageNumber bound, const StreamedSet::Changes& changes,
-                        DbId db, const KeyRef& key) {
+    /// Makes the draft: the set's pages with the command's changes so far. `replaces`: the old pages won't be
+    /// used again, so they are unloaded.
+    uint64_t make_draft(StreamedSet& from, PageNumber bound, DbId db, const KeyRef& key, bool replaces) {
         draft_.emplace(store_, db, key, overlay_.now_ms_).cover(bound);
         const StoredPages stored(store_, from.slot_, from.collection_, nullptr, static_cast<DbId>(from.db_));
         for (PageNumber page = 0; page < bound; ++page) {
-            if (changes.contains(page)) continue;
-            PageCopy copy = stored.copy(page);
-            if (copy.state == PageCopy::State::damaged) throw PageIsDamaged{};
-            if (copy.state == PageCopy::State::found) draft_->set(page, std::move(copy.bytes));
+            if (!from.is_changed(page)) {
+                PageCopy copy = stored.copy(page);
+                if (copy.state == PageCopy::State::damaged) throw PageIsDamaged{};
+                if (copy.state == PageCopy::State::found) draft_->set(page, std::move(copy.bytes));
+                if (replaces) unload_unless_changed(from, page);
+            } else if (from.is_at_hand(page)) {
+                draft_->set(page, std::string(from.read(page)));
+            }
             if (draft_->unwritten_bytes() > window_bytes_) write_draft();
         }
-        write_changes(changes);
+        write_draft();
         return draft_->collection();
     }
 
@@ -98,6 +104,21 @@ class PageOverlay::Stream {
     [[noreturn]] void refuse(std::string_view error) {
         overlay_.drop();
         throw KeyRefused{error};
+    }
+
+    /// Buffers grow by doubling, so they may take twice their contents.
+    uint64_t undo_bytes() const {
+        if (changed_ == nullptr) return 0;
+        return 2 * (overlay_.replaced_.size() + overlay_.splices_.size() * sizeof(Splice));
+    }
+
+    /// The pages that were fetched before streaming began leave memory with the first window.
+    void adopt_fetched_pages(StreamedSet& set) {
+        for (const ColdFetch::Pin& pin : overlay_.cold.fetch->pins()) {
+            if (pin.db != set.db_ || load_le<uint64_t>(pin.name.data()) != set.collection_) continue;
+            store_.unpin(pin.db, make_key_ref(pin.name, pin.slot, store_.hash_seed()));
+            read_.emplace_back(&set, load_le<PageNumber>(pin.name.data() + sizeof set.collection_));
+        }
     }
 
     /// Returns the memory that a changed page keeps, and 0 for any other.
@@ -123,11 +144,14 @@ class PageOverlay::Stream {
         const DbId db = moved ? moved->place.db : static_cast<DbId>(changed_->db_);
         const KeyRef key = make_key_ref(key_, store_.hash_seed());
         const Record& root = *store_.lookup(db, key).record;
-        const PageNumber bound = page_owner(root.type(), root.value())->bound;
-        if (changed_bytes_ < maxmemory_ && overlay_.open_changes_ < bound / 256) return;
-        const StreamedSet::Changes changes = changed_->take_changes();
-        for (const auto& [page, bytes] : changes) unload_unless_changed(*changed_, page);
-        changed_->aim(db, key.slot, make_draft(*changed_, bound, changes, db, key));
+        PageNumber bound = page_owner(root.type(), root.value())->bound;
+        if (changed_bytes_ + undo_bytes() < maxmemory_ && overlay_.open_changes_ < bound / 256) return;
+        while (changed_->is_changed(bound)) ++bound;  // pages that the command has added
+        const uint64_t collection = make_draft(*changed_, bound, db, key, true);
+        overlay_.undo_step();  // a command that stands alone is one step
+        if (overlay_.open_changes_ == 0) overlay_.forget_changes();
+        for (PageNumber page = 0; page < bound; ++page) unload_unless_changed(*changed_, page);
+        changed_->aim(db, key.slot, collection);
     }
 
     void write_changes(const StreamedSet::Changes& changes) {
@@ -185,9 +209,9 @@ void PageOverlay::finish_streaming(bool is_stored) {
 
 std::optional<uint64_t> PageOverlay::copy_in_steps(PageSet& from, PageNumber bound, DbId db,
                                                    const KeyRef& key) {
-    const auto& set = static_cast<const StreamedSet&>(from);
+    auto& set = static_cast<StreamedSet&>(from);
     if (cold.read_in_place || is_on_cluster || !start_streaming(set)) return std::nullopt;
-    return stream_->make_draft(set, bound, {}, db, key);
+    return stream_->make_draft(set, bound, db, key, false);
 }
 
 bool PageOverlay::StreamedSet::begin_stream(std::string_view changed_key) {

@@ -90,9 +90,12 @@ int64_t trim_with_references(Call& call, StreamValue& stream, const Trim& trim, 
         if (trim.by == Trim::By::id && cursor.id() >= trim.lowest) break;
         if (trim.references == References::remove || !groups.want(cursor.id())) ids.push_back(cursor.id());
     }
+    const bool takes_all = trim.references == References::remove;
+    // Erased one by one, each entry would be copied for undoing. Only the last has to be noted as deleted.
+    if (takes_all && !ids.empty()) stream.erase_oldest(ids.size() - 1);
     for (const StreamId id : ids) {
-        if (trim.references == References::remove) groups.forget(id);
-        stream.erase(id);
+        if (takes_all) groups.forget(id);
+        if (!takes_all || id == ids.back()) stream.erase(id);
         notes.deleted(id);
         if (pages.is_on()) stream.pages()->pass();
     }
