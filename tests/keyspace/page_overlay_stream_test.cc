@@ -83,6 +83,7 @@ TEST_F(PageStreams, RemovingFromEveryLeafKeepsTheRestAndTheExpiry) {
     use_long_list();
     fill("RPUSH l", [this](int i) { return i % 4 == 0 ? "often" : element(i); });
     call("EXPIRE l 1000");
+    most_used_bytes_ = kLimitBytes;  // neither the old pages nor the fetched ones stay
     EXPECT_EQ(call_within_limit("LREM l 0 often"), integer(kElements / 4));
     crash_and_restart();
     (void)pages_after_freeing();
@@ -127,6 +128,43 @@ TEST_F(PageStreams, SetAlgebraNeedsMemoryOnlyForItsResult) {
     EXPECT_EQ(call_within_limit("SDIFFSTORE d b a"), integer(2));
     EXPECT_TRUE(call("SINTERSTORE d a b").starts_with("-OOM the result"));
     EXPECT_EQ(call("SISMEMBER d " + element(kElements)), integer(1));
+}
+
+TEST_F(PageStreams, UnionsNeedMemoryOnlyForTheirResult) {
+    for (const std::string key : {"a", "b", "c", "d"})
+        for (int i = 0; i < 200; ++i) call(fmt::format("SADD {} {}", key, element(i)));
+    crash_and_restart();
+    EXPECT_EQ(call("SUNIONSTORE s a b c d"), integer(200));
+    crash_and_restart();
+    EXPECT_EQ(call("ZUNIONSTORE z 4 a b c d"), integer(200));
+    EXPECT_EQ(call("ZSCORE z " + element(7)), "$1\r\n4\r\n");
+}
+
+TEST_F(PageStreams, ASearchKeepsOnlyTheNearestPlaces) {
+    call("CONFIG SET maxmemory 0");
+    fill("GEOADD z", [this](int i) { return fmt::format("{} 50 {}", 10 + i * 0.001, element(i)); });
+    crash_and_restart();
+    const std::string everywhere = " z FROMLONLAT 10.5 50 BYRADIUS 500 km";
+    EXPECT_EQ(call("GEOSEARCH" + everywhere + " COUNT 1"), "*1\r\n$400\r\n" + element(500) + "\r\n");
+    crash_and_restart();
+    EXPECT_EQ(call("GEOSEARCHSTORE d" + everywhere + " DESC COUNT 3 STOREDIST"), integer(3));
+    EXPECT_EQ(call("ZRANK d " + element(kElements - 1)), integer(2));
+    crash_and_restart();
+    EXPECT_TRUE(call("GEOSEARCH" + everywhere).starts_with("-OOM the result"));
+    EXPECT_EQ(call("ZRANGESTORE d z 0 +inf BYSCORE LIMIT 1100 20"), integer(20));
+}
+
+TEST_F(PageStreams, AGroupIsDestroyedWithItsPendingEntries) {
+    call("CONFIG SET maxmemory 0");
+    call("EVAL \"for i = 1, 4000 do redis.call('XADD', 'x', i, 'f', 'v') end\" 1 x");
+    call("XGROUP CREATE x g 0");
+    call("XREADGROUP GROUP g c STREAMS x >");
+    crash_and_restart();
+    call("CONFIG SET maxmemory 1500");
+    EXPECT_EQ(call("XGROUP DESTROY x g"), integer(1));
+    crash_and_restart();
+    EXPECT_EQ(call("XINFO GROUPS x"), "*0\r\n");
+    EXPECT_TRUE(call("XRANGE x - +").starts_with("*4000\r\n"));
 }
 
 TEST_F(PageStreams, SortingWithALimitKeepsOnlyTheBest) {

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -13,6 +15,7 @@
 #include "commands/zset/stored_zset.h"
 #include "commands/zset/zset_commands.h"
 #include "resp/number.h"
+#include "types/common/page_stream.h"
 #include "types/zset/geo_polygon.h"
 
 namespace torc {
@@ -43,6 +46,7 @@ struct Match {
     double score;
     double distance_m;
     geo::Point point;
+    std::unique_ptr<const std::string> copy;  // of the member, if its page may be unloaded
 };
 
 /// Reads the words of one call; each function is false when it has replied an error.
@@ -152,24 +156,6 @@ std::optional<double> distance_inside_m(const Search& search, const geo::Point& 
     return geo::distance_m(search.area.center, point);
 }
 
-std::vector<Match> find_matches(const ZsetValue& places, const Search& search) {
-    std::vector<Match> matches;
-    const auto enough = search.any ? static_cast<size_t>(search.count) : SIZE_MAX;
-    const geo::Cover cover = search.polygon.empty() ? geo::cover(search.area) : geo::cover_of(search.polygon);
-    for (size_t i = 0; i < cover.count; ++i) {
-        const size_t first = places.below(cover.ranges[i].low);
-        const size_t end = std::max(first, places.below(cover.ranges[i].high));
-        places.walk_while(first, end, false, [&](std::string_view member, double score) {
-            if (matches.size() >= enough) return false;
-            const geo::Point point = geo::point_of(score);
-            const auto distance = distance_inside_m(search, point);
-            if (distance) matches.push_back({member, score, *distance, point});
-            return true;
-        });
-    }
-    return matches;
-}
-
 void put_in_order(std::vector<Match>& matches, const Search& search) {
     // The nearest ones, unless any will do.
     const bool nearest = search.order == Order::nearest_first ||
@@ -182,6 +168,33 @@ void put_in_order(std::vector<Match>& matches, const Search& search) {
                          [](const Match& a, const Match& b) { return a.distance_m > b.distance_m; });
     if (search.count != 0 && static_cast<uint64_t>(search.count) < matches.size())
         matches.resize(static_cast<size_t>(search.count));
+}
+
+/// With COUNT, it may leave out matches that put_in_order() would drop.
+std::vector<Match> find_matches(const ZsetValue& places, const Search& search) {
+    std::vector<Match> matches;
+    const size_t wanted = search.count == 0 ? SIZE_MAX : static_cast<size_t>(search.count);
+    const geo::Cover cover = search.polygon.empty() ? geo::cover(search.area) : geo::cover_of(search.polygon);
+    PageStream stream(places.pages());
+    size_t seen = 0;
+    const auto visit = [&](std::string_view member, double score) {
+        if (search.any && matches.size() >= wanted) return false;
+        const geo::Point point = geo::point_of(score);
+        const auto distance = distance_inside_m(search, point);
+        if (!distance) return true;
+        matches.push_back({member, score, *distance, point, nullptr});
+        if (!stream.is_on()) return true;
+        if (seen++ < wanted) stream.hold(member.size());
+        matches.back().copy = std::make_unique<const std::string>(member);
+        matches.back().member = *matches.back().copy;
+        if (matches.size() / 2 > wanted) put_in_order(matches, search);
+        return true;
+    };
+    for (size_t i = 0; i < cover.count; ++i) {
+        const size_t first = places.below(cover.ranges[i].low);
+        places.walk_while(first, std::max(first, places.below(cover.ranges[i].high)), false, visit);
+    }
+    return matches;
 }
 
 void reply_matches(Call& call, const std::vector<Match>& matches, const Search& search) {

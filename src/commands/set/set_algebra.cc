@@ -66,9 +66,14 @@ SetValue unite(std::vector<FoundSet>& sets, const SetLimits& limits) {
     const bool begins_with_it = is_large && !largest->members.is_paged();
     SetValue all(begins_with_it ? largest->members.bytes() : std::string_view());
     if (is_large) all.outgrow();
-    for (FoundSet& set : sets)
-        if (!begins_with_it || &set != &*largest)
-            set.members.walk([&](std::string_view member) { all.add(member, limits); });
+    PageStream stream;
+    for (const FoundSet& set : sets) stream.include(set.members.pages());
+    for (FoundSet& set : sets) {
+        if (begins_with_it && &set == &*largest) continue;
+        set.members.walk([&](std::string_view member) {
+            if (all.add(member, limits)) stream.hold(member.size());
+        });
+    }
     return all;
 }
 

@@ -108,7 +108,9 @@ void destroy(Call& call) {
     auto found = find_stream_to_change(call, call.args[2]);
     if (!found) return;
     if (!found->exists) return call.reply.error(kNeedsKey);
+    PageStream stream(found->stream.pages(), call.args[2]);
     if (!found->stream.groups().erase(call.args[3])) return call.reply.integer(0);
+    stream.end();
     store_stream(call, call.args[2], *found);
     call.reply.integer(1);
 }

@@ -116,15 +116,16 @@ std::optional<AlgebraOptions> algebra_options(Call& call, size_t at, const Algeb
     return options;
 }
 
-std::vector<ZsetElement> unite(std::vector<ScoredSource>& sources, Aggregate aggregate) {
+std::vector<ZsetElement> unite(std::vector<ScoredSource>& sources, Aggregate aggregate, PageStream& stream) {
     size_t most = 0;
-    for (const ScoredSource& source : sources) most += source.size();
+    for (const ScoredSource& source : sources) most += stream.is_on() ? 0 : source.size();
     MemberNumbers members(most);
     std::vector<ZsetElement> elements;
     elements.reserve(most);
     for (ScoredSource& source : sources) {
-        source.walk(PageStream(), [&](std::string_view member, double score) {
+        source.walk(stream, [&](std::string_view member, double score) {
             score = weighted(aggregate, score, source.weight);
+            if (stream.is_on() && !members.find(member)) member = stream.keep(member);
             const auto [number, is_new] = members.add(member);
             if (is_new)
                 elements.push_back({member, score});
@@ -187,14 +188,15 @@ int64_t count_common(std::vector<ScoredSource>& sources, const AlgebraOptions& o
 std::vector<ZsetElement> calculate(Operation operation, std::vector<ScoredSource>& sources,
                                    const AlgebraOptions& options, PageStream& stream) {
     if (operation != Operation::diff) sort_by_size(sources);
-    if (operation == Operation::union_) return unite(sources, options.aggregate);
     for (const ScoredSource& source : sources) stream.include(source.pages());
     std::vector<ZsetElement> elements;
     const auto add = [&](std::string_view member, double score) {
         elements.push_back({stream.keep(member), score});
         return true;
     };
-    if (operation == Operation::diff)
+    if (operation == Operation::union_)
+        elements = unite(sources, options.aggregate, stream);
+    else if (operation == Operation::diff)
         subtract(sources, stream, add);
     else
         intersect(sources, options, stream, add);

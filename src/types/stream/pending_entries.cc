@@ -178,6 +178,7 @@ void PendingEntries::clear() {
         pages_.numbers->give_back(*pages_.set, first.leaf.page);
         tree.erase(first);
         top_ = tree.top();
+        pages_.set->pass();
     }
     view_ = {};
     changed_.clear();
