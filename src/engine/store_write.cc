@@ -161,8 +161,13 @@ Record* Store::splice_value(WriteBatch& batch, SpaceId db, const KeyRef& key, Re
 }
 
 Record* Store::mark_edited(WriteBatch& batch, SpaceId db, const KeyRef& key, Record* record) {
-    if (record->edited()) return record;
-    Record* const moved = Record::create(record->key(), record->type(), record->value(), record->expire_at_ms(), true);
+    // A record with long lengths can't show the mark, so copying it would gain nothing.
+    const size_t key_size = record->key_size(), value_size = record->value_size();
+    const bool is_long =
+        Record::size_for(key_size, value_size, false) > Record::kHeader + key_size + value_size;
+    if (is_long || record->edited()) return record;
+    Record* const moved =
+        Record::create(record->key(), record->type(), record->value(), record->expire_at_ms(), true);
     impl_->move_record(batch, impl_->where(db, key.slot), key.hash, record, moved);
     return moved;
 }
