@@ -109,8 +109,6 @@ void sinterstore(Call& call) {
         common.add(member, limits);
         return true;
     });
-    // As redis-server, which begins with the encoding of the smallest and goes back for integers alone.
-    if (sets->front().members.outgrown() && common.encoding() != "intset") common.outgrow();
     store_result(call, common);
 }
 
