@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "engine/store.h"
-#include "keyspace/cell_observer.h"
+#include "keyspace/cells/cell_observer.h"
 #include "keyspace/cells/cell_undo.h"
 #include "keyspace/cluster_state/cluster_core.h"
 

@@ -28,7 +28,7 @@
 #include "keyspace/cluster_state/evictions_under_way.h"
 #include "keyspace/cluster_state/key_placement.h"
 #include "keyspace/cluster_state/loop_activity.h"
-#include "keyspace/cluster_state/switch_request.h"
+#include "keyspace/switch_request.h"
 #include "keyspace/cluster_state/tracking_peers.h"
 #include "keyspace/cluster_state/write_sources.h"
 #include "repl/cell/cell.h"

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "export/frozen_value.h"
-#include "keyspace/cell_observer.h"
+#include "keyspace/cells/cell_observer.h"
 
 namespace torc {
 
