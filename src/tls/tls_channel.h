@@ -43,8 +43,8 @@ class TlsChannel {
     const std::string& failure() const { return failure_; }
 
     enum class NameField : uint8_t { common_name, uri };
-    /// After the handshake: the first common name of the subject of the peer's certificate, or all URIs among its
-    /// alternative names. Empty unless the peer has shown a certificate and that was verified.
+    /// After the handshake: the first common name of the subject of the peer's certificate, or all URIs among
+    /// its alternative names. Empty unless the peer has shown a certificate and that was verified.
     std::vector<std::string> peer_names(NameField field) const;
 
     /// What the peer has sent is put here, as it came. After open() it's empty.

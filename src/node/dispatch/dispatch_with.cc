@@ -1,9 +1,9 @@
 // The prefix TORC.WITH, which sets the consistency levels of one command.
 #include "bus/bus_message.h"
 #include "commands/cluster/torc_with.h"
+#include "node/clients/reply_room.h"
 #include "node/dispatch/dispatch.h"
 #include "node/dispatch/refusals.h"
-#include "node/clients/reply_room.h"
 
 namespace torc {
 

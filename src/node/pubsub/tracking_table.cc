@@ -63,8 +63,7 @@ void TrackingTable::may_read(ClientState& client, const CommandSpec& spec, Args 
     if ((spec.flags & (kReadonly | kRunsCommands)) == 0) return;
     std::vector<KeyPosition> positions;
     find_keys(spec, args, positions);
-    for (const KeyPosition& position : positions)
-        remember(client, args[static_cast<size_t>(position.index)]);
+    for (const KeyPosition& position : positions) remember(client, args[static_cast<size_t>(position.index)]);
 }
 
 void TrackingTable::remember(const ClientState& client, std::string_view key) {
