@@ -513,15 +513,6 @@ PageChange& PageOverlay::new_change() {
     return *changes_[changes_in_use_++];
 }
 
-bool PageOverlay::reads_some_in_place() const {
-    return cold.fetch != nullptr && cold.fetch->reads_in_place != 0;
-}
-
-/// Nothing of the command has reached the store so far.
-bool PageOverlay::may_run_anew() const {
-    return !cold.read_in_place && !batch_.is_touched() && !reads_some_in_place() && stream_ == nullptr;
-}
-
 void PageOverlay::renew_caches() {
     for (size_t i = 0; i < sets_in_use_; ++i)
         sets_[i]->aim(sets_[i]->db_, sets_[i]->slot_, sets_[i]->collection_);

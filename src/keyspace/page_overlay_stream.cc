@@ -184,6 +184,15 @@ void PageOverlay::StreamDeleter::operator()(Stream* stream) const {
     delete stream;
 }
 
+bool PageOverlay::reads_some_in_place() const {
+    return cold.fetch != nullptr && cold.fetch->reads_in_place != 0;
+}
+
+/// Nothing of the command has reached the store so far.
+bool PageOverlay::may_run_anew() const {
+    return !cold.read_in_place && !batch_.is_touched() && !reads_some_in_place() && stream_ == nullptr;
+}
+
 /// Returns false while the command should fetch pages in the usual way, or needs none.
 bool PageOverlay::start_streaming(const StreamedSet& set) {
     if (stream_ != nullptr) return true;

@@ -140,7 +140,7 @@ TEST_F(InfoTest, AClusterShowsItself) {
                 HasSubstr("role:master\r\nconnected_slaves:2\r\n"
                           "slave0:ip=10.0.0.2,port=7000,state=online,offset=1,lag=3\r\n"
                           "slave1:ip=10.0.0.3,port=7000,state=online,offset=1,lag=1\r\n"
-                          "master_failover_state:"));
+                          "redis_replicas:0\r\nmaster_failover_state:"));
     EXPECT_THAT(text_of("INFO everything"), Not(HasSubstr("linearizable")));
     cluster.groups.entries_made = 9;
     cluster.groups.groups = {{"all", "leader", 1, 7, 2, 30, 29, 4, {{2, 4}}}};
