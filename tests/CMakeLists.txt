@@ -22,7 +22,7 @@ if(TORC_TEST_BUILD STREQUAL "tsan")
 endif()
 list(JOIN left_out ":" left_out)
 
-# Under a sanitizer each of these takes five seconds or more, so only `scripts/test --full` runs them.
+# Under a sanitizer each of these takes four seconds or more, so only `scripts/test --full` runs them.
 set(slow_script JsonLibraryTest.DecodesWhatItEncodes)
 set(slow_types SetValueTest.AgreesWithAModel* PagedZset.DoesWhatAModelDoes LargeString.DoesWhatAStringDoes
     ZsetValue.AgreesWithAMap PendingEntries.AreTheSameInPagesAndInTheRecord)
@@ -35,7 +35,8 @@ set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAl
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
     LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* UnloggedSwitches.*
-    LinearizableTrials.StrictKeysAreNot*)
+    LinearizableTrials.StrictKeys* Trial.WithoutFaults* Trial.PlainSeeds* LargeCollections.ACopyThatIsBrokenOff*
+    LargeCollections.CopiesHave* Threads/FreezeRaces.*/1)
 
 # The precompiled header that all test binaries share.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/test_pch.cc "")
