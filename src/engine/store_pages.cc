@@ -17,7 +17,7 @@ constexpr int64_t kPostponedMs = 10'000;
 void Store::prefetch_for_change(SlotId slot, const Record* page) const {
     if (!page->dirty()) return;
     const DirtyPage& entry = impl_->shards[shard_of(slot)].dirty.of(page);
-    __builtin_prefetch(&entry.record, 1);
+    __builtin_prefetch(static_cast<const void*>(&entry.record), 1);
     __builtin_prefetch(&entry.has_delta, 1);  // may be on the next cache line
 }
 

@@ -213,10 +213,9 @@ void get(Call& call, HotKeysView& hot_keys) {
 
 void help(Call& call) {
     constexpr std::string_view kLines[] = {
-        "START METRICS <n> [CPU] [NET] [COUNT <keys>] [DURATION <seconds>] [SAMPLE <ratio>] [SLOTS <n> "
-        "<slot> ...]",
-        "    Begin to rank this node's keys by the time of their commands (CPU), by their bytes (NET), or "
-        "both.",
+        "START METRICS <n> [CPU] [NET] [COUNT <keys>] [DURATION <seconds>] [SAMPLE <ratio>]",
+        "      [SLOTS <n> <slot> ...]",
+        "    Begin to rank this node's keys by their commands' time (CPU), their bytes (NET), or both.",
         "    * COUNT: the length of each ranking, 10 when left out",
         "    * DURATION: end after this time without a STOP",
         "    * SAMPLE: look at only one in <ratio> commands",

@@ -41,8 +41,8 @@ class PageCounter {
     bool has_pages() const { return !pages_.empty(); }
 
     PageCount count() const {
-        std::unordered_map<uint64_t, bool>
-            named;  // by collection, which may be in any database; true: condemned
+        // By collection, which may be in any database; true: condemned.
+        std::unordered_map<uint64_t, bool> named;
         for (const auto& [name, newest] : owners_)
             if (is_live(name, newest) && newest.collection != 0) named.emplace(newest.collection, false);
         for (const auto& [name, newest] : pages_)

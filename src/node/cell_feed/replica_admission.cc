@@ -47,7 +47,7 @@ bool is_copy_in_sync(const ClusterCore& cluster) {
     const auto topology = cluster.topology();
     const RingTable& ring = *topology->ring;
     if (ring.state().linearizable.empty()) return true;
-    const unsigned groups = ring.state().has_one_group ? 1 : kShards;
+    const auto groups = static_cast<ShardId>(ring.state().has_one_group ? 1 : kShards);
     for (ShardId shard = 0; shard < groups; ++shard) {
         SharedGroup* const group = group_of_shard(ring, cluster, shard);
         if (group == nullptr) return false;
