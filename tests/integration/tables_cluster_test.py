@@ -157,8 +157,11 @@ class Changes(Leaderless):
         wait_for("the third copies are dropped", lambda: self.total("hints_delivered") == self.keys // 12)
         model.expect(self.connect())
 
-    def test_a_sole_owner_with_a_damaged_block_lets_no_node_join(self):
+    def test_a_sole_owner_of_linearizable_keys_with_a_damaged_block_lets_no_node_join(self):
         self.founder_options = Linearizable.founder_options
+        self.test_a_sole_owner_with_a_damaged_block_lets_no_node_join()
+
+    def test_a_sole_owner_with_a_damaged_block_lets_no_node_join(self):
         model = self.form(1, "--scrub-rate", "0")
         owner = self.nodes[0]
         owner.terminate()

@@ -28,14 +28,12 @@ ShardSet groups_ready_to_move(const LevelHost& host, const RingTable& ring, cons
 
 std::string obstacle_to_moving(const ClusterCore& cluster, int64_t monotonic_ms) {
     const std::shared_ptr<const RingTable> ring = cluster.topology()->ring;
-    if (ring->state().linearizable.empty()) return {};
     for (ShardId shard = 0; shard < kShards; ++shard) {
         if (cluster.stranded_until_ms[shard].load(std::memory_order_relaxed) <= monotonic_ms) continue;
         if (ring->state().move && !moving_groups(*ring)[shard]) continue;
         return fmt::format(
-            "the only copy of slots {} to {} is damaged. Stop node {}, and restore a backup or give the lost "
-            "keys "
-            "up with `torc check --repair`",
+            "the only copy of slots {} to {} is damaged. Stop node {}, and restore a backup or give the "
+            "lost keys up with `torc check --repair`",
             shard * kSlotsPerShard, (shard + 1) * kSlotsPerShard - 1, node_name(cluster.self));
     }
     return {};
