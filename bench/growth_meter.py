@@ -1,7 +1,6 @@
 """Measures single commands for bench/growth: the CPU time of a server or cluster, and the bytes that it writes."""
 
 import contextlib
-import ctypes
 import re
 import statistics
 import string
@@ -9,8 +8,8 @@ import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
-import servers  # noqa: F401 (it says where the harness is)
-from cluster_harness import Client, ErrorReply, wait_for
+from servers import cpu_clock
+from cluster_harness import Client, ErrorReply, wait_for  # found through servers
 from growth_cases import Case, Shape
 
 KEYS = {"k": "{a}k", "k2": "{a}k2", "small": "{a}small", "t": "{a}t", "far": "{b}far"}
@@ -36,14 +35,6 @@ class Counter(NamedTuple):
 
 class Refused(Exception):
     """The server answered a command with an error."""
-
-
-def cpu_clock(pid: int) -> int:
-    """Returns the id of the clock that counts the process' CPU time in nanoseconds."""
-    clock = ctypes.c_int()
-    if ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)) != 0:
-        raise OSError(f"process {pid} has no CPU clock")
-    return clock.value
 
 
 class Meter:

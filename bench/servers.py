@@ -1,6 +1,7 @@
 """Server processes under measurement: started in a directory of their own, asked, killed, and what they have cost."""
 
 import contextlib
+import ctypes
 import os
 import re
 import shutil
@@ -16,11 +17,17 @@ from cluster_harness import die_with_parent, free_port  # noqa: E402 (found by t
 TICKS = os.sysconf("SC_CLK_TCK")
 
 
+def cpu_clock(pid: int) -> int:
+    """Returns the id of the clock that counts the process' CPU time in nanoseconds."""
+    clock = ctypes.c_int()
+    if ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)) != 0:
+        raise OSError(f"process {pid} has no CPU clock")
+    return clock.value
+
+
 def cpu_seconds(pid):
-    """User and system time that the process has used."""
-    with open(f"/proc/{pid}/stat") as file:
-        fields = file.read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS
+    """User and system time that the process has used. /proc has it only in ticks of 10 ms."""
+    return time.clock_gettime(cpu_clock(pid))
 
 
 def resident_bytes(pid):
