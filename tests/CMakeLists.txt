@@ -80,10 +80,6 @@ foreach(folder base tls resp types rdb import backup export restore scaling veri
   # unoptimized code calls and any library may define: the standard library has to come first.
   if(folder STREQUAL "server")
     target_link_options(server_test PRIVATE -Wl,--push-state,--no-as-needed -lstdc++ -Wl,--pop-state)
-    # The server calls these two, which the node's library compiles together with what the fake replaces.
-    set(from_node ${CMAKE_SOURCE_DIR}/src/node/psync/change_draft.cc ${CMAKE_SOURCE_DIR}/src/node/psync/replica_source.cc)
-    set_source_files_properties(${from_node} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-    target_sources(server_test PRIVATE ${from_node})
   endif()
   set(by_default asan)
   if(folder MATCHES "^(base|engine)$")

@@ -8,6 +8,7 @@
 
 #include "base/ascii.h"
 #include "import/client_form.h"
+#include "resp/command_text.h"
 
 namespace torc {
 namespace {
@@ -43,8 +44,7 @@ std::string SourceTalk::take_output() {
 }
 
 void SourceTalk::send(const std::vector<std::string_view>& words) {
-    output_ += fmt::format("*{}\r\n", words.size());
-    for (const std::string_view word : words) output_ += fmt::format("${}\r\n{}\r\n", word.size(), word);
+    append_command(output_, words);
 }
 
 void SourceTalk::acknowledge(std::optional<int64_t> synced_offset) {

@@ -9,6 +9,7 @@
 
 #include "keyspace/cells/cell_store.h"
 #include "node/core/node_core.h"
+#include "resp/command_text.h"
 #include "sim/sim_connection.h"
 #include "sim/sim_units.h"
 #include "verify/reply_meaning.h"
@@ -31,7 +32,7 @@ std::vector<unsigned> running_machines(SimCluster& cluster) {
 std::vector<ReplyTree> ask_in_pipeline(SimCluster& cluster, unsigned machine,
                                        const std::vector<verify::CommandWords>& commands) {
     std::string bytes, received;
-    for (const verify::CommandWords& words : commands) verify::append_command(bytes, words);
+    for (const verify::CommandWords& words : commands) append_command(bytes, words);
     std::vector<ReplyTree> replies;
     SimConnection connection(cluster, machine, 1, [&](const std::string& more) {
         received += more;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "resp/command_text.h"
 #include "sim/key_label.h"
 #include "sim/mixed_commands.h"
 
@@ -15,8 +16,8 @@ constexpr int64_t kPatienceUs = 5'000'000;
 constexpr int64_t kClientLookUs = 50'000;
 
 std::string as_command(const std::vector<std::string>& words) {
-    std::string bytes = fmt::format("*{}\r\n", words.size());
-    for (const std::string& word : words) bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
+    std::string bytes;
+    append_command(bytes, words);
     return bytes;
 }
 

@@ -81,12 +81,6 @@ std::vector<CommandWords> commands_of(const KeyHistory& keys, const ClientReques
     return Placeholders{keys.model(), request, keys.name()}.commands();
 }
 
-void append_command(std::string& bytes, const CommandWords& words) {
-    fmt::format_to(std::back_inserter(bytes), "*{}\r\n", words.size());
-    for (const std::string& word : words)
-        fmt::format_to(std::back_inserter(bytes), "${}\r\n{}\r\n", word.size(), word);
-}
-
 std::string describe_request(const DataModel& model, const ClientRequest& request) {
     std::string text;
     for (const CommandWords& words : Placeholders{model, request, "k", true}.commands())

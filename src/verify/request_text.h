@@ -20,9 +20,6 @@ using CommandWords = std::vector<std::string>;
 
 std::vector<CommandWords> commands_of(const KeyHistory& keys, const ClientRequest& request);
 
-/// Appends a command in RESP.
-void append_command(std::string& bytes, const CommandWords& words);
-
 /// Returns the commands as a short line for people. The keys are called k, or k0, k1 and so on.
 std::string describe_request(const DataModel& model, const ClientRequest& request);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "resp/command_text.h"
 #include "verify/reply_meaning.h"
 #include "verify/request_text.h"
 

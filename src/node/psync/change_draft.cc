@@ -2,16 +2,9 @@
 
 #include <fmt/format.h>
 
-namespace torc {
+#include "resp/command_text.h"
 
-void append_command(std::string& to, std::span<const std::string_view> words) {
-    to += fmt::format("*{}\r\n", words.size());
-    for (const std::string_view word : words) {
-        to += fmt::format("${}\r\n", word.size());
-        to += word;
-        to += "\r\n";
-    }
-}
+namespace torc {
 
 void ChangeDraft::select(DbId db) {
     if (empty())

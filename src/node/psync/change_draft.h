@@ -11,12 +11,6 @@
 
 namespace torc {
 
-/// As a client sends it.
-void append_command(std::string& to, std::span<const std::string_view> words);
-inline void append_command(std::string& to, std::initializer_list<std::string_view> words) {
-    append_command(to, std::span(words.begin(), words.size()));
-}
-
 class ChangeDraft {
   public:
     /// `db`: that it has to run in, as SELECT counts.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "resp/command_text.h"
+
 namespace torc {
 
 void ChangeStream::append(std::string_view command) {

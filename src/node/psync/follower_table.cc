@@ -20,6 +20,7 @@
 #include "node/clients/client_registry.h"
 #include "node/psync/follow_board.h"
 #include "rdb/rdb_writer.h"
+#include "resp/command_text.h"
 
 namespace torc {
 namespace {

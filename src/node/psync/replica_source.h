@@ -4,6 +4,8 @@
 // Thread rule: FollowerTable's mutex is held, except where a comment names another rule.
 #pragma once
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <string>
 
@@ -16,7 +18,9 @@ class RdbWriter;
 class WorkerHost;
 
 /// The ids of all streams of one cluster begin with this text.
-std::string stream_prefix_of(uint64_t cluster_id);
+inline std::string stream_prefix_of(uint64_t cluster_id) {
+    return fmt::format("{:016x}", cluster_id);
+}
 
 class ReplicaSource {
   public:

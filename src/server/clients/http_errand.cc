@@ -1,21 +1,13 @@
 #include "server/clients/http_errand.h"
 
-#include <fmt/format.h>
 #include <sys/socket.h>
 
 #include <utility>
 
 #include "http/reply_json.h"
+#include "resp/command_text.h"
 
 namespace torc {
-namespace {
-
-void append_command(std::string& out, const std::vector<std::string>& words) {
-    out += fmt::format("*{}\r\n", words.size());
-    for (const std::string& word : words) out += fmt::format("${}\r\n{}\r\n", word.size(), word);
-}
-
-}  // namespace
 
 HttpErrandRun::HttpErrandRun(asio::io_context& context, Done done)
     : socket_(context.get_executor()), timer_(context.get_executor()), done_(std::move(done)) {}

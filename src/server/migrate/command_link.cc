@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "node/psync/change_draft.h"
+#include "resp/command_text.h"
 #include "resp/reply_reader.h"
 
 namespace torc {
