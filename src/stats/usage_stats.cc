@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/ascii.h"
 #include "base/config/config.h"
 #include "stats/shown_words.h"
 
@@ -39,7 +40,7 @@ void UsageStats::configure(const Config& config) {
     replies_.max_length = number("commandlog-large-reply-max-len");
 
     const std::string metrics =
-        config.live.cluster_enabled.load() ? config.text("cluster-slot-stats-enabled") : "";
+        config.live.cluster_enabled.load() ? lower_case(config.text("cluster-slot-stats-enabled")) : "";
     const bool cpu = metrics.contains("yes") || metrics.contains("cpu");
     const bool net = metrics.contains("yes") || metrics.contains("net");
     {

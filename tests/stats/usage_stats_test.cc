@@ -90,7 +90,7 @@ TEST_F(UsageStatsTest, SlotsAndSamplingNarrowWhatHotKeysCounts) {
 }
 
 TEST_F(UsageStatsTest, ASlotGetsTheChosenMetricsExactly) {
-    configure({"--cluster-enabled", "yes", "--cluster-slot-stats-enabled", "net"});
+    configure({"--cluster-enabled", "yes", "--cluster-slot-stats-enabled", "NET", "unknown"});
     use(0, {{"a", 7}, {"b", 7}, {"c", 7}});
     EXPECT_EQ(usage_.slot_use(7).ns, 0U);
     EXPECT_EQ(usage_.slot_use(7).bytes_in, 31U);

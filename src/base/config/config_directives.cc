@@ -43,7 +43,6 @@ constexpr Choice kWho[] = {{"no"}, {"yes"}, {"local"}};
 constexpr Choice kSupervision[] = {{"upstart"}, {"systemd"}, {"auto"}, {"no"}};
 constexpr Choice kTlsClients[] = {{"no"}, {"yes"}, {"optional"}};
 constexpr Choice kCertificateFields[] = {{"CN"}, {"URI"}, {"off"}};
-constexpr Choice kSlotMetrics[] = {{"no"}, {"yes"}, {"cpu"}, {"net"}, {"mem"}};
 constexpr Choice kSyslogFacilities[] = {{"user"},   {"local0"}, {"local1"}, {"local2"}, {"local3"},
                                         {"local4"}, {"local5"}, {"local6"}, {"local7"}};
 constexpr Choice kOomScoreAdjust[] = {{"no"}, {"yes"}, {"relative"}, {"absolute"}};
@@ -266,7 +265,7 @@ constexpr Directive kDirectives[] = {
     integer("commandlog-large-request-max-len", "128", 0, kMax),
     integer("commandlog-reply-larger-than", "1048576", -1, kMax),
     integer("commandlog-large-reply-max-len", "128", 0, kMax),
-    choices("cluster-slot-stats-enabled", "no", kSlotMetrics),
+    words("cluster-slot-stats-enabled", "no"),  // any words, which release 3a1253d accepts
     integer("slowlog-entry-max-argc", "32", 1, kMaxInt).no_effect().hide(),
     integer("slowlog-entry-max-string-len", "128", 1, kMax).no_effect().hide(),
     yes_no("key-memory-histograms", "no").no_effect().hide(),
