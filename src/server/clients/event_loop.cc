@@ -21,9 +21,6 @@ namespace {
 
 /// More handlers in one turn would make the first of them wait too long for its reply.
 constexpr unsigned kHandlersPerTurn = 256;
-/// A look at the poller pays if it finds a request one time in three. After so many empty ones the loop stops
-/// looking, until it wakes up to several requests.
-constexpr unsigned kMostEmptyLooks = 3;
 /// What one thread frees of another's heap, only that one can use again: fewer heaps, less that lies idle.
 constexpr unsigned kLoopsPerHeap = 4;
 
@@ -102,30 +99,39 @@ void EventLoop::watch_poller() {
     poller_watch_.async_wait(Descriptor::wait_read, [this](const IoError&) { watch_ = Watch::ready; });
 }
 
-/// Begins the turn, runs Asio's handlers, and has the poller note its events.
-///
-/// Learning of a request through Asio takes three system calls, and asking the poller one. So a busy loop asks
-/// the poller first. Without a bus, Asio then has only the inbox and the timer, which need no call to check.
+/// Begins the turn, runs what is due of the inbox and of Asio's handlers, and has the poller note its events.
 void EventLoop::gather_events(bool may_sleep) {
     const bool is_nested = in_turn_;
-    if (bus_) {
-        watch_poller();
-    } else if (!may_sleep || empty_looks_ < kMostEmptyLooks) {
-        empty_looks_ = poller_.poll() != 0 ? 0 : std::min(empty_looks_ + 1, kMostEmptyLooks);
-        may_sleep = may_sleep && !poller_.has_work();
-    }
     if (may_sleep) {
-        watch_poller();
         worker_->going_idle();
         idle_ = true;
-        context_.run_one();  // sleeps; a handler that touches the node calls enter_turn()
     }
+    if (bus_) return gather_through_asio(may_sleep, is_nested);
+    may_sleep ? sleep_in_poller() : poller_.poll();
     enter_turn();
-    if (bus_ || (!may_sleep && (!inbox_.empty() || LoopTimer::clock_type::now() >= timer_.expiry())))
-        run_handlers(is_nested);
+    if (!inbox_.empty()) run_inbox();
+    if (LoopTimer::clock_type::now() >= timer_.expiry()) run_handlers(is_nested);
+}
+
+/// The links of the bus are Asio's sockets, so the loop sleeps there. Learning of a client's request then takes
+/// three system calls instead of one.
+void EventLoop::gather_through_asio(bool may_sleep, bool is_nested) {
+    watch_poller();
+    if (may_sleep) context_.run_one();  // a handler that touches the node calls enter_turn()
+    enter_turn();
+    run_handlers(is_nested);
     if (watch_ != Watch::ready) return;
     watch_ = Watch::none;
-    if (poller_.poll() > 1) empty_looks_ = 0;
+    poller_.poll();
+}
+
+/// Sleeps until the timer at most. submit() exchanges the same flag after it has pushed its task: either it sees
+/// the flag and wakes the poller, or this function sees the task.
+void EventLoop::sleep_in_poller() {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(timer_.expiry() - LoopTimer::clock_type::now());
+    sleeps_in_poller_.exchange(true, std::memory_order_acq_rel);
+    poller_.poll(inbox_.empty() ? static_cast<int>(std::max<int64_t>(left.count(), 0)) : 0);
+    sleeps_in_poller_.exchange(false, std::memory_order_acq_rel);
 }
 
 /// Within a handler, Asio counts new work with that handler, and finished work at once. It would soon find that
@@ -195,7 +201,11 @@ void EventLoop::submit(LoopTask& task) {
         own_waiting_ = true;
         return;
     }
-    if (inbox_.push(task)) asio::post(context_, [this] { run_inbox(); });
+    if (!inbox_.push(task)) return;
+    if (bus_)
+        asio::post(context_, [this] { run_inbox(); });
+    else if (sleeps_in_poller_.exchange(false, std::memory_order_acq_rel))
+        poller_.wake();
 }
 
 void EventLoop::after_hold(std::function<void()> task) {

@@ -3,7 +3,7 @@
 // A turn: sleep until something is ready -> begin_turn() -> work from other threads, the timer, the sessions'
 // input -> end_turn(), which flushes the log once -> the replies are sent -> sessions that ended are freed.
 // Nothing is freed inside a turn, so the node may hold on to clients until end_turn(). The sessions' sockets are
-// in a Poller, which the io_context watches.
+// in a Poller. A single server sleeps there, and a cluster node in the io_context, which watches the poller.
 //
 // On a clustered node the loop also has its part of the bus: the links that its worker dials, and those that
 // the control thread accepted for it. What the worker sent on them in a turn is written at its end, once.
@@ -90,6 +90,8 @@ class EventLoop final : public WorkerHost, public BusLoop {
     void open_ring();
     void watch_poller();
     void gather_events(bool may_sleep);
+    void gather_through_asio(bool may_sleep, bool is_nested);
+    void sleep_in_poller();
     void run_handlers(bool is_nested);
     void serve_clients();
     void begin_turn();
@@ -120,7 +122,7 @@ class EventLoop final : public WorkerHost, public BusLoop {
     std::deque<LoopTask*> held_;                // until a slow script on a cluster has ended
     bool is_held_ = false;
     enum class Watch : uint8_t { none, waiting, ready } watch_ = Watch::none;  // of poller_watch_
-    unsigned empty_looks_ = 0;  // at the poller before sleeping, in a row
+    std::atomic<bool> sleeps_in_poller_{false};
     bool in_turn_ = false;
     bool idle_ = false;
     bool own_waiting_ = false;

@@ -1,6 +1,7 @@
 #include "server/io/poller.h"
 
 #include <sys/epoll.h>
+#include <sys/eventfd.h>
 
 #include <algorithm>
 #include <boost/container/static_vector.hpp>
@@ -100,18 +101,24 @@ void PolledSocket::enqueue_if_due() {
 
 // ---- the set
 
-Poller::Poller() : epoll_(::epoll_create1(EPOLL_CLOEXEC)) {
-    if (fd() < 0) throw std::system_error(errno, std::generic_category(), "epoll_create1");
+Poller::Poller()
+    : epoll_(::epoll_create1(EPOLL_CLOEXEC)), wake_event_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+    // Edge-triggered, each write to an eventfd is an event. So nobody has to read it.
+    epoll_event event{EPOLLET | EPOLLIN, {.ptr = nullptr}};
+    if (fd() < 0 || wake_event_.get() < 0 || ::epoll_ctl(fd(), EPOLL_CTL_ADD, wake_event_.get(), &event) != 0)
+        throw std::system_error(errno, std::generic_category(), "creating an epoll set");
 }
 
-size_t Poller::poll() {
+void Poller::poll(int timeout_ms) {
     epoll_event events[kSocketsPerServe];
-    const int count = ::epoll_wait(fd(), events, kSocketsPerServe, 0);
+    const int count = ::epoll_wait(fd(), events, kSocketsPerServe, timeout_ms);
     TORC_CHECK(count >= 0 || errno == EINTR);
-    const std::span found(events, static_cast<size_t>(std::max(count, 0)));
-    for (const epoll_event& event : found)
-        static_cast<PolledSocket*>(event.data.ptr)->note_events(event.events);
-    return found.size();
+    for (const epoll_event& event : std::span(events, static_cast<size_t>(std::max(count, 0))))
+        if (auto* const socket = static_cast<PolledSocket*>(event.data.ptr)) socket->note_events(event.events);
+}
+
+void Poller::wake() const {
+    TORC_CHECK(::eventfd_write(wake_event_.get(), 1) == 0);
 }
 
 void Poller::serve() {

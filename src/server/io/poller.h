@@ -1,7 +1,7 @@
-// The client sockets of one event loop. They are in an epoll set of their own, which Asio watches as one
-// descriptor, because Asio would read and write each socket with a system call of its own.
+// The client sockets of one event loop. They are in an epoll set of their own, because Asio would read and
+// write each socket with a system call of its own.
 //
-//   poll()    notes which sockets are ready; it neither sleeps nor calls a user
+//   poll()    notes which sockets are ready, and can sleep until one is; it calls no user
 //   serve()   reads from the ready sockets together, then tells their users one by one
 //   flush()   sends for all sockets that have asked, together
 //
@@ -9,7 +9,7 @@
 // read that finds nothing. A user may call poll(), serve() and flush() from within a call of serve(); the
 // inner serve() goes on with the sockets that the outer one has read.
 //
-// Thread rule: the loop's thread.
+// Thread rule: the loop's thread, except Poller::wake().
 #pragma once
 
 #include <sys/types.h>
@@ -97,8 +97,10 @@ class Poller {
     /// Readable when poll() would find something.
     int fd() const { return epoll_.get(); }
 
-    /// Returns the number of sockets that had events.
-    size_t poll();
+    /// Returns when a socket is ready, wake() was called, a signal came, or the time is over.
+    void poll(int timeout_ms = 0);
+    /// Ends the sleep of the current poll(), or else of the next one. Any thread.
+    void wake() const;
     void serve();
     void flush();
     /// Some sockets are left for serve() or flush(), whatever poll() finds.
@@ -120,6 +122,7 @@ class Poller {
     void forget(PolledSocket& socket);
 
     OwnedFd epoll_;
+    OwnedFd wake_event_;  // an eventfd in the epoll set, without a socket
     SocketBatch batch_;
     std::deque<PolledSocket*> due_;  // they have what they wait for
     std::vector<Notice> notices_;

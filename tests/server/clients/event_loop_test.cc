@@ -37,6 +37,19 @@ TEST_F(EventLoopTest, WorkThatPostsToItsOwnLoopGoesOnWithoutAnyEvent) {
     EXPECT_EQ(done.get_future().get(), 50);
 }
 
+// Each task arrives while the loop is on its way to sleep. A lost wake-up would leave it to the next tick.
+TEST_F(EventLoopTest, PostedWorkDoesNotWaitForTheTimer) {
+    constexpr int kTasks = 1000;
+    fake_.config.live.hz = 1;
+    const int ticks = fake_.timer_ticks;
+    for (int i = 0; i < kTasks; ++i) {
+        const auto ran = std::make_shared<std::promise<void>>();
+        loop_->post([ran] { ran->set_value(); });
+        ran->get_future().get();
+        ASSERT_LT(fake_.timer_ticks - ticks, 30);
+    }
+}
+
 TEST_F(EventLoopTest, BlockingWorkRunsElsewhere) {
     std::promise<std::thread::id> where;
     loop_->run_blocking([&] { where.set_value(std::this_thread::get_id()); });

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <thread>
 
 namespace torc {
 namespace {
@@ -65,6 +66,20 @@ TEST_F(PollerTest, OnlyAFullReadIsFollowedByAnotherAndThatInTheNextTurn) {
     turn();
     EXPECT_EQ(user.noted, "abcd|ef|");
     EXPECT_FALSE(poller_.has_work());
+}
+
+TEST_F(PollerTest, EachWakeEndsOneSleepAndCallsNoUser) {
+    constexpr int kForever = -1;
+    NotingUser& user = connect();
+    for (int i = 0; i < 3; ++i) {
+        std::jthread waker([this] { poller_.wake(); });
+        poller_.poll(kForever);
+    }
+    EXPECT_FALSE(poller_.has_work());
+    std::jthread sender([&] { user.peer_sends("ab"); });
+    poller_.poll(kForever);
+    poller_.serve();
+    EXPECT_EQ(user.noted, "ab|");
 }
 
 TEST_F(PollerTest, AReadThatFindsNothingWaitsForMore) {
