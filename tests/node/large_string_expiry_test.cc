@@ -79,5 +79,15 @@ TEST_F(LargeStringExpiry, CommandsThatNeedNoBytesReadNoPage) {
     EXPECT_EQ(store().stats().cold_reads, reads + 1);  // the key's record
 }
 
+TEST_F(LargeStringExpiry, DelifeqReadsNoPageOfAStringOfAnotherLength) {
+    call("SET k " + text_ + "\nAPPEND k x\nSET other x");
+    crash();
+    call("EXISTS other");
+    const uint64_t reads = store().stats().cold_reads;
+    EXPECT_EQ(call("DELIFEQ k " + text_), ":0\r\n");
+    EXPECT_EQ(store().stats().cold_reads, reads + 1);
+    EXPECT_EQ(call("DELIFEQ k " + text_ + "y\nDELIFEQ k " + text_ + "x\nEXISTS k"), ":0\r\n:1\r\n:0\r\n");
+}
+
 }  // namespace
 }  // namespace torc

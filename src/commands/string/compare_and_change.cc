@@ -7,6 +7,7 @@
 #include "commands/families.h"
 #include "commands/keys/expiry_argument.h"
 #include "commands/large_values.h"
+#include "commands/string/string_parts.h"
 #include "commands/string/value_condition.h"
 #include "resp/number.h"
 
@@ -42,6 +43,8 @@ void delex(Call& call) {
 
 /// DELIFEQ key value
 void delifeq(Call& call) {
+    const auto large = find_in_parts(call, call.args[1], Keyspace::kUsed);
+    if (large && large->text.size() != call.args[2].size()) return call.reply.integer(0);
     const auto value = find_string_to_change(call, call.args[1]);
     if (!value) return;
     call.reply.integer(value->exists && value->bytes == call.args[2] && call.keys.erase(call.args[1]) ? 1
