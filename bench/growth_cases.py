@@ -219,9 +219,9 @@ LEFT_OUT = {
     "costs what the commands inside it cost": "eval eval_ro evalsha evalsha_ro fcall fcall_ro torc.with",
     "has no value to grow": """function|delete function|flush function|load function|restore lolwut object|help
                                spublish ssubscribe sunsubscribe""",
-    "works on whole databases": "flushall flushdb swapdb",
+    "works on whole databases or slots": "clusterscan flushall flushdb swapdb",
     "replaces the value with its argument": "bf.loadchunk restore restore-asking torc.set",
     "has no counterpart in Redis": "torc.get torc.siblings",
-    "needs a second server": "migrate",
+    "needs a second server": "migrate torc.migrate|release torc.migrate|take",
     "needs an LFU policy": "object|freq",
 }
