@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <numeric>
 #include <tuple>
 
 #include "base/crash_point.h"
@@ -109,45 +110,66 @@ bool hint_less(const HintEntry& a, const HintEntry& b) {
 
 namespace {
 
-constexpr unsigned kSlotDigitBits = 7;
-static_assert(kSlots == 1U << (2 * kSlotDigitBits));
+// Hints are sorted by digits: two of the slot, and then the first three of the hash.
+constexpr unsigned kDigitBits = 7, kSlotDigits = 2, kSortedDigits = 5;
+static_assert(kSlots == 1U << (kSlotDigits * kDigitBits));
+constexpr size_t kDigitValues = (1U << kDigitBits) + 1;  // the last is for entries without a slot
+constexpr size_t kFewEntries = 256;
 
-/// Sorts entries whose slots agree above the digit at `shift`. It is a radix sort in place (American flag sort):
-/// a second array would have to be paged in for each segment.
-void sort_by_slot_digit(std::span<HintEntry> entries, unsigned shift) {
-    constexpr size_t kFewEntries = 256;
-    constexpr size_t kDigits = (1U << kSlotDigitBits) + 1;  // the last is for entries without a slot
+size_t digit_of(const HintEntry& entry, unsigned digit) {
+    constexpr unsigned kSlotBits = kSlotDigits * kDigitBits;
+    const uint64_t rank = uint64_t{entry.slot} << (64 - kSlotBits) | entry.hash >> kSlotBits;
+    return entry.slot >= kSlots ? kDigitValues - 1 : (rank << (digit * kDigitBits)) >> (64 - kDigitBits);
+}
+
+void sort_by_comparing(std::span<HintEntry> entries) {
     // A function's name would be called through a pointer.
-    const auto less = [](const HintEntry& a, const HintEntry& b) { return hint_less(a, b); };
-    if (entries.size() < kFewEntries) return std::sort(entries.begin(), entries.end(), less);
-    const auto digit_of = [shift](const HintEntry& entry) {
-        return entry.slot >= kSlots ? kDigits - 1 : (entry.slot >> shift) % (kDigits - 1);
-    };
-    std::array<size_t, kDigits> next{}, ends{};
-    for (const HintEntry& entry : entries) ++ends[digit_of(entry)];
-    for (size_t digit = 1; digit < kDigits; ++digit) {
-        next[digit] = ends[digit - 1];
-        ends[digit] += next[digit];
+    std::sort(entries.begin(), entries.end(), [](const HintEntry& a, const HintEntry& b) { return hint_less(a, b); });
+}
+
+/// A counting sort by one digit leaves little to do for an insertion sort, and so few branches to mispredict.
+[[gnu::noinline]] void sort_few(std::span<HintEntry> entries, unsigned digit) {
+    constexpr size_t kMostPerValue = 16;
+    std::array<uint16_t, kDigitValues> next{};
+    for (const HintEntry& entry : entries) ++next[digit_of(entry, digit)];
+    if (std::ranges::max(next) > kMostPerValue) return sort_by_comparing(entries);
+    std::exclusive_scan(next.begin(), next.end(), next.begin(), uint16_t{0});
+    std::array<HintEntry, kFewEntries> by_digit;
+    for (const HintEntry& entry : entries) by_digit[next[digit_of(entry, digit)]++] = entry;
+    for (size_t i = 0; i < entries.size(); ++i) {
+        size_t place = i;
+        for (; place != 0 && hint_less(by_digit[i], entries[place - 1]); --place) entries[place] = entries[place - 1];
+        entries[place] = by_digit[i];
     }
-    for (size_t digit = 0, begin = 0; digit < kDigits; begin = ends[digit++]) {
-        while (next[digit] < ends[digit]) {
-            HintEntry& entry = entries[next[digit]];
-            const size_t place = next[digit_of(entry)]++;
+}
+
+/// Sorts entries whose earlier digits agree. It is a radix sort in place (American flag sort): a second array
+/// would have to be paged in for each segment.
+void sort_from_digit(std::span<HintEntry> entries, unsigned digit) {
+    constexpr size_t kNotWorthCounting = 8;
+    if (entries.size() <= kNotWorthCounting || digit == kSortedDigits) return sort_by_comparing(entries);
+    if (entries.size() <= kFewEntries) return sort_few(entries, digit);
+    std::array<size_t, kDigitValues> next{}, ends{};
+    for (const HintEntry& entry : entries) ++ends[digit_of(entry, digit)];
+    for (size_t value = 1; value < kDigitValues; ++value) {
+        next[value] = ends[value - 1];
+        ends[value] += next[value];
+    }
+    for (size_t value = 0, begin = 0; value < kDigitValues; begin = ends[value++]) {
+        while (next[value] < ends[value]) {
+            HintEntry& entry = entries[next[value]];
+            const size_t place = next[digit_of(entry, digit)]++;
             __builtin_prefetch(&entries[std::min(place + 3, entries.size() - 1)]);
             std::swap(entry, entries[place]);
         }
-        const auto part = entries.subspan(begin, ends[digit] - begin);
-        if (shift != 0)
-            sort_by_slot_digit(part, shift - kSlotDigitBits);
-        else
-            std::sort(part.begin(), part.end(), less);
+        sort_from_digit(entries.subspan(begin, ends[value] - begin), digit + 1);
     }
 }
 
 }  // namespace
 
 void sort_hints(std::vector<HintEntry>& entries) {
-    sort_by_slot_digit(entries, kSlotDigitBits);
+    sort_from_digit(entries, 0);
 }
 
 namespace {

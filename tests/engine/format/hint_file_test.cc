@@ -90,6 +90,24 @@ TEST(HintFile, SortsLikeAPlainSort) {
     }
 }
 
+TEST(HintFile, SortsEverySizeAndAnyNumberOfVersionsOfAKey) {
+    for (const size_t size : {2, 8, 9, 100, 256, 257, 20'000}) {
+        for (const size_t keys : {size_t{1}, size / 12 + 1, size}) {
+            auto entries = some_entries(size, keys, 2);
+            std::ranges::sort(entries, {}, &HintEntry::lsn);
+            for (size_t i = keys; i < size; ++i) {
+                const uint64_t lsn = entries[i].lsn;
+                entries[i] = entries[i % keys];
+                entries[i].lsn = lsn;
+            }
+            auto plain = entries;
+            std::ranges::sort(plain, hint_less);
+            sort_hints(entries);
+            EXPECT_TRUE(std::ranges::equal(entries, plain, same)) << size << " entries of " << keys << " keys";
+        }
+    }
+}
+
 TEST(HintFile, FindsEveryKeyAndNoOther) {
     for (const SlotId slots : {SlotId{1}, SlotId{16}, SlotId{kSlots}}) {
         SimDisk disk;
