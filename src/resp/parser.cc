@@ -55,6 +55,18 @@ inline unsigned digit_at(const char* at) {
 
 }  // namespace
 
+std::string_view probable_key_of(std::string_view input) {
+    const char* const end = input.data() + input.size();
+    int64_t size = 0;
+    const char* at = read_count(input.data(), end, '*', size);
+    if (at == nullptr || size < 2) return {};
+    at = read_count(at, end, '$', size);
+    if (at == nullptr || end - at < size + 2) return {};
+    at = read_count(at + size + 2, end, '$', size);
+    if (at == nullptr || end - at < size) return {};
+    return {at, static_cast<size_t>(size)};
+}
+
 ParseResult RequestParser::parse(std::span<char> input, const ParseLimits& limits,
                                  std::vector<std::string_view>& args) {
     if (!pending_ && limits.authenticated) {

@@ -82,4 +82,8 @@ class RequestParser {
     std::string error_;
 };
 
+/// The second word of the request that `input` begins with, which is the key of most commands. It is a hint for
+/// prefetching, and empty for an inline, malformed or incomplete request.
+std::string_view probable_key_of(std::string_view input);
+
 }  // namespace torc

@@ -219,6 +219,20 @@ TEST(RequestParser, EverySplitGivesTheSame) {
     }
 }
 
+TEST(ProbableKey, IsTheSecondWordOnceItHasArrived) {
+    const std::string key(120, 'k'), start = "*3\r\n$3\r\nSET\r\n$120\r\n" + key, whole = start + "\r\n$1\r\nv\r\n";
+    for (size_t size = 0; size <= whole.size(); ++size) {
+        const std::vector<char> exact(whole.data(), whole.data() + size);  // so that a sanitizer sees its end
+        EXPECT_EQ(probable_key_of({exact.data(), size}), size < start.size() ? "" : key) << size;
+    }
+}
+
+TEST(ProbableKey, IsEmptyForOtherInput) {
+    for (const char* input : {"GET key\r\n", "*1\r\n$4\r\nPING\r\n$1\r\nk\r\n", "*2\r\n$999999999\r\nGET\r\n$1\r\nk\r\n",
+                              "*2\r\n$3\r\nGET\r\n$-1\r\nk\r\n", "*2\r\n$3\r\nGET\r\n$999999999\r\nk\r\n"})
+        EXPECT_EQ(probable_key_of(input), "") << input;
+}
+
 TEST(RequestParser, ManyArgumentsInManyPieces) {
     std::string stream = "*100001\r\n$4\r\nMGET\r\n";
     for (int i = 0; i < 100000; ++i) stream += "$2\r\nkk\r\n";

@@ -153,6 +153,7 @@ void ClientCore::run() {
 Buffer& Client::input() {
     return core_->input;
 }
+void Client::preview(std::string_view) {}
 void Client::on_input() {
     core_->run();
 }

@@ -49,6 +49,9 @@ class Client {
 
     /// Where the session puts what it reads.
     Buffer& input();
+    /// A hint that these bytes will be input soon. The next on_input() of any client of this worker prefetches
+    /// the keys of all such hints together.
+    void preview(std::string_view bytes);
     /// Runs as many commands of input() as it can.
     void on_input();
     /// After port.wake(): tries again, delivers pushes, notices CLIENT KILL.

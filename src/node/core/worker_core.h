@@ -62,6 +62,7 @@ struct WorkerCore : ClientThread {
     // ---- this turn
     std::vector<std::string_view> words;  // of the batch being parsed
     std::vector<Prepared> prepared;
+    std::vector<std::pair<DbId, KeyRef>> previewed;  // of other connections' next commands; without their bytes
     ShortPath short_path;
 
     // ---- the running command

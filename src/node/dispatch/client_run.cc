@@ -414,7 +414,12 @@ Buffer& Client::input() {
     return core_->input;
 }
 
+void Client::preview(std::string_view bytes) {
+    preview_key(core_->worker, *core_->state, probable_key_of(bytes));
+}
+
 void Client::on_input() {
+    if (!core_->worker.previewed.empty()) prefetch_previewed(core_->worker);
     // A read that filled what was offered says that there's more: offer more.
     if (core_->input.size() >= core_->read_size && core_->read_size < ClientCore::kLargeRead)
         core_->read_size = std::min(core_->read_size * 4, ClientCore::kLargeRead);

@@ -35,6 +35,10 @@ void prepare_batch(WorkerCore& worker, const ClientState& client, std::span<Prep
 inline constexpr size_t kRecordsAhead = 4;
 /// For a command of a prepared batch.
 void prefetch_record(WorkerCore& worker, const ClientState& client, const Prepared& command);
+/// Without pipelining, the cache misses of different connections can overlap. preview_key() notes a key that the
+/// client will probably use, and prefetch_previewed() loads the buckets and records of all noted keys.
+void preview_key(WorkerCore& worker, const ClientState& client, std::string_view key);
+void prefetch_previewed(WorkerCore& worker);
 /// For the first of several commands on one key, with the key locked and looked up: prefetches the pages that
 /// they will need (commands/lookahead.h).
 void prefetch_pages(WorkerCore& worker, const Prepared& first);

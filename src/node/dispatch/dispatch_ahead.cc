@@ -129,6 +129,23 @@ void prepare_batch(WorkerCore& worker, const ClientState& client, std::span<Prep
         prefetch_record(worker, client, command);
 }
 
+void preview_key(WorkerCore& worker, const ClientState& client, std::string_view key) {
+    constexpr size_t kLongestKey = 256;  // a longer one would take more time to hash than prefetching saves
+    if (key.empty() || key.size() > kLongestKey) return;
+    const Store& store = worker.run.store;
+    auto& [db, ref] =
+        worker.previewed.emplace_back(stored_db(worker, client), make_key_ref(key, store.hash_seed()));
+    ref.bytes = {};
+    store.prefetch_table(db, ref);
+}
+
+void prefetch_previewed(WorkerCore& worker) {
+    const Store& store = worker.run.store;
+    for (const auto& [db, key] : worker.previewed) store.prefetch_bucket(db, key);
+    for (const auto& [db, key] : worker.previewed) store.prefetch_record(db, key);
+    worker.previewed.clear();
+}
+
 void prepare_as(WorkerCore& worker, Prepared& command, const CommandSpec& spec) {
     const Args args = words_of(worker, command);
     command.container = command.spec = &spec;

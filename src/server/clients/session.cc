@@ -107,6 +107,10 @@ bool Session::open_sealed(size_t bytes) {
     return !ended_;
 }
 
+void Session::preview(std::string_view bytes) {
+    if (!tls_) client_->preview(bytes);
+}
+
 void Session::on_read(ssize_t result) {
     reading_ = false;
     if (result == 0) return on_end_of_input();

@@ -66,6 +66,7 @@ class Session final : public ClientPort, public LoopTask, private SocketUser {
     void set_place(size_t place) { place_ = place; }
 
   private:
+    void preview(std::string_view bytes) override;
     void on_read(ssize_t result) override;
     void on_readable() override;
     void on_writable() override;

@@ -114,7 +114,8 @@ void Poller::poll(int timeout_ms) {
     const int count = ::epoll_wait(fd(), events, kSocketsPerServe, timeout_ms);
     TORC_CHECK(count >= 0 || errno == EINTR);
     for (const epoll_event& event : std::span(events, static_cast<size_t>(std::max(count, 0))))
-        if (auto* const socket = static_cast<PolledSocket*>(event.data.ptr)) socket->note_events(event.events);
+        if (auto* const socket = static_cast<PolledSocket*>(event.data.ptr))
+            socket->note_events(event.events);
 }
 
 void Poller::wake() const {
@@ -156,6 +157,8 @@ void Poller::read_some(size_t sockets) {
         } else {
             socket.wish_ = PolledSocket::Wish::none;
             notices_.push_back({&socket, Notice::Kind::read, transfers[i].result});
+            if (readers.size() > 1 && transfers[i].result > 0)
+                socket.user_.preview({socket.into_.data(), static_cast<size_t>(transfers[i].result)});
         }
     }
 }

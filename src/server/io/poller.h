@@ -30,6 +30,9 @@ class Poller;
 /// Results are bytes, or a negative errno. Each call answers one request to the PolledSocket.
 class SocketUser {
   public:
+    /// Shows the bytes of the next on_read(), if other sockets were read at the same time. All their users
+    /// get this call before the first gets on_read(), so that their cache misses can overlap.
+    virtual void preview(std::string_view /*bytes*/) {}
     /// 0: the peer sends no more.
     virtual void on_read(ssize_t result) = 0;
     virtual void on_readable() = 0;

@@ -21,6 +21,7 @@ struct NotingUser final : SocketUser {
         EXPECT_EQ(::send(peer.get(), bytes.data(), bytes.size(), 0), std::ssize(bytes));
     }
 
+    void preview(std::string_view bytes) override { previewed += bytes; }
     void on_read(ssize_t result) override {
         noted += result > 0 ? std::string(buffer, static_cast<size_t>(result)) + "|" : "end";
         if (after_read) after_read();
@@ -34,7 +35,7 @@ struct NotingUser final : SocketUser {
     PolledSocket socket;
     OwnedFd peer;
     char buffer[4] = {};
-    std::string noted, output;
+    std::string noted, previewed, output;
     bool reads_on = true;
     std::function<void()> after_read;
 };
@@ -66,6 +67,18 @@ TEST_F(PollerTest, OnlyAFullReadIsFollowedByAnotherAndThatInTheNextTurn) {
     turn();
     EXPECT_EQ(user.noted, "abcd|ef|");
     EXPECT_FALSE(poller_.has_work());
+}
+
+TEST_F(PollerTest, SocketsThatAreReadTogetherAreAllPreviewedFirst) {
+    NotingUser &first = connect(), &second = connect();
+    first.peer_sends("one");
+    turn();
+    EXPECT_EQ(first.previewed, "");
+    first.peer_sends("ab");
+    second.peer_sends("cd");
+    first.after_read = second.after_read = [&] { EXPECT_EQ(first.previewed + second.previewed, "abcd"); };
+    turn();
+    EXPECT_EQ(first.noted + second.noted, "one|ab|cd|");
 }
 
 TEST_F(PollerTest, EachWakeEndsOneSleepAndCallsNoUser) {
