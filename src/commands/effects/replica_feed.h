@@ -22,7 +22,9 @@ struct CommandThatRan {
     const CommandSpec& spec;
     Args args;
     std::string_view reply;
-    int64_t now_ms = 0;
+    /// The time by which the command saw keys and fields expire. 0: it came from this server's primary, and
+    /// so saw nothing as expired.
+    int64_t expiry_now_ms = 0;
     Keyspace& keys;  // the command's database; its keys are still locked
 };
 

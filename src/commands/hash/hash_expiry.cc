@@ -339,7 +339,7 @@ void hsetex_events(const KeyEvents& events) {
 }
 
 void replicate_fields(ReplicaFeed& feed) {
-    send_fields(feed, find_fields(feed.args(), 1));
+    send_fields(feed, find_fields(feed.args(), 1), FieldChange::expiry);
 }
 
 void replicate_hsetex(ReplicaFeed& feed) {

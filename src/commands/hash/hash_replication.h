@@ -13,8 +13,11 @@ struct FieldPlaces {
     size_t end = SIZE_MAX;
 };
 
+/// The most that a command can have changed of a field that still exists.
+enum class FieldChange : uint8_t { expiry, value };
+
 /// Sends the present state of the named fields, and of those that the command found expired.
-void send_fields(ReplicaFeed& feed, FieldPlaces places);
+void send_fields(ReplicaFeed& feed, FieldPlaces places, FieldChange change = FieldChange::value);
 
 /// Sends the command verbatim, or its fields if any field of the hash expires.
 void send_verbatim_or_fields(ReplicaFeed& feed, FieldPlaces places);

@@ -102,7 +102,7 @@ template <bool kShort>
     // A cell that was edited changes at the end.
     if (!kShort && __builtin_expect(worker.run.cells != nullptr && worker.run.news.any_wish(), 0)) stored.finish();
     if (__builtin_expect(worker.run.news.any_wish(), 0))
-        note_effects(worker, {spec, args, client.output.view().substr(mark), worker.now_ms, keys});
+        note_effects(worker, {spec, args, client.output.view().substr(mark), call.expiry_now_ms, keys});
     if (__builtin_expect(!is_whole, 0) && is_followed && worker.run.news.changes.size() > worker.run.news.settled)
         worker.node.followers.break_off();
     if (__builtin_expect(!is_whole, 0) || (is_followed && client.reply.position() - mark > room.bytes))

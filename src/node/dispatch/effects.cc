@@ -62,7 +62,7 @@ void DraftFeed::send_value(const KeyChange& change) {
         return draft_.add(change.db, {"SET", change.key, value->bytes});
     }
     PageSet* const pages = named_pages(keys, change.key, value->bytes);
-    std::string payload = dump_value(*value, pages, ran().now_ms, false);
+    std::string payload = dump_value(*value, pages, ran().expiry_now_ms, false);
     if (has_field_expiry(payload) && !knows_field_expiry())
         payload = without_field_expiry(std::move(payload));
     draft_.add(change.db, {"RESTORE", change.key, expires ? at_ms : "0", payload, "REPLACE", "ABSTTL"});

@@ -77,6 +77,37 @@ TEST_F(Effects, OfAHashWhoseFieldsExpireAreTheFieldsThatChanged) {
     }
 }
 
+TEST_F(Effects, OfANewFieldExpiryLeaveOutTheValue) {
+    (*client)("HSET h f value g other");
+    effects();
+    EXPECT_THAT(of("HPEXPIRE h 100 FIELDS 1 f"), ElementsAre());
+    EXPECT_THAT(of("HPERSIST h FIELDS 1 f"), ElementsAre());
+    EXPECT_THAT(of("HPEXPIRE h 0 FIELDS 1 g"), ElementsAre("HDEL h g"));
+
+    (*client)("CONFIG SET repl-field-expiry yes");
+    settle();
+    follower = &follow();
+    of("SET a 2");
+    const std::string at = std::to_string(clock.wall_ms() + 100);
+    EXPECT_THAT(of("HPEXPIRE h 100 FIELDS 1 f"), ElementsAre("HPEXPIREAT h " + at + " FIELDS 1 f"));
+    EXPECT_THAT(of("HPERSIST h FIELDS 1 f"), ElementsAre("HSET h f value"));
+}
+
+TEST_F(Effects, OfALaggingReplicaKeepAFieldThatItsPrimaryRenews) {
+    (*client)("REPLICAOF host 6379");
+    node->following().report(node->following().wish().number,
+                             [](FollowFacts& facts) { facts.stage = FollowFacts::Stage::connected; });
+    settle();
+    follower = &follow();
+    ClientState& primary = client->client->state();
+    primary.user = kPeerUser;
+    primary.access_generation = 0;
+    primary.source_epoch = node->following().epoch();
+    of("HSET h f value g other");
+    EXPECT_THAT(of("HPEXPIREAT h 1000 FIELDS 1 f"), ElementsAre("HSET h f value"));
+    EXPECT_THAT(of("HPEXPIRE h 9000 FIELDS 1 f"), ElementsAre("HSET h f value"));
+}
+
 TEST_F(Effects, LeaveNoExpiredFieldsOfAHashThatHasGone) {
     (*client)("HSETEX h PX 100 FIELDS 1 brief 1");
     (*client)("HSETEX i PX 100 FIELDS 1 brief 1");
