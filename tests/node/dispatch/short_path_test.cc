@@ -3,6 +3,7 @@
 
 #include <ranges>
 
+#include "node/core/worker_core.h"
 #include "tests/node/node_fixture.h"
 
 namespace torc {
@@ -95,6 +96,18 @@ TEST_F(ShortPathTest, OneClientsChecksDontCountForTheNext) {
     start({"--requirepass", "secret"});
     EXPECT_EQ(connect()(batch_of({"AUTH secret", "SET a 1", "SET a 1"})), "+OK\r\n+OK\r\n+OK\r\n");
     EXPECT_THAT(connect()(batch_of({"GET a"})), StartsWith("-NOAUTH"));
+}
+
+TEST_F(ShortPathTest, APreviewedKeyMayBeGoneOrNeverComeAndChangesNoReply) {
+    start();
+    Connection &reader = connect(), &flusher = connect();
+    reader(batch_of({"SELECT 3", "SET a 1"}));
+    flusher.client->preview(batch_of({"GET never"}));
+    reader.client->preview(batch_of({"GET a"}));
+    EXPECT_EQ(flusher(batch_of({"FLUSHALL"})), "+OK\r\n");
+    reader.client->preview(batch_of({"GET a"}));
+    EXPECT_EQ(reader(batch_of({"GET a"})), "$-1\r\n");
+    EXPECT_TRUE(workers[0]->core().previewed.empty());
 }
 
 TEST_F(ShortPathTest, KeysThatAlmostRepeatAreDifferentKeys) {
