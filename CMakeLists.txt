@@ -12,6 +12,7 @@ option(TORC_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(TORC_QUICK_SANITIZERS "Leave out the instrumentation that costs most and finds least" OFF)
 option(TORC_TESTS "Build the tests" ON)
 set(TORC_SANITIZE "" CACHE STRING "Comma separated sanitizers, e.g. address,undefined")
+set(TORC_PROFILE "" CACHE STRING "generate or use: the two builds of scripts/package (needs g++)")
 set(TORC_ALLOCATOR "jemalloc" CACHE STRING "jemalloc, mimalloc or system; sanitizer builds use system")
 
 # Names and lines for stack traces; describing every variable as well takes a third of a compilation.
@@ -28,10 +29,14 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ 12 sees overruns in correct std::string code when it optimizes (GCC bug 105329 and its kin); clang and the address
   # sanitizer look after the real ones.
   add_compile_options(-Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    # g++ would copy and clear with `rep movs` and `rep stos`, which are slow to start. The C library uses vectors.
+    add_compile_options(-mstringop-strategy=libcall)
+  endif()
   # Distributions build with -flto, under which g++ 12 reorders a store and the copy of its struct
   # (docs/internals/performance.md).
   string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
-  if(CMAKE_INTERPROCEDURAL_OPTIMIZATION OR "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" MATCHES "-flto")
+  if(TORC_PROFILE OR CMAKE_INTERPROCEDURAL_OPTIMIZATION OR "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" MATCHES "-flto")
     add_compile_options(-fno-strict-aliasing)
   endif()
 else()
@@ -53,6 +58,18 @@ if(TORC_SANITIZE)
     add_compile_options(-fno-sanitize=null,pointer-overflow,object-size,alignment,function)
   endif()
   set(TORC_ALLOCATOR system)
+endif()
+if(TORC_PROFILE STREQUAL "generate")
+  add_compile_options(-fprofile-generate -g0)
+  add_link_options(-fprofile-generate)
+elseif(TORC_PROFILE STREQUAL "use")
+  # Threads race on the counters, so these need correcting. Code that the training didn't run is optimized as usual.
+  # Warnings are left to the other builds: here they depend on the profile, and the torc tool has none.
+  set(optimized -fprofile-use -fprofile-correction -fprofile-partial-training -flto=auto -w)
+  add_compile_options(${optimized})
+  add_link_options(${optimized})
+elseif(TORC_PROFILE)
+  message(FATAL_ERROR "TORC_PROFILE is generate or use, not '${TORC_PROFILE}'")
 endif()
 if(TORC_MUTANTS)
   add_compile_definitions(TORC_MUTANTS)
