@@ -101,6 +101,7 @@ include_directories(src)
 # Files are compiled several at a time, which spares reading their headers each time. So the private names of a folder's
 # files must differ, or stand in a namespace that is named after the file, as the tables of src/commands do.
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 16 CACHE STRING "Files in one compilation; 0 joins a whole folder, which shows all name clashes")
+include(cmake/unity_groups.cmake)
 # The tests of the server replace the node by a fake. They link follow_board without its neighbours, and must not link the
 # files that need the real node.
 set_source_files_properties(src/node/psync/follow_board.cc src/server/clients/http_loop.cc src/server/server.cc
@@ -120,6 +121,7 @@ function(torc_library name)
     return()
   endif()
   add_library(torc_${name} STATIC ${sources})
+  torc_unity_groups(torc_${name} ${sources})
   target_link_libraries(torc_${name} PUBLIC ${ARG_DEPENDS})
   # One precompiled header for all but the Asio shell: making one costs more than compiling several files. With none of
   # our own headers: ccache may take one from another clone.

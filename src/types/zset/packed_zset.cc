@@ -12,7 +12,7 @@
 namespace torc {
 namespace {
 
-constexpr size_t kCountAt = 1, kCountBytes = sizeof(uint32_t);
+constexpr size_t kMemberCountAt = 1, kCountBytes = sizeof(uint32_t);
 constexpr size_t kColumnsAt = ZsetColumns::kHeadBytes;
 constexpr size_t kShortEndMax = UINT16_MAX;
 
@@ -105,9 +105,9 @@ void PackedZset::insert_as(const ZsetColumns& old, size_t rank, const ZsetElemen
     const size_t member_at = old.members_at() + start_in<End>(ends, rank);
     ColumnEdits edits;
     if (rank == 0) {
-        edits.add(kCountAt, kCountBytes, kCountBytes + 1);
+        edits.add(kMemberCountAt, kCountBytes, kCountBytes + 1);
     } else {
-        edits.add(kCountAt, kCountBytes, kCountBytes);
+        edits.add(kMemberCountAt, kCountBytes, kCountBytes);
         edits.add(kColumnsAt + rank, 0, 1);
     }
     edits.add(end_at, 0, sizeof(End));
@@ -115,7 +115,7 @@ void PackedZset::insert_as(const ZsetColumns& old, size_t rank, const ZsetElemen
     edits.add(score_at, 0, score_bytes);
     edits.add(member_at, 0, length);
     char* to = bytes_.splice_all(edits.all(), bytes_.size() + 1 + sizeof(End) + score_bytes + length);
-    store_le(to + kCountAt, static_cast<uint32_t>(count + 1));
+    store_le(to + kMemberCountAt, static_cast<uint32_t>(count + 1));
     to[kColumnsAt + rank] = static_cast<char>(print);
     // Each column has moved by what those before it have gained.
     to += 1;
@@ -137,9 +137,9 @@ void PackedZset::erase_as(const ZsetColumns& old, size_t first, size_t end) {
     const size_t end_at = old.ends_at() + end_rank * sizeof(End), later = count - end_rank - removed;
     ColumnEdits edits;
     if (first == 0) {
-        edits.add(kCountAt, kCountBytes + removed, kCountBytes);
+        edits.add(kMemberCountAt, kCountBytes + removed, kCountBytes);
     } else {
-        edits.add(kCountAt, kCountBytes, kCountBytes);
+        edits.add(kMemberCountAt, kCountBytes, kCountBytes);
         edits.add(kColumnsAt + first, removed, 0);
     }
     if (later == 0 && first == 0) {
@@ -152,7 +152,7 @@ void PackedZset::erase_as(const ZsetColumns& old, size_t first, size_t end) {
     edits.add(old.members_at() + start, length, 0);
     char* const to =
         bytes_.splice_all(edits.all(), bytes_.size() - removed * (1 + sizeof(End) + score_bytes) - length);
-    store_le(to + kCountAt, static_cast<uint32_t>(count - removed));
+    store_le(to + kMemberCountAt, static_cast<uint32_t>(count - removed));
     shift_ends(to + end_at - removed, later, static_cast<End>(0 - length));
 }
 
@@ -219,7 +219,7 @@ void PackedZset::assign(std::span<const ZsetElement> elements) {
     head[0] = static_cast<char>((columns().outgrown() ? ZsetColumns::kOutgrown : 0) |
                                 score_bytes / 4 << ZsetColumns::kScoreShift |
                                 (end_bytes == 4 ? ZsetColumns::kWideEnds : 0));
-    store_le(head + kCountAt, static_cast<uint32_t>(count));
+    store_le(head + kMemberCountAt, static_cast<uint32_t>(count));
     const ZsetColumns at(packed.view());
     size_t end = 0;
     for (size_t i = 0; i < count; ++i) {
