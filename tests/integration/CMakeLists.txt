@@ -1,6 +1,13 @@
 # Tests of whole processes: each starts the torc-server it is given, in a directory and on a port of its own.
 # One line per test: cmake/torc_test.cmake explains the words.
 
+if(NOT TORC_SANITIZE)
+  add_library(machine_faults MODULE machine_faults.cc)
+  set_target_properties(machine_faults PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  target_compile_options(machine_faults PRIVATE -U_FORTIFY_SOURCE)
+  add_dependencies(torc-server machine_faults)
+endif()
+
 torc_test(NAME process.server LABELS process TIMEOUT 240 ALSO asan tsan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/server_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.slow_script LABELS process TIMEOUT 240 ALSO tsan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/slow_script_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.client_limits LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/client_limits_test.py $<TARGET_FILE:torc-server>)
