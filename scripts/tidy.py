@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Has clang-tidy read the given C++ files of src/ and bench/, and exits with 1 when it finds something in them.
+"""Has clang-tidy read the given C++ files, and exits with 1 when it finds something in them.
 
-  scripts/tidy.py FILE ...
+  scripts/tidy.py BUILD FILE ...
 
 What a source includes takes clang-tidy ten times as long as the source, so it's given those of one library together,
-as far as the names of their private functions and types differ; constants are renamed. Needs build/asan configured and
-its precompiled headers made.
+as far as the names of their private functions and types differ; constants are renamed. BUILD is the folder of a
+configured clang build.
 """
 
 import collections
@@ -16,7 +16,7 @@ import re
 import subprocess
 import sys
 
-FLAGS_OF = "build/asan/compile_commands.json"
+BUILD = sys.argv[1]
 HERE = "build/tidy"
 # What begins a line and isn't qualified: in these sources, namespaces don't indent.
 PRIVATE_NAME = re.compile(r"^[A-Za-z_][^\n(=;{]*?[\s&*](\w+)\s*(?:[(=;{\[]|:(?!:)|$)", re.MULTILINE)
@@ -30,7 +30,7 @@ Entry = dict[str, str]
 def commands() -> dict[str, Entry]:
     """For each source its line of the compilation database, or that of the file that it's compiled in."""
     found: dict[str, Entry] = {}
-    with open(FLAGS_OF) as file:
+    with open(f"{BUILD}/compile_commands.json") as file:
         for entry in json.load(file):
             sources = [entry["file"]]
             if "/Unity/" in entry["file"]:
@@ -38,6 +38,16 @@ def commands() -> dict[str, Entry]:
                     sources = re.findall(r'#include "([^"]+)"', unity.read())
             found.update((os.path.relpath(source), entry) for source in sources)
     return found
+
+
+def nearest_entry(name: str, known: dict[str, Entry]) -> Entry:
+    """A header, or a source that this build leaves out, is read like the source with the most similar path."""
+    return known[max(known, key=lambda source: len(os.path.commonprefix([source, name])))]
+
+
+def without_missing_header(command: str) -> str:
+    """A build makes only the precompiled headers of the programs that it was asked for."""
+    return re.sub(r"-Xclang -include-pch -Xclang (\S+)", lambda use: use[0] if os.path.exists(use[1]) else "", command)
 
 
 def library(entry: Entry) -> str:
@@ -79,15 +89,12 @@ def text_of(group: list[str]) -> str:
 def joined(files: list[str]) -> dict[str, list[str]]:
     """Writes the files that clang-tidy reads, and how they compile; returns what each has in it."""
     known = commands()
-    in_folder = {os.path.dirname(source): entry for source, entry in known.items()}
     libraries: dict[str, list[str]] = collections.defaultdict(list)
     flags: dict[str, Entry] = {}
     for name in files:
-        # A header is read with its folder's sources; the tests' are built otherwise.
-        entry = known.get(name) or (in_folder.get(os.path.dirname(name)) if name.endswith(".h") else None)
-        if entry is not None and not name.startswith(("tests/", "redis-tests/")):
-            libraries[library(entry)].append(name)
-            flags[library(entry)] = entry
+        entry = known.get(name) or nearest_entry(name, known)
+        libraries[library(entry)].append(name)
+        flags[library(entry)] = entry
     os.makedirs(HERE, exist_ok=True)
     parts: dict[str, list[str]] = {}
     database = []
@@ -99,7 +106,7 @@ def joined(files: list[str]) -> dict[str, list[str]]:
             path = os.path.abspath(f"{HERE}/{os.path.basename(name)}_{number}.cc")
             with open(path, "w") as file:
                 file.write(text_of(group))
-            command = flags[name]["command"].replace(flags[name]["file"], path)
+            command = without_missing_header(flags[name]["command"]).replace(flags[name]["file"], path)
             database.append({"directory": flags[name]["directory"], "command": command, "file": path})
             parts[path] = group
     with open(f"{HERE}/compile_commands.json", "w") as file:
@@ -119,12 +126,12 @@ def look(path: str, members: list[str], filters: list[str]) -> tuple[int, str]:
     if "clang-diagnostic-error" not in said:
         return status, said
     print(f"{path} doesn't compile, so its files are read one by one, which is slow:", said, sep="\n", file=sys.stderr)
-    found = [tidy(member, "build/asan", filters) for member in members]
+    found = [tidy(member, BUILD, filters) for member in members]
     return max(status for status, _ in found), "".join(said for _, said in found)
 
 
 def main() -> int:
-    files = sys.argv[1:]
+    files = sys.argv[2:]
     names = "|".join(re.escape(name) for name in files)
     filters = [f"--header-filter=({names})$", "--line-filter=" + json.dumps([{"name": name} for name in files])]
     bad = 0

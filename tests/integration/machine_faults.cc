@@ -1,7 +1,7 @@
 // A library for LD_PRELOAD that gives one process a faulty disk and a wrong wall clock.
 //
-// machine_faults.py controls it through the file that TORC_FAULTS names, which both map into memory. Only files
-// whose path begins with `Faults::path_prefix` and contains `Faults::path_part` are affected.
+// machine_faults.py controls it through the file that TORC_FAULTS names, which both map into memory. Only
+// files whose path begins with `Faults::path_prefix` and contains `Faults::path_part` are affected.
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <sys/mman.h>

@@ -1,8 +1,8 @@
 // Adding, draining, replacing and forgetting nodes: first what will move, then a person's word, then a POST.
 import { bytes, element, table } from "/charts.js";
 
-const dialog = document.getElementById("dialog");
-const confirm = document.getElementById("confirm");
+const dialog = /** @type {HTMLDialogElement} */ (document.getElementById("dialog"));
+const confirm = /** @type {HTMLButtonElement} */ (document.getElementById("confirm"));
 const problem = document.getElementById("dialog-problem");
 document.getElementById("cancel").onclick = () => dialog.close();
 
@@ -20,7 +20,7 @@ async function read(answer) {
 }
 
 export async function change(path, fields) {
-  const token = document.querySelector("meta[name=torc-token]").content;
+  const token = /** @type {HTMLMetaElement} */ (document.querySelector("meta[name=torc-token]")).content;
   return read(await fetch(path, { method: "POST", headers: { "X-Torc-Token": token }, body: new URLSearchParams(fields) }));
 }
 

@@ -5,6 +5,7 @@ import { bytes, duration, element, hourChart, slotStrip, table } from "/charts.j
 const EVERY_MS = 3000;
 const HOT_SECONDS = 5;
 const place = (id) => document.getElementById(id);
+const control = (id) => /** @type {HTMLInputElement} */ (place(id));
 const cards = new Map(); // by node's id: { root, facts, buttons }
 let cluster = { names: new Map(), alive: [], seeds: [], bytesPerSlot: 0, databases: ["0"] };
 
@@ -173,7 +174,7 @@ async function refresh() {
   const nodes = (members ?? alone).sort((a, b) => a.client.localeCompare(b.client, "en", { numeric: true }));
   const answers = await Promise.all(nodes.map((node) => {
     if (node.state !== "alive") return null;
-    const wish = { ...(members && !node.self && { id: node.id }), ...(place("each-group").checked && { groups: "all" }) };
+    const wish = { ...(members && !node.self && { id: node.id }), ...(control("each-group").checked && { groups: "all" }) };
     return ask("/api/node", wish).catch((error) => ({ problem: error.message }));
   }));
   const held = slotsByNode(shards);
@@ -199,7 +200,7 @@ async function refresh() {
 }
 
 async function findKeys() {
-  const button = place("find-keys");
+  const button = control("find-keys");
   button.disabled = true;
   let largest = [], seen = 0;
   try {
@@ -231,7 +232,7 @@ async function measureHotKeys(id) {
 }
 
 async function findHotKeys() {
-  const button = place("find-hot");
+  const button = control("find-hot");
   button.disabled = true;
   place("hot-state").textContent = "Measuring …";
   const results = await Promise.allSettled(cluster.alive.map(measureHotKeys));
