@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(torc VERSION 0.1.0 LANGUAGES CXX)
+project(torc VERSION 0.4.0 LANGUAGES CXX)
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -145,6 +145,11 @@ function(torc_library name)
 endfunction()
 
 torc_library(base DEPENDS fmt::fmt spdlog::spdlog ${TORC_XXHASH} ${TORC_LZF} Threads::Threads OpenSSL::Crypto)
+set(version_source ${CMAKE_BINARY_DIR}/version.cc)
+add_custom_target(write_version BYPRODUCTS ${version_source} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
+  COMMAND ${CMAKE_COMMAND} -DVERSION=${PROJECT_VERSION} -DOUTPUT=${version_source} -P cmake/write_version.cmake)
+set_source_files_properties(${version_source} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
+target_sources(torc_base PRIVATE ${version_source})
 torc_library(tls DEPENDS torc_base OpenSSL::SSL)
 torc_library(resp DEPENDS torc_base)
 torc_library(types DEPENDS torc_resp ${TORC_RE2})

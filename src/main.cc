@@ -48,7 +48,8 @@ int main(int argc, char** argv) {
     if (arguments.size() == 1) {
         const std::string& word = arguments.front();
         if (word == "--version" || word == "-v") {
-            fmt::print("Torc server v={} (redis_version {})\n", torc::kTorcVersion, torc::kRedisVersion);
+            fmt::print("Torc server v={} (redis_version {}) sha={}:{:d}\n", torc::kTorcVersion,
+                       torc::kRedisVersion, torc::kTorcCommit, torc::kTorcIsDirty);
             return 0;
         }
         if (word == "--help" || word == "-h") {

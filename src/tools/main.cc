@@ -85,7 +85,7 @@ int main(int argc, char** argv) {
     if (command == "restore") return torc::run_restore(arguments);
     if (command == "verify") return torc::run_verify(arguments);
     if (command == "--version" || command == "-v") {
-        fmt::print("torc {}\n", torc::kTorcVersion);
+        fmt::print("torc {} sha={}:{:d}\n", torc::kTorcVersion, torc::kTorcCommit, torc::kTorcIsDirty);
         return 0;
     }
     if (command.empty())

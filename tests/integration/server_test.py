@@ -164,6 +164,14 @@ class ServerTest(EndingTestCase):
             self.assertEqual(process.returncode, 0)
             self.assertIn(expected, out)
 
+    def test_info_and_version_name_the_same_release_and_commit(self):
+        self.start()
+        info = dict(line.split(":", 1) for line in self.connect()("INFO", "server").splitlines() if ":" in line)
+        out, _ = self.spawn("--version").communicate(timeout=30 * SLOW)
+        self.assertIn(f"v={info['torc_version']} ", out)
+        self.assertIn(f"sha={info['redis_git_sha1']}:{info['redis_git_dirty']}", out)
+        self.assertRegex(info["redis_git_sha1"], "^[0-9a-f]{8}$")
+
     def test_the_log_tells_version_port_directory_and_readiness(self):
         self.start()
         until(lambda: "Ready to accept connections" in self.log_text())

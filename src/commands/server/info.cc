@@ -43,8 +43,8 @@ void server(const InfoSource& from, InfoText& out) {
     const ServerFacts& server = from.facts.server;
     out.section("Server");
     out.field("redis_version", kRedisVersion);
-    out.field("redis_git_sha1", "00000000");
-    out.field("redis_git_dirty", 0);
+    out.field("redis_git_sha1", kTorcCommit);
+    out.field("redis_git_dirty", kTorcIsDirty ? 1 : 0);
     out.field("redis_build_id", "0");
     out.field("torc_version", kTorcVersion);
     out.field("redis_mode", from.node.cluster() != nullptr ? "cluster" : "standalone");
