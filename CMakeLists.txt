@@ -71,8 +71,8 @@ elseif(TORC_PROFILE STREQUAL "use")
 elseif(TORC_PROFILE)
   message(FATAL_ERROR "TORC_PROFILE is generate or use, not '${TORC_PROFILE}'")
 endif()
-if(TORC_MUTANTS)
-  add_compile_definitions(TORC_MUTANTS)
+if(TORC_SANITIZE MATCHES "address" OR CMAKE_BUILD_TYPE STREQUAL "Debug")
+  add_compile_definitions(TORC_CHECK_PAGE_DELTAS)  # invariant 22
 endif()
 if(TORC_CRASH_POINTS)
   add_compile_definitions(TORC_CRASH_POINTS)
@@ -236,6 +236,11 @@ endif()
 
 add_executable(vopr src/sim/vopr.cc)
 target_link_libraries(vopr PRIVATE torc_sim_cluster ${TORC_ALLOCATOR_LIBRARY})
+if(TORC_MUTANTS)
+  # Only these include base/mutant.h. The compiler cache has the other libraries from the release build.
+  set_property(TARGET torc_cluster torc_consensus torc_repl torc_keyspace torc_node torc_sim_cluster vopr
+    APPEND PROPERTY COMPILE_DEFINITIONS TORC_MUTANTS)
+endif()
 
 if(EXISTS ${CMAKE_SOURCE_DIR}/bench/CMakeLists.txt)
   add_subdirectory(bench)

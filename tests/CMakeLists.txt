@@ -7,6 +7,9 @@ set(tsan_folders base engine keyspace control node server)
 
 # Tests are compiled more often than they run, so they are not optimized; what they test is.
 add_compile_options(-O0)
+if(TORC_SANITIZE)
+  add_compile_definitions(TORC_SHORT_MODELS)  # model_runs.h
+endif()
 
 # Long plays in one thread are for the release build, which takes a tenth of the time: shorter tests and vopr take the
 # sanitizers the same ways.
@@ -14,7 +17,7 @@ set(left_out "")
 if(NOT TORC_TEST_BUILD STREQUAL "release")
   set(left_out FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
       RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
-      TokenAllocator.TheLightest* CellModel.History* CollectionModel.* ReapingModel.*Random* Kept/*)
+      TokenAllocator.TheLightest* ReapingModel.*Random* Kept/*)
 endif()
 if(TORC_TEST_BUILD STREQUAL "tsan")
   list(APPEND left_out HashIndex.AWalk* HashIndex.OneTable* HashIndex.*AgainstAModel SpaceGuard.NoFailing*
@@ -95,10 +98,12 @@ foreach(folder base tls resp types rdb import backup export restore scaling veri
     COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
 if(TARGET vopr)
-  # Whole clusters under seeds, as many as there's time for.
-  torc_test(NAME vopr.seeds LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --seeds 1..1000 --for 30 --jobs 1)
-  torc_test(NAME vopr.linearizable LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --linearizable --seeds 1..1000 --for 20)
-  torc_test(FULL NAME vopr.linearizable_long LABELS sim TIMEOUT 3600 COMMAND vopr --linearizable --seeds 1..2000)
+  # Whole clusters under seeds that the commit chooses, as many as there's time for.
+  torc_test(NAME vopr.seeds LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --commit-seeds 1000 --for 30 --jobs 1)
+  torc_test(NAME vopr.linearizable LABELS sim TIMEOUT 900 ALSO asan COMMAND vopr --linearizable --commit-seeds 1000 --for 20)
+  cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+  torc_test(SERIAL FULL NAME vopr.seeds_long LABELS sim TIMEOUT 3600 COMMAND vopr --commit-seeds 500 --jobs ${cores})
+  torc_test(SERIAL FULL NAME vopr.linearizable_long LABELS sim TIMEOUT 3600 COMMAND vopr --linearizable --commit-seeds 2000 --jobs ${cores})
   torc_test(FULL NAME vopr.mutants LABELS sim TIMEOUT 5400 COMMAND ${CMAKE_SOURCE_DIR}/scripts/mutants)
 endif()
 # Files that came after the first release. It takes all processors.

@@ -12,9 +12,12 @@
 namespace torc {
 
 #ifdef TORC_MUTANTS
-/// Before other threads begin.
-void turn_on_mutant(std::string_view name);
-bool mutant(std::string_view name);
+/// Set it before other threads begin.
+inline std::string_view enabled_mutant;
+
+inline bool mutant(std::string_view name) {
+    return name == enabled_mutant;
+}
 #else
 constexpr bool mutant(std::string_view) {
     return false;

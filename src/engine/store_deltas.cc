@@ -18,10 +18,10 @@ bool is_worth_a_delta(const ChangedRanges& edits, size_t page_bytes) {
            (edits.added_bytes() + edits.ranges().size() * kDeltaBytesPerRange) * 2 <= page_bytes;
 }
 
-/// Debug builds stop when the ranges don't cover all that has changed, since replay would then give another
-/// page.
+/// Debug and ASan builds stop when the ranges don't cover all that has changed, since replay would then give
+/// another page.
 void check_coverage([[maybe_unused]] DirtyPage& page, [[maybe_unused]] const ChangedRanges& edits) {
-#ifndef NDEBUG
+#ifdef TORC_CHECK_PAGE_DELTAS
     const std::string_view bytes = page.record->value();
     if (page.logged.empty()) {
         page.logged = bytes;

@@ -4,6 +4,7 @@
 //   vopr --seeds A..B [--jobs 2] [--first] [--for 60]
 //                                               --first: ends with the first bad seed
 //                                               --for: begins none after so many seconds
+//   vopr --commit-seeds N ...                   as --seeds, with N seeds that the build's commit chooses
 //   ... --linearizable | --strict [--sharded]   checks histories for linearizability, at that level
 //   ... --mutant NAME                           in builds with TORC_MUTANTS: with a planted fault
 //
@@ -28,6 +29,7 @@
 #include "base/command_line.h"
 #include "base/log.h"
 #include "base/mutant.h"
+#include "base/version.h"
 #include "sim/linearizable_trial.h"
 #include "sim/trial.h"
 
@@ -50,6 +52,7 @@ struct Arguments {
 /// Of all jobs.
 struct Totals {
     std::atomic<uint64_t> played{0};
+    std::atomic<bool> has_bad_seed{false};
     std::array<std::atomic<uint64_t>, kFaultNames.size()> faults{};
     std::atomic<uint64_t> acknowledged{0}, refused{0}, in_doubt{0};
     std::atomic<uint64_t> histories{0}, violations{0}, undecided{0};
@@ -109,9 +112,14 @@ bool parse(int argc, char** argv, Arguments& arguments) {
         arguments.last = std::strtoull(end + 2, nullptr, 10);
         return {};
     });
+    line.option("--commit-seeds", [&](const std::string& value) {
+        arguments.first = 1 + std::strtoull(kTorcCommit, nullptr, 16);
+        arguments.last = arguments.first + std::strtoull(value.c_str(), nullptr, 10) - 1;
+        return Result<void>();
+    });
 #ifdef TORC_MUTANTS
     line.option("--mutant", [&](const std::string& value) {
-        turn_on_mutant(arguments.mutant = value);
+        enabled_mutant = arguments.mutant = value;
         return Result<void>();
     });
 #endif
@@ -177,14 +185,14 @@ bool run_seed_apart(const Arguments& arguments, uint64_t seed, Totals& totals) {
 /// Every jobs-th seed.
 int run_share(const Arguments& arguments, unsigned share, Totals& totals) {
     const auto begin = std::chrono::steady_clock::now();
-    uint64_t bad = 0;
     for (uint64_t seed = arguments.first + share; seed <= arguments.last; seed += arguments.jobs) {
         if (arguments.most_seconds != 0 && seconds_since(begin) >= arguments.most_seconds) break;
+        if (arguments.stop_at_first && totals.has_bad_seed) break;
         ++totals.played;
         const auto play = arguments.first == arguments.last ? run_seed : run_seed_apart;
-        if (!play(arguments, seed, totals) && (++bad, arguments.stop_at_first)) break;
+        if (!play(arguments, seed, totals)) totals.has_bad_seed = true;
     }
-    return bad == 0 ? 0 : 1;
+    return totals.has_bad_seed ? 1 : 0;
 }
 
 /// Counts over all processes that are forked from now on.
@@ -226,8 +234,8 @@ int run(int argc, char** argv) {
     Arguments arguments;
     if (!parse(argc, argv, arguments)) {
         fmt::print(stderr,
-                   "usage: vopr --seed N | --seeds A..B [--jobs J] [--seconds S] [--for S] [--verbose] [--log] "
-                   "[--no-faults] [--no-finale]\n"
+                   "usage: vopr --seed N | --seeds A..B | --commit-seeds N [--jobs J] [--seconds S] [--for S]\n"
+                   "            [--verbose] [--log] [--no-faults] [--no-finale]\n"
                    "            [--plain] [--early-reaping], or --linearizable | --strict [--sharded]\n");
         return 2;
     }

@@ -29,7 +29,7 @@ struct DirtyPage {
     SpaceId db = 0;
     SlotId slot = 0;
     bool has_delta = false;  // false until the first one is committed
-#ifndef NDEBUG
+#ifdef TORC_CHECK_PAGE_DELTAS
     std::string logged = {};  // the page as replay would give it, to catch changes outside a splice
 #endif
 };

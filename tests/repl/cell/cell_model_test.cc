@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "repl/versions/cell_codec.h"
+#include "tests/model_runs.h"
 #include "tests/repl/cell_fixture.h"
 
 namespace torc {
@@ -21,7 +22,7 @@ std::string run(CellModel& model) {
 }
 
 TEST(CellModel, History01NoAcknowledgedWriteIsLostWhenCopiesAreDroppedAndComeBack) {
-    for (uint64_t seed = 1; seed <= 3000; ++seed) {
+    for (uint64_t seed = 1; seed <= model_runs(3000); ++seed) {
         CellModel model(seed, BirthRule::renewed);
         ASSERT_EQ(run(model), "") << "seed " << seed;
     }
@@ -29,21 +30,21 @@ TEST(CellModel, History01NoAcknowledgedWriteIsLostWhenCopiesAreDroppedAndComeBac
 
 TEST(CellModel, History16EndedActorsEndAndNothingIsLostOrCountedTwice) {
     size_t retired = 0;
-    for (uint64_t seed = 1; seed <= 3000; ++seed) {
+    for (uint64_t seed = 1; seed <= model_runs(3000); ++seed) {
         CellModel model(seed, BirthRule::renewed, true);
         ASSERT_EQ(run(model), "") << "seed " << seed;
         retired += model.retired();
     }
-    EXPECT_GT(retired, 3000u);
+    EXPECT_GT(retired, model_runs(3000));
 }
 
 TEST(CellModel, History01ABirthThatIsNeverRenewedLosesWrites) {
-    int wrong = 0;
-    for (uint64_t seed = 1; seed <= 300; ++seed) {
+    uint64_t wrong = 0;
+    for (uint64_t seed = 1; seed <= model_runs(300); ++seed) {
         CellModel model(seed, BirthRule::never_renewed);
         wrong += !run(model).empty();
     }
-    EXPECT_GT(wrong, 150) << "the model must be able to see the fault that births cure";
+    EXPECT_GT(wrong, model_runs(150)) << "the model must be able to see the fault that births cure";
 }
 
 TEST(CellModel, MergingIsCommutativeAssociativeAndIdempotent) {
@@ -52,7 +53,7 @@ TEST(CellModel, MergingIsCommutativeAssociativeAndIdempotent) {
         append_replicated(sent, cell);
         return sent;
     };
-    for (uint64_t seed = 1; seed <= 300; ++seed) {
+    for (uint64_t seed = 1; seed <= model_runs(300); ++seed) {
         SCOPED_TRACE(seed);
         CellModel model(seed, BirthRule::renewed, seed % 2 == 0);
         ASSERT_EQ(run(model), "");

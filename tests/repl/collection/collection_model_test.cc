@@ -15,6 +15,7 @@
 
 #include "base/rng.h"
 #include "repl/collection/collection.h"
+#include "tests/model_runs.h"
 #include "tests/repl/cell_fixture.h"
 #include "types/elements.h"
 
@@ -256,7 +257,7 @@ std::string first_fault(ValueType type, bool counts, uint64_t seeds, Loosened lo
 }
 
 void expect_right(ValueType type, bool counts = false, uint64_t seeds = 1000) {
-    EXPECT_EQ(first_fault(type, counts, seeds, Loosened::nothing), "");
+    EXPECT_EQ(first_fault(type, counts, model_runs(seeds), Loosened::nothing), "");
 }
 
 void expect_wrong(Loosened loosened, ValueType type, bool counts = false) {
