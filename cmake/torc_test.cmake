@@ -8,15 +8,39 @@ else()
   set(TORC_TEST_BUILD release)
 endif()
 
-# The programs that this build's tests run: those of `scripts/test`, and those of `scripts/test --full`.
-add_custom_target(test-programs)
-add_custom_target(full-test-programs)
-add_dependencies(full-test-programs test-programs)
+# A test that is not in the default run belongs to the first stage of `scripts/test --full` that matches its name.
+# It gets the label stage-STAGE, and the target STAGE-programs builds what it runs.
+set(TORC_STAGES
+  "tsan=^tsan"
+  "asan-processes=^asan.(process|compat)"
+  "asan=^asan"
+  "models=^unit"
+  "lint=^style"
+  "mutants=^vopr.mutants"
+  "linearizable-seeds=^vopr.linearizable"
+  "seeds=^vopr"
+  "compat=^compat"
+  "package=package"
+  "upgrades=upgrade"
+  "failures=partial_failures"
+  "clusters=cluster|linearizable|freeze|scaling"
+  "processes=.")
+
+function(torc_stage_of name result)
+  foreach(row ${TORC_STAGES})
+    string(REPLACE "=" ";" row "${row}")
+    list(POP_FRONT row stage pattern)
+    if(name MATCHES "${pattern}")
+      set(${result} ${stage} PARENT_SCOPE)
+      return()
+    endif()
+  endforeach()
+endfunction()
 
 # torc_test(NAME process.server LABELS process TIMEOUT 240 ALSO asan tsan COMMAND ...)
 #   ALSO         the sanitizer builds that have the test, besides release
 #   BY_DEFAULT   the builds in which `scripts/test` runs it: release, unless this says otherwise.
-#                In the other builds it gets the label `full`, and only `scripts/test --full` runs it.
+#                In the other builds only `scripts/test --full` runs it.
 #   FULL         only `scripts/test --full` runs it, in any build
 #   TIMEOUT      seconds; tests with a longer one start first
 #   SERIAL       no other test runs beside it
@@ -32,10 +56,12 @@ function(torc_test)
   if(NOT ARG_BY_DEFAULT)
     set(ARG_BY_DEFAULT release)
   endif()
-  set(programs test-programs)
+  set(stage default)
   if(ARG_FULL OR NOT TORC_TEST_BUILD IN_LIST ARG_BY_DEFAULT)
-    set(programs full-test-programs)
-    list(APPEND ARG_LABELS full)
+    torc_stage_of(${name} stage)
+  endif()
+  if(NOT TARGET ${stage}-programs)
+    add_custom_target(${stage}-programs)
   endif()
   add_test(NAME ${name} COMMAND ${ARG_COMMAND})
   foreach(word ${ARG_COMMAND} ${ARG_ENVIRONMENT})
@@ -43,7 +69,7 @@ function(torc_test)
       set(word ${CMAKE_MATCH_1})
     endif()
     if(TARGET ${word})
-      add_dependencies(${programs} ${word})
+      add_dependencies(${stage}-programs ${word})
     endif()
   endforeach()
   if(NOT ARG_TIMEOUT)
@@ -55,7 +81,7 @@ function(torc_test)
        "TORC_VALKEY9_BIN=${CMAKE_SOURCE_DIR}/build/oracles/valkey-server/bin"
        "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${CMAKE_SOURCE_DIR}/tests/tsan.supp"
        "ASAN_OPTIONS=detect_leaks=1:strict_string_checks=1" "UBSAN_OPTIONS=print_stacktrace=1")
-  set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS};${TORC_TEST_BUILD}" TIMEOUT ${ARG_TIMEOUT}
+  set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS};${TORC_TEST_BUILD};stage-${stage}" TIMEOUT ${ARG_TIMEOUT}
                        COST ${ARG_TIMEOUT} ENVIRONMENT "${ARG_ENVIRONMENT}")
   if(ARG_SERIAL)
     set_tests_properties(${name} PROPERTIES RUN_SERIAL ON)

@@ -34,6 +34,8 @@ torc_test(NAME process.redis_files LABELS process TIMEOUT 180 ALSO asan COMMAND 
 torc_test(FULL NAME process.newer_servers LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/newer_servers_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(FULL NAME process.admin_commands LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/admin_commands_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.package LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/package_test.py ${CMAKE_BINARY_DIR})
+torc_test(FULL NAME process.profiled_package LABELS process TIMEOUT 5400 COMMAND sh -c
+  "cd '${CMAKE_SOURCE_DIR}' && scripts/package && /usr/bin/python3 tests/integration/package_test.py \"$PWD/build/profiled\"")
 torc_test(NAME process.maintainer_scripts LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/maintainer_scripts_test.py ${CMAKE_SOURCE_DIR}/packaging)
 torc_test(NAME process.field_ttl LABELS process TIMEOUT 180 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/field_ttl_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.machine_limits LABELS process TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/machine_limits_test.py $<TARGET_FILE:torc-server>)
