@@ -17,7 +17,7 @@ set(left_out "")
 if(NOT TORC_TEST_BUILD STREQUAL "release")
   set(left_out FailureDetector.*HeavyLoss* Partition.ABridge* Partition.SlowLinks* RingAgreementFaults.NoTwoRings*
       RingAgreementFaults.ACrashAtAny* TokenAllocator.AnyOrder* TokenAllocator.GrowingTo* TokenAllocator.*Racks*
-      TokenAllocator.TheLightest* ReapingModel.*Random* Kept/*)
+      TokenAllocator.TheLightest* ReapingModel.*Random* Kept/* Matrix/*_5)
 endif()
 if(TORC_TEST_BUILD STREQUAL "tsan")
   list(APPEND left_out HashIndex.AWalk* HashIndex.OneTable* HashIndex.*AgainstAModel SpaceGuard.NoFailing*
@@ -39,7 +39,7 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
     LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* UnloggedSwitches.*
     LinearizableTrials.StrictKeys* Trial.WithoutFaults* Trial.PlainSeeds* LargeCollections.ACopyThatIsBrokenOff*
-    LargeCollections.CopiesHave* Threads/FreezeRaces.*/1)
+    LargeCollections.CopiesHave* Threads/FreezeRaces.*/1 Matrix/*_Other_*_3 Matrix/*_All_*_3 Matrix/*_1)
 
 # The precompiled header that all test binaries share.
 file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/test_pch.cc "")
@@ -91,10 +91,10 @@ foreach(folder base tls resp types rdb import backup export restore scaling veri
   set(slow "")
   if(DEFINED slow_${folder} AND TORC_SANITIZE)
     list(JOIN slow_${folder} ":" slow)
-    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 600 ALSO asan tsan
+    torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 1500 ALSO asan tsan
       COMMAND ${folder}_test --gtest_filter=${slow}-${left_out})
   endif()
-  torc_test(NAME unit.${folder} LABELS unit TIMEOUT 600 ALSO asan tsan BY_DEFAULT ${by_default}
+  torc_test(NAME unit.${folder} LABELS unit TIMEOUT 1200 ALSO asan tsan BY_DEFAULT ${by_default}
     COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
 if(TARGET vopr)

@@ -100,6 +100,8 @@ endforeach()
 foreach(scenario five_nodes kill_one_of_five all_at_once cut_off loss both_sides small_disk replace data_comes_along)
   torc_test(FULL NAME process.cluster.${scenario} LABELS process TIMEOUT 400 COMMAND ${cluster_test} ${scenario} --seed 1)
 endforeach()
+torc_test(FULL NAME process.partial_failures LABELS process TIMEOUT 3600 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/partial_failures_test.py $<TARGET_FILE:torc-server> --jobs 4)
 # scripts/build-releases builds the earlier servers.
 foreach(commit 3237240 3a1253d)
   torc_test(FULL NAME process.upgrade_from_${commit} LABELS process TIMEOUT 400 COMMAND /usr/bin/python3
