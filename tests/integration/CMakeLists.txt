@@ -19,6 +19,7 @@ torc_test(NAME process.tls LABELS process TIMEOUT 240 ALSO asan tsan COMMAND /us
 # Of data that earlier releases have written.
 torc_test(NAME process.first_release LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/first_release_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.second_release LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/second_release_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
+torc_test(NAME process.third_release LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/third_release_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.import LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/import_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 set(restore_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/restore_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.restore LABELS process TIMEOUT 120 COMMAND ${restore_test} Short)
@@ -103,10 +104,13 @@ endforeach()
 torc_test(FULL NAME process.partial_failures LABELS process TIMEOUT 3600 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/partial_failures_test.py $<TARGET_FILE:torc-server> --jobs 4)
 # scripts/build-releases builds the earlier servers.
-foreach(commit 3237240 3a1253d)
+foreach(commit 3237240 3a1253d 2e24f33)
   torc_test(FULL NAME process.upgrade_from_${commit} LABELS process TIMEOUT 400 COMMAND /usr/bin/python3
     ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/${commit}/torc-server $<TARGET_FILE:torc-server>)
 endforeach()
+torc_test(FULL NAME process.upgrade_linearizable LABELS process TIMEOUT 400 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py ${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server $<TARGET_FILE:torc-server>
+  with_linearizable_keys)
 set(stream_groups_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/stream_groups_test.py $<TARGET_FILE:torc-server>)
 torc_test(FULL NAME process.stream_groups LABELS process TIMEOUT 300 COMMAND ${stream_groups_test})
 torc_test(FULL NAME process.stream_groups_upgrade LABELS process TIMEOUT 400 COMMAND ${stream_groups_test} upgrade

@@ -16,7 +16,6 @@ import unittest
 import server_test
 from server_test import ServerTest, free_port, until
 
-KEPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "data", "second-release")
 TOOL = None
 FAR = 4_000_000_000  # seconds: the year 2096
 SIZES = {"small": 5, "large": 600}  # elements
@@ -24,7 +23,8 @@ LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 
 
 
 def arguments_of(kind):
-    cluster = ("--cluster-enabled", "yes", "--cluster-port", str(free_port())) if kind == "cluster" else ()
+    cluster = ("--cluster-enabled", "yes", "--cluster-port", str(free_port())) if kind != "alone" else ()
+    cluster += ("--cluster-linearizable", "yes") if kind == "linearizable" else ()
     return ("--appendonly", "yes", "--segment-size", "1mb", "--enable-debug-command", "yes", *cluster)
 
 
@@ -71,10 +71,16 @@ def remove_the_extras(client, size):
 
 
 class SecondRelease(ServerTest):
+    kept = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "data", "second-release")
+
+    def run_tool(self, *arguments):
+        done = subprocess.run([TOOL, *arguments], capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
     def start_serving(self, kind):
         process = self.start(*arguments_of(kind))
         client = self.connect()
-        if kind == "cluster":
+        if kind != "alone":
             until(lambda: "cluster_state:ok" in client("CLUSTER", "INFO"), what="a cluster of one")
         return process, client
 
@@ -110,7 +116,7 @@ class SecondRelease(ServerTest):
             client("SELECT", 0)
 
     def open_write_and_reopen(self, kind, merges=False):
-        shutil.copytree(os.path.join(KEPT, kind), self.data)
+        shutil.copytree(os.path.join(self.kept, kind), self.data)
         process, client = self.start_serving(kind)
         if merges:
             self.assertEqual(client("DEBUG", "MERGE-TABLES"), "+OK")
@@ -126,8 +132,7 @@ class SecondRelease(ServerTest):
         process, client = self.start_serving(kind)
         self.expect_all(client, kind)
         self.stop(process)
-        checked = subprocess.run([TOOL, "check", self.data], capture_output=True, text=True, check=False)
-        self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
+        self.run_tool("check", self.data)
 
     def test_a_single_server(self):
         self.open_write_and_reopen("alone")
@@ -161,8 +166,8 @@ class SecondRelease(ServerTest):
             process.kill()
             process.wait()
             os.remove(os.path.join(self.data, "RESERVE"))  # holds disk space and no data
-            shutil.rmtree(os.path.join(KEPT, kind), ignore_errors=True)
-            shutil.move(self.data, os.path.join(KEPT, kind))
+            shutil.rmtree(os.path.join(self.kept, kind), ignore_errors=True)
+            shutil.move(self.data, os.path.join(self.kept, kind))
 
 
 if __name__ == "__main__":

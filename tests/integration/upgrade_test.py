@@ -5,6 +5,7 @@ root for network namespaces.
 
 usage: upgrade_test.py OLD_SERVER NEW_SERVER [SCENARIO ...]
 """
+import os
 import sys
 import threading
 import time
@@ -13,7 +14,7 @@ from bus_admission_test import NO_PASSWORD, PROTECTED, check_refused, restart
 from cluster_harness import Cluster, ErrorReply, Gone, Workplace
 from cluster_net import Network
 
-OLD_REFUSAL = "a different cluster-secret"  # the closest reason that earlier releases know
+OLD_REFUSAL = "a different cluster-secret"  # the closest reason that releases without member keys know
 
 
 class Writers:
@@ -64,6 +65,11 @@ def refusal_of_collections(cluster):
     return ""
 
 
+def has_member_keys(node):
+    """True from release 2e24f33 on, which also brought databases and the present reasons for a refusal."""
+    return os.path.exists(os.path.join(node.directory, "cluster-keys"))
+
+
 def has_databases(node):
     try:
         return node.call("SELECT", 1) == b"OK"
@@ -92,7 +98,9 @@ def check(cluster, writers):
 
 
 def upgrade(cluster, new, after_first=lambda: None):
+    """Returns whether the old release had member keys."""
     cluster.wait_settled()
+    had_keys = has_member_keys(cluster.nodes[0])
     knows_strings_only = bool(refusal_of_collections(cluster))
     old_nodes = list(cluster.nodes)
     cluster.binary = new
@@ -105,7 +113,7 @@ def upgrade(cluster, new, after_first=lambda: None):
             restart(cluster, node)
             if knows_strings_only and node is not old_nodes[-1]:
                 assert "knows strings only" in refusal_of_collections(cluster), "an old node would be sent a collection"
-            if node is not old_nodes[-1]:
+            if not had_keys and node is not old_nodes[-1]:
                 assert not has_databases(node), "an old node would show keys of database 1 in database 0"
             print(f"{node.name} runs the new program", flush=True)
             if node is old_nodes[0]:
@@ -119,18 +127,20 @@ def upgrade(cluster, new, after_first=lambda: None):
     check(cluster, writers)
     cluster.check_alive()
     print(f"{sum(map(len, writers.kept))} keys and {sum(writers.counted)} increments are on all nodes", flush=True)
-    for node in old_nodes:
+    for node in [] if had_keys else old_nodes:
         cluster.wait_for(f"{node.name} ends its upgrade", lambda n=node: "presented their keys" in n.log_end(10000))
+    return had_keys
 
 
 def with_a_password(cluster, old, new):
-    """One node has a password of its own, which earlier releases allowed."""
-    for password in ("pw", "pw", "another"):
+    """One node has a password of its own, if the earlier release allows that."""
+    first = cluster.add("--requirepass", "pw", login=["pw"])
+    for password in ("pw", "pw" if has_member_keys(first) else "another"):
         cluster.add("--requirepass", password, login=[password])
-    upgrade(cluster, new)
+    had_keys = upgrade(cluster, new)
     restart(cluster, cluster.nodes[2])
     check_refused(cluster, NO_PASSWORD)
-    check_refused(cluster, OLD_REFUSAL, binary=old)
+    check_refused(cluster, NO_PASSWORD if had_keys else OLD_REFUSAL, binary=old)
 
 
 def on_several_hosts(cluster, old, new):
@@ -140,12 +150,15 @@ def on_several_hosts(cluster, old, new):
             place = network.place()
             return {"host": place.host, "port": 6379, "prefix": place.prefix, "unix_socket": True}
 
+        # A release with member keys admits other hosts only while protected mode is off.
         for _ in range(3):
-            cluster.add(**elsewhere())
-        upgrade(cluster, new)
+            cluster.add("--protected-mode", "no", **elsewhere())
+        for node in cluster.nodes:
+            node.options += ["--protected-mode", "yes"]
+        had_keys = upgrade(cluster, new)
         restart(cluster, cluster.nodes[0])
         check_refused(cluster, PROTECTED, **elsewhere())
-        check_refused(cluster, OLD_REFUSAL, binary=old, **elsewhere())
+        check_refused(cluster, PROTECTED if had_keys else OLD_REFUSAL, binary=old, **elsewhere())
 
 
 def with_nodes_joining(cluster, old, new):
@@ -157,14 +170,21 @@ def with_nodes_joining(cluster, old, new):
 
     for _ in range(2):
         cluster.add("--requirepass", "pw", login=["pw"])
-    upgrade(cluster, new, join)
-    check_refused(cluster, OLD_REFUSAL, binary=old)
+    had_keys = upgrade(cluster, new, join)
+    check_refused(cluster, NO_PASSWORD if had_keys else OLD_REFUSAL, binary=old)
+
+
+def with_linearizable_keys(cluster, old, new):
+    """Runs only when it is named, since it needs release 2e24f33 or a later one."""
+    cluster.add("--cluster-linearizable", "yes")
+    upgrade(cluster.form(2), new)
 
 
 def main():
     old, new, *chosen = sys.argv[1:]
-    scenarios = {one.__name__: one for one in (with_a_password, on_several_hosts, with_nodes_joining)}
-    for name in chosen or scenarios:
+    usual = (with_a_password, on_several_hosts, with_nodes_joining)
+    scenarios = {one.__name__: one for one in (*usual, with_linearizable_keys)}
+    for name in chosen or [one.__name__ for one in usual]:
         print(name, flush=True)
         with Workplace("upgrade") as root:
             cluster = Cluster(old, root)
