@@ -252,7 +252,7 @@ class Store {
     Lsn shard_lsn(ShardId shard) const;
 
     // ---- walking, by hash prefix. These calls block on the disk only to read a table (see Among). The address of
-    // a record in RAM is of no use to the caller.
+    // a record in RAM is of no use to the caller. Code outside the engine walks with a KeyCursor (key_cursor.h).
     /// Calls `visit` for each entry of one bucket at the cursor, with its shard locked, and returns the next
     /// cursor; 0 at the end. A key that is present throughout a walk is visited at least once whatever grows,
     /// shrinks or is deleted meanwhile. Cursors are below 2^53 (clients parse them as doubles). Record is
@@ -264,7 +264,7 @@ class Store {
     void read_ahead_of_scan(DbId db, uint64_t cursor) const;
     static ShardId scan_shard(uint64_t cursor);
     /// All entries of one slot, its shard locked. Record is null for a cold key. Nothing may change meanwhile.
-    /// A part of a table that can't be read shows as one address that can't be read.
+    /// A part of a table that can't be read shows as one address, for which read() gives the reason.
     void walk_slot(DbId db, SlotId slot, const std::function<void(Record*, LogAddress)>& visit,
                    Among among = Among::all);
     /// Entries that may be of a key of which only the hash's lower bits are known (50 are enough), its shard
@@ -455,7 +455,6 @@ class Store {
     void offline(unsigned thread);
 
   private:
-    friend class ColdSnapshot;
     Store();
     bool expire_one_cold(WriteBatch& batch, int64_t now_ms, const ExpiryWheel::Ref& ref, LogAddress address,
                          const RecordHead* head, const OnExpired& on_expired);

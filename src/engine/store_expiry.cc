@@ -127,9 +127,19 @@ unsigned Store::expire_cold(int64_t now_ms, const OnExpired& on_expired) {
     for (const Impl::DueCold& one : due) addresses.push_back(one.address);
     WriteBatch batch;
     unsigned removed = 0;
-    LogSnapshot(*im.segments).read(addresses, [&](size_t i, const RecordHead* head) {
+    std::vector<bool> was_read(due.size());
+    (void)LogSnapshot(*im.segments).read(addresses, [&](size_t i, const RecordHead* head) {
+        was_read[i] = true;
         removed += expire_one_cold(batch, now_ms, due[i].ref, due[i].address, head, on_expired) ? 1 : 0;
     });
+    constexpr int64_t kRetryReadMs = 5000;
+    for (size_t i = 0; i < due.size(); ++i) {
+        if (was_read[i]) continue;
+        const ExpiryWheel::Ref& ref = due[i].ref;
+        Impl::Shard& shard = im.shards[shard_of(ref.slot())];
+        const std::lock_guard guard(shard.lock);
+        im.note_expiry(shard, ref.db(), ref.slot(), ref.hash, now_ms + kRetryReadMs);
+    }
     im.used.fetch_sub(static_cast<int64_t>(due.size() * sizeof(Impl::DueCold)), std::memory_order_relaxed);
     return removed + im.expire_in_tables(*this, now_ms, on_expired);
 }

@@ -1,7 +1,6 @@
 // The tables' part of walks, and the views of tables that are read without a lock.
 #include <algorithm>
 
-#include "engine/log/record_heads.h"
 #include "engine/store_impl.h"
 
 namespace torc {
@@ -16,8 +15,11 @@ TablePoint scan_point(DbId db, uint64_t cursor) {
     return {static_cast<SlotId>((cursor >> HashIndex::kPositionBits) % kSlots), db, cursor << kPositionShift};
 }
 
-LogAddress unreadable_at(const ShardTable& table, const TablePoint& point) {
-    return table_address::of_walk(table.generation(), point, table_address::kUnreadable);
+/// An address that stands for entries which the walk has missed. Reading it tells corruption from a failed
+/// read.
+LogAddress unreadable_at(const ShardTable& table, const TablePoint& point, ErrorKind why) {
+    const unsigned number = why == ErrorKind::corrupt ? table_address::kLost : table_address::kReadFailed;
+    return table_address::of_walk(table.generation(), point, number);
 }
 
 /// The first point of the next window: in the same run, or at the start of the next slot.
@@ -58,9 +60,12 @@ void Store::Impl::walk_table(const TableRange& range, const VisitEntry& visit) c
     const ShardTable& table = *tables.tier(shard_of(range.first.slot)).table;
     for (TablePoint point = range.first; point <= range.last; point = after_window(table, point)) {
         const auto window = tables.windows().get(table, point);
-        if (!window || (!(*window)->is_complete && table.is_damaged() && point == (*window)->range.first))
-            visit(nullptr, unreadable_at(table, point));
-        if (!window) continue;
+        if (!window) {
+            visit(nullptr, unreadable_at(table, point, window.error().kind));
+            continue;
+        }
+        if (!(*window)->is_complete && table.is_damaged() && point == (*window)->range.first)
+            visit(nullptr, unreadable_at(table, point, ErrorKind::corrupt));
         for (const TableWindow::Entry& kept : (*window)->entries)
             if (range.contains(kept.entry.point()) && is_walked_in_table(kept.entry))
                 visit(nullptr, kept.address);
@@ -96,7 +101,9 @@ void Store::Impl::match_in_table(DbId db, SlotId slot, uint64_t hash, const Visi
                                         [&](const TableEntry& entry, LogAddress at) {
                                             if (is_walked_in_table(entry)) visit(nullptr, at);
                                         });
-    if (!is_complete || !*is_complete) visit(nullptr, unreadable_at(table, first));
+    if (!is_complete || !*is_complete)
+        visit(nullptr,
+              unreadable_at(table, first, is_complete ? ErrorKind::corrupt : is_complete.error().kind));
 }
 
 /// `tries_all`: gives up only if no entry of the table counts.
@@ -175,37 +182,11 @@ Result<void> TableSlice::read(unsigned first_slot, unsigned end_slot, const Visi
     for (unsigned slot = std::max<unsigned>(first_slot, listing.shard * kSlotsPerShard); slot < end_slot;
          ++slot) {
         const auto is_complete = table_->read(TableRange::of_run(static_cast<SlotId>(slot), db_), show);
-        if (!is_complete)
-            result = fail(is_complete.error());
-        else if (!*is_complete)
+        if (!is_complete && is_complete.error().kind != ErrorKind::corrupt) return fail(is_complete.error());
+        if (!is_complete.value_or(false))
             result = fail(ErrorKind::corrupt, table_file_name(listing.id) + ": a block is damaged");
     }
     return result;
-}
-
-ColdSnapshot::ColdSnapshot(Store& store)
-    : log_(std::make_shared<LogSnapshot>(store.segments())),
-      tables_(store.impl_->tables.tables()),
-      windows_(&store.impl_->tables.windows()) {}
-
-void ColdSnapshot::read(std::span<const LogAddress> addresses, const Visit& visit) const {
-    const auto in_log =
-        static_cast<size_t>(std::ranges::find_if(addresses, &LogAddress::is_in_table) - addresses.begin());
-    log_->read(addresses.first(in_log), visit);
-    for (size_t i = in_log; i < addresses.size(); ++i) {
-        const TablePoint point = table_address::point_of(addresses[i]);
-        const ShardTable* const table = (*tables_)[shard_of(point.slot)].get();
-        Result<StoredRecord> stored = fail(ErrorKind::not_found, {});
-        if (table != nullptr && table_address::is_of_walk(addresses[i]) && windows_->get(*table, point))
-            stored = windows_->read(*table, addresses[i]);
-        if (!stored) {
-            visit(i, nullptr);
-            continue;
-        }
-        const RecordHead head{stored->key,  stored->value, stored->expire_at_ms, 0,
-                              stored->slot, stored->db,    stored->type};
-        visit(i, &head);
-    }
 }
 
 }  // namespace torc

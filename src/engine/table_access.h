@@ -4,8 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <span>
-#include <vector>
 
 #include "base/result.h"
 #include "base/types.h"
@@ -16,12 +14,8 @@
 
 namespace torc {
 
-class LogSnapshot;
 class ShardTable;
-class Store;
 class SupersededKeys;
-class TableWindows;
-struct RecordHead;
 
 /// Selects the entries that a walk visits.
 enum class Among : uint8_t {
@@ -42,31 +36,15 @@ class TableSlice {
     bool empty() const { return table_ == nullptr; }
     /// The view is valid during the call. The address is for Store::read() and Store::install().
     using Visit = std::function<void(const RecordView&, LogAddress)>;
-    /// Visits the records of the slots [first, end) in order; blocks on the disk. Fails if a part couldn't be
-    /// read, after it has visited all others.
+    /// Visits the records of the slots [first, end) in order; blocks on the disk. ErrorKind::corrupt says
+    /// that a part is lost, and all others were visited. Any other error is a failed read, which ends the
+    /// walk.
     Result<void> read(unsigned first_slot, unsigned end_slot, const Visit& visit) const;
 
   private:
     std::shared_ptr<const ShardTable> table_;
     std::shared_ptr<const SupersededKeys> superseded_;
     SpaceId db_ = 0;
-};
-
-/// A LogSnapshot (log/record_heads.h) that also reads the addresses that walks give for records in tables.
-class ColdSnapshot {
-  public:
-    /// No I/O, and no lock needed. The store must live for as long as read() is called.
-    explicit ColdSnapshot(Store& store);
-
-    /// `head` is null when there's no readable record.
-    using Visit = std::function<void(size_t index, const RecordHead* head)>;
-    /// `addresses` in rising order. Blocks on the disk.
-    void read(std::span<const LogAddress> addresses, const Visit& visit) const;
-
-  private:
-    std::shared_ptr<const LogSnapshot> log_;
-    std::shared_ptr<const std::vector<std::shared_ptr<const ShardTable>>> tables_;  // by shard; null: none
-    TableWindows* windows_;
 };
 
 }  // namespace torc

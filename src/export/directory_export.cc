@@ -48,8 +48,11 @@ Result<DirectoryExport> export_directory(Disk& disk, const std::string& director
     const auto pages = std::make_unique<PageSnapshots>();
     const auto snapshot = std::make_unique<Snapshot>(**store, *pages);
     snapshot->begin({&out, *databases, now_ms, true, true});
-    while (snapshot->step(kBucketsAtOnce) == Snapshot::State::goes_on && !out.failed())
+    for (auto state = Snapshot::State::goes_on; state == Snapshot::State::goes_on && !out.failed();) {
+        state = snapshot->step(kBucketsAtOnce);
+        if (state == Snapshot::State::failed) return fail(snapshot->error());
         progress(snapshot->progress());
+    }
     if (const auto ended = out.end(); !ended) return fail(ended.error());
     if (const auto closed = (*store)->log().close(); !closed) return fail(closed.error());
     return DirectoryExport{out.keys(), functions->size(), snapshot->unreadable()};

@@ -9,8 +9,12 @@ namespace {
 
 class FrozenPages final : public ReadOnlyPages {
   public:
-    FrozenPages(Store& store, SlotId slot, const PageSnapshot& snapshot)
-        : store_(store), slot_(slot), snapshot_(snapshot), collection_(snapshot.owner().collection) {}
+    FrozenPages(Store& store, SlotId slot, const PageSnapshot& snapshot, Result<void>& read_status)
+        : store_(store),
+          slot_(slot),
+          snapshot_(snapshot),
+          collection_(snapshot.owner().collection),
+          read_status_(read_status) {}
 
     std::string_view read(PageNumber page) override {
         const auto [at, is_new] = copies_.try_emplace(page);
@@ -31,6 +35,7 @@ class FrozenPages final : public ReadOnlyPages {
             lock.unlock();
             const auto stored = store_.read(pages_of(snapshot_.db), key, found.address);
             lock.lock();
+            if (!stored && stored.error().kind != ErrorKind::corrupt) read_status_ = fail(stored.error());
             if (stored && stored->key == name.bytes() && !stored->value_damaged &&
                 !snapshot_.earlier.contains(page))
                 return {PageCopy::State::found, std::string(stored->value)};
@@ -42,6 +47,7 @@ class FrozenPages final : public ReadOnlyPages {
     SlotId slot_;
     const PageSnapshot& snapshot_;
     uint64_t collection_;
+    Result<void>& read_status_;
     PageCopies copies_;  // views of them are in use until the value is dumped
 };
 
@@ -64,7 +70,7 @@ StoredKey FrozenValue::key() const {
 }
 
 std::unique_ptr<ReadOnlyPages> FrozenValue::pages() const {
-    return std::make_unique<FrozenPages>(*store_, slot_, *snapshot_);
+    return std::make_unique<FrozenPages>(*store_, slot_, *snapshot_, read_status_);
 }
 
 std::optional<DumpedKey> FrozenValue::dump(int64_t now_ms, bool compress) const {

@@ -23,6 +23,8 @@ class FrozenValue {
     std::unique_ptr<ReadOnlyPages> pages() const;
     /// As dump_stored(). Takes the shard's lock briefly for each page, so the caller must hold no lock.
     std::optional<DumpedKey> dump(int64_t now_ms, bool compress) const;
+    /// An error once the disk has failed to read a page. A missing page then proves no damage.
+    const Result<void>& read_status() const { return read_status_; }
     /// Frees the copied pages, and lets the store free a deleted value. The caller must hold no lock.
     void release();
 
@@ -33,6 +35,7 @@ class FrozenValue {
     DbId db_;      // of the key
     SlotId slot_;  // of the pages
     int64_t expire_at_ms_;
+    mutable Result<void> read_status_;
 };
 
 }  // namespace torc

@@ -4,7 +4,6 @@
 
 #include "base/log.h"
 #include "cluster/wire/slots.h"
-#include "engine/log/segment_set.h"
 #include "export/field_expiry.h"
 
 namespace torc {
@@ -22,6 +21,8 @@ void Snapshot::begin(const Terms& terms) {
     cursor_ = 0;
     place_ = 0;
     unreadable_ = without_expiry_ = 0;
+    status_ = {};
+    missed_lock_.reset();
     spoiled_ = false;
     running_ = true;
 }
@@ -42,9 +43,13 @@ std::optional<DumpedKey> Snapshot::dump(const StoredKey& key, std::string_view n
     auto dumped = frozen != nullptr ? frozen->dump(terms_.now_ms, terms_.compress)
                                     : dump_stored(key, nullptr, terms_.now_ms, terms_.compress);
     if (spoiled_) return std::nullopt;  // a flush may have removed its pages
+    if (!dumped && frozen != nullptr && !frozen->read_status()) {
+        status_ = frozen->read_status();
+        return std::nullopt;
+    }
     if (!dumped) {
         if (unreadable_.fetch_add(1) == 0)
-            log_warning("Export: {:?} can't be read and is left out; others may be, too", name);
+            log_warning("Export: {:?} is damaged and left out; others may be, too", name);
         return std::nullopt;
     }
     if (!terms_.field_expiry && has_field_expiry(dumped->payload)) {
@@ -88,14 +93,14 @@ void Snapshot::write(const StoredKey& key, std::string_view name, Names& seen) {
     if (const auto dumped = dump(key, name)) add_key(logical_[key.db], name, *dumped);
 }
 
-void Snapshot::write_cold(DbId physical, LogAddress address, Names& seen) {
-    const auto stored = store_.read(address);
-    if (!stored || stored->value_damaged) {
-        if (unreadable_.fetch_add(1) == 0)
-            log_warning("Export: a key that is only on disk can't be read and is left out");
-        return;
-    }
-    write({physical, stored->slot, stored->type, stored->value, stored->expire_at_ms}, stored->key, seen);
+void Snapshot::write_walked(const WalkedKey& key, Names& seen) {
+    if (key.is_sound())
+        write({static_cast<DbId>(key.db), key_slot(key.key), key.type, key.value, key.expire_at_ms}, key.key,
+              seen);
+    else if (unreadable_.fetch_add(1) == 0)
+        log_warning("Export: keys in slots {}-{} are damaged and left out; others may be, too",
+                    Store::scan_shard(cursor_) * kSlotsPerShard,
+                    (Store::scan_shard(cursor_) + 1) * kSlotsPerShard - 1);
 }
 
 /// One bucket of the index. False at the end of the walk.
@@ -114,17 +119,20 @@ bool Snapshot::walk_bucket() {
     }
     const DbId physical = store_.physical_db(db_);
     Names& seen = names_of(db_, shard);
-    const uint64_t next = store_.scan_bucket(physical, cursor_, [&](Record* record, LogAddress address) {
-        if (record == nullptr) return write_cold(physical, address, seen);
-        write({physical, key_slot(record->key()), record->type(), record->value(), record->expire_at_ms()},
-              record->key(), seen);
+    const auto next = KeyCursor(store_, physical).walk_bucket(cursor_, [&](const WalkedKey& key) {
+        write_walked(key, seen);
     });
+    if (!next) {
+        status_ = fail(next.error());
+        lock.unlock();
+        return false;
+    }
     if (const auto missed = std::exchange(missed_lock_, std::nullopt)) {
         lock.unlock();
         const std::lock_guard wait(store_.shard_lock(*missed));
         return true;  // the same bucket again
     }
-    cursor_ = next;
+    cursor_ = *next;
     const bool db_ends = cursor_ == 0;
     if (db_ends || Store::scan_shard(cursor_) != shard) {
         // From here on its keys of this database may change as they like.
@@ -150,7 +158,7 @@ void Snapshot::write_frozen() {
     lock.unlock();
     for (Frozen& each : frozen) {
         const StoredKey key = each.value.key();
-        const auto dumped = spoiled_ ? std::nullopt : dump(key, each.key, &each.value);
+        const auto dumped = spoiled_ || !status_ ? std::nullopt : dump(key, each.key, &each.value);
         each.value.release();
         if (dumped) add_key(logical_[key.db], each.key, *dumped);
     }
@@ -161,8 +169,9 @@ Snapshot::State Snapshot::step(unsigned budget) {
     for (unsigned buckets = 0; more && buckets < budget; ++buckets) more = walk_bucket();
     write_kept();
     write_frozen();
-    if (more && !spoiled_) return State::goes_on;
+    if (more && !spoiled_ && status_) return State::goes_on;
     end();
+    if (!status_) return State::failed;
     return spoiled_ ? State::spoiled : State::done;
 }
 

@@ -9,8 +9,9 @@
 // and step() dumps it afterwards.
 //
 // What was written out of turn is remembered by name until the walk has passed its shard, so that nothing is
-// written twice. Keys that expire or are evicted before the walk reaches them are left out; so is what can't
-// be read, which the log names. A value is dumped whole: the largest one bounds the memory this takes.
+// written twice. Keys that expire or are evicted before the walk reaches them are left out; so are corrupt
+// keys, which are counted. A failed read fails the snapshot. A value is dumped whole: the largest one bounds
+// the memory this takes.
 #pragma once
 
 #include <array>
@@ -21,7 +22,7 @@
 #include <unordered_set>
 #include <vector>
 
-#include "engine/store.h"
+#include "engine/key_cursor.h"
 #include "export/frozen_value.h"
 #include "export/stored_value.h"
 #include "keyspace/past_values.h"
@@ -45,7 +46,7 @@ class Snapshot final : public PastValues {
     /// be told to keep().
     void begin(const Terms& terms);
 
-    enum class State : uint8_t { goes_on, done, spoiled };
+    enum class State : uint8_t { goes_on, done, spoiled, failed };
     /// Writes the keys of so many buckets of the index, some keys each. Blocks on the disk and on shard
     /// locks; one thread at a time. After another answer than goes_on nothing need be told any more.
     State step(unsigned budget);
@@ -56,6 +57,9 @@ class Snapshot final : public PastValues {
     }
     /// Of all keys that there were, 0 to 1. Any thread.
     double progress() const;
+    /// The failed read, after step() has returned `failed`.
+    const Error& error() const { return status_.error(); }
+    /// The corrupt keys that were left out. A lost part of a table counts as one, whatever it held.
     uint64_t unreadable() const { return unreadable_.load(std::memory_order_relaxed); }
     /// Hashes that were written without their fields' expiry.
     uint64_t without_expiry() const { return without_expiry_.load(std::memory_order_relaxed); }
@@ -88,7 +92,7 @@ class Snapshot final : public PastValues {
     void add_key(unsigned db, std::string_view name, const DumpedKey& value);
     /// For the walk. `key.slot` is the key's own.
     void write(const StoredKey& key, std::string_view name, Names& seen);
-    void write_cold(DbId physical, LogAddress address, Names& seen);
+    void write_walked(const WalkedKey& key, Names& seen);
     void write_kept();
     void write_frozen();
 
@@ -102,6 +106,7 @@ class Snapshot final : public PastValues {
     unsigned db_ = 0;  // logical; the walk's own, as the next two
     uint64_t cursor_ = 0;
     std::optional<ShardId> missed_lock_;  // of the pages of a key in the bucket that is being walked
+    Result<void> status_;                 // only step() changes it
     std::atomic<uint64_t> unreadable_{0}, without_expiry_{0};
 
     std::mutex out_mutex_;  // guards terms_.out

@@ -4,7 +4,7 @@
 #include <mutex>
 
 #include "base/check.h"
-#include "engine/log/record_heads.h"
+#include "engine/key_cursor.h"
 
 namespace torc {
 namespace {
@@ -22,6 +22,15 @@ size_t load_ahead(Store& store, SpaceId db, const KeyRef& key) {
     if (!stored || stored->value_damaged || stored->key != key.bytes || !lock.try_lock()) return 0;
     if (store.install(db, key, found.address, *stored)) store.unpin(db, key);
     return stored->value.size();
+}
+
+Result<void> read_cold_names(Store& store, const std::vector<LogAddress>& addresses, ColdNames& names) {
+    KeyCursor cursor(store);
+    for (const LogAddress address : addresses) cursor.note_record(address);
+    return cursor.read_noted([&names](const WalkedKey& key) {
+        names[key.address.units] = {std::string(key.key), key.type, key.expire_at_ms, key.state,
+                                    std::string(key.type == ValueType::cell ? key.value : "")};
+    });
 }
 
 }  // namespace
@@ -56,7 +65,6 @@ void ColdFetch::start(Store& store, WorkerHost& host, std::function<void()> done
     has_begun_ = true;
     wanted_keys_.clear();
     wanted_names_.clear();
-    std::ranges::sort(job->names, {}, &LogAddress::units);
     job_ = job;
     host.run_blocking([job, &store, done = std::move(done)] {
         const uint64_t seed = store.hash_seed();
@@ -66,17 +74,9 @@ void ColdFetch::start(Store& store, WorkerHost& host, std::function<void()> done
         for (const Pin& key : job->ahead)
             if (bytes_ahead < kMostBytesAhead)
                 bytes_ahead += load_ahead(store, key.db, make_key_ref(key.name, key.slot, seed));
-        if (!job->names.empty()) {
-            job->name_results.resize(job->names.size());
-            LogSnapshot(store.segments()).read(job->names, [&job](size_t i, const RecordHead* head) {
-                ColdName& name = job->name_results[i];
-                name.readable = head != nullptr;
-                if (head != nullptr) name = {std::string(head->key), head->type, head->expire_at_ms, true, {}};
-                if (head != nullptr && head->type == ValueType::cell) name.cell = head->value;
-            });
-        }
-        if (job->listing != nullptr) job->listing->read();
-        if (job->task) job->task_result = job->task();
+        job->task_result = read_cold_names(store, job->names, job->name_results);
+        if (job->task_result && job->listing != nullptr) job->task_result = job->listing->read();
+        if (job->task_result && job->task) job->task_result = job->task();
         job->finished.store(true, std::memory_order_release);
         done();
     });
@@ -86,10 +86,9 @@ std::vector<ColdFetch::Key> ColdFetch::take_keys() {
     if (job_ == nullptr) return {};
     TORC_CHECK(!running());
     const std::shared_ptr<Job> job = std::move(job_);
-    for (size_t i = 0; i < job->names.size(); ++i)
-        names_[job->names[i].units] = std::move(job->name_results[i]);
+    names_.merge(job->name_results);
     listing_ = std::move(job->listing);
-    if (job->task) task_result_ = std::move(job->task_result);
+    if (job->task || !job->task_result) task_result_ = std::move(job->task_result);
     return std::move(job->keys);
 }
 

@@ -58,7 +58,7 @@ class ColdFetch {
     /// The listing that the last round read, once; null: none.
     std::shared_ptr<KeyListing> take_listing() { return std::exchange(listing_, nullptr); }
 
-    /// The result of the command's last task; nothing if it has had none.
+    /// The result of the command's last task, or the error of a failed read of names; else nothing.
     const std::optional<Result<void>>& task_result() const { return task_result_; }
     std::shared_ptr<StepsAhead> steps;  // of the command's SCAN
 
@@ -94,7 +94,7 @@ class ColdFetch {
     struct Job {
         std::vector<Key> keys;
         std::vector<LogAddress> names;
-        std::vector<ColdName> name_results;
+        ColdNames name_results;
         std::shared_ptr<KeyListing> listing;
         std::vector<Pin> ahead;
         DiskTask task;

@@ -13,6 +13,9 @@ inline constexpr std::string_view kKeyIsSwitching =
     "TRYAGAIN The key is being switched to another consistency level";
 inline constexpr std::string_view kKeyOfOtherGroup =
     "CROSSSLOT With a consensus group per shard, a command can't use linearizable keys of other slots";
+inline constexpr std::string_view kWalkReadFailed = "ERR reading keys from disk failed: ";
+inline constexpr std::string_view kWalkMetDamage =
+    "CORRUPT this node's copy of some keys is damaged, and is being fetched from the other replicas";
 inline constexpr std::string_view kDamagedLinearizableKey =
     "CORRUPT this node's copy of the key is damaged, and is being replaced";
 inline constexpr std::string_view kUnreadableKey =
@@ -20,7 +23,7 @@ inline constexpr std::string_view kUnreadableKey =
 
 /// Thrown by a keyspace, and caught by the dispatcher. The command's earlier changes stay.
 struct KeyRefused {
-    std::string_view error;                             // a constant
+    std::string_view error;                             // must outlive the command
     std::optional<std::string> damaged = std::nullopt;  // the name of a cell that needs repair
 };
 

@@ -16,6 +16,7 @@
 #include "commands/large_values.h"
 #include "engine/store.h"
 #include "keyspace/key_news.h"
+#include "keyspace/key_refused.h"
 #include "keyspace/lock_plan.h"
 #include "keyspace/page_overlay.h"
 #include "keyspace/past_values.h"
@@ -89,6 +90,7 @@ struct RunningCommand {
     std::shared_ptr<StepsAhead> steps;        // read for this command; may be null
     DiskTask task;                            // must be done before the command can run
     std::optional<Result<void>> task_result;  // of the task of its last run
+    std::string walk_error;                   // the text behind a walk's KeyRefused
     /// Inside EXEC nothing can be run again, so names on disk are read at once, under the locks.
     bool read_in_place = false;
     PageOverlay pages{store, batch, now_ms};
@@ -237,8 +239,21 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     void tell_past(const KeyRef& key);
     /// The pages of a key's value, wherever they are.
     PageSet& open_pages(const KeyRef& key, uint64_t collection);
-    /// Name and type of an entry, or nothing when it's expired or still has to be read.
-    virtual std::optional<ColdName> name_of(Record* record, LogAddress address);
+    /// A cursor over the walked database. It leaves the log's records unread unless the command can't run again.
+    KeyCursor key_cursor() const;
+    /// Throws KeyRefused if a read has failed.
+    void check_read(const Result<void>& read) const;
+    /// Throws KeyRefused if a read has failed that an earlier run of the command asked for.
+    void check_earlier_reads() const;
+    /// Ends the walk with this error, by throwing it.
+    [[noreturn]] void refuse_walk(KeyRefused refused) const;
+    /// Called for each corrupt key or block that a walk meets. Throws KeyRefused if the walk must not go on.
+    virtual void check_damage(const ListedKey& /*key*/) const {}
+    /// Visits the key if it is a live one of the walked database. An unread one may leave the command unfinished().
+    void visit_key(const WalkedKey& key, const Visit& visit);
+    void visit_listed(const ListedKey& key, const Visit& visit) const;
+    /// Makes some random draws in a locked shard. Returns nothing if they meet no live key.
+    std::optional<std::string_view> draw_key(ShardId shard);
     /// KEYS, which has all locks, needs one step; EXEC has them too, but can't wait for the disk.
     bool lists_at_once() const { return run_.locks.holds_all() && !run_.read_in_place; }
     /// KEYS: all names as they are now. Those on disk are read with all locks given back.

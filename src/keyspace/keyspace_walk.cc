@@ -1,8 +1,8 @@
 // StoreKeyspace's calls on whole databases: counting and walking.
 #include <memory>
+#include <utility>
 
 #include "base/glob.h"
-#include "engine/tier/table_address.h"
 #include "keyspace/keyspace.h"
 
 namespace torc {
@@ -14,10 +14,11 @@ uint64_t StoreKeyspace::size() const {
     // The dispatcher waits for exact counts before DBSIZE, but can't know that a script will call it.
     run_.locks.widen_to_all();
     uint64_t keys = 0;
-    for (unsigned slot = 0; slot < kSlots; ++slot)
-        store.walk_slot(physical_, static_cast<SlotId>(slot), [&](const Record* record, LogAddress address) {
-            keys += record != nullptr || !table_address::is_unreadable(address) ? 1 : 0;
-        });
+    const KeyCursor cursor(store, physical_, KeyCursor::LogReads::deferred);
+    const auto count = [&](const WalkedKey& key) {
+        keys += key.state == WalkedKey::State::lost_block ? 0 : 1;
+    };
+    for (ShardId shard = 0; shard < kShards; ++shard) check_read(cursor.walk_shard(shard, count));
     return keys;
 }
 
@@ -28,44 +29,70 @@ std::optional<Result<void>> StoreKeyspace::move_to_tables() {
 }
 
 const StepsAhead::Step* StoreKeyspace::step_ahead(StepsAhead::Unit unit, uint64_t cursor) {
+    check_earlier_reads();
     if (run_.steps == nullptr) run_.steps = std::make_shared<StepsAhead>();
     const StepsAhead::Place place{unit, physical_, cursor};
     const StepsAhead::Step* const step = run_.steps->find(place);
     if (step == nullptr && run_.task == nullptr)
-        run_.task = [steps = run_.steps, &store = run_.store, place] {
-            steps->read(store, place);
-            return Result<void>();
-        };
+        run_.task = [steps = run_.steps, &store = run_.store, place] { return steps->read(store, place); };
     return step;
 }
 
-void StoreKeyspace::visit_names(const NameList& names, const Visit& visit) const {
-    names.visit(run_.now_ms, [&](std::string_view name, ValueType type) {
-        if (const DatabaseKey key = shown(name); key.db == walked_db()) visit(key.key, type);
-    });
+KeyCursor StoreKeyspace::key_cursor() const {
+    using LogReads = KeyCursor::LogReads;
+    return KeyCursor(run_.store, physical_, run_.read_in_place ? LogReads::in_place : LogReads::deferred);
 }
 
-std::optional<ColdName> StoreKeyspace::name_of(Record* record, LogAddress address) {
-    ColdName name;
-    if (record != nullptr) {
-        name = {std::string(record->key()), record->type(), record->expire_at_ms(), true, {}};
-    } else if (run_.read_in_place || address.is_in_table()) {  // the walk has just read its block
-        const Result<StoredRecord> stored = run_.store.read(address);
-        if (!stored) return std::nullopt;
-        name = {std::string(stored->key), stored->type, stored->expire_at_ms, true, {}};
-    } else {
-        const auto known = run_.cold_names->find(address.units);
-        const ColdName* const found =
-            known == run_.cold_names->end() ? run_.names_ahead.find(address.units) : &known->second;
-        if (found == nullptr) {
-            run_.wanted.push_back(address);
-            return std::nullopt;
-        }
-        name = *found;
-        if (!name.readable) return std::nullopt;
+void StoreKeyspace::refuse_walk(KeyRefused refused) const {
+    // The dispatcher would run an unfinished command again.
+    run_.wanted.clear();
+    run_.listing = nullptr;
+    run_.task = nullptr;
+    throw std::move(refused);
+}
+
+void StoreKeyspace::check_read(const Result<void>& read) const {
+    if (read) return;
+    run_.walk_error = std::string(kWalkReadFailed) + read.error().message;
+    refuse_walk({run_.walk_error});
+}
+
+void StoreKeyspace::check_earlier_reads() const {
+    if (run_.task_result) check_read(*run_.task_result);
+}
+
+void StoreKeyspace::visit_listed(const ListedKey& key, const Visit& visit) const {
+    if (key.state != WalkedKey::State::sound) {
+        check_damage(key);
+        if (key.state != WalkedKey::State::damaged) return;
     }
-    if (name.expire_at_ms != kNoExpiry && name.expire_at_ms <= run_.now_ms) return std::nullopt;
-    return name;
+    if (key.expire_at_ms != kNoExpiry && key.expire_at_ms <= run_.now_ms) return;
+    if (const DatabaseKey name = shown(key.name); name.db == walked_db()) visit(name.key, key.type);
+}
+
+void StoreKeyspace::visit_names(const NameList& names, const Visit& visit) const {
+    names.visit([&](const ListedKey& key) { visit_listed(key, visit); });
+}
+
+void StoreKeyspace::visit_key(const WalkedKey& key, const Visit& visit) {
+    if (key.state != WalkedKey::State::unread) {
+        if (const auto listed = ListedKey::of(key)) visit_listed(*listed, visit);
+        return;
+    }
+    const auto known = run_.cold_names->find(key.address.units);
+    const ColdName* const name =
+        known == run_.cold_names->end() ? run_.names_ahead.find(key.address.units) : &known->second;
+    if (name == nullptr) {
+        check_earlier_reads();
+        return run_.wanted.push_back(key.address);
+    }
+    WalkedKey read;
+    read.key = name->key;
+    read.value = name->cell;
+    read.expire_at_ms = name->expire_at_ms;
+    read.type = name->type;
+    read.state = name->state;
+    if (const auto listed = ListedKey::of(read)) visit_listed(*listed, visit);
 }
 
 uint64_t StoreKeyspace::scan(uint64_t cursor, const Visit& visit) {
@@ -83,14 +110,9 @@ uint64_t StoreKeyspace::scan(uint64_t cursor, const Visit& visit) {
         run_.lock_missed = true;
         return 0;
     }
-    return run_.store.scan_bucket(physical_, cursor, [&](Record* record, LogAddress address) {
-        if (record != nullptr) {
-            if (!record->has_expiry() || record->expire_at_ms() > run_.now_ms)
-                visit(record->key(), record->type());
-        } else if (const auto name = name_of(record, address)) {
-            visit(name->key, name->type);
-        }
-    });
+    const auto next = key_cursor().walk_bucket(cursor, [&](const WalkedKey& key) { visit_key(key, visit); });
+    if (!next) check_read(fail(next.error()));
+    return *next;
 }
 
 void StoreKeyspace::scan_slot(SlotId slot, size_t most, const Visit& visit) {
@@ -103,26 +125,24 @@ void StoreKeyspace::scan_slot(SlotId slot, size_t most, const Visit& visit) {
 
 void StoreKeyspace::visit_slot(SlotId slot, const Visit& visit, size_t most) {
     size_t visited = 0;
+    const Visit visit_some = [&](std::string_view key, ValueType type) {
+        if (visited++ < most) visit(key, type);
+    };
     if (walks_ahead(shard_of(slot))) {
         if (const StepsAhead::Step* const step = step_ahead(StepsAhead::Unit::slot, slot))
-            visit_names(step->names, [&](std::string_view key, ValueType type) {
-                if (visited++ < most) visit(key, type);
-            });
+            visit_names(step->names, visit_some);
         return;
     }
-    run_.store.walk_slot(physical_, slot, [&](Record* record, LogAddress address) {
+    check_read(key_cursor().walk_slot(slot, [&](const WalkedKey& key) {
         // A name that must be read first may turn out to be one of them.
-        if (visited + run_.wanted.size() >= most) return;
-        if (const auto name = name_of(record, address)) {
-            visit(name->key, name->type);
-            ++visited;
-        }
-    });
+        if (visited + run_.wanted.size() < most) visit_key(key, visit_some);
+    }));
 }
 
 void StoreKeyspace::list(const Visit& visit) {
+    check_earlier_reads();
     if (run_.listing == nullptr) {
-        run_.listing = std::make_shared<KeyListing>(run_.store);
+        run_.listing = std::make_shared<KeyListing>(run_.store, physical_);
         if (!run_.listed_pattern.empty())
             run_.listing->names.filter = [pattern = std::string(run_.listed_pattern),
                                           has_cells = run_.cells != nullptr](std::string_view name) {
@@ -130,7 +150,7 @@ void StoreKeyspace::list(const Visit& visit) {
             };
         for (unsigned shard = 0; shard < kShards; ++shard)
             if (lists(static_cast<ShardId>(shard)))
-                run_.listing->add_slots(physical_, shard * kSlotsPerShard, (shard + 1) * kSlotsPerShard);
+                run_.listing->add_slots(shard * kSlotsPerShard, (shard + 1) * kSlotsPerShard);
         if (!run_.listing->is_read()) return;
     }
     visit_names(run_.listing->names, visit);
@@ -149,7 +169,6 @@ std::optional<std::string_view> StoreKeyspace::random_key() {
         n -= here;
         ++shard;
     }
-    // Expired keys that are still in the index are passed by, a bounded number of times per shard.
     for (unsigned step = 0; step < kShards; ++step) {
         const ShardId at = static_cast<ShardId>((shard + step) % kShards);
         if (run_.store.shard_size(physical_, at) == 0) continue;
@@ -157,16 +176,19 @@ std::optional<std::string_view> StoreKeyspace::random_key() {
             run_.lock_missed = true;
             return std::nullopt;
         }
-        for (uint64_t draw = 0; draw < 16; ++draw) {
-            const Lookup entry =
-                run_.store.random_entry(physical_, at, run_.random + draw * 0x9e3779b97f4a7c15ULL);
-            if (entry.state == Lookup::State::absent) break;
-            const auto name = name_of(entry.record, entry.address);
-            if (name) return random_name_ = name->key;
-            if (unfinished()) return std::nullopt;
-        }
+        if (const auto drawn = draw_key(at); drawn || unfinished()) return drawn;
     }
     return std::nullopt;
+}
+
+std::optional<std::string_view> StoreKeyspace::draw_key(ShardId shard) {
+    constexpr uint64_t kDraws = 16;
+    std::optional<std::string_view> drawn;
+    const Visit keep = [&](std::string_view key, ValueType) { drawn = random_name_ = key; };
+    for (uint64_t draw = 0; draw < kDraws && !drawn && !unfinished(); ++draw)
+        check_read(key_cursor().walk_random(shard, run_.random + draw * 0x9e3779b97f4a7c15ULL,
+                                            [&](const WalkedKey& key) { visit_key(key, keep); }));
+    return drawn;
 }
 
 }  // namespace torc

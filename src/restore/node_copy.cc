@@ -1,10 +1,11 @@
 #include "restore/node_copy.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <bit>
 #include <span>
 
-#include "engine/log/record_heads.h"
 #include "restore/scratch_disk.h"
 
 namespace torc {
@@ -19,19 +20,6 @@ void sort_offsets(std::vector<uint32_t>& offsets) {
     for (uint32_t word = 0; word < bits.size(); ++word)
         for (uint64_t rest = bits[word]; rest != 0; rest &= rest - 1)
             offsets.push_back(word * 64 + static_cast<uint32_t>(std::countr_zero(rest)));
-}
-
-template <class Stored>
-RecordView view_of_stored(const Stored& stored, bool is_damaged) {
-    RecordView record;
-    record.expire_at_ms = stored.expire_at_ms;
-    record.key = stored.key;
-    record.value = stored.value;
-    record.slot = stored.slot;
-    record.db = stored.db;
-    record.type = stored.type;
-    record.value_damaged = is_damaged;
-    return record;
 }
 
 }  // namespace
@@ -52,9 +40,11 @@ Result<std::unique_ptr<NodeCopy>> NodeCopy::open(const std::string& directory, S
     for (unsigned db = 0; db < copy->logical_.size(); ++db)
         copy->logical_[copy->store_->physical_db(db)] = db;
     // Settling loads the tables' filters, which spare find() most reads for keys that a node doesn't have.
-    for (unsigned shard = shards.first; copy->store_->has_tables() && shard < shards.end; ++shard)
-        if (auto settled = copy->store_->settle_shard(static_cast<ShardId>(shard)); !settled)
-            copy->loss_ = settled.error().message;
+    for (unsigned shard = shards.first; copy->store_->has_tables() && shard < shards.end; ++shard) {
+        const auto settled = copy->store_->settle_shard(static_cast<ShardId>(shard));
+        if (!settled && settled.error().kind != ErrorKind::corrupt) return fail(settled.error());
+        if (!settled) copy->loss_ = settled.error().message;
+    }
     return copy;
 }
 
@@ -73,61 +63,63 @@ Result<void> NodeCopy::walk(const Visit& visit, const std::function<void(double)
 
 std::vector<std::vector<uint32_t>> NodeCopy::list_log() {
     std::vector<std::vector<uint32_t>> places;
-    const std::function<void(Record*, LogAddress)> add = [&places](Record*, LogAddress address) {
+    const KeyCursor::Visit add = [&places](const WalkedKey& key) {
+        const LogAddress address = key.address;
         if (address.place() >= places.size()) places.resize(address.place() + size_t{1});
         places[address.place()].push_back(static_cast<uint32_t>(address.byte_offset() / LogAddress::kUnit));
     };
     for (unsigned db = 0; db < logical_.size(); ++db) {
         if (store_->table(static_cast<SpaceId>(db), 0) == nullptr) continue;
         for (unsigned slot = shards_.first * kSlotsPerShard; slot < shards_.end * kSlotsPerShard; ++slot)
-            store_->walk_slot(static_cast<DbId>(db), static_cast<SlotId>(slot), add, Among::index);
+            KeyCursor(*store_, static_cast<DbId>(db)).walk_index(static_cast<SlotId>(slot), add);
     }
     return places;
 }
 
 /// Listing the index and sorting it spares a cache miss for each record, and the reading of dead ones.
 Result<void> NodeCopy::walk_log(const Visit& visit, const std::function<void(double)>& progress) {
-    constexpr size_t kAddressesAtOnce = 1024;
+    constexpr size_t kAddressesAtOnce = 16384;
     std::vector<std::vector<uint32_t>> places = list_log();
-    const LogSnapshot log(store_->segments());
-    std::vector<LogAddress> addresses;
+    KeyCursor cursor(*store_);
     Result<void> visited;
     for (uint32_t place = 0; place < places.size() && visited; ++place) {
         progress(static_cast<double>(place) / static_cast<double>(places.size()));
         std::vector<uint32_t>& offsets = places[place];
         sort_offsets(offsets);
         for (size_t first = 0; first < offsets.size() && visited; first += kAddressesAtOnce) {
-            addresses.resize(std::min(kAddressesAtOnce, offsets.size() - first));
-            for (size_t i = 0; i < addresses.size(); ++i)
-                addresses[i] = LogAddress::of(place, offsets[first + i] * LogAddress::kUnit);
-            log.read(addresses, [&](size_t index, const RecordHead* head) {
-                if (visited) visited = visit_logged(addresses[index], head, visit);
-            });
+            for (size_t i = first; i < std::min(first + kAddressesAtOnce, offsets.size()); ++i)
+                cursor.note_record(LogAddress::of(place, offsets[i] * LogAddress::kUnit));
+            visited = read_noted(cursor, visit);
         }
     }
     return visited;
 }
 
-Result<void> NodeCopy::visit_logged(LogAddress address, const RecordHead* head, const Visit& visit) {
-    // A head lacks its value if that is long or damaged.
-    if (head != nullptr && !head->value.empty()) return visit(view_of_stored(*head, false));
-    const auto stored = store_->read(address);
-    if (stored) return visit(view_of_stored(*stored, stored->value_damaged));
-    if (stored.error().kind != ErrorKind::corrupt) return fail(stored.error());
-    loss_ = stored.error().message;
-    return {};
+Result<void> NodeCopy::read_noted(KeyCursor& cursor, const Visit& visit) {
+    Result<void> visited;
+    const KeyCursor::Visit visit_whole = [&](const WalkedKey& key) {
+        if (key.has_name())
+            visited = visit(key);
+        else if (key.state == WalkedKey::State::lost_block)
+            loss_ = fmt::format("the table with the keys of slot {} is damaged or missing", key.slot);
+        else
+            loss_ = "a record of the log is damaged, and its key is unknown";
+    };
+    const auto read = cursor.read_noted([&](const WalkedKey& key) {
+        if (!visited) return;
+        if (!key.is_sound() || key.value.size() == key.value_length) return visit_whole(key);
+        if (const auto whole = cursor.read_record(key.address, visit_whole); !whole) visited = whole;
+    });
+    return visited ? read : visited;
 }
 
 Result<void> NodeCopy::walk_table(ShardId shard, const Visit& visit) {
-    Result<void> visited;
-    for (unsigned db = 0; db < logical_.size() && visited; ++db) {
-        const TableSlice slice = store_->table_slice(static_cast<SpaceId>(db), shard);
-        const auto read = slice.read(0, kSlots, [&](const RecordView& record, LogAddress) {
-            if (visited) visited = visit(record);
-        });
-        if (!read) loss_ = read.error().message;
+    for (unsigned db = 0; db < logical_.size(); ++db) {
+        KeyCursor cursor(*store_, static_cast<DbId>(db));
+        cursor.note_table(shard * kSlotsPerShard, (shard + 1U) * kSlotsPerShard);
+        if (auto read = read_noted(cursor, visit); !read) return read;
     }
-    return visited;
+    return {};
 }
 
 KeyCopy NodeCopy::copy_of(const RecordView& record) {

@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "engine/store.h"
+#include "engine/key_cursor.h"
 #include "restore/shard_weights.h"
 
 namespace torc {
@@ -43,8 +43,8 @@ class NodeCopy {
     /// if there is none.
     const std::string& loss() const { return loss_; }
 
-    /// Visits every key once, in the order of the files. The view is valid during the call. An error
-    /// from `visit` ends the walk. `progress`: 0 to 1.
+    /// Visits every key once, in the order of the files. The view is valid during the call. A failed read or
+    /// an error from `visit` ends the walk. `progress`: 0 to 1.
     using Visit = std::function<Result<void>(const RecordView&)>;
     Result<void> walk(const Visit& visit, const std::function<void(double)>& progress);
     KeyCopy copy_of(const RecordView& record);
@@ -57,7 +57,7 @@ class NodeCopy {
     /// The addresses of the keys in the log, by their places. Each is an offset in LogAddress::kUnit.
     std::vector<std::vector<uint32_t>> list_log();
     Result<void> walk_log(const Visit& visit, const std::function<void(double)>& progress);
-    Result<void> visit_logged(LogAddress address, const RecordHead* head, const Visit& visit);
+    Result<void> read_noted(KeyCursor& cursor, const Visit& visit);
     Result<void> walk_table(ShardId shard, const Visit& visit);
 
     std::unique_ptr<Store> store_;

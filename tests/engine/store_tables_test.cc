@@ -290,22 +290,22 @@ TEST(StoreTables, AScanCanBeReadAheadWithoutTheLock) {
     EXPECT_EQ(scanned.size(), 600U);
 }
 
-TEST(StoreTables, SlicesAndSnapshotsOutliveAMerge) {
+TEST(StoreTables, SlicesOutliveAMerge) {
     TieredStore t;
     t.fill(20);
     t.merge();
     t.erase("key:0");
     const TableSlice slice = t.store->table_slice(0, 0);
-    const ColdSnapshot snapshot(*t.store);
     t.erase("key:1");
     t.merge();
     std::vector<LogAddress> addresses;
-    ASSERT_TRUE(
-        slice.read(0, kSlots, [&](const RecordView&, LogAddress address) { addresses.push_back(address); }));
+    std::set<std::string> names;
+    ASSERT_TRUE(slice.read(0, kSlots, [&](const RecordView& record, LogAddress address) {
+        addresses.push_back(address);
+        names.emplace(record.key);
+    }));
     ASSERT_EQ(addresses.size(), 19U);
     EXPECT_FALSE(t.store->read(addresses.front()));
-    std::set<std::string> names;
-    snapshot.read(addresses, [&](size_t, const RecordHead* head) { names.emplace(head->key); });
     EXPECT_EQ(names.size(), 19U);
     EXPECT_TRUE(names.contains("key:1"));
 }

@@ -13,25 +13,33 @@ constexpr uint64_t kHeadBytes = 1024;         // read of a record that has no ne
 constexpr uint64_t kGapBetweenHeads = 8192;   // between two records: read along rather than skipped
 constexpr uint64_t kMostAtOnce = 1ULL << 20;  // bytes of one read
 
+/// Holds nothing if the bytes are no record.
+using ParsedHead = Result<std::optional<RecordView>>;
+
 /// The rest of a record whose head or cell didn't fit in what was read at first.
-std::optional<RecordView> parse_longer(const File& file, uint64_t offset, uint64_t size,
-                                       uint64_t directory_id, std::string& into) {
+ParsedHead parse_longer(const File& file, uint64_t offset, uint64_t size, uint64_t directory_id,
+                        std::string& into) {
     const auto end = file.size();
-    if (!end || offset + size > *end) return std::nullopt;
+    if (!end) return fail(end.error());
+    if (offset + size > *end) return {};
     into.resize(size);
     const auto count = file.read_at(offset, into);
-    if (!count || *count < size) return std::nullopt;
+    if (!count) return fail(count.error());
+    if (*count < size) return {};
     return parse_record(into, directory_id);
 }
 
-std::optional<RecordView> parse_head(const File& file, uint64_t offset, std::string_view bytes,
-                                     uint64_t directory_id, std::string& longer) {
-    if (bytes.size() < sizeof(format::RecordHeader)) return std::nullopt;
+ParsedHead parse_head(const File& file, uint64_t offset, std::string_view bytes, uint64_t directory_id,
+                      std::string& longer) {
+    if (bytes.size() < sizeof(format::RecordHeader)) return {};
     auto record = parse_record(bytes, directory_id);
-    if (const uint64_t head = announced_head_size(bytes.data()); !record && head > bytes.size())
-        record = parse_longer(file, offset, head, directory_id, longer);
+    if (const uint64_t head = announced_head_size(bytes.data()); !record && head > bytes.size()) {
+        const ParsedHead whole_head = parse_longer(file, offset, head, directory_id, longer);
+        if (!whole_head) return fail(whole_head.error());
+        record = *whole_head;
+    }
     if (record && record->cut && record->type != ValueType::string)
-        record = parse_longer(file, offset, record->padded_size, directory_id, longer);
+        return parse_longer(file, offset, record->padded_size, directory_id, longer);
     return record;
 }
 
@@ -51,7 +59,8 @@ const LogSnapshot::Segment* LogSnapshot::segment_of(LogAddress address) const {
     return after == segments_.begin() ? nullptr : &*std::prev(after);
 }
 
-void LogSnapshot::read(std::span<const LogAddress> addresses, const Visit& visit) const {
+Result<void> LogSnapshot::read(std::span<const LogAddress> addresses, const Visit& visit) const {
+    Result<void> status;
     std::string bytes, longer;
     for (size_t i = 0; i < addresses.size();) {
         const Segment* const segment = segment_of(addresses[i]);
@@ -70,21 +79,38 @@ void LogSnapshot::read(std::span<const LogAddress> addresses, const Visit& visit
             end = offset_of(past++) + kHeadBytes;
         bytes.resize(end - begin);
         const auto count = segment->file->read_at(begin, bytes);
-        const std::string_view there(bytes.data(), count ? *count : 0);
+        if (!count) {
+            status = fail(count.error());
+            i = past;
+            continue;
+        }
+        const std::string_view there(bytes.data(), *count);
         for (; i < past; ++i) {
             const uint64_t at = std::min<uint64_t>(offset_of(i) - begin, there.size());
-            const auto record =
+            const ParsedHead parsed =
                 parse_head(*segment->file, offset_of(i), there.substr(at), directory_id_, longer);
+            if (!parsed) {
+                status = fail(parsed.error());
+                continue;
+            }
+            const std::optional<RecordView>& record = *parsed;
             if (!record || record->kind != format::RecordKind::put) {
                 visit(i, nullptr);
                 continue;
             }
-            const RecordHead head{
-                record->key,  record->value, record->expire_at_ms, static_cast<uint32_t>(record->padded_size),
-                record->slot, record->db,    record->type};
+            const RecordHead head{record->key,
+                                  record->value,
+                                  record->expire_at_ms,
+                                  static_cast<uint32_t>(record->padded_size),
+                                  record->slot,
+                                  record->db,
+                                  record->type,
+                                  record->value_length,
+                                  record->value_damaged && !record->cut};
             visit(i, &head);
         }
     }
+    return status;
 }
 
 }  // namespace torc

@@ -28,6 +28,8 @@ struct RecordHead {
     SlotId slot = 0;
     SpaceId db = 0;
     ValueType type{};
+    uint32_t value_length = 0;
+    bool value_damaged = false;  // false for a string whose value wasn't read
 };
 
 /// The segments that there are when it's made. Their files stay readable for as long as it lives, whatever
@@ -36,10 +38,11 @@ class LogSnapshot {
   public:
     explicit LogSnapshot(SegmentSet& segments);
 
-    /// `head` is null when there's no readable record.
+    /// `head` is null when the bytes at the address are no record.
     using Visit = std::function<void(size_t index, const RecordHead* head)>;
-    /// `addresses` in rising order. Blocks on the disk.
-    void read(std::span<const LogAddress> addresses, const Visit& visit) const;
+    /// `addresses` in rising order. Blocks on the disk. Records that the disk fails to read aren't visited;
+    /// the others are, and the result is then an error.
+    Result<void> read(std::span<const LogAddress> addresses, const Visit& visit) const;
 
   private:
     struct Segment {

@@ -38,15 +38,17 @@ class ShardRecount {
         return lost;
     }
 
-    void count_cold_entries() {
+    Result<void> count_cold_entries() {
         for (auto& [space, census] : censuses_) {
             KeyCounts& counts = census.uncounted;
             std::ranges::sort(census.cold, {}, &LogAddress::units);
-            log_.read(census.cold, [&counts](size_t, const RecordHead* head) {
+            auto read = log_.read(census.cold, [&counts](size_t, const RecordHead* head) {
                 const RecordHead known = head == nullptr ? RecordHead{} : *head;
                 counts.add(known.type, known.value, known.expire_at_ms);
             });
+            if (!read) return read;
         }
+        return {};
     }
 
     void correct() {
@@ -78,7 +80,7 @@ Result<void> recount_damaged_shard(SegmentSet& segments, MergedIndex& index, Tab
         const auto lost = recount.count_table(*table);
         if (!lost) return fail(lost.error());
         if (*lost == known) {
-            recount.count_cold_entries();
+            if (auto counted = recount.count_cold_entries(); !counted) return counted;
             recount.correct();
             table->set_counted_damage(known);
             return {};

@@ -106,7 +106,7 @@ Result<bool> ShardTable::read(const TableRange& range, const Visit& visit) const
         const TablePoint point = (*entry)->point();
         if (std::exchange(prefix, table_prefix(point.position)) != table_prefix(point.position)) number = 0;
         if (point >= range.first) visit(**entry, table_address::of_walk(generation_, point, number));
-        number = std::min(number + 1, table_address::kUnreadable - 1);
+        number = std::min(number + 1, table_address::kMaxEntryNumber);
     }
     for (const TableRange& block : cursor.damaged_blocks()) note_damaged_block(block.first);
     return cursor.damage().empty() || forgets_damage();

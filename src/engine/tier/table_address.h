@@ -19,8 +19,10 @@ namespace torc::table_address {
 /// In place of a log address, for a record in RAM that equals its table's entry. It lies in a segment's
 /// header.
 inline constexpr LogAddress kTableBacked{1};
-/// The number of an address that stands for entries that can't be read.
-inline constexpr unsigned kUnreadable = 255;
+/// The numbers of addresses that stand for a range of entries: those are corrupt, or the disk failed to read
+/// them.
+inline constexpr unsigned kLost = 255, kReadFailed = 254;
+inline constexpr unsigned kMaxEntryNumber = 253;
 
 inline constexpr uint64_t kGenerationMask = 0xff;
 
@@ -39,8 +41,8 @@ inline bool is_of_walk(LogAddress address) {
     return address.units >> 62 == 3;
 }
 
-inline bool is_unreadable(LogAddress address) {
-    return is_of_walk(address) && (address.units >> 8 & 0xff) == kUnreadable;
+inline bool is_of_failed_read(LogAddress address) {
+    return is_of_walk(address) && (address.units >> 8 & 0xff) == kReadFailed;
 }
 
 inline bool has_generation(LogAddress address, uint64_t generation) {

@@ -72,6 +72,12 @@ Result<StoredRecord> TableWindows::read(const ShardTable& table, LogAddress addr
     if (!table_address::has_generation(address, table.generation()))
         return fail(ErrorKind::corrupt, "an address points to a table that was replaced");
     const TablePoint first = table_address::point_of(address);
+    if (table_address::is_of_failed_read(address)) {
+        // The walk has missed entries, even if the disk works by now. This read only learns the reason.
+        const auto again = table.read(range_at(table, first), [](const TableEntry&, LogAddress) {});
+        return fail(ErrorKind::io,
+                    again ? table_file_name(table.listing().id) + ": a read failed" : again.error().message);
+    }
     if (const auto window = cached(table, first)) {
         const auto kept =
             std::ranges::lower_bound(window->entries, address.units, {},

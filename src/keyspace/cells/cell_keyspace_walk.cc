@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "bus/bus_message.h"
 #include "cluster/ring/cell_levels.h"
+#include "cluster/wire/slots.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/flush_change.h"
@@ -12,11 +13,6 @@
 #include "keyspace/key_refused.h"
 
 namespace torc {
-namespace {
-
-constexpr int kRandomDraws = 16;
-
-}  // namespace
 
 unsigned CellKeyspace::databases() const {
     const ClusterCore& cluster = run_.cells->cluster();
@@ -57,30 +53,14 @@ bool CellKeyspace::mine(ShardId shard) const {
     return shown_owner(*run_.topology, cluster, shard) == cluster.self;
 }
 
-std::optional<ColdName> CellKeyspace::name_of(Record* record, LogAddress address) {
-    std::optional<ColdName> name;
-    std::string_view bytes;
-    if (record != nullptr) {
-        name = ColdName{std::string(record->key()), ValueType::string, kNoExpiry, true, {}};
-        bytes = record->value();
-    } else if (run_.read_in_place || address.is_in_table()) {
-        Result<StoredRecord> stored = run_.store.read(address);
-        if (!stored) return std::nullopt;
-        name = ColdName{std::string(stored->key), ValueType::string, kNoExpiry, true,
-                        std::string(stored->value)};
-        bytes = name->cell;
-    } else {
-        name = StoreKeyspace::name_of(record, address);
-        if (!name) return std::nullopt;
-        bytes = name->cell;
-    }
-    const DatabaseKey owner = split_cell_name(name->key);
-    if (owner.db != walked_) return std::nullopt;
-    name->key.erase(0, name->key.size() - owner.key.size());
-    const auto view = CellView::parse(bytes);
-    if (!view || !view->exists() || hidden(*view)) return std::nullopt;
-    name->type = view->type();
-    return name;
+/// Other replicas still have the keys that are damaged here, so an answer without them would be wrong. A lost
+/// record is passed over, because it stays in the index after anti-entropy has brought its key back.
+void CellKeyspace::check_damage(const ListedKey& key) const {
+    if (key.state == WalkedKey::State::lost_record) return;
+    const bool has_name = key.state == WalkedKey::State::damaged;
+    const ShardId shard = shard_of(has_name ? key_slot(key.name) : key.slot);
+    if (run_.topology->ring->owners(shard).size() > 1)
+        refuse_walk({kWalkMetDamage, has_name ? std::optional<std::string>(key.name) : std::nullopt});
 }
 
 unsigned CellKeyspace::next_to_walk(unsigned slot, bool passes_others) const {
@@ -135,13 +115,7 @@ std::optional<std::string_view> CellKeyspace::random_key() {
             run_.lock_missed = true;
             return std::nullopt;
         }
-        for (uint64_t draw = 0; draw < kRandomDraws; ++draw) {
-            const Lookup entry =
-                run_.store.random_entry(0, shard, run_.random + draw * 0x9e3779b97f4a7c15ULL);
-            if (entry.state == Lookup::State::absent) break;
-            if (const auto name = name_of(entry.record, entry.address)) return random_name_ = name->key;
-            if (unfinished()) return std::nullopt;
-        }
+        if (const auto drawn = draw_key(shard); drawn || unfinished()) return drawn;
         if (const auto found = search_random_key(shard); found || unfinished()) return found;
     }
     return std::nullopt;
@@ -187,29 +161,22 @@ std::vector<std::string> CellKeyspace::load_flushed(ShardId shard, std::optional
         if (is_switching_cell(*run_.topology->ring, name)) throw KeyRefused{kKeyIsSwitching};
         return has_own_level(name);
     };
-    std::vector<LogAddress> cold;
+    const KeyCursor cursor(run_.store);
     std::vector<std::string> names;
-    for (unsigned slot = shard * kSlotsPerShard; slot < (shard + 1u) * kSlotsPerShard; ++slot)
-        run_.store.walk_slot(0, static_cast<SlotId>(slot), [&](Record* record, LogAddress address) {
-            if (record == nullptr)
-                cold.push_back(address);
-            else if (is_flushed(record->key()))
-                names.emplace_back(record->key());
-        });
-    for (const LogAddress address : cold) {
-        Result<StoredRecord> stored = run_.store.read(address);
-        if (!stored && stored.error().kind != ErrorKind::corrupt && run_.is_linearizable)
-            throw KeyRefused{"ERR reading a key from disk failed, so the flush is incomplete"};
-        if (!stored || !is_flushed(stored->key)) continue;
-        const KeyRef key = make_key_ref(stored->key, run_.store.hash_seed());
-        if (stored->value_damaged) {
-            if (run_.is_linearizable && run_.cells->lose(run_.batch, key, address, *stored))
-                append_change(run_.changes, key.bytes, {});
-        } else if (run_.store.install(0, key, address, *stored)) {
-            run_.store.unpin(0, key);
-            names.emplace_back(stored->key);
+    check_read(cursor.walk_shard(shard, [&](const WalkedKey& key) {
+        if (key.has_name() && !is_flushed(key.key)) return;
+        if (key.is_sound()) {
+            if (cursor.load(key) != nullptr) names.emplace_back(key.key);
+            return;
         }
-    }
+        // An entry deletes a key by its name. A tombstone needs the context, which is in the damaged value.
+        if (!key.has_name() || !run_.is_linearizable)
+            check_damage({.name = key.key, .state = key.state, .slot = key.slot});
+        if (!key.has_name()) return;
+        const KeyRef damaged = make_key_ref(key.key, run_.store.hash_seed());
+        if (run_.cells->lose(run_.batch, damaged, key.address, *key.stored) && run_.is_linearizable)
+            append_change(run_.changes, key.key, {});
+    }));
     return names;
 }
 

@@ -9,7 +9,7 @@
 #include "base/hash.h"
 #include "bus/bus.h"
 #include "engine/all_shards_locked.h"
-#include "engine/format/record_codec.h"
+#include "engine/key_cursor.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/shard_tally.h"
 #include "keyspace/keyspace.h"
@@ -133,8 +133,9 @@ class Loader {
             ShardLock& lock = store_.shard_lock(shard);
             lock.lock();
             plain.clear();
-            store_.walk_slot(0, static_cast<SlotId>(slot),
-                             [&](Record* record, LogAddress address) { ask(shard, record, address, plain); });
+            if (trouble)
+                trouble = KeyCursor(store_).walk_slot(static_cast<SlotId>(slot),
+                                                      [&](const WalkedKey& key) { ask(shard, key, plain); });
             for (size_t i = 0; i < plain.size() && trouble; ++i) trouble = adopt(plain[i]);
             lock.unlock();
         }
@@ -163,10 +164,12 @@ class Loader {
         const std::lock_guard guard(store_.shard_lock(shard));
         for (SpaceId db = 0; db < kPagesOf; ++db) {
             if (store_.shard_size(static_cast<DbId>(db), shard) == 0) continue;
-            const auto read = store_.table_slice(db, shard).read(
-                shard * kSlotsPerShard, (shard + 1u) * kSlotsPerShard,
-                [this](const RecordView& record, LogAddress address) { found(record, address); });
-            if (!read && read.error().kind != ErrorKind::corrupt && trouble) trouble = read;
+            KeyCursor cursor(store_, static_cast<DbId>(db));
+            cursor.note_table(shard * kSlotsPerShard, (shard + 1u) * kSlotsPerShard);
+            const auto read = cursor.read_noted([this](const WalkedKey& key) {
+                if (key.has_name()) found(key, key.address);
+            });
+            if (trouble) trouble = read;
         }
     }
 
@@ -193,27 +196,16 @@ class Loader {
         cluster_.stamps.observe(view->newest(), now_ms_);
     }
 
-    void ask(ShardId shard, const Record* record, LogAddress address, std::vector<Plain>& plain) {
-        if (record != nullptr) {
-            const KeyRef key = make_key_ref(record->key(), store_.hash_seed());
-            if (record->type() == ValueType::cell) return count(key, record->value());
-            plain.push_back({0, std::string(record->key()), address, false});
-            return;
-        }
-        const auto stored = store_.read(address);
-        if (!stored && stored.error().kind != ErrorKind::corrupt) {
-            trouble = fail(stored.error());
-            return;
-        }
-        if (!stored || stored->value_damaged) {
+    void ask(ShardId shard, const WalkedKey& key, std::vector<Plain>& plain) {
+        if (!key.is_sound()) {
             ++shards[shard].damaged;
-            if (stored && stored->type == ValueType::cell)
-                cells_.count_damaged(make_key_ref(stored->key, store_.hash_seed()), stored->value_length);
-            return;
+            if (key.has_name() && key.type == ValueType::cell)
+                cells_.count_damaged(make_key_ref(key.key, store_.hash_seed()), key.value_length);
+        } else if (key.type == ValueType::cell) {
+            count(make_key_ref(key.key, store_.hash_seed()), key.value);
+        } else {
+            plain.push_back({0, std::string(key.key), key.address, key.record == nullptr});
         }
-        if (stored->type == ValueType::cell)
-            return count(make_key_ref(stored->key, store_.hash_seed()), stored->value);
-        plain.push_back({0, std::string(stored->key), address, true});
     }
 
     /// A module value travels between nodes in one piece.

@@ -5,6 +5,7 @@
 
 #include "bus/bus_message.h"
 #include "cluster/wire/slots.h"
+#include "engine/key_cursor.h"
 #include "keyspace/keyspace.h"
 
 namespace torc {
@@ -42,30 +43,25 @@ bool apply_flush(CellStore& cells, WriteBatch& batch, ShardId shard, std::string
     const auto is_flushed = [cell](std::string_view name) {
         return cell.size() == 1 || split_cell_name(name).db == static_cast<DbId>(cell[1]);
     };
-    const auto erase = [&](const KeyRef& key) { cells.erase(batch, key, store.lookup(0, key).record); };
-    std::vector<LogAddress> cold;
+    const KeyCursor cursor(store);
     std::vector<std::string> resident;
-    for (unsigned slot = shard * kSlotsPerShard; slot < (shard + 1u) * kSlotsPerShard; ++slot)
-        store.walk_slot(0, static_cast<SlotId>(slot), [&](Record* record, LogAddress address) {
-            if (record == nullptr)
-                cold.push_back(address);
-            else if (is_flushed(record->key()))
-                resident.emplace_back(record->key());
-        });
-    for (const std::string& name : resident) erase(make_key_ref(name, store.hash_seed()));
-    for (const LogAddress address : cold) {
-        const Result<StoredRecord> stored = store.read(address);
-        if (!stored && stored.error().kind != ErrorKind::corrupt) return false;
-        if (!stored || !is_flushed(stored->key)) continue;
-        const KeyRef key = make_key_ref(stored->key, store.hash_seed());
-        if (stored->value_damaged) {
-            (void)cells.lose(batch, key, address, *stored);
-        } else if (store.install(0, key, address, *stored)) {
-            store.unpin(0, key);
-            erase(key);
+    const auto walked = cursor.walk_shard(shard, [&](const WalkedKey& key) {
+        if (!key.has_name() || !is_flushed(key.key)) return;
+        if (key.record != nullptr) {
+            resident.emplace_back(key.key);
+            return;
         }
+        const KeyRef cold = make_key_ref(key.key, store.hash_seed());
+        if (!key.is_sound())
+            (void)cells.lose(batch, cold, key.address, *key.stored);
+        else if (Record* const record = cursor.load(key))
+            cells.erase(batch, cold, record);
+    });
+    for (const std::string& name : resident) {
+        const KeyRef key = make_key_ref(name, store.hash_seed());
+        cells.erase(batch, key, store.lookup(0, key).record);
     }
-    return true;
+    return walked.has_value();
 }
 
 }  // namespace torc

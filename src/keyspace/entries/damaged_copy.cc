@@ -76,16 +76,13 @@ bool recount_shard(CellStore& cells, ShardId shard, std::vector<std::string>* la
                 !has_sound_pages(store, slot, cell.bytes()))
                 lacking_pages->emplace_back(name);
         };
-        store.walk_slot(0, slot, [&](Record* record, LogAddress address) {
-            if (record != nullptr) return add(record->key(), CellView::of_valid(record->value()));
-            const Result<StoredRecord> stored = store.read(address);
-            is_read &= stored || stored.error().kind == ErrorKind::corrupt;
-            if (!stored) return;
-            if (const auto cell = CellView::parse(stored->value); cell && !stored->value_damaged)
-                add(stored->key, *cell);
-            else
-                damaged.emplace_back(stored->key, stored->value_length);
+        const auto walked = KeyCursor(store).walk_slot(slot, [&](const WalkedKey& key) {
+            if (const auto cell = CellView::parse(key.value); cell && key.is_sound())
+                add(key.key, *cell);
+            else if (key.has_name())
+                damaged.emplace_back(key.key, key.value_length);
         });
+        is_read &= walked.has_value();
     }
     if (!is_read) return false;
     clear_tally(cells.cluster(), shard);

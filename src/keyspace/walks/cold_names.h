@@ -6,6 +6,7 @@
 #include <unordered_map>
 
 #include "base/types.h"
+#include "engine/key_cursor.h"
 
 namespace torc {
 
@@ -13,7 +14,7 @@ struct ColdName {
     std::string key;
     ValueType type = ValueType::string;
     int64_t expire_at_ms = kNoExpiry;
-    bool readable = true;
+    WalkedKey::State state = WalkedKey::State::sound;
     std::string cell;  // of a clustered node's record: whether the key exists, only that says
 };
 using ColdNames = std::unordered_map<uint64_t, ColdName>;  // by LogAddress::units

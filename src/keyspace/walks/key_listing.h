@@ -4,24 +4,33 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/types.h"
-#include "commands/keyspace.h"
-#include "engine/log/record_heads.h"
-#include "engine/store.h"
+#include "engine/key_cursor.h"
 
 namespace torc {
 
+/// What a listing needs to know of a key. For a cell, the type and expiry are those of its value.
+struct ListedKey {
+    std::string_view name;
+    int64_t expire_at_ms = kNoExpiry;
+    ValueType type = ValueType::string;
+    WalkedKey::State state = WalkedKey::State::sound;
+    SlotId slot = 0;  // of a lost block
+
+    /// Returns nothing for the cell of a deleted key.
+    static std::optional<ListedKey> of(const WalkedKey& key);
+};
+
 class NameList {
   public:
-    /// `value` counts for cells only, whose keys may be deleted.
-    void add(std::string_view name, ValueType type, int64_t expire_at_ms, std::string_view value);
+    void add(const WalkedKey& key);
     size_t size() const { return names_.size(); }
-    /// Skips the keys that have expired by now.
-    void visit(int64_t now_ms, const Keyspace::Visit& visit) const;
+    void visit(const std::function<void(const ListedKey&)>& visit) const;
 
     /// If set, add() keeps only the names that pass.
     std::function<bool(std::string_view name)> filter;
@@ -31,6 +40,8 @@ class NameList {
         int64_t expire_at_ms;
         uint32_t length;
         ValueType type;
+        WalkedKey::State state;
+        SlotId slot;
     };
 
     std::vector<Name> names_;
@@ -40,26 +51,18 @@ class NameList {
 class KeyListing {
   public:
     /// The shards of all slots that will be added are locked, until the last add_slots().
-    explicit KeyListing(Store& store) : store_(store), log_(store.segments()) {}
+    KeyListing(Store& store, DbId physical) : cursor_(store, physical) {}
 
     /// Adds the slots [first, end) of one shard. No I/O.
-    void add_slots(DbId physical, unsigned first, unsigned end);
-    /// Reads the names that are on disk, and leaves out those that can't be read. Blocks.
-    void read();
-    bool is_read() const { return cold_.empty() && in_tables_.empty(); }
+    void add_slots(unsigned first, unsigned end);
+    /// Reads the names that are on disk. Blocks. After an error the list is incomplete.
+    [[nodiscard]] Result<void> read();
+    bool is_read() const { return !cursor_.has_notes(); }
 
     NameList names;
 
   private:
-    struct TableSlots {
-        TableSlice slice;
-        unsigned first, end;
-    };
-
-    Store& store_;
-    LogSnapshot log_;
-    std::vector<LogAddress> cold_;
-    std::vector<TableSlots> in_tables_;
+    KeyCursor cursor_;
 };
 
 }  // namespace torc

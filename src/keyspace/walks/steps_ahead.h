@@ -32,7 +32,7 @@ class StepsAhead {
     const Step* find(const Place& place) const;
     /// Takes steps from `first` on. Each call reads twice as many keys as the one before, so a command with
     /// any COUNT needs few calls. Blocks on the disk and on shard locks.
-    void read(Store& store, Place first);
+    [[nodiscard]] Result<void> read(Store& store, Place first);
 
   private:
     std::map<Place, Step> steps_;

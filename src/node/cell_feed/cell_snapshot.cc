@@ -6,7 +6,7 @@
 
 #include "cluster/wire/cell_name.h"
 #include "cluster/wire/slots.h"
-#include "engine/log/segment_set.h"
+#include "engine/key_cursor.h"
 #include "repl/paged/paged_cell.h"
 
 namespace torc {
@@ -14,13 +14,14 @@ namespace torc {
 Result<bool> CellSnapshot::step() {
     const ShardId walked = shard();
     for (Found& key : read_bucket()) {
-        if (!has_failed_) write(key);
+        if (status_) write(key);
         if (key.pages) key.pages->release();
     }
-    if (has_failed_)
-        return fail(ErrorKind::corrupt,
-                    fmt::format("a key in slots {}-{} can't be read from this node's disk",
-                                walked * kSlotsPerShard, (walked + 1) * kSlotsPerShard - 1));
+    if (!status_)
+        return fail(
+            status_.error().kind,
+            fmt::format("a key in slots {}-{} can't be read from this node's disk: {}",
+                        walked * kSlotsPerShard, (walked + 1) * kSlotsPerShard - 1, status_.error().message));
     if (shard() != walked) seen_ = {};
     return cursor_ != 0;
 }
@@ -33,14 +34,19 @@ std::vector<CellSnapshot::Found> CellSnapshot::read_bucket() {
         lock.lock();
     }
     std::vector<Found> found;
-    cursor_ = store_.scan_bucket(0, cursor_, [&](Record* record, LogAddress address) {
-        if (record != nullptr) return collect(record->key(), record->value(), found);
-        const auto stored = store_.read(address);
-        if (stored && !stored->value_damaged) return collect(stored->key, stored->value, found);
-        has_failed_ = true;
-        if (stored) damaged_key_ = stored->key;
+    const auto next = KeyCursor(store_).walk_bucket(cursor_, [&](const WalkedKey& key) {
+        key.is_sound() ? collect(key.key, key.value, found) : note_damage(key.key);
     });
+    if (next)
+        cursor_ = *next;
+    else
+        status_ = fail(next.error());
     return found;
+}
+
+void CellSnapshot::note_damage(std::string_view name) {
+    status_ = fail(ErrorKind::corrupt, "it is damaged");
+    if (!name.empty()) damaged_key_ = name;
 }
 
 void CellSnapshot::collect(std::string_view name, std::string_view cell, std::vector<Found>& found) {
@@ -56,8 +62,8 @@ void CellSnapshot::write(const Found& key) {
     const CellView cell = CellView::of_valid(key.cell);
     const auto payload = dump_cell(cell, key.pages, terms_);
     if (!payload) {
-        has_failed_ = true;
-        damaged_key_ = key.name;
+        if (key.pages) status_ = key.pages->read_status();
+        if (status_) note_damage(key.name);
         return;
     }
     const DatabaseKey shown = split_cell_name(key.name);

@@ -43,6 +43,8 @@ class CellSnapshot {
     std::vector<Found> read_bucket();
     void collect(std::string_view name, std::string_view cell, std::vector<Found>& found);
     void write(const Found& key);
+    /// `name` is empty if it is lost.
+    void note_damage(std::string_view name);
 
     Store& store_;
     PageSnapshots& pages_;
@@ -52,7 +54,7 @@ class CellSnapshot {
     uint64_t cursor_ = 0;
     std::unordered_set<std::string>
         seen_;  // in this shard: a walk may meet a key twice, and Redis refuses that
-    bool has_failed_ = false;
+    Result<void> status_;
     std::string damaged_key_;
 };
 

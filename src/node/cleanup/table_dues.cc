@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "engine/key_cursor.h"
 #include "keyspace/cells/shard_tally.h"
 
 namespace torc {
@@ -16,28 +17,20 @@ constexpr size_t kMostDueReadings = 64;
 
 /// Notes the due time of the key's present cell, unless the log has that cell and so it is noted already.
 /// Returns the bytes that it has brought into memory, which it does only if `may_load`.
-size_t note_table_due(CellStore& cells, const TableDue& due, bool may_load) {
+Result<size_t> note_table_due(CellStore& cells, const TableDue& due, bool may_load) {
     Store& store = cells.store();
     const std::lock_guard guard(store.shard_lock(shard_of(due.slot)));
     const auto key_of = [&](std::string_view name) {
         return KeyRef{name, hash64(name, store.hash_seed()), due.slot};
     };
-    std::vector<LogAddress> in_table;
-    store.match_hash(0, due.slot, due.hash, [&](Record* record, LogAddress address) {
-        if (record == nullptr && address.is_in_table()) in_table.push_back(address);
-        if (record != nullptr && key_of(record->key()).hash == due.hash)
-            cells.note_due_again(key_of(record->key()), record->value());
-    });
+    const KeyCursor cursor(store, 0, KeyCursor::LogReads::deferred);
     size_t bytes = 0;
-    for (const LogAddress address : in_table) {
-        const Result<StoredRecord> stored = store.read(address);
-        if (!stored || stored->value_damaged || key_of(stored->key).hash != due.hash) continue;
-        const KeyRef key = key_of(stored->key);
-        cells.note_due_again(key, stored->value);
-        if (!may_load || !store.install(0, key, address, *stored)) continue;
-        store.unpin(0, key);
-        bytes += stored->value.size();
-    }
+    const auto walked = cursor.walk_hash(due.slot, due.hash, [&](const WalkedKey& key) {
+        if (!key.is_sound() || key_of(key.key).hash != due.hash) return;
+        cells.note_due_again(key_of(key.key), key.value);
+        if (may_load && key.record == nullptr && cursor.load(key) != nullptr) bytes += key.value.size();
+    });
+    if (!walked) return fail(walked.error());
     return bytes;
 }
 
@@ -102,11 +95,18 @@ void TableDues::read(CellStore cells, Job& job) {
     for (Reading& reading : job.readings) {
         std::vector<TableDue> dues;
         // A failed read is tried again with the next job. Lost times come back when the table is rewritten.
+        const TableDueCursor before = reading.cursor;
         (void)reading.cursor.take(reading.until_ms, std::min(kDuesPerReading, dues_left), dues);
         dues_left -= dues.size();
-        for (const TableDue& due : dues)
-            if (is_due_time_of_tombstone(due.at_ms) == (reading.kind == kTombstones))
-                bytes += note_table_due(cells, due, bytes < kDueBytesPerJob);
+        for (const TableDue& due : dues) {
+            if (is_due_time_of_tombstone(due.at_ms) != (reading.kind == kTombstones)) continue;
+            const auto loaded = note_table_due(cells, due, bytes < kDueBytesPerJob);
+            if (!loaded) {
+                reading.cursor = before;
+                break;
+            }
+            bytes += *loaded;
+        }
         if (dues_left == 0) return;
     }
 }

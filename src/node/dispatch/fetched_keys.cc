@@ -20,6 +20,10 @@ bool install(WorkerCore& worker, ClientCore& client, const ColdFetch::Key& key) 
     return true;
 }
 
+bool counts_keys(const ClientCore& client, const CommandSpec& spec) {
+    return holds_for_any(client, spec, [](const CommandSpec& each) { return (each.flags & kCountsKeys) != 0; });
+}
+
 /// What it answers is taken for what this node has.
 bool counts_own_copy(const CommandSpec& spec) {
     return (spec.flags & (kReadonly | kNeedsOwnCopy)) != 0;
@@ -144,6 +148,10 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
         // too. Only where that can't be the address has to be passed by.
         if (!install(worker, client, key) && !same_key) client.fetch.not_these().push_back(key.address);
     }
+    if (const auto& counted = client.fetch.task_result(); counted && !*counted && counts_keys(client, spec)) {
+        client.reply.error(std::string(kWalkReadFailed) + counted->error().message);
+        return Fetched::refused;
+    }
     return Fetched::ready;
 }
 
@@ -173,12 +181,12 @@ void want_later_keys(WorkerCore& worker, ClientCore& client, const Prepared& com
 }
 
 bool want_exact_counts(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
-    const auto counts_keys = [](const CommandSpec& each) { return (each.flags & kCountsKeys) != 0; };
-    if (worker.run.store.has_exact_counts() || !holds_for_any(client, spec, counts_keys) ||
-        client.fetch.task_result())
+    if (worker.run.store.has_exact_counts() || !counts_keys(client, spec) || client.fetch.task_result())
         return false;
     client.fetch.want_task([&store = worker.run.store] {
-        for (ShardId shard = 0; shard < kShards; ++shard) (void)store.settle_shard(shard);
+        for (ShardId shard = 0; shard < kShards; ++shard)
+            if (auto settled = store.settle_shard(shard); !settled && settled.error().kind != ErrorKind::corrupt)
+                return settled;
         return Result<void>();
     });
     return true;

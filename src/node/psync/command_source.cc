@@ -24,6 +24,8 @@ Snapshot::State CommandSource::step_snapshot(unsigned buckets) {
         log_notice(
             "A database was flushed or swapped while a snapshot for replicas was being made: they must "
             "synchronize again");
+    if (state == Snapshot::State::failed)
+        log_warning("The snapshot for replicas fails: {}", snapshots_.for_followers.error().message);
     return state;
 }
 

@@ -76,6 +76,7 @@ Result<bool> RdbSave::step() {
     }
     if (state == Snapshot::State::goes_on) snapshot.give_up();
     end_snapshot();
+    if (state == Snapshot::State::failed) return fail(snapshot.error());
     if (state == Snapshot::State::spoiled && !write_failed_) return false;
     if (auto finished = finish(); !finished) return fail(finished.error());
     return true;

@@ -102,12 +102,11 @@ bool CellCopy::walk_locked(SlotId slot, std::optional<unsigned> leaf,
         if (!key.damaged) visit(key.key, key.digest);
     };
     if (!listings_.visit_cold(slot, leaf, visit_cold)) return false;
-    const auto visit_resident = [&](Record* record, LogAddress) {
+    KeyCursor(cells_.store()).walk_index(slot, [&](const WalkedKey& key) {
         // A digest takes the whole cell, and a slot is walked for each of its leaves.
-        if (record != nullptr && (!leaf || leaf_of_key(record->key()) == *leaf))
-            visit(record->key(), CellView::of_valid(record->value()).digest());
-    };
-    cells_.store().walk_slot(0, slot, visit_resident, Among::index);
+        if (key.record != nullptr && (!leaf || leaf_of_key(key.key) == *leaf))
+            visit(key.key, CellView::of_valid(key.value).digest());
+    });
     at_end();
     return true;
 }
@@ -160,14 +159,10 @@ Record* CellCopy::due_record(const DueIndex::Ref& ref, bool& later) {
     }
     if (due != nullptr || later) return due;
     // TableDues brings a table's keys into memory when they are due. So it is rare that this has to wait.
-    cold.clear();
-    store.match_hash(0, ref.slot, ref.hash, collect);
-    for (const LogAddress address : cold) {
-        if (!address.is_in_table() || due != nullptr) continue;
-        const Result<StoredRecord> stored = store.read(address);
-        later |= !stored && stored.error().kind != ErrorKind::corrupt;
-        if (stored) load(*stored, address);
-    }
+    const KeyCursor cursor(store, 0, KeyCursor::LogReads::deferred);
+    later = !cursor.walk_hash(ref.slot, ref.hash, [&](const WalkedKey& key) {
+        if (due == nullptr && key.is_sound() && is_due(key.key)) due = cursor.load(key);
+    });
     return due;
 }
 

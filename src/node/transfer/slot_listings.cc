@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "engine/log/segment_set.h"
 #include "engine/table/table.h"
 #include "keyspace/keyspace.h"
 #include "repl/cell/cell.h"
@@ -18,6 +17,12 @@ constexpr size_t kKeyBytes = sizeof(SlotListings::Keys::value_type) + 64;
 /// for so long goes.
 constexpr int64_t kLeftMs = 500;
 constexpr int64_t kListingKeptMs = 2000;
+
+SlotListings::ColdKey cold_key_of(const WalkedKey& key) {
+    const auto cell = CellView::parse(key.value);
+    return {std::string(key.key), cell ? cell->digest() : 0, !key.is_sound(), key.value_length,
+            static_cast<uint32_t>(key.padded_size)};
+}
 
 }  // namespace
 
@@ -64,8 +69,11 @@ const SlotListings::Listing* SlotListings::find(SlotId slot, std::span<const Log
     if (listing.in_table.generation != generation) {
         listing.in_table = {};
         const bool is_wanted = listing.wanted_table && listing.wanted_table->keys.generation == generation;
-        if (generation != 0 && !is_wanted)
-            listing.wanted_table = {slot, store_.table_slice(0, shard), {generation, {}}};
+        if (generation != 0 && !is_wanted) {
+            KeyCursor cursor(store_);
+            cursor.note_table(slot, slot + 1u);
+            listing.wanted_table = TableRead{slot, std::move(cursor), {generation, {}}};
+        }
     }
     resize(listing, (listing.keys.size() + listing.wanted.size() + table_keys) * kKeyBytes);
     return listing.wanted.empty() && listing.in_table.generation == generation ? &listing : nullptr;
@@ -73,10 +81,9 @@ const SlotListings::Listing* SlotListings::find(SlotId slot, std::span<const Log
 
 bool SlotListings::visit_cold(SlotId slot, std::optional<unsigned> leaf, const Visit& visit) {
     std::vector<LogAddress> cold;
-    const auto add = [&](Record* record, LogAddress address) {
-        if (record == nullptr) cold.push_back(address);
-    };
-    store_.walk_slot(0, slot, add, Among::index);
+    KeyCursor(store_).walk_index(slot, [&](const WalkedKey& key) {
+        if (key.record == nullptr) cold.push_back(key.address);
+    });
     const Listing* const listing = find(slot, cold);
     if (listing == nullptr) return false;
     for (unsigned each = 0; each < kLeavesPerSlot; ++each)
@@ -102,13 +109,10 @@ void SlotListings::visit_if_current(SlotId slot, const ColdKey& key, const Keys&
 }
 
 void SlotListings::read_table(TableRead& read) {
-    const auto result = read.slice.read(read.slot, read.slot + 1u, [&](const RecordView& record, LogAddress) {
-        const auto cell = CellView::parse(record.value);
-        read.keys.by_leaf[leaf_of_key(record.key)].push_back({std::string(record.key),
-                                                              cell ? cell->digest() : 0, record.value_damaged,
-                                                              record.value_length, 0});
+    const auto result = read.cursor.read_noted([&](const WalkedKey& key) {
+        if (key.has_name()) read.keys.by_leaf[leaf_of_key(key.key)].push_back(cold_key_of(key));
     });
-    if (!result && result.error().kind != ErrorKind::corrupt) read.keys = {};
+    if (!result) read.keys = {};
 }
 
 void SlotListings::take_read() {
@@ -140,20 +144,10 @@ void SlotListings::read_on() {
     if (reading_->addresses.empty() && reading_->tables.empty()) return;
     reading_->busy.store(true, std::memory_order_relaxed);
     host_.run_blocking([reading = reading_, &store = store_] {
-        for (const auto& [address, slot] : reading->addresses) {
-            const auto stored = store.segments().read(LogAddress{address}, 0);
-            // What the disk refuses at the moment is asked for again; what is damaged won't get better.
-            if (!stored && stored.error().kind != ErrorKind::corrupt) continue;
-            ColdKey& key = reading->keys[address];
-            if (stored) {
-                key = {std::string(stored->key), 0, stored->value_damaged, stored->value_length,
-                       stored->padded_size};
-                const auto cell = CellView::parse(stored->value);
-                if (!key.damaged && cell) key.digest = cell->digest();
-            } else {
-                key.damaged = true;
-            }
-        }
+        const KeyCursor cursor(store);
+        const auto keep = [&](const WalkedKey& key) { reading->keys[key.address.units] = cold_key_of(key); };
+        // After a failed read the listing stays incomplete, and find() asks for the record again.
+        for (const auto& [address, slot] : reading->addresses) (void)cursor.read_record({address}, keep);
         for (TableRead& read : reading->tables) read_table(read);
         reading->busy.store(false, std::memory_order_release);
     });

@@ -21,7 +21,7 @@
 #include <vector>
 
 #include "bus/worker_host.h"
-#include "engine/store.h"
+#include "engine/key_cursor.h"
 #include "repl/merkle/merkle.h"
 
 namespace torc {
@@ -61,7 +61,7 @@ class SlotListings {
     };
     struct TableRead {
         SlotId slot = 0;
-        TableSlice slice;
+        KeyCursor cursor;
         TableKeys keys;  // generation 0 after a failure
     };
     struct Listing {
