@@ -1,7 +1,5 @@
 #include "node/transfer/slot_listings.h"
 
-#include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "engine/table/table.h"
@@ -37,14 +35,20 @@ void SlotListings::resize(Listing& listing, size_t bytes) {
     store_.count_bytes(change);
 }
 
+bool SlotListings::drop_oldest(int64_t idle_ms) {
+    if (use_order_.empty()) return false;
+    const auto oldest = listings_.find(use_order_.front());
+    if (now_ms_ - oldest->second.used_ms < idle_ms) return false;
+    resize(oldest->second, 0);
+    incomplete_.erase(oldest->first);
+    listings_.erase(oldest);
+    use_order_.pop_front();
+    return true;
+}
+
 bool SlotListings::make_room(size_t bytes) {
-    while (!listings_.empty() && bytes_ + bytes > bound_) {
-        const auto oldest = std::ranges::min_element(
-            listings_, {}, [](const auto& listing) { return listing.second.used_ms; });
-        if (now_ms_ - oldest->second.used_ms < kLeftMs) return false;
-        resize(oldest->second, 0);
-        listings_.erase(oldest);
-    }
+    while (!listings_.empty() && bytes_ + bytes > bound_)
+        if (!drop_oldest(kLeftMs)) return false;
     return true;
 }
 
@@ -60,9 +64,11 @@ const SlotListings::Listing* SlotListings::find(SlotId slot, std::span<const Log
     if (at == listings_.end()) {
         if (!make_room((cold.size() + table_keys) * kKeyBytes)) return nullptr;
         at = listings_.try_emplace(slot).first;
+        at->second.in_use_order = use_order_.insert(use_order_.end(), slot);
     }
     Listing& listing = at->second;
     listing.used_ms = now_ms_;
+    use_order_.splice(use_order_.end(), use_order_, listing.in_use_order);
     listing.wanted.clear();
     for (const LogAddress address : cold)
         if (!listing.keys.contains(address.units)) listing.wanted.push_back(address.units);
@@ -76,7 +82,9 @@ const SlotListings::Listing* SlotListings::find(SlotId slot, std::span<const Log
         }
     }
     resize(listing, (listing.keys.size() + listing.wanted.size() + table_keys) * kKeyBytes);
-    return listing.wanted.empty() && listing.in_table.generation == generation ? &listing : nullptr;
+    if (listing.wanted.empty() && listing.in_table.generation == generation) return &listing;
+    incomplete_.insert(slot);
+    return nullptr;
 }
 
 bool SlotListings::visit_cold(SlotId slot, std::optional<unsigned> leaf, const Visit& visit) {
@@ -135,7 +143,8 @@ void SlotListings::take_read() {
 void SlotListings::read_on() {
     if (reading_->busy.load(std::memory_order_acquire)) return;
     take_read();
-    for (auto& [slot, listing] : listings_) {
+    for (const SlotId slot : std::exchange(incomplete_, {})) {
+        Listing& listing = listings_.at(slot);
         for (const uint64_t address : std::exchange(listing.wanted, {}))
             if (!listing.keys.contains(address)) reading_->addresses.emplace(address, slot);
         if (auto wanted = std::exchange(listing.wanted_table, std::nullopt))
@@ -156,10 +165,7 @@ void SlotListings::read_on() {
 void SlotListings::age(int64_t now_ms) {
     now_ms_ = now_ms;
     read_on();
-    for (auto at = listings_.begin(); at != listings_.end();) {
-        const bool left = now_ms - at->second.used_ms >= kListingKeptMs;
-        if (left) resize(at->second, 0);
-        at = left ? listings_.erase(at) : std::next(at);
+    while (drop_oldest(kListingKeptMs)) {
     }
 }
 

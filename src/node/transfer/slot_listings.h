@@ -12,9 +12,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <unordered_map>
@@ -71,6 +73,7 @@ class SlotListings {
         std::vector<uint64_t> wanted;  // to be read
         size_t bytes = 0;
         int64_t used_ms = 0;
+        std::list<SlotId>::iterator in_use_order;
     };
     struct Reading {
         std::atomic<bool> busy{false};
@@ -83,6 +86,8 @@ class SlotListings {
     void visit_if_current(SlotId slot, const ColdKey& key, const Keys& logged, const Visit& visit);
     static void read_table(TableRead& read);
     bool make_room(size_t bytes);
+    /// Drops the least recently used listing, if it has been idle for that long. Returns whether it did.
+    bool drop_oldest(int64_t idle_ms);
     void resize(Listing& listing, size_t bytes);
 
     WorkerHost& host_;
@@ -92,6 +97,9 @@ class SlotListings {
     int64_t now_ms_ = 0;
     std::shared_ptr<Reading> reading_ = std::make_shared<Reading>();
     std::unordered_map<SlotId, Listing> listings_;
+    // These two keep the cost of a call independent of the number of listings, which may reach kSlots.
+    std::list<SlotId> use_order_;  // least recently used first
+    std::set<SlotId> incomplete_;  // the listings that want something read
 };
 
 }  // namespace torc
