@@ -20,6 +20,8 @@ class Persistence {
     /// Backups that have ended, well or not, and shutdowns that were called off. Ends Block::Kind::backup.
     virtual uint64_t backups_ended() const = 0;
     virtual bool last_backup_ok() const = 0;
+    /// True if the last backup was written without some keys, which the disk has lost.
+    virtual bool last_backup_lacks_keys() const { return false; }
     /// Unix seconds of the last good backup or save point; of the start when there was none.
     virtual int64_t last_backup_seconds() const = 0;
     /// LSN of the newest change; a Block of Kind::synced on it waits until all so far is on disk.

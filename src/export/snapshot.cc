@@ -172,6 +172,7 @@ Snapshot::State Snapshot::step(unsigned budget) {
     if (more && !spoiled_ && status_) return State::goes_on;
     end();
     if (!status_) return State::failed;
+    if (unreadable() != 0) terms_.out->add_lost_keys(unreadable());
     return spoiled_ ? State::spoiled : State::done;
 }
 

@@ -51,6 +51,7 @@ void RdbReader::read_fact() {
     const auto value = in_.string();
     if (name == "repl-stream-db" && value)
         stream_db_ = static_cast<unsigned>(std::strtoul(value->c_str(), nullptr, 10));
+    if (name == "torc-lost-keys" && value) lost_keys_ = std::strtoull(value->c_str(), nullptr, 10);
     if (name == "aof-base" || name == "aof-preamble") begins_append_only_file_ = value == "1";
 }
 

@@ -46,6 +46,8 @@ class RdbReader {
     unsigned stream_db() const { return stream_db_; }
     /// The snapshot says that it begins an append-only file. Known when the first entry is.
     bool begins_append_only_file() const { return begins_append_only_file_; }
+    /// The writer has left out so many damaged keys or parts of tables. Known at the end.
+    uint64_t lost_keys() const { return lost_keys_; }
 
   private:
     explicit RdbReader(std::string_view file) : file_(file), in_(file) {}
@@ -64,6 +66,7 @@ class RdbReader {
     bool verifies_checksum_ = true;
     bool begins_append_only_file_ = false;
     unsigned db_ = 0, stream_db_ = 0;
+    uint64_t lost_keys_ = 0;
 };
 
 /// As RESTORE takes it.

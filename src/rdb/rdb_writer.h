@@ -28,6 +28,8 @@ class RdbWriter {
     /// `payload`: as DUMP gives it, footer and all. Each key of a database once: redis-server refuses the
     /// file else.
     void add_key(unsigned db, std::string_view key, std::string_view payload, int64_t expire_at_ms);
+    /// Records that so many damaged keys or parts of tables were left out. Redis ignores the field.
+    void add_lost_keys(uint64_t count) { add_fact("torc-lost-keys", std::to_string(count)); }
     Result<void> end();
 
     uint64_t keys() const { return keys_; }

@@ -75,6 +75,7 @@ Result<Contents> look_at(const std::string& path, RdbWriter* copy, FieldExpiry f
         const auto entry = reader->next();
         if (!entry) return fail(entry.error());
         bar.show(static_cast<double>(reader->position()) / static_cast<double>(file->bytes().size()));
+        outcome.unreadable = reader->lost_keys();
         if (entry->kind == RdbReader::Entry::Kind::end) return outcome;
         if (entry->kind == RdbReader::Entry::Kind::function) {
             ++outcome.functions;
@@ -139,7 +140,7 @@ Result<void> fetch_from_server(const ExportWish& wish, File& file) {
         [&bar](double part) { bar.show(0.8 + 0.2 * part); });
 }
 
-Result<uint64_t> fetch(const ExportWish& wish, const std::string& draft) {
+Result<void> fetch(const ExportWish& wish, const std::string& draft) {
     const auto file = posix_disk().create(draft);
     if (!file) return fail(file.error());
     if (posix_disk().exists(wish.from)) {
@@ -148,10 +149,9 @@ Result<uint64_t> fetch(const ExportWish& wish, const std::string& draft) {
         RdbWriter out(sink_to(**file));
         const auto report =
             export_directory(posix_disk(), wish.from, out, [&bar](double part) { bar.show(part); });
-        return report ? Result<uint64_t>(report->unreadable) : fail(report.error());
+        return report ? Result<void>() : fail(report.error());
     }
-    const auto done = fetch_from_server(wish, **file);
-    return done ? Result<uint64_t>(0) : fail(done.error());
+    return fetch_from_server(wish, **file);
 }
 
 Result<int> export_file(const ExportWish& wish) {
@@ -159,8 +159,7 @@ Result<int> export_file(const ExportWish& wish) {
     const std::string draft = wish.path + ".part";
     if (disk.exists(draft)) (void)disk.remove(draft);
     const auto finish = [&]() -> Result<int> {
-        const auto unreadable = fetch(wish, draft);
-        if (!unreadable) return fail(unreadable.error());
+        if (const auto fetched = fetch(wish, draft); !fetched) return fail(fetched.error());
         const auto found = look_at(draft, nullptr, FieldExpiry::keep);
         if (!found) return fail(found.error());
         if (found->with_field_expiry != 0) {
@@ -179,8 +178,9 @@ Result<int> export_file(const ExportWish& wish) {
         }
         if (auto renamed = disk.rename(draft, wish.path); !renamed) return fail(renamed.error());
         fmt::print("{} keys, {} libraries of functions\n", found->keys, found->functions);
-        if (*unreadable == 0) return 0;
-        fmt::print("{} keys are damaged and left out\n", *unreadable);
+        if (found->unreadable == 0) return 0;
+        fmt::print("{} keys are damaged and left out; a lost part of a table counts as one\n",
+                   found->unreadable);
         return kExitDamaged;
     };
     const auto done = finish();

@@ -23,10 +23,10 @@ void bgsave(Call& call) {
 }
 
 void saved(Call& call, bool) {
-    if (call.node.persistence().last_backup_ok())
-        call.reply.ok();
-    else
-        call.reply.error("ERR the backup failed; see the server's log");
+    const Persistence& persistence = call.node.persistence();
+    if (!persistence.last_backup_ok()) return call.reply.error("ERR the backup failed; see the server's log");
+    if (!persistence.last_backup_lacks_keys()) return call.reply.ok();
+    call.reply.error("CORRUPT the backup was written, but lacks keys that the disk has lost; see the server's log");
 }
 
 void save(Call& call) {

@@ -25,6 +25,11 @@ uint64_t bytes_of_notes(const std::vector<ChainNote>& notes) {
     return notes.empty() ? 0 : bytes - notes.back().bytes.size();
 }
 
+Result<uint64_t> size_of_archived(Disk& disk, const std::string& path) {
+    const auto file = disk.open(path, false);
+    return file ? (*file)->size() : fail(file.error());
+}
+
 }  // namespace
 
 std::string archive_folder(const std::string& data_directory, uint64_t chain_id) {
@@ -89,6 +94,38 @@ Result<void> Archive::link(const Chain& chain, const ChainFile& file) {
     return linked || linked.error().kind == ErrorKind::exists ? Result<void>() : linked;
 }
 
+/// An empty file stands for a missing table. Backups and restores then treat it like any damaged table.
+Result<void> Archive::link_base(const Chain& chain, Manifest& manifest) {
+    for (const ManifestSegment& segment : manifest.segments)
+        if (auto linked = link(chain, {segment_file_name(segment.id), segment.bytes}); !linked) return linked;
+    for (ManifestTable& table : manifest.tables) {
+        const std::string name = table_file_name(table.id);
+        const std::string path = path_in(archive_folder(segments_.directory(), chain.id), name);
+        auto linked = link(chain, {name, table.bytes});
+        if (!linked && linked.error().kind != ErrorKind::not_found) return linked;
+        if (!linked && !disk_.exists(path)) {  // an earlier base may still have the file
+            log_warning("{} is missing: backups lack its keys", path_in(segments_.directory(), name));
+            if (const auto created = disk_.create(path); !created) return fail(created.error());
+        }
+        const auto bytes = size_of_archived(disk_, path);
+        if (!bytes) return fail(bytes.error());
+        table.bytes = *bytes;
+    }
+    return {};
+}
+
+bool Archive::lacks_restored_table(const Chain& chain, const Manifest& manifest) const {
+    if (chain.bases.empty()) return false;
+    return std::ranges::any_of(chain.bases.back().manifest.tables, [&](const ManifestTable& archived) {
+        const auto listed =
+            std::ranges::lower_bound(manifest.tables, archived.shard, {}, &ManifestTable::shard);
+        return listed != manifest.tables.end() && listed->id == archived.id &&
+               listed->bytes != archived.bytes &&
+               size_of_archived(disk_, path_in(segments_.directory(), table_file_name(listed->id))) ==
+                   listed->bytes;
+    });
+}
+
 /// The first segment after a start doesn't name its predecessor. open() has checked that the chain had
 /// everything up to there.
 bool Archive::follows(const Chain& chain, const SegmentInfo& segment) const {
@@ -134,6 +171,9 @@ Result<void> Archive::seal(int64_t now_ms, bool with_base, bool may_renew_base) 
     if (!manifest) return fail(manifest.error());
     if (live_chain() != nullptr && live_chain()->end().lsn != manifest->sealed_lsn)
         end_chain("a later part of the log is gone");
+    // A name stands for one file within a chain.
+    if (live_chain() != nullptr && lacks_restored_table(*live_chain(), *manifest))
+        end_chain("a lost table was put back");
     // After the clock was set back, LSNs are ahead of it.
     int64_t time_ms = std::max(now_ms, ms_of_lsn(manifest->sealed_lsn));
     if (!history_.chains.empty()) time_ms = std::max(time_ms, history_.chains.back().until_ms);
@@ -162,10 +202,9 @@ Result<void> Archive::add_base(int64_t time_ms, const Manifest& manifest, bool m
         if (!ring_.bytes.empty()) fresh.rings.push_back({time_ms, ring_.bytes});
     }
     if (auto made = disk_.make_directory(archive_folder(segments_.directory(), chain.id)); !made) return made;
-    for (const ChainFile& file : files_of(base))
-        if (auto linked = link(chain, file); !linked) return linked;
+    if (auto linked = link_base(chain, base.manifest); !linked) return linked;
     if (is_repeated)
-        chain.bases.back().manifest = manifest;
+        chain.bases.back().manifest = std::move(base.manifest);
     else
         chain.bases.push_back(std::move(base));
     if (&chain == &fresh) history_.chains.push_back(std::move(fresh));

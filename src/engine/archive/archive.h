@@ -59,6 +59,10 @@ class Archive {
     Chain* growing_chain();
     Result<void> load();
     Result<void> link(const Chain& chain, const ChainFile& file);
+    /// Links the base's files, and sets the sizes of its tables to those of their links.
+    Result<void> link_base(const Chain& chain, Manifest& manifest);
+    /// True if the chain has a missing or truncated table of which the directory has the whole file again.
+    bool lacks_restored_table(const Chain& chain, const Manifest& manifest) const;
     bool follows(const Chain& chain, const SegmentInfo& segment) const;
     Result<void> add_base(int64_t time_ms, const Manifest& manifest, bool may_renew);
     void end_if_marked();

@@ -89,10 +89,14 @@ Result<BackupReport> link_all(SegmentSetWriter& segments, const std::string& dra
     if (!manifest) return fail(manifest.error());
     BackupReport report;
     report.lsn = manifest->highest_lsn;
+    const auto link_listed = [&](const std::string& name) -> Result<void> {
+        auto linked = disk.hard_link(path_in(segments.directory(), name), path_in(draft, name));
+        if (linked || linked.error().kind != ErrorKind::not_found) return linked;
+        report.missing_files.push_back(name);
+        return {};
+    };
     for (const auto& segment : manifest->segments) {
-        const std::string from = segments.segment_path(segment.id);
-        if (auto linked = disk.hard_link(from, path_in(draft, segment_file_name(segment.id))); !linked)
-            return fail(linked.error());
+        if (auto linked = link_listed(segment_file_name(segment.id)); !linked) return fail(linked.error());
         // A missing hint file is made again from its segment by whoever opens the backup.
         const std::string hints = segments.hint_path(segment.id);
         if (disk.exists(hints)) {
@@ -103,9 +107,7 @@ Result<BackupReport> link_all(SegmentSetWriter& segments, const std::string& dra
         report.bytes += segment.bytes;
     }
     for (const ManifestTable& table : manifest->tables) {
-        const std::string name = table_file_name(table.id);
-        if (auto linked = disk.hard_link(path_in(segments.directory(), name), path_in(draft, name)); !linked)
-            return fail(linked.error());
+        if (auto linked = link_listed(table_file_name(table.id)); !linked) return fail(linked.error());
         ++report.tables;
         report.bytes += table.bytes;
     }

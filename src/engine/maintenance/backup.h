@@ -28,6 +28,9 @@ struct BackupReport {
     uint64_t tables = 0;
     uint64_t bytes = 0;
     Lsn lsn = 0;  // everything up to here is in it
+    /// The segments and tables that the data directory has lost. The backup's manifest still lists them, so that
+    /// their keys count as damaged, not as absent.
+    std::vector<std::string> missing_files;
 };
 
 /// A name that isn't taken yet, from the wall clock: "20261122-114500", and with "-2" and so on behind it

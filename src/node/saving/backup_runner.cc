@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "control/control_plane.h"
 #include "engine/maintenance/backup.h"
+#include "engine/table/table.h"
 #include "export/function_file.h"
 #include "node/core/node_core.h"
 #include "node/core/worker_core.h"
@@ -18,6 +19,13 @@ namespace {
 
 /// After a failed save: the next attempt may write all data again, and fail likewise.
 constexpr int64_t kSavePointRetryMs = 60'000;
+
+/// A table that was deleted while the server had it open can still be read, so a merge restores it.
+void rewrite_if_open(Store& store, std::string_view file_name) {
+    for (ShardId shard = 0; shard < kShards; ++shard)
+        if (const auto table = store.table_reader(shard); table != nullptr && table->id() == table_id_of(file_name))
+            store.rewrite_table_soon(shard);
+}
 
 }  // namespace
 
@@ -118,6 +126,7 @@ void BackupRunner::note_saved(uint64_t changes) {
 void BackupRunner::begin_save(bool is_backup) {
     rdb_ = nullptr;
     is_backup_ = is_backup;
+    lacks_keys_ = false;
     began_ms_ = node_.environment.clock.wall_ms();
     changes_at_begin_ = node_.total_changes();
     if (is_backup)
@@ -143,6 +152,13 @@ Result<void> BackupRunner::link_backup() {
     if (!made) return fail(made.error());
     log_notice("backup of {} bytes in {} segments written to {} in {} ms", made->bytes, made->segments, made->path,
                node_.environment.clock.wall_ms() - began_ms_);
+    lacks_keys_ = !made->missing_files.empty();
+    for (const std::string& name : made->missing_files) {
+        log_warning("{} lacks the keys in {}, which is missing. Put the file back, or run `torc check --repair`",
+                    made->path, name);
+        rewrite_if_open(*node_.store, name);
+    }
+    if (lacks_keys_) return {};  // an older backup may have the only copy of those files
     if (const size_t keep = std::stoull(node_.config.text("bgsave-keep")); keep != 0) {
         const auto removed = remove_old_backups(disk, made->path, keep);
         if (!removed) log_warning("bgsave-keep: {}", removed.error().message);
@@ -153,6 +169,7 @@ Result<void> BackupRunner::link_backup() {
 }
 
 void BackupRunner::end_save(const Result<void>& saved) {
+    lacks_keys_ |= rdb_ != nullptr && rdb_->lacks_keys();
     const bool was_at_rdb = std::exchange(rdb_, nullptr) != nullptr;
     if (!saved && was_at_rdb)
         log_warning("backup failed: {} is NOT current: {}", rdb_path(node_.config), saved.error().message);
@@ -160,10 +177,11 @@ void BackupRunner::end_save(const Result<void>& saved) {
         log_warning("backup failed: {}", saved.error().message);
     // A client that has just asked for a backup must not take an older save point's end for its end.
     if (saved && (is_backup_ || !running_.load())) note_saved(changes_at_begin_);
-    last_save_ok_ = saved.has_value();
+    last_save_ok_ = saved.has_value() && !lacks_keys_;
     point_wanted_ = false;
     next_point_ms_ = saved ? 0 : node_.environment.clock.monotonic_ns() / 1'000'000 + kSavePointRetryMs;
     if (!is_backup_) return;
+    last_lacks_keys_ = lacks_keys_;
     last_ok_ = saved.has_value();
     last_duration_s_ = (node_.environment.clock.wall_ms() - began_ms_) / 1000;
     running_ = false;

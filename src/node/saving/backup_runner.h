@@ -30,6 +30,7 @@ class BackupRunner final : public Persistence {
     bool backup_running() const override { return running_.load(); }
     uint64_t backups_ended() const override { return ended_.load(); }
     bool last_backup_ok() const override { return last_ok_.load(); }
+    bool last_backup_lacks_keys() const override { return last_lacks_keys_.load(); }
     int64_t last_backup_seconds() const override { return last_end_s_.load(); }
     Lsn last_lsn() const override;
     Lsn synced_lsn() const override;
@@ -64,6 +65,7 @@ class BackupRunner final : public Persistence {
 
     NodeCore& node_;
     std::atomic<bool> wanted_{false}, running_{false}, again_{false}, last_ok_{true}, last_save_ok_{true};
+    std::atomic<bool> last_lacks_keys_{false};
     std::atomic<bool> stop_after_{false}, stops_with_backup_{false}, stops_in_any_case_{false};
     std::atomic<uint64_t> ended_{0}, changes_at_save_{0}, saves_{0};
     uint64_t changes_when_due_ = 0;  // the syncing thread's, as the next
@@ -76,7 +78,7 @@ class BackupRunner final : public Persistence {
 
     // ---- the save that is under way, or was the last one; the maintenance thread's
     std::unique_ptr<RdbSave> rdb_;
-    bool is_backup_ = false;
+    bool is_backup_ = false, lacks_keys_ = false;
     int64_t began_ms_ = 0, next_point_ms_ = 0;
     uint64_t changes_at_begin_ = 0;
     Lsn lsn_at_begin_ = 0;

@@ -82,10 +82,27 @@ Result<bool> RdbSave::step() {
     return true;
 }
 
+bool RdbSave::lacks_keys() const {
+    return node_.snapshots->for_save.unreadable() != 0;
+}
+
+/// The present file may have the only copy of the lost keys.
+Result<void> RdbSave::keep_last_complete_file() {
+    Disk& disk = node_.environment.disk;
+    const std::string path = rdb_path(node_.config), kept = path + ".before-loss";
+    if (!lacks_keys())
+        return disk.exists(kept) ? rename_to_stale(disk, node_.config, kept, "saves are complete again")
+                                 : Result<void>();
+    log_warning("{} is written without keys that are damaged on disk; see `torc check`", path);
+    if (disk.exists(kept) || !is_own_rdb(disk, node_.config)) return {};
+    log_warning("The previous file is kept as {}", kept);
+    if (auto linked = disk.hard_link(path, kept); !linked) return linked;
+    return disk.sync_directory(node_.config.text("dir"));
+}
+
 Result<void> RdbSave::finish() {
     if (auto ended = out_->end(); !ended) return ended;  // also tells of an earlier write's error
-    if (const uint64_t unreadable = node_.snapshots->for_save.unreadable(); unreadable != 0)
-        return fail(ErrorKind::corrupt, fmt::format("{} keys can't be read; see `torc check`", unreadable));
+    if (auto kept = keep_last_complete_file(); !kept) return kept;
     if (auto synced = draft_->sync(); !synced) return synced;
     draft_ = nullptr;
     if (auto installed = install_rdb(node_.environment.disk, node_.config, draft_path_); !installed)

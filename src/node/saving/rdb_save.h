@@ -25,9 +25,11 @@ class RdbSave {
     RdbSave& operator=(const RdbSave&) = delete;
 
     /// Some milliseconds of work. True: the file is in its place. After that or an error there's no next
-    /// step. It fails rather than leave out a key that can't be read, and while the node imports data.
+    /// step. It fails if a read fails, and while the node imports data.
     /// FLUSHALL, FLUSHDB and SWAPDB make it begin again, up to kMostAttempts times.
     Result<bool> step();
+    /// True if corrupt keys were left out. The last complete file is then kept under another name.
+    bool lacks_keys() const;
 
     static constexpr unsigned kMostAttempts = 20;
 
@@ -35,6 +37,7 @@ class RdbSave {
     Result<void> begin();
     Result<void> write(std::string_view piece);
     Result<void> finish();
+    Result<void> keep_last_complete_file();
     void end_snapshot();
 
     NodeCore& node_;
