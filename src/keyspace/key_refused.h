@@ -13,6 +13,12 @@ inline constexpr std::string_view kKeyIsSwitching =
     "TRYAGAIN The key is being switched to another consistency level";
 inline constexpr std::string_view kKeyOfOtherGroup =
     "CROSSSLOT With a consensus group per shard, a command can't use linearizable keys of other slots";
+inline constexpr std::string_view kPatternOfOtherSlot =
+    "CROSSSLOT A BY or GET pattern of SORT names a key of another slot. Give the keys a common {tag}";
+inline constexpr std::string_view kKeyIsCatchingUp =
+    "TRYAGAIN This node's copy of a key that a pattern of SORT names is still catching up";
+inline constexpr std::string_view kKeyWithoutCopy =
+    "ERR The command uses a key that it doesn't declare, and this node keeps no copy of that key";
 inline constexpr std::string_view kWalkReadFailed = "ERR reading keys from disk failed: ";
 inline constexpr std::string_view kWalkMetDamage =
     "CORRUPT this node's copy of some keys is damaged, and is being fetched from the other replicas";

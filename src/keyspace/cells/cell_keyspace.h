@@ -46,7 +46,8 @@ class CellKeyspace final : public StoreKeyspace {
         if (!shown_.empty()) shown_.clear();
     }
 
-    /// Throws KeyRefused for a key of another level or group, and for a linearizable one that is damaged.
+    /// Throws KeyRefused for a key of another level or group, for an undeclared one of which this node has no
+    /// current copy, and for a linearizable one that is damaged.
     void take(std::string_view key) override;
     std::optional<Value> look(std::string_view key, unsigned traces) override;
     void put(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) override;
@@ -174,6 +175,8 @@ class CellKeyspace final : public StoreKeyspace {
     /// True if the key has the running command's level, and isn't being switched.
     bool has_own_level(std::string_view key) const;
     bool all_have_own_level() const;
+    /// Why this node's copy can't answer for an undeclared key, as an error; empty if it can.
+    std::string_view refusal_of_own_copy(std::string_view key) const;
     bool trim_linearizable(const KeyRef& key);
     static bool is_due_for_trim(std::string_view heavy_cell);
 

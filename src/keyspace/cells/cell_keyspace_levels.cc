@@ -57,8 +57,26 @@ std::string_view CellKeyspace::refusal_of_undeclared(std::string_view key, bool 
     return is_in_group ? std::string_view() : kKeyOfOtherGroup;
 }
 
+std::string_view CellKeyspace::refusal_of_own_copy(std::string_view key) const {
+    if (run_.is_linearizable) return {};
+    const RingTable& ring = *run_.topology->ring;
+    const ClusterCore& cluster = run_.cells->cluster();
+    const SlotId slot = key_slot(key);
+    const ShardId shard = shard_of(slot);
+    if (!ring.decides_as_one() && std::ranges::find(run_.known, slot, &KeyRef::slot) == run_.known.end()) {
+        if (ring.owners(shard).size() < ring.state().members.size()) return kPatternOfOtherSlot;
+        if (!cluster.settled(shard)) return kKeyIsCatchingUp;
+    }
+    // The router has fetched the declared keys from their replicas.
+    const bool has_copy = ring.rank(cluster.self, shard) < cluster.placement.copies(key) ||
+                          std::ranges::find(run_.known, key, &KeyRef::bytes) != run_.known.end();
+    return has_copy ? std::string_view() : kKeyWithoutCopy;
+}
+
 void CellKeyspace::take(std::string_view key) {
     if (const std::string_view refusal = refusal_of_undeclared(key, false); !refusal.empty())
+        throw KeyRefused{refusal};
+    if (const std::string_view refusal = refusal_of_own_copy(key); !refusal.empty())
         throw KeyRefused{refusal};
     StoreKeyspace::take(key);
 }

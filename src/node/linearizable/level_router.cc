@@ -108,7 +108,8 @@ std::optional<Routed> LevelRouter::route_by_keys(const RouteInput& in, const Key
         return Routed::refused;
     if (is_split) return splits_.route_by_keys(in);
     if (!has_one_group &&
-        (!keys.has_one_slot || in.client.cluster.needs_all_slots || parts_.rules.queues_walk(in)))
+        (!keys.has_one_slot || in.client.cluster.needs_all_slots || parts_.rules.queues_walk(in) ||
+         (CommandRules::sorts_across_slots(in) && parts_.router.coordinator_switch().may_switch())))
         return wait_for_one_group(in);
     if (__builtin_expect(runs_queue(spec), 0)) return to_leader_.route_exec(in, *keys.slot);
     if (__builtin_expect(spec.spread == Spread::watch, 0)) return to_leader_.route_watch(in, *keys.slot);

@@ -1,6 +1,7 @@
 #include "node/routing/command_rules.h"
 
 #include "commands/command_table.h"
+#include "commands/keys/key_patterns.h"
 
 namespace torc {
 
@@ -21,6 +22,16 @@ std::vector<std::string> CommandRules::transaction_keys(const ClientState& clien
     if (client.watch != nullptr)
         for (const WatchState::Key& key : client.watch->keys) keys.push_back(key.name);
     return keys;
+}
+
+bool CommandRules::sorts_across_slots(const RouteInput& in) {
+    if (!runs_queue(in.spec())) return patterns_leave_slot(in.spec(), in.args);
+    const ClientState& client = *in.client.state;
+    return !client.multi_failed && std::ranges::any_of(client.queue, [](const QueuedCommand& queued) {
+        if (queued.spec->key_pattern == nullptr) return false;
+        const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
+        return patterns_leave_slot(*queued.spec, words);
+    });
 }
 
 bool CommandRules::is_permitted(ClientState& client, const CommandSpec& spec, Args args) const {

@@ -31,6 +31,8 @@ class CommandRules {
     }
     /// True if it may touch keys that it doesn't name.
     bool may_touch_any_key(const RouteInput& in) const { return has_scripts(in) || queues_walk(in); }
+    /// True if a pattern of SORT may name keys of other slots.
+    static bool sorts_across_slots(const RouteInput& in);
     /// The bytes that the command would add to the log.
     uint64_t bytes_added(const RouteInput& in) const {
         return data_added(*in.client.state, in.spec(), in.args);

@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "cluster/wire/slots.h"
 #include "commands/db_argument.h"
+#include "keyspace/key_refused.h"
 #include "node/clients/key_waits.h"
 #include "node/quorum/join_op.h"
 
@@ -118,7 +119,9 @@ inline Routed Router::admit_from_client(const RouteInput& in) {
 Routed Router::admit_unnamed_keys(const RouteInput& in) {
     if (!rules_.may_touch_any_key(in)) return Routed::here;
     if (peers_.plans.ring().decides_as_one()) return switch_.wait_for_handover(in);
-    const bool needs_all_slots = in.client.cluster.needs_all_slots || rules_.queues_walk(in);
+    // Where no switch is possible, the keyspace judges each key that a pattern of SORT names.
+    const bool needs_all_slots = in.client.cluster.needs_all_slots || rules_.queues_walk(in) ||
+                                 (CommandRules::sorts_across_slots(in) && switch_.may_switch());
     return needs_all_slots ? switch_.wait_for_one_coordinator(in) : Routed::here;
 }
 
@@ -139,6 +142,12 @@ Routed Router::route_by_keys(const RouteInput& in) {
     const bool one_slot =
         std::ranges::all_of(keys, [&](const KeyPosition& key) { return slot_of(key) == slot; });
     if (spec.spread == Spread::watch) return transactions_.route_watch(in, slot, one_slot);
+    // SORT with STORE runs at its destination, and fetches nothing from the source's slot but the source.
+    if (const RingTable& ring = peers_.plans.ring();
+        !one_slot && !has_one_coordinator &&
+        ring.owners(shard_of(slot)).size() < ring.state().members.size() &&
+        CommandRules::sorts_across_slots(in))
+        return in.refuse(kPatternOfOtherSlot);
     return one_slot ? keys_.route(in, slot, read_or_write(rules_.is_write(in))) : slots_.route(in, keys);
 }
 

@@ -11,6 +11,7 @@
 #include "commands/absent_commands.h"
 #include "commands/call.h"
 #include "commands/command_table.h"
+#include "commands/keys/key_patterns.h"
 #include "commands/script/script_scope.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cluster_state/deadline_extensions.h"
@@ -138,7 +139,10 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
         return !declared.empty() &&
                key_slot(words[static_cast<size_t>(position.index)]) == declared.front().slot;
     };
-    if (ring.decides_as_one() || std::ranges::all_of(positions, is_with_declared)) return {};
+    if (ring.decides_as_one()) return {};
+    if (patterns_leave_slot(spec, words) && client_.worker.coordinator->may_switch())
+        return refuse_other_slots("ERR A BY or GET pattern of SORT names keys of other slots");
+    if (std::ranges::all_of(positions, is_with_declared)) return {};
     return refuse_other_slots(
         "ERR Scripts on a cluster can only use keys in the slot of those that they are given as KEYS");
 }
