@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "cluster/wire/cell_name.h"
+#include "cluster/wire/shard_set.h"
 #include "commands/keyspace.h"
 #include "commands/large_values.h"
 #include "engine/store.h"
@@ -112,6 +113,8 @@ struct RunningCommand {
     const Topology* topology = nullptr;  // of this turn
     /// A walk passes other nodes' shards by (cluster-keyspace-scope node).
     bool own_shards_only = false;
+    /// The shards that the forwarding node wants a walk to cover. Null: those that this node answers for.
+    std::shared_ptr<const ShardSet> walked_shards;
     SiblingRules siblings;  // of this turn
     // Keys to come back to afterwards, at most kMostNoted of each kind.
     static constexpr size_t kMostNoted = 64;

@@ -44,6 +44,7 @@ uint64_t CellKeyspace::expires() const {
 }
 
 bool CellKeyspace::mine(ShardId shard) const {
+    if (run_.walked_shards != nullptr) return run_.walked_shards->test(shard);
     const ClusterCore& cluster = run_.cells->cluster();
     // A command must not see a part of the keys because its term ends while it runs.
     if (run_.is_linearizable && run_.topology->ring->state().has_one_group) return true;

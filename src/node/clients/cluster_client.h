@@ -12,6 +12,7 @@
 
 #include "base/types.h"
 #include "cluster/wire/node_id.h"
+#include "cluster/wire/shard_set.h"
 #include "bus/bus_message.h"
 #include "consensus/position.h"
 #include "node/clients/request_policy.h"
@@ -126,6 +127,7 @@ struct ClusterClient {
     uint64_t next_order = 1;
     std::vector<ShardId> reads;         // whose replies wait for other replicas' digests
     std::shared_ptr<WriteAcks> writes;  // of the last write, as far as it ran here; null: it didn't
+    std::shared_ptr<const ShardSet> walked_shards;  // as in RunningCommand
     std::vector<NodeId> wrote_at;       // where else the last write ran
     std::vector<NodeId> sessions_at;    // nodes that run commands for this connection
     std::shared_ptr<LinearizableClient> linearizable;  // null until it uses a linearizable key

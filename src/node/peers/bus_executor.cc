@@ -4,6 +4,7 @@
 
 #include "base/mutant.h"
 #include "commands/command_table.h"
+#include "keyspace/cells/internal_commands.h"
 #include "node/dispatch/dispatch.h"
 #include "node/core/worker_core.h"
 
@@ -36,6 +37,11 @@ void BusExecutor::run(const CommandSpec* spec, const std::vector<std::string_vie
         Settings of_user = settings;
         of_user.origin_user = of_user.user = words[1];
         return run(spec, {words.begin() + 2, words.end()}, of_user, std::move(sink));
+    }
+    if (__builtin_expect(words[0] == kForShards, 0) && words.size() > 2) {
+        Settings for_shards = settings;
+        for_shards.walked_shards = std::make_shared<ShardSet>(shard_set_of(words[1]));
+        return run(spec, {words.begin() + 2, words.end()}, for_shards, std::move(sink));
     }
     if (!has_work()) {
         sinks_.push_back(std::move(sink));
@@ -109,6 +115,7 @@ bool BusExecutor::start(const CommandSpec* spec, const std::vector<std::string_v
     client_->cluster.relayed = settings.relayed;
     client_->cluster.deadline_ms = settings.deadline_ms;
     client_->cluster.source = settings.source;
+    client_->cluster.walked_shards = settings.walked_shards;
     if (settings.writes != nullptr) client_->cluster.writes = settings.writes;
     client_->set_dirty();
     worker_.words.assign(words.begin(), words.end());

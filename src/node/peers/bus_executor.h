@@ -41,6 +41,7 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
         bool aborts = false;   // a transaction that has a command which may not run here
         std::shared_ptr<WriteAcks> writes =
             nullptr;  // where its writes are counted; null: this connection's own
+        std::shared_ptr<const ShardSet> walked_shards = nullptr;  // from the prefix kForShards
     };
 
     static constexpr size_t kMaxWaitingBytes = size_t{16} << 20;

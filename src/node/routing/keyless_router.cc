@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <charconv>
-#include <set>
+#include <map>
 #include <utility>
 
 #include "cluster/ring/cell_levels.h"
@@ -26,6 +26,12 @@ ForwardedRequest read_request(Args words, ShardId shard, NodeId node) {
     request.shard = shard;
     request.node = node;
     return request;
+}
+
+/// The local copy has at most some hints of such a shard, and can't stand in for it.
+Routed refuse_without_replica(const RouteInput& in, ShardId shard) {
+    return in.refuse(fmt::format("NOREPLICAS no replica of slots {}-{} is up", shard * kSlotsPerShard,
+                                 (shard + 1) * kSlotsPerShard - 1));
 }
 
 }  // namespace
@@ -54,9 +60,10 @@ Routed KeylessRouter::route_by_cursor(const RouteInput& in) {
         std::from_chars(cursor.data(), cursor.data() + cursor.size(), slot);
     }
     const ShardId shard = shard_of(static_cast<SlotId>(slot % kSlots));
+    const NodeId owner = shown_owner(peers_.plans.topology(), peers_.cluster, shard);
+    if (owner == 0) return refuse_without_replica(in, shard);
     if (has_linearizable_cells(peers_.plans.ring())) {
-        const NodeId owner = shown_owner(peers_.plans.topology(), peers_.cluster, shard);
-        if (owner == 0 || owner == peers_.cluster.self) return Routed::here;
+        if (owner == peers_.cluster.self) return Routed::here;
         return forwarder_.forward(in.client, read_request(in.args, shard, owner));
     }
     if (remote_coordinator_of(peers_.plans.plan(shard)) == 0) return Routed::here;
@@ -68,6 +75,8 @@ Routed KeylessRouter::flush_all_shards(const RouteInput& in) {
     if (args.size() > 2 || (args.size() == 2 && !word_is(args[1], "sync") && !word_is(args[1], "async")))
         return Routed::here;  // the command reports the error, and changes nothing
     if (!in.client.cluster.reads.empty()) return in.wait_for_replies();
+    for (ShardId shard = 0; shard < kShards; ++shard)
+        if (peers_.plans.plan(shard).usable_owners() == 0) return refuse_without_replica(in, shard);
     const auto gather = forwarder_.begin_gather(in.client, in.spec().gather);
     for (unsigned shard = 0; shard < kShards; ++shard) (void)gather->expect();
     for (unsigned shard = 0; shard < kShards; ++shard) {
@@ -82,22 +91,25 @@ Routed KeylessRouter::flush_all_shards(const RouteInput& in) {
     return Routed::elsewhere;
 }
 
+/// This node assigns the shards. If each owner chose by its own view, a shard that is being handed over would
+/// be covered twice or not at all.
 Routed KeylessRouter::ask_all_owners(const RouteInput& in) {
-    std::set<NodeId> owners;
-    for (unsigned shard = 0; shard < kShards; ++shard) {
-        const NodeId owner =
-            shown_owner(peers_.plans.topology(), peers_.cluster, static_cast<ShardId>(shard));
-        if (owner == 0) {
-            return in.refuse(fmt::format("NOREPLICAS no replica of slots {}-{} is up", shard * kSlotsPerShard,
-                                         (shard + 1) * kSlotsPerShard - 1));
-        }
-        owners.insert(owner);
+    std::map<NodeId, ShardSet> owners;
+    for (ShardId shard = 0; shard < kShards; ++shard) {
+        const NodeId owner = shown_owner(peers_.plans.topology(), peers_.cluster, shard);
+        if (owner == 0) return refuse_without_replica(in, shard);
+        owners[owner].set(shard);
     }
     const auto gather = forwarder_.begin_gather(in.client, in.spec().gather);
     for (size_t i = 0; i < owners.size(); ++i) (void)gather->expect();
     size_t part = 0;
-    for (const NodeId owner : owners)
-        forwarder_.send_part(in.client, gather, part++, read_request(in.args, 0, owner));
+    for (const auto& [owner, shards] : owners) {
+        const std::string shard_bytes = shard_set_bytes(shards);
+        std::vector<std::string_view> words(in.args.begin(), in.args.end());
+        if (owner == peers_.cluster.self || peers_.links.version_of(owner) >= kBusVersionForShards)
+            words.insert(words.begin(), {kForShards, shard_bytes});
+        forwarder_.send_part(in.client, gather, part++, read_request(words, 0, owner));
+    }
     return Routed::elsewhere;
 }
 
