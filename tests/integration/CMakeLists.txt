@@ -191,6 +191,8 @@ torc_test(NAME process.tables LABELS process TIMEOUT 240 COMMAND ${tables_test} 
 torc_test(FULL NAME process.tables_all LABELS process TIMEOUT 600 ALSO asan tsan COMMAND ${tables_test})
 torc_test(FULL NAME process.table_files LABELS process TIMEOUT 600 ALSO asan COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/table_files_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
+torc_test(NAME process.failed_reads LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/failed_reads_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 set(tables_cluster /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/tables_cluster_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.tables_cluster LABELS process TIMEOUT 240 COMMAND ${tables_cluster} -k Leaderless.test_counts)
 torc_test(FULL NAME process.tables_cluster_all LABELS process TIMEOUT 1200 COMMAND ${tables_cluster})

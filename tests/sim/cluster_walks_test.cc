@@ -1,0 +1,217 @@
+// Commands on keys that they don't name: no failed read and no partial copy may pass for "no such keys".
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+
+#include "engine/table/table.h"
+#include "keyspace/cluster_state/shard_plan.h"
+#include "node/core/node_core.h"
+#include "node/state_transfer/slot_keys.h"
+#include "resp/reply_tree.h"
+#include "tests/keyspace/walks/failed_reads.h"
+#include "tests/sim/cluster_fixture.h"
+
+namespace torc {
+namespace {
+
+class ClusterWalks : public SimClusterFixture {
+  protected:
+    using Names = std::set<std::string>;
+
+    explicit ClusterWalks(std::vector<std::string> founder_directives = {})
+        : SimClusterFixture({.anti_entropy_seconds = 600,
+                             .varies_paging = false,
+                             .directives = {"--scrub-rate", "0"},
+                             .founder_directives = std::move(founder_directives)}) {}
+
+    bool run_until(const std::function<bool()>& is_done) {
+        for (int step = 0; step < 3000 && !is_done(); ++step) cluster_.run_for(10 * kMs);
+        return is_done();
+    }
+    std::string call(unsigned machine, const std::string& lines) {
+        constexpr std::string_view kEnd = "$3\r\nend\r\n";
+        const Reply reply = send(machine, 1, lines + "\r\nECHO end");
+        EXPECT_TRUE(run_until([&] { return reply->ends_with(kEnd); })) << lines;
+        return reply->substr(0, reply->rfind(kEnd));
+    }
+    /// Returns the replies of all steps, or the first error.
+    std::string scan(unsigned machine) {
+        std::string replies, cursor = "0";
+        do {
+            std::string reply = call(machine, "SCAN " + cursor + " COUNT 100000");
+            if (reply.starts_with('-')) return reply;
+            cursor = reply_tree(reply).items.at(0).text;
+            replies += reply;
+        } while (cursor != "0");
+        return replies;
+    }
+    Store& store(unsigned machine) { return *cluster_.machine(machine).process->node().core().store; }
+    SimDisk& disk(unsigned machine) { return *cluster_.machine(machine).disk; }
+
+    /// SORT's reply for twelve names with this prefix, which are spread over many slots unless it has a tag.
+    std::string add_sorted_names(const std::string& prefix) {
+        std::string reply = "*12\r\n";
+        for (int i = 10; i < 22; ++i) {
+            call(0, fmt::format("LPUSH {0}ids {1}\r\nSET {0}name:{1} {1}", prefix, i));
+            reply += fmt::format("$2\r\n{}\r\n", i);
+        }
+        return reply;
+    }
+};
+
+TEST_F(ClusterWalks, AShardedRingRefusesWhatNoCopyCanAnswer) {
+    form(5);
+    add_sorted_names("");
+    const std::string sorted = add_sorted_names("{t}");
+    for (const char* const command :
+         {"SORT ids GET name:*", "SORT_RO ids BY name:*", "SORT {t}ids GET {t}name:* STORE elsewhere",
+          "MULTI\r\nSORT ids GET name:*\r\nEXEC",
+          "EVAL \"return redis.call('SORT', 'ids', 'BY', 'name:*')\" 1 ids"})
+        EXPECT_THAT(call(1, command), testing::HasSubstr("-CROSSSLOT A BY or GET pattern")) << command;
+    for (unsigned machine = 0; machine < 5; ++machine)
+        EXPECT_EQ(call(machine, "SORT {t}ids BY {t}name:* GET {t}name:*"), sorted);
+    EXPECT_EQ(call(1, "SORT ids BY nosort DESC GET #"), sorted);
+    EXPECT_EQ(call(1, "SORT ids GET {t}name:* STORE {t}out\r\nLRANGE {t}out 0 -1"), ":12\r\n" + sorted);
+
+    // The other nodes don't know yet that this one has given up its shards.
+    core(2).unsettle_all();
+    EXPECT_EQ(call(2, "DBSIZE"), ":27\r\n");
+
+    for (unsigned machine = 2; machine < 5; ++machine) cluster_.crash(machine);
+    ASSERT_TRUE(run_until([&] { return call(0, "DBSIZE").starts_with("-NOREPLICAS no replica"); }));
+    EXPECT_THAT(scan(0), testing::StartsWith("-NOREPLICAS"));
+    EXPECT_THAT(call(0, "FLUSHALL"), testing::StartsWith("-NOREPLICAS no replica"));
+}
+
+TEST_F(ClusterWalks, SortAcrossSlotsWorksWhereEveryNodeHasEveryKey) {
+    form(3);
+    const std::string sorted = add_sorted_names("");
+    const auto set_coordinators = [this](const std::string& choice) {
+        ASSERT_EQ(call(0, "TORC.RING COORDINATORS " + choice), "+OK\r\n");
+        cluster_.run_for(kS);
+        ASSERT_TRUE(run_until([this] { return cluster_.is_quiet(); }));
+    };
+    for (const char* const command :
+         {"SORT ids GET name:*", "EVAL \"return redis.call('SORT', 'ids', 'BY', 'name:*')\" 1 ids"}) {
+        set_coordinators("ALL");
+        EXPECT_EQ(call(1, command), sorted);
+        set_coordinators("AUTO");
+        EXPECT_EQ(call(1, "SORT {t}none GET {t}*"), "*0\r\n");
+        EXPECT_FALSE(core(1).topology()->ring->decides_as_one());
+        EXPECT_EQ(call(1, command), sorted);
+        EXPECT_TRUE(core(1).topology()->ring->decides_as_one());
+    }
+}
+
+/// The parameter says whether the keys are linearizable. One node coordinates or leads all of them.
+class FailedClusterReads : public ClusterWalks, public testing::WithParamInterface<bool> {
+  protected:
+    FailedClusterReads()
+        : ClusterWalks(
+              {"--cluster-coordinators", "one", "--cluster-linearizable", GetParam() ? "yes" : "no"}) {}
+    void SetUp() override { form(3); }
+
+    unsigned coordinator() {
+        const NodeId id = shown_owner(*core(0).topology(), core(0), shard_of(slot_));
+        unsigned machine = 0;
+        while (cluster_.machine(machine).id != id) ++machine;
+        return machine;
+    }
+    bool copies_are_equal() {
+        for (ShardId shard = 0; shard < kShards; ++shard)
+            for (unsigned machine = 1; machine < 3; ++machine)
+                if (core(machine).forest.root(shard) != core(0).forest.root(shard)) return false;
+        return cluster_.is_quiet();
+    }
+    void await_equal_copies() {
+        ASSERT_TRUE(run_until([this] { return copies_are_equal(); }));
+    }
+    /// Writes all keys again, so that no cache has them, and moves them to disk on every node.
+    void fill() {
+        ASSERT_TRUE(run_until([this] { return call(0, "MSET {a}table 1 {b}table 1") == "+OK\r\n"; }));
+        await_equal_copies();
+        for (unsigned machine = 0; machine < 3; ++machine) ASSERT_TRUE(store(machine).merge_all(true));
+        ASSERT_EQ(call(0, "SET {a}log 1"), "+OK\r\n");
+        await_equal_copies();
+        for (unsigned machine = 0; machine < 3; ++machine) unload_to_log(store(machine), "{a}log");
+    }
+    /// Calls `walk` with the coordinator's n-th read failing, for every n. It returns false after an error.
+    void for_each_read(const std::function<bool(unsigned coordinator)>& walk) {
+        for (uint64_t n = 1; n < 50; ++n) {
+            SCOPED_TRACE(n);
+            ASSERT_NO_FATAL_FAILURE(fill());
+            const unsigned machine = coordinator();
+            const FailingRead read(disk(machine), n);
+            const bool is_done = walk(machine);
+            if (read.has_failed()) continue;
+            EXPECT_TRUE(is_done);
+            EXPECT_GT(n, 1U);
+            return;
+        }
+        FAIL() << "the reads don't end";
+    }
+    static bool lists(const std::string& reply, const Names& names) {
+        if (reply.starts_with('-') || reply.contains("\n-")) return false;
+        EXPECT_EQ(tagged_names(reply), names) << reply;
+        return true;
+    }
+
+    const SlotId slot_ = key_slot("a");
+    const Names all_{"{a}table", "{a}log", "{b}table"};
+};
+
+TEST_P(FailedClusterReads, WalksAreWholeOrFail) {
+    for (const char* const command : {"KEYS *", "MULTI\r\nKEYS *\r\nEXEC"})
+        for_each_read([&](unsigned) { return lists(call(1, command), all_); });
+    for_each_read([&](unsigned) { return lists(scan(1), all_); });
+    for_each_read([&](unsigned machine) {
+        return lists(call(machine, fmt::format("CLUSTER GETKEYSINSLOT {} 9", slot_)), {"{a}table", "{a}log"});
+    });
+    for_each_read([&](unsigned) {
+        const std::string reply = call(1, "RANDOMKEY");
+        EXPECT_NE(reply, "$-1\r\n");
+        return reply.starts_with('$');
+    });
+    for_each_read([&](unsigned machine) {
+        const GroupCopy copy{store(machine), core(machine), core(machine).topology()->ring, [] { FAIL(); }};
+        const auto keys = list_slot_keys(copy, slot_, kAllLeaves);
+        EXPECT_TRUE(!keys || keys->size() == (GetParam() ? 2U : 0U));
+        return keys.has_value();
+    });
+    for (const char* const command : {"FLUSHALL", "EVAL \"return redis.call('FLUSHDB')\" 0"})
+        for_each_read([&](unsigned machine) {
+            const bool is_done = call(1, command) == "+OK\r\n";
+            disk(machine).clear_faults();
+            await_equal_copies();
+            EXPECT_EQ(call(1, "DBSIZE") == ":0\r\n", is_done) << command;
+            return is_done;
+        });
+}
+
+TEST_P(FailedClusterReads, AReplicaCatchesUpThroughAFailedRead) {
+    for_each_read([&](unsigned machine) {
+        // Only anti-entropy or a state transfer can restore the keys of a lost table.
+        const unsigned replica = (machine + 1) % 3;
+        const uint64_t table = store(replica).table_reader(shard_of(slot_))->id();
+        cluster_.crash(replica);
+        EXPECT_TRUE(disk(replica).remove("/data/" + table_file_name(table)));
+        EXPECT_TRUE(cluster_.start(replica));
+        cluster_.run_for(kS);
+        EXPECT_TRUE(run_until([&] { return !store(replica).is_table_damaged(shard_of(slot_)); }));
+        await_equal_copies();
+        return lists(call(replica, fmt::format("CLUSTER GETKEYSINSLOT {} 9", slot_)), {"{a}table", "{a}log"});
+    });
+}
+
+TEST_P(FailedClusterReads, AWalkOverADamagedBlockFailsUntilItIsRepaired) {
+    fill();
+    const unsigned machine = coordinator();
+    disk(machine).flip_bit("/data/" + table_file_name(store(machine).table_reader(shard_of(slot_))->id()), 80,
+                           0);
+    EXPECT_THAT(call(1, "KEYS *"), testing::StartsWith("-CORRUPT"));
+    EXPECT_TRUE(run_until([&] { return lists(call(1, "KEYS *"), all_); }));
+}
+
+INSTANTIATE_TEST_SUITE_P(Levels, FailedClusterReads, testing::Bool());
+
+}  // namespace
+}  // namespace torc
