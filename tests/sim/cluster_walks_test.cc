@@ -102,6 +102,24 @@ TEST_F(ClusterWalks, SortAcrossSlotsWorksWhereEveryNodeHasEveryKey) {
     }
 }
 
+TEST_F(ClusterWalks, ALargeFlushGoesInStepsAndBeforeTheClientsNextWrite) {
+    form(2);
+    for (int tag = 0; tag < 64; ++tag)
+        call(0,
+             fmt::format("EVAL \"for i = 1, 200 do redis.call('SET', KEYS[1] .. i, 1) end\" 1 {{{}}}", tag));
+    const auto count_keys = [this] {
+        int64_t keys = 0;
+        for (ShardId shard = 0; shard < kShards; ++shard) keys += core(0).cells[shard].by_db.keys(0);
+        return keys;
+    };
+    const int64_t all = count_keys();
+    const Reply reply = send(0, 1, "FLUSHALL\r\nSET later 1");
+    for (int us = 0; us < 100'000 && count_keys() == all; ++us) cluster_.run_for(1);
+    EXPECT_GT(count_keys(), all / 2);
+    EXPECT_TRUE(run_until([&] { return *reply == "+OK\r\n+OK\r\n"; })) << *reply;
+    EXPECT_EQ(count_keys(), 1);
+}
+
 /// The parameter says whether the keys are linearizable. One node coordinates or leads all of them.
 class FailedClusterReads : public ClusterWalks, public testing::WithParamInterface<bool> {
   protected:

@@ -112,13 +112,36 @@ std::shared_ptr<Gather> Forwarder::begin_gather(ClientCore& client, GatherKind k
     return gather;
 }
 
-void Forwarder::send_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
-                          ForwardedRequest&& request) {
+void Forwarder::bind_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
+                          ForwardedRequest& request) const {
     bind_to_client(client, request);
     client.cluster.forwards_astray = true;
     request.done = [gather, part, origin = client.replies](std::string_view reply) {
         if (ClientCore* const sender = origin->client()) sender->cluster.end_forward();
         gather->part(part, reply);
+    };
+}
+
+void Forwarder::send_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
+                          ForwardedRequest&& request) {
+    bind_part(client, gather, part, request);
+    send(std::move(request));
+}
+
+void Forwarder::send_parts(ClientCore& client, const std::shared_ptr<Gather>& gather,
+                           std::deque<ForwardedRequest> parts, size_t window) {
+    for (ForwardedRequest& part : parts) bind_part(client, gather, gather->expect(), part);
+    const auto unsent = std::make_shared<std::deque<ForwardedRequest>>(std::move(parts));
+    for (size_t sent = 0; sent < window && !unsent->empty(); ++sent) send_next_part(unsent);
+}
+
+void Forwarder::send_next_part(const std::shared_ptr<std::deque<ForwardedRequest>>& unsent) {
+    ForwardedRequest request = std::move(unsent->front());
+    unsent->pop_front();
+    request.done = [this, unsent, done = std::move(request.done)](std::string_view reply) {
+        done(reply);
+        for (; reply.starts_with('-') && !unsent->empty(); unsent->pop_front()) unsent->front().done(reply);
+        if (!unsent->empty()) send_next_part(unsent);
     };
     send(std::move(request));
 }

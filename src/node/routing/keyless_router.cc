@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <map>
 #include <utility>
@@ -32,6 +33,15 @@ ForwardedRequest read_request(Args words, ShardId shard, NodeId node) {
 Routed refuse_without_replica(const RouteInput& in, ShardId shard) {
     return in.refuse(fmt::format("NOREPLICAS no replica of slots {}-{} is up", shard * kSlotsPerShard,
                                  (shard + 1) * kSlotsPerShard - 1));
+}
+
+/// How many shards a flush clears at a time. A node runs all the parts that have reached it before it turns
+/// to its clients again. The sizes of this node's shards stand for those of all.
+size_t flush_window(const PeerLayer& peers) {
+    constexpr size_t kKeysInFlight = 4096, kWindowOfSpare = 16;
+    const size_t owned = peers.plans.ring().owned(peers.cluster.self).count();
+    if (owned == 0) return kWindowOfSpare;
+    return std::max<size_t>(kKeysInFlight * owned / (peers.local.store().db_size(0) + 1), 1);
 }
 
 }  // namespace
@@ -77,17 +87,17 @@ Routed KeylessRouter::flush_all_shards(const RouteInput& in) {
     if (!in.client.cluster.reads.empty()) return in.wait_for_replies();
     for (ShardId shard = 0; shard < kShards; ++shard)
         if (peers_.plans.plan(shard).usable_owners() == 0) return refuse_without_replica(in, shard);
-    const auto gather = forwarder_.begin_gather(in.client, in.spec().gather);
-    for (unsigned shard = 0; shard < kShards; ++shard) (void)gather->expect();
+    std::deque<ForwardedRequest> parts;
     for (unsigned shard = 0; shard < kShards; ++shard) {
-        ForwardedRequest part;
+        ForwardedRequest& part = parts.emplace_back();
         std::string which = std::to_string(shard);
         if ((in.spec().flags & kOtherDb) != 0) which += kAllDatabases;
         part.commands.add({"flushshard", which});
         part.write = part.resendable = true;
         part.shard = static_cast<ShardId>(shard);
-        forwarder_.send_part(in.client, gather, shard, std::move(part));
     }
+    forwarder_.send_parts(in.client, forwarder_.begin_gather(in.client, in.spec().gather), std::move(parts),
+                          flush_window(peers_));
     return Routed::elsewhere;
 }
 
