@@ -82,6 +82,23 @@ TEST_F(ClusterWalks, AShardedRingRefusesWhatNoCopyCanAnswer) {
     EXPECT_THAT(call(0, "FLUSHALL"), testing::StartsWith("-NOREPLICAS no replica"));
 }
 
+TEST_F(ClusterWalks, KeysOfOtherNodesStayUntilTheCommandHasRun) {
+    form(4);
+    std::string adds = "PING", sources;
+    for (int i = 0; i < 300; ++i) {
+        adds += fmt::format("\r\nSADD set{0} {0}", i);
+        sources += fmt::format(" set{}", i);
+    }
+    call(0, adds);
+    EXPECT_THAT(call(0, "SUNION" + sources), testing::StartsWith("*300\r\n"));
+    EXPECT_EQ(call(1, "SUNIONSTORE all" + sources), ":300\r\n");
+    EXPECT_TRUE(run_until([this] {
+        uint64_t copies = 0;
+        for (unsigned machine = 0; machine < 4; ++machine) copies += store(machine).db_size(0);
+        return copies == uint64_t{301} * 3;
+    }));
+}
+
 TEST_F(ClusterWalks, SortAcrossSlotsWorksWhereEveryNodeHasEveryKey) {
     form(3);
     const std::string sorted = add_sorted_names("");

@@ -7,7 +7,8 @@
 namespace torc {
 
 bool MergeGuard::keeps(std::string_view name, std::string_view cell) const {
-    if (!refuses(name) || !CellView::of_valid(cell).exists()) return false;
+    if (!CellView::of_valid(cell).exists()) return false;
+    if (!refuses(name)) return pinned_.is_pinned(name);
     const ShardId shard = shard_of(key_slot(name));
     return ring_->owns(self_, shard) || ring_->will_own(self_, shard);
 }

@@ -20,10 +20,13 @@ inline constexpr std::string_view kLinearizableIsNotMerged = "ERR a linearizable
 class MergeGuard {
   public:
     explicit MergeGuard(const ClusterCore& cluster)
-        : self_(cluster.self), newest_(cluster.topology()), ring_(newest_->ring.get()) {}
+        : pinned_(cluster.pinned_copies),
+          self_(cluster.self),
+          newest_(cluster.topology()),
+          ring_(newest_->ring.get()) {}
     /// Takes no mutex while `known`, the thread's own topology, is the newest.
     MergeGuard(const ClusterCore& cluster, const Topology& known)
-        : self_(cluster.self), ring_(known.ring.get()) {
+        : pinned_(cluster.pinned_copies), self_(cluster.self), ring_(known.ring.get()) {
         if (__builtin_expect(known.version == cluster.topology_version(), 1)) return;
         newest_ = cluster.topology();
         ring_ = newest_->ring.get();
@@ -32,10 +35,12 @@ class MergeGuard {
     bool refuses(std::string_view name) const { return is_linearizable_cell(*ring_, name); }
     /// A cell written before this cluster time may be of a key that was deleted without a tombstone since.
     int64_t released_ms() const { return ring_->state().released_ms; }
-    /// True if no purge or handoff may drop the cell: it is a live key in this node's copy of a group.
+    /// True if no purge or handoff may drop the cell: it is a live key in this node's copy of a group, or one
+    /// that a waiting command has fetched.
     bool keeps(std::string_view name, std::string_view cell) const;
 
   private:
+    const PinnedCopies& pinned_;
     NodeId self_;
     std::shared_ptr<const Topology> newest_;
     const RingTable* ring_;

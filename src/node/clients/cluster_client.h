@@ -15,6 +15,7 @@
 #include "cluster/wire/shard_set.h"
 #include "bus/bus_message.h"
 #include "consensus/position.h"
+#include "keyspace/cluster_state/pinned_copies.h"
 #include "node/clients/request_policy.h"
 
 namespace torc {
@@ -128,6 +129,7 @@ struct ClusterClient {
     std::vector<ShardId> reads;         // whose replies wait for other replicas' digests
     std::shared_ptr<WriteAcks> writes;  // of the last write, as far as it ran here; null: it didn't
     std::shared_ptr<const ShardSet> walked_shards;  // as in RunningCommand
+    std::unique_ptr<CopyPins> pins;                 // of the keys that the command reads from other shards
     std::vector<NodeId> wrote_at;       // where else the last write ran
     std::vector<NodeId> sessions_at;    // nodes that run commands for this connection
     std::shared_ptr<LinearizableClient> linearizable;  // null until it uses a linearizable key
@@ -138,7 +140,10 @@ struct ClusterClient {
     bool watch_lost = false;  // who watches can't tell any more: EXEC has to fail
     bool must_watch = false;  // the running EXEC: refused where no key is watched (a session's own end)
 
-    void end_command() { joined = caught_up = needs_all_slots = switch_timed_out = was_damaged = false; }
+    void end_command() {
+        joined = caught_up = needs_all_slots = switch_timed_out = was_damaged = false;
+        pins = nullptr;
+    }
     /// May a command run, or be sent, before every forward has been answered? It would overtake none.
     bool may_follow(bool write, uint64_t topology) const {
         if (forwards == 0) return true;

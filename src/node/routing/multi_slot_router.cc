@@ -72,6 +72,10 @@ Routed MultiSlotRouter::read_other_shards(const RouteInput& in, std::span<const 
         const bool is_read = std::ranges::find(state.joined_shards, shard) != state.joined_shards.end();
         if (shard == leading || is_read || peers_.plans.trusts_own_copy(shard)) continue;
         if (terms.level == Consistency::one && peers_.plans.plan(shard).self_owns()) continue;
+        if (state.pins == nullptr) {
+            state.pins = std::make_unique<CopyPins>(peers_.cluster.pinned_copies);
+            rules_.for_each_cell_name(in, [&](std::string_view name) { state.pins->add(name); });
+        }
         state.joined_shards.push_back(shard);
         state.joined = false;
         return keys_.read_replicas(in, shard, terms, false);
