@@ -75,6 +75,8 @@ class BusDialer {
     /// Control lane only: dials an address whose node isn't known yet (a seed, CLUSTER MEET), once. The link
     /// comes up with its peer's id, or doesn't.
     virtual void dial(const Endpoint& bus) = 0;
+    /// True once a dialled address has turned out to be this node's own.
+    virtual bool has_dialled_itself() const { return false; }
 };
 
 /// Who this node is to its peers, as the handshake says and proves it.

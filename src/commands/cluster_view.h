@@ -87,6 +87,7 @@ struct ClusterPicture {
     std::vector<ClusterNode> nodes;    // this one too; each once
     std::vector<ClusterRange> ranges;  // in slot order; without a ring none, else all slots
     std::optional<ClusterMove> move;
+    int64_t clock_skew_ms = 0;          // the median of the machines' clocks minus the cluster time
     NodeId primary = 0;                 // for Sentinel clients (control/primary_choice.h); 0: no ring
     bool may_be_named_primary = false;  // this node, by its own Sentinel or another
     /// Shards whose consensus group has no leader that this node can reach (control/levels/leader_reach.h).
@@ -191,9 +192,14 @@ class ClusterView {
     virtual std::optional<size_t> publish_after_commit(ClientState& from, ChannelKind kind, std::string_view channel,
                                                        std::string_view message) = 0;
 
-    /// Founds a cluster on a node that waits for its seeds. Refused if this node or a peer has one, and without
-    /// `force` also while a seed is down.
-    virtual Result<void> create(bool force) = 0;
+    /// Founds a cluster on a node that waits for its seeds. Refused if this node or a peer has one, and
+    /// without `force` also while a seed is down. Returns a number, whose outcome ends Block::Kind::founding
+    /// waits.
+    virtual Result<uint64_t> create(bool force) = 0;
+    /// Nothing while the peers are being asked. The message of an error is a sentence without a code.
+    virtual std::optional<Result<void>> founding_outcome(uint64_t number) const = 0;
+    /// Steps the cluster time to the median of the machines' clocks.
+    virtual Result<void> sync_clock() = 0;
     /// Calls a node and joins its cluster, or lets it join ours.
     virtual Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) = 0;
     /// Takes a node out of the ring and the gossip. Refused while it owns shards and hasn't been drained.

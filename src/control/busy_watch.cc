@@ -29,7 +29,7 @@ void BusyWatch::on_tick(Membership::Now now, bool is_slow) {
 }
 
 void BusyWatch::extend(NodeId peer, Membership::Now now, bool is_busy) {
-    const int64_t cluster_ms = cluster_.cluster_ms(now.wall_ms);
+    const int64_t cluster_ms = now.wall_ms;
     Extension& extension = extensions_[peer];
     // After a gap, commands with an earlier deadline may have been given up.
     if (now.monotonic_ms + kPromiseMarginMs >= extension.until_ms) extension.since_ms = cluster_ms;

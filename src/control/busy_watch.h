@@ -22,7 +22,8 @@ class BusyWatch {
   public:
     explicit BusyWatch(ClusterCore& cluster) : cluster_(cluster) {}
 
-    /// Every 25 ms. `is_slow`: this node delays commands for another reason than a busy thread.
+    /// Every 25 ms, with the cluster time as the wall clock.
+    /// `is_slow`: this node delays commands for another reason than a busy thread.
     void on_tick(Membership::Now now, bool is_slow);
     /// A malformed message is ignored.
     void on_message(NodeId from, std::string_view payload, Membership::Now now);

@@ -104,7 +104,7 @@ void ControlPlane::refresh_snapshot() {
     const auto topology = cluster_.topology();
     const RingTable& ring = *topology->ring;
     const RingState& state = ring.state();
-    const Membership::Now at = now();
+    const Membership::Now at = cluster_now();
     const auto wall = [&](int64_t monotonic_ms) {
         return monotonic_ms == 0 ? 0 : at.wall_ms - (at.monotonic_ms - monotonic_ms);
     };
@@ -118,6 +118,7 @@ void ControlPlane::refresh_snapshot() {
     picture.self = settings_.self.id;
     picture.cluster_id = state.cluster_id;
     picture.epoch = state.epoch;
+    picture.clock_skew_ms = clock_sync_.skew_ms();
     picture.replication_factor =
         state.cluster_id != 0 ? state.replication_factor : settings_.replication_factor;
     picture.coordinators = state.coordinators;

@@ -62,7 +62,7 @@ bool is_doubted(const RingTable& before, const RingTable& after, ShardId shard, 
 
 }  // namespace
 
-ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, const Clock& clock, Settings settings)
+ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, NodeClock& clock, Settings settings)
     : cluster_(cluster),
       disk_(disk),
       clock_(clock),
@@ -78,7 +78,7 @@ ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, const Clock& clock,
 ControlPlane::~ControlPlane() = default;
 
 Membership::Now ControlPlane::now() const {
-    return {clock_.monotonic_ns() / 1'000'000, clock_.wall_ms()};
+    return {clock_.monotonic_ns() / 1'000'000, clock_.machine().wall_ms()};
 }
 
 Result<void> ControlPlane::open() {
@@ -121,7 +121,7 @@ void ControlPlane::start(BusDialer& dialer, WorkerHost&) {
 
 void ControlPlane::begin() {
     begun_ = true;
-    if (agreement_.ring().cluster_id == 0 && settings_.seeds.empty()) found_cluster();
+    if (agreement_.ring().cluster_id == 0 && settings_.seeds.empty()) (void)found_cluster();
     on_ring_adopted();
     // Before anything is said: facts without unsettled shards would make others leave deciding to this node.
     refresh_facts();
@@ -146,6 +146,8 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     if (payload.starts_with(static_cast<char>(kDatabasesEnabled)))
         database_gate_.on_announcement(link.peer());
     if (sentinel_ports_.on_frame(link.peer(), payload)) return;
+    if (payload.starts_with(static_cast<char>(kClock)))
+        return on_clock_message(link.peer(), payload.substr(1));
     if (payload.empty() || !begun_) return;
     ClusterCounters::add(cluster_.counters.frames_received);
     ClusterCounters::add(cluster_.counters.bytes_received, payload.size());
@@ -158,6 +160,7 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     }
     if (what == kAgreement) agreement_.on_message(link.peer(), body, now().monotonic_ms);
     if (what == kRequest) on_request(link.peer(), body);
+    if (what == kFounding) election_.on_message(link.peer(), body, agreement_.ring().cluster_id != 0);
     if (what == kStepReport) step_reports_.on_message(agreement_.ring(), link.peer(), body);
     if (what == kJoinRefusal) on_join_refusal(link.peer(), body);
     if (what == kTakeOver) take_over_.on_message(link.peer(), body, now().monotonic_ms);
@@ -181,14 +184,17 @@ void ControlPlane::on_tick() {
     run_submitted();
     switch_if_wanted();
     if (cluster_.heard_doubt_of() >= membership_->self().incarnation) refute(cluster_.heard_doubt_of());
-    membership_->on_tick(now());
+    const Membership::Now at = now();
+    membership_->on_tick(at);
+    tick_clock(at);
+    tick_election();
     agreement_.on_tick(now().monotonic_ms);
     readiness_.note_shards(cluster_.topology()->ring->owned(settings_.self.id), cluster_.taken_shards());
     take_over_.on_tick(now().monotonic_ms);
     step_down_.on_tick(now().monotonic_ms);
     // A command that was forwarded here as a switch of levels began waits for the end of that switch.
     const bool is_switching = cluster_.topology()->ring->state().level_switch.has_value();
-    busy_watch_.on_tick(now(), step_down_.is_relaying() || is_switching);
+    busy_watch_.on_tick(cluster_now(), step_down_.is_relaying() || is_switching);
     refresh_facts();
     const int64_t ms = now().monotonic_ms;
     keep_links();
@@ -248,6 +254,7 @@ void ControlPlane::pump() {
     }
     for (const Outgoing& out : membership_->take_outgoing()) send(out.to, kMembership, out.payload);
     for (const Outgoing& out : agreement_.take_outgoing()) send(out.to, kAgreement, out.payload);
+    for (const Outgoing& out : election_.take_outgoing()) send(out.to, kFounding, out.payload);
     for (const Outgoing& out : take_over_.take_outgoing()) send(out.to, kTakeOver, out.payload);
     for (const Outgoing& out : step_down_.take_outgoing()) send(out.to, kStepDown, out.payload);
     for (const Outgoing& out : busy_watch_.take_outgoing()) send(out.to, kBusyWatch, out.payload);
@@ -322,7 +329,6 @@ void ControlPlane::refresh_facts() {
         cluster_.set_incarnation(seen_incarnation_);
     }
     cluster_.distrust_after_pauses(counters().pauses.load(), agreement_.ring().members.size());
-    cluster_.set_clock_offset(membership_->cluster_clock_offset_ms());
     MemberFacts facts = membership_->self();
     // What is unsettled goes by the ring last adopted; another may have been agreed on this moment.
     std::string unsettled = cluster_.unsettled_bits();

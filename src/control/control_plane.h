@@ -6,7 +6,7 @@
 //
 // Control frames: u8 what, then the core's payload:
 //   1 membership   2 agreement   3 request: u8 kind (RequestKind), a ring member, u64 node   4 take over
-//   5 step down    6 busy
+//   5 step down    6 busy   30 the cluster time   31 the election of a founder
 //   8 the sender's Sentinel port
 //   9 databases are enabled
 //   10 step report (control/levels/step_reports.h)
@@ -33,7 +33,9 @@
 #include "cluster/paxos/cluster_file.h"
 #include "cluster/paxos/ring_agreement.h"
 #include "control/busy_watch.h"
+#include "control/clock_sync.h"
 #include "control/database_gate.h"
+#include "control/founder_election.h"
 #include "control/levels/admission_terms.h"
 #include "control/levels/leader_reach.h"
 #include "control/levels/level_switcher.h"
@@ -74,7 +76,7 @@ class ControlPlane final : public BusControl, public BusUser {
         std::shared_ptr<LevelHost> level_host;  // required
     };
 
-    ControlPlane(ClusterCore& cluster, Disk& disk, const Clock& clock, Settings settings);
+    ControlPlane(ClusterCore& cluster, Disk& disk, NodeClock& clock, Settings settings);
     ~ControlPlane() override;
 
     /// Reads what the directory knows of ring and members. Before anything else.
@@ -98,7 +100,12 @@ class ControlPlane final : public BusControl, public BusUser {
     // ---- any thread: what operators and commands ask for; done at the next tick
     void meet(const Endpoint& bus);
     /// Founds a cluster, unless one is known; without `force` only while all seeds are up.
-    void create(bool force);
+    /// Returns the number for founding_outcome().
+    uint64_t create(bool force);
+    std::optional<Result<void>> founding_outcome(uint64_t number) const { return election_.outcome(number); }
+    /// Steps the cluster time to the median of the machines' clocks.
+    void sync_clock();
+    bool has_cluster_time() const { return clock_sync_.is_set(); }
     void drain();
     /// Hands all shards over. The control thread calls `stop` when nothing is in flight, or after the
     /// timeout.
@@ -131,6 +138,7 @@ class ControlPlane final : public BusControl, public BusUser {
         int64_t dialled_ms = 0, accepted_ms = 0;  // wall clock, when they came up
         BusLink* any() const { return dialled != nullptr ? dialled : accepted; }
     };
+    static constexpr uint8_t kClock = 30, kFounding = 31;
     /// CLUSTER MEET, under way.
     struct Meeting {
         Endpoint bus;
@@ -138,7 +146,11 @@ class ControlPlane final : public BusControl, public BusUser {
         int64_t next_ms = 0, until_ms = 0;
     };
 
-    Membership::Now now() const;
+    Membership::Now now() const;  // with the machine's wall clock
+    Membership::Now cluster_now() const { return {clock_.monotonic_ns() / 1'000'000, clock_.wall_ms()}; }
+    void tick_clock(Membership::Now at);
+    void on_clock_message(NodeId from, std::string_view payload);
+    void send_clock_messages();
     void run_submitted();
     void submit(std::function<void()> task);
     void send(NodeId to, uint8_t what, std::string_view payload);
@@ -157,7 +169,9 @@ class ControlPlane final : public BusControl, public BusUser {
     bool was_given_up(const RingState& ring) const;
     void on_member_event(const MembershipEvent& event);
     void begin();
-    void found_cluster();
+    Result<void> found_cluster();
+    void tick_election();
+    FounderElection::Peers election_peers() const;
     std::string obstacle_to_founding(bool force) const;
     void learn_own_host(const BusLink& link);
     void refresh_facts();
@@ -196,10 +210,13 @@ class ControlPlane final : public BusControl, public BusUser {
 
     ClusterCore& cluster_;
     Disk& disk_;
-    const Clock& clock_;
+    NodeClock& clock_;
     Settings settings_;
     RingFile ring_file_;
     RingAgreement agreement_;
+    ClockSync clock_sync_{clock_, settings_.self.id};
+    FounderElection election_{settings_.self.id};
+    std::atomic<uint64_t> founding_attempts_{0};
     std::unique_ptr<Membership> membership_;
     TakeOver take_over_;
     StepDown step_down_{cluster_, *settings_.level_host, [this](NodeId peer) { return link_version(peer); }};

@@ -6,12 +6,16 @@
 
 namespace torc {
 
-void ControlPlane::found_cluster() {
+Result<void> ControlPlane::found_cluster() {
     const auto founded = agreement_.found(settings_.self, settings_.replication_factor,
                                           settings_.coordinators, settings_.is_linearizable);
-    if (!founded) return log_warning("The ring can't be created: {}", founded.error().message);
+    if (!founded) {
+        log_warning("The ring can't be created: {}", founded.error().message);
+        return fail(founded.error());
+    }
     log_notice("Founded cluster {:016x} with replication factor {}{}", agreement_.ring().cluster_id,
                settings_.replication_factor, settings_.is_linearizable ? "; all keys are linearizable" : "");
+    return {};
 }
 
 /// Why founding now might make a second cluster; empty if nothing suggests that.
@@ -34,16 +38,38 @@ std::string ControlPlane::obstacle_to_founding(bool force) const {
         answering + 1, settings_.seeds.size());
 }
 
-void ControlPlane::create(bool force) {
-    submit([this, force] {
-        if (std::string obstacle = obstacle_to_founding(force); !obstacle.empty())
-            return note(std::move(obstacle));
-        found_cluster();
-        on_ring_adopted();
-        refresh_facts();
-        // Peers are told at once, so that they refuse the same command.
-        for (const auto& [peer, links] : links_) membership_->on_contact(peer, now());
-    });
+uint64_t ControlPlane::create(bool force) {
+    const uint64_t number = ++founding_attempts_;
+    submit([this, number, force] { election_.begin(number, force, now().monotonic_ms); });
+    return number;
+}
+
+FounderElection::Peers ControlPlane::election_peers() const {
+    FounderElection::Peers peers;
+    size_t linked = 0;
+    for (const auto& [id, links] : links_) {
+        const Member* const member = membership_->find(id);
+        if (member != nullptr && member->liveness >= Liveness::down) continue;
+        ++linked;
+        if (link_version(id) >= FounderElection::kSinceBusVersion) peers.up.insert(id);
+    }
+    // The majority matters for two nodes that list only each other.
+    const size_t seeds = settings_.seeds.size(), nodes = seeds + (dialer_->has_dialled_itself() ? 0 : 1);
+    peers.are_enough = linked + 1 >= seeds && 2 * (linked + 1) > nodes;
+    return peers;
+}
+
+void ControlPlane::tick_election() {
+    if (!election_.is_running()) return;
+    if (std::string obstacle = obstacle_to_founding(true); !obstacle.empty())
+        return election_.end(fail(ErrorKind::refused, std::move(obstacle)));
+    if (!election_.on_tick(election_peers(), now().monotonic_ms)) return;
+    Result<void> founded = found_cluster();
+    on_ring_adopted();
+    refresh_facts();
+    for (const auto& [peer, links] : links_) membership_->on_contact(peer, now());
+    pump();  // publishes the ring before the client gets its reply
+    election_.end(std::move(founded));
 }
 
 }  // namespace torc

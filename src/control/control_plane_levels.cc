@@ -24,7 +24,7 @@ void ControlPlane::tend_levels() {
         for (const Outgoing& out : step_reports_.take_outgoing(ring, now_ms))
             send(out.to, kStepReport, out.payload);
     if (!step) return;
-    step->now_ms = cluster_.cluster_ms(clock_.wall_ms());
+    step->now_ms = clock_.wall_ms();
     wish_ = agreement_.propose(*step, now_ms);
 }
 

@@ -37,6 +37,8 @@ void ControlPlane::on_link_up(BusLink& link) {
     (link.dialled() ? peer.dialled_ms : peer.accepted_ms) = clock_.wall_ms();
     learn_own_host(link);
     database_gate_.on_link_up(link.peer(), link.version());
+    clock_sync_.on_link_up(link.peer(), link.version());
+    send_clock_messages();
     if (!begun_) return;
     membership_->on_contact(link.peer(), now());
     const auto meeting = std::ranges::find_if(meetings_, [&](const Meeting& m) {
@@ -57,6 +59,7 @@ void ControlPlane::on_link_down(BusLink& link) {
     if (at->second.accepted == &link) at->second.accepted = nullptr;
     if (at->second.any() != nullptr) return;
     links_.erase(at);
+    clock_sync_.on_peer_lost(link.peer());
     // Sentinel clients lose their connections to a killed node at this same moment, and ask about it at once.
     if (begun_ && settings_.sentinel_port != 0) refresh_snapshot();
 }

@@ -29,6 +29,8 @@ bool has_expired(const Record& record, int64_t now_ms) {
 void Store::Impl::note_expiry(Shard& shard, DbId db, SlotId slot, uint64_t hash, int64_t at_ms) {
     if (at_ms > ExpiryWheel::kMaxTime) return;
     if (shard.wheel == nullptr) shard.wheel = std::make_unique<ExpiryWheel>(clock.wall_ms());
+    if (shard.wheel->is_past(at_ms) && shard.wheel->is_past(clock.wall_ms()))
+        shard.wheel->rewind(clock.wall_ms());
     const size_t before = shard.wheel->size();
     shard.wheel->add(ExpiryWheel::Ref::of(db, slot, hash, at_ms));
     if (shard.wheel->size() % kSweepEvery == 0) sweep_wheel(shard);
@@ -110,7 +112,8 @@ void Store::Impl::note_due_cold(std::vector<DueCold>& due) {
 bool Store::cold_expiries_wait(int64_t now_ms) const {
     const size_t count = impl_->due_cold_count.load(std::memory_order_relaxed);
     return count >= kWorthReading || impl_->table_expiries_wait(now_ms) ||
-           (count != 0 && now_ms - impl_->due_cold_since_ms.load(std::memory_order_relaxed) >= kColdExpiryDelayMs);
+           (count != 0 && std::abs(now_ms - impl_->due_cold_since_ms.load(std::memory_order_relaxed)) >=
+                              kColdExpiryDelayMs);
 }
 
 unsigned Store::expire_cold(int64_t now_ms, const OnExpired& on_expired) {

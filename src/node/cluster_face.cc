@@ -148,12 +148,26 @@ std::optional<size_t> ClusterFace::publish_after_commit(ClientState& from, Chann
 
 // ---- what an operator may ask for
 
-Result<void> ClusterFace::create(bool force) {
+Result<uint64_t> ClusterFace::create(bool force) {
     const auto seen = node_.control->snapshot();
     if (seen == nullptr) return fail(ErrorKind::refused, "ERR This node is still starting");
     const std::string& obstacle = force ? seen->obstacle_to_forced_founding : seen->obstacle_to_founding;
     if (!obstacle.empty()) return fail(ErrorKind::refused, "ERR " + obstacle);
-    node_.control->create(force);
+    return node_.control->create(force);
+}
+
+std::optional<Result<void>> ClusterFace::founding_outcome(uint64_t number) const {
+    return node_.control->founding_outcome(number);
+}
+
+Result<void> ClusterFace::sync_clock() {
+    const std::vector<ClusterNode> nodes = picture().nodes;
+    const auto known = std::ranges::count_if(nodes, [](const ClusterNode& node) {
+        return node.in_ring && node.liveness == Liveness::alive && node.clock_offset_ms;
+    });
+    if (2 * known <= std::ranges::count_if(nodes, &ClusterNode::in_ring) || ring().member(self()) == nullptr)
+        return fail(ErrorKind::refused, "ERR Only a member that reaches a majority can set the cluster time");
+    node_.control->sync_clock();
     return {};
 }
 

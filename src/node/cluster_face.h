@@ -27,7 +27,9 @@ class ClusterFace final : public ClusterView {
     std::optional<size_t> publish_after_commit(ClientState& from, ChannelKind kind, std::string_view channel,
                                                std::string_view message) override;
 
-    Result<void> create(bool force) override;
+    Result<uint64_t> create(bool force) override;
+    std::optional<Result<void>> founding_outcome(uint64_t number) const override;
+    Result<void> sync_clock() override;
     Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) override;
     Result<void> forget(NodeId node) override;
     Result<void> drain() override;

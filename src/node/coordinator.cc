@@ -62,7 +62,7 @@ void Coordinator::stop() {
 
 void Coordinator::read_clocks() {
     peers_.clock.advance();
-    worker_.now_ms = peers_.cluster.cluster_ms(worker_.node.environment.clock.wall_ms());
+    worker_.read_clock();
 }
 
 void Coordinator::begin_turn() {

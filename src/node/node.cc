@@ -87,6 +87,10 @@ void Node::on_maintenance_wanted(std::function<void()> wanted) {
 
 int64_t Node::maintenance_step() {
     if (loading()) return StoreMaintenance::kIdleWaitUs;
+    if (core_->cluster != nullptr) {
+        keep_required_log();
+        if (core_->control->has_cluster_time()) parts_->clock_file->save_if_due();
+    }
     const bool saving = parts_->faces.backups().run_if_wanted();
     if (parts_->round_file != nullptr) parts_->round_file->step();
     return parts_->maintenance.step(saving);
@@ -126,6 +130,10 @@ void Node::shut_down_by_signal(std::string_view directive) {
                                          .now = has("now"),
                                          .force = has("force")};
     (void)parts_->faces.backups().request_shutdown(wish);
+}
+
+const Clock& Node::clock() const {
+    return core_->environment.clock;
 }
 
 BusControl* Node::bus_control() {

@@ -82,6 +82,8 @@ class Node {
 
     /// What the server runs on its control thread; null without a cluster.
     BusControl* bus_control();
+    /// The time that commands see.
+    const Clock& clock() const;
 
     Config& config();
     uint64_t connected_clients() const;
@@ -113,6 +115,12 @@ class Node {
     /// Turns the log on or off, as `appendonly` and `save` say now.
     Result<void> apply_log_setting();
     void start_maintenance();
+
+    // ---- node_required_log.cc
+    /// For a cluster node: once before the store opens, and again when the ring is known.
+    void require_log_at_start();
+    /// On the maintenance thread.
+    void keep_required_log();
 
     // ---- node_cluster.cc
     Result<void> open_cluster();

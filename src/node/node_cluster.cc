@@ -41,7 +41,7 @@ void remove_node_identity(Disk& disk, const std::string& directory) {
 
 Result<void> Node::open_cluster() {
     Config& config = core_->config;
-    const Environment& environment = core_->environment;
+    Environment& environment = core_->environment;
     const std::string directory = config.text("dir");
     if (!config.live.cluster_enabled.load()) {
         if (environment.disk.exists(directory + "/" + std::string(kNodeFileName)))
@@ -97,6 +97,7 @@ Result<void> Node::open_cluster() {
     for (const char* name : {"early-reaping", "tombstone-limit"}) config.on_change(name, note_reaping);
     (void)note_reaping();
     if (auto opened = core_->control->open(); !opened) return opened;
+    require_log_at_start();
     return check_policies_against_ring(*core_->cluster, config.text("cluster-linearizable") == "yes");
 }
 

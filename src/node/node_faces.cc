@@ -143,7 +143,7 @@ ServerFacts server_facts(const NodeCore& node) {
     const int64_t port = std::atoll(node.config.text("port").c_str());
     const int64_t tls_port = std::atoll(node.config.text("tls-port").c_str());
     facts.port = port != 0 ? port : tls_port;
-    facts.started_ms = node.started_ms.load();
+    facts.started_ms = node.environment.clock.wall_ms() - node.environment.clock.uptime_ms();
     facts.lru_clock = static_cast<uint32_t>(node.environment.clock.wall_ms() / 1000) & 0xffffff;
     if (port != 0) add_tcp_listener(facts, "tcp", port, node.config.text("bind"));
     if (const std::string socket = node.config.text("unixsocket"); !socket.empty()) {
@@ -330,6 +330,7 @@ TrafficFacts NodeFaces::traffic_facts(const Sums& now, int64_t now_ms) const {
 }
 
 void NodeFaces::update_rates(const Sums& now, int64_t now_ms) const {
+    rate_at_ms_ = std::min(rate_at_ms_, now_ms);  // the clock may have been set back
     if (now_ms - rate_at_ms_ < 1000) return;
     const double seconds = static_cast<double>(now_ms - rate_at_ms_) / 1000;
     rates_.commands_per_second =

@@ -49,7 +49,8 @@ class NodeLevelHost final : public LevelHost {
     }
 
     bool is_synced(Lsn lsn) const override {
-        if (!node_.store->log_enabled() || node_.store->log().synced_lsn() >= lsn) return true;
+        if (!node_.can_log_entries()) return false;
+        if (node_.store->log().synced_lsn() >= lsn) return true;
         node_.request_sync();  // the last sync may have come before these entries were written
         return false;
     }

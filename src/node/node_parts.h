@@ -8,6 +8,7 @@
 
 #include "base/repeated_warning.h"
 #include "base/resident_limit.h"
+#include "control/clock_file.h"
 #include "keyspace/cells/shard_tally.h"
 #include "node/cleanup/round_file.h"
 #include "node/core/node_core.h"
@@ -25,6 +26,7 @@ struct NodeParts {
                           [&core] { return core.store->defragment_step(copy_if_sparse); }},
                          core.environment.clock),
           faces(core, maintenance),
+          required_log_trouble(core.environment.clock),
           sync_trouble(core.environment.clock) {}
 
     StoreMaintenance maintenance;
@@ -35,9 +37,15 @@ struct NodeParts {
     // ---- made by Node::open(); null without a cluster
     std::unique_ptr<SharedFunctions> shared_functions;
     std::unique_ptr<CellTableHook> table_hook;
+    std::unique_ptr<ClockFile> clock_file;
     std::unique_ptr<RoundFile> round_file;
     std::unique_ptr<PromiseFile> promise_file;
     bool cluster_data_is_new = false;  // this start gave the directory its node id
+
+    // ---- used by Node::keep_required_log() alone
+    bool overrides_appendonly = false;
+    int64_t next_log_attempt_ns = 0;
+    RepeatedWarning required_log_trouble;
 
     // ---- used by Node::sync_step() alone
     RepeatedWarning sync_trouble;

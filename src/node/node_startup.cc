@@ -83,6 +83,12 @@ Result<void> open_users(UserTable& users, Config& config) {
 }  // namespace
 
 Result<void> Node::open() {
+    if (core_->config.live.cluster_enabled.load()) {
+        parts_->clock_file = std::make_unique<ClockFile>(core_->environment.disk, core_->environment.clock,
+                                                         core_->config.text("dir"));
+        parts_->clock_file->restore();
+        require_log_at_start();
+    }
     if (auto opened = open_store(); !opened) return opened;
     follow_configured_primary(core_->follow, core_->config);
     watch_settings();

@@ -75,9 +75,8 @@ bool WorkerCore::has_new_answers() const {
 
 void WorkerCore::begin_turn() {
     if (scripting != nullptr) return;  // a part of the turn under way
-    now_ms = node.environment.clock.wall_ms();
+    read_clock();
     if (__builtin_expect(coordinator != nullptr, 0)) {
-        now_ms = node.cluster->cluster_ms(now_ms);
         const LiveSettings& live = node.config.live;
         run.siblings.usual = static_cast<SiblingPolicy>(live.sibling_policy.load(std::memory_order_relaxed));
         run.siblings.usual_most = static_cast<size_t>(live.max_siblings.load(std::memory_order_relaxed));

@@ -29,7 +29,8 @@ class LoadHistory final : public LoadHistoryView {
 
     /// Is it time for the next sample?
     bool is_due(int64_t now_ms) const {
-        return last_ms_ == 0 || now_ms - last_ms_ >= (samples_.empty() ? kFirstMs : kEveryMs);
+        return last_ms_ == 0 || now_ms < last_ms_ ||
+               now_ms - last_ms_ >= (samples_.empty() ? kFirstMs : kEveryMs);
     }
     /// The first call only remembers what there was.
     void note(int64_t now_ms, const Figures& figures, const CommandStatsView& commands);

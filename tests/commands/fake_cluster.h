@@ -39,7 +39,12 @@ class FakeCluster final : public ClusterView {
     std::optional<size_t> publish_after_commit(ClientState&, ChannelKind, std::string_view, std::string_view) override {
         return std::nullopt;
     }
-    Result<void> create(bool force) override { return note(force ? "create by force" : "create"); }
+    Result<uint64_t> create(bool force) override {
+        if (const auto noted = note(force ? "create by force" : "create"); !noted) return fail(noted.error());
+        return 1;
+    }
+    std::optional<Result<void>> founding_outcome(uint64_t) const override { return Result<void>(); }
+    Result<void> sync_clock() override { return note("sync clock"); }
     Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) override {
         return note(fmt::format("meet {} {} {}", host, port, bus_port));
     }

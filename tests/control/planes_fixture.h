@@ -28,6 +28,7 @@ class Planes : public testing::Test {
     class Link;
     struct One {
         std::unique_ptr<SimDisk> disk = std::make_unique<SimDisk>(3);
+        std::unique_ptr<NodeClock> clock;
         std::unique_ptr<ClusterCore> core;
         std::shared_ptr<FakeLevelHost> levels;
         std::unique_ptr<ControlPlane> plane;
@@ -93,7 +94,8 @@ class Planes : public testing::Test {
         settings.level_host = one.levels = std::make_shared<FakeLevelHost>(*one.core);
         settings.is_linearizable = linearizable_.contains(id);
         settings.coordinators = coordinators_;
-        one.plane = std::make_unique<ControlPlane>(*one.core, *one.disk, clock_, settings);
+        one.clock = std::make_unique<NodeClock>(clock_);
+        one.plane = std::make_unique<ControlPlane>(*one.core, *one.disk, *one.clock, settings);
         const auto opened = one.plane->open();
         ASSERT_TRUE(opened) << opened.error().message;
         one.dialer = std::make_unique<Dialer>(*this, id);

@@ -129,6 +129,10 @@ torc_test(NAME process.auto_switch LABELS process TIMEOUT 300 COMMAND /usr/bin/p
   ${CMAKE_CURRENT_SOURCE_DIR}/auto_switch_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.level_switch LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/level_switch_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.founding LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/founding_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.clock_step LABELS process FULL TIMEOUT 300 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/clock_step_test.py $<TARGET_FILE:torc-server>)
 set(databases_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/cluster_databases_test.py $<TARGET_FILE:torc-server>
   $<TARGET_FILE:torc>)
 torc_test(NAME process.cluster_databases LABELS process TIMEOUT 300 COMMAND ${databases_test} Commands)

@@ -269,6 +269,9 @@ bool Node::warm_step() {
 Result<void> Node::shutdown() {
     return {};
 }
+const Clock& Node::clock() const {
+    return system_clock();
+}
 BusControl* Node::bus_control() {
     return FakeNode::current().bus_control;
 }

@@ -178,8 +178,11 @@ TEST_F(LinearizableUpkeep, History13ASlowerClockDoesNotShowAnExpiredKeyAgain) {
     cluster_.run_for(kS);
     const unsigned old = leader();
     ASSERT_EQ(ask(old, "HGET h a"), kNil);  // this deletes nothing
+    for (unsigned machine = 0; machine < 3; ++machine) {
+        NodeClock& clock = node(machine).environment.clock;
+        clock.set_offset_us(clock.offset_us() - 1500 * kMs);
+    }
     cluster_.crash(old);
-    for (unsigned machine = 0; machine < 3; ++machine) cluster_.jump_clock(machine, -60 * kS);
     const unsigned next = leader();
     ASSERT_EQ(count(next, &ShardCells::keys), 2);
     EXPECT_EQ(ask(next, "HGET h a"), kNil);

@@ -474,22 +474,6 @@ TEST_F(TransferStories, ColdKeysAreTransferredWithinMaxmemory) {
     EXPECT_LT(most_bytes, 6u << 20);
 }
 
-class UnloggedTransferStories : public TransferStories {
-  protected:
-    UnloggedTransferStories() : TransferStories({"--maxmemory", "0", "--appendonly", "no", "--save", ""}) {}
-};
-
-TEST_F(UnloggedTransferStories, AFileIsNeverSealedWithoutALog) {
-    begin();
-    leave_b_behind(2);
-    ASSERT_TRUE(run_until([&] { return has_file(b_, ".part") && !core(b_).is_empty(); }, 30 * kS, 20));
-    EXPECT_FALSE(has_file(b_, ""));
-    cluster_.crash(b_);
-    ASSERT_TRUE(cluster_.start(b_));
-    await_like(b_, a_);
-    EXPECT_EQ(counters(b_).transferred_keys, uint64_t{kKeys});
-}
-
 TEST_F(TransferStories, FormerOwnersOfAShardedRingKeepNoKeys) {
     form(3);
     ASSERT_EQ(call(a_, "TORC.RING COORDINATORS ALL"), "+OK\r\n");

@@ -104,6 +104,7 @@ void write_cluster_figures(const ClusterPicture& picture, const ClusterFigures& 
     out.field("unsettled_shards", self == nullptr ? 0 : self->unsettled_shards);
     if (picture.move) write_move(*picture.move, now_ms, out);
 
+    out.field("clock_skew_ms", picture.clock_skew_ms);
     out.field("bus_bytes_sent", figures.bytes_sent);
     out.field("bus_bytes_received", figures.bytes_received);
     out.field("forwards", figures.forwards);

@@ -119,10 +119,30 @@ void ring(Call& call, ClusterView& view) {
     reply_levels(reply, view.ring());
 }
 
+void reply_founding(Call& call, const std::optional<Result<void>>& outcome) {
+    if (!outcome) return call.reply.error("ERR The cluster may still be created: see TORC.RING");
+    if (!*outcome) return call.reply.error("ERR " + outcome->error().message);
+    call.reply.ok();
+}
+
+void founding_ended(Call& call, ClusterView& view) {
+    reply_founding(call, view.founding_outcome(static_cast<uint64_t>(call.client.block.arguments[0])));
+}
+
 void create_cluster(Call& call, ClusterView& view) {
     const bool force = call.args.size() == 3 && word_is(call.args[2], "force");
     if (call.args.size() > 2 && !force) return call.reply.error(errors::kSyntax);
-    reply_result(call, view.create(force));
+    const auto number = view.create(force);
+    if (!number) return call.reply.error(number.error().message);
+    if (const auto outcome = view.founding_outcome(*number)) return reply_founding(call, outcome);
+    if (call.client.in_multi) return call.reply.ok();  // a transaction can't wait
+    call.client.block = {.kind = Block::Kind::founding,
+                         .arguments = {static_cast<int64_t>(*number), 0},
+                         .finish = [](Call& later, bool) { clustered<founding_ended>(later); }};
+}
+
+void sync_clock(Call& call, ClusterView& view) {
+    reply_result(call, view.sync_clock());
 }
 
 void force_remove(Call& call, ClusterView& view) {
@@ -272,6 +292,8 @@ void ring_help(Call& call, ClusterView&) {
         "FORCE-REMOVE <node-id>",
         "    Remove a dead node at once, without a vote, and ban its id for good. Use it only when no",
         "    majority of the members is left: data that only the dead node held is lost.",
+        "SYNC-CLOCK",
+        "    Set the cluster time, by which keys expire, to the median of the machines' clocks.",
         "LINEARIZABLE <ADD <prefix>|REMOVE <prefix>|LIST>",
         "    Make the keys with a prefix linearizable or leaderless again, or list the prefixes. The empty",
         "    prefix means all keys. All members must be up; commands on these keys wait during the change.",
@@ -288,6 +310,7 @@ constexpr CommandSpec kRingSubcommands[] = {
     {"force-remove", 3, kSteering, kAdminSlow, {}, clustered<force_remove>},
     {"help", 2, kLoading | kStale, kCatSlow, {}, clustered<ring_help>},
     {"linearizable", -3, kSteering, kAdminSlow, {}, clustered<ring_linearizable>},
+    {"sync-clock", 2, kSteering, kAdminSlow, {}, clustered<sync_clock>},
 };
 
 constexpr CommandSpec kCommands[] = {

@@ -43,7 +43,7 @@ class LevelHost {
     virtual std::shared_ptr<const Comparison> compare(const ShardSet& shards) = 0;
     /// Asks for a sync of the log. Returns the LSN to wait for.
     virtual Lsn start_sync() = 0;
-    /// True on a node without a log.
+    /// False while the log is still being switched on.
     virtual bool is_synced(Lsn lsn) const = 0;
     /// This node's copies are ready for the switch that began with the ring of that epoch.
     virtual void note_prepared(uint64_t epoch) = 0;

@@ -43,6 +43,13 @@ class ExpiryWheel {
     explicit ExpiryWheel(int64_t now_ms) : now_tick_(tick_of(now_ms)) {}
 
     void add(Ref ref);
+    /// True if the wheel has turned well past that time. A reference for it would wait for the wheel's time.
+    bool is_past(int64_t ms) const { return tick_of(ms) + kRewindTicks < now_tick_; }
+    /// Turns the wheel back, after the clock was set back. Takes time in proportion to size().
+    void rewind(int64_t now_ms) {
+        now_tick_ = tick_of(now_ms);
+        shrink([](const Ref&) { return false; });
+    }
     /// Takes up to `limit` references that are due out of the wheel. References still ahead move closer on
     /// the way, at most eight per one of `limit`.
     void take_due(int64_t now_ms, size_t limit, std::vector<Ref>& into);
@@ -64,6 +71,7 @@ class ExpiryWheel {
     static constexpr unsigned kPlaceBits = 6;
     static constexpr unsigned kPlaces = 1U << kPlaceBits;
     static constexpr unsigned kTickBits = 7;
+    static constexpr unsigned kRewindTicks = 8;
 
     static uint64_t tick_of(int64_t ms) { return ms < 0 ? 0 : static_cast<uint64_t>(ms) >> kTickBits; }
     static constexpr uint64_t kSpan = 1ULL << (kLevels * kPlaceBits);

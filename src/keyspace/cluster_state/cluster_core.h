@@ -255,12 +255,6 @@ class ClusterCore {
     void hear_epoch(uint64_t cluster_id, uint64_t epoch);
     uint64_t epoch_heard() const { return epoch_heard_.load(std::memory_order_acquire); }
 
-    // ---- time (invariant 14): the wall clock bent to the members' median, and never far ahead of it
-    int64_t cluster_ms(int64_t wall_ms) const {
-        return wall_ms + clock_offset_ms_.load(std::memory_order_relaxed);
-    }
-    void set_clock_offset(int64_t ms) { clock_offset_ms_.store(ms, std::memory_order_relaxed); }
-
     /// What this node holds of a shard and isn't to keep: all of one that it doesn't own, else the keys of
     /// which others keep the copies.
     struct Foreign {
@@ -288,7 +282,6 @@ class ClusterCore {
     AtomicWords settled_{}, taken_{};
     std::array<std::atomic<int64_t>, kShards> since_ms_{};
     std::atomic<uint64_t> unsettles_{0};
-    std::atomic<int64_t> clock_offset_ms_{0};
     std::atomic<int64_t> foreign_in_own_bytes_{0};
     std::atomic<bool> gathered_{false};
     std::atomic<uint64_t> seen_pauses_{0};

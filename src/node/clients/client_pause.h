@@ -15,6 +15,11 @@ class ClientPause {
         if (!on || until_ms > until_ms_.load()) until_ms_.store(until_ms);
     }
     void unpause() { until_ms_.store(0); }
+    /// The clock was set back by so much.
+    void move_back(int64_t ms) {
+        if (int64_t until = until_ms_.load(); until != 0)
+            until_ms_.compare_exchange_strong(until, until - ms);
+    }
     /// Must a command wait? `writes`: it may change data.
     bool holds(bool writes, int64_t now_ms) const {
         const int64_t until = until_ms_.load(std::memory_order_relaxed);

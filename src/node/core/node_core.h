@@ -50,6 +50,9 @@ class SharedFunctions;
 class Transactions;
 class UsageStats;
 
+/// Whether linearizable keys keep the log on (node/node_required_log.cc). `on`: it holds all keys.
+enum class RequiredLog : uint8_t { no, starting, on };
+
 struct NodeCore {
     NodeCore(Config& config, NodeEnvironment environment);
     ~NodeCore();
@@ -86,6 +89,7 @@ struct NodeCore {
 
     std::atomic<bool> loading{true};
     std::atomic<bool> importing{false};
+    std::atomic<RequiredLog> required_log{RequiredLog::no};
     std::atomic<bool> replays_commands{false};  // of redis-server's append-only files
     std::atomic<bool> active_expire{true};
     std::atomic<bool> expiring_cold{false};  // keys that are on disk only: a task is at it
@@ -153,7 +157,11 @@ struct NodeCore {
                static_cast<int>(MaxmemoryPolicy::noeviction);
     }
     /// `appendonly yes`. With `no` and save points there's a log as well, written when there's time.
-    bool replies_wait_for_log() const { return config.live.appendonly.load(std::memory_order_relaxed); }
+    bool replies_wait_for_log() const {
+        return config.live.appendonly.load(std::memory_order_relaxed) ||
+               required_log.load(std::memory_order_relaxed) != RequiredLog::no;
+    }
+    bool can_log_entries() const { return config.live.appendonly.load() || required_log == RequiredLog::on; }
     bool wants_log() const { return replies_wait_for_log() || !config.text("save").empty(); }
     /// At the end of a turn that changed something: writes the log, or has it written when much is buffered.
     void flush_log();

@@ -6,13 +6,13 @@
 
 #include "base/allocator.h"
 #include "base/disk.h"
-#include "base/time.h"
+#include "base/node_clock.h"
 
 namespace torc {
 
 struct NodeEnvironment {
     Disk& disk;
-    const Clock& clock;
+    NodeClock clock;  // made from the machine's clock
     uint64_t random_seed;
     /// SHUTDOWN or a signal handler's wish: stop accepting, end the loops, then call shutdown(). Any
     /// thread.

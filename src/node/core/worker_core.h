@@ -64,6 +64,7 @@ struct WorkerCore : ClientThread {
     std::vector<Prepared> prepared;
     std::vector<std::pair<DbId, KeyRef>> previewed;  // of other connections' next commands; without their bytes
     ShortPath short_path;
+    int64_t possible_lag_ms = 0;  // of `now_ms` (base/node_clock.h)
 
     // ---- the running command
     WriteBatch batch;
@@ -101,6 +102,8 @@ struct WorkerCore : ClientThread {
     std::unique_ptr<ClusterHooks> coordinator;  // null on a single server
 
     void begin_turn();
+    /// Sets `now_ms` and `possible_lag_ms`.
+    void read_clock();
     void end_turn();
     void on_timer();
     /// Replies whose changes are durable go; the rest stays in `waiting`. Also ends blocks that wait for a

@@ -10,6 +10,23 @@
 #include "node/clients/client_core.h"
 
 namespace torc {
+namespace {
+
+/// Members' clocks differ by far less.
+constexpr int64_t kMaxGroupLeadMs = 2000;
+
+/// A group's time that is far ahead comes from a wrong clock. Keeping it would stop expiry until then.
+int64_t corrected_group_time_ms(SharedGroup& group, const NodeClock& clock, int64_t loop_time_ms) {
+    int64_t time_ms = group.time_ms.load(std::memory_order_acquire);
+    if (__builtin_expect(time_ms - loop_time_ms <= kMaxGroupLeadMs, 1)) return time_ms;
+    if (clock.possible_lag_us() != 0) return time_ms;
+    const int64_t now_ms = clock.wall_ms();  // the loop's time is old after a slow command
+    if (time_ms - now_ms > kMaxGroupLeadMs && group.time_ms.compare_exchange_strong(time_ms, now_ms))
+        return now_ms;
+    return time_ms;
+}
+
+}  // namespace
 
 EntryWriter::EntryWriter(WorkerCore& worker, MarkDirty mark_dirty)
     : worker_(worker), table_(*worker.node.cluster->groups), mark_dirty_(std::move(mark_dirty)) {}
@@ -24,7 +41,8 @@ bool EntryWriter::begin(const ClientCore& client) {
     awaited_ = {entry.group, entry.term};
     own_time_ms_ = worker_.now_ms;
     RunningCommand& run = worker_.run;
-    run.now_ms = worker_.now_ms = std::max(own_time_ms_, shared.time_ms.load(std::memory_order_acquire));
+    run.now_ms = worker_.now_ms =
+        std::max(own_time_ms_, corrected_group_time_ms(shared, worker_.node.environment.clock, own_time_ms_));
     run.is_linearizable = true;
     run.saw_expiry = false;
     return true;

@@ -79,7 +79,7 @@ void GroupFollower::collect_run(GroupId id, const Group& group, const Group::Ent
         run_.changes.push_back(payload->changes);
         run_.bytes += payload->changes.size();
         run_.position.position = entry.position;
-        run_.position.time_ms = std::max(run_.position.time_ms, payload->time_ms);
+        if (payload->time_ms != 0) run_.position.time_ms = payload->time_ms;  // the leader may set it back
     }
 }
 

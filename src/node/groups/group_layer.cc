@@ -18,7 +18,8 @@ GroupLayer::~GroupLayer() {
 }
 
 void GroupLayer::drive() {
-    if (make_transfer_ && !peers_.local.is_loading()) {
+    if (make_transfer_ && !peers_.local.is_loading() &&
+        (worker_.node.can_log_entries() || peers_.plans.ring().state().linearizable.empty())) {
         driver_ = std::make_unique<GroupDriver>(worker_, peers_);
         transfer_ = std::exchange(make_transfer_, nullptr)(*driver_);
         if (transfer_ != nullptr) driver_->set_transfer(*transfer_);

@@ -26,8 +26,9 @@ std::set<GroupId> take_positions(const LoadedPositions& positions, std::vector<G
         }
         if (record.generation != group.promise.generation) continue;
         if (record.position.number == StoredPosition::kBroken) broken.insert(record.group);
-        group.last = std::max(group.last, record.position);
-        group.time_ms = std::max(group.time_ms, record.time_ms);
+        if (record.position < group.last) continue;
+        group.last = record.position;
+        group.time_ms = record.time_ms;
     }
     return broken;
 }

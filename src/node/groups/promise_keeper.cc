@@ -34,6 +34,12 @@ void PromiseKeeper::write(bool is_retry) {
         wanted_.durability = now;
         is_due_ = true;
     }
+    // The log was switched on for the groups, and has all that this node has acknowledged.
+    if (wanted_.durability < AckDurability::written && node_.required_log == RequiredLog::on &&
+        node_.store->log_enabled()) {
+        wanted_.durability = durability_of(node_);
+        is_due_ = true;
+    }
     if (!is_due_ || is_writing_ || (has_failed_ && !is_retry)) return;
     is_due_ = false;
     is_writing_ = true;

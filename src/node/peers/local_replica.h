@@ -23,6 +23,8 @@ class LocalReplica {
     unsigned threads() const { return worker_.count; }
     /// The cluster's wall-clock time at the start of this loop iteration.
     int64_t wall_ms() const { return worker_.now_ms; }
+    /// Later than that only while the node can't rule out that its machine was paused.
+    int64_t latest_wall_ms() const { return worker_.now_ms + worker_.possible_lag_ms; }
     const LiveSettings& settings() const { return node_.config.live; }
 
     // ---- the data

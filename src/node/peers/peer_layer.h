@@ -41,6 +41,11 @@ struct PeerLayer {
         return __builtin_expect(deadline_ms < local.wall_ms(), 0) &&
                latest_start_ms(source, deadline_ms) < local.wall_ms();
     }
+    /// The stricter check for a command that has just arrived, which its sender can send again.
+    bool may_be_too_late(const ForwardSource& source, int64_t deadline_ms) const {
+        return __builtin_expect(deadline_ms < local.latest_wall_ms(), 0) &&
+               latest_start_ms(source, deadline_ms) < local.latest_wall_ms();
+    }
 
     ClusterCore& cluster;
     LocalReplica local;

@@ -367,7 +367,7 @@ void FollowerTable::on_timer(int64_t now_ms) {
 }
 
 void FollowerTable::ping(int64_t now_ms) {
-    if (now_ms - pinged_ms_ < std::stoll(config_.text("repl-ping-replica-period")) * 1000) return;
+    if (std::abs(now_ms - pinged_ms_) < std::stoll(config_.text("repl-ping-replica-period")) * 1000) return;
     pinged_ms_ = now_ms;
     std::string command;
     append_command(command, {"PING"});

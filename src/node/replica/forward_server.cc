@@ -87,7 +87,7 @@ void ForwardServer::serve(PeerLink& link, const ForwardMessage& message, const K
 
 /// Returns `done` if the request may run here.
 BusStatus ForwardServer::admit(const PeerLink& link, const ForwardMessage& message, const KeyRef& hashed) {
-    if (peers_.is_too_late({link.number, message.op}, message.deadline_ms) && !mutant("late-forward-run"))
+    if (peers_.may_be_too_late({link.number, message.op}, message.deadline_ms) && !mutant("late-forward-run"))
         return BusStatus::too_late;
     // The sender is alive, so a node that knows no usable peer has just started and will know one soon.
     if (!peers_.cluster.gathered() || !peers_.plans.has_usable_peer()) return BusStatus::later;

@@ -19,8 +19,7 @@ uint64_t archive_owner(const NodeCore& node) {
 }
 
 int64_t log_clock_ms(const NodeCore& node) {
-    const int64_t wall_ms = node.environment.clock.wall_ms();
-    return node.cluster != nullptr ? node.cluster->cluster_ms(wall_ms) : wall_ms;
+    return node.environment.clock.wall_ms();
 }
 
 ArchiveKeeper::Parts::Parts(NodeCore& node, NodeHistory identity)

@@ -101,6 +101,7 @@ void BackupRunner::hand_over_and_stop() {
 bool BackupRunner::save_is_due() {
     const int64_t now_s = node_.environment.clock.wall_ms() / 1000;
     if (std::exchange(looked_at_s_, now_s) == now_s) return false;
+    if (last_end_s_.load() > now_s + 1) last_end_s_ = now_s;  // the clock was set back
     changes_when_due_ = node_.total_changes();
     return save_point_reached(node_.config.text("save"), now_s - last_end_s_.load(),
                               changes_when_due_ - changes_at_save_.load());

@@ -38,7 +38,7 @@ void StampClock::observe(Stamp remote, int64_t bound_ms) {
 }
 
 bool StampClock::acceptable(Stamp stamp, int64_t now_ms) {
-    return stamp_ms(stamp) <= stamp_ms(stamp_at(now_ms)) + kAcceptAheadMs;
+    return stamp_ms(stamp) <= std::min(stamp_ms(stamp_at(now_ms)) + kAcceptAheadMs, kLatestMs);
 }
 
 }  // namespace torc

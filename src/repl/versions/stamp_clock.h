@@ -5,7 +5,8 @@
 //
 // What others stamped moves this clock too, so that a write is stamped above what its node has seen; but only
 // as far as the caller's bound, so that one node with a wild clock doesn't drag all others along. A stamp
-// further ahead is still joined and kept. Only one more than a day ahead is refused.
+// further ahead is still joined and kept. A clock that was once wrong leaves such stamps in a key's context,
+// and refusing them would refuse all later writes of the key.
 //
 // Thread-safe, lock-free.
 #pragma once
@@ -21,7 +22,8 @@ class StampClock {
   public:
     /// How far beyond the cluster's clock others' stamps may move this one, usually.
     static constexpr int64_t kObserveAheadMs = 500;
-    static constexpr int64_t kAcceptAheadMs = 24 * 3600 * 1000;
+    /// 300 years, which is beyond the range of Linux's clock.
+    static constexpr int64_t kAcceptAheadMs = int64_t{300} * 365 * 24 * 3600 * 1000;
 
     /// Issues only stamps above `last`: the highest this node issued or logged before.
     explicit StampClock(Stamp last = 0) : last_(last) {}
@@ -33,7 +35,7 @@ class StampClock {
     /// The highest so far.
     Stamp last() const { return last_.load(std::memory_order_relaxed); }
 
-    /// False for a stamp that no sound clock has issued: refuse it, and tell the operator.
+    /// False for a stamp that no clock can have issued: refuse it, and tell the operator.
     static bool acceptable(Stamp stamp, int64_t now_ms);
 
   private:

@@ -125,6 +125,7 @@ void TcpBusDialer::on_contact(Contact& contact, BusGreeting::Outcome outcome) {
     }
     if (outcome.refusal == BusRefusal::myself) {
         log_debug("Bus: {} is this node itself", address);
+        has_dialled_itself_ = true;
         return;
     }
     if (said_.size() >= kMaxSaid) said_.clear();

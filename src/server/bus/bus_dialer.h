@@ -34,6 +34,7 @@ class TcpBusDialer final : public BusDialer {
     void drop_link(NodeId peer) override;
     void redial_now(NodeId peer) override;
     void dial(const Endpoint& bus) override;
+    bool has_dialled_itself() const override { return has_dialled_itself_; }
 
     void on_link_down(TcpBusLink& link);
     /// Attempts that are under way fail; those to nodes are repeated.
@@ -56,6 +57,7 @@ class TcpBusDialer final : public BusDialer {
     const BusIdentitySource identity_;
     const BusLane lane_;
     bool stopped_ = false;
+    bool has_dialled_itself_ = false;
     std::map<NodeId, std::unique_ptr<Target>> targets_;
     std::vector<std::unique_ptr<Contact>> contacts_;
     /// What dialling an address ended with when it was last said; only failures.

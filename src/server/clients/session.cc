@@ -257,7 +257,7 @@ void Session::check_limits() {
     const int64_t timeout = loop_.node().config().live.timeout_seconds.load(std::memory_order_relaxed);
     const ClientState& state = client_->state();
     if (timeout <= 0 || state.source_epoch != 0) return;  // the followed server has nothing to say
-    const int64_t now_ms = system_clock().wall_ms();
+    const int64_t now_ms = loop_.node().clock().wall_ms();
     const bool listens = state.follows || state.monitor || state.channels + state.patterns + state.shard_channels != 0;
     const bool waits_for_us = client_->paused() && !client_->waits_for_reader();
     if (listens || waits_for_us || client_->waits_elsewhere()) waited_ms_ = now_ms;

@@ -173,7 +173,7 @@ TEST_F(Executor, MalformedCellsAreRefusedWhole) {
     run_internal(kMergeCommand, {"merge", "a", good, "b", "nonsense"});
     run_internal(kMergeCommand, {"merge", "a", ""});
     run_internal(kMergeCommand, {"merge", "a", good, "b"});
-    run_internal(kMergeCommand, {"merge", "a", cell_of("v", 99, stamp_now(48 * 3600 * 1000))});
+    run_internal(kMergeCommand, {"merge", "a", cell_of("v", 99, stamp_now(2 * StampClock::kAcceptAheadMs))});
     for (const std::string& reply : take()) EXPECT_THAT(reply, StartsWith("-ERR"));
     run({"EXISTS", "a"});
     EXPECT_THAT(take(), ElementsAre(":0\r\n"));

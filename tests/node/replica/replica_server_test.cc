@@ -134,7 +134,7 @@ TEST_F(Serving, MalformedMergesAreRefusedAndChangeNothing) {
     EXPECT_EQ(merge(""), BusStatus::refused);
     EXPECT_EQ(merge(good + "x"), BusStatus::refused);
     EXPECT_EQ(merge(good + change_of(key_, "nonsense")), BusStatus::refused);
-    EXPECT_EQ(merge(change_of(key_, cell_of("v", 99, stamp_now(3 * 24 * 3600 * 1000ll)))),
+    EXPECT_EQ(merge(change_of(key_, cell_of("v", 99, stamp_now(2 * StampClock::kAcceptAheadMs)))),
               BusStatus::refused);
     EXPECT_EQ(core().cells[shard_of_key(key_)].keys.load(), 0);
     EXPECT_EQ(core().forest.root(shard_of_key(key_)), 0u);

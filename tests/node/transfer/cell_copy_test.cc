@@ -88,7 +88,7 @@ TEST_F(Copies, ReadsAndJoinsWhatIsInMemory) {
     append_replicated(sent, theirs);
     EXPECT_EQ(cell, sent);
     EXPECT_TRUE(merge("k", "nonsense"));  // dropped
-    EXPECT_TRUE(merge("x", cell_of("v", 99, stamp_now(2ll * 24 * 3600 * 1000))));
+    EXPECT_TRUE(merge("x", cell_of("v", 99, stamp_now(2 * StampClock::kAcceptAheadMs))));
     EXPECT_EQ(read("x", cell), ExchangeCopy::Read::absent);
     std::vector<KeyDigest> keys;
     EXPECT_TRUE(copy_->list(key_slot("k"), leaf_of_key("k"), keys));

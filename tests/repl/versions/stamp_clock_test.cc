@@ -79,14 +79,14 @@ TEST(StampClock, TheEndOfTheScaleIsOutOfReach) {
     EXPECT_EQ(clock.next(kNow), last + 1);
 }
 
-TEST(StampClock, RefusesMoreThanADayAhead) {
-    constexpr int64_t kDay = 24 * 3600 * 1000;
+TEST(StampClock, RefusesOnlyStampsThatNoClockCanIssue) {
+    constexpr int64_t kLimit = StampClock::kAcceptAheadMs;
     EXPECT_TRUE(StampClock::acceptable(0, kNow));
     EXPECT_TRUE(StampClock::acceptable(stamp_of(kNow, 0), kNow));
-    EXPECT_TRUE(StampClock::acceptable(stamp_of(kNow + kDay, 0xffff), kNow));
-    EXPECT_FALSE(StampClock::acceptable(stamp_of(kNow + kDay + 1, 0), kNow));
+    EXPECT_TRUE(StampClock::acceptable(stamp_of(kNow + kLimit, 0xffff), kNow));
+    EXPECT_FALSE(StampClock::acceptable(stamp_of(kNow + kLimit + 1, 0), kNow));
     EXPECT_FALSE(StampClock::acceptable(UINT64_MAX, kNow));
-    EXPECT_FALSE(StampClock::acceptable(stamp_of(kNow, 0), -5)) << "a clock before 1970";
+    EXPECT_TRUE(StampClock::acceptable(stamp_of(kNow, 0), -5)) << "a clock before 1970";
     EXPECT_FALSE(StampClock::acceptable(UINT64_MAX, INT64_MAX)) << "above it there'd be no stamp";
 }
 

@@ -1,0 +1,76 @@
+// The clock that all parts of a node read. A single server shows its machine's wall clock, as Redis does. A
+// cluster node shows the cluster time: the monotonic clock plus an offset, which control/clock_sync.h keeps.
+// A step of the machine's wall clock doesn't move that time.
+//
+// Thread rule: any thread may read. One thread at a time sets the offset and confirms.
+#pragma once
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+
+#include "base/time.h"
+
+namespace torc {
+
+class NodeClock final : public Clock {
+  public:
+    /// Smaller changes of a clock don't count as steps.
+    static constexpr int64_t kMinStepUs = 100'000;
+
+    /// Shows the time of `machine`, which must outlive it, until an offset is set.
+    NodeClock(const Clock& machine)  // NOLINT(google-explicit-constructor)
+        : machine_(machine), created_us_(monotonic_us()) {}
+    /// The copy has no offset.
+    NodeClock(const NodeClock& other) : NodeClock(other.machine_) {}
+    NodeClock& operator=(const NodeClock&) = delete;
+
+    int64_t wall_us() const override {
+        const int64_t offset = offset_us_.load();
+        return offset == kNone ? machine_.wall_us() : std::max(monotonic_us() + offset, floor_us_.load());
+    }
+    int64_t monotonic_ns() const override { return machine_.monotonic_ns(); }
+    int64_t monotonic_us() const { return monotonic_ns() / 1000; }
+    int64_t uptime_ms() const { return (monotonic_us() - created_us_) / 1000; }
+    const Clock& machine() const { return machine_; }
+
+    // ---- An offset is a wall time minus this machine's monotonic time.
+    int64_t machine_offset_us() const {
+        // A thread that is preempted between the two clocks gets too low a result.
+        const auto read = [this] {
+            const int64_t wall = machine_.wall_us();
+            return wall - monotonic_us();
+        };
+        return std::max(read(), read());
+    }
+    int64_t offset_us() const {
+        const int64_t offset = offset_us_.load();
+        return offset == kNone ? machine_offset_us() : offset;
+    }
+    /// If the offset falls by less than a step, the time stands still for that long instead of going back.
+    void set_offset_us(int64_t offset) {
+        floor_us_ = offset > offset_us() - kMinStepUs ? wall_us() : 0;
+        offset_us_ = offset;
+    }
+
+    /// How far the machine's wall clock has stepped forward since confirm(). The machine may have been paused
+    /// for that long together with its monotonic clock, and then this clock is behind.
+    int64_t possible_lag_us() const {
+        const int64_t confirmed = confirmed_us_.load();
+        if (confirmed == kNone) return 0;
+        const int64_t wall = machine_.wall_us();
+        const int64_t lag = wall - monotonic_us() - confirmed;
+        return lag < kMinStepUs ? 0 : lag;
+    }
+    /// This clock was right when the machine's clock had that offset.
+    void confirm(int64_t machine_offset) { confirmed_us_ = machine_offset; }
+
+  private:
+    static constexpr int64_t kNone = INT64_MIN;
+
+    const Clock& machine_;
+    const int64_t created_us_;
+    std::atomic<int64_t> offset_us_{kNone}, floor_us_{0}, confirmed_us_{kNone};
+};
+
+}  // namespace torc

@@ -1,0 +1,172 @@
+#include "control/clock_sync.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "base/log.h"
+#include "cluster/wire/wire.h"
+
+namespace torc {
+namespace {
+
+constexpr int64_t kAskTimeEveryUs = 500'000;
+constexpr size_t kPeersAskedForTime = 4;  // in one round
+/// A request has no measured round trip, and is taken to be at most this old.
+constexpr int64_t kAssumedDelayUs = 100'000;
+constexpr int64_t kClockNoiseUs = 2000;
+constexpr int64_t kClocksAgreeUs = 1'000'000;
+/// 0.1 %, which is twice the drift that NTP corrects.
+constexpr int64_t kSlewDivisor = 1000;
+/// A node that no member answers trusts its monotonic clock again after this long.
+constexpr int64_t kLagTimeoutUs = 1'000'000;
+constexpr int64_t kMaxClockUs = int64_t{1} << 58;  // keeps sums from overflowing
+
+}  // namespace
+
+ClockSync::ClockSync(NodeClock& clock, NodeId self)
+    : clock_(clock),
+      self_(self),
+      estimates_us_{{self, clock.offset_us()}},
+      last_tick_us_(clock.monotonic_us()) {}
+
+void ClockSync::on_link_up(NodeId peer, uint16_t bus_version) {
+    versions_[peer] = bus_version;
+    if (bus_version >= kSinceBusVersion) send(peer, false, clock_.monotonic_us());
+}
+
+void ClockSync::send(NodeId to, bool is_reply, int64_t asked_us) {
+    WireWriter message;
+    message.u8(is_reply ? 1 : 0);
+    message.u8(is_set() ? 1 : 0);
+    message.i64(asked_us);
+    message.i64(clock_.monotonic_us() + (is_set() ? clock_.offset_us() : estimates_us_.at(self_)));
+    outgoing_.push_back({to, message.take()});
+}
+
+void ClockSync::on_message(const RingState& ring, NodeId from, std::string_view payload) {
+    WireReader reader(payload);
+    const bool is_reply = reader.u8() != 0, is_theirs_set = reader.u8() != 0;
+    const int64_t asked_us = reader.i64(), time_us = reader.i64(), now_us = clock_.monotonic_us();
+    if (!reader.finished() || time_us < 0 || time_us > kMaxClockUs || asked_us < 0) return;
+    if (is_reply && asked_us > now_us) return;
+    if (!is_reply) send(from, true, asked_us);
+    if ((ring.cluster_id != 0 && ring.member(from) == nullptr) || has_older_member(ring)) return;
+
+    // The sender's offset lies between these two, because the message took an unknown time.
+    const int64_t min_us = time_us - now_us;
+    const int64_t max_us = min_us + (is_reply ? now_us - asked_us : kAssumedDelayUs);
+    if (is_set()) {
+        if (is_reply && is_theirs_set) compare(std::clamp(clock_.offset_us(), min_us, max_us), asked_us);
+        return;
+    }
+    const int64_t own_us = estimates_us_.at(self_);
+    const int64_t theirs_us = min_us <= own_us && own_us <= max_us ? own_us : min_us;
+    if (is_theirs_set) {
+        move_to(theirs_us);
+        is_set_ = true;
+    } else if (ring.cluster_id != 0) {
+        estimates_us_[from] = theirs_us;
+        choose_estimate(ring);
+    }
+}
+
+void ClockSync::choose_estimate(const RingState& ring) {
+    std::vector<int64_t> estimates;
+    for (const auto& [node, estimate] : estimates_us_)
+        if (ring.member(node) != nullptr) estimates.push_back(estimate);
+    if (estimates.empty()) return;
+    std::ranges::sort(estimates);
+    const int64_t median = estimates[(estimates.size() - 1) / 2];
+    const auto agreeing = std::ranges::count_if(
+        estimates, [median](int64_t estimate) { return std::abs(estimate - median) <= kClocksAgreeUs; });
+    const bool is_final =
+        2 * static_cast<size_t>(agreeing) > ring.members.size() || estimates.size() == ring.members.size();
+    move_to(is_final ? median : estimates.front());  // the earliest expires no key too soon
+    is_set_ = is_final;
+}
+
+void ClockSync::compare(int64_t theirs_us, int64_t asked_us) {
+    const int64_t machine_us = clock_.machine_offset_us(), lag_us = clock_.possible_lag_us();
+    const int64_t own_us = clock_.offset_us(), ahead_us = theirs_us - own_us;
+    const int64_t reference_us = reference_us_.value_or(own_us);
+    // The reference is stale after such a pause, since it is kept by the monotonic clock too.
+    const bool was_paused = lag_us != 0 && ahead_us > 0 && ahead_us <= lag_us + NodeClock::kMinStepUs;
+    const bool is_better = std::abs(theirs_us - reference_us) < std::abs(own_us - reference_us);
+    if (std::abs(ahead_us) > kClockNoiseUs && (was_paused || is_better)) move_to(theirs_us);
+    if (lag_noticed_us_ && asked_us >= *lag_noticed_us_) clock_.confirm(machine_us);
+}
+
+void ClockSync::on_tick(const RingState& ring, int64_t reference_us) {
+    const int64_t now_us = clock_.monotonic_us();
+    const int64_t elapsed_us = now_us - std::exchange(last_tick_us_, now_us);
+    reference_us_ = reference_us;
+    const uint64_t former_cluster = std::exchange(cluster_id_, ring.cluster_id);
+    // Older releases go by the reference, and deadlines need all members to agree.
+    const bool follows_reference = has_older_member(ring);
+    if (follows_reference) move_to(reference_us);
+    if (follows_reference || (former_cluster != 0 && former_cluster != cluster_id_)) {
+        is_set_ = false;
+        estimates_us_ = {{self_, clock_.offset_us()}};
+    } else if (is_set()) {
+        slew(elapsed_us);
+    } else {
+        choose_estimate(ring);
+    }
+    watch_machine_clock();
+    if (now_us >= next_ask_us_) ask_next_peers();
+}
+
+bool ClockSync::has_older_member(const RingState& ring) const {
+    return std::ranges::any_of(versions_, [&](const auto& peer) {
+        return peer.second < kSinceBusVersion && ring.member(peer.first) != nullptr;
+    });
+}
+
+void ClockSync::ask_next_peers() {
+    const int64_t now_us = clock_.monotonic_us();
+    next_ask_us_ = now_us + kAskTimeEveryUs;
+    for (size_t n = 0; n < std::min(kPeersAskedForTime, versions_.size()); ++n) {
+        auto next = versions_.upper_bound(last_asked_);
+        if (next == versions_.end()) next = versions_.begin();
+        last_asked_ = next->first;
+        if (next->second >= kSinceBusVersion) send(next->first, false, now_us);
+    }
+}
+
+/// Only another member can tell a step forward from a pause of the whole machine.
+void ClockSync::watch_machine_clock() {
+    const int64_t machine_us = clock_.machine_offset_us(), now_us = clock_.monotonic_us();
+    if (clock_.possible_lag_us() == 0 || now_us - lag_noticed_us_.value_or(now_us) >= kLagTimeoutUs) {
+        clock_.confirm(machine_us);
+        lag_noticed_us_.reset();
+    } else if (!lag_noticed_us_) {
+        lag_noticed_us_ = next_ask_us_ = now_us;
+    }
+}
+
+void ClockSync::slew(int64_t elapsed_us) {
+    const int64_t skew_us = skew_ms() * 1000, max_us = std::min(elapsed_us, kAskTimeEveryUs) / kSlewDivisor;
+    if (std::abs(skew_us) > kClockNoiseUs) move_to(clock_.offset_us() + std::clamp(skew_us, -max_us, max_us));
+    if (std::abs(skew_us) <= kClocksAgreeUs)
+        return skew_warning_.over("The machines' clocks agree with the cluster time again");
+    skew_warning_.say(fmt::format(
+        "The machines' clocks are {} s {} the cluster time, by which keys expire. Correct them, or send "
+        "TORC.RING SYNC-CLOCK if they are right",
+        std::abs(skew_us) / 1'000'000, skew_us > 0 ? "ahead of" : "behind"));
+}
+
+void ClockSync::accept_reference() {
+    if (!reference_us_) return;
+    move_to(*reference_us_);
+    is_set_ = true;
+}
+
+void ClockSync::move_to(int64_t offset_us) {
+    if (const int64_t step_us = offset_us - clock_.offset_us(); std::abs(step_us) > kClocksAgreeUs)
+        log_notice("The cluster time on this node moves by {:+} ms", step_us / 1000);
+    clock_.set_offset_us(offset_us);
+}
+
+}  // namespace torc

@@ -1,0 +1,52 @@
+#!/usr/bin/python3
+"""The wall clocks of real nodes step, under keys of both levels.
+
+usage: clock_step_test.py SERVER [unittest arguments]
+"""
+import os
+import sys
+import time
+import unittest
+
+from cluster_harness import Cluster, Workplace, wait_for
+from machine_faults import MachineFaults
+
+SERVER = sys.argv.pop(1)
+KEYS = [f"{level}:{i}" for level in ("lin", "plain") for i in range(50)]
+
+
+class ClockSteps(unittest.TestCase):
+    def check_expiry(self, node):
+        with node.client(timeout=30) as client:
+            for lock in ("lin:lock", "plain:lock"):
+                self.assertEqual(client.call("SET", lock, "v", "NX", "PX", 100), b"OK")
+                wait_for(f"{lock} expires", lambda lock=lock: client.call("EXISTS", lock) == 0, 10)
+            self.assertEqual(client.pipeline([("GET", key) for key in KEYS]).count(b"v"), len(KEYS))
+
+    def test_all_clocks_step(self):
+        root = self.enterContext(Workplace("clock-step"))
+        faults = MachineFaults(SERVER, os.path.join(root, "no-disk"))
+        cluster = Cluster(SERVER, root, ["--cluster-coordinators", "one"])
+        self.addCleanup(cluster.stop)
+        first, second, _ = nodes = [cluster.add(prefix=faults.prefix) for _ in range(3)]
+        cluster.wait_settled()
+        first.call("TORC.RING", "LINEARIZABLE", "ADD", "lin:")
+        for key in KEYS:
+            first.call("SET", key, "v", "EX", 1800)
+
+        faults.set(clock_offset_s=3600)
+        self.check_expiry(second)
+        cluster.restart(nodes, kill=True)
+        cluster.wait_settled()
+        self.check_expiry(second)
+
+        faults.set(clock_offset_s=-3600)
+        wait_for("the skew shows", lambda: int(first.info("cluster")["clock_skew_ms"]) < -3_590_000)
+        self.check_expiry(second)
+        self.assertEqual(first.call("TORC.RING", "SYNC-CLOCK"), b"OK")
+        wait_for("all nodes follow", lambda: all(int(node.call("TIME")[0]) < time.time() - 3590 for node in nodes))
+        self.check_expiry(second)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,42 @@
+#!/usr/bin/python3
+"""TORC.RING CREATE on real nodes that wait for their seeds.
+
+usage: founding_test.py SERVER [unittest arguments]
+"""
+import sys
+import unittest
+
+from cluster_harness import Node, Workplace, wait_for
+
+SERVER = sys.argv.pop(1)
+
+
+class Founding(unittest.TestCase):
+    def start_seeds(self, count):
+        root = self.enterContext(Workplace("founding"))
+        nodes = [Node(SERVER, root, f"node{i}", ["--cluster-enabled", "yes"]) for i in range(count)]
+        for node in nodes:
+            node.start("--cluster-seeds", ",".join(seed.bus for seed in nodes))
+            self.addCleanup(node.kill)
+        for node in nodes:
+            node.wait_ready()
+            wait_for("the nodes meet", lambda node=node: len(node.members()) == count)
+        return nodes
+
+    def test_only_one_of_three_commands_founds_a_cluster(self):
+        nodes = self.start_seeds(3)
+        clients = [self.enterContext(node.client(timeout=30)) for node in nodes]
+        for client in clients:
+            client.send([("TORC.RING", "CREATE")])
+        replies = [client.read() for client in clients]
+        self.assertEqual(replies.count(b"OK"), 1, replies)
+        wait_for("all join", lambda: all(len(node.ring()["members"]) == 3 for node in nodes))
+
+    def test_a_node_may_be_its_only_seed(self):
+        node, = self.start_seeds(1)
+        self.assertEqual(node.call("TORC.RING", "CREATE"), b"OK")
+        self.assertEqual(len(node.ring()["members"]), 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
