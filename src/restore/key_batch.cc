@@ -7,23 +7,72 @@
 #include <utility>
 
 #include "import/collection_commands.h"
+#include "import/piece_writer.h"
 #include "rdb/dump_payload.h"
+#include "rdb/value_pieces.h"
+#include "resp/command_text.h"
 
 namespace torc {
 namespace {
 
 using TargetWords = TargetLink::Words;
 
-constexpr size_t kLeastPiecewiseBytes = 256 << 20;  // half of the default proto-max-bulk-len
-
-/// Returns the value if it has to be built by commands.
+/// Returns the value if it should be built by commands, since RESTORE takes several times its size in memory.
 std::optional<RestoredValue> piecewise_value(const KeyBatch::Value& value, bool is_cluster) {
-    if (value.is_string || (!is_cluster && value.bytes.size() < kLeastPiecewiseBytes)) return std::nullopt;
-    return large_collection_in(value.bytes);
+    constexpr size_t kMinBytes = 2 << 20, kMaxCompression = 100;
+    if (value.is_string) return std::nullopt;
+    if (is_cluster) return large_collection_in(value.bytes);
+    if (value.bytes.size() < kMinBytes / kMaxCompression) return std::nullopt;
+    auto restored = read_payload(value.bytes);
+    if (!restored) return std::nullopt;
+    size_t bytes = restored->bytes.size();
+    for (const std::string& element : restored->elements) bytes += element.size() + sizeof(std::string);
+    if (bytes < kMinBytes) return std::nullopt;
+    return *std::move(restored);
 }
 
-Result<void> write_piecewise(TargetLink& link, unsigned db, const KeyBatch::Key& key,
-                             const RestoredValue& value, bool replaces, RestoreReport& report) {
+Result<void> add_pieces(PieceWriter& writer, const RestoredValue& value) {
+    if (value.elements.empty())
+        return send_value_pieces({value.type, value.bytes},
+                                 [&](std::string_view piece) { return writer.add(piece); });
+    const auto add_without_key = [&](TargetWords words) {
+        words.erase(words.begin() + 1);
+        std::string command;
+        append_command(command, words);
+        return writer.add(command);
+    };
+    return send_collection(add_without_key, {}, value, kNoExpiry);
+}
+
+/// For a single server. Returns false, with the key unchanged, if the server has refused a piece. It may
+/// still take RESTORE, which needs fewer permissions and is safe to retry.
+Result<bool> write_and_rename(TargetLink& link, unsigned db, const KeyBatch::Key& key,
+                              const RestoredValue& value, bool replaces, RestoreReport& report) {
+    // This waits for a server that is loading, and finds the mark that an earlier release may have left.
+    const std::string mark = std::string(key.name).append(kUnfinishedSuffix);
+    const auto marks = link.ask(db, {"EXISTS", mark});
+    const bool is_marked = marks && marks->number() != 0;
+    PieceWriter writer([&](const auto& commands) { return link.ask_once(db, commands); }, key.name,
+                       {.replaces = replaces || is_marked});
+    const int64_t at_ms = key.value.expire_at_ms;
+    Result<void> written = marks ? writer.begin() : Result<void>(fail(marks.error()));
+    if (written) written = add_pieces(writer, value);
+    if (written)
+        written = at_ms == kNoExpiry ? writer.finish({"PERSIST"})
+                                     : writer.finish({"PEXPIREAT", std::to_string(at_ms)});
+    if (written && is_marked) written = link.run_once(db, {"DEL", mark});
+    if (!written) {
+        if (written.error().kind != ErrorKind::refused) return fail(written.error());
+        writer.abandon();
+        if (!written.error().message.starts_with("BUSYKEY")) return false;
+    }
+    (written ? report.written : report.kept).add(db, key.name);
+    return true;
+}
+
+/// For a cluster. Returns true unless it fails.
+Result<bool> write_in_place(TargetLink& link, unsigned db, const KeyBatch::Key& key,
+                            const RestoredValue& value, bool replaces, RestoreReport& report) {
     const std::string mark = std::string(key.name).append(kUnfinishedSuffix);
     const auto exists = link.ask(db, {"EXISTS", key.name});
     if (!exists) return fail(exists.error());
@@ -31,7 +80,7 @@ Result<void> write_piecewise(TargetLink& link, unsigned db, const KeyBatch::Key&
     if (!is_unfinished) return fail(is_unfinished.error());
     if (exists->number() != 0 && is_unfinished->number() == 0 && !replaces) {
         report.kept.add(db, key.name);
-        return {};
+        return true;
     }
     if (const auto marked = link.ask(db, {"SET", mark, "1"}); !marked) return fail(marked.error());
     // The first command deletes the key. Without it, a key that a client has just made loses nothing.
@@ -39,10 +88,11 @@ Result<void> write_piecewise(TargetLink& link, unsigned db, const KeyBatch::Key&
     const auto run = [&](const TargetWords& words) {
         return std::exchange(skips, false) ? Result<void>() : link.run_once(db, words);
     };
-    if (auto sent = send_collection(run, key.name, value, key.value.expire_at_ms); !sent) return sent;
+    if (auto sent = send_collection(run, key.name, value, key.value.expire_at_ms); !sent)
+        return fail(sent.error());
     if (const auto unmarked = link.ask(db, {"DEL", mark}); !unmarked) return fail(unmarked.error());
     report.written.add(db, key.name);
-    return {};
+    return true;
 }
 
 /// `times` keeps the digits that the result views.
@@ -98,11 +148,12 @@ Result<RestoreReport> write_batch(TargetLink& link, const KeyBatch& batch, const
     commands.reserve(batch.keys.size());
     for (const KeyBatch::Key& key : batch.keys) {
         const auto large = piecewise_value(key.value, is_cluster);
-        if (!large)
-            commands.push_back(command_for(key, rules.replaces, times));
-        else if (auto written = write_piecewise(link, batch.db, key, *large, rules.replaces, report);
-                 !written)
-            return fail(written.error());
+        Result<bool> is_done = false;
+        if (large)
+            is_done = (is_cluster ? write_in_place : write_and_rename)(link, batch.db, key, *large,
+                                                                       rules.replaces, report);
+        if (!is_done) return fail(is_done.error());
+        if (!*is_done) commands.push_back(command_for(key, rules.replaces, times));
     }
     const auto replies = link.ask_all(batch.db, commands);
     if (!replies) return fail(replies.error());

@@ -42,6 +42,9 @@ PastValue value_of_record(const StoredKey& key, ReadOnlyPages* pages, const Valu
     if (has_passed(key.expire_at_ms, terms.now_ms)) return {PastState::expired};
     if (key.type == ValueType::string)
         return {PastState::present, true, std::string(key.value), key.expire_at_ms};
+    // Sent in pieces, it would end up in many pages, which GET can't read if they exceed maxmemory.
+    if (key.type == kLargeString && pages != nullptr && LargeString::is_in_one_page(key.value))
+        return {PastState::present, true, std::string(pages->read(0)), key.expire_at_ms};
     uint64_t expired_fields = 0;
     if (key.type == ValueType::hash && has_expiring_fields(key.value)) {
         uint64_t fields = 0;

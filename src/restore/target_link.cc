@@ -78,6 +78,15 @@ Result<ReplyTree> TargetLink::ask(unsigned db, const Words& words, const std::st
     return reply;
 }
 
+Result<std::vector<ReplyTree>> TargetLink::ask_once(unsigned db, const std::vector<Words>& commands) {
+    const auto replies = ask_node(access_.address.host_and_port, db, commands);
+    if (!replies) return fail(replies.error());
+    std::vector<ReplyTree> trees;
+    trees.reserve(replies->size());
+    for (const std::string& reply : *replies) trees.push_back(reply_tree(reply));
+    return trees;
+}
+
 Result<void> TargetLink::run_once(unsigned db, const Words& words) {
     const auto replies = insist(access_.address.host_and_port, db, {words}, false);
     if (!replies) return fail(replies.error());

@@ -39,6 +39,8 @@ class TargetLink {
     Result<ReplyTree> ask(unsigned db, const Words& words, const std::string& node = {});
     /// As ask(), for a command that must not run twice: it fails at -INDOUBT.
     Result<void> run_once(unsigned db, const Words& words);
+    /// As ask_all(), but repeats no command and follows no redirection.
+    Result<std::vector<ReplyTree>> ask_once(unsigned db, const std::vector<Words>& commands);
     /// The number of databases that SELECT takes.
     Result<unsigned> databases();
     /// Frees the connections and their buffers. The next command connects again.

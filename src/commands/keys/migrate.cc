@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/check.h"
 #include "base/config/config.h"
 #include "base/sha1.h"
 #include "commands/call.h"
@@ -16,8 +17,11 @@
 #include "commands/help_reply.h"
 #include "commands/keys/collection_payload.h"
 #include "commands/keys/migrating_keys.h"
+#include "commands/large_values.h"
 #include "commands/node_view.h"
+#include "rdb/value_pieces.h"
 #include "resp/number.h"
+#include "types/common/page_stream.h"
 
 namespace torc {
 namespace {
@@ -68,25 +72,83 @@ int64_t longest_hold_ms(Call& call) {
     return std::min(kLongestHoldMs, call.node.config().live.cluster_request_timeout_ms.load() / 4);
 }
 
-// TORC.MIGRATE TAKE key token digest timeout
+/// Replies with an error if the timeout is out of range.
+std::optional<int64_t> step_timeout_ms(Call& call) {
+    const auto timeout_ms = parse_integer(call.args[5]);
+    if (timeout_ms && *timeout_ms > 0 && *timeout_ms <= kLongestTimeoutMs) return timeout_ms;
+    call.reply.error(errors::kNotInteger);
+    return std::nullopt;
+}
+
+int64_t lease_end_ms(const Call& call, int64_t timeout_ms) {
+    return call.now_ms + std::clamp(4 * timeout_ms, kShortestLeaseMs, kLongestLeaseMs);
+}
+
+/// Returns nothing if the key is missing, or its value can only be read whole.
+std::optional<PieceSource> find_paged(Call& call, std::string_view key) {
+    const auto value = call.keys.look(key, kInParts);
+    if (!value || value->type == ValueType::string) return std::nullopt;
+    if (value->type == kLargeString && LargeString::is_in_one_page(value->bytes)) return std::nullopt;
+    PageSet* const pages = named_pages(call.keys, key, value->bytes);
+    if (pages == nullptr) return std::nullopt;
+    return PieceSource{value->type, value->bytes, pages, call.now_ms};
+}
+
+/// A payload must fit into memory, into a reply, and into the target's default proto-max-bulk-len.
+uint64_t max_payload_bytes(Call& call) {
+    const LiveSettings& live = call.node.config().live;
+    int64_t bytes =
+        std::min<int64_t>(call.node.cluster() != nullptr ? 32 << 20 : 256 << 20, live.max_reply_bytes / 2);
+    if (const int64_t limit = live.maxmemory_bytes; limit != 0) bytes = std::min(bytes, limit / 4);
+    return static_cast<uint64_t>(bytes);
+}
+
+struct Taken {
+    std::string digest;
+    std::string payload;  // empty if the value goes in pieces
+};
+
+/// The key exists.
+Taken read_for_transfer(Call& call, std::string_view key, bool is_whole) {
+    if (const auto paged = is_whole ? std::nullopt : find_paged(call, key)) {
+        const PageStream stream(paged->pages);
+        Taken taken;
+        uint64_t bytes = 0;
+        ValuePiece piece;
+        do {
+            paged->pages->pass();
+            piece = value_piece(*paged, piece.next_cursor);
+            taken.digest = digest_with_piece(taken.digest, piece.bytes);
+            bytes += piece.bytes.size();
+        } while (piece.next_cursor != 0);
+        if (bytes > max_payload_bytes(call)) return taken;
+    }
+    const auto value = call.keys.peek(key);
+    TORC_CHECK(value.has_value());
+    std::string payload = dump_key(call, key, *value);
+    return {sha1_hex(payload), std::move(payload)};
+}
+
+// TORC.MIGRATE TAKE key token digest timeout [WHOLE]
 void take(Call& call) {
     const std::string_view key = call.args[2], token = call.args[3], sent = call.args[4];
-    const auto timeout_ms = parse_integer(call.args[5]);
-    if (!timeout_ms || *timeout_ms <= 0 || *timeout_ms > kLongestTimeoutMs)
-        return call.reply.error(errors::kNotInteger);
+    const bool is_whole = call.args.size() == 7 && word_is(call.args[6], "whole");
+    if (call.args.size() > 6 && !is_whole) return call.reply.error(errors::kSyntax);
+    const auto timeout_ms = step_timeout_ms(call);
+    if (!timeout_ms) return;
     MigratingKeys* const migrating = migrating_keys(call);
     if (migrating == nullptr) return;
     const auto db = static_cast<DbId>(call.keys.db());
-    const auto value = call.keys.find_to_change(key);
+    const auto value = look_without_bytes(call.keys, key, Keyspace::kUsed);
     // Without the lease, another migration may have moved the key, and the target's copy has to stay.
     if (!value) return migrating->release(db, key, token) ? call.reply.simple(kTakeGone) : call.reply.null();
 
-    const std::string payload = dump_key(call, key, *value);
+    const Taken taken = read_for_transfer(call, key, is_whole);
     const int64_t expire_at_ms = value->expire_at_ms;
-    const std::string digest = fmt::format("{}:{}", sha1_hex(payload), expire_at_ms);
+    const std::string digest = fmt::format("{}:{}", taken.digest, expire_at_ms);
     const bool has_changed = !sent.empty() && sent != digest;
     const MigratingKeys::Lease lease{
-        std::string(token), call.now_ms + std::clamp(4 * *timeout_ms, kShortestLeaseMs, kLongestLeaseMs),
+        std::string(token), lease_end_ms(call, *timeout_ms),
         has_changed ? call.now_ms + std::min(*timeout_ms, longest_hold_ms(call)) : 0};
     if (!migrating->lease(db, key, lease, call.now_ms)) return call.reply.simple(kTakeLeased);
     if (sent == digest) {
@@ -97,7 +159,28 @@ void take(Call& call) {
     call.reply.array(3);
     call.reply.bulk(digest);
     call.reply.integer(expire_at_ms == kNoExpiry ? 0 : std::max<int64_t>(expire_at_ms - call.now_ms, 1));
-    call.reply.bulk(payload);
+    call.reply.bulk(taken.payload);
+}
+
+// TORC.MIGRATE PIECE key token cursor timeout
+void read_piece(Call& call) {
+    const std::string_view key = call.args[2];
+    const auto cursor = parse_integer(call.args[4]);
+    if (!cursor || *cursor < 0) return call.reply.error(errors::kNotInteger);
+    const auto timeout_ms = step_timeout_ms(call);
+    if (!timeout_ms) return;
+    MigratingKeys* const migrating = migrating_keys(call);
+    if (migrating == nullptr) return;
+    const auto paged = find_paged(call, key);
+    const MigratingKeys::Lease lease{std::string(call.args[3]), lease_end_ms(call, *timeout_ms), 0};
+    if (!paged || !migrating->lease(static_cast<DbId>(call.keys.db()), key, lease, call.now_ms))
+        return call.reply.null();
+    const PageStream stream(paged->pages);
+    const ValuePiece piece = value_piece(*paged, static_cast<uint64_t>(*cursor));
+    call.reply.array(3);
+    call.reply.integer(static_cast<int64_t>(piece.next_cursor));
+    call.reply.integer(paged->type == ValueType::json ? 1 : 0);
+    call.reply.bulk(piece.bytes);
 }
 
 // TORC.MIGRATE RELEASE key token
@@ -117,8 +200,11 @@ void help(Call& call) {
     constexpr std::string_view kLines[] = {
         "ID",
         "    Return an id that all nodes with this data share.",
-        "TAKE <key> <token> <digest> <timeout>",
+        "TAKE <key> <token> <digest> <timeout> [WHOLE]",
         "    Delete the key if it has this digest. Otherwise lease it, and return digest, TTL and payload.",
+        "    Without WHOLE, the payload of a large value is empty.",
+        "PIECE <key> <token> <cursor> <timeout>",
+        "    Renew the lease, and return the next cursor, 1 for JSON, and a piece of a large value.",
         "RELEASE <key> <token>",
         "    End the lease.",
     };
@@ -140,8 +226,9 @@ constexpr uint64_t kStep = kWrite | kNoScript | kSkipMonitor | kPassesHolds;
 constexpr CommandSpec kSubcommands[] = {
     {"help", 2, kLoading | kStale, kCatSlow, {}, help},
     {"id", 2, kNoAuth | kNoScript | kLoading | kStale | kAllowBusy, kCatSlow | kCatConnection, {}, id},
+    on_write({"piece", 6, kStep, kMoving, kTaken, read_piece}, {'g', kNoEvent}, replicate_values),
     on_write({"release", 4, kStep, kMoving, kTaken, release}, {'g', kNoEvent}, replicate_values),
-    on_write({"take", 6, kStep, kMoving, kTaken, take}, {'g', kNoEvent}, replicate_values),
+    on_write({"take", -6, kStep, kMoving, kTaken, take}, {'g', kNoEvent}, replicate_values),
 };
 
 constexpr CommandSpec kCommands[] = {
@@ -194,6 +281,10 @@ std::expected<MigrateRequest, std::string> parse_migrate(Args args) {
     for (const std::string_view key : has_list ? args.subspan(keys_at + 1) : args.subspan(kKeyAt, 1))
         if (seen.insert(key).second) request.keys.emplace_back(key);
     return request;
+}
+
+std::string digest_with_piece(std::string_view earlier, std::string_view piece) {
+    return sha1_hex(sha1_hex(piece).append(earlier));
 }
 
 bool is_being_migrated(Call& call, std::string_view key) {

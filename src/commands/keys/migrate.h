@@ -2,6 +2,10 @@
 //
 // A migration never holds a lock while it waits for the target. It reads a key with TAKE, sends the value,
 // and calls TAKE again with the digest of what it has sent. That deletes the key only if it is unchanged.
+//
+// For a value that is too large for memory, TAKE returns an empty payload and the digest of its pieces
+// (rdb/value_pieces.h). The migration reads those one by one with PIECE. If they add up to that digest, no
+// change has come between them.
 #pragma once
 
 #include <cstdint>
@@ -33,6 +37,10 @@ std::expected<MigrateRequest, std::string> parse_migrate(Args args);
 /// Status replies of TORC.MIGRATE TAKE.
 inline constexpr std::string_view kTakeLeased = "LEASED";  // another migration is moving the key
 inline constexpr std::string_view kTakeGone = "GONE";      // the key was deleted since this migration read it
+
+/// The digest of the pieces so far, given that of the earlier ones, which is empty at first. TAKE's digest
+/// begins with that of all pieces.
+std::string digest_with_piece(std::string_view earlier, std::string_view piece);
 
 /// True while a migration has a lease on this key, which the command has locked.
 bool is_being_migrated(Call& call, std::string_view key);

@@ -23,6 +23,8 @@ bool MigratingKeys::lease(DbId db, std::string_view key, Lease wanted, int64_t n
     if (found == entries_.end()) found = entries_.emplace(key, Entry{db, {}});
     Lease& present = found->second.lease;
     if (present.until_ms > now_ms && present.token != wanted.token) return false;
+    if (present.token == wanted.token)
+        wanted.holds_until_ms = std::max(wanted.holds_until_ms, present.holds_until_ms);
     present = std::move(wanted);
     holds_until_ms_.store(std::max(holds_until_ms_.load(), present.holds_until_ms));
     return true;

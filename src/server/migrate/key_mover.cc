@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/secure_random.h"
+#include "rdb/value_pieces.h"
 
 namespace torc {
 namespace {
@@ -49,6 +50,11 @@ void KeyMover::move_batch(std::span<const std::string> names) {
     std::vector<Key> keys;
     keys.reserve(names.size());
     for (const std::string& name : names) keys.push_back({name});
+    move_keys(std::move(keys));
+    for (const Key& key : std::exchange(large_keys_, {})) move_keys({key});
+}
+
+void KeyMover::move_keys(std::vector<Key> keys) {
     while (!keys.empty()) {
         keys = run_round(std::move(keys));
         for (const std::string_view name : std::exchange(to_release_, {}))
@@ -60,18 +66,28 @@ void KeyMover::move_batch(std::span<const std::string> names) {
 
 std::vector<KeyMover::Key> KeyMover::run_round(std::vector<Key> keys) {
     using namespace key_mover_cc;
-    for (const Key& key : keys) add_step({"TAKE", key.name, token_, key.digest, timeout_});
+    for (const Key& key : keys) {
+        if (key.goes_whole)
+            add_step({"TAKE", key.name, token_, key.digest, timeout_, "WHOLE"});
+        else
+            add_step({"TAKE", key.name, token_, key.digest, timeout_});
+    }
     const std::vector<ReplyTree> replies = run_steps();
     std::vector<Key> sent, again;
     for (size_t i = 0; i < replies.size(); ++i) {
         const ReplyTree& taken = replies[i];
         if (taken.is_null || taken.kind == ':') continue;
         const bool is_leased = taken.kind == '+' && taken.text == kTakeLeased;
-        if (is_leased && waited_for_leases_.count() < request_.timeout_ms)
+        const bool is_large = taken.items.size() == 3 && taken.items[2].text.empty();
+        if (is_large && keys.size() > 1)
+            large_keys_.push_back(std::move(keys[i]));
+        else if (is_large && transfer_pieces(keys[i], taken))
+            return keys;
+        else if (is_leased && waited_for_leases_.count() < request_.timeout_ms)
             again.push_back(std::move(keys[i]));
         else if (is_leased)
             note_error("TRYAGAIN another MIGRATE is moving this key");
-        else if (taken.kind != '-' && add_transfer(keys[i], taken))
+        else if (!is_large && taken.kind != '-' && add_transfer(keys[i], taken))
             sent.push_back(std::move(keys[i]));
         else
             to_release_.push_back(keys[i].name);
@@ -85,26 +101,29 @@ std::vector<KeyMover::Key> KeyMover::run_round(std::vector<Key> keys) {
     return again;
 }
 
-bool KeyMover::add_transfer(Key& key, const ReplyTree& taken) {
+bool KeyMover::begin_transfer(Key& key) {
     found_any_ = true;
-    if (!has_target() || !target_) return false;
+    if (!has_target()) return false;
+    if (key.transfers++ < key_mover_cc::kMostTransfers) return true;
+    note_error(fmt::format("TRYAGAIN the key changed during each transfer. It stays here{}",
+                           key.is_on_target ? ", and the target has an older value" : ""));
+    return false;
+}
+
+bool KeyMover::add_transfer(Key& key, const ReplyTree& taken) {
     key.is_gone = taken.items.size() != 3;
     if (key.is_gone) {
+        if (!key.is_on_target || !target_) return false;
         target_->commands.add({"DEL", key.name});
         return true;
     }
-    if (key.transfers == key_mover_cc::kMostTransfers) {
-        note_error(
-            "TRYAGAIN the key changed during each transfer. It stays here, and the target has an older "
-            "value");
-        return false;
-    }
+    if (!begin_transfer(key) || !target_) return false;
     std::vector<std::string_view> words = {source_.is_cluster ? "RESTORE-ASKING" : "RESTORE", key.name,
                                            taken.items[1].text, taken.items[2].text};
-    if (request_.replaces || key.transfers != 0) words.emplace_back("REPLACE");
+    if (request_.replaces || key.is_on_target) words.emplace_back("REPLACE");
     target_->commands.add(words);
     key.digest = taken.items[0].text;
-    ++key.transfers;
+    key.is_on_target = true;
     return true;
 }
 
@@ -124,6 +143,76 @@ void KeyMover::finish_transfers(std::vector<Key>& sent, std::vector<Key>& again)
     if (answers.failure == key_mover_cc::Failure::none) return;
     target_.reset();
     target_has_failed_ = true;
+}
+
+bool KeyMover::transfer_pieces(Key& key, const ReplyTree& taken) {
+    if (!begin_transfer(key)) return false;
+    const auto info = ask_target({PieceWriter::Words{"INFO", "cluster"}});
+    if (!info) return false;
+    PieceWriter writer([this](const auto& commands) { return ask_target(commands); }, key.name,
+                       {.replaces = request_.replaces || key.is_on_target,
+                        .is_cluster = info->front().text.contains("cluster_enabled:1")});
+    const Result<bool> is_copied = copy_pieces(key, taken, writer);
+    key.goes_whole = !is_copied && is_copied.error().message.starts_with("NOPERM");
+    if (!is_copied && !key.goes_whole) {
+        const Error& error = is_copied.error();
+        note_error(error.kind == ErrorKind::refused ? target_error({'-', false, error.message, {}})
+                                                    : error.message);
+    }
+    if (!is_copied || !*is_copied) {
+        writer.abandon();
+        key.digest = "torn";  // no value has this digest, so the next TAKE holds the key's writers back
+        return is_copied.has_value() || key.goes_whole;
+    }
+    key.digest = taken.items[0].text;
+    key.is_on_target = true;
+    return !request_.copies;
+}
+
+Result<bool> KeyMover::copy_pieces(const Key& key, const ReplyTree& taken, PieceWriter& writer) {
+    const auto began = std::chrono::steady_clock::now();
+    Result<void> written = writer.begin();
+    if (!written) return fail(written.error());
+    std::string cursor = "0", digest, document;
+    // After an error the rest is still read, since pieces of different values needn't fit together.
+    do {
+        add_step({"PIECE", key.name, token_, cursor, timeout_});
+        const std::vector<ReplyTree> replies = run_steps();
+        if (replies.empty() || replies.front().kind == '-' || target_has_failed_)
+            return fail(ErrorKind::io, error_);
+        const std::vector<ReplyTree>& piece = replies.front().items;
+        if (piece.size() != 3) return false;
+        cursor = piece[0].text;
+        digest = digest_with_piece(digest, piece[2].text);
+        if (piece[1].number() != 0)
+            document += piece[2].text;
+        else if (written)
+            written = writer.add(piece[2].text);
+    } while (cursor != "0");
+    if (!taken.items[0].text.starts_with(digest)) return false;
+    if (!document.empty())
+        written = send_value_pieces({ValueType::json, document},
+                                    [&](std::string_view commands) { return writer.add(commands); });
+    if (!written) return fail(written.error());
+    const int64_t ttl_ms = taken.items[1].number();
+    const int64_t passed_ms = (std::chrono::steady_clock::now() - began) / std::chrono::milliseconds(1);
+    if (ttl_ms != 0 && ttl_ms <= passed_ms) return false;
+    written = ttl_ms == 0 ? writer.finish({"PERSIST"})
+                          : writer.finish({"PEXPIRE", std::to_string(ttl_ms - passed_ms)});
+    if (!written) return fail(written.error());
+    return true;
+}
+
+/// Notes a failure of the link.
+Result<std::vector<ReplyTree>> KeyMover::ask_target(const std::vector<PieceWriter::Words>& commands) {
+    if (!target_) return fail(ErrorKind::io, error_);
+    for (const PieceWriter::Words& words : commands) target_->commands.add(words);
+    auto answers = target_->commands.exchange(SourceSocket::Time(request_.timeout_ms));
+    if (answers.failure == key_mover_cc::Failure::none) return std::move(answers.replies);
+    note_error(link_error(answers));
+    target_.reset();
+    target_has_failed_ = true;
+    return fail(ErrorKind::io, error_);
 }
 
 /// Connects when the first key is found, as Redis does.

@@ -15,6 +15,7 @@
 
 #include "base/types.h"
 #include "commands/keys/migrate.h"
+#include "import/piece_writer.h"
 #include "server/migrate/command_link.h"
 #include "server/migrate/target_pool.h"
 
@@ -37,18 +38,28 @@ class KeyMover {
   private:
     struct Key {
         std::string_view name;
-        std::string digest = {};  // of the value that the target has; empty until it has one
+        std::string digest = {};  // of the value that was sent last; empty before the first transfer
         unsigned transfers = 0;
-        bool is_gone = false;  // the command that is on its way to the target deletes it
+        bool is_on_target = false;
+        bool goes_whole = false;  // the user on the target may not run the commands of pieces
+        bool is_gone = false;     // the command that is on its way to the target deletes it
     };
 
     void move_batch(std::span<const std::string> names);
+    void move_keys(std::vector<Key> keys);
     /// One TAKE for each key, and then one command to the target for each key that needs it. Returns the keys
     /// that need another round.
     std::vector<Key> run_round(std::vector<Key> keys);
     /// Adds the command for a reply of TAKE that has a value or is GONE. Returns false if it can't be sent.
     bool add_transfer(Key& key, const ReplyTree& taken);
     void finish_transfers(std::vector<Key>& sent, std::vector<Key>& again);
+    /// Counts a transfer of the key. Returns false if there is no target, or the key has had too many.
+    bool begin_transfer(Key& key);
+    /// Sends a value for which TAKE gave no payload. Returns true if the key needs another round.
+    bool transfer_pieces(Key& key, const ReplyTree& taken);
+    /// Returns false if the value has changed since TAKE.
+    Result<bool> copy_pieces(const Key& key, const ReplyTree& taken, PieceWriter& writer);
+    Result<std::vector<ReplyTree>> ask_target(const std::vector<PieceWriter::Words>& commands);
     bool has_target();
     void add_step(std::initializer_list<std::string_view> words);
     std::vector<ReplyTree> run_steps();
@@ -62,7 +73,8 @@ class KeyMover {
     bool target_has_failed_ = false, found_any_ = false;
     std::chrono::milliseconds waited_for_leases_{0};
     std::vector<std::string_view> to_release_;
-    std::string error_;  // the first one
+    std::vector<Key> large_keys_;  // each moves alone after its batch, whose leases would run out meanwhile
+    std::string error_;            // the first one
 };
 
 }  // namespace torc

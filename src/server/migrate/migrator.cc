@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <new>
+#include <system_error>
 #include <utility>
 
 #include "node/core/node_core.h"
@@ -19,8 +21,16 @@ void Migrator::start(std::shared_ptr<MigrationJob> job) {
     const std::lock_guard guard(mutex_);
     if (is_stopping_) return;
     jobs_.push_back(std::move(job));
-    if (jobs_.size() > idle_threads_ && threads_.size() < kMostThreads)
-        threads_.emplace_back([this] { work(); });
+    try {
+        if (jobs_.size() > idle_threads_ && threads_.size() < kMostThreads)
+            threads_.emplace_back([this] { work(); });
+    } catch (const std::system_error&) {
+        if (!threads_.empty()) return;  // one of those will take the job
+        for (MigrationJob::Move& move : jobs_.back()->moves)
+            if (move.reply.empty()) move.reply = "-OOM the server can't start a thread for MIGRATE\r\n";
+        jobs_.back()->finish();
+        jobs_.pop_back();
+    }
     wanted_.notify_one();
 }
 
@@ -66,7 +76,11 @@ void Migrator::run(MigrationJob& job) {
         }
         CommandLink own(SourceSocket(std::move(*socket), stop_), SIZE_MAX);
         const KeyMover::Source source{own, move.db, job.write_level, node_.cluster != nullptr};
-        move.reply = KeyMover(move.request, source, targets_).run();
+        try {
+            move.reply = KeyMover(move.request, source, targets_).run();
+        } catch (const std::bad_alloc&) {
+            move.reply = "-OOM MIGRATE ran out of memory. Each key is here, on the target, or on both\r\n";
+        }
     }
 }
 

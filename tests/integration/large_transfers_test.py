@@ -1,0 +1,182 @@
+#!/usr/bin/python3
+"""MIGRATE and `torc restore` of values that go in pieces.
+
+usage: large_transfers_test.py SERVER TORC [TEST ...]
+"""
+import json
+import random
+import select
+import socket
+import subprocess
+import sys
+import threading
+import unittest
+
+from cluster_harness import PATIENT, Cluster, ErrorReply
+from migrate_test import Migrations, migrate
+
+TOOL = None
+FAR_MS = 4_000_000_000_000
+PLAIN_TYPES = ["list", "set", "zset", "hash", "stream", "string"]
+TYPES = [*PLAIN_TYPES, "expiring", "json", "bloom"]
+SMALL = ["--maxmemory", "8mb", "--log-retention", "1h"]
+
+
+def commands_for(key, count):
+    """Builds the key, which is named after its type, from elements of 4000 bytes."""
+    if key == "json":
+        yield "JSON.SET", key, "$", json.dumps({"a'é]": [None, {"b": []}], "c": {'"': "x" * 200_000}, "d": 1.0})
+    if key == "bloom":
+        yield "BF.RESERVE", key, 0.01, count * 2900
+    for number in range(1, count + 1):
+        text = random.randbytes(2000).hex()
+        yield {"list": ("RPUSH", key, text, number), "set": ("SADD", key, text, number),
+               "zset": ("ZADD", key, number / 7, text, "-inf", "first"), "hash": ("HSET", key, number, text),
+               "expiring": ("HSETEX", key, "PXAT", FAR_MS + number, "FIELDS", 1, number, text),
+               "stream": ("XADD", key, number, "field", text), "string": ("APPEND", key, text),
+               "json": ("JSON.ARRAPPEND", key, "$[\"a'é]\"][1].b", f'"{text}"'), "bloom": ("BF.ADD", key, number)}[key]
+    if key == "stream":
+        yield from [("XGROUP", "CREATE", key, "group", 0), ("XADD", key, "IDMP", "p", "i", "*", "a", 1),
+                    ("XREADGROUP", "GROUP", "group", "reader", "COUNT", 9, "STREAMS", key, ">"), ("XDEL", key, 3)]
+
+
+def contents(node, key):
+    """Returns a hash, so that a failure prints no megabytes."""
+    reads = {"list": [("LRANGE", key, 0, -1)], "set": [("SMEMBERS", key)], "hash": [("HMGET", key, *range(700))],
+             "zset": [("ZRANGE", key, 0, -1), ("ZCOUNT", key, 1 / 7, 1 / 7)], "string": [("GET", key)],
+             "expiring": [("HLEN", key), ("HPEXPIRETIME", key, "FIELDS", 700, *range(700))],
+             "stream": [("XRANGE", key, "-", "+"), ("XPENDING", key, "group"), ("XINFO", "GROUPS", key)],
+             "json": [("JSON.GET", key)], "bloom": [("BF.SCANDUMP", key, 0), ("BF.SCANDUMP", key, 1)]}[key]
+    replies = [node.call(*words) for words in reads]
+    return hash(repr(sorted(replies[0]) if key == "set" else replies)), node.call("TTL", key) // 100_000
+
+
+class Tripwire:
+    """Stands before a target, and calls `action` once when a megabyte has passed."""
+
+    def __init__(self, target, action):
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.port = self.listener.getsockname()[1]
+        threading.Thread(target=self.serve, args=(target, action), daemon=True).start()
+
+    def serve(self, target, action):
+        passed = 0
+        with self.listener, self.listener.accept()[0] as source, socket.create_connection(target.address) as sink:
+            while data := (ready := select.select([source, sink], [], [])[0][0]).recv(1 << 16):
+                if passed < 1 << 20 <= passed + len(data):
+                    action()
+                passed += len(data)
+                (sink if ready is source else source).sendall(data)
+
+
+class Transfers(Migrations):
+    def fill(self, keys, count=600):
+        for key in keys:
+            replies = self.connect().pipeline(list(commands_for(key, count)), chunk=50)
+            self.assertEqual([reply for reply in replies if isinstance(reply, ErrorReply)], [])
+        self.node.call("EXPIRE", keys[0], 190_000)
+
+    def restore(self, target, *options):
+        subprocess.run([TOOL, "restore", "--from", f"127.0.0.1:{self.node.port}", "--to", f"127.0.0.1:{target.port}",
+                        *options], check=True, stdout=subprocess.DEVNULL)
+
+    def check_copied(self, target, keys, copy):
+        expected = {key: contents(self.node, key) for key in keys}
+        copy()
+        self.assertEqual({key: contents(target, key) for key in keys}, expected)
+        self.assertEqual(target.call("DBSIZE"), len(keys))
+
+    def check_migrated(self, target, keys, *options):
+        command = migrate(target, "", *options, "KEYS", *keys)
+        self.check_copied(target, keys, lambda: self.node.call(*command, timeout=170))
+        self.assertEqual(self.node.call("EXISTS", *keys), len(keys) if "COPY" in options else 0)
+
+
+class EveryType(Transfers):
+    def test_restore_and_migrate(self):
+        self.start(*SMALL)
+        self.fill(TYPES)
+        target = self.other("target")
+        self.check_copied(target, TYPES, lambda: self.restore(target))
+        self.assertIn(f"calls={len(TYPES)},", target.info("commandstats")["cmdstat_renamenx"])
+        self.check_migrated(self.redis(), PLAIN_TYPES, "COPY")
+        self.fails("BUSYKEY", *migrate(target, "list"))
+        repeated = ("XADD", "stream", "IDMP", "p", "again", "*", "a", 1)
+        entry = self.node.call(*repeated)
+        self.check_migrated(target, TYPES, "REPLACE")
+        self.assertIn(f"calls={len(TYPES)},", target.info("commandstats")["cmdstat_rename"])
+        self.assertEqual(target.call(*repeated), entry)
+
+
+class Interference(Transfers):
+    def setUp(self):
+        super().setUp()
+        self.start(*SMALL)
+        self.fill(["list"])
+        self.target = self.other("target")
+
+    def migrate_with(self, node, *command):
+        return migrate(Tripwire(self.target, lambda: node.call(*command)), "list")
+
+    def test_a_change_between_pieces_arrives(self):
+        elements = self.node.call("LRANGE", "list", 1, -1)
+        self.node.call(*self.migrate_with(self.node, "LPOP", "list"))
+        self.assertTrue(self.target.call("LRANGE", "list", 0, -1) == elements)
+        self.assertEqual((self.node.call("DBSIZE"), self.target.call("DBSIZE")), (0, 1))
+
+    def test_a_deletion_between_pieces_leaves_nothing(self):
+        self.node.call(*self.migrate_with(self.node, "DEL", "list"))
+        self.assertEqual(self.target.call("DBSIZE"), 0)
+
+    def test_the_key_stays_if_the_target_loses_pieces_or_gets_the_name(self):
+        self.fails("before it was complete", *self.migrate_with(self.target, "FLUSHALL"))
+        self.fails("BUSYKEY", *self.migrate_with(self.target, "SET", "list", "theirs"))
+        self.assertEqual((self.node.call("LLEN", "list"), self.target.call("KEYS", "*")), (1200, [b"list"]))
+
+    def test_a_user_who_may_only_restore_gets_the_value_whole(self):
+        self.target.call("ACL", "SETUSER", "default", "-@write", "+restore")
+        self.check_copied(self.target, ["list"], lambda: self.restore(self.target))
+        self.check_migrated(self.target, ["list"], "REPLACE")
+
+
+class Clusters(Transfers):
+    def check_into_and_out_of(self, *options):
+        single = self.start(*SMALL)
+        self.fill(TYPES)
+        cluster = Cluster(self.binary, self.root, [*PATIENT, "--max-reply-size", "4mb", *options])
+        self.addCleanup(cluster.stop)
+        nodes = cluster.form(2).nodes
+        self.check_migrated(nodes[0], TYPES)
+        self.node = nodes[1]
+        self.check_migrated(single, TYPES)
+        self.assertIn("cmdstat_renamenx", single.info("commandstats"))
+
+    def test_leaderless(self):
+        self.check_into_and_out_of()
+
+    def test_linearizable(self):
+        self.check_into_and_out_of("--cluster-linearizable", "yes")
+
+
+class Memory(Transfers):
+    def check_peaks(self, key):
+        """Moves 80 MB between servers of 64 MB."""
+        source = self.start("--maxmemory", "64mb", "--log-retention", "1h")
+        self.fill([key], 20_000)
+        restored, migrated = (self.other(name, "--maxmemory", "64mb") for name in ("restored", "migrated"))
+        self.restore(restored)
+        source.call(*migrate(migrated, key), timeout=300)
+        self.assertEqual([node.call("DBSIZE") for node in (source, restored, migrated)], [0, 1, 1])
+        peaks = []
+        for self.node in (restored, migrated, source):
+            peaks.append(self.peak_bytes() >> 20)
+        print(f"{key}: peaks of {peaks} MB")
+        self.assertLess(max(peaks[:2] if key == "json" else peaks), 140)
+
+
+for type_name in TYPES:
+    setattr(Memory, f"test_{type_name}", lambda self, key=type_name: self.check_peaks(key))
+
+if __name__ == "__main__":
+    Migrations.binary, TOOL = sys.argv.pop(1), sys.argv.pop(1)
+    unittest.main(verbosity=2)
