@@ -281,9 +281,9 @@ class Store {
     Lookup random_entry(DbId db, ShardId shard, uint64_t random);
 
     // ---- memory
-    /// No shard lock held.
+    /// No shard lock held. With `keeps_keys` the policy only chooses the access clock, and acts as noeviction.
     void set_memory_policy(uint64_t maxmemory, MaxmemoryPolicy policy, unsigned samples,
-                           unsigned lfu_log_factor, unsigned lfu_decay_minutes);
+                           unsigned lfu_log_factor, unsigned lfu_decay_minutes, bool keeps_keys = false);
     /// Notes a read of the record for LRU/LFU.
     void touch(Record* record, int64_t now_ms);
     /// Notes for the LRM policies that a key's value has changed in place or in its pages. put() does it itself.

@@ -191,15 +191,15 @@ int64_t Store::average_ttl_ms(DbId db, int64_t now_ms) {
     constexpr unsigned kKeysAsked = 8;  // of a shard
     Impl& im = *impl_;
     Rng rng(static_cast<uint64_t>(now_ms));
-    const auto first = static_cast<unsigned>(rng.below(kShards));
+    ShardSampler shards;
+    if (const Impl::DbSpace* const space = im.space(db))
+        for (ShardId s = 0; s < kShards; ++s) shards.add({db, s}, space->parts[s].keys_with_ttl());
     int64_t sum = 0, keys = 0;
-    unsigned asked = 0;
-    for (unsigned i = 0; i < kShards && asked < kShardsAsked; ++i) {
-        const unsigned s = (first + i) % kShards;
+    for (unsigned asked = 0; asked < kShardsAsked && !shards.empty(); ++asked) {
+        const ShardId s = shards.draw(rng, false).shard;
         const Impl::DbSpace* const space = im.space(db);
         if (space == nullptr) return 0;
         if (space->parts[s].keys_with_ttl() == 0 || !im.shards[s].lock.try_lock()) continue;
-        ++asked;
         const ExpiryWheel* const wheel = im.shards[s].wheel.get();  // none while all times are beyond its reach
         for (unsigned k = 0; wheel != nullptr && k < kKeysAsked; ++k) {
             const ExpiryWheel::Ref* const ref = wheel->sample(rng.next());

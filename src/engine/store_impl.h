@@ -30,6 +30,7 @@
 #include "engine/index/expiry_wheel.h"
 #include "engine/index/hash_index.h"
 #include "engine/index/reclaimer.h"
+#include "engine/index/shard_sampler.h"
 #include "engine/log/segment_set_writer.h"
 #include "engine/store.h"
 #include "engine/tier/table_address.h"
@@ -268,12 +269,17 @@ struct Store::Impl {
         bool unwritten = false;  // something can't be unloaded before the log is written
         bool busy = false;       // something was locked by others, or is on its way
         unsigned handled = 0;    // records that went, or were logged so that they can
+        bool is_even = false;    // shards and slots are sampled regardless of their sizes
 
         bool only_volatile() const;  // ... is sampled
     };
     uint64_t eviction_score(const Record* record, int64_t expire_at_ms, int64_t now_ms) const;
-    /// A shard and a database that hold something of what the policy evicts; false when nothing does.
-    bool pick_part(const Pressure& pressure, SpaceId& db, ShardId& shard);
+    enum class Sampled : uint8_t { keys, pages, cold_keys };
+    std::array<ShardSampler, 3> samplers;  // by Sampled; behind evict_mutex
+    uint64_t weight_of(Sampled kind, ShardSampler::Part at, const Pressure& pressure) const;
+    std::optional<ShardSampler::Part> draw_part(Sampled kind, const Pressure& pressure);
+    /// A shard and a database that hold records which the policy evicts, if there are any.
+    std::optional<ShardSampler::Part> pick_part(const Pressure& pressure);
     EvictionChoice::Verdict judge(const Pressure& pressure, SlotId slot, const Record& record) const;
     void sample(SpaceId db, ShardId shard, Pressure& pressure);
     bool sample_some_part(Pressure& pressure);
@@ -295,11 +301,11 @@ struct Store::Impl {
     // store_recall.cc
     struct Recall {
         // Behind evict_mutex.
-        std::vector<std::pair<DbId, ShardId>> parts;  // that eviction has sampled, and that have keys on disk
+        std::vector<std::pair<DbId, ShardId>> parts;  // drawn for their keys on disk
         std::vector<EvictionPool::Candidate> keys;    // in RAM now; `score` is their access clock
         size_t evicted = 0;                           // of those, since the last recall
     } recall;
-    void note_for_recall(SpaceId db, ShardId shard, const Pressure& pressure);
+    void note_for_recall(const Pressure& pressure);
 
     // store_tidy.cc
     struct DefragCursor {

@@ -22,6 +22,8 @@ namespace {
 
 // Rounds of sampling without finding anything to evict before that's taken for "there is nothing".
 constexpr unsigned kFruitlessRounds = 64, kBusyRounds = 4;
+// After so many such rounds, the largest shards may hold nothing to evict, and every other round ignores sizes.
+constexpr unsigned kWeightedRounds = 4;
 constexpr unsigned kBucketsPerRound = 16;
 // One of so many rounds looks at pages: with the default of five samples that finds more than the rounds evict.
 constexpr unsigned kRoundsForPages = 3;
@@ -43,6 +45,16 @@ auto gather_resident(HashIndex& table, uint64_t& position, unsigned wanted, unsi
     return records;
 }
 
+/// Draws one of a shard's slots in proportion to its entries, unless `is_even`.
+unsigned draw_slot(std::span<const HashIndex> slots, bool is_even, Rng& rng) {
+    uint64_t entries = 0;
+    for (const HashIndex& slot : slots) entries += slot.size();
+    if (is_even || entries == 0) return static_cast<unsigned>(rng.below(slots.size()));
+    unsigned drawn = 0;
+    for (uint64_t index = rng.below(entries); index >= slots[drawn].size(); ++drawn) index -= slots[drawn].size();
+    return drawn;
+}
+
 bool is_lfu(MaxmemoryPolicy policy) {
     return policy == MaxmemoryPolicy::allkeys_lfu || policy == MaxmemoryPolicy::volatile_lfu;
 }
@@ -50,13 +62,14 @@ bool is_lfu(MaxmemoryPolicy policy) {
 }  // namespace
 
 void Store::set_memory_policy(uint64_t maxmemory, MaxmemoryPolicy policy, unsigned samples,
-                              unsigned lfu_log_factor, unsigned lfu_decay_minutes) {
+                              unsigned lfu_log_factor, unsigned lfu_decay_minutes, bool keeps_keys) {
     Impl& im = *impl_;
     std::lock_guard guard(im.evict_mutex);
     im.pool.clear();
+    std::ranges::for_each(im.samplers, &ShardSampler::invalidate);
     im.recall = {};
     im.rest.until_used_bytes.store(0, std::memory_order_relaxed);
-    im.policy.store(policy, std::memory_order_relaxed);
+    im.policy.store(keeps_keys ? MaxmemoryPolicy::noeviction : policy, std::memory_order_relaxed);
     im.lfu.store(is_lfu(policy), std::memory_order_relaxed);
     im.lrm.store(policy == MaxmemoryPolicy::allkeys_lrm || policy == MaxmemoryPolicy::volatile_lrm,
                  std::memory_order_relaxed);
@@ -148,11 +161,9 @@ bool Store::unload(SpaceId db, SlotId slot, Record* record) {
 }
 
 uint64_t Store::Impl::eviction_score(const Record* record, int64_t expire_at_ms, int64_t now_ms) const {
+    if (lfu.load(std::memory_order_relaxed))
+        return 255 - lfu_counter(record->access(), now_ms, lfu_decay_minutes.load(std::memory_order_relaxed));
     switch (policy.load(std::memory_order_relaxed)) {
-        case MaxmemoryPolicy::allkeys_lfu:
-        case MaxmemoryPolicy::volatile_lfu:
-            return 255 -
-                   lfu_counter(record->access(), now_ms, lfu_decay_minutes.load(std::memory_order_relaxed));
         case MaxmemoryPolicy::volatile_ttl:
             return UINT64_MAX - static_cast<uint64_t>(expire_at_ms);
         case MaxmemoryPolicy::allkeys_random:
@@ -167,46 +178,45 @@ bool Store::Impl::Pressure::only_volatile() const {
     return choice == nullptr && is_volatile(policy);
 }
 
-bool Store::Impl::pick_part(const Pressure& pressure, SpaceId& db, ShardId& shard) {
-    const auto first_shard = static_cast<unsigned>(rng.below(kShards));
-    const auto first_db = static_cast<unsigned>(rng.below(options.databases));
-    const bool only_taken = pressure.choice != nullptr && !logging();
-    const bool only_volatile = pressure.only_volatile();
-    // Each command comes here while memory is short, and most databases aren't there.
-    struct Present {
-        SpaceId db;
-        const DbSpace* space;
-    };
-    std::array<Present, std::tuple_size<decltype(spaces)>::value> present;  // the first `count`
-    unsigned count = 0;
-    const auto gather = [&](bool pages) {
-        for (unsigned j = 0; j < options.databases; ++j) {
-            const auto keys = static_cast<SpaceId>((first_db + j) % options.databases);
-            const SpaceId d = pages ? pages_of(keys) : keys;
-            if (const DbSpace* const candidate = space(d)) present[count++] = {d, candidate};
+/// Estimates how many records of this kind the part has for eviction. Needs no lock.
+uint64_t Store::Impl::weight_of(Sampled kind, ShardSampler::Part at, const Pressure& pressure) const {
+    const DbSpace* const s = space(at.db);
+    if (s == nullptr) return 0;
+    const Part& part = s->parts[at.shard];
+    const bool is_cold = kind == Sampled::cold_keys;
+    const int64_t records = is_cold ? part.keys.get() - part.resident.get() : part.resident.get();
+    if (records <= 0) return 0;
+    if (pressure.choice != nullptr && (is_cold || !logging()) && !pressure.choice->may_take_of(at.shard)) return 0;
+    return std::min(static_cast<uint64_t>(records), pressure.only_volatile() ? part.keys_with_ttl() : UINT64_MAX);
+}
+
+std::optional<ShardSampler::Part> Store::Impl::draw_part(Sampled kind, const Pressure& pressure) {
+    ShardSampler& sampler = samplers[std::to_underlying(kind)];
+    if (!sampler.is_stale(pressure.now_ms)) {
+        // Cold keys can wait for the next snapshot. To miss a resident record could mean -OOM.
+        if (sampler.empty() && kind == Sampled::cold_keys) return std::nullopt;
+        if (!sampler.empty()) {
+            const ShardSampler::Part drawn = sampler.draw(rng, pressure.is_even);
+            if (weight_of(kind, drawn, pressure) != 0) return drawn;
         }
-    };
-    gather(false);
-    const unsigned of_keys = count;
-    // Who deletes takes the pages of a large value with its key; a choice may want them unloaded instead.
-    if (pressure.policy == MaxmemoryPolicy::noeviction || (pressure.choice != nullptr && logging())) gather(true);
-    const auto pick = [&](std::span<const Present> among) {
-        for (unsigned i = 0; i < kShards; ++i) {
-            const auto s = static_cast<ShardId>((first_shard + i) % kShards);
-            if (only_taken && !pressure.choice->may_take_of(s)) continue;
-            for (const auto& [d, candidate] : among) {
-                const Part& part = candidate->parts[s];
-                if (part.resident.get() == 0 || (only_volatile && part.keys_with_ttl() == 0)) continue;
-                db = d;
-                shard = s;
-                return true;
-            }
-        }
-        return false;
-    };
-    // All pages of a value lie in one shard: among the keys of all shards they'd be met when no key is left.
-    const std::span<const Present> all(present.data(), count);
-    return (count > of_keys && rng.one_in(kRoundsForPages) && pick(all.subspan(of_keys))) || pick(all);
+    }
+    sampler.reset(pressure.now_ms);
+    for (SpaceId keys = 0; keys < options.databases; ++keys) {
+        const SpaceId db = kind == Sampled::pages ? pages_of(keys) : keys;
+        if (space(db) == nullptr) continue;
+        for (ShardId shard = 0; shard < kShards; ++shard) sampler.add({db, shard}, weight_of(kind, {db, shard}, pressure));
+    }
+    if (sampler.empty()) return std::nullopt;
+    return sampler.draw(rng, pressure.is_even);
+}
+
+std::optional<ShardSampler::Part> Store::Impl::pick_part(const Pressure& pressure) {
+    // A deletion takes the pages of a large value with its key; a choice may want them unloaded instead.
+    if (pressure.policy != MaxmemoryPolicy::noeviction && (pressure.choice == nullptr || !logging()))
+        return draw_part(Sampled::keys, pressure);
+    const bool has_pages_first = rng.one_in(kRoundsForPages);
+    const auto drawn = draw_part(has_pages_first ? Sampled::pages : Sampled::keys, pressure);
+    return drawn ? drawn : draw_part(has_pages_first ? Sampled::keys : Sampled::pages, pressure);
 }
 
 static bool is_position_name(std::string_view name) {
@@ -290,7 +300,7 @@ void Store::Impl::sample(SpaceId db, ShardId shard, Pressure& pressure) {
         }
         if (seen != 0 || part.table_backed.get() == 0) return;  // the wheel may lack table-backed records
     }
-    const auto first = static_cast<unsigned>(rng.below(kSlotsPerShard));
+    const unsigned first = draw_slot({&s->tables[shard * kSlotsPerShard], kSlotsPerShard}, pressure.is_even, rng);
     unsigned buckets = 0;
     for (unsigned i = 0; i < kSlotsPerShard && seen < wanted && buckets < kBucketsPerRound; ++i) {
         const auto slot = static_cast<SlotId>(shard * kSlotsPerShard + (first + i) % kSlotsPerShard);
@@ -304,14 +314,14 @@ void Store::Impl::sample(SpaceId db, ShardId shard, Pressure& pressure) {
 
 /// One round of sampling. Returns false when no shard holds anything that the policy evicts.
 bool Store::Impl::sample_some_part(Pressure& pressure) {
-    SpaceId db = 0;
-    ShardId shard = 0;
-    if (!pick_part(pressure, db, shard)) return false;
+    const auto picked = pick_part(pressure);
+    if (!picked) return false;
+    const auto [db, shard] = *picked;
     const std::unique_lock guard(shards[shard].lock, std::try_to_lock);
     pressure.busy |= !guard.owns_lock();
     if (!guard.owns_lock() || space(db) == nullptr) return true;
     sample(db, shard, pressure);
-    note_for_recall(db, shard, pressure);
+    note_for_recall(pressure);
     return true;
 }
 
@@ -423,6 +433,8 @@ bool Store::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget,
         }
         if (im.logging() && !unloads && !im.log->has_room()) return true;
         if (!has_recalled) ++fruitless;
+        if (fruitless == kWeightedRounds) std::ranges::for_each(im.samplers, &ShardSampler::invalidate);
+        pressure.is_even = fruitless > kWeightedRounds && fruitless % 2 == 1 && !pressure.busy;
         EvictionPool::Candidate candidate;
         if (has_recalled) {
             candidate = im.recall.keys.back();

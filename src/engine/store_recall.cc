@@ -1,7 +1,7 @@
 // Eviction of keys that are only on disk, as a start or another policy leaves them. Deleting a key needs its
 // name, so a background thread reads it into RAM, and evict_step() then takes it before any other.
 //
-// Each round of sampling in a shard with such keys leaves a note, which asks for two of them. So they go
+// Each round of sampling leaves a note, which asks for two such keys of a random shard. So they go
 // faster than new keys come, but never by themselves. The keys read per call follow the number that the last
 // call got evicted, which bounds the reads for keys that the policy spares.
 #include <algorithm>
@@ -21,14 +21,12 @@ constexpr uint64_t kRecalledIdleSeconds = 24 * 3600;
 }  // namespace
 
 /// The caller holds evict_mutex.
-void Store::Impl::note_for_recall(SpaceId db, ShardId shard, const Pressure& pressure) {
-    if (pressure.policy == MaxmemoryPolicy::noeviction || holds_pages(db) ||
+void Store::Impl::note_for_recall(const Pressure& pressure) {
+    if (pressure.policy == MaxmemoryPolicy::noeviction ||
         recall.parts.size() >= std::max<uint64_t>(kMostRecalled, maxmemory.load() / kMaxmemoryPerNote))
         return;
-    const Part& part = space(db)->parts[shard];
-    if (part.keys.get() > part.resident.get() &&
-        (pressure.choice == nullptr || pressure.choice->may_take_of(shard)))
-        recall.parts.emplace_back(static_cast<DbId>(db), shard);
+    if (const auto drawn = draw_part(Sampled::cold_keys, pressure))
+        recall.parts.emplace_back(static_cast<DbId>(drawn->db), drawn->shard);
 }
 
 namespace {

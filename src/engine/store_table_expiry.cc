@@ -9,7 +9,7 @@ namespace {
 
 constexpr int64_t kTableExpiryDelayMs = 1000;  // so that a pass finds a second's worth
 constexpr int64_t kTableDueAgainMs = 5000;
-constexpr size_t kDuePerTable = 256;  // in one pass, as the next
+constexpr size_t kDuePerTable = 256;  // before it is the next table's turn
 constexpr size_t kDuePerPass = 1 << 14;
 
 }  // namespace
@@ -28,7 +28,9 @@ unsigned Store::Impl::expire_in_tables(Store& store, int64_t now_ms, const OnExp
     unsigned removed = 0;
     size_t handled = 0;
     WriteBatch batch;
-    for (unsigned i = 0; i < kShards && handled < kDuePerPass; ++i) {
+    // The pass goes round until no table has more, since one table may hold most of the keys.
+    for (unsigned idle = 0; idle < kShards && handled < kDuePerPass;) {
+        ++idle;
         const auto shard =
             static_cast<ShardId>(table_expiry_shard.fetch_add(1, std::memory_order_relaxed) % kShards);
         if (tables.next_due_ms(shard) > now_ms) continue;
@@ -40,6 +42,7 @@ unsigned Store::Impl::expire_in_tables(Store& store, int64_t now_ms, const OnExp
         for (const TableDue& due : dues)
             removed += expire_in_table(store, batch, *table, due, now_ms, on_expired);
         handled += dues.size();
+        if (dues.size() >= kDuePerTable) idle = 0;
         tables.update_next_due(shard);
     }
     return removed;

@@ -102,10 +102,7 @@ bool Store::warm_step(unsigned budget, WorthMemory is_worth) {
         const Impl::Pressure pressure{.policy = im.policy.load(std::memory_order_relaxed)};
         for (displaced = std::min(displaced, maxmemory / 1024); displaced != 0; --displaced) {
             const std::lock_guard guard(im.evict_mutex);
-            SpaceId db = 0;
-            ShardId shard = 0;
-            if (!im.pick_part(pressure, db, shard)) return;
-            im.note_for_recall(db, shard, pressure);
+            im.note_for_recall(pressure);
         }
     };
     while (budget > 0) {

@@ -182,10 +182,13 @@ std::optional<std::string_view> StoreKeyspace::random_key() {
 }
 
 std::optional<std::string_view> StoreKeyspace::draw_key(ShardId shard) {
-    constexpr uint64_t kDraws = 16;
+    // A shard that has the keys of many shards, by a hash tag, also gets their draws.
+    constexpr uint64_t kDrawsPerShard = 16;
+    const uint64_t mean_keys = run_.store.db_size(physical_) / kShards + 1;
+    const uint64_t draws = kDrawsPerShard * (run_.store.shard_size(physical_, shard) / mean_keys + 1);
     std::optional<std::string_view> drawn;
     const Visit keep = [&](std::string_view key, ValueType) { drawn = random_name_ = key; };
-    for (uint64_t draw = 0; draw < kDraws && !drawn && !unfinished(); ++draw)
+    for (uint64_t draw = 0; draw < draws && !drawn && !unfinished(); ++draw)
         check_read(key_cursor().walk_random(shard, run_.random + draw * 0x9e3779b97f4a7c15ULL,
                                             [&](const WalkedKey& key) { visit_key(key, keep); }));
     return drawn;

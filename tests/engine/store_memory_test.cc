@@ -198,6 +198,60 @@ TEST_F(StoreMemory, UnderLrmOnlyAWriteEndsAKeysIdleTime) {
     EXPECT_TRUE(is_volatile(MaxmemoryPolicy::volatile_lrm));
 }
 
+/// A full cache of unused keys that all lie in one slot, as a hash tag makes them.
+class StoreWithHashTag : public StoreMemory, public ::testing::WithParamInterface<MaxmemoryPolicy> {
+  protected:
+    static constexpr int kOld = 2000, kNew = 400;
+
+    void SetUp() override {
+        StoreMemory::SetUp();
+        open(true);
+        limit(0, GetParam());
+        one_slot_ = true;
+        add_to_cache(0, kOld, clock_.now_ms + 1'000'000);
+        clock_.now_ms += 600'000;
+    }
+    void add_spread_keys(int count) {
+        one_slot_ = false;
+        add_to_cache(kOld, count, clock_.now_ms + 1'000'000);
+    }
+};
+
+TEST_P(StoreWithHashTag, UnusedKeysMakeRoomForNewOnes) {
+    limit(store_->used_bytes(), GetParam());
+    add_spread_keys(kNew);
+    int resident = 0;
+    for (int i = kOld; i < kOld + kNew; ++i)
+        resident += store_->lookup(0, ref(name(i))).record != nullptr ? 1 : 0;
+    const bool is_random =
+        GetParam() == MaxmemoryPolicy::allkeys_random || GetParam() == MaxmemoryPolicy::volatile_random;
+    EXPECT_GE(resident, kNew * (is_random ? 80 : 98) / 100);
+    EXPECT_LT(store_->average_ttl_ms(0, clock_.now_ms), 750'000);
+}
+
+TEST_P(StoreWithHashTag, KeysOnDiskAreEvictedToo) {
+    reopen();
+    limit(store_->used_bytes() + 200'000, GetParam());
+    add_spread_keys(2 * kNew);
+    EXPECT_EQ(store_->shard_size(0, 0) < uint64_t{kOld - kNew}, GetParam() != MaxmemoryPolicy::noeviction);
+}
+
+INSTANTIATE_TEST_SUITE_P(Policies, StoreWithHashTag,
+                         ::testing::Values(MaxmemoryPolicy::noeviction, MaxmemoryPolicy::allkeys_lru,
+                                           MaxmemoryPolicy::allkeys_lfu, MaxmemoryPolicy::allkeys_lrm,
+                                           MaxmemoryPolicy::allkeys_random, MaxmemoryPolicy::volatile_lru,
+                                           MaxmemoryPolicy::volatile_lfu, MaxmemoryPolicy::volatile_lrm,
+                                           MaxmemoryPolicy::volatile_random, MaxmemoryPolicy::volatile_ttl));
+
+TEST_F(StoreMemory, OnePassExpiresManyKeysOfOneTable) {
+    one_slot_ = true;
+    open(true);
+    for (int i = 0; i < 1000; ++i) set(name(i), "v", clock_.now_ms + 1000);
+    ASSERT_TRUE(store_->merge_all(true));
+    clock_.now_ms += 5000;
+    EXPECT_EQ(store_->expire_cold(clock_.now_ms, [](DbId, const ExpiredKey&) {}), 1000U);
+}
+
 TEST_F(StoreMemory, ALimitClosesSegmentsByTheirNumberOfRecords) {
     Store::Options options;  // segments of the default size
     options.directory = directory_;

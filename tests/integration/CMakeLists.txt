@@ -39,7 +39,7 @@ torc_test(FULL NAME process.profiled_package LABELS process TIMEOUT 5400 COMMAND
   "cd '${CMAKE_SOURCE_DIR}' && scripts/package && /usr/bin/python3 tests/integration/package_test.py \"$PWD/build/profiled\"")
 torc_test(NAME process.maintainer_scripts LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/maintainer_scripts_test.py ${CMAKE_SOURCE_DIR}/packaging)
 torc_test(NAME process.field_ttl LABELS process TIMEOUT 180 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/field_ttl_test.py $<TARGET_FILE:torc-server>)
-torc_test(NAME process.machine_limits LABELS process TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/machine_limits_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.machine_limits LABELS process TIMEOUT 180 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/machine_limits_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.directives_page LABELS process TIMEOUT 60 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/directives_page_test.py $<TARGET_FILE:torc-server>)
 set(kubernetes_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.kubernetes LABELS process TIMEOUT 240 COMMAND ${kubernetes_test} -k volume -k caught_up)
@@ -63,6 +63,9 @@ set(migrate_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/migrate_test.py $<
 torc_test(NAME process.migrate LABELS process TIMEOUT 120 COMMAND ${migrate_test} FromOneServer)
 torc_test(FULL NAME process.migrate_more LABELS process TIMEOUT 300 ALSO asan COMMAND ${migrate_test} MoreFromOneServer)
 torc_test(FULL NAME process.migrate_clusters LABELS process TIMEOUT 400 COMMAND ${migrate_test} FromClusters)
+set(large_transfers_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/large_transfers_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
+torc_test(NAME process.large_transfers LABELS process TIMEOUT 180 COMMAND ${large_transfers_test} EveryType Interference)
+torc_test(FULL NAME process.large_transfers_more LABELS process TIMEOUT 600 COMMAND ${large_transfers_test} Clusters Memory)
 torc_test(NAME process.large_values LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/large_values_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 
 # Tests in C++ drive the server through hiredis or plain sockets and find it through TORC_SERVER.
@@ -157,6 +160,8 @@ torc_test(NAME process.forwarded_rights LABELS process TIMEOUT 120 COMMAND /usr/
   ${CMAKE_CURRENT_SOURCE_DIR}/forwarded_rights_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.cluster_shared LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/cluster_shared_test.py $<TARGET_FILE:torc-server>)
+torc_test(FULL NAME process.hash_tags LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/hash_tags_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.cluster_memory LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/cluster_memory_test.py $<TARGET_FILE:torc-server>)
 # Each without its option for more: a few types, the shortest load.

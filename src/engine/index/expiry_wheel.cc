@@ -4,6 +4,8 @@
 #include <bit>
 #include <utility>
 
+#include "base/rng.h"
+
 namespace torc {
 namespace {
 
@@ -155,7 +157,12 @@ void ExpiryWheel::shrink(const std::function<bool(const Ref&)>& is_stale) {
 
 const ExpiryWheel::Ref* ExpiryWheel::sample(uint64_t random) const {
     if (size_ == 0) return nullptr;
+    // Keys that expire together leave a long gap. Walking through it would be slow, and would always end at the
+    // same reference.
+    Rng rng(random);
     size_t at = random % refs_.size();
+    for (size_t draws = 8 * refs_.size() / size_; draws != 0 && (next_[at] & kFree) != 0; --draws)
+        at = rng.below(refs_.size());
     while ((next_[at] & kFree) != 0) at = at + 1 < refs_.size() ? at + 1 : 0;
     return &refs_[at];
 }

@@ -1,5 +1,7 @@
 #include "node/cleanup/evictor.h"
 
+#include <algorithm>
+#include <cstdlib>
 #include <utility>
 
 #include "base/allocation.h"
@@ -91,7 +93,38 @@ void Evictor::take(SlotId, const Record& record) {
     worker_.host.post([] {});
 }
 
+/// Without a log, the replica that is full first does all the evicting, and only among its own shards. If hash tags
+/// have put most keys into the shards of others, it would delete keys in use and spare those. So a node whose own
+/// shards are small waits for up to a sixteenth of maxmemory longer, and the others get full first.
+uint64_t Evictor::measure_allowance() {
+    constexpr double kMinDeficit = 0.1, kFullDeficit = 0.3;  // of its own shards' mean size against that of all
+    const Store& store = *worker_.node.store;
+    if (!worker_.node.evicts() || store.log_enabled() || worker_.node.loading.load() ||
+        store.maxmemory() == 0 || store.used_bytes() < store.maxmemory() / 2)
+        return 0;
+    double keys = 0, shards = 0, own_keys = 0, own_shards = 0;
+    for (ShardId shard = 0; shard < kShards; ++shard) {
+        if (!plans_.plan(shard).self_owns()) continue;
+        const ShardCells& cells = worker_.node.cluster->cells[shard];
+        const auto here = static_cast<double>((spares_what_stays() ? cells.with_expiry : cells.keys).load());
+        keys += here;
+        ++shards;
+        if (!evicts_leaderless(shard) && !evicts_linearizable(shard)) continue;
+        own_keys += here;
+        ++own_shards;
+    }
+    if (own_shards == 0 || keys < shards) return 0;  // so few keys are uneven by chance
+    const double deficit = 1 - (own_keys / own_shards) / (keys / shards);
+    const double share = std::clamp((deficit - kMinDeficit) / (kFullDeficit - kMinDeficit), 0.0, 1.0);
+    return static_cast<uint64_t>(share * static_cast<double>(store.maxmemory()) / 16);
+}
+
 void Evictor::run() {
+    constexpr int64_t kMeasureEveryMs = 100;
+    if (std::abs(worker_.now_ms - measured_ms_) >= kMeasureEveryMs) {
+        measured_ms_ = worker_.now_ms;
+        allowance_bytes_ = measure_allowance();
+    }
     if (taken_.empty()) return;
     if (executor_ == nullptr) executor_ = std::make_unique<BusExecutor>(worker_);
     BusExecutor::Settings settings;

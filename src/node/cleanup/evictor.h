@@ -37,9 +37,10 @@ class Evictor final : public EvictionChoice {
     bool may_take_of(ShardId shard) override;
     Verdict judge(SlotId slot, const Record& record) override;
     void take(SlotId slot, const Record& record) override;
-    uint64_t promised_bytes() const override { return under_way_.promised_bytes(); }
+    uint64_t promised_bytes() const override { return under_way_.promised_bytes() + allowance_bytes_; }
 
   private:
+    uint64_t measure_allowance();
     bool evicts_leaderless(ShardId shard);
     bool evicts_linearizable(ShardId shard) const;
     bool evicts_key(ShardId shard, std::string_view name);
@@ -57,6 +58,8 @@ class Evictor final : public EvictionChoice {
     EvictionsUnderWay& under_way_;
     std::unique_ptr<BusExecutor> executor_;  // null: nothing had to be evicted yet
     std::vector<Taken> taken_;
+    uint64_t allowance_bytes_ = 0;  // above maxmemory, which other nodes are expected to free
+    int64_t measured_ms_ = 0;
 };
 
 }  // namespace torc

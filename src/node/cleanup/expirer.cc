@@ -43,13 +43,17 @@ void Expirer::on_timer() {
     fields_.on_timer();
     std::erase_if(reading_, [this](Batch& batch) { return expire(batch); });
     size_t taken = 0;
-    for (unsigned n = 0; n < kShards / local.threads(); ++n) {
+    // The tick goes round until no shard has more, since one shard may hold most of the keys.
+    const unsigned own_shards = (kShards - local.thread() + local.threads() - 1) / local.threads();
+    for (unsigned idle = 0; idle < own_shards;) {
+        ++idle;
         if (taken >= kKeysPerTick || reading_.size() >= kMostReading || fields_.is_full()) return;
         Batch batch{static_cast<ShardId>(next_shard_), peers_.clock.now_ms(), {}};
         next_shard_ += local.threads();
         if (next_shard_ >= kShards) next_shard_ = local.thread();
         if (!take_due(batch)) continue;
         taken += batch.refs.size();
+        if (batch.refs.size() >= kKeysAtOnce) idle = 0;
         if (!expire(batch)) reading_.push_back(std::move(batch));
     }
 }

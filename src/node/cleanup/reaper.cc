@@ -162,8 +162,8 @@ void Reaper::on_timer() {
         const bool has_more = shard % workers == peers_.local.thread() && cluster_.settled(shard) &&
                               (has_linearizable_cells(peers_.plans.ring()) || purges_for_all(shard)) &&
                               take_due(shard, early);
-        // All keys of a queue lie in one shard.
-        if (early && has_more && ++batches_of_shard_ < kMostBatchesOfShard) continue;
+        // All keys with one hash tag lie in one shard.
+        if (has_more && ++batches_of_shard_ < kMostBatchesOfShard) continue;
         batches_of_shard_ = 0;
         next_shard_ = (next_shard_ + 1) % kShards;
     }

@@ -92,11 +92,12 @@ void TableDues::follow_merges() {
 
 void TableDues::read(CellStore cells, Job& job) {
     size_t dues_left = kDuesPerJob, bytes = 0;
+    const size_t share = std::max(kDuesPerReading, kDuesPerJob / job.readings.size());
     for (Reading& reading : job.readings) {
         std::vector<TableDue> dues;
         // A failed read is tried again with the next job. Lost times come back when the table is rewritten.
         const TableDueCursor before = reading.cursor;
-        (void)reading.cursor.take(reading.until_ms, std::min(kDuesPerReading, dues_left), dues);
+        (void)reading.cursor.take(reading.until_ms, std::min(share, dues_left), dues);
         dues_left -= dues.size();
         for (const TableDue& due : dues) {
             if (is_due_time_of_tombstone(due.at_ms) != (reading.kind == kTombstones)) continue;
