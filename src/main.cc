@@ -44,6 +44,7 @@ int complain(const std::string& message) {
 
 int main(int argc, char** argv) {
     torc::choose_heap(0);
+    torc::exit_when_out_of_memory();
     const std::vector<std::string> arguments(argv + 1, argv + argc);
     if (arguments.size() == 1) {
         const std::string& word = arguments.front();

@@ -6,8 +6,10 @@
 #include <fmt/format.h>
 #include <malloc.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <cstddef>
@@ -128,6 +130,25 @@ void purge_arenas() {
     (void)mallctl("arena.4096.purge", nullptr, nullptr, nullptr, 0);  // 4096: MALLCTL_ARENAS_ALL
 }
 
+struct ProcessSizes {
+    uint64_t mapped_bytes = 0, resident_bytes = 0, data_bytes = 0;
+};
+
+ProcessSizes process_sizes() {
+    const OwnedFd file(::open("/proc/self/statm", O_RDONLY | O_CLOEXEC));
+    std::array<char, 128> text{};
+    if (file.get() < 0 || ::read(file.get(), text.data(), text.size() - 1) <= 0) return {};
+    std::array<uint64_t, 6> fields{};
+    char* at = text.data();
+    for (uint64_t& bytes : fields) bytes = std::strtoull(at, &at, 10) * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+    return {fields[0], fields[1], fields[5]};
+}
+
+uint64_t soft_limit(int resource) {
+    rlimit limit{};
+    return ::getrlimit(resource, &limit) == 0 ? limit.rlim_cur : RLIM_INFINITY;
+}
+
 }  // namespace
 
 std::string allocator_name() {
@@ -154,6 +175,8 @@ AllocatorUse allocator_use() {
 
 void choose_heap(unsigned number) {
     if (!is_jemalloc() || number >= kMostHeaps) return;
+    // An arena never gives addresses back, so each would come to hold enough of them for all data.
+    if (heap_address_limit_bytes()) number = 0;
     static std::mutex mutex;
     static ExtentHooks hooks{};
     static std::array<unsigned, kMostHeaps> arenas{};  // 0: not made yet, but for number 0
@@ -194,12 +217,16 @@ void release_free_memory() {
 }
 
 uint64_t process_resident_bytes() {
-    const OwnedFd file(::open("/proc/self/statm", O_RDONLY | O_CLOEXEC));
-    std::array<char, 128> text{};
-    if (file.get() < 0 || ::read(file.get(), text.data(), text.size() - 1) <= 0) return 0;
-    const char* const second = std::strchr(text.data(), ' ');
-    if (second == nullptr) return 0;
-    return std::strtoull(second, nullptr, 10) * static_cast<uint64_t>(::sysconf(_SC_PAGESIZE));
+    return process_sizes().resident_bytes;
+}
+
+std::optional<uint64_t> heap_address_limit_bytes() {
+    const uint64_t all_limit = soft_limit(RLIMIT_AS), data_limit = soft_limit(RLIMIT_DATA);
+    if (all_limit == RLIM_INFINITY && data_limit == RLIM_INFINITY) return std::nullopt;
+    const ProcessSizes sizes = process_sizes();
+    const uint64_t heap = is_jemalloc() ? mapped_bytes.load() : sizes.resident_bytes;
+    const auto left = [heap](uint64_t limit, uint64_t used) { return limit - std::min(limit, used - std::min(used, heap)); };
+    return std::min(left(all_limit, sizes.mapped_bytes), left(data_limit, sizes.data_bytes));
 }
 
 void release_down_to(uint64_t goal_bytes) {

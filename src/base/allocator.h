@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace torc {
@@ -21,7 +22,7 @@ struct AllocatorUse {
 AllocatorUse allocator_use();
 
 /// Each thread calls this first. Threads with the same number, from 0, share a part of the heap: those that
-/// allocate much take one each, and all others 0.
+/// allocate much take one each, and all others 0. Under a limit on address space all threads share one part.
 void choose_heap(unsigned number);
 
 /// In a process that has just been forked: the threads which give memory back stayed behind.
@@ -33,6 +34,9 @@ void release_free_memory();
 
 /// The process' resident set, as the kernel counts it; 0 if that can't be read.
 uint64_t process_resident_bytes();
+
+/// The address space that RLIMIT_AS and RLIMIT_DATA leave to the heap, including what it has. Empty without them.
+std::optional<uint64_t> heap_address_limit_bytes();
 
 /// Gives free pages back until the resident set is within `goal_bytes`, or none is left. It begins with the
 /// emptiest huge pages, so that the full ones stay whole.

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <cstring>
+#include <new>
 #include <string_view>
 #include <utility>
 
@@ -79,7 +80,7 @@ class Buffer {
             size_t capacity = capacity_ < 128 ? 256 : capacity_ * 2;
             while (capacity - used < n) capacity *= 2;
             char* bigger = static_cast<char*>(std::malloc(capacity));
-            TORC_CHECK(bigger != nullptr);
+            if (bigger == nullptr) throw std::bad_alloc();
             if (used != 0) std::memcpy(bigger, data_ + begin_, used);
             std::free(data_);
             data_ = bigger;

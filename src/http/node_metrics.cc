@@ -86,7 +86,7 @@ constexpr MetricRow<MetricSource> kNodeRows[] = {
     {"torc_memory_resident_bytes", Kind::gauge, "Resident memory of the process.",
      [](const MetricSource& from) { return as_double(from.facts.memory.rss); }},
     {"torc_memory_limit_bytes", Kind::gauge, "The directive maxmemory; 0 is no limit.",
-     [](const MetricSource& from) { return as_double(from.node.config().live.maxmemory_bytes.load()); }},
+     [](const MetricSource& from) { return as_double(from.node.config().live.configured_maxmemory_bytes.load()); }},
     {"torc_memory_machine_bytes", Kind::gauge, "Memory of the machine.",
      [](const MetricSource& from) { return as_double(from.facts.memory.machine_total); }},
     {"torc_index_bytes", Kind::gauge, "Memory used by the key index.",

@@ -31,7 +31,8 @@ void apply_memory_policy(Store& store, const LiveSettings& live) {
                             static_cast<MaxmemoryPolicy>(live.maxmemory_policy.load()),
                             static_cast<unsigned>(live.maxmemory_samples.load()),
                             static_cast<unsigned>(live.lfu_log_factor.load()),
-                            static_cast<unsigned>(live.lfu_decay_time_minutes.load()));
+                            static_cast<unsigned>(live.lfu_decay_time_minutes.load()),
+                            live.has_automatic_limit());
 }
 
 void apply_key_event_settings(Notifier& notifier, TrackingTable& tracking, const Config& config) {

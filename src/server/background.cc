@@ -3,6 +3,8 @@
 #include <chrono>
 
 #include "base/allocator.h"
+#include "base/config/config.h"
+#include "base/log.h"
 #include "node/node.h"
 #include "server/io/thread_name.h"
 
@@ -10,6 +12,7 @@ namespace torc {
 namespace {
 
 constexpr std::chrono::seconds kSyncRhythm{1};
+constexpr std::chrono::milliseconds kMachineMemoryInterval{250};
 
 }  // namespace
 
@@ -69,6 +72,7 @@ bool Background::pause(std::chrono::microseconds time) {
 
 void Background::load_and_warm() {
     name_this_thread("torc-loader");
+    follow_machine_memory();
     const Result<void> result = node_.load();
     if (result) {
         sync_ = std::thread([this] { sync_on_time(); });
@@ -101,10 +105,23 @@ void Background::maintain() {
     }
 }
 
+void Background::follow_machine_memory() {
+    if (!automatic_limit_.update(MachineMemory::of_this_process())) return;
+    Config& config = node_.config();
+    config.set_automatic_limit(static_cast<int64_t>(automatic_limit_.bytes()));
+    if (config.live.has_automatic_limit())
+        log_notice("maxmemory is 0, and this process has memory for {} MB of data. Beyond that, values stay on disk "
+                   "only, or writes are refused if there is no log", automatic_limit_.bytes() >> 20);
+}
+
 void Background::limit_memory() {
     name_this_thread("torc-memory");
     free_without_cache();
-    for (;;) {
+    for (std::chrono::steady_clock::time_point next_update;;) {
+        if (const auto now = std::chrono::steady_clock::now(); now >= next_update) {
+            follow_machine_memory();
+            next_update = now + kMachineMemoryInterval;
+        }
         const std::chrono::microseconds rest(node_.memory_step());
         std::unique_lock lock(mutex_);
         if (stopped_.wait_for(lock, rest, [this] { return stopping_; })) return;

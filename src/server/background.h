@@ -3,7 +3,7 @@
 //   loader       Node::load() once, then warm_step() until every value that fits is in RAM
 //   sync         Node::sync_step() once a second, and at once when a reply waits for a sync
 //   maintenance  Node::maintenance_step() again and again, resting for as long as each step says
-//   memory       Node::memory_step() likewise
+//   memory       Node::memory_step() likewise; it also keeps the automatic memory limit current
 //
 // All but the loader begin when loading has ended.
 #pragma once
@@ -14,6 +14,7 @@
 #include <mutex>
 #include <thread>
 
+#include "base/automatic_limit.h"
 #include "base/result.h"
 
 namespace torc {
@@ -39,12 +40,14 @@ class Background {
     void sync_on_time();
     void maintain();
     void limit_memory();
+    void follow_machine_memory();
     bool stopping();
     /// Waits, at most until the end or until maintenance is wanted. False at the end.
     bool pause(std::chrono::microseconds time);
 
     Node& node_;
     std::function<void(const Result<void>&)> loaded_;
+    AutomaticLimit automatic_limit_;  // the loader uses it, and then the memory thread
     std::mutex mutex_;
     std::condition_variable changed_, stopped_;
     bool stopping_ = false;

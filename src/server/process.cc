@@ -7,9 +7,13 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
+#include <exception>
 #include <filesystem>
 #include <fstream>
+#include <new>
+#include <system_error>
 
 #include "base/allocator.h"
 #include "base/disk.h"
@@ -97,6 +101,24 @@ FileRoom make_room_for_files(int64_t clients) {
     // Tables can be opened again at any time, so they get only what clients leave, and a quarter of our own.
     const int64_t tables = std::max<int64_t>(files - fitting - own, 0) + own / 4;
     return {fitting, static_cast<size_t>(std::min(tables, kTableFiles))};
+}
+
+void exit_when_out_of_memory() {
+    static const std::terminate_handler usual = std::get_terminate();
+    std::set_terminate([] {
+        try {
+            if (const auto error = std::current_exception()) std::rethrow_exception(error);
+            usual();
+        } catch (const std::system_error& error) {
+            if (error.code() != std::errc::resource_unavailable_try_again) usual();
+            std::fputs("torc-server: can't start a thread: raise ulimit -v or -u, or lower io-threads\n", stderr);
+        } catch (const std::bad_alloc&) {
+            std::fputs("torc-server: out of memory: raise the limit of the process, or lower maxmemory\n", stderr);
+        } catch (...) {
+            usual();
+        }
+        ::_exit(1);
+    });
 }
 
 }  // namespace torc

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The server goes by its CPU affinity and cgroup limits. The cgroups are files in a temporary folder, which the server
+"""The server goes by its affinity, rlimits and cgroups. The cgroups are files in a temporary folder, which the server
 finds because its own /proc/PID/cgroup and mountinfo are covered in a private mount namespace. Needs root.
 
 usage: machine_limits_test.py TORC_SERVER
@@ -10,9 +10,12 @@ import sys
 import tempfile
 import unittest
 
-from cluster_harness import Node
+from cluster_harness import ErrorReply, Node, wait_for
 
 BINARY = None
+VALUE = b"v" * 20_000
+ADDRESS_LIMIT = ["prlimit", f"--as={320 << 20}"]
+CACHE = ["--io-threads", "2", "--maxmemory-policy", "allkeys-lfu"]
 COVER = 'for f in cgroup mountinfo; do mount --bind "$0/$f" /proc/$$/$f || exit; done; exec "$@"'
 
 
@@ -53,6 +56,46 @@ class MachineLimits(unittest.TestCase):
                               "cpu/cpu.cfs_quota_us": "100000", "cpu/cpu.cfs_period_us": "100000",
                               "memory/memory.limit_in_bytes": "268435456"}, "--io-threads", "3")
         self.assertEqual(self.figures(node), (3, 256 << 20))
+
+    def fill(self, node, count):
+        with node.client(60) as client:
+            return client.pipeline([("SET", number, VALUE) for number in range(count)], chunk=100)
+
+    def test_values_beyond_the_address_space_move_to_disk(self):
+        node = self.start(ADDRESS_LIMIT, *CACHE)
+        self.assertEqual(set(self.fill(node, 10_000)), {b"OK"})
+        self.assertEqual(node.call("CONFIG", "GET", "maxmemory"), [b"maxmemory", b"0"])
+        self.assertEqual(node.info("memory")["maxmemory"], "0")
+        node.kill()
+        with node.start().wait_ready().client(60) as client:
+            self.assertTrue(all(client.call("GET", number) == VALUE for number in range(10_000)))
+            client.call("SET", "new", "v")
+            self.assertIn(client.call("OBJECT", "FREQ", "new"), (4, 5))
+
+    def test_without_a_log_writes_are_refused(self):
+        node = self.start(ADDRESS_LIMIT, *CACHE, "--appendonly", "no", "--save", "")
+        replies = self.fill(node, 10_000)
+        self.assertRegex(str(replies[-1]), "^OOM")
+        self.assertEqual(node.call("DBSIZE"), replies.count(b"OK"))
+        with self.assertRaises(ErrorReply):
+            node.call("MGET", *[0] * 10_000)
+        self.assertEqual(node.call("GET", 0), VALUE)
+
+    def test_the_automatic_limit_follows_the_cgroup_until_maxmemory_is_set(self):
+        node = self.start_in({"cgroup": "0::/", "mountinfo": f"1 1 0:1 / {self.root}/v2 rw - cgroup2 none rw",
+                              "v2/memory.max": "max"}, *CACHE)
+
+        def effective():
+            return int(node.info("memory")["maxmemory_effective"])
+
+        self.fill(node, 2000)
+        (self.root / "v2/memory.max").write_text(f"{64 << 20}\n", encoding="utf-8")
+        wait_for("values on disk", lambda: int(node.info("memory")["used_memory"]) < 36 << 20)
+        self.assertEqual((effective() >> 20, node.call("DBSIZE")), (22, 2000))
+        node.call("CONFIG", "SET", "maxmemory", "1gb")
+        self.assertEqual(effective(), 1 << 30)
+        node.call("CONFIG", "SET", "maxmemory", 0)
+        self.assertEqual(effective() >> 20, 22)
 
 
 if __name__ == "__main__":

@@ -50,6 +50,7 @@ struct Config::Impl {
     std::set<const Directive*> given;  // under values_mutex
     std::map<std::string, std::function<Result<void>()>, std::less<>> hooks;
     std::string file_path;
+    int64_t automatic_limit_bytes = 0;  // under values_mutex
 
     std::string value(const Directive& directive) const {
         std::shared_lock lock(values_mutex);
@@ -59,6 +60,19 @@ struct Config::Impl {
         publish_value(directive, value, live);
         std::unique_lock lock(values_mutex);
         values[index_of(directive)] = std::move(value);
+        publish_memory_limits(live);
+    }
+    /// The caller holds values_mutex.
+    void publish_memory_limits(LiveSettings& live) const {
+        const int64_t configured = live.configured_maxmemory_bytes.load();
+        live.maxmemory_bytes = configured != 0 ? configured : automatic_limit_bytes;
+        if (automatic_limit_bytes == 0) return;
+        const auto bounded = [&](std::string_view name) {
+            const int64_t bytes = std::stoll(values[index_of(*find_directive(name))]);
+            return configured != 0 ? bytes : std::min(bytes, automatic_limit_bytes / 3);
+        };
+        live.client_query_buffer_limit_bytes = bounded("client-query-buffer-limit");
+        live.max_reply_bytes = bounded("max-reply-size");
     }
     void note_given(const Directive& directive) {
         std::unique_lock lock(values_mutex);
@@ -209,6 +223,17 @@ void Config::note(std::string_view name, std::string value) {
     const Directive* const directive = find_directive(name);
     TORC_CHECK(directive != nullptr);
     impl_->store(*directive, std::move(value), live);
+}
+
+void Config::set_automatic_limit(int64_t bytes) {
+    std::lock_guard one_at_a_time(impl_->change_mutex);
+    {
+        std::unique_lock lock(impl_->values_mutex);
+        impl_->automatic_limit_bytes = bytes;
+        impl_->publish_memory_limits(live);
+    }
+    const auto hook = impl_->hooks.find("maxmemory");
+    if (hook != impl_->hooks.end() && live.has_automatic_limit()) (void)hook->second();
 }
 
 Result<void> Config::rewrite(const std::string& users) {

@@ -32,7 +32,8 @@ struct LiveSettings {
     template <class T>
     using Live = std::atomic<T>;
 
-    Live<int64_t> maxmemory_bytes{0};
+    Live<int64_t> configured_maxmemory_bytes{0};
+    Live<int64_t> maxmemory_bytes{0};  // the limit in effect: the configured one, or else the automatic one
     Live<int> maxmemory_policy{0};  // MaxmemoryPolicy of engine/store.h, in its order
     Live<int64_t> maxmemory_samples{5};
     Live<int64_t> lfu_log_factor{10}, lfu_decay_time_minutes{1};
@@ -68,6 +69,8 @@ struct LiveSettings {
         zset_listpack_entries{128}, zset_listpack_value_bytes{64};
     OutputLimit output_normal, output_replica, output_pubsub;
 
+    /// Under the automatic limit no key is evicted, whatever the policy.
+    bool has_automatic_limit() const { return configured_maxmemory_bytes.load() == 0 && maxmemory_bytes.load() != 0; }
     bool scope_is_node() const {
         return keyspace_scope.load(std::memory_order_relaxed) == static_cast<int>(KeyspaceScope::node);
     }
@@ -97,6 +100,9 @@ class Config {
     Result<void> set(const std::vector<std::pair<std::string, std::string>>& pairs, bool from_local = false);
     /// For what a command of its own changes (REPLICAOF), so that it's shown and written back: no hook is called.
     void note(std::string_view name, std::string value);
+    /// Sets the limit that is in effect while maxmemory is 0 (base/automatic_limit.h), and calls the hook of maxmemory.
+    /// It also lowers the live limits of a client's input and of a reply. No text() changes. `bytes` is positive.
+    void set_automatic_limit(int64_t bytes);
     /// Writes the values back into the file, keeping its comments and order. `users`: what the lines `user` are to
     /// say.
     Result<void> rewrite(const std::string& users);

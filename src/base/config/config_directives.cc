@@ -220,7 +220,7 @@ constexpr Directive kDirectives[] = {
     memory("log-retention-size", "0", 0, kMax),
     integer("bgsave-keep", "0", 0, kMaxInt),
     // ---- Memory
-    memory("maxmemory", "0", 0, kMax).live(&LiveSettings::maxmemory_bytes),
+    memory("maxmemory", "0", 0, kMax).live(&LiveSettings::configured_maxmemory_bytes),
     choice("maxmemory-policy", "noeviction", kMaxmemoryPolicies).live(&LiveSettings::maxmemory_policy),
     integer("maxmemory-samples", "5", 1, kMaxInt).live(&LiveSettings::maxmemory_samples),
     integer("maxmemory-eviction-tenacity", "10", 0, 100).no_effect(),

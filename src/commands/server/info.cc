@@ -127,7 +127,8 @@ void memory(const InfoSource& from, InfoText& out) {
     out.bytes("used_memory_vm_total", scripts.script_memory + scripts.function_memory);
     out.field("used_memory_functions", scripts.function_bytes);
     out.bytes("used_memory_scripts", scripts.script_bytes + scripts.function_bytes);
-    out.bytes("maxmemory", static_cast<uint64_t>(from.node.config().live.maxmemory_bytes.load()));
+    out.bytes("maxmemory", static_cast<uint64_t>(from.node.config().live.configured_maxmemory_bytes.load()));
+    out.field("maxmemory_effective", static_cast<uint64_t>(from.node.config().live.maxmemory_bytes.load()));
     out.field("maxmemory_policy", from.node.config().text("maxmemory-policy"));
     out.field("allocator_frag_ratio", "{:.2f}", ratio(memory.allocator_active, memory.allocator_allocated));
     out.field("allocator_frag_bytes",

@@ -27,7 +27,8 @@ class ClientMemory {
     /// In bytes; 0: there is none. A percentage without maxmemory is none.
     static size_t limit_bytes(const LiveSettings& live) {
         int64_t bytes = live.maxmemory_clients.load(std::memory_order_relaxed);
-        if (bytes < 0) bytes = (live.maxmemory_bytes.load(std::memory_order_relaxed) / 100) * -bytes;
+        if (bytes < 0)
+            bytes = (live.configured_maxmemory_bytes.load(std::memory_order_relaxed) / 100) * -bytes;
         return bytes == 0 ? 0 : std::max(static_cast<size_t>(bytes), kLeastLimit);
     }
 

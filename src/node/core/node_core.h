@@ -153,6 +153,7 @@ struct NodeCore {
     }
     /// Does memory that runs short cost keys?
     bool evicts() const {
+        if (config.live.has_automatic_limit()) return false;
         return config.live.maxmemory_policy.load(std::memory_order_relaxed) !=
                static_cast<int>(MaxmemoryPolicy::noeviction);
     }
