@@ -16,6 +16,7 @@
 #include "base/config/config_rewrite.h"
 #include "base/config/directive.h"
 #include "base/config/directive_value.h"
+#include "base/config/module_lines.h"
 #include "base/disk.h"
 #include "base/glob.h"
 #include "base/config/plain_text.h"
@@ -78,9 +79,20 @@ struct Config::Impl {
         std::unique_lock lock(values_mutex);
         given.insert(&directive);
     }
+    /// A directive of its own outweighs a module's argument, wherever in the source it stands.
+    Result<void> take_module(const ConfigLine& line, std::set<const Directive*>& seen, LiveSettings& live) {
+        const auto arguments = module_arguments(line);
+        if (!arguments) return fail(arguments.error());
+        for (const ConfigLine& argument : *arguments) {
+            if (seen.contains(find_directive(argument.words[0]))) continue;
+            if (auto taken = take(argument, seen, live); !taken) return taken;
+        }
+        return {};
+    }
     /// One line of a source, of which `seen` are the directives so far.
     Result<void> take(const ConfigLine& line, std::set<const Directive*>& seen, LiveSettings& live) {
         if (is_forgotten(line.words[0])) return {};
+        if (loads_built_in_module(line)) return take_module(line, seen, live);
         const Directive* directive = find_directive(line.words[0]);
         if (directive == nullptr) return fail(config_error(line, remedy_for_unknown(line.words[0])));
         // `--save "900 1"`: on a command line a value of several words may also come as one.

@@ -408,7 +408,7 @@ struct Refused {
     std::string_view why;
 };
 constexpr Refused kRefused[] = {
-    {"loadmodule", "Torc loads no modules; remove the line"},
+    {"loadmodule", "Torc loads no modules, and has only JSON and Bloom filters built in; remove the line"},
 };
 
 /// Of older versions of Redis, which its later ones pass over as well.

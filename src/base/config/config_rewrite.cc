@@ -11,6 +11,7 @@
 
 #include "base/config/config_file.h"
 #include "base/config/directive_value.h"
+#include "base/config/module_lines.h"
 
 namespace torc {
 namespace {
@@ -63,6 +64,14 @@ std::optional<std::string> said_by(std::string_view file, const Directive& direc
     return value;
 }
 
+// Adds the directives that the arguments of a `loadmodule` line stand for.
+void note_module_arguments(const std::vector<std::string>& words, std::set<const Directive*>& directives) {
+    const ConfigLine line{{}, 0, {}, words};
+    if (!loads_built_in_module(line)) return;
+    if (const auto arguments = module_arguments(line))
+        for (const ConfigLine& argument : *arguments) directives.insert(find_directive(argument.words[0]));
+}
+
 }  // namespace
 
 std::string rewrite_config(std::string_view file,
@@ -70,6 +79,7 @@ std::string rewrite_config(std::string_view file,
                            const std::function<std::string(const Directive&)>& default_of) {
     std::string out;
     std::set<const Directive*> written;
+    std::set<const Directive*> of_modules;  // these need a line even to have their default
     bool has_marker = false;
     for (size_t at = 0; at < file.size();) {
         const size_t end = std::min(file.find('\n', at), file.size());
@@ -79,6 +89,7 @@ std::string rewrite_config(std::string_view file,
         const auto words = split_config_words(line);
         const bool is_directive = words && !words->empty() && !(*words)[0].starts_with('#');
         const Directive* directive = is_directive ? find_directive((*words)[0]) : nullptr;
+        if (is_directive) note_module_arguments(*words, of_modules);
         if (directive == nullptr ||
             said_by(file, *directive, default_of(*directive)) == value_of(*directive)) {
             out += fmt::format("{}\n", line);
@@ -88,7 +99,8 @@ std::string rewrite_config(std::string_view file,
         }  // else: further lines of a directive that was written anew above
     }
     for (const Directive& directive : all_directives()) {
-        if (written.contains(&directive) || value_of(directive) == default_of(directive)) continue;
+        if (written.contains(&directive)) continue;
+        if (value_of(directive) == default_of(directive) && !of_modules.contains(&directive)) continue;
         if (!has_marker) out += fmt::format("{}\n", kMarker);
         has_marker = true;
         for (const std::string& fresh : lines_for(directive, value_of(directive))) out += fresh + '\n';

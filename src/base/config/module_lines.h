@@ -1,0 +1,19 @@
+// The `loadmodule` lines of a Redis or Valkey configuration. Torc loads no modules, but it has JSON and Bloom
+// filters built in, so a line for one of those asks for nothing that is missing. A module is known by the
+// name of its file, which needn't exist.
+#pragma once
+
+#include <vector>
+
+#include "base/config/config_file.h"
+#include "base/result.h"
+
+namespace torc {
+
+bool loads_built_in_module(const ConfigLine& line);
+
+/// The arguments on such a line, as lines of the directives that they stand for. Fails for an unknown
+/// argument.
+Result<std::vector<ConfigLine>> module_arguments(const ConfigLine& line);
+
+}  // namespace torc
