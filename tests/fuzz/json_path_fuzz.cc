@@ -1,9 +1,9 @@
 // Paths into JSON documents. Each match is found again by its location, and erasing all of them leaves JSON.
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "base/check.h"
+#include "types/json/json_matches.h"
 #include "types/json/json_parser.h"
 #include "types/json/json_select.h"
 
@@ -15,19 +15,24 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     const auto path = parse_json_path({reinterpret_cast<const char*>(data), size});
     if (!path) return 0;
     JsonDocument document(stored);
-    document.budget() = JsonBudget(20'000);
-    std::vector<JsonMatch> matches;
+    document.budget() = JsonBudget(50'000);
+    JsonMatches matches;
     try {
-        matches = locate_json(document, path->selectors);
+        matches = JsonMatches(document, path->selectors);
     } catch (const JsonError& error) {
-        TORC_CHECK(error.reply.contains("too many steps"));
+        TORC_CHECK(error.reply.contains("too many steps") || error.reply.contains("expression is too large"));
         return 0;
     }
-    document.budget().allow_for(stored.size());
-    for (const JsonMatch& match : matches) TORC_CHECK(document.find(match.location) == match.item);
-    keep_outermost(matches);
-    for (const JsonMatch& match : matches)
-        if (!match.location.empty()) document.erase(match.location);
+    document.budget() = JsonBudget();
+    JsonMatches::Match next = 0;
+    select_json(document, path->selectors, [&](JsonItem item) {
+        const JsonLocation location = matches.location(next++);
+        TORC_CHECK(document.find(location) == item);
+        return true;
+    });
+    TORC_CHECK(next == matches.size());
+    for (const JsonMatches::Match match : matches.outermost())
+        if (matches.depth(match) != 0) document.erase(matches.location(match));
     document.finish();
     const std::string text = text_of_stored_json(document.take_whole());
     std::string canonical;

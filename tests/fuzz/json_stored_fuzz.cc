@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/coding.h"
+#include "types/json/json_matches.h"
 #include "types/json/json_merge.h"
-#include "types/json/json_select.h"
 
 namespace {
 
@@ -25,15 +25,14 @@ std::string sample(size_t count) {
                        std::string(40 * count, 's') + "\"}");
 }
 
-void change(JsonDocument& document, const JsonMatch& match, size_t how) {
-    const auto item = document.find(match.location);
-    if (!item || match.location.empty()) return;
+void change(JsonDocument& document, const JsonLocation& location, size_t how) {
+    const auto item = document.find(location);
+    if (!item || location.empty()) return;
     const JsonKind kind = json_kind(*item);
-    if (how % 3 == 0) return document.erase(match.location);
-    if (kind == JsonKind::string) document.append_string(match.location, "more");
-    if (kind == JsonKind::array)
-        document.splice(match.location, document.size_of(*item) / 2, how % 2, "1,[2]");
-    if (kind == JsonKind::object) merge_json(document, match.location, R"({"1":null,"2":"other","new":{}})");
+    if (how % 3 == 0) return document.erase(location);
+    if (kind == JsonKind::string) document.append_string(location, "more");
+    if (kind == JsonKind::array) document.splice(location, document.size_of(*item) / 2, how % 2, "1,[2]");
+    if (kind == JsonKind::object) merge_json(document, location, R"({"1":null,"2":"other","new":{}})");
 }
 
 }  // namespace
@@ -52,8 +51,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
         JsonDocument document({bytes.data(), bytes.size()});
         document.budget() = JsonBudget(10'000);
         size_t how = data[0] / samples.size();
-        for (const JsonMatch& match : locate_json(document, path.selectors)) change(document, match, how++);
-        change(document, {{}, {{"\"o\"", 0}}}, how);
+        const JsonMatches matches(document, path.selectors);
+        for (const auto match : matches.deepest_first()) change(document, matches.location(match), how++);
+        change(document, {{"\"o\"", 0}}, how);
         document.finish();
         std::string text;
         document.append_text(text, document.root());

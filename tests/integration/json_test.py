@@ -11,7 +11,7 @@ import sys
 import unittest
 
 import tables_case
-from cluster_harness import PATIENT, Cluster, Node, Workplace, wait_for
+from cluster_harness import PATIENT, Cluster, ErrorReply, Node, Workplace, wait_for
 from ending_test_case import EndingTestCase
 from single_server import SingleServerCase
 from tables_case import checked, figure
@@ -141,6 +141,19 @@ class OneServer(SingleServerCase):
         self.assertEqual(replica.call("EXISTS", "gone"), 0)
         self.assertEqual(self.node.info("stats")["sync_full"], "1")
 
+    def test_a_replica_gets_the_document_where_redis_would_get_another_result(self):
+        self.start()
+        replica = self.other_server("replica").start().wait_ready()
+        replica.call("REPLICAOF", "127.0.0.1", self.node.port)
+        wait_for("the replica follows", lambda: replica.info("replication")["master_link_status"] == "up")
+        checked(self.connect().pipeline([
+            ("JSON.SET", "k", "$", "[[[12345678901234567890]]]"), ("JSON.NUMINCRBY", "k", "$..*", 1),
+            ("JSON.ARRINSERT", "k", "$..*", 0, 7), ("JSON.ARRAPPEND", "k", "$", 8)]))
+        wait_for("the replica has the changes",
+                 lambda: replica.call("JSON.GET", "k") == b"[[7,[7,12345678901234567891]],8]")
+        self.assertCountEqual([name for name in replica.info("commandstats") if "json" in name],
+                              ["cmdstat_json.set", "cmdstat_json.get", "cmdstat_json.arrappend"])
+
     def test_documents_come_along_into_a_cluster(self):
         self.start("--appendonly", "yes")
         models = [Model("small", 30), Model("large", 500)]
@@ -151,6 +164,56 @@ class OneServer(SingleServerCase):
         for model in models:
             model.run(self.connect(), 20)
             self.assertTrue(model.is_in(self.node))
+
+
+class Bounds(SingleServerCase):
+    def test_costly_commands_are_refused_in_little_memory(self):
+        self.start("--maxmemory", "16mb")
+        client, before = self.connect(), self.peak_bytes()
+        letters, numbers = text(["".join(random.Random(1).choices("ab", k=300_000))]), text([0] * 5000)
+        for document, name, *arguments, error in [
+                (text({"n" * 50_000: [0] * 50_000}), "JSON.NUMINCRBY", "$.*[*]", 1, "too many steps"),
+                ("[" * 100 + "]" * 100, "JSON.DEL", "$" + "..*" * 8, "too many steps"),
+                ("[1]", "JSON.GET", "$[?(" + "@||" * 1_000_000 + "@)]", "conditions"),
+                (letters, "JSON.GET", "$[?(@ =~ 'a[ab]{1000}c')]", "too many steps"),
+                (letters, "JSON.GET", "$[?(@ =~ '" + "ba{0,999}" * 3000 + "')]", "too large"),
+                (letters, "JSON.GET", "$" + numbers, "OOM"),
+                (letters, "JSON.RESP", "$" + numbers, "OOM"),
+                (numbers, "JSON.GET", "INDENT", " " * 100_000, "OOM"),
+                (numbers, "JSON.SET", "$[*]", text("x" * 50_000), "OOM"),
+                (numbers, "JSON.MERGE", "$[*]", text("x" * 50_000), "OOM"),
+                ("[[]]", "JSON.ARRAPPEND", "$" + numbers, text("x" * 50_000), "OOM")]:
+            with self.subTest(name=name, path=arguments[0][:30]):
+                client.call("JSON.SET", "k", "$", document)
+                self.assertRaisesRegex(ErrorReply, error, client.call, name, "k", *arguments)
+                self.assertEqual(client.call("JSON.GET", "k").decode(), document)
+        self.assertLess(self.peak_bytes() - before, 100 << 20)
+
+    def test_an_array_larger_than_memory_is_trimmed_and_removed(self):
+        self.start("--maxmemory", "16mb")
+        client = self.connect()
+        elements = [f"{number:0450}" for number in range(60_000)]
+        client.call("JSON.SET", "full", "$", text({"a": [], "b": 1}))
+        for at in range(0, len(elements), 1000):
+            client.call("JSON.ARRAPPEND", "full", "$.a", *map(text, elements[at:at + 1000]))
+        cases = {"few": (("JSON.ARRTRIM", -10, -1), elements[-10:]), "none": (("JSON.CLEAR",), []),
+                 "half": (("JSON.ARRTRIM", 20_000, 48_000), elements[20_000:48_001])}
+        for key, ((name, *arguments), _) in cases.items():
+            client.call("COPY", "full", key)
+            client.call(name, key, "$.a", *arguments)
+        self.assertEqual(client.call("JSON.DEL", "full", "$.a"), 1)
+        self.assertLess(client.call("JSON.DEBUG", "MEMORY", "few"), 5000)
+        self.node.kill()
+        self.node.start().wait_ready()
+        client = self.connect()
+        stored = client.call("JSON.DEBUG", "MEMORY", "half")
+        for at in range(0, 10_000, 1000):
+            client.call("JSON.ARRAPPEND", "half", "$.a", *map(text, elements[at:at + 1000]))
+            cases["half"][1].extend(elements[at:at + 1000])
+        self.assertLess(client.call("JSON.DEBUG", "MEMORY", "half") - stored, 100_000)
+        client.call("CONFIG", "SET", "maxmemory", 0)
+        for key, (_, left) in cases.items():
+            self.assertTrue(json.loads(client.call("JSON.GET", key)) == {"a": left, "b": 1}, key)
 
 
 class ClusterCase(EndingTestCase):

@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/config/config.h"
 #include "commands/errors.h"
 #include "commands/module_values.h"
+#include "commands/node_view.h"
 #include "resp/number.h"
 #include "types/json/json_parser.h"
 
@@ -15,6 +17,19 @@ namespace {
 
 uint64_t most_json_bytes(const Call& call) {
     return static_cast<uint64_t>(std::min(call.max_entry_bytes, call.max_collection_bytes));
+}
+
+uint64_t json_memory_bytes(const Call& call) {
+    const int64_t maxmemory = call.node.config().live.maxmemory_bytes.load(std::memory_order_relaxed);
+    return maxmemory == 0 ? UINT64_MAX : static_cast<uint64_t>(maxmemory);
+}
+
+/// Without a log the whole document is in memory, and a removal should release that memory at once.
+uint64_t most_json_cleanup_bytes(const Call& call) {
+    constexpr uint64_t kShareOfMemory = 8;
+    return call.node.config().live.appendonly.load(std::memory_order_relaxed)
+               ? json_memory_bytes(call) / kShareOfMemory
+               : UINT64_MAX;
 }
 
 bool is_well_formed_utf8(std::string_view text) {
@@ -65,14 +80,36 @@ std::optional<Value> find_json(Call& call, std::string_view key, unsigned traces
     return value;
 }
 
-OpenJson::OpenJson(Call& call, std::string_view key, const std::optional<Value>& value)
+OpenJson::OpenJson(Call& call, std::string_view key, const std::optional<Value>& value, JsonBudget* shared)
     : call_(call),
       key_(key),
       expire_at_ms_(value ? value->expire_at_ms : kNoExpiry),
       document_(value ? value->bytes : std::string_view(),
                 value ? module_pages(call.keys, key, *value) : nullptr,
-                {.most_bytes = most_json_bytes(call)}),
-      old_bytes_(document_.stored_bytes()) {}
+                {.most_bytes = most_json_bytes(call),
+                 .most_cleanup_bytes = most_json_cleanup_bytes(call),
+                 .budget = shared}),
+      old_bytes_(document_.stored_bytes()) {
+    constexpr uint64_t kStepsPerKey = 1 << 15;  // each compiles the path's regular expressions again
+    if (shared != nullptr) shared->allow(kStepsPerKey);
+}
+
+uint64_t OpenJson::room_bytes() const {
+    constexpr uint64_t kDocuments = 4, kLeastBytes = 1 << 20;
+    return std::max({json_memory_bytes(call_) / 2, kDocuments * old_bytes_, kLeastBytes});
+}
+
+void OpenJson::require_room(uint64_t bytes) const {
+    if (bytes > room_bytes()) refuse_json("OOM the result of this command is too large for 'maxmemory'");
+}
+
+void OpenJson::admit_copies(size_t count, std::string_view argument) {
+    document_.budget().allow_for(argument.size());
+    if (count < 2) return;
+    copied_bytes_ += (count - 1) * argument.size();
+    if (copied_bytes_ > most_json_bytes(call_)) throw_json_too_large();
+    require_room(copied_bytes_);
+}
 
 void OpenJson::prepare() {
     if (std::exchange(is_prepared_, true) || !document_.is_changed()) return;
@@ -88,6 +125,14 @@ void OpenJson::store() {
         call_.keys.put(key_, ValueType::json, document_.store_changes(), expire_at_ms_);
     else
         put_module_value(call_.keys, key_, whole_, expire_at_ms_);
+}
+
+void note_result_differs_in_redis(Call& call) {
+    if (call.keys.is_followed()) call.keys.note_for_replicas(call.args.first(1));
+}
+
+void replicate_json(ReplicaFeed& feed) {
+    feed.notes().empty() ? replicate_verbatim(feed) : replicate_values(feed);
 }
 
 }  // namespace torc

@@ -43,9 +43,19 @@ std::optional<Value> find_json(Call& call, std::string_view key, unsigned traces
 /// A key's document, or a new one if the key is missing. It must not outlive the key's value.
 class OpenJson {
   public:
-    OpenJson(Call& call, std::string_view key, const std::optional<Value>& value);
+    /// A command on several keys gives all of them one `shared` budget.
+    OpenJson(Call& call, std::string_view key, const std::optional<Value>& value,
+             JsonBudget* shared = nullptr);
 
     JsonDocument& document() { return document_; }
+    /// Matches can multiply a value or an argument. This is the most that the command may make of them: half
+    /// of maxmemory, or a few times the document if that is more.
+    uint64_t room_bytes() const;
+    /// Throws -OOM beyond room_bytes().
+    void require_room(uint64_t bytes) const;
+    /// Comes before an argument is written to `count` places. Throws if the copies would be too large.
+    void admit_copies(size_t count, std::string_view argument);
+
     /// Does all that may fail. A command on several keys calls it for each of them before it stores the
     /// first.
     void prepare();
@@ -58,6 +68,7 @@ class OpenJson {
     int64_t expire_at_ms_;
     JsonDocument document_;
     uint64_t old_bytes_;
+    uint64_t copied_bytes_ = 0;
     bool is_prepared_ = false;
     std::string whole_;  // empty if the document stays in its pages
 };
@@ -82,12 +93,17 @@ constexpr CommandSpec json_read_row(std::string_view name, int arity,
     return {name, arity, kReadonly, kCatRead | kCatJson, keys, json_command<kRun>};
 }
 
-/// The keyspace event has the command's name, and Redis replicas get the command as it came.
+/// Notes that Redis would get another result from the running command.
+void note_result_differs_in_redis(Call& call);
+/// Sends the command as it came, or the whole document after that note.
+void replicate_json(ReplicaFeed& feed);
+
+/// The keyspace event has the command's name.
 template <CommandFn kRun>
 constexpr CommandSpec json_write_row(std::string_view name, int arity, uint64_t flags,
                                      std::span<const KeySpec> keys = kJsonChanges) {
     return on_write({name, arity, kWrite | flags, kCatWrite | kCatJson, keys, json_command<kRun>},
-                    {'d', name}, replicate_verbatim);
+                    {'d', name}, replicate_json);
 }
 
 }  // namespace torc

@@ -1,5 +1,8 @@
 // The JSON.* commands that change values of one kind: numbers, booleans, strings or arrays. They change every
 // match. With JSONPath they answer for each, with null for another kind; with a legacy path for the last one.
+//
+// The path is evaluated once, before any change. A match that lies inside another is changed first, because a
+// change of an array moves its elements.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -9,8 +12,8 @@
 #include "commands/json/json_access.h"
 #include "commands/json/json_commands.h"
 #include "commands/json/json_reply.h"
+#include "types/json/json_matches.h"
 #include "types/json/json_number.h"
-#include "types/json/json_select.h"
 
 namespace torc {
 namespace {
@@ -33,49 +36,105 @@ struct Target {
     const JsonLocation& location;
     JsonItem item;
 };
-/// Changes the target, and writes the reply for it.
-using Edit = std::function<void(const Target&)>;
 
-/// Calls `edit` for each match of the wanted kind, and `skip` for each other one. Returns the number of
-/// matches.
-size_t edit_matches(Call& call, const JsonPath& path, const Wanted& wanted, const Edit& edit,
-                    const std::function<void()>& skip) {
-    const auto value = find_json(call, call.args[1], Keyspace::kUsed);
-    if (!value) refuse_json(kJsonNoKey);
-    OpenJson json(call, call.args[1], value);
-    JsonDocument& document = json.document();
-    const std::vector<JsonMatch> matches = locate_json(document, path.selectors);
-    std::string item;
-    for (const JsonMatch& match : matches) {
-        {
-            // A change may have moved or removed the later matches.
-            const auto scope = document.views();
-            item = document.is_changed() ? document.find(match.location).value_or("null") : match.item;
+struct Edit {
+    Wanted wanted;
+    /// Changes the target, and returns the command's result for it as canonical text; empty for null.
+    std::function<std::string(const Target&)> apply;
+    std::string_view added = {};  // to each target
+    bool moves_elements = false;
+};
+
+/// Applies an edit to each match of the wanted kind, and keeps the results.
+class EditedJson {
+  public:
+    using Answer = std::function<void(JsonItem result)>;
+
+    EditedJson(Call& call, const JsonPath& path, const Edit& edit)
+        : call_(call),
+          json_(call, call.args[1], existing_value(call)),
+          legacy_error_(edit.wanted.legacy_error) {
+        const JsonMatches matches(document(), path.selectors);
+        std::vector<Match> targets = matches.deepest_first();
+        std::erase_if(targets, [&](Match match) { return !edit.wanted.is_kind(matches.kind(match)); });
+        json_.admit_copies(targets.size(), edit.added);
+        if (!targets.empty()) last_target_ = std::ranges::max(targets);
+        results_.resize(matches.size());
+        for (const Match match : targets) {
+            const JsonLocation location = matches.location(match);
+            const std::string result = edit.apply({document(), location, item_at(location)});
+            results_[match] = {texts_.size(), result.size()};
+            texts_ += result;
         }
-        wanted.is_kind(json_kind(item)) ? edit({document, match.location, item}) : skip();
+        // Redis changes the outer array first, and then misses the inner one.
+        differs_in_redis_ = edit.moves_elements && std::ranges::any_of(targets, [&](Match match) {
+                                return matches.is_nested(match);
+                            });
     }
-    json.store();
-    return matches.size();
-}
 
-void reply_for_each(Call& call, const JsonPath& path, const Wanted& wanted, const Edit& edit) {
-    const size_t mark = call.reply.begin_deferred();
-    call.reply.end_deferred_array(mark,
-                                  edit_matches(call, path, wanted, edit, [&call] { call.reply.null(); }));
-}
+    JsonDocument& document() { return json_.document(); }
+    void note_difference_in_redis() { differs_in_redis_ = true; }
 
-void edit_and_reply(Call& call, const JsonPath& path, const Wanted& wanted, const Edit& edit) {
-    if (!path.is_legacy) return reply_for_each(call, path, wanted, edit);
-    const size_t begin = call.reply.position();
-    bool is_found = false;
-    const auto keep_last_reply = [&](const Target& target) {
-        is_found = true;
-        call.reply.rewind(begin);
-        edit(target);
+    /// Answers for the last target or for each match, and stores the document.
+    void finish(bool only_last, const Answer& answer) {
+        const auto reply = [&](size_t match) {
+            result(match).empty() ? call_.reply.null() : answer(result(match));
+        };
+        if (only_last) {
+            if (!last_target_) refuse_json(legacy_error_);
+            reply(*last_target_);
+        } else {
+            call_.reply.array(results_.size());
+            for (size_t match = 0; match < results_.size(); ++match) reply(match);
+        }
+        store();
+    }
+    void finish_with_numbers(bool only_last) {
+        finish(only_last, [this](JsonItem number) { reply_json_number(call_.reply, number); });
+    }
+    /// As finish(), with one text of JSON.
+    void finish_with_text(bool only_last) {
+        if (only_last) return finish(true, [this](JsonItem text) { call_.reply.bulk(text); });
+        std::string text = "[";
+        for (size_t match = 0; match < results_.size(); ++match)
+            text.append(match == 0 ? "" : ",").append(result(match).empty() ? "null" : result(match));
+        call_.reply.bulk(text += ']');
+        store();
+    }
+
+  private:
+    using Match = JsonMatches::Match;
+    struct Range {
+        size_t at = 0, size = 0;
     };
-    edit_matches(call, path, wanted, keep_last_reply, [] {});
-    if (!is_found) refuse_json(wanted.legacy_error);
-}
+
+    static Value existing_value(Call& call) {
+        const auto value = find_json(call, call.args[1], Keyspace::kUsed);
+        if (!value) refuse_json(kJsonNoKey);
+        return *value;
+    }
+    std::string item_at(const JsonLocation& location) {
+        const auto scope = document().views();
+        const auto item = document().find(location);
+        if (!item) throw_json_damaged();
+        return std::string(*item);
+    }
+    std::string_view result(size_t match) const {
+        return std::string_view(texts_).substr(results_[match].at, results_[match].size);
+    }
+    void store() {
+        json_.store();
+        if (differs_in_redis_) note_result_differs_in_redis(call_);
+    }
+
+    Call& call_;
+    OpenJson json_;
+    std::string_view legacy_error_;
+    std::optional<Match> last_target_;
+    std::string texts_;
+    std::vector<Range> results_;  // of each match, in texts_
+    bool differs_in_redis_ = false;
+};
 
 // JSON.NUMINCRBY key path number, and its kin. RESP3 gives an array for any path, RESP2 a text of JSON.
 template <JsonOperation kOperation>
@@ -84,33 +143,29 @@ void calculate(Call& call) {
     const std::string argument = json_argument(call.args[3]);
     if (!is_json_number(json_kind(argument))) refuse_json("ERR bad input number");
     const JsonNumber operand = read_json_number(argument);
-    const auto changed = [&operand](const Target& target) {
-        std::string result = calculate_json(kOperation, read_json_number(target.item), operand);
+    bool has_large_integer = operand.large.has_value();
+    const auto change = [&](const Target& target) {
+        const JsonNumber number = read_json_number(target.item);
+        has_large_integer |= number.large.has_value();
+        std::string result = calculate_json(kOperation, number, operand);
         target.document.replace(target.location, result);
         return result;
     };
-    if (call.reply.resp3())
-        return reply_for_each(call, path, kNumbers,
-                              [&](const Target& target) { reply_json_number(call.reply, changed(target)); });
-    if (path.is_legacy)
-        return edit_and_reply(call, path, kNumbers,
-                              [&](const Target& target) { call.reply.bulk(changed(target)); });
-    std::string text = "[";
-    const auto add = [&text](std::string_view result) {
-        text.append(text.size() == 1 ? "" : ",").append(result);
-    };
-    edit_matches(
-        call, path, kNumbers, [&](const Target& target) { add(changed(target)); }, [&] { add("null"); });
-    call.reply.bulk(text += ']');
+    EditedJson json(call, path, {kNumbers, change});
+    if (has_large_integer) json.note_difference_in_redis();  // it calculates with doubles
+    call.reply.resp3() ? json.finish_with_numbers(false) : json.finish_with_text(path.is_legacy);
 }
 
 // JSON.TOGGLE key path
 void toggle(Call& call) {
     const JsonPath path = json_path_argument(call, 2);
-    edit_and_reply(call, path, kBooleans, [&](const Target& target) {
-        const bool result = target.item != "true";
-        target.document.replace(target.location, result ? "true" : "false");
-        path.is_legacy ? call.reply.bulk(result ? "true" : "false") : call.reply.integer(result ? 1 : 0);
+    const auto negate = [](const Target& target) {
+        const char* const result = target.item == "true" ? "false" : "true";
+        target.document.replace(target.location, result);
+        return result;
+    };
+    EditedJson(call, path, {kBooleans, negate}).finish(path.is_legacy, [&](JsonItem result) {
+        path.is_legacy ? call.reply.bulk(result) : call.reply.integer(result == "true" ? 1 : 0);
     });
 }
 
@@ -123,13 +178,16 @@ void strappend(Call& call) {
     const bool has_path = call.args.size() > 3;
     const JsonPath path = json_path_argument(call, has_path ? 2 : call.args.size());
     const std::string text = json_argument(call.args[has_path ? 3 : 2]);
-    edit_and_reply(call, path, kStrings, [&](const Target& target) {
+    const auto append = [&](const Target& target) {
         if (const JsonKind kind = json_kind(text); kind != JsonKind::string)
             refuse_json(fmt::format("WRONGTYPE wrong type of path value - expected string but found {}",
                                     json_kind_name(kind)));
-        call.reply.integer(size_of(target) + static_cast<int64_t>(target.document.size_of(text)));
+        const size_t size = target.document.size_of(target.item) + target.document.size_of(text);
         target.document.append_string(target.location, json_contents(text));
-    });
+        return std::to_string(size);
+    };
+    EditedJson(call, path, {.wanted = kStrings, .apply = append, .added = text})
+        .finish_with_numbers(path.is_legacy);
 }
 
 void splice(const Target& target, int64_t index, int64_t removed, std::string_view added = {}) {
@@ -143,14 +201,18 @@ void insert_values(Call& call, size_t first_value, std::optional<int64_t> index)
     for (const std::string_view value : values)
         added.append(added.empty() ? "" : ",").append(json_argument(value));
     const size_t depth = json_depth(added);
-    edit_and_reply(call, json_path_argument(call, 2), kArrays, [&](const Target& target) {
+    const JsonPath path = json_path_argument(call, 2);
+    const auto insert = [&](const Target& target) {
         const int64_t size = size_of(target);
         const int64_t at = !index ? size : *index < 0 ? size + *index : *index;
         if (at < 0 || at > size) refuse_json("ERR index out of bounds");
         if (depth != 0 && target.location.size() + 1 + depth > kMostJsonDepth) refuse_json(kJsonTooDeep);
         splice(target, at, 0, added);
-        call.reply.integer(size + static_cast<int64_t>(values.size()));
-    });
+        return std::to_string(size + std::ssize(values));
+    };
+    EditedJson(call, path,
+               {.wanted = kArrays, .apply = insert, .added = added, .moves_elements = index.has_value()})
+        .finish_with_numbers(path.is_legacy);
 }
 
 // JSON.ARRAPPEND key path value [value ...]
@@ -178,30 +240,38 @@ void arrpop(Call& call) {
     if (path.is_legacy && shape != JsonShape::text)
         refuse_json("ERR a legacy path allows only FORMAT STRINGS");
     const std::string_view index = call.args.size() > path_at + 1 ? call.args[path_at + 1] : "-1";
-    edit_and_reply(call, path, kArrays, [&](const Target& target) {
+    const auto pop = [&](const Target& target) {
         // Redis takes a malformed index for -1. Torc refuses it, but only where it would pop an element.
         const int64_t at = nearest_index(json_integer_argument(index), size_of(target));
+        std::string popped;
         {
             const auto scope = target.document.views();
             const auto element = target.document.element(target.item, static_cast<size_t>(at));
-            if (!element) return call.reply.null();
-            reply_json(call.reply, target.document, *element, shape);
+            if (!element) return popped;
+            target.document.append_text(popped, *element);
         }
         splice(target, at, 1);
-    });
+        return popped;
+    };
+    EditedJson json(call, path, {.wanted = kArrays, .apply = pop, .moves_elements = true});
+    json.finish(path.is_legacy,
+                [&](JsonItem popped) { reply_json(call.reply, json.document(), popped, shape); });
 }
 
 // JSON.ARRTRIM key path start stop
 void arrtrim(Call& call) {
     const int64_t start = json_integer_argument(call.args[3]), stop = json_integer_argument(call.args[4]);
-    edit_and_reply(call, json_path_argument(call, 2), kArrays, [&](const Target& target) {
+    const JsonPath path = json_path_argument(call, 2);
+    const auto trim = [&](const Target& target) {
         const int64_t size = size_of(target);
         const int64_t first = start >= size ? size : nearest_index(start, size);
         const int64_t end = std::clamp(nearest_index(stop, size) + 1, first, size);
         splice(target, end, size - end);
         splice(target, 0, first);
-        call.reply.integer(end - first);
-    });
+        return std::to_string(end - first);
+    };
+    EditedJson(call, path, {.wanted = kArrays, .apply = trim, .moves_elements = true})
+        .finish_with_numbers(path.is_legacy);
 }
 
 constexpr CommandSpec kCommands[] = {

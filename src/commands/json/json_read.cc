@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <unordered_set>
 #include <vector>
 
@@ -19,20 +20,34 @@ namespace json_read_cc {
 
 constexpr unsigned kRead = Keyspace::kCounted | Keyspace::kUsed;
 
-std::vector<JsonItem> select(JsonDocument& document, const JsonPath& path, bool only_first) {
-    return select_json(document, path.selectors, only_first ? 1 : SIZE_MAX);
+/// Appends the first match, or an array of all. Returns false if there is no first one. Stops early once
+/// `out` is longer than `room`.
+bool append_matches(std::string& out, OpenJson& json, const JsonPath& path, bool only_first, size_t room) {
+    if (!only_first) out += '[';
+    const size_t begin = out.size();
+    const auto append = [&](JsonItem item) {
+        if (out.size() != begin) out += ',';
+        json.document().append_text(out, item);
+        json.require_room(out.size());
+        return !only_first && out.size() <= room;
+    };
+    const size_t count = select_json(json.document(), path.selectors, std::cref(append));
+    if (!only_first) out += ']';
+    return !only_first || count != 0;
 }
 
-/// Appends the first match, or an array of all. Returns false if there is no first one.
-bool append_matches(std::string& out, JsonDocument& document, const JsonPath& path, bool only_first,
-                    size_t room) {
-    const auto scope = document.views();
-    const std::vector<JsonItem> items = select(document, path, only_first);
-    if (!only_first)
-        append_json_array(out, document, items, room);
-    else if (!items.empty())
-        document.append_text(out, items[0]);
-    return !only_first || !items.empty();
+/// Replies with an array, for which answer(item) writes an entry for each match. The command's reply has
+/// begun at `begin`.
+template <class Answer>
+void reply_for_each(Call& call, size_t begin, OpenJson& json, const JsonPath& path, const Answer& answer) {
+    const size_t mark = call.reply.begin_deferred();
+    const auto answer_if_room = [&](JsonItem item) {
+        json.require_room(call.reply.position() - begin);
+        answer(item);
+        return !call.reply.overflowed();
+    };
+    call.reply.end_deferred_array(mark,
+                                  select_json(json.document(), path.selectors, std::cref(answer_if_room)));
 }
 
 struct GetOptions {
@@ -64,27 +79,24 @@ GetOptions get_options(Call& call) {
     return options;
 }
 
-void reply_expanded(Call& call, JsonDocument& document, const GetOptions& options) {
+void reply_expanded(Call& call, OpenJson& json, const GetOptions& options) {
+    const size_t begin = call.reply.position();
     call.reply.array(options.paths.size());
     for (const size_t at : options.paths) {
-        const auto scope = document.views();
-        const std::vector<JsonItem> items = select(document, json_path_argument(call, at), false);
-        call.reply.array(items.size());
-        for (const JsonItem item : items) {
-            if (call.reply.overflowed()) return;
-            reply_json(call.reply, document, item, options.shape);
-        }
+        if (call.reply.overflowed()) return;
+        reply_for_each(call, begin, json, json_path_argument(call, at),
+                       [&](JsonItem item) { reply_json(call.reply, json.document(), item, options.shape); });
     }
 }
 
 /// Several paths give an object with a member for each. One JSONPath among them gives all of them arrays.
-std::string text_of_paths(Call& call, JsonDocument& document, std::span<const size_t> paths) {
+std::string text_of_paths(Call& call, OpenJson& json, std::span<const size_t> paths) {
     const bool only_first =
         std::ranges::all_of(paths, [&](size_t at) { return is_legacy_json_path(json_path_text(call, at)); });
     const size_t room = call.reply.room();
     std::string text;
     const auto append = [&](size_t at) {
-        if (!append_matches(text, document, json_path_argument(call, at), only_first, room))
+        if (!append_matches(text, json, json_path_argument(call, at), only_first, room))
             refuse_json(kJsonNoPath);
     };
     if (paths.size() == 1) {
@@ -107,10 +119,13 @@ void get(Call& call) {
     const auto value = find_json(call, call.args[1], kRead);
     if (!value) return call.reply.null();
     OpenJson json(call, call.args[1], value);
-    if (options.shape != JsonShape::text) return reply_expanded(call, json.document(), options);
-    const std::string text = text_of_paths(call, json.document(), options.paths);
+    if (options.shape != JsonShape::text) return reply_expanded(call, json, options);
+    const std::string text = text_of_paths(call, json, options.paths);
     if (options.spacing.is_none()) return call.reply.bulk(text);
-    call.reply.bulk(spaced_json(text, options.spacing, call.reply.room()));
+    const std::string spaced =
+        spaced_json(text, options.spacing, std::min(call.reply.room(), json.room_bytes()));
+    json.require_room(spaced.size());
+    call.reply.bulk(spaced);
 }
 
 // JSON.MGET key [key ...] path. As in Redis, other types and a malformed path give nulls.
@@ -118,14 +133,18 @@ void mget(Call& call) {
     const auto path = parse_json_path(call.args.back());
     const Args keys = call.args.subspan(1, call.args.size() - 2);
     call.reply.array(keys.size());
+    JsonBudget budget;
     std::string text;
     for (const std::string_view key : keys) {
         if (call.reply.overflowed()) return;
         const auto value = call.keys.look(key, kRead | kInParts);
+        if (!path || !value || value->type != ValueType::json) {
+            call.reply.null();
+            continue;
+        }
+        OpenJson json(call, key, value, &budget);
         text.clear();
-        const bool is_found = path && value && value->type == ValueType::json &&
-                              append_matches(text, OpenJson(call, key, value).document(), *path,
-                                             path->is_legacy, call.reply.room());
+        const bool is_found = append_matches(text, json, *path, path->is_legacy, call.reply.room());
         is_found ? call.reply.bulk(text) : call.reply.null();
     }
 }
@@ -149,15 +168,15 @@ void answer_matches(Call& call, size_t key_at, const Misses& misses, const Answe
     const bool is_legacy = is_legacy_json_path(json_path_text(call, key_at + 1));
     if (!value) return reply_miss(call, is_legacy ? misses.key_with_legacy_path : misses.key_with_json_path);
     OpenJson json(call, call.args[key_at], value);
-    const std::vector<JsonItem> items =
-        select(json.document(), json_path_argument(call, key_at + 1), is_legacy);
-    if (is_legacy && items.empty()) return reply_miss(call, misses.legacy_path);
-    if (!is_legacy) call.reply.array(items.size());
-    for (const JsonItem item : items) {
-        if (call.reply.overflowed()) return;
-        const auto scope = json.document().views();
-        answer(json.document(), item, is_legacy);
-    }
+    const JsonPath path = json_path_argument(call, key_at + 1);
+    if (!is_legacy)
+        return reply_for_each(call, call.reply.position(), json, path,
+                              [&](JsonItem item) { answer(json.document(), item, false); });
+    const size_t count = select_json(json.document(), path.selectors, [&](JsonItem item) {
+        answer(json.document(), item, true);
+        return false;
+    });
+    if (count == 0) reply_miss(call, misses.legacy_path);
 }
 
 /// False, with null replied, if the item is of another kind. For a legacy path that is an error:

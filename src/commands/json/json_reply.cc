@@ -47,18 +47,10 @@ void reply_json_number(ReplyWriter& reply, JsonItem number) {
     const JsonNumber read = read_json_number(number);
     if (read.integer)
         reply.integer(*read.integer);
+    else if (read.large)
+        reply.big_number(number);
     else
         reply.double_(read.real);
-}
-
-void append_json_array(std::string& out, JsonDocument& document, std::span<const JsonItem> items,
-                       size_t most_bytes) {
-    out += '[';
-    for (size_t i = 0; i < items.size() && out.size() <= most_bytes; ++i) {
-        if (i != 0) out += ',';
-        document.append_text(out, items[i]);
-    }
-    out += ']';
 }
 
 JsonShape json_shape_argument(const ReplyWriter& reply, std::string_view word, std::string_view text_word) {

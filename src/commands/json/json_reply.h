@@ -3,8 +3,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <span>
-#include <string>
 #include <string_view>
 
 #include "resp/reply.h"
@@ -15,12 +13,8 @@ namespace torc {
 /// As JSON.TYPE says it.
 std::string_view json_kind_name(JsonKind kind);
 
-/// An integer reply, or a double.
+/// An integer reply, a big number above the signed range, or a double.
 void reply_json_number(ReplyWriter& reply, JsonItem number);
-
-/// Appends the items as one JSON array. Stops early once `out` is longer than `most_bytes`.
-void append_json_array(std::string& out, JsonDocument& document, std::span<const JsonItem> items,
-                       size_t most_bytes);
 
 enum class JsonShape : uint8_t {
     text,      // a string of JSON

@@ -9,9 +9,9 @@
 #include "commands/json/json_access.h"
 #include "commands/json/json_commands.h"
 #include "rdb/json_payload.h"
+#include "types/json/json_matches.h"
 #include "types/json/json_merge.h"
 #include "types/json/json_number.h"
-#include "types/json/json_select.h"
 
 namespace torc {
 namespace {
@@ -19,17 +19,20 @@ namespace json_write_cc {
 
 constexpr std::string_view kNotAtRoot = "ERR new objects must be created at the root";
 
+using Match = JsonMatches::Match;
+
 enum class Condition : uint8_t { none, only_new, only_existing };
 
 /// The values that a write replaces, or the object to which it adds a member.
 struct Targets {
-    std::vector<JsonMatch> matches;
+    JsonMatches matches;
     std::string new_name;
 
     /// True if the document stays within the limit on nesting.
     bool have_room_for(std::string_view text) const {
         size_t deepest = 0;
-        for (const JsonMatch& match : matches) deepest = std::max(deepest, match.location.size());
+        for (Match match = 0; match < matches.size(); ++match)
+            deepest = std::max(deepest, matches.depth(match));
         if (!new_name.empty()) ++deepest;
         return deepest == 0 || !is_json_container(json_kind(text)) ||
                deepest + json_depth(text) <= kMostJsonDepth;
@@ -38,13 +41,13 @@ struct Targets {
 
 /// Only a path that names one place can add a member, and no path can add an element.
 Targets find_targets(JsonDocument& document, const JsonPath& path, Condition condition) {
-    Targets targets{locate_json(document, path.selectors), {}};
+    Targets targets{JsonMatches(document, path.selectors), {}};
     const bool exists = !targets.matches.empty();
     if (condition == Condition::only_existing || (exists && condition == Condition::none)) return targets;
     if (!path.is_static()) refuse_json("ERR wrong static path");
     if (exists) return {};
     if (path.selectors.back().names.empty()) refuse_json("ERR array index out of range");
-    return {locate_json(document, std::span(path.selectors).first(path.selectors.size() - 1)),
+    return {JsonMatches(document, std::span(path.selectors).first(path.selectors.size() - 1)),
             path.selectors.back().names[0]};
 }
 
@@ -62,10 +65,11 @@ bool set_target(JsonDocument& document, const JsonLocation& location, std::strin
     return true;
 }
 
-void set_targets(JsonDocument& document, Targets& targets, std::string_view text) {
-    keep_outermost(targets.matches);
-    for (const JsonMatch& match : targets.matches)
-        set_target(document, match.location, targets.new_name, text);
+void set_targets(OpenJson& json, const Targets& targets, std::string_view text) {
+    const std::vector<Match> outermost = targets.matches.outermost();
+    json.admit_copies(outermost.size(), text);
+    for (const Match match : outermost)
+        set_target(json.document(), targets.matches.location(match), targets.new_name, text);
 }
 
 void store_and_reply(Call& call, OpenJson& json) {
@@ -122,15 +126,23 @@ void set(Call& call) {
     if (!value && !path.is_root()) refuse_json(kNotAtRoot);
     OpenJson json(call, call.args[1], value);
     if (!path.is_root()) {
-        Targets targets = find_targets(json.document(), path, options.condition);
-        if (targets.have_room_for(text)) set_targets(json.document(), targets, text);
+        const Targets targets = find_targets(json.document(), path, options.condition);
+        if (targets.have_room_for(text)) set_targets(json, targets, text);
     } else if (!value || options.condition != Condition::only_new) {
         json.document().replace({}, text);
     }
     store_and_reply(call, json);
 }
 
-// JSON.MERGE key path patch
+/// Each member of a patch may be a change at each target. The patch and the document justify only so many.
+void admit_patches(OpenJson& json, size_t count, std::string_view patch) {
+    constexpr uint64_t kBytesPerChange = 8;
+    json.admit_copies(count, patch);
+    const uint64_t bytes = std::min(count * patch.size(), patch.size() + json.document().stored_bytes());
+    json.document().budget().allow_changes(bytes / kBytesPerChange);
+}
+
+// JSON.MERGE key path patch. As in Redis, each match is merged in turn, with what is in its place by then.
 void merge(Call& call) {
     set_options(call, true);
     const auto value = find_json(call, call.args[1], Keyspace::kUsed);
@@ -139,15 +151,15 @@ void merge(Call& call) {
     if (!value && !path.is_root()) refuse_json(kNotAtRoot);
     OpenJson json(call, call.args[1], value);
     JsonDocument& document = json.document();
-    document.budget().allow_for(patch.size());
     const Targets targets = find_targets(document, path, Condition::none);
     if (!targets.have_room_for(patch)) return call.reply.null();
+    admit_patches(json, targets.matches.size(), patch);
     bool is_merged = false;
-    for (const JsonMatch& match : targets.matches) {
+    for (Match match = 0; match < targets.matches.size(); ++match) {
         // A value that is new keeps the patch's nulls.
         const bool is_new = !value || !targets.new_name.empty();
-        is_merged |= is_new ? set_target(document, match.location, targets.new_name, patch)
-                            : merge_json(document, match.location, patch);
+        is_merged |= is_new ? set_target(document, targets.matches.location(match), targets.new_name, patch)
+                            : merge_json(document, targets.matches.location(match), patch);
     }
     json.store();
     is_merged ? call.reply.ok() : call.reply.null();
@@ -156,27 +168,28 @@ void merge(Call& call) {
 // JSON.MSET key path value [key path value ...]. As in Redis, all paths are resolved before the first change.
 void mset(Call& call) {
     struct Write {
-        JsonDocument* document;
+        OpenJson* json;
         Targets targets;
         std::string text;
     };
     if (call.args.size() % 3 != 1) refuse_json_arity(call);
+    JsonBudget budget;
     std::deque<OpenJson> documents;
-    std::unordered_map<std::string_view, JsonDocument*> by_key;
+    std::unordered_map<std::string_view, OpenJson*> by_key;
     std::vector<Write> writes;
     writes.reserve(call.args.size() / 3);
     for (size_t at = 1; at < call.args.size(); at += 3) {
         const auto value = find_json(call, call.args[at], Keyspace::kUsed);
         const JsonPath path = json_path_argument(call, at + 1);
         if (!value && !path.is_root()) refuse_json(kNotAtRoot);
-        JsonDocument*& document = by_key[call.args[at]];
-        if (document == nullptr) document = &documents.emplace_back(call, call.args[at], value).document();
+        OpenJson*& json = by_key[call.args[at]];
+        if (json == nullptr) json = &documents.emplace_back(call, call.args[at], value, &budget);
         std::string text = json_argument(call.args[at + 2]);
-        document->budget().allow_for(call.args[at + 1].size() + text.size());
-        writes.push_back({document, find_targets(*document, path, Condition::none), std::move(text)});
+        budget.allow_for(call.args[at + 1].size());
+        writes.push_back({json, find_targets(json->document(), path, Condition::none), std::move(text)});
         if (!writes.back().targets.have_room_for(writes.back().text)) refuse_json(kJsonTooDeep);
     }
-    for (Write& write : writes) set_targets(*write.document, write.targets, write.text);
+    for (const Write& write : writes) set_targets(*write.json, write.targets, write.text);
     for (OpenJson& json : documents) json.prepare();
     for (OpenJson& json : documents) json.store();
     call.reply.ok();
@@ -189,16 +202,17 @@ void del(Call& call) {
     const auto value = find_json(call, key, Keyspace::kUsed);
     if (!value) return call.reply.integer(0);
     const JsonPath path = json_path_argument(call, 2);
-    std::vector<JsonMatch> matches(1);
+    size_t count = 1;
     bool removes_key = true;
     if (!path.is_root()) {
         OpenJson json(call, key, value);
         JsonDocument& document = json.document();
-        matches = locate_json(document, path.selectors);
+        const JsonMatches matches(document, path.selectors);
         if (matches.empty()) return call.reply.integer(0);
-        keep_outermost(matches);
-        if (!matches[0].location.empty()) {
-            for (const JsonMatch& match : matches) document.erase(match.location);
+        const std::vector<Match> outermost = matches.outermost();
+        count = outermost.size();
+        if (matches.depth(outermost[0]) != 0) {
+            for (const Match match : outermost) document.erase(matches.location(match));
             const auto scope = document.views();
             removes_key = !keeps_empty && document.size_of(document.root()) == 0;
         }
@@ -206,7 +220,7 @@ void del(Call& call) {
     }
     if (removes_key) call.keys.erase(key);
     call.keys.add_event(key, "json.del");
-    call.reply.integer(static_cast<int64_t>(matches.size()));
+    call.reply.integer(static_cast<int64_t>(count));
 }
 
 /// Redis sends no "del" when JSON.DEL removes the key.
@@ -237,10 +251,12 @@ void clear(Call& call) {
     if (!value) refuse_json(kJsonNoKey);
     OpenJson json(call, call.args[1], value);
     int64_t count = 0;
-    for (const JsonMatch& match : locate_json(json.document(), json_path_argument(call, 2).selectors)) {
-        const std::string_view empty = cleared(json.document(), match.location);
+    const JsonMatches matches(json.document(), json_path_argument(call, 2).selectors);
+    for (const Match match : matches.outermost()) {
+        const JsonLocation location = matches.location(match);
+        const std::string_view empty = cleared(json.document(), location);
         if (empty.empty()) continue;
-        json.document().replace(match.location, empty);
+        json.document().replace(location, empty);
         ++count;
     }
     json.store();

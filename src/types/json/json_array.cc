@@ -95,37 +95,57 @@ void JsonArray::store_nodes(const Node& node, JsonAddress old, Node& parent) {
             store_node(node, children * part / parts, children * (part + 1) / parts, std::exchange(old, 0)));
 }
 
-JsonArray::Node JsonArray::spliced(const Node& node, size_t index, size_t removed, std::string_view added) {
+void JsonArray::splice_leaf(const Child& leaf, const Splice& splice, Node& parent) {
+    const JsonBytes::Views views(&heap_.bytes());
+    const std::string_view run = heap_.get(leaf.address);
+    if (splice.discards && splice.removed != 0) {
+        JsonItems items(run);
+        items.skip(splice.index);
+        for (size_t i = 0; i < splice.removed; ++i) heap_.discard(items.take());
+    }
+    store_leaves(splice_json_run(run, splice.index, splice.removed, splice.added), splice.index == leaf.count,
+                 leaf.address, parent);
+}
+
+JsonArray::Node JsonArray::spliced(const Node& node, Splice left) {
     Node result;
     if (node.children.empty()) {
-        store_leaves(added, true, 0, result);
+        store_leaves(left.added, true, 0, result);
         return result;
     }
     result.height = node.height;
     result.children.reserve(node.children.size() + 1);
     for (const Child& child : node.children) {
-        const bool is_reached = index < child.count || &child == &node.children.back();
-        if (!is_reached || (removed == 0 && added.empty())) {
-            index -= std::min<size_t>(index, child.count);
+        const size_t before = std::min<size_t>(left.index, child.count);
+        const bool is_reached = left.index < child.count || &child == &node.children.back();
+        if (!is_reached || (left.removed == 0 && left.added.empty())) {
+            left.index -= before;
             result.children.push_back(child);
             continue;
         }
-        const JsonBytes::Views views(&heap_.bytes());
-        const size_t removed_here = std::min(removed, child.count - std::min<size_t>(index, child.count));
+        Splice here = left;
+        here.removed = std::min(left.removed, child.count - before);
         if (node.height == 1)
-            store_leaves(splice_json_run(heap_.get(child.address), index, removed_here, added),
-                         index == child.count, child.address, result);
+            splice_leaf(child, here, result);
+        else if (here.removed == child.count && here.added.empty())
+            heap_.discard(json_reference(JsonKind::array, child.address));
         else
-            store_nodes(spliced(read_child(node, child), index, removed_here, added), child.address, result);
-        index = 0;
-        removed -= removed_here;
-        added = {};
+            store_nodes(spliced(read_child(node, child), here), child.address, result);
+        left = {0, left.removed - here.removed, {}, left.discards};
     }
     return result;
 }
 
 void JsonArray::splice(size_t index, size_t removed, std::string_view added) {
-    Node root = spliced(read_node(root_), index, removed, added);
+    apply({.index = index, .removed = removed, .added = added, .discards = true});
+}
+
+void JsonArray::set(size_t index, JsonItem item) {
+    apply({.index = index, .removed = 1, .added = item, .discards = false});
+}
+
+void JsonArray::apply(const Splice& splice) {
+    Node root = spliced(read_node(root_), splice);
     while (root.children.size() > kJsonFanout) {
         Node parent{root.height + 1, {}};
         store_nodes(root, 0, parent);
@@ -135,7 +155,7 @@ void JsonArray::splice(size_t index, size_t removed, std::string_view added) {
 }
 
 void JsonArray::free() {
-    spliced(read_node(root_), 0, size(), {});
+    spliced(read_node(root_), {.index = 0, .removed = size(), .added = {}, .discards = true});
     heap_.free(std::exchange(root_, 0));
 }
 

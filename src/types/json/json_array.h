@@ -3,8 +3,7 @@
 //   node   [height 1]([child 4][elements below it 4])...     the root is always a node
 //   leaf   items (json_text.h) with commas between them      below the nodes of height 1
 //
-// Leaves and nodes split when they are full and go when they are empty; they are never joined. The tree
-// doesn't own what its items refer to.
+// Leaves and nodes split when they are full and go when they are empty; they are never joined.
 #pragma once
 
 #include <cstddef>
@@ -28,7 +27,11 @@ class JsonArray {
     /// The items from `index` to the end of their leaf; none if the array is shorter.
     JsonItems items_from(size_t index);
     /// Puts the comma-separated items of `added` in the place of `removed` ones. index + removed <= size().
+    /// Removed items become the heap's garbage. So do whole subtrees of them, which are not even read.
     void splice(size_t index, size_t removed, std::string_view added);
+    /// Replaces one item. The caller still owns what the old one refers to.
+    void set(size_t index, JsonItem item);
+    /// Frees the root with its leaves. All else below it becomes garbage.
     void free();
 
   private:
@@ -41,9 +44,17 @@ class JsonArray {
         std::vector<Child> children;
     };
 
+    struct Splice {
+        size_t index, removed;
+        std::string_view added;
+        bool discards;
+    };
+
     Node read_node(JsonAddress address);
     Node read_child(const Node& parent, const Child& child);
-    Node spliced(const Node& node, size_t index, size_t removed, std::string_view added);
+    void apply(const Splice& splice);
+    Node spliced(const Node& node, Splice left);
+    void splice_leaf(const Child& leaf, const Splice& splice, Node& parent);
     /// These two store as many blocks as are needed in the place of `old`, and add them to `parent`.
     void store_leaves(std::string_view run, bool fills_up, JsonAddress old, Node& parent);
     void store_nodes(const Node& node, JsonAddress old, Node& parent);

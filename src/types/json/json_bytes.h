@@ -25,6 +25,10 @@ class JsonBytes {
 
     uint64_t size() const { return old_size_ + appended_.size(); }
     bool is_in_pages() const { return paged_.has_value(); }
+    PageSet* pages() const { return paged_ ? paged_->pages() : nullptr; }
+    /// The size of the old pages that have been written to.
+    uint64_t changed_bytes() const { return changed_.size() * kPageBytes; }
+    uint64_t appended_bytes() const { return appended_.size(); }
 
     /// A range beyond the end counts as damage. Later writes don't change the view. It lasts until store(),
     /// or until the end of the innermost Views.

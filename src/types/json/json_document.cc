@@ -9,7 +9,10 @@
 namespace torc {
 
 JsonDocument::JsonDocument(std::string_view record, PageSet* pages, const JsonLimits& limits)
-    : budget_(limits.least_steps), most_bytes_(limits.most_bytes), root_("null") {
+    : budget_(limits.budget != nullptr ? *limits.budget : own_budget_),
+      most_bytes_(limits.most_bytes),
+      most_cleanup_bytes_(limits.most_cleanup_bytes),
+      root_("null") {
     if (record.empty()) return;
     if (pages != nullptr || JsonHeap::is_heap(record)) {
         heap_ = std::make_unique<JsonHeap>(record, pages, most_bytes_, budget_);
@@ -32,13 +35,15 @@ std::optional<JsonItem> JsonDocument::member(JsonItem object, std::string_view n
         const JsonMember found = JsonObject(heap(), json_address(object)).find(name);
         return found.address != 0 ? std::optional(found.item) : std::nullopt;
     }
-    budget_.spend_on_scan(object.size());
-    for (JsonItems items(json_contents(object)); !items.empty();) {
+    std::optional<JsonItem> found;
+    JsonItems items(json_contents(object));
+    while (!found && !items.empty()) {
         const bool is_it = items.take() == name;
         const JsonItem item = items.take();
-        if (is_it) return item;
+        if (is_it) found = item;
     }
-    return std::nullopt;
+    budget_.spend_on_scan(object.size() - items.rest().size());
+    return found;
 }
 
 std::optional<JsonItem> JsonDocument::element(JsonItem array, size_t index) {
@@ -109,8 +114,8 @@ std::string stored_json(std::string_view text) {
     return document.take_whole();
 }
 
-std::string text_of_stored_json(std::string_view bytes) {
-    JsonDocument document(bytes);
+std::string text_of_stored_json(std::string_view record, PageSet* pages) {
+    JsonDocument document(record, pages);
     std::string text;
     document.append_text(text, document.root());
     return text;

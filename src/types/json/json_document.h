@@ -41,8 +41,11 @@ struct JsonStep {
 using JsonLocation = std::vector<JsonStep>;
 
 struct JsonLimits {
-    uint64_t most_bytes = UINT64_MAX;          // of the stored form
-    uint64_t least_steps = uint64_t{1} << 24;  // the budget for a tiny document
+    uint64_t most_bytes = UINT64_MAX;  // of the stored form
+    /// Bounds the pages that a command reads and changes to free removed values, or to rebuild the heap.
+    uint64_t most_cleanup_bytes = UINT64_MAX;
+    /// The documents of one command share a budget. Null: the document has its own.
+    JsonBudget* budget = nullptr;
 };
 
 class JsonDocument {
@@ -88,7 +91,8 @@ class JsonDocument {
     // ---- Storing: finish(), and then one of the last two methods.
 
     bool is_changed() const { return changes_ != 0; }
-    /// Rebuilds a heap that has become wasteful. Nothing after it throws or needs another page.
+    /// Frees some garbage, and rebuilds a heap that has become wasteful. Nothing after it throws or needs
+    /// another page.
     void finish();
     uint64_t stored_bytes() { return is_json_reference(root_) ? heap().bytes().size() : root_.size() + 1; }
     bool is_in_pages() { return is_json_reference(root_) && heap().bytes().is_in_pages(); }
@@ -117,10 +121,16 @@ class JsonDocument {
     void store_next(std::string_view& text, std::string& out, size_t depth);
     std::string store_array(std::string_view& text, size_t depth);
     std::string store_object(std::string_view& text, size_t depth);
-    void free(JsonItem item, size_t depth = 0);
+    void free(JsonItem item);
+    void free_garbage();
+    bool fits(JsonItem item, uint64_t& room_bytes, size_t depth = 0);
+    bool is_worth_rebuilding();
+    void rebuild();
 
-    JsonBudget budget_;
-    uint64_t most_bytes_;
+    JsonBudget own_budget_;
+    JsonBudget& budget_;
+    uint64_t most_bytes_, most_cleanup_bytes_;
+    uint64_t cleanup_bytes_ = 0;      // of the pages that free_garbage() has changed
     std::unique_ptr<JsonHeap> heap_;  // null while the document is text
     JsonItem root_;
     std::string changed_root_;
@@ -128,9 +138,9 @@ class JsonDocument {
     bool may_become_text_ = false;
 };
 
-/// The stored form of canonical text, and the reverse for a stored form that is whole.
+/// The stored form of canonical text, and the reverse. `pages` is null unless the record names them.
 std::string stored_json(std::string_view text);
-std::string text_of_stored_json(std::string_view bytes);
+std::string text_of_stored_json(std::string_view record, PageSet* pages = nullptr);
 
 /// Visits the values of an array or object in order. Other items have none.
 class JsonChildren {

@@ -1,9 +1,11 @@
 // JsonDocument: changing and storing. A change makes a new item for its target. Each parent in turn takes the
 // new item, until one keeps its reference.
+#include <algorithm>
 #include <utility>
 
 #include "base/coding.h"
 #include "base/types.h"
+#include "types/common/page_stream.h"
 #include "types/json/json_array.h"
 #include "types/json/json_document.h"
 #include "types/json/json_object.h"
@@ -118,21 +120,40 @@ std::string JsonDocument::store_object(std::string_view& text, size_t depth) {
     return object.finish();
 }
 
-void JsonDocument::free(JsonItem item, size_t depth) {
+void JsonDocument::free(JsonItem item) {
     if (!is_json_reference(item)) return;
-    check_stored_json_depth(depth);
-    const auto scope = views();
-    for (JsonChildren children(*this, item); children.next();) free(children.item(), depth + 1);
-    const JsonKind kind = json_kind(item);
-    if (kind == JsonKind::string) heap().free(json_address(item));
-    if (kind == JsonKind::array) JsonArray(heap(), json_address(item)).free();
-    if (kind == JsonKind::object) JsonObject(heap(), json_address(item)).free();
+    heap().discard(item);
+    free_garbage();
+}
+
+/// A command that makes the heap grow may free that much more, so that garbage can't pile up.
+void JsonDocument::free_garbage() {
+    if (!heap_ || heap_->garbage().empty()) return;
+    std::vector<std::string>& garbage = heap_->garbage();
+    const JsonBytes& bytes = heap_->bytes();
+    const PageStream stream(bytes.pages());
+    while (!garbage.empty() && cleanup_bytes_ < most_cleanup_bytes_ / 2 + 2 * bytes.appended_bytes()) {
+        const auto scope = views();
+        const auto kind = static_cast<JsonKind>(garbage.back()[0]);
+        const JsonAddress address = json_address(garbage.back());
+        garbage.pop_back();
+        const auto older = std::ssize(garbage);
+        const uint64_t changed_before = bytes.changed_bytes();
+        if (kind == JsonKind::string) heap_->free(address);
+        if (kind == JsonKind::array) JsonArray(*heap_, address).free();
+        if (kind == JsonKind::object) JsonObject(*heap_, address).free();
+        if (kind == JsonNameIndex::kGarbageKind) JsonNameIndex(*heap_, address).free();
+        cleanup_bytes_ += bytes.changed_bytes() - changed_before;
+        // The first part comes next, because pages are read ahead in that direction.
+        std::reverse(garbage.begin() + older, garbage.end());
+    }
 }
 
 // ---- the way to a change's target
 
 std::string JsonDocument::changed_text(JsonItem text, std::span<const JsonStep> location,
                                        const Change& change) {
+    budget_.spend_on_scan(text.size());
     JsonItem target = text;
     for (const JsonStep& step : location) {
         target = json_changes_cc::required(child(target, step));
@@ -149,7 +170,7 @@ std::string JsonDocument::changed(JsonItem item, std::span<const JsonStep> locat
         const JsonItem old = json_changes_cc::required(element(item, step.index));
         const std::string replacement = stored(changed(old, location.subspan(1), change));
         JsonArray array(heap(), json_address(item));
-        if (replacement != old) array.splice(step.index, 1, replacement);
+        if (replacement != old) array.set(step.index, replacement);
         return array.reference();
     }
     JsonObject object(heap(), json_address(item));
@@ -229,8 +250,7 @@ void JsonDocument::splice(std::span<const JsonStep> array, size_t index, size_t 
     change(array, [&](JsonItem old) {
         if (!is_json_reference(old))
             return '[' + splice_json_run(json_contents(old), index, removed, added) + ']';
-        JsonChildren elements(*this, old, index);
-        for (size_t i = 0; i < removed && elements.next(); ++i) free(elements.item());
+        const PageStream stream(heap().bytes().pages());
         std::string items;
         for (std::string_view rest = added; !rest.empty();) {
             store_next(rest, items, 0);
@@ -240,6 +260,7 @@ void JsonDocument::splice(std::span<const JsonStep> array, size_t index, size_t 
         large.splice(index, removed, items);
         return large.reference();
     });
+    free_garbage();
 }
 
 void JsonDocument::append_string(std::span<const JsonStep> string, std::string_view contents) {
@@ -255,13 +276,49 @@ void JsonDocument::append_string(std::span<const JsonStep> string, std::string_v
 
 // ---- storing
 
-void JsonDocument::finish() {
-    if (!is_json_reference(root_) || !(may_become_text_ || heap().is_half_free())) return;
+/// Takes about the item's stored size off `room_bytes`. Returns false, and reads no further, if it is larger.
+bool JsonDocument::fits(JsonItem item, uint64_t& room_bytes, size_t depth) {
+    constexpr size_t kBesideMember = 24;
+    check_stored_json_depth(depth);
+    const auto take = [&room_bytes](uint64_t bytes) {
+        room_bytes -= std::min(room_bytes, bytes);
+        return room_bytes != 0;
+    };
+    if (!is_json_reference(item)) return take(item.size());
+    if (json_kind(item) == JsonKind::string) return take(heap().length(json_address(item)));
+    const auto scope = views();
+    for (JsonChildren children(*this, item); children.next();) {
+        const size_t beside = children.name().empty() ? 1 : children.name().size() + kBesideMember;
+        if (!take(beside) || !fits(children.item(), room_bytes, depth + 1)) return false;
+    }
+    return true;
+}
+
+/// True if the document takes less than half of its heap, and is small enough to be copied at once.
+bool JsonDocument::is_worth_rebuilding() {
+    uint64_t room_bytes = std::min(most_cleanup_bytes_, stored_bytes() / 2);
+    if (heap().garbage().empty()) return stored_bytes() < heap().free_bytes() + room_bytes;
+    // The size of the garbage is unknown.
+    const PageStream stream(heap().bytes().pages());
+    return fits(root_, room_bytes);
+}
+
+void JsonDocument::rebuild() {
+    const PageStream stream(heap().bytes().pages());
     std::string text;
     append_text(text, root_);
     heap_.reset();
     changes_ = 0;
     set_root(std::move(text));
+}
+
+void JsonDocument::finish() {
+    if (!is_json_reference(root_)) return;
+    budget_.allow_for(stored_bytes());
+    if (may_become_text_ || is_worth_rebuilding()) return rebuild();
+    heap().load_garbage();
+    free_garbage();
+    heap().store_garbage();
 }
 
 std::string JsonDocument::take_whole() {

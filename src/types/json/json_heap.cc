@@ -11,7 +11,7 @@ namespace torc {
 namespace {
 
 constexpr uint64_t kLargestJsonHeap = uint64_t{1} << 31;
-constexpr size_t kJsonSizeClasses = 108;  // up to the largest heap
+constexpr size_t kJsonSizeClasses = 107;  // up to the largest block that fits into a heap
 
 struct JsonSizeClass {
     size_t number;
@@ -43,7 +43,8 @@ JsonAddress json_address(JsonItem reference) {
 JsonHeap::JsonHeap(std::string_view record, PageSet* pages, uint64_t most_bytes, JsonBudget& budget)
     : bytes_(record, pages), most_bytes_(std::min(most_bytes, kLargestJsonHeap)), budget_(budget) {
     if (!record.empty()) return;
-    bytes_.grow(kFreeListsAt + kNumberBytes * kJsonSizeClasses);
+    static_assert(kGarbageAt == kFreeListsAt + kNumberBytes * kJsonSizeClasses);
+    bytes_.grow(kGarbageAt + kNumberBytes);
     bytes_.write(0, {&kJsonLayout, 1});
 }
 
@@ -72,6 +73,7 @@ void JsonHeap::set_root(JsonItem reference) {
 JsonAddress JsonHeap::add(std::string_view contents) {
     if (contents.size() + kNumberBytes > kLargestJsonHeap) throw_json_too_large();
     const JsonSizeClass size = json_size_class(contents.size());
+    if (size.number >= kJsonSizeClasses) throw_json_too_large();
     const size_t free_list = kFreeListsAt + kNumberBytes * size.number;
     JsonAddress block = load(free_list);
     if (block != 0) {
@@ -122,6 +124,28 @@ void JsonHeap::free(JsonAddress block) {
     store(block, load(free_list));
     store(free_list, block);
     store(kFreeBytesAt, load(kFreeBytesAt) + size.bytes);
+}
+
+void JsonHeap::discard(JsonItem item) {
+    if (is_json_reference(item)) garbage_.emplace_back(item);
+}
+
+void JsonHeap::load_garbage() {
+    const JsonAddress block = load(kGarbageAt);
+    if (block == 0) return;
+    const std::string_view references = get(block);
+    for (size_t at = 0; at < references.size(); at += kJsonReferenceBytes)
+        discard(references.substr(at, kJsonReferenceBytes));
+    free(block);
+    store(kGarbageAt, 0);
+}
+
+void JsonHeap::store_garbage() {
+    if (garbage_.empty()) return;
+    std::string references;
+    for (const std::string& reference : garbage_) references += reference;
+    garbage_.clear();
+    store(kGarbageAt, add(references));
 }
 
 }  // namespace torc

@@ -1,18 +1,24 @@
 // A large document is a heap of blocks inside one run of bytes, so that a change moves nothing but its block.
 //
 //   header   [layout 1][0][the root's reference 5][free bytes 4][first free block of each size class, 4 each]
+//            [block of garbage 4]
 //   block    [length 4][bytes][padding up to its size class]
 //   free     [next free block of the class 4]...
 //
 // A block's address is its offset, and 0 means none. There are four size classes for each power of two. Free
 // blocks are used again but never joined: JsonDocument rebuilds a heap of which half is free.
+//
+// *Garbage* is a stack of references to removed values whose blocks are not free yet. Freeing a block changes
+// its page, so a command that removes more than fits into memory leaves the rest to later commands.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "types/json/json_budget.h"
 #include "types/json/json_bytes.h"
 #include "types/json/json_text.h"
 
@@ -22,26 +28,6 @@ using JsonAddress = uint32_t;
 
 std::string json_reference(JsonKind kind, JsonAddress address);
 JsonAddress json_address(JsonItem reference);
-
-/// Bounds the work of one command, since a short path can select exponentially many values, and a damaged
-/// heap can have cycles. A step is about the work of visiting one small value.
-class JsonBudget {
-  public:
-    explicit JsonBudget(uint64_t steps) : steps_(steps) {}
-
-    /// Allows the work that so many bytes of a document or an argument justify.
-    void allow_for(uint64_t bytes) { steps_ += bytes * kStepsPerByte; }
-    void spend(uint64_t steps) {
-        if (steps > steps_) throw JsonError{"ERR the path needs too many steps for a document of this size"};
-        steps_ -= steps;
-    }
-    void spend_on_scan(size_t bytes) { spend(1 + bytes / kScannedPerStep); }
-
-  private:
-    static constexpr uint64_t kStepsPerByte = 128, kScannedPerStep = 128;
-
-    uint64_t steps_;
-};
 
 class JsonHeap {
   public:
@@ -54,7 +40,7 @@ class JsonHeap {
     JsonBytes& bytes() { return bytes_; }
     JsonItem root();
     void set_root(JsonItem reference);
-    bool is_half_free() { return load(kFreeBytesAt) > bytes_.size() / 2; }
+    uint64_t free_bytes() { return load(kFreeBytesAt); }
 
     JsonAddress add(std::string_view contents);
     /// The view lasts as JsonBytes::read() says.
@@ -66,6 +52,14 @@ class JsonHeap {
     [[nodiscard]] JsonAddress append(JsonAddress block, std::string_view more);
     void free(JsonAddress block);
 
+    /// Adds the item to the garbage if it is a reference.
+    void discard(JsonItem item);
+    /// The garbage of this command, and after load_garbage() that of earlier ones too.
+    std::vector<std::string>& garbage() { return garbage_; }
+    void load_garbage();
+    /// Leaves the garbage to later commands. It follows load_garbage().
+    void store_garbage();
+
     /// The n-th of the 4-byte numbers with which a block begins.
     uint32_t field(JsonAddress block, size_t n) { return load(uint64_t{block} + kNumberBytes * (n + 1)); }
     void set_field(JsonAddress block, size_t n, uint32_t value) {
@@ -73,7 +67,8 @@ class JsonHeap {
     }
 
   private:
-    static constexpr size_t kNumberBytes = 4, kRootAt = 2, kFreeBytesAt = 7, kFreeListsAt = 11;
+    static constexpr size_t kNumberBytes = 4, kRootAt = 2, kFreeBytesAt = 7, kFreeListsAt = 11,
+                            kGarbageAt = 439;
 
     uint32_t load(uint64_t at);
     void store(uint64_t at, uint64_t value);
@@ -81,6 +76,7 @@ class JsonHeap {
     JsonBytes bytes_;
     uint64_t most_bytes_;
     JsonBudget& budget_;
+    std::vector<std::string> garbage_;
 };
 
 }  // namespace torc

@@ -36,6 +36,7 @@ std::optional<JsonKind> json_kind_at(JsonDocument& document, const JsonLocation&
 }
 
 void merge_json_at(JsonDocument& document, JsonLocation& location, JsonKind kind, JsonItem patch) {
+    document.budget().spend_on_scan(patch.size());
     if (kind != JsonKind::object || json_kind(patch) != JsonKind::object)
         return document.replace(location, without_nulls(patch));
     for (JsonItems items(json_contents(patch)); !items.empty();) {

@@ -81,10 +81,11 @@ JsonAddress JsonNameIndex::replace_below(JsonAddress node, unsigned level, Entry
     return store(entries, level, node);
 }
 
-void JsonNameIndex::free_below(JsonAddress node, unsigned level) {
-    if (is_branch(node, level))
-        for (size_t way = 0; way < kTrieWays; ++way) free_below(heap_.field(node, way), level + 1);
-    heap_.free(node);
+void JsonNameIndex::free() {
+    if (is_branch(root_, 0))
+        for (size_t way = 0; way < kTrieWays; ++way)
+            heap_.discard(json_reference(kGarbageKind, heap_.field(root_, way)));
+    heap_.free(root_);
 }
 
 }  // namespace torc

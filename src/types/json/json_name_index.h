@@ -33,14 +33,17 @@ class JsonNameIndex {
     void replace(uint32_t hash, JsonAddress old, JsonAddress member) {
         root_ = replace_below(root_, 0, {hash, old}, member);
     }
-    void free() { free_below(root_, 0); }
+    /// Frees the root. Its children become the heap's garbage.
+    void free();
+
+    /// In the garbage, a reference of this kind stands for a part of an index.
+    static constexpr JsonKind kGarbageKind = JsonKind::null;
 
   private:
     bool is_branch(JsonAddress node, unsigned level);
     std::vector<Entry> read_bucket(JsonAddress bucket);
     JsonAddress store(std::span<Entry> entries, unsigned level, JsonAddress old);
     JsonAddress replace_below(JsonAddress node, unsigned level, Entry old, JsonAddress member);
-    void free_below(JsonAddress node, unsigned level);
 
     JsonHeap& heap_;
     JsonAddress root_;

@@ -13,9 +13,18 @@ namespace {
 
 using DoubleText = std::array<char, 32>;
 
-std::optional<int64_t> integer_power(int64_t base, int64_t exponent) {
+/// Holds every signed and unsigned integer of 64 bits.
+using JsonWide = __int128;
+
+std::optional<JsonWide> as_wide_integer(const JsonNumber& number) {
+    if (number.integer) return *number.integer;
+    if (number.large) return *number.large;
+    return std::nullopt;
+}
+
+std::optional<JsonWide> integer_power(JsonWide base, JsonWide exponent) {
     if (exponent < 0) return std::nullopt;
-    int64_t result = 1;
+    JsonWide result = 1;
     while (true) {
         if (exponent % 2 != 0 && __builtin_mul_overflow(result, base, &result)) return std::nullopt;
         exponent /= 2;
@@ -24,9 +33,9 @@ std::optional<int64_t> integer_power(int64_t base, int64_t exponent) {
     }
 }
 
-std::optional<int64_t> calculate_integers(JsonOperation operation, int64_t a, int64_t b) {
+std::optional<JsonWide> calculate_integers(JsonOperation operation, JsonWide a, JsonWide b) {
     if (operation == JsonOperation::power) return integer_power(a, b);
-    int64_t result = 0;
+    JsonWide result = 0;
     const bool overflows = operation == JsonOperation::add ? __builtin_add_overflow(a, b, &result)
                                                            : __builtin_mul_overflow(a, b, &result);
     return overflows ? std::nullopt : std::optional(result);
@@ -66,6 +75,9 @@ JsonNumber read_json_number(std::string_view text) {
     if (const auto read = std::from_chars(text.data(), end, integer);
         read.ec == std::errc() && read.ptr == end)
         return {integer, static_cast<double>(integer)};
+    uint64_t large = 0;
+    if (const auto read = std::from_chars(text.data(), end, large); read.ec == std::errc() && read.ptr == end)
+        return {std::nullopt, static_cast<double>(large), large};
     double real = 0;
     // from_chars doesn't tell an overflow from an underflow.
     if (std::from_chars(text.data(), end, real).ec != std::errc())
@@ -74,7 +86,7 @@ JsonNumber read_json_number(std::string_view text) {
 }
 
 std::partial_ordering compare_json_numbers(const JsonNumber& a, const JsonNumber& b) {
-    if (a.integer && b.integer) return *a.integer <=> *b.integer;
+    if (const auto x = as_wide_integer(a), y = as_wide_integer(b); x && y) return *x <=> *y;
     return a.real <=> b.real;
 }
 
@@ -99,10 +111,12 @@ void append_json_double(std::string& out, double number) {
 }
 
 std::string calculate_json(JsonOperation operation, const JsonNumber& a, const JsonNumber& b) {
-    if (a.integer && b.integer) {
-        const auto result = calculate_integers(operation, *a.integer, *b.integer);
-        if (!result) throw JsonError{"ERR numeric overflow"};
-        return std::to_string(*result);
+    if (const auto x = as_wide_integer(a), y = as_wide_integer(b); x && y) {
+        const auto result = calculate_integers(operation, *x, *y);
+        const JsonWide highest = a.large || b.large ? JsonWide{UINT64_MAX} : JsonWide{INT64_MAX};
+        if (!result || *result < INT64_MIN || *result > highest) throw JsonError{"ERR numeric overflow"};
+        return *result < 0 ? std::to_string(static_cast<int64_t>(*result))
+                           : std::to_string(static_cast<uint64_t>(*result));
     }
     const double result = operation == JsonOperation::add        ? a.real + b.real
                           : operation == JsonOperation::multiply ? a.real * b.real

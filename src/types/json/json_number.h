@@ -13,6 +13,7 @@ namespace torc {
 struct JsonNumber {
     std::optional<int64_t> integer;  // absent for doubles, and for integers above the signed range
     double real = 0;
+    std::optional<uint64_t> large = std::nullopt;  // an integer above the signed range
 };
 /// `text` follows JSON's grammar. The result is infinite if the number is too large for a double.
 JsonNumber read_json_number(std::string_view text);
@@ -23,6 +24,7 @@ void append_json_double(std::string& out, double number);
 
 enum class JsonOperation : uint8_t { add, multiply, power };
 /// Returns canonical text. Throws JsonError if two integers overflow, or if the result isn't finite.
+/// The result of two integers may lie above the signed range only if one of them does.
 std::string calculate_json(JsonOperation operation, const JsonNumber& a, const JsonNumber& b);
 
 /// A binary floating-point format in which Redis may keep an array of numbers.

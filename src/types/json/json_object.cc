@@ -105,14 +105,15 @@ void JsonObject::erase(const JsonMember& member) {
 
 void JsonObject::free() {
     using namespace json_object_cc;
-    for (JsonAddress member = first(); member != head_;) {
-        if (member == 0) throw_json_damaged();
-        const JsonAddress next = heap_.field(member, kNext);
-        heap_.free(member);
-        member = next;
+    const JsonMember member = member_at(first());
+    if (member.address == 0) {
+        JsonNameIndex(heap_, heap_.field(head_, kIndex)).free();
+        return heap_.free(head_);
     }
-    JsonNameIndex(heap_, heap_.field(head_, kIndex)).free();
-    heap_.free(head_);
+    heap_.discard(member.item);
+    heap_.free(member.address);
+    heap_.set_field(head_, kNext, member.next);
+    heap_.discard(json_reference(JsonKind::object, head_));
 }
 
 JsonObject::Builder::Builder(JsonHeap& heap)

@@ -4,7 +4,7 @@
 //   head     [last member 4][first member 4][members 4][root of the index 4]
 //   member   [previous 4][next 4]"name":item
 //
-// Names are canonical strings with their quotes. The object doesn't own what its items refer to.
+// Names are canonical strings with their quotes. The caller owns what a replaced or erased item refers to.
 #pragma once
 
 #include <cstddef>
@@ -39,6 +39,7 @@ class JsonObject {
     void set_item(const JsonMember& member, JsonItem item);
     /// The last member takes the place of the erased one, as in Redis.
     void erase(const JsonMember& member);
+    /// Frees the first member, or the head if there is none. The rest becomes the heap's garbage.
     void free();
 
     /// Makes an object of members with distinct names, faster than add() does.

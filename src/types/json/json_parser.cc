@@ -74,9 +74,8 @@ bool is_canonical_fraction(std::string_view digits) {
 bool is_canonical_integer(std::string_view text) {
     constexpr size_t kAlwaysFitting = 18;
     if (text.size() <= kAlwaysFitting) return text != "-0";
-    uint64_t number = 0;
-    return read_json_number(text).integer ||
-           std::from_chars(text.begin(), text.end(), number).ec == std::errc();
+    const JsonNumber number = read_json_number(text);
+    return number.integer || number.large;
 }
 
 class Parser {

@@ -14,7 +14,7 @@ namespace torc {
 namespace {
 namespace json_path_cc {
 
-constexpr size_t kMostSelectors = 1024, kMostNesting = 32;
+constexpr size_t kMostSelectors = 1024, kMostConditions = 4096, kMostNames = 65'536, kMostNesting = 32;
 
 using Kind = JsonSelector::Kind;
 using Test = JsonFilter::Test;
@@ -40,6 +40,8 @@ class PathParser {
     explicit PathParser(std::string_view text) : rest_(text) {}
 
     size_t unread() const { return rest_.size(); }
+    /// Ends the error's message if the path has exceeded a limit.
+    const std::string& excess() const { return excess_; }
 
     bool whole(JsonPath& path) {
         if (!path.is_legacy) take("$");
@@ -50,6 +52,10 @@ class PathParser {
     }
 
   private:
+    bool count(size_t& counter, size_t most, std::string_view what) {
+        if (++counter > most) excess_ = fmt::format(", which has more than {} {}", most, what);
+        return counter <= most;
+    }
     char peek() {
         while (rest_.starts_with(' ')) rest_.remove_prefix(1);
         return rest_.empty() ? '\0' : rest_.front();
@@ -67,7 +73,7 @@ class PathParser {
 
     bool selectors(std::vector<JsonSelector>& out) {
         while (peek() == '.' || peek() == '[') {
-            if (++selector_count_ > kMostSelectors) return false;
+            if (!count(selector_count_, kMostSelectors, "selectors")) return false;
             JsonSelector& selector = out.emplace_back();
             selector.descends = take("..");
             if (!selector.descends) take(".");
@@ -93,7 +99,8 @@ class PathParser {
         if (peek() != '"' && peek() != '\'') return indexes_or_slice(selector);
         selector.kind = Kind::names;
         do {
-            if (!quoted(selector.names.emplace_back())) return false;
+            if (!count(name_count_, kMostNames, "names") || !quoted(selector.names.emplace_back()))
+                return false;
         } while (take(","));
         return true;
     }
@@ -149,7 +156,7 @@ class PathParser {
 
     /// && binds tighter than ||.
     bool alternatives(JsonFilter& filter) {
-        if (++nesting_ > kMostNesting) return false;
+        if (!count(nesting_, kMostNesting, "levels of nesting")) return false;
         filter.test = Test::any_part;
         do {
             JsonFilter& conjunction = filter.parts.emplace_back();
@@ -163,6 +170,7 @@ class PathParser {
     }
 
     bool condition(JsonFilter& filter) {
+        if (!count(condition_count_, kMostConditions, "conditions")) return false;
         if (take("(")) return alternatives(filter) && take(")");
         if (!operand(filter.left)) return false;
         for (const auto& [token, test] : kComparisons) {
@@ -190,7 +198,8 @@ class PathParser {
     }
 
     std::string_view rest_;
-    size_t selector_count_ = 0, nesting_ = 0;
+    size_t selector_count_ = 0, condition_count_ = 0, name_count_ = 0, nesting_ = 0;
+    std::string excess_;
 };
 
 }  // namespace json_path_cc
@@ -211,8 +220,8 @@ Result<JsonPath> parse_json_path(std::string_view text) {
     if (text == "$" || text == ".") return path;
     json_path_cc::PathParser parser(text);
     if (parser.whole(path)) return path;
-    return fail(ErrorKind::invalid,
-                fmt::format("Error occurred at position {} of the path", text.size() - parser.unread() + 1));
+    return fail(ErrorKind::invalid, fmt::format("Error occurred at position {} of the path{}",
+                                                text.size() - parser.unread() + 1, parser.excess()));
 }
 
 }  // namespace torc

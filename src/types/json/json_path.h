@@ -66,7 +66,8 @@ struct JsonPath {
 
 bool is_legacy_json_path(std::string_view text);
 
-/// A path may have 1024 selectors, and filters and parentheses nested 32 deep.
+/// A path may have 1024 selectors, 4096 conditions, 65,536 quoted names, and filters and parentheses nested
+/// 32 deep.
 Result<JsonPath> parse_json_path(std::string_view text);
 
 }  // namespace torc

@@ -1,16 +1,14 @@
 #include "types/json/json_select.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
 #include <compare>
 #include <memory>
 #include <optional>
 #include <string>
-#include <tuple>
-#include <utility>
+#include <vector>
 
 #include "types/json/json_number.h"
+#include "types/json/json_regex.h"
 
 namespace torc {
 namespace {
@@ -20,8 +18,17 @@ using Selectors = std::span<const JsonSelector>;
 using Kind = JsonSelector::Kind;
 using Test = JsonFilter::Test;
 
-/// A match takes memory, so it costs more than a visit.
-constexpr uint64_t kStepsPerMatch = 16;
+constexpr uint64_t kStepsPerCondition = 3;
+
+template <class Found>
+class ItemVisitor final : public JsonVisitor {
+  public:
+    explicit ItemVisitor(Found found) : found_(found) {}
+    bool found(JsonItem item) override { return found_(item); }
+
+  private:
+    Found found_;
+};
 
 /// An index below zero counts from the end, and stops at the first element.
 size_t from_start(int64_t index, JsonDocument& document, JsonItem array) {
@@ -37,28 +44,30 @@ class Filters {
     bool accepts(const JsonFilter& filter, JsonItem current);
 
   private:
-    std::optional<JsonItem> value_of(const JsonOperand& operand, JsonItem current);
+    /// The view may be of `scratch`.
+    std::optional<JsonItem> value_of(const JsonOperand& operand, JsonItem current, std::string& scratch);
     std::partial_ordering compare(JsonItem a, JsonItem b);
     bool matches(JsonItem text, JsonItem pattern);
 
     JsonDocument& document_;
-    std::vector<std::unique_ptr<RE2>> expressions_;  // the latest ones
+    std::vector<std::unique_ptr<JsonRegex>> expressions_;  // the first ones, and the latest
 };
 
 /// Applies selectors to a value. Its methods return false once enough values are found.
 class Selection {
   public:
-    Selection(JsonDocument& document, Filters& filters) : document_(document), filters_(filters) {}
+    Selection(JsonDocument& document, Filters& filters, JsonVisitor& visitor)
+        : document_(document), filters_(filters), visitor_(visitor) {}
 
-    std::vector<JsonItem> items(JsonItem from, Selectors selectors, size_t most) && {
-        most_ = most;
-        select(from, selectors, 0);
-        return std::move(items_);
-    }
-    std::vector<JsonMatch> matches(Selectors selectors) && {
-        wants_locations_ = true;
-        select(document_.root(), selectors, 0);
-        return std::move(matches_);
+    bool select(JsonItem item, Selectors selectors, size_t depth) {
+        check_stored_json_depth(depth);
+        const auto scope = document_.views();
+        if (selectors.empty()) return visitor_.found(item);
+        if (!apply(item, selectors, depth)) return false;
+        if (!selectors.front().descends) return true;
+        for (JsonChildren children(document_, item); children.next();)
+            if (!enter(children, selectors, depth)) return false;
+        return true;
     }
 
   private:
@@ -67,32 +76,10 @@ class Selection {
         size_t index;
     };
 
-    bool select(JsonItem item, Selectors selectors, size_t depth) {
-        check_stored_json_depth(depth);
-        if (selectors.empty()) return found(item);
-        if (!apply(item, selectors, depth)) return false;
-        if (!selectors.front().descends) return true;
-        for (JsonChildren children(document_, item); children.next();)
-            if (!enter(children, selectors, depth)) return false;
-        return true;
-    }
-
-    bool found(JsonItem item) {
-        document_.budget().spend(kStepsPerMatch + trail_.size());
-        if (!wants_locations_) {
-            items_.push_back(item);
-            return items_.size() < most_;
-        }
-        JsonLocation& location = matches_.emplace_back(JsonMatch{item, {}}).location;
-        location.reserve(trail_.size());
-        for (const Step& step : trail_) location.push_back({std::string(step.name), step.index});
-        return true;
-    }
-
     bool enter(JsonItem child, Step step, Selectors selectors, size_t depth) {
-        if (wants_locations_) trail_.push_back(step);
+        visitor_.enter(step.name, step.index);
         const bool goes_on = select(child, selectors, depth + 1);
-        if (wants_locations_) trail_.pop_back();
+        visitor_.leave();
         return goes_on;
     }
     bool enter(const JsonChildren& at, Selectors selectors, size_t depth) {
@@ -124,6 +111,7 @@ class Selection {
     bool by_names(JsonItem object, const JsonSelector& selector, Selectors rest, size_t depth) {
         return std::ranges::all_of(selector.names, [&](const std::string& name) {
             document_.budget().spend_on_scan(name.size());
+            const auto scope = document_.views();
             const auto member = document_.member(object, name);
             return !member || enter(*member, {name, 0}, rest, depth);
         });
@@ -131,6 +119,7 @@ class Selection {
 
     bool by_indexes(JsonItem array, const JsonSelector& selector, Selectors rest, size_t depth) {
         return std::ranges::all_of(selector.numbers, [&](int64_t number) {
+            const auto scope = document_.views();
             const size_t index = from_start(number, document_, array);
             const auto element = document_.element(array, index);
             return !element || enter(*element, {{}, index}, rest, depth);
@@ -148,19 +137,21 @@ class Selection {
 
     JsonDocument& document_;
     Filters& filters_;
-    bool wants_locations_ = false;
-    size_t most_ = SIZE_MAX;
-    std::vector<Step> trail_;
-    std::vector<JsonItem> items_;
-    std::vector<JsonMatch> matches_;
+    JsonVisitor& visitor_;
 };
 
-std::optional<JsonItem> Filters::value_of(const JsonOperand& operand, JsonItem current) {
+std::optional<JsonItem> Filters::value_of(const JsonOperand& operand, JsonItem current,
+                                          std::string& scratch) {
     if (operand.kind == JsonOperand::Kind::literal) return operand.literal;
     const JsonItem from = operand.kind == JsonOperand::Kind::from_root ? document_.root() : current;
     if (operand.selectors.empty()) return from;
-    const std::vector<JsonItem> items = Selection(document_, *this).items(from, operand.selectors, 2);
-    return items.size() == 1 ? std::optional(items[0]) : std::nullopt;
+    size_t count = 0;
+    ItemVisitor visitor([&](JsonItem item) {
+        scratch = item;
+        return ++count == 1;
+    });
+    Selection(document_, *this, visitor).select(from, operand.selectors, 0);
+    return count == 1 ? std::optional<JsonItem>(scratch) : std::nullopt;
 }
 
 std::partial_ordering Filters::compare(JsonItem a, JsonItem b) {
@@ -174,32 +165,31 @@ std::partial_ordering Filters::compare(JsonItem a, JsonItem b) {
 }
 
 bool Filters::matches(JsonItem text, JsonItem pattern) {
-    constexpr size_t kMostKept = 8;
-    constexpr uint64_t kStepsPerInstruction = 16;
+    constexpr size_t kMostKept = 16;
     if (json_kind(text) != JsonKind::string || json_kind(pattern) != JsonKind::string) return false;
     std::string scratch;
-    const std::string source(document_.bytes_of(pattern, scratch));
+    const std::string_view source = document_.bytes_of(pattern, scratch);
     auto known =
         std::ranges::find_if(expressions_, [&](const auto& one) { return one->pattern() == source; });
     if (known == expressions_.end()) {
         if (expressions_.size() == kMostKept) expressions_.pop_back();
-        known = expressions_.insert(expressions_.begin(), std::make_unique<RE2>(source, RE2::Quiet));
-        const auto instructions = static_cast<uint64_t>(std::max((*known)->ProgramSize(), 0));
-        document_.budget().spend(source.size() + instructions * kStepsPerInstruction);
+        known =
+            expressions_.insert(expressions_.end(), std::make_unique<JsonRegex>(source, document_.budget()));
     }
-    const std::string_view bytes = document_.bytes_of(text, scratch);
-    return (*known)->ok() && RE2::PartialMatch({bytes.data(), bytes.size()}, **known);
+    return (*known)->is_found_in(document_.bytes_of(text, scratch));
 }
 
 bool Filters::accepts(const JsonFilter& filter, JsonItem current) {
+    document_.budget().spend(1);
     const auto accepts_part = [&](const JsonFilter& part) { return accepts(part, current); };
     if (filter.test == Test::any_part) return std::ranges::any_of(filter.parts, accepts_part);
     if (filter.test == Test::all_parts) return std::ranges::all_of(filter.parts, accepts_part);
     const auto scope = document_.views();
-    document_.budget().spend(1);
-    const auto left = value_of(filter.left, current);
+    document_.budget().spend(kStepsPerCondition);
+    std::string left_scratch, right_scratch;
+    const auto left = value_of(filter.left, current, left_scratch);
     if (filter.test == Test::exists) return left.has_value();
-    const auto right = value_of(filter.right, current);
+    const auto right = value_of(filter.right, current, right_scratch);
     if (!left || !right) return filter.test == Test::unequal;
     document_.budget().spend_on_scan(left->size() + right->size());
     switch (filter.test) {
@@ -222,33 +212,21 @@ bool Filters::accepts(const JsonFilter& filter, JsonItem current) {
 }  // namespace json_select_cc
 }  // namespace
 
-std::vector<JsonItem> select_json(JsonDocument& document, std::span<const JsonSelector> selectors,
-                                  size_t most) {
+void select_json(JsonDocument& document, std::span<const JsonSelector> selectors, JsonVisitor& visitor) {
     json_select_cc::Filters filters(document);
-    return json_select_cc::Selection(document, filters).items(document.root(), selectors, most);
+    json_select_cc::Selection(document, filters, visitor).select(document.root(), selectors, 0);
 }
 
-std::vector<JsonMatch> locate_json(JsonDocument& document, std::span<const JsonSelector> selectors) {
-    json_select_cc::Filters filters(document);
-    return json_select_cc::Selection(document, filters).matches(selectors);
-}
-
-void keep_outermost(std::vector<JsonMatch>& matches) {
-    std::ranges::sort(matches, [](const JsonMatch& a, const JsonMatch& b) {
-        return std::ranges::lexicographical_compare(
-            a.location, b.location, [](const JsonStep& x, const JsonStep& y) {
-                return std::tie(x.name, y.index) < std::tie(y.name, x.index);
-            });
+size_t select_json(JsonDocument& document, std::span<const JsonSelector> selectors,
+                   const std::function<bool(JsonItem)>& visit) {
+    size_t count = 0;
+    json_select_cc::ItemVisitor visitor([&](JsonItem item) {
+        document.budget().spend_on_match();
+        ++count;
+        return visit(item);
     });
-    size_t kept = 0;
-    for (size_t i = 0; i < matches.size(); ++i) {
-        if (kept != 0) {
-            const JsonLocation& outer = matches[kept - 1].location;
-            if (std::ranges::mismatch(outer, matches[i].location).in1 == outer.end()) continue;
-        }
-        std::swap(matches[kept++], matches[i]);
-    }
-    matches.resize(kept);
+    select_json(document, selectors, visitor);
+    return count;
 }
 
 bool json_equal(JsonDocument& document, JsonItem a, JsonItem b, JsonEquality equality, size_t depth) {

@@ -5,13 +5,13 @@
 #include <vector>
 
 #include "rdb/json_payload.h"
+#include "tests/commands/connected_node.h"
 #include "tests/commands/expected_replies.h"
-#include "tests/commands/map_keyspace.h"
 
 namespace torc::testing {
 namespace {
 
-class JsonTest : public ::testing::Test, public CommandRunner {
+class JsonTest : public ConnectedCommands {
   protected:
     /// Words are separated by single spaces, and quotes mean nothing. The reply has spaces for its line ends.
     std::string json(std::string_view line) {
@@ -145,6 +145,28 @@ TEST_F(JsonTest, Numbers) {
     use_resp3();
     EXPECT_EQ(json("JSON.NUMINCRBY k $['a','b','c'] 1"), "*3 :28 _ ,8");
     EXPECT_EQ(json("JSON.NUMINCRBY k .a 0.5"), "*1 ,28.5");
+}
+
+TEST_F(JsonTest, IntegersAboveTheSignedRangeAreExact) {
+    set("[12345678901234567890,-1]");
+    EXPECT_EQ(json("JSON.NUMINCRBY k $[0] 1"), "$22 [12345678901234567891]");
+    EXPECT_EQ(json("JSON.NUMINCRBY k [1] 18446744073709551615"), "$20 18446744073709551614");
+    for (const char* line : {"JSON.NUMINCRBY k [1] 2", "JSON.NUMMULTBY k [0] -1", "JSON.NUMPOWBY k [1] 2"})
+        EXPECT_EQ(json(line), "-ERR numeric overflow") << line;
+    EXPECT_EQ(json("JSON.GET k $[?@<12345678901234567892]"), "$22 [12345678901234567891]");
+    EXPECT_EQ(json("JSON.RESP k [0]"), "$20 12345678901234567891");
+    use_resp3();
+    EXPECT_EQ(json("JSON.NUMINCRBY k $[*] -9000000000000000000"),
+              "*2 :3345678901234567891 (9446744073709551614");
+}
+
+TEST_F(JsonTest, AChangeOfAnArrayDoesNotMoveTheMatchesInsideIt) {
+    set(R"({"c":[{"c":[1]},{"c":[2]}]})");
+    EXPECT_EQ(json("JSON.ARRINSERT k $..c 0 7"), "*3 :3 :2 :2");
+    EXPECT_EQ(text(), R"({"c":[7,{"c":[7,1]},{"c":[7,2]}]})");
+    set("[[1,[1,2],[3,4]]]");
+    EXPECT_EQ(json("JSON.ARRPOP k $..[?@[0]==1] 0"), "*2 $1 1 $1 1");
+    EXPECT_EQ(text(), "[[[2],[3,4]]]");
 }
 
 TEST_F(JsonTest, StringsAndBooleans) {

@@ -23,7 +23,7 @@ class Stored {
     size_t run(const std::function<void(JsonDocument&)>& command) {
         while (true) {
             try {
-                JsonDocument document(record_, names_pages(record_) ? &pages : nullptr);
+                JsonDocument document(record_, names_pages(record_) ? &pages : nullptr, limits);
                 command(document);
                 if (!document.is_changed()) return 0;
                 document.finish();
@@ -49,6 +49,7 @@ class Stored {
     }
 
     MapPages pages;
+    JsonLimits limits;
 
   private:
     size_t put(const std::string& whole) {
@@ -166,6 +167,7 @@ TEST(JsonDocument, FollowsAModelThroughRandomChangesWithColdPages) {
     for (uint64_t seed = 1; seed <= 4; ++seed) {
         RandomChanges changes(seed);
         Stored stored(changes.model.text());
+        if (seed % 2 == 0) stored.limits.most_cleanup_bytes = 2000;
         for (int step = 0; step < 150; ++step) {
             if (step % 10 == 0) stored.pages.cool_some(changes.rng());
             stored.run(changes.next());
@@ -219,6 +221,23 @@ TEST(JsonDocument, AQueueUsesItsBlocksAgain) {
             document.splice(kArray, 0, 1, {});
         });
     EXPECT_LT(stored.bytes(), before + 5000);
+}
+
+TEST(JsonDocument, LaterChangesFreeWhatALargeRemovalLeaves) {
+    const std::string text = large_text(8000);
+    for (const JsonLocation& part : {kArray, kObject}) {
+        Stored stored(text);
+        stored.limits.most_cleanup_bytes = 20'000;
+        const uint64_t before = stored.bytes();
+        std::string removed;
+        stored.run(
+            [&](JsonDocument& document) { document.append_text(removed, document.find(part).value()); });
+        for (int i = 0; i < 50; ++i)
+            EXPECT_LT(stored.run([&](JsonDocument& document) { document.replace(part, "0"); }), 60'000U);
+        stored.run([&](JsonDocument& document) { document.replace(part, removed); });
+        EXPECT_LT(stored.bytes(), before + 3000);
+        EXPECT_EQ(stored.text(), text);
+    }
 }
 
 TEST(JsonDocument, ADocumentThatHasShrunkBecomesTextAgain) {

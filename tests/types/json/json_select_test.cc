@@ -19,10 +19,11 @@ std::string selected(std::string_view text, std::string_view path_text, const Js
     const std::string stored = stored_json(text);
     JsonDocument document(stored, nullptr, limits);
     std::string out;
-    for (const JsonItem item : select_json(document, path->selectors)) {
+    select_json(document, path->selectors, [&](JsonItem item) {
         if (!out.empty()) out += ' ';
         document.append_text(out, item);
-    }
+        return true;
+    });
     return out;
 }
 
@@ -115,18 +116,18 @@ TEST(JsonSelect, MalformedPathsAreRefused) {
 TEST(JsonSelect, APathThatSelectsExponentiallyManyValuesIsStopped) {
     std::string path = "$";
     for (int i = 0; i < 40; ++i) path += "[0,0]";
-    EXPECT_THROW(selected(std::string(40, '[') + "1" + std::string(40, ']'), path, {.least_steps = 1000}),
+    JsonBudget budget(1000);
+    EXPECT_THROW(selected(std::string(40, '[') + "1" + std::string(40, ']'), path, {.budget = &budget}),
                  JsonError);
 }
 
-TEST(JsonSelect, OnlyOutermostMatchesAreKeptAndLaterElementsComeFirst) {
-    const std::string stored = stored_json(R"({"b":[[1],2],"a":{"c":3}})");
-    JsonDocument document(stored);
-    std::vector<JsonMatch> matches = locate_json(document, parse_json_path("$..[0,1,0]")->selectors);
-    keep_outermost(matches);
-    ASSERT_EQ(matches.size(), 2U);
-    EXPECT_EQ(matches[0].item, "2");
-    EXPECT_EQ(matches[1].location, (JsonLocation{{"\"b\"", 0}, {"", 0}}));
+TEST(JsonSelect, APathWithTooManyConditionsOrNamesIsRefused) {
+    std::string filter = "$[?@", names = "$[''";
+    for (int i = 1; i < 4096; ++i) filter += "||@";
+    for (int i = 0; i < 65'536; ++i) names += ",''";
+    EXPECT_EQ(selected("[1]", filter + "]"), "1");
+    EXPECT_TRUE(parse_json_path(filter + "&&@]").error().message.ends_with("more than 4096 conditions"));
+    EXPECT_TRUE(parse_json_path(names + "]").error().message.ends_with("more than 65536 names"));
 }
 
 }  // namespace json_select_test

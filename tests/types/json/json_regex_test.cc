@@ -1,0 +1,48 @@
+#include "types/json/json_regex.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "base/rng.h"
+
+namespace torc {
+namespace {
+namespace json_regex_test {
+
+/// Searches 200 random texts of 1000 letters, with a budget far below their worst case.
+void search_many(std::string_view pattern) {
+    JsonBudget budget(1'500'000);
+    JsonRegex regex(pattern, budget);
+    Rng rng(1);
+    std::string text(1000, ' ');
+    for (int i = 0; i < 200; ++i) {
+        for (char& c : text) c = rng.one_in(2) ? 'a' : 'b';
+        EXPECT_FALSE(regex.is_found_in(text));
+    }
+}
+
+TEST(JsonRegex, OnlyAnExpressionThatOverflowsTheCachePaysForItsWorstCase) {
+    EXPECT_NO_THROW(search_many(R"(\pL+c)"));
+    EXPECT_THROW(search_many("a[ab]{200}c"), JsonError);
+}
+
+TEST(JsonRegex, ASearchThatCouldExceedTheBudgetDoesNotStart) {
+    JsonBudget budget;
+    const std::string text(1'000'000, 'a');
+    EXPECT_TRUE(JsonRegex("^a+$", budget).is_found_in(text));
+    EXPECT_THROW(JsonRegex("a[ab]{1000}c", budget).is_found_in(text), JsonError);
+}
+
+TEST(JsonRegex, HugePatternsAreRefusedAndMalformedOnesMatchNothing) {
+    JsonBudget budget;
+    std::string repetitions;
+    for (int i = 0; i < 257; ++i) repetitions += "ba{2}";
+    for (const std::string& pattern : {std::string(40'000, 'a'), repetitions, std::string(R"(\pL{1000})")})
+        EXPECT_THROW(JsonRegex(pattern, budget), JsonError);
+    EXPECT_FALSE(JsonRegex("(", budget).is_found_in("("));
+}
+
+}  // namespace json_regex_test
+}  // namespace
+}  // namespace torc
