@@ -2,7 +2,6 @@
 
 #include "commands/keys/collection_payload.h"
 #include "types/hash/hash_value.h"
-#include "types/large_string.h"
 
 namespace torc {
 namespace {
@@ -14,18 +13,12 @@ int64_t expiry_of(const StoredKey& key) {
     return key.expire_at_ms;
 }
 
-std::string dump(const StoredKey& key, PageSet* pages, int64_t now_ms, bool compress) {
-    if (key.type != kLargeString)
-        return dump_value({key.type, key.value, key.expire_at_ms}, pages, now_ms, compress);
-    const LargeString text(*pages, key.value);
-    return dump_string(text.copy(0, text.size()), compress);
-}
-
 }  // namespace
 
 std::optional<DumpedKey> dump_stored(const StoredKey& key, PageSet* pages, int64_t now_ms, bool compress) {
     try {
-        return DumpedKey{dump(key, pages, now_ms, compress), expiry_of(key)};
+        const Value value{key.type, key.value, key.expire_at_ms};
+        return DumpedKey{dump_value(value, pages, now_ms, compress), expiry_of(key)};
     } catch (const ReadOnlyPages::Missing&) {
         return std::nullopt;
     }

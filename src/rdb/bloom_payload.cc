@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "rdb/module_data.h"
+#include "rdb/paged_payload.h"
 #include "types/bloom/bloom_filter.h"
 #include "types/bloom/bloom_union.h"
 
@@ -63,8 +64,9 @@ bool read_bloom_fields(PayloadReader& in, unsigned version, std::string& bytes) 
     return true;
 }
 
-void append_bloom_fields(std::string& out, std::string_view bytes, bool compress) {
-    auto filter = BloomFilter::open(BloomBytes(bytes, nullptr));
+void append_bloom_fields(std::string& out, std::string_view record, bool compress, PageSet* pages) {
+    constexpr uint64_t kBitsAt = 1;  // behind the layout byte
+    auto filter = BloomFilter::open(BloomBytes(record, pages));
     if (filter && filter->parts() > 1) filter = unite_bloom_parts(*filter);
     if (!filter) return;
     const BloomShape& shape = filter->shape();
@@ -80,7 +82,12 @@ void append_bloom_fields(std::string& out, std::string_view bytes, bool compress
         append_module_double(out, layer.bits_per_item);
         append_module_unsigned(out, layer.bytes * 8);
         append_module_unsigned(out, layer.used_bits_log2);
-        append_module_string(out, filter->bits(at, at + layer.bytes), compress);
+        begin_module_string(out);
+        if (filter->is_paged())
+            append_paged_string(out, LargeString(*pages, record), kBitsAt + at, kBitsAt + at + layer.bytes,
+                                compress);
+        else
+            append_string(out, filter->bits(at, at + layer.bytes), compress);
         append_module_unsigned(out, layer.items);
         at += layer.bytes;
     }

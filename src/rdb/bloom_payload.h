@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "rdb/payload_codec.h"
+#include "types/common/page_set.h"
 
 namespace torc {
 
@@ -20,6 +21,7 @@ bool has_narrow_bloom_hashes(PayloadReader in);
 /// malformed.
 bool read_bloom_fields(PayloadReader& in, unsigned version, std::string& bytes);
 /// Filters that have raced are united. A malformed value gives no fields, so it can't be restored.
-void append_bloom_fields(std::string& out, std::string_view bytes, bool compress);
+/// `pages` is null unless the record names them.
+void append_bloom_fields(std::string& out, std::string_view record, bool compress, PageSet* pages = nullptr);
 
 }  // namespace torc

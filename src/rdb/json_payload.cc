@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "rdb/json_cbor.h"
+#include "rdb/json_nodes.h"
 #include "rdb/module_data.h"
 #include "types/json/json_document.h"
 #include "types/json/json_parser.h"
@@ -10,7 +11,7 @@
 namespace torc {
 namespace {
 
-/// The oldest encoding may name a search index behind the text.
+/// kJsonIndexedEncoding may name a search index behind the text.
 bool pass_json_index(PayloadReader& in) {
     const auto has_index = read_module_unsigned(in);
     return has_index && (*has_index == 0 || (read_module_string(in) && read_module_string(in)));
@@ -19,9 +20,10 @@ bool pass_json_index(PayloadReader& in) {
 }  // namespace
 
 bool read_json_fields(PayloadReader& in, unsigned version, std::string& bytes) {
-    std::optional<std::string> text = read_module_string(in);
+    std::optional<std::string> text =
+        version == kJsonNodeEncoding ? json_of_nodes(in) : read_module_string(in);
     if (text && version == kJsonCborEncoding) text = json_of_cbor(*text);
-    if (!text || (version == kOldestJsonEncoding && !pass_json_index(in))) return false;
+    if (!text || (version == kJsonIndexedEncoding && !pass_json_index(in))) return false;
     std::string canonical;
     if (!append_canonical_json(canonical, *text, kMostStoredJsonDepth)) return false;
     try {
@@ -32,9 +34,9 @@ bool read_json_fields(PayloadReader& in, unsigned version, std::string& bytes) {
     }
 }
 
-void append_json_fields(std::string& out, std::string_view bytes, bool compress) {
+void append_json_fields(std::string& out, std::string_view record, bool compress, PageSet* pages) {
     try {
-        append_module_string(out, text_of_stored_json(bytes), compress);
+        append_module_string(out, text_of_stored_json(record, pages), compress);
     } catch (const JsonError&) {
         append_module_string(out, {}, compress);
     }

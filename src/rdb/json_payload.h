@@ -1,5 +1,6 @@
 // JSON documents in RDB files and DUMP payloads, by the version of their encoding:
 //
+//   0   the tree of nodes of RedisJSON 1 (json_nodes.h). There is no version 1
 //   2   the text as a string; then a number, and two more strings unless it is 0
 //   3   the text as a string. Redis Stack and Redis 8 all read it
 //   4   the document in CBOR (json_cbor.h) as a string
@@ -9,10 +10,12 @@
 #include <string_view>
 
 #include "rdb/payload_codec.h"
+#include "types/common/page_set.h"
 
 namespace torc {
 
-inline constexpr unsigned kOldestJsonEncoding = 2, kJsonTextEncoding = 3, kJsonCborEncoding = 4;
+inline constexpr unsigned kJsonNodeEncoding = 0, kJsonIndexedEncoding = 2, kJsonTextEncoding = 3,
+                          kJsonCborEncoding = 4;
 
 /// An import puts this behind the path of a JSON.DEL that Redis Stack has logged, so that an emptied document
 /// stays as it did there. The zero byte keeps it apart from any surplus argument of an application.
@@ -22,6 +25,7 @@ inline constexpr std::string_view kKeepEmptyJsonMark{"\0torc:keep-empty", 16};
 bool read_json_fields(PayloadReader& in, unsigned version, std::string& bytes);
 
 /// Writes kJsonTextEncoding. A malformed stored form gives an empty text, which every reader refuses.
-void append_json_fields(std::string& out, std::string_view bytes, bool compress);
+/// `pages` is null unless the record names them.
+void append_json_fields(std::string& out, std::string_view record, bool compress, PageSet* pages);
 
 }  // namespace torc

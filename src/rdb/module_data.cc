@@ -25,8 +25,12 @@ void append_module_double(std::string& out, double number) {
 }
 
 void append_module_string(std::string& out, std::string_view bytes, bool compress) {
-    append_length(out, module_field::kString);
+    begin_module_string(out);
     append_string(out, bytes, compress);
+}
+
+void begin_module_string(std::string& out) {
+    append_length(out, module_field::kString);
 }
 
 void append_module_end(std::string& out) {

@@ -17,6 +17,8 @@ inline constexpr uint8_t kModuleType = 7;
 void append_module_unsigned(std::string& out, uint64_t number);
 void append_module_double(std::string& out, double number);
 void append_module_string(std::string& out, std::string_view bytes, bool compress);
+/// The caller appends the string itself.
+void begin_module_string(std::string& out);
 void append_module_end(std::string& out);
 
 /// Each returns nothing if the next field is malformed or of another kind.

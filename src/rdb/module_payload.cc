@@ -1,6 +1,7 @@
 #include "rdb/module_payload.h"
 
 #include <algorithm>
+#include <span>
 
 #include "base/check.h"
 #include "rdb/bloom_payload.h"
@@ -13,26 +14,27 @@ namespace {
 struct ModuleFormat {
     ValueType type;
     std::string_view name;
-    unsigned oldest_version, newest_version;  // of the encodings that are read
+    std::span<const unsigned> versions;  // of the encodings that are read
     unsigned written_version;
     /// Reads the fields before the end mark, and makes the whole value of them.
     bool (*read)(PayloadReader& in, unsigned version, std::string& bytes);
-    void (*append)(std::string& out, std::string_view bytes, bool compress);
+    void (*append)(std::string& out, std::string_view record, bool compress, PageSet* pages);
 };
 
+constexpr unsigned kJsonVersions[] = {kJsonNodeEncoding, kJsonIndexedEncoding, kJsonTextEncoding,
+                                      kJsonCborEncoding};
+constexpr unsigned kBloomVersions[] = {kOldestBloomVersion, kNewestBloomVersion};
+
 constexpr ModuleFormat kModuleFormats[] = {
-    {ValueType::json, "ReJSON-RL", kOldestJsonEncoding, kJsonCborEncoding, kJsonTextEncoding,
-     read_json_fields, append_json_fields},
-    {ValueType::bloom, "MBbloom--", kOldestBloomVersion, kNewestBloomVersion, kNewestBloomVersion,
-     read_bloom_fields, append_bloom_fields},
+    {ValueType::json, "ReJSON-RL", kJsonVersions, kJsonTextEncoding, read_json_fields, append_json_fields},
+    {ValueType::bloom, "MBbloom--", kBloomVersions, kNewestBloomVersion, read_bloom_fields,
+     append_bloom_fields},
 };
 
 const ModuleFormat* module_format(uint64_t id) {
-    const unsigned version = module_type_version(id);
     for (const ModuleFormat& format : kModuleFormats)
-        if (id == module_type_id(format.name, version) && version >= format.oldest_version &&
-            version <= format.newest_version)
-            return &format;
+        for (const unsigned version : format.versions)
+            if (id == module_type_id(format.name, version)) return &format;
     return nullptr;
 }
 
@@ -50,12 +52,12 @@ bool read_module_value(PayloadReader& in, RestoredValue& value) {
     return format->read(in, module_type_version(id), value.bytes) && read_module_end(in);
 }
 
-std::string dump_module_value(std::string_view bytes, bool compress) {
-    const auto* const format = std::ranges::find(kModuleFormats, type_by_layout(bytes), &ModuleFormat::type);
+std::string dump_module_value(std::string_view record, bool compress, PageSet* pages) {
+    const auto* const format = std::ranges::find(kModuleFormats, type_by_layout(record), &ModuleFormat::type);
     TORC_CHECK(format != std::ranges::end(kModuleFormats));
     std::string out(1, static_cast<char>(kModuleType));
     append_length(out, module_type_id(format->name, format->written_version));
-    format->append(out, bytes, compress);
+    format->append(out, record, compress, pages);
     append_module_end(out);
     append_payload_footer(out);
     return out;

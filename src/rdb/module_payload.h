@@ -10,6 +10,7 @@
 
 #include "rdb/dump_payload.h"
 #include "rdb/payload_codec.h"
+#include "types/common/page_set.h"
 
 namespace torc {
 
@@ -19,7 +20,8 @@ bool can_read_module(uint64_t id);
 /// Reads what follows the byte kModuleType. Returns false if it is malformed or of another module.
 bool read_module_value(PayloadReader& in, RestoredValue& value);
 
-/// The whole payload of a value, whose first byte names its type.
-std::string dump_module_value(std::string_view bytes, bool compress);
+/// The whole payload of a value, whose first byte names its type. `pages` is null unless the record names
+/// them; their exceptions pass through.
+std::string dump_module_value(std::string_view record, bool compress, PageSet* pages = nullptr);
 
 }  // namespace torc

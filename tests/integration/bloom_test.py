@@ -46,6 +46,20 @@ class OnOneServer(SingleServerCase):
         self.addCleanup(node.kill)
         return node
 
+    def test_sparse_values_are_dumped_without_a_copy_of_their_zeros(self):
+        self.start("--rdbcompression", "no")
+        client = self.connect()
+        client.call("BF.RESERVE", "filter", 0.01, 40_000_000)
+        client.call("BF.MADD", "filter", *items("i", 100))
+        client.call("SETBIT", "bitmap", 440_000_000, 1)
+        before = self.peak_bytes()
+        payloads = {key: client.call("DUMP", key) for key in ("filter", "bitmap")}
+        self.assertLess(self.peak_bytes() - before, 25 << 20)
+        for key, payload in payloads.items():
+            client.call("RESTORE", key, 0, payload, "REPLACE")
+        self.assertEqual(client.call("BF.MEXISTS", "filter", *items("i", 101)), [1] * 100 + [0])
+        self.assertEqual(client.call("BITPOS", "bitmap", 1), 440_000_000)
+
     def test_an_addition_logs_little_and_outlives_a_crash(self):
         node = self.start()
         client = self.connect()

@@ -50,6 +50,33 @@ TEST(JsonPayload, ReadsEachEncoding) {
     EXPECT_FALSE(can_read_module(module_type_id("ReJSON-RL", 5)));
 }
 
+std::string restored_nodes(std::string_view fields) {
+    std::string out(1, static_cast<char>(kModuleType));
+    append_length(out, module_type_id("ReJSON-RL", 0));
+    out += fields;
+    append_module_end(out);
+    append_payload_footer(out);
+    return restored(out);
+}
+
+TEST(JsonPayload, ReadsTheNodesOfRedisJson1) {
+    const std::string array = "\x02\x40\x40", null = "\x02\x01";
+    const std::string fields = "\x02\x20\x02\x01\x02\x40\x80\x05\x01k" + array + "\x02\x06" + null +
+                               "\x02\x10\x05\xc0\x01"                              // true
+                               "\x02\x08\x02\x81\xff\xff\xff\xff\xff\xff\xff\xfe"  // -2
+                               "\x02\x04\x04\0\0\0\0\0\0\xf8\x3f"                  // 1.5
+                               "\x02\x02\x05\x02\"\n"                              // a string
+                               "\x02\x20\x02\x00"s;                                // {}
+    EXPECT_EQ(restored_nodes(fields), R"({"k":[null,true,-2,1.5,"\"\n",{}]})");
+    for (size_t size = 0; size < fields.size(); ++size)
+        EXPECT_EQ(restored_nodes(fields.substr(0, size)), "refused") << size;
+    std::string deep;
+    for (int i = 0; i < 600; ++i) deep += array + "\x02\x01";
+    EXPECT_EQ(restored_nodes(deep + null), "refused");
+    EXPECT_EQ(restored_nodes("\x02\x03"), "refused");
+    EXPECT_FALSE(can_read_module(module_type_id("ReJSON-RL", 1)));
+}
+
 TEST(JsonCbor, ScalarsAndTypedArrays) {
     EXPECT_EQ(
         json_of_cbor(

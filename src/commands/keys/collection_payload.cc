@@ -13,6 +13,7 @@
 #include "commands/stream/stream_argument.h"
 #include "commands/zset/stored_zset.h"
 #include "rdb/module_payload.h"
+#include "rdb/paged_payload.h"
 #include "rdb/stream_payload.h"
 
 namespace torc {
@@ -60,7 +61,8 @@ bool put_members(Call& call, std::string_view key, const RestoredValue& value, i
 std::string dump_value(const Value& value, PageSet* pages, int64_t now_ms, bool compress) {
     if (value.type == ValueType::string) return dump_string(value.bytes, compress);
     if (value.type == ValueType::stream) return dump_stream(StreamValue(value.bytes, pages), compress);
-    if (is_module_type(value.type)) return dump_module_value(whole_bytes(value.bytes, pages), compress);
+    if (is_module_type(value.type)) return dump_module_value(value.bytes, compress, pages);
+    if (value.type == kLargeString) return dump_paged_string(*pages, value.bytes, compress);
     CollectionView view;
     std::deque<std::string> members;
     view.type = value.type;

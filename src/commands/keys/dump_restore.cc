@@ -22,7 +22,7 @@ namespace {
 namespace dump_restore_cc {
 
 void dump(Call& call) {
-    const auto value = call.keys.find(call.args[1]);
+    const auto value = call.keys.look(call.args[1], Keyspace::kCounted | Keyspace::kUsed | kInParts);
     if (!value) return call.reply.null();
     call.reply.bulk(dump_key(call, call.args[1], *value));
 }
