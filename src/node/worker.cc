@@ -226,6 +226,7 @@ void WorkerCore::check_deadlines() {
 
 void WorkerCore::check_deadline(ClientCore& client) {
     if (scripting != nullptr && client.feeder != nullptr) return wait_for_time(client);
+    if (client.called_wait != nullptr) check_remote_call(*this, client);
     if (client.pause == Pause::client_pause) {
         client.resume();  // looks again, and comes back here if it has to
         return;

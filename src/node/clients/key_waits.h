@@ -7,7 +7,8 @@
 //
 // On a cluster a change has to reach other replicas, and who decides may be another node by then. So the
 // first who waits is called, and tries again as if it came anew. Of a stream's readers all are, but
-// only the first of each group.
+// only the first of each group. If a called client of another node doesn't try again in time, the others
+// are called too.
 //
 // The waits of a key stand in *queues*. If the first reader of a consumer group gets nothing, so would the
 // others, and they aren't looked at. So a write costs the commands that it serves, plus one for each group.
@@ -68,6 +69,8 @@ struct KeyWait {
     std::atomic<State> state{State::waiting};
     std::atomic<int64_t> again_ms{
         0};  // when it's tried even if nothing was written; 0: time gives it nothing
+
+    int64_t call_expires_ns = 0;  // monotonic; 0: no answer to a call is awaited. Only for its own thread
 
     // Written while `running`, read once it has `replied`.
     std::string reply;

@@ -335,6 +335,7 @@ void ClientCore::retry_key_wait() {
     pause = Pause::none;
     called_wait = wait;
     if (feeder != nullptr && (wait->spec->flags & kWrite) != 0) {
+        begin_remote_call(worker, *this);
         ++unmarked_replies;
         output.append(kCalledReply);
         end_reply();
@@ -351,7 +352,9 @@ void ClientCore::retry_key_wait() {
 void ClientCore::end_call(size_t mark) {
     if (__builtin_expect(called_wait == nullptr, 1) || !retry.empty()) return;
     const std::shared_ptr<KeyWait> wait = std::exchange(called_wait, nullptr);
-    if (output.size() > mark && output.data()[mark] == '-') call_next(worker, *wait);
+    // A pop with several keys may have taken from another one than it was called for.
+    const bool had_choice = key_wait == nullptr && wait->keys.size() > 1 && (wait->spec->flags & kWrite) != 0;
+    if (had_choice || (output.size() > mark && output.data()[mark] == '-')) call_next(worker, *wait);
 }
 
 bool ClientCore::awaits_elements() const {

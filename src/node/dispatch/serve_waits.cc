@@ -225,6 +225,35 @@ std::optional<ValueType> look_at_cell(Store& store, const KeyRef& key, Waits& fi
     return std::nullopt;
 }
 
+/// Returns false if the command no longer waits.
+bool call_wait(KeyWaits& waits, KeyWait& wait) {
+    if (wait.handle->peer_left() || !wait.take(State::called)) return false;
+    waits.remove(wait);
+    wait.handle->wake();
+    return true;
+}
+
+/// Calls the whole queue that `silent` has left, if the key still has something for it. Any number of the
+/// next waiters may belong to the same node, and each would cost a timeout. Returns false if the shard is
+/// locked.
+bool call_rest_of_queue(WorkerCore& worker, const KeyWait& silent, const std::string& key) {
+    KeyWaits& waits = worker.node.key_waits;
+    Waits firsts = waits.firsts(silent.db, key);
+    std::erase_if(firsts, [&](const auto& first) { return first->queue != silent.queue; });
+    if (firsts.empty()) return true;
+    const CellName name(silent.db, key);
+    const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
+    if (!worker.locks.try_take_one(at.shard())) return false;
+    (void)load_in_place(worker.run.store, 0, at);  // the value may have left memory since it was written
+    const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
+    worker.locks.release();
+    walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
+        if (type == awaited_type(wait) || reads_in_group(wait)) call_wait(waits, wait);
+        return Next::wait;
+    });
+    return true;
+}
+
 /// On a cluster: see key_waits.h.
 void call_waiting(WorkerCore& worker, DbId db, const std::string& key) {
     KeyWaits& waits = worker.node.key_waits;
@@ -238,9 +267,7 @@ void call_waiting(WorkerCore& worker, DbId db, const std::string& key) {
     walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
         const ValueType wanted = awaited_type(wait);
         if (type != wanted && !reads_in_group(wait)) return Next::wait;
-        if (wait.handle->peer_left() || !wait.take(State::called)) return Next::wait;
-        waits.remove(wait);
-        wait.handle->wake();
+        if (!call_wait(waits, wait)) return Next::wait;
         if (wanted != ValueType::stream) return Next::none;
         return wait.queue.kind == KeyWait::Kind::of_group ? Next::queue : Next::wait;
     });
@@ -310,6 +337,25 @@ void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& s
 
 void call_next(WorkerCore& worker, const KeyWait& wait) {
     for (const std::string& key : wait.keys) serve_later(worker, wait.db, key);
+}
+
+void begin_remote_call(WorkerCore& worker, ClientCore& client) {
+    constexpr int64_t kCallTimeoutNs = 500'000'000;
+    KeyWait& wait = *client.called_wait;
+    if (wait.queue.kind == KeyWait::Kind::claiming) return;  // such readers are all called at once
+    wait.call_expires_ns = worker.node.environment.clock.monotonic_ns() + kCallTimeoutNs;
+    worker.wait_for_time(client);
+}
+
+void check_remote_call(WorkerCore& worker, ClientCore& client) {
+    KeyWait& wait = *client.called_wait;
+    if (wait.call_expires_ns == 0) return;
+    const auto call_rest = [&](const std::string& key) { return call_rest_of_queue(worker, wait, key); };
+    const bool has_expired = worker.node.environment.clock.monotonic_ns() >= wait.call_expires_ns;
+    if (has_expired && std::ranges::all_of(wait.keys, call_rest))
+        wait.call_expires_ns = 0;
+    else
+        worker.wait_for_time(client);
 }
 
 void serve_waits_later(WorkerCore& worker) {

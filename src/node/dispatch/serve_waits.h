@@ -22,4 +22,10 @@ void serve_waits_later(WorkerCore& worker);
 /// left them.
 void call_next(WorkerCore& worker, const KeyWait& wait);
 
+/// The client stands for a connection of another node, which is being told that its `called_wait` may find
+/// elements. That node may be frozen or cut off, so the call gets a deadline.
+void begin_remote_call(WorkerCore& worker, ClientCore& client);
+/// On the timer, for a client with a `called_wait`. After the deadline it calls the other waiters.
+void check_remote_call(WorkerCore& worker, ClientCore& client);
+
 }  // namespace torc
