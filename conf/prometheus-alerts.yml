@@ -65,6 +65,14 @@ groups:
           summary: "{{ $value }} members of the ring are down"
           description: "Their shards have fewer replicas until these members return or are replaced."
 
+      - alert: TorcLinkCut
+        expr: torc_members_relayed > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} reaches {{ $value }} members only through another node"
+          description: "Its log names them. Check the network and the firewalls between these machines."
+
       - alert: TorcRepairsFallBehind
         expr: torc_oldest_comparison_seconds > 3600
         for: 10m

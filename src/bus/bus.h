@@ -1,6 +1,6 @@
 // The cluster bus as the node sees it: links that carry whole frames. The server makes them of TCP
 // connections (server/bus/bus_link.h: framing, checksums, the handshake with the cluster's secret), the simulator
-// of queues.
+// of queues. Where two nodes are cut off from each other, a third relays their links (bus/link_router.h).
 //
 // Lanes. Each pair of nodes has one control link per direction of dialling, for gossip and ring steps, served
 // by a thread that runs no commands; and one data link per I/O thread of the dialling side. A worker sends
@@ -18,6 +18,7 @@
 #include <string_view>
 
 #include "bus/pause_watch.h"
+#include "bus/relay_table.h"
 #include "cluster/wire/bus_gate.h"
 #include "cluster/wire/bus_hello.h"
 #include "cluster/wire/node_id.h"
@@ -30,6 +31,7 @@ class BusLink {
     virtual ~BusLink() = default;
     virtual NodeId peer() const = 0;
     virtual bool dialled() const = 0;  // by us
+    virtual BusLane lane() const { return kControlLane; }
     /// Of the protocol, that both ends speak.
     virtual uint16_t version() const { return kBusVersionMax; }
     /// The peer's IP address as this end sees it: what it is reached at when it doesn't say so itself. Empty:
@@ -109,6 +111,8 @@ class BusControl {
     /// Any thread.
     PauseWatch& pause_watch() { return pause_watch_; }
     /// Any thread.
+    RelayTable& relays() { return relays_; }
+    /// Any thread.
     virtual BusIdentity identity() = 0;
     /// Any thread.
     virtual BusMembers members() const { return {}; }
@@ -125,6 +129,7 @@ class BusControl {
   private:
     BusCounters counters_;
     PauseWatch pause_watch_;
+    RelayTable relays_;
     BusGate* gate_ = nullptr;
 };
 

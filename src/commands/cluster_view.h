@@ -51,6 +51,9 @@ struct ClusterNode {
     unsigned unsettled_shards = 0;  // that it doesn't coordinate alone yet
     std::optional<int64_t> clock_offset_ms;
     uint16_t sentinel_port = 0;  // 0: it has none, or hasn't said so
+    bool is_relayed = false;     // this node reaches it only through another member
+    /// It has been silent for 2 s on every route, whether or not gossip has declared it down.
+    bool is_unresponsive = false;
 };
 
 /// Slots in a row with one preference list.

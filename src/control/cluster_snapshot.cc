@@ -3,10 +3,18 @@
 #include <algorithm>
 #include <bit>
 
+#include "bus/relay_message.h"
 #include "control/control_plane.h"
 
 namespace torc {
 namespace {
+
+/// Gossip is too slow for readiness: a node that is cut off gets no votes, and stretches its own timeouts.
+bool is_unresponsive(const Member& member, uint16_t link_version, const RelayTable& relays, int64_t now_ms) {
+    constexpr int64_t kUnheardMs = 2000;
+    const bool is_too_old_to_ping = link_version != 0 && link_version < RelayMessage::kSince;
+    return !is_too_old_to_ping && relays.is_silent(member.facts.id) && now_ms - member.last_heard_ms >= kUnheardMs;
+}
 
 /// Shards that the node has to do with and doesn't coordinate alone yet.
 unsigned unsettled_of(const RingTable& ring, NodeId id, const ShardSet& unsettled) {
@@ -132,11 +140,14 @@ void ControlPlane::refresh_snapshot() {
     self.sentinel_port = settings_.sentinel_port;
     self.leaving |= draining_;
     self.clock_offset_ms = 0;
+    const RelayTable::Routes routes = relays().routes();
     for (const Member* member : membership_->members()) {
         ClusterNode& node =
             picture.nodes.emplace_back(node_of(member->facts, shard_set_of(member->facts.unsettled), ring));
         node.liveness = member->liveness;
         node.link_up = links_.contains(node.id);
+        node.is_relayed = routes.contains(node.id);
+        node.is_unresponsive = is_unresponsive(*member, link_version(node.id), relays(), at.monotonic_ms);
         node.sentinel_port = sentinel_ports_.of(node.id);
         node.ping_sent_ms = wall(member->ping_sent_ms);
         node.last_heard_ms = wall(member->last_heard_ms);

@@ -164,6 +164,10 @@ constexpr MetricRow<ClusterSource> kClusterRows[] = {
      members<Liveness::alive>},
     {"torc_members_suspect", Kind::gauge, "Members that are suspected of being down.", members<Liveness::suspect>},
     {"torc_members_down", Kind::gauge, "Members that are down.", members<Liveness::down>},
+    {"torc_members_relayed", Kind::gauge, "Members that this node reaches only through another member.",
+     [](const ClusterSource& from) {
+         return static_cast<double>(std::ranges::count_if(from.picture.nodes, &ClusterNode::is_relayed));
+     }},
     {"torc_unsettled_shards", Kind::gauge, "Shards on which this node is still catching up.",
      [](const ClusterSource& from) {
          const ClusterNode* const self = from.picture.node(from.picture.self);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "bus/link_router.h"
+
 namespace torc {
 namespace {
 
@@ -25,6 +27,7 @@ struct SimNet::Connection {
       public:
         NodeId peer() const override { return peer_id; }
         bool dialled() const override { return side == 0; }
+        BusLane lane() const override { return static_cast<BusLane>(connection->lane); }
         std::string peer_host() const override { return host_of(connection->ends[1 - side].machine); }
         void send(std::string_view payload) override {
             if (up) net->transmit(connection->self.lock(), side, std::string(payload));
@@ -167,6 +170,8 @@ void SimNet::connect(SimLoop& from, const Endpoint& to, NodeId expected, std::fu
             end.loop_lives = end.loop->lives();
         }
         connections_.push_back(link);
+        machines_[ours.id] = here;
+        machines_[theirs.id] = there;
         SimLoop* const first = link->ends[0].loop;
         SimLoop* const second = link->ends[1].loop;
         second->post([second, link] { second->link_up(link, 1); });
@@ -175,11 +180,27 @@ void SimNet::connect(SimLoop& from, const Endpoint& to, NodeId expected, std::fu
     });
 }
 
+/// The watcher sees a tunnel's frame once, as if it were sent directly.
+void SimNet::watch_sent(const Connection& link, int side, std::string_view frame) {
+    if (watcher == nullptr || link.lane == 0) return;
+    const unsigned from = link.ends[side].machine;
+    const Connection::End& receiver = link.ends[1 - side];
+    const auto relayed = decode_relay(frame);
+    if (!relayed) return watcher->on_sent(from, receiver.machine, link.lane, frame);
+    if (relayed->kind == RelayMessage::Kind::last_piece && relayed->from == receiver.peer_id)
+        watcher->on_sent(from, machines_.at(relayed->to), relayed->lane, relayed->payload);
+}
+
+void SimNet::watch_received(const BusLink& link, unsigned to, std::string_view frame) {
+    if (watcher != nullptr && link.lane() != kControlLane)
+        watcher->on_received(machines_.at(link.peer()), to, link.lane(), frame);
+}
+
 void SimNet::transmit(const std::shared_ptr<Connection>& link, int side, std::string frame) {
     Connection::End& sender = link->ends[side];
     const Connection::End& receiver = link->ends[1 - side];
-    if (watcher != nullptr && link->lane != 0)
-        watcher->on_sent(sender.machine, receiver.machine, link->lane, frame);
+    if (!is_relaying_ && is_relay_frame(frame)) return;
+    watch_sent(*link, side, frame);
     if (!receiver.closed) return push(link, 1 - side, {0, std::move(frame), false});
     // A machine that is back knows nothing of the connections it had, and says so to who uses them.
     if (station(receiver.machine) == nullptr || is_cut(sender.machine, receiver.machine) ||
@@ -245,6 +266,35 @@ SimLoop::SimLoop(SimNet& net, unsigned machine, unsigned lane, Runner runner)
 
 SimLoop::~SimLoop() {
     die(false);
+}
+
+void SimLoop::add_router(BusControl& control) {
+    router_ = std::make_unique<LinkRouter>(
+        LinkRouter::Options{.self = control.identity().id,
+                            .lane = static_cast<BusLane>(lane_),
+                            .table = control.relays(),
+                            .dialer = *this,
+                            .post = [this](std::function<void()> task) { post(std::move(task)); },
+                            .first_tunnel_id = static_cast<uint64_t>(net_.events().now_us())});
+    router_->announce_to(*this);
+    direct_user_ = router_.get();
+    tick_router_later();
+}
+
+void SimLoop::tick_router_later() {
+    net_.events().after(LinkRouter::kTickMs * 1000, [this, alive = std::weak_ptr(alive_)] {
+        if (alive.expired()) return;
+        if (!router_->needs_tick()) return tick_router_later();
+        post([this] {
+            router_->on_tick();
+            tick_router_later();
+        });
+    });
+}
+
+BusDialer* SimLoop::bus_dialer() {
+    if (router_ != nullptr) return router_.get();
+    return this;
 }
 
 void SimLoop::post(std::function<void()> task) {
@@ -355,16 +405,19 @@ void SimLoop::link_up(const std::shared_ptr<SimNet::Connection>& link, int side)
     // Of two the newer stays: the peer made it because the older one is of no use to it.
     if (const auto old = std::exchange(links_[key], link)) link_down(old, side);
     end.up = true;
-    user_->on_link_up(end);
+    direct_user_->on_link_up(end);
 }
 
 void SimLoop::link_frame(const std::shared_ptr<SimNet::Connection>& link, int side,
                          const std::string& frame) {
     auto& end = link->ends[side];
     if (!end.up || end.resetting) return;
-    if (net_.watcher != nullptr && link->lane != 0)
-        net_.watcher->on_received(link->ends[1 - side].machine, machine_, link->lane, frame);
-    user_->on_frame(end, frame);
+    direct_user_->on_frame(end, frame);
+}
+
+void SimLoop::on_frame(BusLink& link, std::string_view payload) {
+    net_.watch_received(link, machine_, payload);
+    user_->on_frame(link, payload);
 }
 
 void SimLoop::link_down(const std::shared_ptr<SimNet::Connection>& link, int side) {
@@ -374,7 +427,7 @@ void SimLoop::link_down(const std::shared_ptr<SimNet::Connection>& link, int sid
     if (std::exchange(end.up, false)) {
         const LinkKey key = key_of(*link, side);
         if (const auto at = links_.find(key); at != links_.end() && at->second == link) links_.erase(at);
-        user_->on_link_down(end);
+        direct_user_->on_link_down(end);
     }
     if (side != 0) return;
     const auto kept = kept_.find(end.peer_id);

@@ -28,6 +28,7 @@
 
 namespace torc {
 
+class LinkRouter;
 class SimLoop;
 
 /// A running process as the net sees it.
@@ -65,6 +66,9 @@ class SimNet {
     /// Breaks all links between the two. The frames that a cut has held back are lost.
     void break_links(unsigned one, unsigned other);
 
+    /// While off, all relay frames are lost, so that a cut separates two nodes although a third reaches both.
+    void set_relaying(bool is_on) { is_relaying_ = is_on; }
+
     /// How dialling again slows down: to once in so long, and anew only after a link that stood for so long.
     void set_redial(int64_t longest_us, int64_t stable_us) {
         longest_wait_us_ = longest_us;
@@ -84,6 +88,8 @@ class SimNet {
     void transmit(const std::shared_ptr<Connection>& link, int side, std::string frame);
     /// One side has closed; `silently`: its machine died, and nobody says so for a while.
     void close(const std::shared_ptr<Connection>& link, int side, bool silently);
+    /// Shows the watcher a frame that the user of a link on machine `to` is about to get.
+    void watch_received(const BusLink& link, unsigned to, std::string_view frame);
     SimEvents& events() { return events_; }
     Rng& rng() { return rng_; }
 
@@ -93,6 +99,7 @@ class SimNet {
         std::string frame;
         bool end = false;  // of the link
     };
+    void watch_sent(const Connection& link, int side, std::string_view frame);
     void break_link(const std::shared_ptr<Connection>& link);
     void push(const std::shared_ptr<Connection>& link, int to_side, Packet packet);
     void deliver(const std::shared_ptr<Connection>& link, int to_side);
@@ -104,13 +111,15 @@ class SimNet {
     std::map<std::pair<unsigned, unsigned>, bool> cuts_;
     std::map<std::pair<unsigned, unsigned>, int64_t> clogs_;
     std::vector<std::weak_ptr<Connection>> connections_;
+    std::map<NodeId, unsigned> machines_;
+    bool is_relaying_ = true;
     unsigned loss_one_in_ = 0;
     int64_t longest_wait_us_ = 1'000'000, stable_us_ = 0;
     uint64_t frames_ = 0;
 };
 
 /// One event loop of a simulated process, and the dialler of its lane.
-class SimLoop final : public WorkerHost, public BusDialer {
+class SimLoop final : public WorkerHost, public BusDialer, private BusUser {
   public:
     /// What the machine does with a turn: now, or when it is thawed.
     using Runner = std::function<void(std::function<void()>)>;
@@ -120,6 +129,8 @@ class SimLoop final : public WorkerHost, public BusDialer {
 
     /// Before anything comes in.
     void set_user(BusUser& user) { user_ = &user; }
+    /// Puts a LinkRouter between the links and the user, as the server does.
+    void add_router(BusControl& control);
     void set_turn(std::function<void()> begin, std::function<void()> end) {
         begin_turn_ = std::move(begin);
         end_turn_ = std::move(end);
@@ -129,7 +140,7 @@ class SimLoop final : public WorkerHost, public BusDialer {
     // ---- WorkerHost
     void post(std::function<void()> task) override;
     void run_blocking(std::function<void()> task) override;
-    BusDialer* bus_dialer() override { return this; }
+    BusDialer* bus_dialer() override;
 
     // ---- BusDialer
     void keep_link(NodeId peer, const Endpoint& bus) override;
@@ -159,6 +170,12 @@ class SimLoop final : public WorkerHost, public BusDialer {
         bool dialling = false;
         uint64_t backoff = 0;  // the number of the backoff that is running; 0: none
     };
+    // ---- BusUser: passes the calls on to the user
+    void on_link_up(BusLink& link) override { user_->on_link_up(link); }
+    void on_link_down(BusLink& link) override { user_->on_link_down(link); }
+    void on_frame(BusLink& link, std::string_view payload) override;
+
+    void tick_router_later();
     void want_turn();
     void turn();
     void redial(NodeId peer);
@@ -169,6 +186,8 @@ class SimLoop final : public WorkerHost, public BusDialer {
     const unsigned lane_;
     Runner runner_;
     BusUser* user_ = nullptr;
+    std::unique_ptr<LinkRouter> router_;
+    BusUser* direct_user_ = this;  // gets the direct links: the router, if there is one
     std::function<void()> begin_turn_, end_turn_;
     std::deque<std::function<void()>> tasks_;
     bool turn_wanted_ = false;

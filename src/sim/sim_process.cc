@@ -84,16 +84,18 @@ Result<void> SimProcess::start() {
     cluster().least_patched = 0;  // the workload's cells are small
     for (unsigned thread = 0; thread < setting_.threads; ++thread) {
         SimLoop& loop = *data_loops_[thread];
+        loop.add_router(*node_->bus_control());
         Worker* const worker =
             workers_.emplace_back(std::make_unique<Worker>(*node_, loop, thread, setting_.threads)).get();
         loop.set_user(worker->bus_user());
         loop.set_turn([worker] { worker->begin_turn(); }, [worker] { worker->end_turn(); });
     }
     BusControl& control = *node_->bus_control();
+    control_loop_.add_router(control);
     control_loop_.set_user(control.user());
     node_->on_sync_wanted([this] { sync(); });
     setting_.net.set_station(setting_.machine, this);
-    control.start(control_loop_, control_loop_);
+    control.start(*control_loop_.bus_dialer(), control_loop_);
     setting_.net.events().after(setting_.load_after_us, [this, alive = std::weak_ptr(alive_)] {
         if (alive.expired()) return;
         run([this] { (void)node_->load(); });

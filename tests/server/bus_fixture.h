@@ -275,6 +275,12 @@ class HandLoop final : public BusLoop {
         in_turn_ = true;
         if (on_begin) on_begin();
     }
+    void post(std::function<void()> task) override {
+        asio::post(context_, [this, task = std::move(task)] {
+            enter_turn();
+            task();
+        });
+    }
     /// One turn with whatever is ready.
     void turn(const std::function<void()>& task = {}) {
         context_.run_one_for(std::chrono::milliseconds(1));

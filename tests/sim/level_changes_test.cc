@@ -243,6 +243,7 @@ TEST_F(UnloggedSwitches, AnOwnerThatRestartsEmptyAsTheGroupsBeginLosesNoKey) {
     for (int step = 0; step < 200'000 && ring(0).groups_since == 0; ++step) cluster_.run_for(20);
     ASSERT_NE(ring(0).groups_since, 0U);
     // The two owners that have the keys can form a majority only with the empty one.
+    cluster_.net.set_relaying(false);
     cluster_.net.cut(0, 1, true);
     cluster_.net.cut(1, 0, true);
     cluster_.crash(2);

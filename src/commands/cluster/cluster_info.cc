@@ -100,6 +100,7 @@ void write_cluster_figures(const ClusterPicture& picture, const ClusterFigures& 
                                          {"members_down", Liveness::down}})
         out.field(name,
                   count([&](const ClusterNode& node) { return node.in_ring && node.liveness == liveness; }));
+    out.field("members_relayed", count(&ClusterNode::is_relayed));
     const ClusterNode* const self = picture.node(picture.self);
     out.field("unsettled_shards", self == nullptr ? 0 : self->unsettled_shards);
     if (picture.move) write_move(*picture.move, now_ms, out);

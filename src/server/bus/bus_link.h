@@ -37,6 +37,7 @@ class TcpBusLink final : public BusLink {
 
     NodeId peer() const override { return peer_; }
     bool dialled() const override { return dialled_; }
+    BusLane lane() const override { return lane_; }
     uint16_t version() const override { return version_; }
     std::string peer_host() const override { return peer_host_; }
     std::string own_host() const override { return own_host_; }
@@ -44,7 +45,6 @@ class TcpBusLink final : public BusLink {
     size_t queued_bytes() const override { return output_.size(); }
     void reset() override { break_off("reset by this node"); }
 
-    BusLane lane() const { return lane_; }
     const std::string& address() const { return address_; }
     bool broken() const { return broken_; }
     /// Why it broke.

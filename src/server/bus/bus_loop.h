@@ -15,6 +15,8 @@ class BusLoop {
     virtual asio::io_context& context() = 0;
     /// First thing in every handler. May find that the loop had stood still, and reset links.
     virtual void enter_turn() = 0;
+    /// Any thread: runs the task inside a turn that is not held. Tasks run in their order.
+    virtual void post(std::function<void()> task) = 0;
     /// True while a slow script lets the loop serve clients. A handler must then tell no BusUser of anything,
     /// and passes the rest of its work to after_hold().
     virtual bool is_held() const { return false; }

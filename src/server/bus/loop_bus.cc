@@ -3,12 +3,13 @@
 #include <utility>
 
 #include "base/log.h"
+#include "base/secure_random.h"
 
 namespace torc {
 namespace {
 
 /// So that a loop without work is seen to be awake.
-constexpr std::chrono::milliseconds kPulse{100};
+constexpr std::chrono::milliseconds kPulse{LinkRouter::kTickMs};
 
 }  // namespace
 
@@ -19,8 +20,15 @@ LoopBus::LoopBus(BusLoop& loop, std::string name, BusControl& control, BusLane l
       links_(loop, counters_),
       dialer_(
           links_, [&control] { return control.identity(); }, lane),
+      router_({.self = control.identity().id,
+               .lane = lane,
+               .table = control.relays(),
+               .dialer = dialer_,
+               .post = [&loop](std::function<void()> task) { loop.post(std::move(task)); },
+               .first_tunnel_id = secure_random_seed()}),
       watch_(control.pause_watch()),
       pulse_(loop.context().get_executor()) {
+    links_.announce_to(router_);
     links_.on_pause_check([this] { return notices_pause(); });
     links_.on_down([this](TcpBusLink& link) {
         if (link.dialled()) dialer_.on_link_down(link);
@@ -37,6 +45,7 @@ void LoopBus::pulse() {
     pulse_.async_wait([this](const IoError& error) {
         if (error) return;
         loop_.enter_turn();
+        if (!loop_.is_held()) router_.on_tick();
         pulse();
     });
 }

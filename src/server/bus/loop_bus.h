@@ -9,6 +9,7 @@
 #include <string>
 
 #include "bus/bus.h"
+#include "bus/link_router.h"
 #include "server/io/asio.h"
 #include "server/bus/bus_dialer.h"
 #include "server/bus/bus_links.h"
@@ -22,7 +23,7 @@ class LoopBus {
     LoopBus(BusLoop& loop, std::string name, BusControl& control, BusLane lane);
 
     /// Before the loop runs.
-    void announce_to(BusUser& user) { links_.announce_to(user); }
+    void announce_to(BusUser& user) { router_.announce_to(user); }
     /// Called after a pause of the process, behind the resets.
     void on_pause(std::function<void()> hook) { on_pause_ = std::move(hook); }
     /// When the loop begins to run.
@@ -35,7 +36,7 @@ class LoopBus {
     /// Inside a turn: every link goes down, and none comes up any more.
     void stop();
 
-    BusDialer& dialer() { return dialer_; }
+    BusDialer& dialer() { return router_; }
     const BusLinks& links() const { return links_; }
 
   private:
@@ -47,6 +48,7 @@ class LoopBus {
     BusCounters& counters_;
     BusLinks links_;
     TcpBusDialer dialer_;
+    LinkRouter router_;
     PauseWatch& watch_;
     uint64_t pauses_seen_ = 0;
     LoopTimer pulse_;

@@ -1,0 +1,99 @@
+#include "bus/routed_link.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace torc {
+namespace {
+
+constexpr unsigned kMaxSilentTicks = 10;
+constexpr unsigned kMaxMoveTicks = 20;
+/// The same bound as that of a TCP link.
+constexpr size_t kMaxTunnelQueueBytes = size_t{128} << 20;
+
+}  // namespace
+
+RoutedLink::RoutedLink(BusUser& user, BusLink& direct)
+    : user_(user),
+      peer_(direct.peer()),
+      is_dialled_(direct.dialled()),
+      lane_(direct.lane()),
+      version_(direct.version()),
+      direct_(&direct) {}
+
+RoutedLink::RoutedLink(BusUser& user, BusLink& carrier, const RelayMessage& greeting,
+                       std::function<void()> on_reset)
+    : user_(user),
+      peer_(greeting.from),
+      is_dialled_(!greeting.is_from_dialler),
+      lane_(greeting.lane),
+      version_(std::min(greeting.version, kBusVersionMax)),
+      tunnel_id_(greeting.id),
+      on_reset_(std::move(on_reset)),
+      tunnel_(std::make_unique<Tunnel>(carrier, greeting)) {}
+
+void RoutedLink::send(std::string_view payload) {
+    if (direct_ != nullptr) return direct_->send(payload);
+    if (tunnel_->queued_bytes() + payload.size() > kMaxTunnelQueueBytes) reset();
+    if (!is_reset_) tunnel_->send(payload);
+}
+
+size_t RoutedLink::queued_bytes() const {
+    return direct_ != nullptr ? direct_->queued_bytes() : tunnel_->queued_bytes();
+}
+
+void RoutedLink::reset() {
+    if (std::exchange(is_reset_, true)) return;
+    if (direct_ != nullptr) direct_->reset();
+    if (tunnel_ == nullptr) return;
+    tunnel_->signal(RelayMessage::Kind::close);
+    on_reset_();
+}
+
+void RoutedLink::deliver(std::string_view frame) {
+    if (!is_reset_) user_.on_frame(*this, frame);
+}
+
+void RoutedLink::on_direct_frame(std::string_view frame) {
+    if (tunnel_ == nullptr) return deliver(frame);
+    // Without a `move`, the peer uses the direct link as a new one, so it has lost its end of the tunnel.
+    if (!final_bytes_) return reset();
+    held_frames_.emplace_back(frame);
+}
+
+void RoutedLink::on_tunnel_message(const RelayMessage& message) {
+    if (tunnel_ == nullptr || is_reset_) return;
+    silent_ticks_ = 0;
+    if (message.kind == RelayMessage::Kind::close ||
+        !tunnel_->receive(message, [this](std::string_view frame) { deliver(frame); }))
+        return reset();
+    finish_move_if_drained();
+}
+
+void RoutedLink::begin_move(BusLink& direct) {
+    if (direct_ != nullptr || is_reset_) return;
+    direct_ = &direct;
+    tunnel_->move_output_to(direct);
+}
+
+void RoutedLink::on_move(BusLink& direct, const RelayMessage& message) {
+    if (tunnel_ == nullptr || message.id != tunnel_id_) return direct.reset();
+    begin_move(direct);
+    final_bytes_ = message.sent_bytes;
+    finish_move_if_drained();
+}
+
+void RoutedLink::finish_move_if_drained() {
+    if (is_reset_ || final_bytes_ != tunnel_->received_bytes()) return;
+    tunnel_ = nullptr;
+    for (const std::string& frame : std::exchange(held_frames_, {})) deliver(frame);
+}
+
+void RoutedLink::on_tick(bool is_route_confirmed) {
+    const bool has_timed_out = direct_ != nullptr ? ++move_ticks_ > kMaxMoveTicks
+                                                  : ++silent_ticks_ > kMaxSilentTicks && !is_route_confirmed;
+    if (has_timed_out) return reset();
+    tunnel_->signal(RelayMessage::Kind::status);  // it shows the peer whether the last pieces were lost
+}
+
+}  // namespace torc

@@ -1,0 +1,75 @@
+// A link as a BusUser sees it. Its frames take a direct link, or a tunnel until they *move* to a direct link.
+//
+// A move loses and reorders nothing. Each end sends `move` on the direct link, with the number of bytes that
+// it has put into the tunnel. The other end holds back the direct link's frames until it has all those bytes.
+//
+// Thread rule: the loop's.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "bus/bus.h"
+#include "bus/tunnel.h"
+
+namespace torc {
+
+class RoutedLink final : public BusLink {
+  public:
+    RoutedLink(BusUser& user, BusLink& direct);
+    /// A link through a Tunnel. After `on_reset` the owner must take the link down, but not from within that
+    /// call.
+    RoutedLink(BusUser& user, BusLink& carrier, const RelayMessage& greeting, std::function<void()> on_reset);
+
+    // ---- BusLink
+    NodeId peer() const override { return peer_; }
+    bool dialled() const override { return is_dialled_; }
+    BusLane lane() const override { return lane_; }
+    uint16_t version() const override { return version_; }
+    std::string peer_host() const override { return direct_ != nullptr ? direct_->peer_host() : ""; }
+    std::string own_host() const override { return direct_ != nullptr ? direct_->own_host() : ""; }
+    void send(std::string_view payload) override;
+    size_t queued_bytes() const override;
+    void reset() override;
+
+    // ---- for LinkRouter
+    void on_direct_frame(std::string_view frame);
+    /// Takes a piece, a status or a close.
+    void on_tunnel_message(const RelayMessage& message);
+    /// Does nothing if a move has begun already.
+    void begin_move(BusLink& direct);
+    void on_move(BusLink& direct, const RelayMessage& message);
+    /// Every 100 ms while there is a tunnel. If the route is confirmed, a silent peer is taken to be busy.
+    void on_tick(bool is_route_confirmed);
+
+    /// 0 if the link has no tunnel.
+    NodeId relay() const { return tunnel_ != nullptr ? tunnel_->relay() : 0; }
+    /// The id stays after a move, because late messages of the tunnel must not be answered with `close`.
+    std::optional<uint64_t> tunnel_id() const { return tunnel_id_; }
+    bool sends_directly() const { return direct_ != nullptr; }
+    bool is_reset() const { return is_reset_; }
+
+  private:
+    void deliver(std::string_view frame);
+    void finish_move_if_drained();
+
+    BusUser& user_;
+    const NodeId peer_;
+    const bool is_dialled_;
+    const BusLane lane_;
+    const uint16_t version_;
+    const std::optional<uint64_t> tunnel_id_;
+    const std::function<void()> on_reset_;
+    BusLink* direct_ = nullptr;  // during a move, the link has both
+    std::unique_ptr<Tunnel> tunnel_;
+    std::optional<uint64_t> final_bytes_;  // of the tunnel, from the peer's `move`
+    std::vector<std::string> held_frames_;
+    unsigned silent_ticks_ = 0, move_ticks_ = 0;
+    bool is_reset_ = false;
+};
+
+}  // namespace torc
