@@ -56,6 +56,7 @@ class LinkRouter final : public BusUser, public BusDialer {
     void drop_link(NodeId peer) override;
     void redial_now(NodeId peer) override { options_.dialer.redial_now(peer); }
     void dial(const Endpoint& bus) override { options_.dialer.dial(bus); }
+    bool has_dialled_itself() const override { return options_.dialer.has_dialled_itself(); }
 
   private:
     using Kind = RelayMessage::Kind;
