@@ -49,6 +49,8 @@ if(TARGET torc-server)
       --skip ${CMAKE_CURRENT_SOURCE_DIR}/one-coordinator.txt --skip ${CMAKE_CURRENT_SOURCE_DIR}/linearizable.txt ${cases})
   torc_test(NAME compat.random LABELS compat TIMEOUT 600 ALSO asan
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --seed 1 --count 1000)
+  torc_test(FULL NAME compat.newer-commands LABELS compat TIMEOUT 900
+    COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/newer_commands.py $<TARGET_FILE:torc-server>)
   torc_test(NAME compat.random-hardship LABELS compat TIMEOUT 600
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --hardship --seed 1 --count 40 --length 200)
   # Every key is in a table before each command.

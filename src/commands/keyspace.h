@@ -96,6 +96,8 @@ class Keyspace {
     virtual void add_event(std::string_view /*key*/, std::string_view /*event*/) {}
     /// An expired field that the command has cleared out of the hash that it changes.
     virtual void note_dropped_field(std::string_view /*name*/) {}
+    /// A field of that hash that the command itself sets or removes, or whose expiry it changes.
+    virtual void note_changed_field(std::string_view /*name*/) {}
     /// True while Redis replicas are attached.
     virtual bool is_followed() const { return false; }
     /// A command that repeats a part of the running one, for its row's ReplicateFn (ReplicaFeed::notes()).

@@ -10,11 +10,16 @@
 namespace torc {
 
 /// A hash all of whose fields expire goes with the last of them, unless its key's own time comes first.
-inline KeyChange::What expired_as(ValueType type, std::string_view record_bytes, int64_t expire_at_ms) {
-    if (type != ValueType::hash || record_bytes.empty()) return KeyChange::What::expired;
-    const auto end = hash_end(record_bytes);
-    return end && end->last_field_ms == expire_at_ms ? KeyChange::What::last_field_expired
-                                                     : KeyChange::What::expired;
+/// The change then names the fields, unless they are in pages, which may be on disk.
+inline KeyChange expired_as(DbId db, std::string_view key, ValueType type, std::string_view record_bytes,
+                            int64_t expire_at_ms) {
+    KeyChange change{KeyChange::What::expired, db, std::string(key)};
+    const auto end = type == ValueType::hash && !record_bytes.empty() ? hash_end(record_bytes) : std::nullopt;
+    if (!end || end->last_field_ms != expire_at_ms) return change;
+    change.what = KeyChange::What::last_field_expired;
+    if (!names_pages(record_bytes))
+        HashValue(record_bytes).walk([&](const HashField& field) { change.fields.emplace_back(field.name); });
+    return change;
 }
 
 }  // namespace torc

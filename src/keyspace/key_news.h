@@ -20,8 +20,9 @@ struct KeyNews {
         kEvents = 1,
         kMisses = 2,
         kChanges = 4,
-        kPast = 8,      // PastValues is told before a key changes
-        kFollowed = 16  // servers follow this one
+        kPast = 8,       // PastValues is told before a key changes
+        kFollowed = 16,  // servers follow this one
+        kFields = 32     // events name the fields of hashes
     };
     static inline const std::atomic<unsigned> kNoWishes{0};
 
@@ -30,10 +31,12 @@ struct KeyNews {
     size_t settled = 0;  // so many of `changes` have their events, and can't be taken back
     std::vector<KeyEvent> events;
     std::vector<std::string> dropped_fields;             // of the running command's hash, for followers
+    std::vector<std::string> changed_fields;             // of that hash, until attach_fields()
     std::vector<std::vector<std::string>> for_replicas;  // commands that the running one has noted
 
     bool any_wish() const { return wishes->load(std::memory_order_relaxed) != 0; }
     bool is_followed() const { return (wishes->load(std::memory_order_relaxed) & kFollowed) != 0; }
+    bool names_fields() const { return (wishes->load(std::memory_order_relaxed) & kFields) != 0; }
     bool wishes_past() const { return (wishes->load(std::memory_order_relaxed) & kPast) != 0; }
     void note(KeyChange::What what, DbId db, std::string_view key) {
         if (__builtin_expect(any_wish(), 0)) changes.push_back({what, db, std::string(key)});
@@ -42,8 +45,20 @@ struct KeyNews {
         if (__builtin_expect((wishes->load(std::memory_order_relaxed) & kMisses) != 0, 0))
             changes.push_back({KeyChange::What::missed, db, std::string(key)});
     }
+    /// Must directly follow the event `hexpired`.
     void note_dropped_field(std::string_view name) {
         if (is_followed()) dropped_fields.emplace_back(name);
+        if (names_fields() && changes.size() > settled) changes.back().fields.emplace_back(name);
+    }
+    void note_changed_field(std::string_view name) {
+        if (__builtin_expect(names_fields(), 0)) changed_fields.emplace_back(name);
+    }
+    /// Call this when a command has run. The fields belong to its last change, unless it has failed.
+    void attach_fields() {
+        if (changed_fields.empty()) return;
+        if (changes.size() > settled && changes.back().fields.empty())
+            changes.back().fields.swap(changed_fields);
+        changed_fields.clear();
     }
     /// The command runs anew, or has failed in the middle. What expired on the way stays so.
     void take_back() {
@@ -55,11 +70,13 @@ struct KeyNews {
                                      }),
                       changes.end());
         for_replicas.clear();
+        changed_fields.clear();
     }
     void clear() {
         changes.clear();
         events.clear();
         dropped_fields.clear();
+        changed_fields.clear();
         for_replicas.clear();
         settled = 0;
     }

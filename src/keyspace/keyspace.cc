@@ -74,13 +74,12 @@ Record* StoreKeyspace::live_record(const KeyRef& key) {
     Record* found = record(key);
     if (found == nullptr || !found->has_expiry() || found->expire_at_ms() > run_.expiry_now_ms()) return found;
     if (run_.keeps_expired) return nullptr;
-    const KeyChange::What what = expired_as(found->type(), found->value(), found->expire_at_ms());
+    note_expired(key.bytes, found->type(), found->value(), found->expire_at_ms());
     if (found->type() == ValueType::stream) note_ready(key.bytes);
     keep_past(key);
     run_.store.erase(run_.batch, physical_, key, found, Store::Removal::expired);
     if (run_.watches.any(key.shard())) run_.watches.touch_expired(key.shard(), watch_db(), key.bytes);
     KeyspaceCounters::add(run_.counters.expired);
-    note(what, key.bytes);
     cached_record_ = nullptr;
     return nullptr;
 }
@@ -154,7 +153,7 @@ void StoreKeyspace::put(std::string_view key, ValueType type, std::string_view b
     if (__builtin_expect(run_.news.any_wish(), 0)) {
         keep_past(at);
         const bool expired = old != nullptr && old->has_expiry() && old->expire_at_ms() <= run_.expiry_now_ms();
-        if (expired) note(expired_as(old->type(), old->value(), old->expire_at_ms()), key);
+        if (expired) note_expired(key, old->type(), old->value(), old->expire_at_ms());
         note(old == nullptr || expired ? KeyChange::What::added : KeyChange::What::changed, key);
     }
     const bool ends_stream = old != nullptr && old->type() == ValueType::stream;
@@ -236,6 +235,12 @@ bool StoreKeyspace::erase(std::string_view key) {
     changed(at);
     note(KeyChange::What::removed, key);
     return true;
+}
+
+void StoreKeyspace::note_expired(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) {
+    if (!run_.news.any_wish()) return;
+    const DatabaseKey named = shown(key);
+    run_.news.changes.push_back(expired_as(named.db, named.key, type, bytes, expire_at_ms));
 }
 
 void StoreKeyspace::add_event(std::string_view key, std::string_view event) {

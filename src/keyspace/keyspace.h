@@ -161,6 +161,7 @@ class StoreKeyspace : public Keyspace, public LargeValues {
         KeyspaceCounters::add(run_.counters.expired_fields);
         run_.news.note_dropped_field(name);
     }
+    void note_changed_field(std::string_view name) override { run_.news.note_changed_field(name); }
     void put_unannounced(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) override;
     bool is_followed() const override { return run_.news.is_followed(); }
     void note_for_replicas(std::span<const std::string_view> words) override;
@@ -233,6 +234,8 @@ class StoreKeyspace : public Keyspace, public LargeValues {
         const DatabaseKey noted = shown(key);
         run_.news.note(what, noted.db, noted.key);
     }
+    /// Call this before the expired value is removed.
+    void note_expired(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms);
     void note_ready(std::string_view key);
     /// Before the first change of any kind.
     void keep_past(const KeyRef& key) {

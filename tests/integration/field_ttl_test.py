@@ -119,6 +119,21 @@ class FieldTtl(unittest.TestCase):
 
         wait_for("hexpired is published", has_heard_of_both)
 
+    def test_events_name_the_fields(self):
+        cluster = Cluster(BINARY, self.root, PATIENT)
+        self.addCleanup(lambda: [node.kill() for node in cluster.nodes])
+        for node in (cluster.form(1).nodes[0], self.start()):
+            node.call("CONFIG", "SET", "notify-keyspace-events", "Sh")
+            with node.client(30) as listener:
+                listener.call("SUBSCRIBE", "__subkeyspace@0__:h")
+                for command, events in (("HSET h a 1 bb 2 c 3", [b"hset|1:a,2:bb,1:c"]),
+                                        ("HDEL h none c", [b"hdel|1:c"]),
+                                        ("HINCRBY h a 1", [b"hincrby|1:a"]),
+                                        ("HPEXPIRE h 5 FIELDS 2 a none", [b"hexpire|1:a", b"hexpired|1:a"]),
+                                        ("HPEXPIRE h 5 FIELDS 1 bb", [b"hexpire|2:bb", b"hexpired|2:bb"])):
+                    node.call(*command.split())
+                    self.assertEqual([listener.read()[2] for _ in events], events)
+
     def test_a_leaderless_cluster_removes_expired_fields(self):
         self.check_removal()
 

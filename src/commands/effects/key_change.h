@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/types.h"
 
@@ -24,7 +25,8 @@ struct KeyChange {
     What what;
     DbId db;  // as SELECT counts
     std::string key;
-    std::string_view event = {};  // only for `named`
+    std::string_view event = {};           // only for `named`
+    std::vector<std::string> fields = {};  // of a hash, if a listener wants their names
 };
 
 /// One keyspace event, as listeners get it.
@@ -33,6 +35,7 @@ struct KeyEvent {
     DbId db;
     std::string_view name;
     std::string key;
+    std::vector<std::string> fields = {};  // of a hash, for the subkey channels
 };
 
 }  // namespace torc

@@ -8,6 +8,7 @@ namespace torc {
 
 void KeyEvents::add(char kind, const KeyChange& change, std::string_view name) const {
     out_.push_back({kind, change.db, name, change.key});
+    if (kind == 'h') out_.back().fields = change.fields;
 }
 
 bool KeyEvents::emit_common(const KeyChange& change) const {

@@ -41,10 +41,11 @@ class KeyEvents {
     /// Emits the event of a change that is named alike for all commands, such as a miss or an expiry.
     /// Returns false, having emitted nothing, if the command has added, changed or removed the key.
     bool emit_common(const KeyChange& change) const;
+    /// Emits exactly one event. An event of the hash class names the fields of the change.
+    void add(char kind, const KeyChange& change, std::string_view name) const;
 
   private:
     void emit_one(const KeyChange& change, std::string_view name) const;
-    void add(char kind, const KeyChange& change, std::string_view name) const;
 
     const EventRule& rule_;
     Args args_;

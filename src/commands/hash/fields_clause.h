@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <string_view>
-#include <vector>
 
 #include "commands/call.h"
 #include "commands/effects/key_events.h"
@@ -31,35 +30,5 @@ inline bool has_option(Args args, size_t step, const auto& test) {
     return std::ranges::any_of(args.first(fields.first).subspan(2), test) ||
            std::ranges::any_of(args.subspan(fields.end), test);
 }
-
-/// A call with the options behind its fields moved in front of them. Other surplus words stay, so that the
-/// command reports a wrong count.
-class OptionsFirst {
-  public:
-    OptionsFirst(const Call& call, size_t step) : call_(call) {
-        const FieldPlaces fields = find_fields(call.args, step);
-        if (fields.end == call.args.size() || !is_option(call.args[fields.end])) return;
-        words_.assign(call.args.begin(), call.args.end());
-        std::rotate(words_.data() + fields.first - 2, words_.data() + fields.end,
-                    words_.data() + words_.size());
-    }
-
-    /// Its arguments are valid as long as this object.
-    Call call() const {
-        Call ordered = call_;
-        if (!words_.empty()) ordered.args = words_;
-        return ordered;
-    }
-
-  private:
-    static bool is_option(std::string_view word) {
-        constexpr std::string_view kFlags[] = {"nx", "xx", "gt", "lt", "fnx", "fxx", "keepttl", "persist"};
-        return is_expiry_option(word) ||
-               std::ranges::any_of(kFlags, [&](std::string_view flag) { return word_is(word, flag); });
-    }
-
-    const Call& call_;
-    std::vector<std::string_view> words_;
-};
 
 }  // namespace torc

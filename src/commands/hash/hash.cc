@@ -25,7 +25,7 @@ bool put_pairs(Call& call, int64_t& added) {
     auto found = find_hash_to_change(call, call.args[1]);
     if (!found) return false;
     for (size_t i = 2; i < call.args.size(); i += 2)
-        added += put_field(call, found->fields, call.args[i], call.args[i + 1]);
+        added += set_field(call, found->fields, call.args[i], call.args[i + 1]);
     return store_hash(call, call.args[1], *found);
 }
 
@@ -43,7 +43,7 @@ void hsetnx(Call& call) {
     auto found = find_hash_to_change(call, call.args[1]);
     if (!found) return;
     if (found->fields.find(call.args[2])) return call.reply.integer(0);
-    put_field(call, found->fields, call.args[2], call.args[3]);
+    set_field(call, found->fields, call.args[2], call.args[3]);
     if (store_hash(call, call.args[1], *found)) call.reply.integer(1);
 }
 
@@ -109,7 +109,11 @@ void hdel(Call& call) {
     auto found = find_hash_to_change(call, call.args[1]);
     if (!found) return;
     int64_t removed = 0;
-    for (const std::string_view name : call.args.subspan(2)) removed += found->fields.erase(name);
+    for (const std::string_view name : call.args.subspan(2)) {
+        if (!found->fields.erase(name)) continue;
+        call.keys.note_changed_field(name);
+        ++removed;
+    }
     if (removed == 0 || store_hash(call, call.args[1], *found)) call.reply.integer(removed);
 }
 
@@ -128,7 +132,7 @@ void hincrby(Call& call) {
     }
     if (__builtin_add_overflow(number, *amount, &number)) return call.reply.error(errors::kOverflow);
     char digits[kMaxIntegerChars];
-    put_field(call, found->fields, call.args[2], {digits, format_integer(digits, number)}, expire_at_ms);
+    set_field(call, found->fields, call.args[2], {digits, format_integer(digits, number)}, expire_at_ms);
     if (store_hash(call, call.args[1], found->fields, found->expire_at_ms, call.args[2]))
         call.reply.integer(number);
 }
@@ -150,7 +154,7 @@ void hincrbyfloat(Call& call) {
     if (!std::isfinite(sum)) return call.reply.error("ERR increment would produce NaN or Infinity");
     const std::string text = format_long_double(sum);
     if (!entry_fits(call, text.size())) return;
-    put_field(call, found->fields, call.args[2], text, expire_at_ms);
+    set_field(call, found->fields, call.args[2], text, expire_at_ms);
     if (store_hash(call, call.args[1], found->fields, found->expire_at_ms, call.args[2]))
         call.reply.bulk(text);
 }

@@ -34,6 +34,13 @@ bool prefetch_field(const Lookahead& ahead);
 bool put_field(Call& call, HashValue& hash, std::string_view name, std::string_view value,
                int64_t expire_at_ms = kNoExpiry);
 
+/// As put_field(), and the command's event names the field.
+inline bool set_field(Call& call, HashValue& hash, std::string_view name, std::string_view value,
+                      int64_t expire_at_ms = kNoExpiry) {
+    call.keys.note_changed_field(name);
+    return put_field(call, hash, name, value, expire_at_ms);
+}
+
 /// Makes the changed hash the key's value; without fields the key goes. False, with the error replied and
 /// nothing changed, when it has grown too large. `incremented`: see Keyspace::put_incremented.
 bool store_hash(Call& call, std::string_view key, HashValue& hash, int64_t expire_at_ms,

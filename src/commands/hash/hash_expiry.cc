@@ -22,8 +22,6 @@ constexpr int64_t kLatestExpiryMs = (1LL << 46) - 1;  // as in Redis: some 2,200
 
 constexpr int64_t kNoField = -2, kNoTtl = -1, kConditionNotMet = 0, kDone = 1, kDeleted = 2;
 
-constexpr std::string_view kNotPositive = "ERR Number of fields must be a positive integer";
-
 /// The absolute time that an argument of this unit means. Null, with the error replied.
 std::optional<int64_t> field_expiry_time(Call& call, std::string_view word, ExpiryUnit unit) {
     const auto number = integer_argument(call, word);
@@ -41,7 +39,7 @@ std::optional<int64_t> field_expiry_time(Call& call, std::string_view word, Expi
 }
 
 /// The names behind `FIELDS <count>`, which begins at args[at]. Null, with the error replied.
-std::optional<Args> field_names(Call& call, size_t at, std::string_view bad_count = kNotPositive) {
+std::optional<Args> field_names(Call& call, size_t at) {
     const auto refuse = [&](std::string_view error) {
         call.reply.error(error);
         return std::nullopt;
@@ -49,11 +47,33 @@ std::optional<Args> field_names(Call& call, size_t at, std::string_view bad_coun
     if (at >= call.args.size() || !word_is(call.args[at], "fields"))
         return refuse("ERR Mandatory argument FIELDS is missing or not at the right position");
     const auto count = at + 1 < call.args.size() ? parse_integer(call.args[at + 1]) : std::nullopt;
-    if (!count || *count < 1) return refuse(bad_count);
+    if (!count || *count < 1) return refuse("ERR Number of fields must be a positive integer");
     const Args names = call.args.subspan(at + 2);
     if (static_cast<uint64_t>(*count) != names.size())
         return refuse("ERR The `numfields` parameter must match the number of arguments");
     return names;
+}
+
+/// Replies with the error, and returns false.
+bool refuse_with(Call& call, std::string_view error) {
+    call.reply.error(error);
+    return false;
+}
+
+/// Takes `FIELDS count ...` at args[at], where options may follow, and moves `at` to its last word. Each
+/// field has `step` words. Returns false if it has replied with an error.
+bool take_fields(Call& call, size_t& at, size_t step, std::string_view bad_count, Args& fields) {
+    if (!fields.empty()) return refuse_with(call, "ERR FIELDS keyword specified multiple times");
+    if (++at == call.args.size())
+        return refuse_with(call,
+                           fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
+    const int64_t count = parse_integer(call.args[at]).value_or(0);
+    if (count < 1 || count > std::numeric_limits<int>::max()) return refuse_with(call, bad_count);
+    const size_t words = static_cast<size_t>(count) * step;
+    if (words >= call.args.size() - at) return refuse_with(call, "ERR wrong number of arguments");
+    fields = call.args.subspan(at + 1, words);
+    at += words;
+    return true;
 }
 
 enum class Condition : uint8_t { none, only_without, only_with, only_later, only_earlier };
@@ -101,22 +121,43 @@ void change_fields(Call& call, FoundHash& found, Args names, const Change& chang
     const size_t mark = call.reply.position();
     bool changed = false;
     call.reply.array(names.size());
-    for (const std::string_view name : names) changed |= change(name, found.fields.find(name));
+    for (const std::string_view name : names) {
+        if (!change(name, found.fields.find(name))) continue;
+        call.keys.note_changed_field(name);
+        changed = true;
+    }
     if (changed) store_hash_after_reply(call, call.args[1], found, mark);
 }
 
-void expire_fields(Call& as_sent, ExpiryUnit unit) {
-    const OptionsFirst ordered(as_sent, 1);
-    Call call = ordered.call();
+/// Reads the arguments after the time of HEXPIRE. Returns false if it has replied with an error.
+bool read_expire_options(Call& call, Condition& condition, Args& names) {
+    bool conflicts = false;
+    for (size_t at = 3; at < call.args.size(); ++at) {
+        if (const Condition named = condition_of(call.args[at]); named != Condition::none) {
+            conflicts |= condition != Condition::none && condition != named;
+            condition = named;
+            continue;
+        }
+        if (!word_is(call.args[at], "fields"))
+            return refuse_with(call, fmt::format("ERR unknown argument: {}", call.args[at]));
+        if (names.empty() && at + 2 >= call.args.size())
+            return refuse_with(call, "ERR FIELDS requires at least numfields and one field argument");
+        if (!take_fields(call, at, 1, "ERR Parameter `numFields` should be greater than 0", names))
+            return false;
+    }
+    if (names.empty()) return refuse_with(call, "ERR missing FIELDS argument");
+    return !conflicts || refuse_with(call, "ERR Multiple condition flags specified");
+}
+
+void expire_fields(Call& call, ExpiryUnit unit) {
     auto found = find_hash_to_change(call, call.args[1]);
     if (!found) return;
     const auto at_ms = field_expiry_time(call, call.args[2], unit);
     if (!at_ms) return;
-    const Condition condition = condition_of(call.args[3]);
-    const auto names = field_names(call, condition == Condition::none ? 3 : 4,
-                                   "ERR Parameter `numFields` should be greater than 0");
-    if (!names) return;
-    change_fields(call, *found, *names, [&](std::string_view name, const std::optional<HashField>& field) {
+    Condition condition = Condition::none;
+    Args names;
+    if (!read_expire_options(call, condition, names)) return;
+    change_fields(call, *found, names, [&](std::string_view name, const std::optional<HashField>& field) {
         if (!field) {
             call.reply.integer(kNoField);
             return false;
@@ -187,30 +228,74 @@ void hpersist(Call& call) {
     });
 }
 
-void hgetex(Call& as_sent) {
-    const OptionsFirst ordered(as_sent, 1);
-    Call call = ordered.call();
-    auto found = find_hash(call, call.args[1]);
-    if (!found) return;
-    const ExpiryUnit unit = expiry_unit(call.args[2]);
-    const bool persist = word_is(call.args[2], "persist");
-    std::optional<int64_t> at_ms;
-    if (unit != ExpiryUnit::none) {
-        at_ms = field_expiry_time(call, call.args[3], unit);
-        if (!at_ms) return;
+/// The arguments of HGETEX or HSETEX after the key, which may come in any order. The methods return false if
+/// they have replied with an error.
+struct FieldOptions {
+    bool sets = false;          // the command is HSETEX
+    bool only_new = false;      // FNX: none of the fields may be there
+    bool only_present = false;  // FXX: all of them must be
+    bool keep_ttl = false, persist = false;
+    std::optional<bool> key_exists = {};  // NX or XX, of Valkey: whether it must
+    std::optional<int64_t> at_ms = {};
+    Args fields = {};  // each with its value for HSETEX
+
+    bool read(Call& call) {
+        for (size_t at = 2; at < call.args.size(); ++at)
+            if (!take(call, at)) return false;
+        return !fields.empty() || refuse_with(call, "ERR missing FIELDS argument");
     }
-    const auto names = field_names(call, at_ms ? 4 : persist ? 3 : 2);
-    if (!names) return;
-    change_fields(call, *found, *names, [&](std::string_view name, const std::optional<HashField>& field) {
-        field ? call.reply.bulk(field->value) : call.reply.null();
-        if (field && persist && field->expire_at_ms != kNoExpiry)
-            found->fields.set_expiry(name, kNoExpiry);
-        else if (field && at_ms)
-            expire_field(call, found->fields, name, *at_ms);
-        else
-            return false;
+
+    bool take(Call& call, size_t& at) {
+        const std::string_view word = call.args[at];
+        if (word_is(word, "fields"))
+            return take_fields(call, at, sets ? 2 : 1, "ERR invalid number of fields", fields);
+        if (is_expiry_option(word) || word_is(word, sets ? "keepttl" : "persist"))
+            return take_expiry(call, at);
+        if (sets && (word_is(word, "fnx") || word_is(word, "fxx"))) {
+            if (only_new || only_present)
+                return refuse_with(call, "ERR Only one of FXX or FNX arguments can be specified");
+            (word_is(word, "fnx") ? only_new : only_present) = true;
+            return true;
+        }
+        const bool must_exist = word_is(word, "xx");
+        if (!sets || !(must_exist || word_is(word, "nx")))
+            return refuse_with(call, fmt::format("ERR unknown argument: {}", word));
+        if (key_exists == !must_exist) return refuse_with(call, errors::kSyntax);
+        key_exists = must_exist;
         return true;
-    });
+    }
+
+    bool take_expiry(Call& call, size_t& at) {
+        if (at_ms || keep_ttl || persist)
+            return refuse_with(
+                call, fmt::format("ERR Only one of EX, PX, EXAT, PXAT or {} arguments can be specified",
+                                  sets ? "KEEPTTL" : "PERSIST"));
+        const ExpiryUnit unit = expiry_unit(call.args[at]);
+        if (unit == ExpiryUnit::none) {
+            (sets ? keep_ttl : persist) = true;
+            return true;
+        }
+        if (++at == call.args.size()) return refuse_with(call, "ERR missing expire time");
+        at_ms = field_expiry_time(call, call.args[at], unit);
+        return at_ms.has_value();
+    }
+};
+
+void hgetex(Call& call) {
+    auto found = find_hash_to_change(call, call.args[1]);
+    FieldOptions options;
+    if (!found || !options.read(call)) return;
+    change_fields(call, *found, options.fields,
+                  [&](std::string_view name, const std::optional<HashField>& field) {
+                      field ? call.reply.bulk(field->value) : call.reply.null();
+                      if (field && options.persist && field->expire_at_ms != kNoExpiry)
+                          found->fields.set_expiry(name, kNoExpiry);
+                      else if (field && options.at_ms)
+                          expire_field(call, found->fields, name, *options.at_ms);
+                      else
+                          return false;
+                      return true;
+                  });
 }
 
 void hgetdel(Call& call) {
@@ -224,83 +309,28 @@ void hgetdel(Call& call) {
     });
 }
 
-/// What may stand between the key and the fields of HSETEX.
-struct SetexOptions {
-    bool only_new = false;      // FNX: none of the fields may be there
-    bool only_present = false;  // FXX: all of them must be
-    bool keep_ttl = false;
-    std::optional<bool> key_exists;  // NX or XX, of Valkey: whether it must
-    std::optional<int64_t> at_ms;
-    Args pairs;
-};
-
-/// Null when they make no sense: the error has been replied.
-std::optional<SetexOptions> setex_options(Call& call) {
-    SetexOptions options;
-    const auto refuse = [&](std::string_view error) {
-        call.reply.error(error);
-        return std::nullopt;
-    };
-    const auto wrong_number = [&] {
-        return refuse(fmt::format("ERR wrong number of arguments for '{}' command", call.spec.name));
-    };
-    for (size_t i = 2; i < call.args.size(); ++i) {
-        const std::string_view word = call.args[i];
-        const ExpiryUnit unit = expiry_unit(word);
-        const bool keep = word_is(word, "keepttl");
-        const bool only_new = word_is(word, "fnx");
-        if (word_is(word, "fields")) {
-            if (i + 3 >= call.args.size()) return wrong_number();
-            const auto count = parse_integer(call.args[i + 1]);
-            if (!count || *count < 1 || *count > std::numeric_limits<int>::max())
-                return refuse("ERR invalid number of fields");
-            options.pairs = call.args.subspan(i + 2);
-            if (options.pairs.size() != static_cast<uint64_t>(*count) * 2) return wrong_number();
-            return options;
-        }
-        if (unit != ExpiryUnit::none || keep) {
-            if (options.at_ms || options.keep_ttl)
-                return refuse("ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified");
-            options.keep_ttl = keep;
-            if (keep) continue;
-            if (i + 1 == call.args.size()) return refuse("ERR missing expire time");
-            options.at_ms = field_expiry_time(call, call.args[++i], unit);
-            if (!options.at_ms) return std::nullopt;
-        } else if (only_new || word_is(word, "fxx")) {
-            if (options.only_new || options.only_present)
-                return refuse("ERR Only one of FXX or FNX arguments can be specified");
-            (only_new ? options.only_new : options.only_present) = true;
-        } else if (const bool must_exist = word_is(word, "xx"); must_exist || word_is(word, "nx")) {
-            if (options.key_exists == !must_exist) return refuse(errors::kSyntax);
-            options.key_exists = must_exist;
-        } else {
-            return refuse(fmt::format("ERR unknown argument: {}", word));
-        }
-    }
-    return wrong_number();  // without FIELDS
-}
-
-void hsetex(Call& as_sent) {
-    const OptionsFirst ordered(as_sent, 2);
-    Call call = ordered.call();
-    const auto options = setex_options(call);
-    if (!options) return;
+void hsetex(Call& call) {
+    FieldOptions options{.sets = true};
+    if (!options.read(call)) return;
     auto found = find_hash_to_change(call, call.args[1]);
     if (!found) return;
     HashValue& hash = found->fields;
-    const Args pairs = options->pairs;
-    if (options->key_exists == hash.empty()) return call.reply.integer(0);
-    if (options->only_new || options->only_present)
+    const Args pairs = options.fields;
+    const bool is_new = hash.empty();
+    if (options.key_exists == is_new) return call.reply.integer(0);
+    if (options.only_new || options.only_present)
         for (size_t i = 0; i < pairs.size(); i += 2)
-            if (hash.find(pairs[i]).has_value() == options->only_new) return call.reply.integer(0);
+            if (hash.find(pairs[i]).has_value() == options.only_new) return call.reply.integer(0);
     for (size_t i = 0; i < pairs.size(); i += 2) {
-        int64_t at_ms = options->at_ms.value_or(kNoExpiry);
-        if (options->keep_ttl)
+        int64_t at_ms = options.at_ms.value_or(kNoExpiry);
+        if (options.keep_ttl)
             if (const auto field = hash.find(pairs[i])) at_ms = field->expire_at_ms;
-        put_field(call, hash, pairs[i], pairs[i + 1], at_ms);
+        set_field(call, hash, pairs[i], pairs[i + 1], at_ms);
         // A time that has come deletes the field.
         if (at_ms != kNoExpiry && at_ms <= call.expiry_now_ms) hash.erase(pairs[i]);
     }
+    // A hash that is created and emptied at once leaves no change to name events after.
+    if (is_new && hash.empty()) call.keys.add_event(call.args[1], "hset");
     if (store_hash(call, call.args[1], *found)) call.reply.integer(1);
 }
 
@@ -334,8 +364,14 @@ void hgetex_events(const KeyEvents& events) {
 }
 
 void hsetex_events(const KeyEvents& events) {
-    events.emit_each("hset");
-    if (has_option(events.args(), 2, is_expiry_option)) events.emit_for_last('h', expiry_event(events, 2));
+    for (const KeyChange& change : events.changes()) {
+        const bool is_transient = change.event == "hset";
+        if (!is_transient && events.emit_common(change)) continue;
+        if (is_transient || change.what == KeyChange::What::added) events.add('n', change, "new");
+        events.add('h', change, "hset");
+        if (has_option(events.args(), 2, is_expiry_option)) events.add('h', change, expiry_event(events, 2));
+        if (is_transient || change.what == KeyChange::What::removed) events.add('g', change, "del");
+    }
 }
 
 void replicate_fields(ReplicaFeed& feed) {

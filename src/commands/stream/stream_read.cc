@@ -250,7 +250,7 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
         }
         call.reply.end_deferred_array(mark, count);
     }
-    reader.finish(any);
+    reader.finish(request.no_ack ? !idle.empty() : any);
     // A cluster calls one waiting reader of a group at a time, so each passes on what it leaves.
     const bool passes_on = call.node.cluster() != nullptr && count == most &&
                            (!cursor.at_end() || group.find_consumer(StreamGroup::kKeeperOfLate));

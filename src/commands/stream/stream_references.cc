@@ -2,6 +2,7 @@
 #include "commands/stream/stream_references.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
@@ -46,26 +47,51 @@ namespace stream_references_cc {
 
 struct Removal {
     References references = References::keep;
+    Args words;  // the ids as they were written
     std::vector<StreamId> ids;
 };
 
-/// [KEEPREF | DELREF | ACKED] IDS count id [id ...], from `i` on. Null, with the error replied.
-std::optional<Removal> removal_arguments(Call& call, size_t i) {
-    Removal removal;
-    const auto refuse = [&](std::string_view why) {
-        call.reply.error(why);
-        return std::nullopt;
-    };
-    if (const auto references = references_option(call.args[i])) {
-        removal.references = *references;
-        ++i;
+/// Reads [KEEPREF | DELREF | ACKED] and IDS count id [id ...], in any order. Returns the error, or an empty
+/// string.
+std::string_view parse_removal(Args options, Removal& removal) {
+    bool names_references = false;
+    for (size_t at = 0; at < options.size(); ++at) {
+        const auto references = references_option(options[at]);
+        if (references && !std::exchange(names_references, true)) {
+            removal.references = *references;
+            continue;
+        }
+        if (at + 1 == options.size() || !word_is(options[at], "ids")) return errors::kSyntax;
+        const int64_t count = parse_integer(options[++at]).value_or(0);
+        if (count <= 0) return "ERR Number of IDs must be a positive integer";
+        if (static_cast<size_t>(count) >= options.size() - at)
+            return "ERR The `numids` parameter must match the number of arguments";
+        removal.words = options.subspan(at + 1, static_cast<size_t>(count));
+        at += removal.words.size();
     }
-    if (i + 1 >= call.args.size() || !word_is(call.args[i], "ids")) return refuse(errors::kSyntax);
-    const auto count = parse_integer(call.args[++i]);
-    if (!count || *count <= 0) return refuse("ERR Number of IDs must be a positive integer");
-    if (static_cast<size_t>(*count) != call.args.size() - i - 1)
-        return refuse("ERR The `numids` parameter must match the number of arguments");
-    for (const std::string_view word : call.args.subspan(i + 1)) {
+    return removal.words.empty() ? errors::kSyntax : std::string_view();
+}
+
+constexpr int64_t kNotThere = -1, kRemoved = 1, kKept = 2;
+
+void reply_outcomes(Call& call, const std::vector<int64_t>& outcomes) {
+    call.reply.array(outcomes.size());
+    for (const int64_t outcome : outcomes) call.reply.integer(outcome);
+}
+
+/// Reads the arguments from `first` on. Returns nothing if it has replied: with an error, or because the
+/// stream or the group doesn't exist.
+std::optional<Removal> removal_arguments(Call& call, size_t first, bool exists) {
+    Removal removal;
+    if (const std::string_view error = parse_removal(call.args.subspan(first), removal); !error.empty()) {
+        call.reply.error(error);
+        return std::nullopt;
+    }
+    if (!exists) {
+        reply_outcomes(call, std::vector<int64_t>(removal.words.size(), kNotThere));
+        return std::nullopt;
+    }
+    for (const std::string_view word : removal.words) {
         const auto id = stream_id_argument(call, word);
         if (!id) return std::nullopt;
         removal.ids.push_back(*id);
@@ -73,64 +99,61 @@ std::optional<Removal> removal_arguments(Call& call, size_t i) {
     return removal;
 }
 
-constexpr int64_t kNotThere = -1, kRemoved = 1, kKept = 2;
-
-/// The entry is in the stream.
+/// The groups may refer to an entry that the stream no longer has.
 int64_t remove(StreamValue& stream, GroupReferences& groups, const StreamNotes& notes, References references,
                StreamId id) {
     if (references == References::respect && groups.want(id)) return kKept;
     if (references == References::remove) groups.forget(id);
-    if (stream.erase(id)) notes.deleted(id);
+    if (!stream.erase(id)) return kNotThere;
+    notes.deleted(id);
     return kRemoved;
 }
 
-/// Replies with the outcomes, and raises one event if any entry was removed.
-void report(Call& call, const std::vector<int64_t>& outcomes) {
-    if (std::ranges::find(outcomes, kRemoved) != outcomes.end()) call.keys.add_event(call.args[1], "xdel");
-    call.reply.array(outcomes.size());
-    for (const int64_t outcome : outcomes) call.reply.integer(outcome);
-}
-
 void xdelex(Call& call) {
-    const auto removal = removal_arguments(call, 2);
-    if (!removal) return;
     auto found = find_stream_to_change(call, call.args[1]);
     if (!found) return;
+    const auto removal = removal_arguments(call, 2, found->exists);
+    if (!removal) return;
     const StreamNotes notes(call, call.args[1]);
     GroupReferences groups(found->stream.groups(), notes);
     std::vector<int64_t> outcomes;
     for (const StreamId id : removal->ids)
-        outcomes.push_back(found->stream.contains(id)
-                               ? remove(found->stream, groups, notes, removal->references, id)
-                               : kNotThere);
-    if (std::ranges::find(outcomes, kRemoved) != outcomes.end()) {
+        outcomes.push_back(remove(found->stream, groups, notes, removal->references, id));
+    const bool has_removed = std::ranges::find(outcomes, kRemoved) != outcomes.end();
+    if (has_removed || groups.has_changes()) {
         groups.put_back();
         store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);
     }
-    report(call, outcomes);
+    if (has_removed) call.keys.add_event(call.args[1], "xdel");
+    reply_outcomes(call, outcomes);
 }
 
 void xackdel(Call& call) {
-    const auto removal = removal_arguments(call, 3);
-    if (!removal) return;
-    auto found = find_stream_to_change(call, call.args[1]);
+    auto found = find_stream(call, call.args[1]);
     if (!found) return;
-    std::vector<int64_t> outcomes(removal->ids.size(), kNotThere);
     auto group = found->stream.groups().find(call.args[2]);
+    const auto removal = removal_arguments(call, 3, group.has_value());
+    if (!removal || !group) return;
+    std::vector<int64_t> outcomes(removal->ids.size(), kNotThere);
     std::vector<size_t> acknowledged;
-    for (size_t i = 0; group && i < outcomes.size(); ++i)
+    for (size_t i = 0; i < outcomes.size(); ++i)
         if (group->acknowledge(removal->ids[i])) acknowledged.push_back(i);
-    if (!acknowledged.empty()) {
-        found->stream.groups().put(*group);
-        const StreamNotes notes(call, call.args[1]);
-        for (const size_t i : acknowledged) notes.acknowledged(call.args[2], removal->ids[i]);
-        GroupReferences groups(found->stream.groups(), notes);
-        for (const size_t i : acknowledged)
-            outcomes[i] = remove(found->stream, groups, notes, removal->references, removal->ids[i]);
-        groups.put_back();
-        store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);
+    if (acknowledged.empty()) return reply_outcomes(call, outcomes);
+
+    found->stream.groups().put(*group);
+    const StreamNotes notes(call, call.args[1]);
+    GroupReferences groups(found->stream.groups(), notes);
+    bool has_removed = false;
+    for (const size_t i : acknowledged) {
+        notes.acknowledged(call.args[2], removal->ids[i]);
+        const int64_t outcome = remove(found->stream, groups, notes, removal->references, removal->ids[i]);
+        has_removed |= outcome == kRemoved;
+        outcomes[i] = outcome == kKept ? kKept : kRemoved;
     }
-    report(call, outcomes);
+    groups.put_back();
+    store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);
+    if (has_removed) call.keys.add_event(call.args[1], "xdel");
+    reply_outcomes(call, outcomes);
 }
 
 constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};

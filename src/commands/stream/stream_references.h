@@ -31,6 +31,7 @@ class GroupReferences {
     bool want(StreamId id);
     /// No group has the id pending any more.
     void forget(StreamId id);
+    bool has_changes() const { return !changed_.empty(); }
     /// Must follow forget(). Writes only the groups that have changed.
     void put_back();
 

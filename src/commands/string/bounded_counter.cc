@@ -24,6 +24,7 @@ using Word = std::optional<std::string_view>;
 struct Options {
     Word amount, lowest, highest;
     bool is_float = false, saturates = false, persists = false, keeps_expiry = false;
+    bool is_malformed = false;  // reading stopped at an unknown or repeated option
     ExpiryOption expiry;
 
     /// Takes args[at], and moves `at` to its value. Returns false for an unknown or repeated option.
@@ -35,7 +36,7 @@ struct Options {
             return true;
         };
         if (word_is(word, "byint") || word_is(word, "byfloat")) {
-            is_float = word_is(word, "byfloat");
+            if (!amount) is_float = word_is(word, "byfloat");
             return take_value(amount);
         }
         if (word_is(word, "lbound")) return take_value(lowest);
@@ -104,7 +105,7 @@ class Increment {
         const std::string text = Kind::text(after);
         if (!entry_fits(call_, text.size(), value->bytes.size())) return;
         store(static_cast<Number>(applied), text, value->expire_at_ms, *at_ms);
-        reply(after, static_cast<Number>(applied));
+        reply(after, static_cast<Number>(static_cast<Sum>(after) - before));  // after rounding
     }
 
   private:
@@ -121,6 +122,7 @@ class Increment {
     bool read_arguments() {
         if (!read(options_.amount, "Increment", amount_)) return false;
         if (!is_in_range(amount_)) return refuse("ERR BYFLOAT increment cannot be Infinity");
+        if (options_.is_malformed) return refuse(errors::kSyntax);
         if (!read(options_.lowest, "LBOUND", lowest_) || !read(options_.highest, "UBOUND", highest_))
             return false;
         if (lowest_ > highest_) return refuse("ERR LBOUND can't be greater than UBOUND");
@@ -159,8 +161,8 @@ class Increment {
 // INCREX key [BYINT n | BYFLOAT x] [SATURATE] [LBOUND n] [UBOUND n] [EX s | ... | PERSIST] [ENX]
 void increx(Call& call) {
     Options options;
-    for (size_t at = 2; at < call.args.size(); ++at)
-        if (!options.take(call.args, at)) return call.reply.error(errors::kSyntax);
+    for (size_t at = 2; at < call.args.size() && !options.is_malformed; ++at)
+        options.is_malformed = !options.take(call.args, at);
     options.is_float ? Increment<Floats>(call, options).run() : Increment<Integers>(call, options).run();
 }
 

@@ -26,7 +26,9 @@ void delex(Call& call) {
     const std::string_view key = call.args[1];
     if (call.args.size() != 2 && call.args.size() != 4)
         return call.reply.error("ERR wrong number of arguments for 'delex' command");
-    const auto value = look_without_bytes(call.keys, key, Keyspace::kUsed);
+    unsigned traces = Keyspace::kUsed;
+    if (call.args.size() == 4) traces |= Keyspace::kCounted;
+    const auto value = look_without_bytes(call.keys, key, traces);
     if (!value) return call.reply.integer(0);
     if (call.args.size() == 4) {
         if (value->type != ValueType::string)
@@ -61,14 +63,13 @@ std::optional<ManyOptions> many_options(Call& call, size_t from) {
     ManyOptions options;
     for (size_t i = from; i < call.args.size(); ++i) {
         const std::string_view word = call.args[i];
-        const bool has_expiry = options.keep_ttl || options.expiry.is_given();
         if (word_is(word, "nx") && !options.if_present) {
             options.if_absent = true;
         } else if (word_is(word, "xx") && !options.if_absent) {
             options.if_present = true;
-        } else if (word_is(word, "keepttl") && !has_expiry) {
+        } else if (word_is(word, "keepttl") && !options.expiry.is_given()) {
             options.keep_ttl = true;
-        } else if (has_expiry || !options.expiry.take(call.args, i)) {
+        } else if (options.keep_ttl || !options.expiry.take(call.args, i)) {
             call.reply.error(errors::kSyntax);
             return std::nullopt;
         }
@@ -101,7 +102,13 @@ void msetex(Call& call) {
 void msetex_events(const KeyEvents& events) {
     const Args args = events.args();
     const size_t options = 2 + 2 * static_cast<size_t>(parse_integer(args[1]).value_or(0));
-    emit_set(events, args.subspan(std::min(options, args.size())));
+    const bool expires = std::ranges::any_of(args.subspan(std::min(options, args.size())), is_expiry_option);
+    for (const KeyChange& change : events.changes()) {
+        if (events.emit_common(change)) continue;
+        if (change.what == KeyChange::What::added) events.add('n', change, "new");
+        if (expires) events.add('g', change, "expire");
+        events.add('$', change, "set");
+    }
 }
 
 constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};

@@ -38,7 +38,7 @@ std::optional<SetOptions> parse_options(Call& call, size_t from, OptionsOf comma
         const std::string_view word = call.args[i];
         const bool has_expiry = options.expiry.is_given();
         const bool has_condition = options.condition.is_given();
-        const bool has_other_condition = options.if_absent || options.if_present || has_condition;
+        const bool has_other_condition = options.if_absent || options.if_present;
         if (set && word_is(word, "nx") && !options.if_present && !has_condition) {
             options.if_absent = true;
         } else if (set && word_is(word, "xx") && !options.if_absent && !has_condition) {

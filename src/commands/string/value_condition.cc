@@ -24,6 +24,7 @@ bool ValueCondition::take(std::string_view word, std::string_view operand) {
                                                             {"ifdne", Kind::other_digest}};
     for (const auto& [name, kind] : kWords) {
         if (!word_is(word, name)) continue;
+        if (is_given() && kind_ != kind) return false;
         kind_ = kind;
         operand_ = operand;
         return true;

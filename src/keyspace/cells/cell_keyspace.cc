@@ -409,10 +409,12 @@ bool CellKeyspace::expire(std::string_view key) {
     const auto view = CellView::parse(bytes);
     if (!view->exists() || !hidden(*view)) return false;
     if (view->type() == ValueType::stream) note_ready(key);
+    std::string scratch;
+    const bool names_fields = view->type() == ValueType::hash && run_.news.any_wish();
+    note_expired(key, view->type(), names_fields ? view->value(scratch) : "", view->expire_at_ms());
     write_delete(out_, bytes, stamp(bytes), true);
     replace(at, out_);
     KeyspaceCounters::add(run_.counters.expired);
-    note(KeyChange::What::expired, key);
     const DatabaseKey watched = shown(key);
     if (run_.watches.any(at.shard())) run_.watches.touch_expired(at.shard(), watched.db, watched.key);
     return true;

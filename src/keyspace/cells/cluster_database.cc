@@ -58,6 +58,10 @@ void ClusterDatabase::note_dropped_field(std::string_view name) {
     cells_.note_dropped_field(name);
 }
 
+void ClusterDatabase::note_changed_field(std::string_view name) {
+    cells_.note_changed_field(name);
+}
+
 bool ClusterDatabase::is_followed() const {
     return cells_.is_followed();
 }

@@ -31,6 +31,7 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
     void set_expiry(std::string_view key, int64_t at_ms) override;
     void add_event(std::string_view key, std::string_view event) override;
     void note_dropped_field(std::string_view name) override;
+    void note_changed_field(std::string_view name) override;
     bool is_followed() const override;
     void note_for_replicas(std::span<const std::string_view> words) override;
 

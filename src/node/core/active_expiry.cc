@@ -18,8 +18,8 @@ void tell(NodeCore& node, DbId physical, const ExpiredKey& key) {
     if (node.watches.any(shard)) node.watches.touch_expired(shard, node.logical_db(physical), key.name);
     if (node.news_wishes.load(std::memory_order_relaxed) == 0) return;
     node.followers.publish_removal(node.logical_db(physical), key.name);
-    node.notifier.publish(expired_as(key.type, key.value, key.expire_at_ms), node.logical_db(physical),
-                          key.name);
+    node.notifier.publish(
+        expired_as(node.logical_db(physical), key.name, key.type, key.value, key.expire_at_ms));
 }
 
 /// Keys that the I/O thread has to look at, by logical database.

@@ -2,17 +2,41 @@
 
 #include <fmt/format.h>
 
+#include "commands/effects/key_events.h"
 #include "node/pubsub/channel_table.h"
 #include "node/pubsub/tracking_table.h"
 
 namespace torc {
 namespace {
 
-constexpr std::string_view kEventLetters = "KEg$lshzxetdmn";
-constexpr std::string_view kUsualEvents = "g$lshzxetd";  // `A`
+constexpr std::string_view kEventLetters = "KEg$lshzxetdmnSTIV";  // peers exchange these as bits
+constexpr std::string_view kUsualEvents = "g$lshzxetd";           // `A`
 
 uint64_t kind_bit(char letter) {
     return uint64_t{1} << kEventLetters.find(letter);
+}
+
+uint64_t subkey_channel_bits() {
+    return kind_bit('S') | kind_bit('T') | kind_bit('I') | kind_bit('V');
+}
+
+/// The channels of Redis 8.8 that name the fields of a hash.
+void send_subkey_events(uint64_t kinds, const KeyEvent& event, const Notifier::Send& send) {
+    const unsigned db = event.db;
+    std::string list;
+    for (const std::string& field : event.fields)
+        list += fmt::format("{}{}:{}", list.empty() ? "" : ",", field.size(), field);
+    if ((kinds & kind_bit('S')) != 0)
+        send(fmt::format("__subkeyspace@{}__:{}", db, event.key), fmt::format("{}|{}", event.name, list));
+    if ((kinds & kind_bit('T')) != 0)
+        send(fmt::format("__subkeyevent@{}__:{}", db, event.name),
+             fmt::format("{}:{}|{}", event.key.size(), event.key, list));
+    // A line break in the key would make the channel ambiguous.
+    if ((kinds & kind_bit('I')) != 0 && !event.key.contains('\n'))
+        for (const std::string& field : event.fields)
+            send(fmt::format("__subkeyspaceitem@{}__:{}\n{}", db, event.key, field), event.name);
+    if ((kinds & kind_bit('V')) != 0)
+        send(fmt::format("__subkeyspaceevent@{}__:{}|{}", db, event.name, event.key), list);
 }
 
 }  // namespace
@@ -25,8 +49,9 @@ void Notifier::choose(std::string_view letters) {
         else if (kEventLetters.contains(letter))
             kinds |= kind_bit(letter);
     }
-    const bool goes_somewhere = (kinds & (kind_bit('K') | kind_bit('E'))) != 0;
-    const bool names_events = (kinds & ~(kind_bit('K') | kind_bit('E'))) != 0;
+    const uint64_t channels = kind_bit('K') | kind_bit('E') | subkey_channel_bits();
+    const bool goes_somewhere = (kinds & channels) != 0;
+    const bool names_events = (kinds & ~channels) != 0;
     const std::lock_guard guard(mutex_);
     kinds_.store(goes_somewhere && names_events ? kinds : 0);
     update_wishes();
@@ -39,8 +64,9 @@ void Notifier::update_wishes() {
     unsigned wished = 0;
     if (all != 0) wished |= KeyNews::kEvents;
     if ((all & kind_bit('m')) != 0) wished |= KeyNews::kMisses;
+    if ((all & subkey_channel_bits()) != 0) wished |= KeyNews::kFields;
     wishes_.fetch_or(wished);
-    wishes_.fetch_and(wished | ~(KeyNews::kEvents | KeyNews::kMisses));
+    wishes_.fetch_and(wished | ~(KeyNews::kEvents | KeyNews::kMisses | KeyNews::kFields));
 }
 
 void Notifier::subscribe(NodeId peer, const Subscription& subscription) {
@@ -68,6 +94,7 @@ void Notifier::for_each_channel(uint64_t kinds, const KeyEvent& event, const Sen
     const unsigned db = event.db;
     if ((kinds & kind_bit('K')) != 0) send(fmt::format("__keyspace@{}__:{}", db, event.key), event.name);
     if ((kinds & kind_bit('E')) != 0) send(fmt::format("__keyevent@{}__:{}", db, event.name), event.key);
+    if (!event.fields.empty()) send_subkey_events(kinds, event, send);
 }
 
 void Notifier::publish(KeyNews& news, uint64_t by) {
@@ -80,20 +107,14 @@ void Notifier::publish(KeyNews& news, uint64_t by) {
 }
 
 void Notifier::publish(KeyChange::What what, DbId db, std::string_view key) {
-    if (wishes_.load(std::memory_order_relaxed) == 0) return;
+    if (wishes_.load(std::memory_order_relaxed) != 0) publish({what, db, std::string(key)});
+}
+
+void Notifier::publish(KeyChange change) {
+    constexpr EventRule kNoCommand{'g', kNoEvent};
     KeyNews news;
-    news.changes.push_back({what, db, std::string(key)});
-    const auto tell = [&](char kind, std::string_view name) {
-        news.events.push_back({kind, db, name, std::string(key)});
-    };
-    if (what == KeyChange::What::evicted) {
-        tell('e', "evicted");
-    } else if (what == KeyChange::What::expired) {
-        tell('x', "expired");
-    } else {
-        tell('h', "hexpired");
-        tell('g', "del");
-    }
+    news.changes.push_back(std::move(change));
+    KeyEvents(kNoCommand, {}, 0, news.changes, news.events).emit_each(kNoEvent);
     publish(news, 0);
 }
 

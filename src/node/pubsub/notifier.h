@@ -35,6 +35,7 @@ class Notifier {
     void publish(KeyNews& news, uint64_t by);
     /// A key that went by itself: expired or evicted.
     void publish(KeyChange::What what, DbId db, std::string_view key);
+    void publish(KeyChange change);
 
     // ---- for other nodes (node/peers/event_relay.h)
     /// The chosen letters as bits; 0 if they publish nothing.

@@ -107,14 +107,14 @@ TEST_F(HashExpiryCommands, MistakesChangeNothing) {
     refuses("HEXPIRE h x FIELDS 1 a", "value is not an integer or out of range");
     refuses("HEXPIRE h 70368744178 FIELDS 1 a", "invalid expire time in 'hexpire' command");
     refuses("HEXPIRE h 10 FIELDS 0 a", "Parameter `numFields` should be greater than 0");
-    refuses("HEXPIRE h 10 FIELDS 2 a", "The `numfields` parameter must match the number of arguments");
-    refuses("HEXPIRE h 10 BAD 1 a b", "Mandatory argument FIELDS is missing or not at the right position");
+    refuses("HEXPIRE h 10 FIELDS 2 a", "wrong number of arguments");
+    refuses("HEXPIRE h 10 BAD 1 a b", "unknown argument: BAD");
     refuses("HTTL h FIELDS x a", "Number of fields must be a positive integer");
-    refuses("HGETEX h EX 10 a b", "Mandatory argument FIELDS is missing or not at the right position");
+    refuses("HGETEX h EX 10 a b", "unknown argument: a");
     refuses("HSETEX h EX 10 PX 10 FIELDS 1 a 1",
             "Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified");
     refuses("HSETEX h FNX FXX FIELDS 1 a 1", "Only one of FXX or FNX arguments can be specified");
-    refuses("HSETEX h FIELDS 2 a 1 b", "wrong number of arguments for 'hsetex' command");
+    refuses("HSETEX h FIELDS 2 a 1 b", "wrong number of arguments");
     refuses("HSETEX h BAD FIELDS 1 a b", "unknown argument: BAD");
     EXPECT_EQ(run("HTTL s FIELDS 1 a"), kWrongTypeError);
     EXPECT_EQ(world.changes, changes);
