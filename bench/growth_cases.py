@@ -221,7 +221,7 @@ LEFT_OUT = {
                                spublish ssubscribe sunsubscribe""",
     "works on whole databases or slots": "clusterscan flushall flushdb swapdb",
     "replaces the value with its argument": "bf.loadchunk restore restore-asking torc.set",
-    "has no counterpart in Redis": "torc.get torc.siblings",
+    "has no counterpart in Redis": "torc.get torc.siblings torc.xstate",
     "needs a second server": "migrate torc.migrate|release torc.migrate|take",
     "needs an LFU policy": "object|freq",
 }

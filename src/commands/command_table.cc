@@ -13,6 +13,7 @@
 #include "commands/set/set_commands.h"
 #include "commands/stream/idempotent_add.h"
 #include "commands/stream/released_entries.h"
+#include "commands/stream/stream_state.h"
 #include "commands/string/bounded_counter.h"
 #include "commands/zset/zset_commands.h"
 #include "resp/number.h"
@@ -100,7 +101,7 @@ CommandTable::CommandTable() {
           bloom_add_commands(),    bloom_read_commands(), bloom_chunk_commands(),
           json_read_commands(),    json_write_commands(), json_edit_commands(),
           bounded_counter_commands(), stream_producer_commands(), stream_release_commands(),
-          stream_info_commands(),  stream_reference_commands(), replication_commands(),
+          stream_info_commands(),  stream_reference_commands(), replication_commands(), stream_state_commands(),
           compare_and_change_commands(), torc_on_commands(), torc_plan_commands(), history_commands(),
           hotkeys_commands(), torc_backup_commands(), migrate_commands()})
         for (const CommandSpec& spec : family) all_.push_back(&spec);

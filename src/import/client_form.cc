@@ -5,6 +5,7 @@
 
 #include "base/ascii.h"
 #include "rdb/json_payload.h"
+#include "rdb/value_extent.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -99,6 +100,17 @@ bool writes_lacking_type(std::string_view name) {
 
 }  // namespace
 
+std::string restored_lacking_type(const std::vector<std::string_view>& words) {
+    if (words.size() < 4 || words[3].empty()) return {};
+    if (!word_is(words[0], "restore") && !word_is(words[0], "restore-asking")) return {};
+    return lacking_type_name(static_cast<uint8_t>(words[3].front()), words[3].substr(1));
+}
+
+bool renames_or_copies(const std::vector<std::string_view>& words) {
+    if (words.size() < 3 || words.size() > 4 || words[1] == words[2]) return false;
+    return word_is(words[0], "rename") || word_is(words[0], "renamenx") || word_is(words[0], "copy");
+}
+
 unsigned major_version_of(std::string_view snapshot) {
     constexpr std::string_view kName = "redis-ver";  // the first fact; a byte of length follows
     const std::string_view head = snapshot.substr(0, kSnapshotHeadBytes);
@@ -113,6 +125,8 @@ LoggedCommand to_client_form(CommandWords& words, unsigned source_version) {
     const std::string_view name = words[0];
     if (words.size() > 1 && writes_lacking_type(name)) return LoggedCommand::lacking_type;
     if (word_is(name, "pfdebug")) return LoggedCommand::has_no_effect;  // it changes only the encoding
+    if (words.size() > 1 && word_is(name, "cluster") && word_is(words[1], "syncslots"))
+        return LoggedCommand::has_no_effect;  // it records the progress of a slot migration
     // Before Redis 8 an emptied document stayed, and later commands may fill it. If the version is unknown,
     // an empty document too many is better than losing those.
     if (source_version < 8 && words.size() == 3 && is_one_of(name, {"json.del", "json.forget"}))

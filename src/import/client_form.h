@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -22,5 +23,10 @@ inline constexpr size_t kSnapshotHeadBytes = 24;
 /// `words` must not be empty. Words that are added are string literals. `source_version` is the major version
 /// of the server that logged the command, or 0.
 [[nodiscard]] LoggedCommand to_client_form(std::vector<std::string_view>& words, unsigned source_version = 0);
+
+/// Names the type of a RESTORE's payload if Torc lacks it. Returns an empty string otherwise.
+std::string restored_lacking_type(const std::vector<std::string_view>& words);
+/// True if the command gives the value of words[1] to another key, words[2], of the same database.
+bool renames_or_copies(const std::vector<std::string_view>& words);
 
 }  // namespace torc

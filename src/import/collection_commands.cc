@@ -4,8 +4,11 @@
 
 #include <deque>
 #include <set>
+#include <span>
 #include <string>
 
+#include "rdb/stream_payload.h"
+#include "types/stream/stream_producers.h"
 #include "types/stream/stream_value.h"
 
 namespace torc {
@@ -13,6 +16,7 @@ namespace {
 
 /// No shorter payload unpacks to more than a cluster takes at once.
 constexpr size_t kLeastLargePayload = 128 << 10;
+constexpr size_t kMaxRestoredGroupBytes = 4 << 20;
 
 class CollectionSender {
   public:
@@ -43,9 +47,40 @@ class CollectionSender {
     }
 
     void send_stream(const StreamValue& stream) {
+        const std::vector<StreamGroup> groups = client_groups(stream.groups());
+        size_t bytes = 0;
+        for (const StreamGroup& group : groups) bytes += group.whole_size();
+        const bool restores_groups = bytes <= kMaxRestoredGroupBytes;
+        restore_without_entries(stream, restores_groups);
+        send_entries(stream, restores_groups ? std::span<const StreamGroup>() : groups);
+        // Redis 8 limits this count to the entries that have been added, so it comes last.
+        for (const StreamGroup& group : groups)
+            send({"XGROUP", "SETID", key_, group.name(), group.last_id.text(), "ENTRIESREAD",
+                  std::to_string(group.entries_read)});
+    }
+
+    Result<void> outcome;
+
+  private:
+    /// Only a payload can carry the record of producers and the consumers' times.
+    void restore_without_entries(const StreamValue& stream, bool with_groups) {
+        std::string saved;
+        for (StreamGroup& group : stream.groups().all()) {
+            group.last_id = {};
+            group.entries_read = StreamGroup::kUnknown;
+            if (with_groups || is_producer_record(group.name()))
+                group.save(saved, StreamGroup::Pending::in_record);
+        }
+        if (saved.empty()) return;
+        StreamValue empty;
+        empty.groups().replace(saved);
+        send({"RESTORE", key_, "0", dump_stream_with_extras(empty, false)});
+    }
+
+    /// Builds `groups` too, by commands.
+    void send_entries(const StreamValue& stream, std::span<const StreamGroup> groups) {
         // Only what is there can be claimed: a deleted entry that is still pending is there for a moment.
         std::set<StreamId> deleted;
-        const std::vector<StreamGroup> groups = stream.groups().all();
         for (const StreamGroup& group : groups)
             group.pending().walk({}, [&](const PendingEntry& entry) {
                 deleted.insert(entry.id);
@@ -71,13 +106,11 @@ class CollectionSender {
               "MAXDELETEDID", stream.highest_deleted_id().text()});
     }
 
-    Result<void> outcome;
-
-  private:
     void send_group(const StreamGroup& group) {
-        send({"XGROUP", "CREATE", key_, group.name(), group.last_id.text(), "MKSTREAM", "ENTRIESREAD",
-              std::to_string(group.entries_read)});
+        send({"XGROUP", "CREATE", key_, group.name(), "0", "MKSTREAM"});
         group.walk_consumers([&](const StreamConsumer& consumer) {
+            // The owner of released entries stays hidden if XCLAIM creates it.
+            if (consumer.name.empty() && consumer.seen_ms == 0) return;
             send({"XGROUP", "CREATECONSUMER", key_, group.name(), consumer.name});
         });
         group.pending().walk({}, [&](const PendingEntry& entry) {

@@ -1,5 +1,6 @@
 // A dumped collection as the commands that build it. A cluster takes a RESTORE of 32 MB at most, and is held
-// up by much smaller ones; these it takes at any size. Consumers of a stream count as seen just now.
+// up by much smaller ones; these it takes at any size. A stream's groups go in one RESTORE without entries.
+// Above 4 MB they are built by commands too, and their consumers count as seen just now.
 //
 // Thread rule: the pipe's, or the sink's.
 #pragma once
@@ -23,8 +24,8 @@ std::optional<RestoredValue> large_collection_in(std::string_view payload);
 /// As large_collection_in(), but only if the server, which is asked, is a cluster's.
 std::optional<RestoredValue> large_collection_for(CommandPipe& server, std::string_view payload);
 
-/// The first is a DEL; none has more than 1000 words, or 256 KB and one element. `value`: no string.
-/// `expire_at_ms`: kNoExpiry for never. Returns the sink's first error, after which nothing is sent.
+/// The first is a DEL; none but that RESTORE has more than 1000 words, or 256 KB and one element. `value`: no
+/// string. `expire_at_ms`: kNoExpiry for never. Returns the sink's first error, after which nothing is sent.
 Result<void> send_collection(const CommandSink& sink, std::string_view key, const RestoredValue& value,
                              int64_t expire_at_ms);
 

@@ -4,6 +4,8 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "rdb/dump_payload.h"
+#include "rdb/payload_codec.h"
 #include "resp/number.h"
 #include "resp/reply_tree.h"
 
@@ -12,7 +14,36 @@ namespace {
 
 constexpr int64_t kShiftMs = int64_t{1} << 52;
 constexpr int64_t kLatestShiftedMs = int64_t{1} << 43;  // the year 2248
+constexpr int64_t kFieldShiftMs = int64_t{3} << 44;     // a field's time must stay below 2^46
 constexpr size_t kKeysAtOnce = 500;
+
+int64_t shifted_field_time(int64_t at_ms) {
+    return at_ms <= 0 || at_ms > kLatestShiftedMs ? at_ms : at_ms + kFieldShiftMs;
+}
+
+bool is_shifted(int64_t at_ms, int64_t shift_ms) {
+    return at_ms > shift_ms && at_ms <= shift_ms + kLatestShiftedMs;
+}
+
+bool is_expiring_hash(uint8_t type) {
+    using enum PayloadType;
+    const auto is = [type](PayloadType one) { return static_cast<uint8_t>(one) == type; };
+    return is(hash_with_expiry) || is(hash_listpack_with_expiry) || is(hash_with_absolute_expiry) ||
+           is(hash_listpack_with_absolute_expiry);
+}
+
+/// Returns nothing unless the payload is an intact hash whose fields may expire.
+std::optional<RestoredValue> expiring_hash_in(std::string_view payload) {
+    if (payload.empty() || !is_expiring_hash(static_cast<uint8_t>(payload.front())) ||
+        !payload_is_intact(payload))
+        return std::nullopt;
+    auto hash = read_payload(payload);
+    return hash ? std::optional(*std::move(hash)) : std::nullopt;
+}
+
+bool is_restore(std::string_view command) {
+    return word_is(command, "restore") || word_is(command, "restore-asking");
+}
 
 /// Of the word that is a time since 1970; 0: there's none.
 size_t place_of_time(std::span<const std::string_view> words) {
@@ -22,7 +53,7 @@ size_t place_of_time(std::span<const std::string_view> words) {
         return at;
     };
     if (word_is(words[0], "pexpireat")) return 2;
-    if (word_is(words[0], "restore")) return option("absttl") < words.size() ? 2 : 0;
+    if (is_restore(words[0])) return option("absttl") < words.size() ? 2 : 0;
     return word_is(words[0], "set") && option("pxat") + 1 < words.size() ? option("pxat") + 1 : 0;
 }
 
@@ -36,27 +67,83 @@ std::set<std::string> with_databases_in(const std::string& info, std::set<std::s
     return all;
 }
 
-Result<void> shift_back(CommandPipe& server, std::span<const std::string_view> keys,
-                        const DeferredExpiry::Undo& undo) {
-    std::vector<std::vector<std::string_view>> questions;
-    for (const std::string_view key : keys) questions.push_back({"PEXPIRETIME", key});
-    if (undo)
-        for (const std::string_view key : keys) questions.push_back({"DUMP", key});
-    const auto replies = server.ask_together(questions);
-    if (!replies) return fail(replies.error());
+Result<void> shift_fields_back(CommandPipe& server, std::string_view key, const RestoredValue& hash) {
     Result<void> done;
-    for (size_t i = 0; done && i < keys.size(); ++i) {
-        const ReplyTree shifted = reply_tree((*replies)[i]);
-        if (shifted.number() <= kShiftMs || shifted.number() > kShiftMs + kLatestShiftedMs) continue;
-        if (undo)
-            done = undo({"RESTORE", keys[i], shifted.text, reply_tree((*replies)[keys.size() + i]).text,
-                         "REPLACE", "ABSTTL"});
-        if (done) done = server.send({"PEXPIREAT", keys[i], std::to_string(shifted.number() - kShiftMs)});
-    }
+    for (size_t i = 0; done && i < hash.fields_expire_at.size(); ++i)
+        if (const int64_t at_ms = hash.fields_expire_at[i]; is_shifted(at_ms, kFieldShiftMs))
+            done = server.send({"HPEXPIREAT", key, std::to_string(at_ms - kFieldShiftMs), "FIELDS", "1",
+                                hash.elements[2 * i]});
     return done;
 }
 
 }  // namespace
+
+Result<void> DeferredExpiry::shift_back(CommandPipe& server, std::span<const std::string_view> keys,
+                                        const Undo& undo) const {
+    const auto needs_value = [&](std::string_view key) { return undo || hashes_.contains(key); };
+    std::vector<std::vector<std::string_view>> questions;
+    for (const std::string_view key : keys) {
+        questions.push_back({"PEXPIRETIME", key});
+        if (needs_value(key)) questions.push_back({"DUMP", key});
+    }
+    const auto replies = server.ask_together(questions);
+    if (!replies) return fail(replies.error());
+    for (const std::string& reply : *replies)
+        if (reply.starts_with('-'))
+            return fail(ErrorKind::refused, "the expiry times can't be set: " + reply_tree(reply).text);
+    auto reply = replies->begin();
+    for (const std::string_view key : keys) {
+        const int64_t at_ms = std::max<int64_t>(reply_tree(*reply++).number(), 0);
+        const std::string payload = needs_value(key) ? reply_tree(*reply++).text : std::string();
+        const auto hash = expiring_hash_in(payload);
+        if (!hash && !is_shifted(at_ms, kShiftMs)) continue;
+        Result<void> done;
+        if (undo) done = undo({"RESTORE", key, std::to_string(at_ms), payload, "REPLACE", "ABSTTL"});
+        if (done && hash) done = shift_fields_back(server, key, *hash);
+        if (done && is_shifted(at_ms, kShiftMs))
+            done = server.send({"PEXPIREAT", key, std::to_string(at_ms - kShiftMs)});
+        if (!done) return done;
+    }
+    return {};
+}
+
+void DeferredExpiry::note_hash(std::string_view key) {
+    keys_.emplace(key);
+    hashes_.emplace(key);
+}
+
+void DeferredExpiry::note_value(std::string_view key, uint8_t type) {
+    if (is_expiring_hash(type)) note_hash(key);
+}
+
+std::string DeferredExpiry::with_deferred_fields(std::string payload) {
+    const auto hash = expiring_hash_in(payload);
+    if (!hash ||
+        std::ranges::all_of(hash->fields_expire_at, [](int64_t at_ms) { return at_ms == kNoExpiry; }))
+        return payload;
+    CollectionView view;
+    view.type = ValueType::hash;
+    view.elements.assign(hash->elements.begin(), hash->elements.end());
+    for (const int64_t at_ms : hash->fields_expire_at)
+        view.fields_expire_at.push_back(shifted_field_time(at_ms));
+    return dump_collection(view, false);
+}
+
+/// Servers log a field's time in HPEXPIREAT, after the PXAT of HSETEX, and in payloads.
+void DeferredExpiry::defer_fields(std::span<std::string_view> words) {
+    if (is_restore(words[0]) && words.size() > 3 && expiring_hash_in(words[3])) {
+        note_hash(words[1]);
+        words[3] = payload_ = with_deferred_fields(std::string(words[3]));
+    }
+    size_t place = word_is(words[0], "hpexpireat") ? 2 : 0;
+    if (word_is(words[0], "hsetex"))
+        for (size_t at = 2; at + 1 < words.size() && !word_is(words[at], "fields"); ++at)
+            if (word_is(words[at], "pxat")) place = at + 1;
+    if (const auto at_ms = place != 0 ? parse_integer(words[place]) : std::nullopt) {
+        note_hash(words[1]);
+        words[place] = word_ = std::to_string(shifted_field_time(*at_ms));
+    }
+}
 
 int64_t DeferredExpiry::defer(std::string_view key, int64_t at_ms) {
     if (at_ms <= 0 || at_ms > kLatestShiftedMs) return at_ms;
@@ -67,8 +154,11 @@ int64_t DeferredExpiry::defer(std::string_view key, int64_t at_ms) {
 void DeferredExpiry::defer(std::span<std::string_view> words) {
     if (words.size() < 3) return;
     if (word_is(words[0], "msetex")) return defer_msetex(words);
-    if (word_is(words[0], "rename") || word_is(words[0], "renamenx") || word_is(words[0], "copy"))
+    if (word_is(words[0], "rename") || word_is(words[0], "renamenx") || word_is(words[0], "copy")) {
         keys_.emplace(words[2]);
+        if (hashes_.contains(words[1])) note_hash(words[2]);
+    }
+    defer_fields(words);
     if (word_is(words[0], "move")) note_database(words[2]);
     for (size_t at = 3; word_is(words[0], "copy") && at + 1 < words.size(); ++at)
         if (word_is(words[at], "db")) note_database(words[at + 1]);

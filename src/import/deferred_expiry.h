@@ -1,6 +1,7 @@
 // Append-only files name times that are long over, and put them off again in later commands. A running server
 // would delete the key in between. So it's sent each key's time shifted far into the future, which goes along
-// with the key whatever the commands do to it, and is shifted back at the end.
+// with the key whatever the commands do to it, and is shifted back at the end. The times of hash fields
+// are treated alike.
 //
 // Takes memory for the name of each key that had an expiry. One thread.
 #pragma once
@@ -25,6 +26,10 @@ class DeferredExpiry {
     /// The same in a command as redis-server logs it. The changed word lives until the next call.
     void defer(std::span<std::string_view> words);
 
+    /// Call this for each key of a snapshot, with its RDB type.
+    void note_value(std::string_view key, uint8_t type);
+    /// Returns the payload to send for such a key.
+    static std::string with_deferred_fields(std::string payload);
     /// Keys may have gone to this database. A cluster node's INFO lists only those in which it stores some.
     void note_database(std::string_view db) { databases_.emplace(db); }
 
@@ -36,10 +41,15 @@ class DeferredExpiry {
 
   private:
     void defer_msetex(std::span<std::string_view> words);
+    void defer_fields(std::span<std::string_view> words);
+    void note_hash(std::string_view key);
+    Result<void> shift_back(CommandPipe& server, std::span<const std::string_view> keys,
+                            const Undo& undo) const;
 
     std::unordered_set<std::string> keys_;
+    std::set<std::string, std::less<>> hashes_;  // those of keys_ that may have fields with shifted times
     std::set<std::string> databases_ = {"0"};
-    std::string word_;
+    std::string word_, payload_;
 };
 
 }  // namespace torc

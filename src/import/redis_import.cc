@@ -30,19 +30,6 @@ std::optional<std::string> plain_string(const RdbReader::Entry& entry) {
     return fits ? PayloadReader(entry.value).string() : std::nullopt;
 }
 
-/// Names the type of a RESTORE's payload if Torc lacks it; else empty.
-std::string restored_lacking_type(const std::vector<std::string_view>& words) {
-    if (words.size() < 4 || words[3].empty()) return {};
-    if (!word_is(words[0], "restore") && !word_is(words[0], "restore-asking")) return {};
-    return lacking_type_name(static_cast<uint8_t>(words[3].front()), words[3].substr(1));
-}
-
-/// Within one database.
-bool renames_or_copies(const std::vector<std::string_view>& words) {
-    if (words.size() < 3 || words.size() > 4) return false;
-    return word_is(words[0], "rename") || word_is(words[0], "renamenx") || word_is(words[0], "copy");
-}
-
 /// A manifest's line has pairs of a name and a value, in any order.
 std::string manifest_value(const std::vector<std::string>& words, std::string_view name) {
     for (size_t at = 0; at + 1 < words.size(); at += 2)
@@ -102,6 +89,7 @@ Result<ImportReport> RedisImport::run(const std::string& path) {
     Result<void> read;
     for (const std::string& file : files)
         if (read && !report_.stopped) read = read_file(file);
+    if (read) read = delete_dropped_slots();
     // Also of what came before a damaged place.
     const auto restored =
         deferred_ ? deferred_->restore(to_, report_.stopped ? undo_ : nullptr) : Result<void>();
@@ -142,6 +130,7 @@ Result<void> RedisImport::choose(unsigned db) {
 
 /// At once: without it keys would go into another database.
 Result<void> RedisImport::ask_for(std::string_view db) {
+    selected_ = db;
     if (deferred_) deferred_->note_database(db);
     const auto reply = to_.ask({"SELECT", db});
     if (!reply) return fail(reply.error());
@@ -158,7 +147,8 @@ Result<void> RedisImport::send_key(const RdbReader::Entry& entry) {
         if (entry.expire_at_ms == kNoExpiry) return to_.send({"SET", entry.key, *text});
         return to_.send({"SET", entry.key, *text, "PXAT", at_ms});
     }
-    const std::string payload = payload_of(entry);
+    std::string payload = payload_of(entry);
+    if (deferred_) payload = DeferredExpiry::with_deferred_fields(std::move(payload));
     if (is_empty_collection(payload)) return {};  // Redis skips these too
     if (const auto value = large_collection_for(to_, payload))
         return send_collection([this](const auto& words) { return to_.send(words); }, entry.key, *value,
@@ -199,6 +189,7 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
                 report_.left_out.add(entry->key, entry->type_name);
                 break;
             case RdbReader::Entry::Kind::key:
+                if (deferred_) deferred_->note_value(entry->key, entry->type);
                 if (deferred_) entry->expire_at_ms = deferred_->defer(entry->key, entry->expire_at_ms);
                 if (is_to_be_sent()) sent = send_key(*entry);
                 ++report_.keys;
@@ -242,8 +233,16 @@ Result<void> RedisImport::read_commands(const std::string& path, std::string_vie
     return {};
 }
 
+Result<void> RedisImport::delete_dropped_slots() {
+    if (!dropped_ || dropped_->empty()) return {};
+    if (auto deleted = dropped_->delete_keys(to_); !deleted) return deleted;
+    return to_.send({"SELECT", selected_});
+}
+
 Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
     ++report_.commands;
+    if (dropped_ && drops_slots(words)) return is_to_be_sent() ? dropped_->add(words) : Result<void>();
+    if (auto deleted = delete_dropped_slots(); !deleted) return deleted;
     if (word_is(words[0], "select") && words.size() == 2) {
         db_ = UINT32_MAX;  // not known
         return ask_for(words[1]);

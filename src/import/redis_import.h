@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "import/client/command_pipe.h"
 #include "import/deferred_expiry.h"
+#include "import/dropped_slots.h"
 #include "import/left_out_keys.h"
 #include "import/logged_scripts.h"
 #include "rdb/rdb_reader.h"
@@ -35,6 +36,8 @@ class RedisImport {
     void go_on_after(uint64_t steps) { done_before_ = steps; }
     /// Before run(): as Redis with `rdbchecksum no`.
     void ignore_checksums() { ignores_checksums_ = true; }
+    /// Before run(), for append-only files: applies the commands that drop whole slots.
+    void drop_slots_by(DroppedSlots::SlotOfKey slot_of) { dropped_.emplace(slot_of); }
     /// Before run(): asked at each step. What was sent by then is answered before run() ends.
     void stop_when(std::function<bool()> told) { told_to_stop_ = std::move(told); }
     /// Before run(), for append-only files and a server that lets keys expire meanwhile. `undo`: when it's
@@ -53,6 +56,7 @@ class RedisImport {
     Result<size_t> read_snapshot(const std::string& path, std::string_view bytes);
     size_t begin_of_commands(const std::string& path, std::string_view bytes, const RdbReader& at_end);
     Result<void> take_command(std::vector<std::string_view>& words);
+    Result<void> delete_dropped_slots();
     Result<void> send_command(const std::vector<std::string_view>& words);
     Result<void> read_commands(const std::string& path, std::string_view bytes, size_t begin);
     Result<void> send_key(const RdbReader::Entry& entry);
@@ -75,6 +79,8 @@ class RedisImport {
     unsigned source_version_ = 0;  // of the last snapshot
     std::optional<DeferredExpiry> deferred_;
     DeferredExpiry::Undo undo_;
+    std::optional<DroppedSlots> dropped_;
+    std::string selected_ = "0";  // the argument of the last SELECT
     LoggedScripts scripts_;
     ImportReport report_;
     unsigned db_ = 0;

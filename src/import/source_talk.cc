@@ -9,6 +9,7 @@
 #include "base/ascii.h"
 #include "import/client_form.h"
 #include "resp/command_text.h"
+#include "resp/wrapped_command.h"
 
 namespace torc {
 namespace {
@@ -23,6 +24,19 @@ bool read_number(std::string_view digits, Number& number) {
     const char* const end = digits.data() + digits.size();
     const auto read = std::from_chars(digits.data(), end, number);
     return !digits.empty() && read.ec == std::errc() && read.ptr == end;
+}
+
+/// Replaces a PING that wraps a command by that command. Returns false if it is malformed.
+bool unwrap_command(std::vector<std::string_view>& words, const ParseLimits& limits) {
+    if (words.size() != 2 || !word_is(words[0], "ping") || !words[1].starts_with(kWrappedCommandPrefix))
+        return true;
+    const std::string_view text = words[1].substr(kWrappedCommandPrefix.size());
+    if (!text.starts_with('*')) return false;
+    words.clear();
+    // The parser changes nothing in place but the quotes of inline commands.
+    const ParseResult result =
+        RequestParser().parse({const_cast<char*>(text.data()), text.size()}, limits, words);
+    return result.status == ParseStatus::command && result.consumed == text.size();
 }
 
 /// "+FULLRESYNC 40-characters offset"
@@ -70,7 +84,7 @@ std::string_view SourceTalk::unfinished_step() const {
 
 void SourceTalk::introduce() {
     send({"REPLCONF", "listening-port", std::to_string(introduction_.port)});
-    send({"REPLCONF", "capa", "eof", "capa", "psync2"});
+    send({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", kWrappedCommandsCapability});
     send({"REPLCONF", "version", kAnnouncedValkeyVersion});  // Redis refuses it, which does no harm
     answers_due_ = 3;
     if (!introduction_.host.empty()) {
@@ -247,6 +261,7 @@ SourceTalk::Step SourceTalk::read_command() {
         if (result.status != ParseStatus::command) at_ += result.consumed;
         if (result.status == ParseStatus::error) return refuse("its stream is malformed: " + parser_.error());
         if (result.status == ParseStatus::incomplete) return Step::wait;
+        if (!unwrap_command(words_, kNoLimits)) return refuse("its stream has a malformed command in a PING");
         const bool asks = words_.size() > 1 && word_is(words_[0], "replconf") && word_is(words_[1], "getack");
         const LoggedCommand form = to_client_form(words_, source_version_);
         const bool is_shown = note_command() && form != LoggedCommand::has_no_effect;

@@ -8,7 +8,9 @@
 
 #include "base/ascii.h"
 #include "base/time.h"
+#include "import/client_form.h"
 #include "import/collection_commands.h"
+#include "import/dropped_slots.h"
 #include "rdb/dump_payload.h"
 #include "rdb/portable_payload.h"
 #include "resp/reply_tree.h"
@@ -38,7 +40,8 @@ int64_t end_of_life(const std::vector<std::string>& words) {
 /// The source sends these only when they have changed something.
 bool has_missed_its_key(const std::vector<std::string>& words, std::string_view reply) {
     if (word_is(words[0], "hpexpireat") || word_is(words[0], "hpersist")) return reply.contains(":-2");
-    return reply == ":0\r\n" && (word_is(words[0], "pexpireat") || word_is(words[0], "persist"));
+    return reply == ":0\r\n" &&
+           (word_is(words[0], "pexpireat") || word_is(words[0], "persist") || word_is(words[0], "copy"));
 }
 
 /// The other database of MOVE, and of COPY where it names one.
@@ -214,13 +217,15 @@ Result<void> StreamImport::bring_by_value(const Command& command) {
 
 /// FLUSHALL, FUNCTION LOAD and the like: they may be repeated.
 Result<void> StreamImport::bring_without_keys(const Command& command) {
-    const auto reply =
-        target_.insist(command.db, std::vector<std::string_view>(command.words.begin(), command.words.end()));
+    const std::vector<std::string_view> words(command.words.begin(), command.words.end());
+    const auto reply = target_.insist(command.db, words);
     if (!reply) return fail(reply.error());
     const bool swaps = word_is(command.words[0], "swapdb");
-    if (swaps && reply->starts_with('-')) {
+    if ((swaps || drops_slots(words)) && reply->starts_with('-')) {
         needs_snapshot_ = true;
-        return fail(ErrorKind::io, "it ran SWAPDB, which the target refuses, so all keys are copied again");
+        return fail(ErrorKind::io,
+                    fmt::format("it {}, which the target refuses, so all keys are copied again",
+                                swaps ? "ran SWAPDB" : "dropped slots"));
     }
     if (reply->starts_with('-')) leave_out(command.words[0], reply_tree(*reply).text);
     const bool drops_keys =
@@ -254,7 +259,9 @@ Result<void> StreamImport::copy(const Key& key, int64_t end) {
     const std::string payload = portable_payload(items[0].text);
     std::vector<std::string_view> words = {"RESTORE", name, at, payload, "REPLACE"};
     if (has_expiry_times_) words.push_back("ABSTTL");
-    if (items[0].is_null) words = {"DEL", name};
+    const bool lacks_type = !restored_lacking_type(words).empty();
+    if (lacks_type) leave_out(name, "Torc doesn't support its type");
+    if (items[0].is_null || lacks_type) words = {"DEL", name};
     const int64_t lives_ms = items[0].is_null ? 0 : std::atoll(at.c_str());
     const int64_t ends_ms = lives_ms == 0 || has_expiry_times_ ? lives_ms : now_wall_ms() + lives_ms;
     const auto large = large_collection_for(target_.pipe(), payload);

@@ -11,7 +11,8 @@
 //   for keys whose time is about to be over: the target may have dropped what the source kept alive in the
 //   last moment
 //
-// A SWAPDB that the target refuses, as a cluster does, can only be brought by a new snapshot.
+// A SWAPDB that the target refuses, as a cluster does, can only be brought by a new snapshot. So can a
+// command that drops slots.
 //
 // One thread.
 #pragma once

@@ -10,6 +10,7 @@
 #include "rdb/module_data.h"
 #include "rdb/portable_payload.h"
 #include "rdb/rdb_mark.h"
+#include "rdb/stream_payload.h"
 #include "rdb/value_extent.h"
 
 namespace torc {
@@ -46,9 +47,10 @@ std::unexpected<Error> RdbReader::damaged(std::string_view what) const {
     return fail(ErrorKind::corrupt, fmt::format("damaged near byte {}: {}", position(), what));
 }
 
-void RdbReader::read_fact() {
+void RdbReader::read_fact(Entry& entry) {
     const auto name = in_.string();
     const auto value = in_.string();
+    if (name == kStreamExtrasField && value) entry.extras = *value;
     if (name == "repl-stream-db" && value)
         stream_db_ = static_cast<unsigned>(std::strtoul(value->c_str(), nullptr, 10));
     if (name == "torc-lost-keys" && value) lost_keys_ = std::strtoull(value->c_str(), nullptr, 10);
@@ -72,7 +74,7 @@ bool RdbReader::read_mark(uint8_t mark, Entry& entry) {
             entry.frequency = in_.byte();
             return true;
         case rdb_mark::kFact:
-            read_fact();
+            read_fact(entry);
             return true;
         case rdb_mark::kSizes:
             in_.length();
@@ -150,6 +152,7 @@ Result<RdbReader::Entry> RdbReader::next() {
 std::string payload_of(const RdbReader::Entry& entry) {
     std::string payload(1, static_cast<char>(entry.type));
     payload += entry.value;
+    payload += entry.extras;
     return portable_payload(std::move(payload), entry.dialect);
 }
 

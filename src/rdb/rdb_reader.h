@@ -35,6 +35,7 @@ class RdbReader {
         std::string type_name;   // of a type that Torc lacks
         std::string_view value;  // as DUMP has it behind the type
         std::string function;    // a library's source
+        std::string extras;      // of a stream (stream_payload.h)
     };
     /// corrupt: the error names the place, and the key where it's known.
     /// After it, and after `end`, the reader is of no more use.
@@ -55,7 +56,7 @@ class RdbReader {
     std::unexpected<Error> damaged(std::string_view what) const;
     /// True when the byte was a mark about what follows, and has been read.
     bool read_mark(uint8_t mark, Entry& entry);
-    void read_fact();
+    void read_fact(Entry& entry);
     Result<Entry> read_key(uint8_t type, Entry entry);
     Result<Entry> read_end();
 

@@ -5,21 +5,12 @@
 #include "rdb/dump_payload.h"
 #include "rdb/payload_codec.h"
 #include "rdb/rdb_mark.h"
-#include "rdb/value_extent.h"
+#include "rdb/stream_payload.h"
 
 namespace torc {
 namespace {
 
 constexpr size_t kPieceBytes = 256 * 1024;
-
-/// Without the type, the footer, and the record of producers that DUMP appends to a stream.
-std::string_view value_in_payload(std::string_view payload) {
-    const std::string_view value = payload.substr(1, payload.size() - 1 - kPayloadFooterBytes);
-    const auto type = static_cast<uint8_t>(payload.front());
-    PayloadReader in(value);
-    if (static_cast<PayloadType>(type) != PayloadType::stream_of_7_0 || !pass_value(in, type)) return value;
-    return value.substr(0, value.size() - in.left());
-}
 
 }  // namespace
 
@@ -57,13 +48,15 @@ void RdbWriter::add_key(unsigned db, std::string_view key, std::string_view payl
         buffer_.push_back(static_cast<char>(rdb_mark::kDatabase));
         append_length(buffer_, db);
     }
+    const std::string_view extras = stream_extras(payload);
+    if (!extras.empty()) add_fact(kStreamExtrasField, extras);
     if (expire_at_ms != kNoExpiry) {
         buffer_.push_back(static_cast<char>(rdb_mark::kExpiryMs));
         append_le(buffer_, expire_at_ms);
     }
     buffer_.push_back(payload.front());
     append_string(buffer_, key, false);
-    buffer_ += value_in_payload(payload);
+    buffer_ += payload.substr(1, payload.size() - 1 - extras.size() - kPayloadFooterBytes);
     ++keys_;
     pass_on(kPieceBytes);
 }

@@ -10,6 +10,7 @@
 
 #include "base/coding.h"
 #include "rdb/dump_payload.h"
+#include "rdb/value_extent.h"
 #include "resp/number.h"
 #include "types/list/listpack.h"
 #include "types/stream/stream_groups.h"
@@ -22,6 +23,8 @@ namespace {
 constexpr size_t kStreamNodeBytes = 4096, kNodeEntries = 100;
 constexpr int64_t kDeleted = 1, kSameFields = 2;
 constexpr size_t kMostNameBytes = 512 << 20;
+/// Redis writes this for every stream that has never used IDMP.
+constexpr ProducerSettings kUnusedProducers{100, 100};
 
 using Words = std::vector<std::string_view>;
 
@@ -269,7 +272,7 @@ bool read_stream_groups(PayloadReader& in, PayloadType type, StreamValue& stream
     return !in.failed();
 }
 
-/// `has_hashes`: the message ids are those of append_producers().
+/// `has_hashes`: the message ids are hashes, as in Torc's extras.
 std::optional<ProducerRecord> read_producer_record(PayloadReader& in, bool has_hashes) {
     const auto number = [&in](uint64_t least, uint64_t most) {
         return static_cast<int64_t>(std::clamp(in.length(), least, most));
@@ -296,14 +299,47 @@ std::optional<ProducerRecord> read_producer_record(PayloadReader& in, bool has_h
     return in.failed() ? std::nullopt : std::optional(std::move(record));
 }
 
+/// Returns an empty string if each consumer was last active when it was last seen, as a reader assumes.
+std::string active_times(const StreamValue& stream) {
+    std::string times;
+    bool differ = false;
+    for (const StreamGroup& group : client_groups(stream.groups())) {
+        group.walk_consumers([&](const StreamConsumer& consumer) {
+            differ |= consumer.active_ms != consumer.seen_ms;
+            append_length(times, static_cast<uint64_t>(consumer.active_ms) + 1);
+        });
+    }
+    return differ ? times : std::string();
+}
+
+bool read_active_times(PayloadReader& in, StreamValue& stream) {
+    std::string all;
+    for (StreamGroup& group : stream.groups().all()) {
+        std::vector<StreamConsumer> consumers;
+        group.walk_consumers([&](const StreamConsumer& consumer) { consumers.push_back(consumer); });
+        for (StreamConsumer& consumer : consumers) {
+            consumer.active_ms = static_cast<int64_t>(in.length() - 1);
+            group.set_times(consumer);
+        }
+        group.save(all);
+    }
+    stream.groups().replace(all);
+    return !in.failed() && in.at_end();
+}
+
 bool read_producers(PayloadReader& in, PayloadType type, StreamValue& stream) {
     const bool is_from_torc = type == PayloadType::stream_of_7_0 && !in.at_end();
     if (!is_from_torc && type < PayloadType::stream_of_8_6) return true;
     const auto record = read_producer_record(in, is_from_torc);
     if (!record || client_group_count(stream.groups()) != stream.groups().size()) return false;
-    // Redis writes this for every stream that has never used IDMP.
-    constexpr ProducerSettings kUnused{100, 100};
-    if (!is_from_torc && record->settings == kUnused && record->added == 0 && record->producers.empty())
+    if (is_from_torc && !record->producers.empty() && record->producers.front().messages.empty()) {
+        PayloadReader times(record->producers.front().name);
+        const bool has_record = times.byte() != 0;
+        if (!read_active_times(times, stream)) return false;
+        if (!has_record) return true;
+    }
+    if (!is_from_torc && record->settings == kUnusedProducers && record->added == 0 &&
+        record->producers.empty())
         return true;
     StreamProducers producers(stream.groups(), [&record] { return record->settings; }, 0);
     producers.load(*record);
@@ -313,9 +349,23 @@ bool read_producers(PayloadReader& in, PayloadType type, StreamValue& stream) {
 
 }  // namespace
 
-void append_producers(std::string& payload, const StreamValue& stream) {
-    const auto record = producer_record(stream.groups());
-    if (!record) return;
+std::string_view stream_extras(std::string_view payload) {
+    if (payload.size() <= kPayloadFooterBytes ||
+        static_cast<PayloadType>(payload.front()) != PayloadType::stream_of_7_0)
+        return {};
+    PayloadReader in(payload.substr(1, payload.size() - 1 - kPayloadFooterBytes));
+    return pass_value(in, static_cast<uint8_t>(payload.front())) ? in.take(in.left()) : std::string_view();
+}
+
+std::string dump_stream_with_extras(const StreamValue& stream, bool compress) {
+    std::string payload = dump_stream(stream, compress);
+    auto record = producer_record(stream.groups());
+    if (const std::string times = active_times(stream); !times.empty()) {
+        std::string name(1, record ? '\1' : '\0');
+        if (!record) record = ProducerRecord{kUnusedProducers, {}, 0, 0};
+        record->producers.insert(record->producers.begin(), ProducerRecord::Producer{name.append(times), {}});
+    }
+    if (!record) return payload;
     payload.resize(payload.size() - kPayloadFooterBytes);
     append_length(payload, static_cast<uint64_t>(record->settings.duration_s));
     append_length(payload, static_cast<uint64_t>(record->settings.most_messages));
@@ -333,6 +383,7 @@ void append_producers(std::string& payload, const StreamValue& stream) {
     append_length(payload, static_cast<uint64_t>(record->added));
     append_length(payload, static_cast<uint64_t>(record->duplicates));
     append_payload_footer(payload);
+    return payload;
 }
 
 std::string dump_stream(const StreamValue& stream, bool compress) {

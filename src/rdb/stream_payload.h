@@ -7,10 +7,15 @@
 //   flags, milliseconds and sequence since the first id, [number, fields and values | values], elements so
 //   far
 //
-// That format has no place for the record of idempotent producers. DUMP puts it behind the value, where the
-// RESTORE of Redis and Valkey doesn't look. It has the layout of Redis 8.6, with hashes for the message ids:
+// That format has no place for the record of idempotent producers, nor for the time at which each consumer
+// was last active. A payload has these extras behind the value, where the RESTORE of Redis and Valkey doesn't
+// look. They have the layout of the record in Redis 8.6, with hashes for the message ids:
 //
 //   duration, most messages, producers, [name, messages, [message id, entry id]...]..., added, duplicates
+//
+// The times are the name of a first producer without messages, which the third release skips:
+//
+//   1 if the stream has a record of producers, else 0; for each consumer in the payload's order, its time + 1
 #pragma once
 
 #include <string>
@@ -20,11 +25,14 @@
 
 namespace torc {
 
-/// A whole payload.
+/// A whole payload, without the extras.
 std::string dump_stream(const StreamValue& stream, bool compress);
-
-/// Appends the stream's record of producers, if it has one, to its payload. An RDB file must not get that.
-void append_producers(std::string& payload, const StreamValue& stream);
+/// A whole payload, with the extras if the stream has any.
+std::string dump_stream_with_extras(const StreamValue& stream, bool compress);
+/// Returns the extras in a payload of any type, or an empty view.
+std::string_view stream_extras(std::string_view payload);
+/// An RDB file has a stream's extras in an auxiliary field of this name, before the key. Redis ignores it.
+inline constexpr std::string_view kStreamExtrasField = "torc-stream";
 
 /// What follows the type. False when it's malformed: `stream` is of no use then.
 bool read_stream(PayloadReader& in, PayloadType type, StreamValue& stream);

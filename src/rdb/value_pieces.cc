@@ -91,9 +91,7 @@ std::string payload_without_entries(const StreamValue& stream) {
     StreamValue empty;
     empty.groups().replace(groups);
     empty.set_entries_added(stream.entries_added());  // Redis compares the groups' counters with it
-    std::string payload = dump_stream(empty, false);
-    append_producers(payload, empty);
-    return payload;
+    return dump_stream_with_extras(empty, false);
 }
 
 /// The cursor is one more than the index of the next entry.

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <cstdlib>
 
+#include "cluster/wire/slots.h"
 #include "import/client/connect.h"
 #include "import/redis_import.h"
 #include "tools/command.h"
@@ -59,6 +60,7 @@ Result<int> import_file(const Wish& wish) {
         if (auto taken = notes.take_up(pipe); !taken) return fail(taken.error());
         if (!is_bare_snapshot(wish.path))
             import.defer_expiry([&notes](auto words) { return notes.keep(words); });
+        import.drop_slots_by(key_slot);
         import.stop_when([] { return is_stopped.load(); });
         report = import.run(wish.path);
     }

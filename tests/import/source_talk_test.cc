@@ -140,10 +140,11 @@ TEST(SourceTalk, IntroducesItself) {
     EXPECT_EQ(talk.take_output(), command({"PING"}));
     EXPECT_EQ(hear(talk, "-NOAUTH Authentication required.\r\n", 99).sent,
               command({"AUTH", "ann", "secret"}));
-    EXPECT_EQ(hear(talk, "+OK\r\n", 99).sent, command({"REPLCONF", "listening-port", "7000"}) +
-                                                  command({"REPLCONF", "capa", "eof", "capa", "psync2"}) +
-                                                  command({"REPLCONF", "version", "9.1.0"}) +
-                                                  command({"REPLCONF", "ip-address", "torc.example"}));
+    EXPECT_EQ(hear(talk, "+OK\r\n", 99).sent,
+              command({"REPLCONF", "listening-port", "7000"}) +
+                  command({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "torc-commands"}) +
+                  command({"REPLCONF", "version", "9.1.0"}) +
+                  command({"REPLCONF", "ip-address", "torc.example"}));
     // An old source doesn't know all of it.
     EXPECT_EQ(hear(talk, "+OK\r\n-ERR Unrecognized REPLCONF option\r\n+OK\r\n+OK\r\n", 99).sent,
               command({"PSYNC", kHistory, "42"}));

@@ -32,6 +32,10 @@ torc_test(NAME process.followers LABELS process TIMEOUT 120 COMMAND /usr/bin/pyt
 torc_test(FULL NAME process.cluster_replica LABELS process TIMEOUT 1800 ALSO asan COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/cluster_replica_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.redis_files LABELS process TIMEOUT 180 ALSO asan COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/redis_files_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
+torc_test(NAME process.copies LABELS process TIMEOUT 180 ALSO asan COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/copies_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc> OneServer AppendOnlyFiles)
+torc_test(FULL NAME process.copies_clusters LABELS process TIMEOUT 600 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/copies_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc> Clusters)
 torc_test(FULL NAME process.newer_servers LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/newer_servers_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(FULL NAME process.admin_commands LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/admin_commands_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.package LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/package_test.py ${CMAKE_BINARY_DIR})

@@ -293,9 +293,10 @@ class Followers(unittest.TestCase):
         torc = self.torc()
         write("early")
         follower = self.torc("--replicaof", "127.0.0.1", str(torc.port))  # Debian's redis-server is too old
-        self.wait_for("fields that stay", lambda: expiry("early") == [-1, -1])
+        self.wait_for("the first snapshot", lambda: expiry("early") == [at_ms, -1])
         torc.config_set("repl-field-expiry", "yes")
-        self.wait_for("expiry by a new snapshot", lambda: expiry("early") == [at_ms, -1])
+        write("between")
+        self.wait_for("expiry by a new snapshot", lambda: expiry("between") == [at_ms, -1])
         write("late")
         self.wait_for("expiry by the stream", lambda: expiry("late") == [at_ms, -1])
 

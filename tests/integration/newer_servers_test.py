@@ -119,6 +119,22 @@ class BothServers:
         source("SAVE")
         self.expect_same(source, self.start_on(TORC_SERVER, "torc", (source.directory / "dump.rdb").read_bytes()))
 
+    def test_a_cluster_node_drops_a_slot(self):
+        source = self.source("--cluster-enabled", "yes", "--cluster-port", free_port(), "--appendonly", "yes")
+        source("CLUSTER ADDSLOTSRANGE 0 16383")
+        self.until(lambda: b"cluster_state:ok" in source("CLUSTER INFO"))
+        run_all(source, "SET a 1 | SET b 1")
+        replicas = (self.start(TORC_SERVER, "server"),
+                    self.start(TORC_SERVER, "node", "--cluster-enabled", "yes", "--cluster-port", free_port()))
+        for replica in replicas:
+            self.link(replica, source)
+        run_all(source, "CLUSTER FLUSHSLOT 3300" if isinstance(self, Valkey) else
+                "CLUSTER DELSLOTS 3300 | TRIMSLOTS RANGES 1 3300 3300")
+        self.assertEqual(self.start_on_append_only_files(source, "logged")("KEYS *"), [b"a"])
+        for replica in replicas:
+            self.until(lambda: replica.info("master_link_status") == "up" and "keys=1," in str(replica.info("db0")))
+            self.assertEqual(replica("KEYS *"), [b"a"])
+
     def test_append_only_files(self):
         source = self.fill(self.source("--appendonly", "yes", "--aof-timestamp-enabled", "yes"))
         self.expect_same(source, self.start_on_append_only_files(source, "as-logged"))
@@ -200,9 +216,10 @@ class Redis(BothServers, RedisFilesCase):
     def test_types_that_torc_lacks_are_left_out_and_named(self):
         source, follower = self.source("--appendonly", "yes"), self.start(TORC_SERVER, "follower")
         self.link(follower, source)
+        source("MSET renamed older restored older")
         run_all(source, """MULTI | ARSET array 0 a 1 1.5 a-rather-long-string | SET kept 1 | EXEC | ARINSERT array q
                            VADD vectors VALUES 2 1 2 e | EXPIRE array 1000 | ARSET draft 0 a | RENAME draft renamed""")
-        source("RESTORE", "restored", 0, source("DUMP array"))
+        source("RESTORE", "restored", 0, source("DUMP array"), "REPLACE")
         source("WAIT 1 20000")
         source("SAVE")
         of_snapshot = self.start_on(TORC_SERVER, "snapshot", (source.directory / "dump.rdb").read_bytes())

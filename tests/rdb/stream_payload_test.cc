@@ -113,8 +113,7 @@ TEST(StreamPayload, HarmedOnesAreRefusedOrMakeAStream) {
     StreamProducers producers(stream.groups(), [] { return ProducerSettings{9, 9}; }, 0);
     producers.remember("p", "1", {1, 1});
     producers.put_back();
-    std::string payload = dump_stream(stream, false);
-    append_producers(payload, stream);
+    const std::string payload = dump_stream_with_extras(stream, false);
     for (size_t at = 1; at < payload.size() - kPayloadFooterBytes; ++at)
         for (const int change : {1, 0x80, 0xff}) {
             std::string harmed = payload;

@@ -179,6 +179,11 @@ constexpr CommandDoc kDocs[] = {
      .since = "7.2.4",
      .complexity = "That of the command",
      .arguments = "read-level=R? write-level=W? command argument?*"},
+    {.name = "torc.xstate",
+     .summary = "Sets a part of a stream's state for which Redis has no command. Torc replicas receive it.",
+     .since = "7.2.4",
+     .complexity = "O(log n) for each consumer, pending entry or message that is named",
+     .arguments = "key:key@0 part:oneof(consumer! pending! maxdeletedid! producers!) value*"},
 };
 // clang-format on
 

@@ -43,11 +43,13 @@ class ReplicaFeed {
     virtual std::span<const std::string> dropped_fields() const = 0;
     /// The commands that it has passed to Keyspace::note_for_replicas().
     virtual std::span<const std::vector<std::string>> notes() const = 0;
-    /// True if replicas accept HPEXPIREAT (repl-field-expiry).
-    virtual bool knows_field_expiry() const = 0;
 
     /// Sends one command, to be run in the command's database.
     virtual void send_words(Args words) = 0;
+    /// Sends a command that only Torc replicas run.
+    virtual void send_to_torc(Args words) = 0;
+    /// Sends a command that only the replicas run that know the expiry of hash fields.
+    virtual void send_field_expiry(std::initializer_list<std::string_view> words) = 0;
     /// Sends each changed key whole, as SET, RESTORE or DEL.
     virtual void send_values() = 0;
 

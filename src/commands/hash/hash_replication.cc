@@ -13,11 +13,13 @@ void send_field(ReplicaFeed& feed, const HashField& field, FieldChange change) {
     const bool expires = field.expire_at_ms != kNoExpiry;
     // The primary may renew a field that this server's snapshot for its own replicas has left out as expired.
     const bool may_be_missing = feed.ran().expiry_now_ms == 0;
-    // HSET also stands for HPERSIST, which a replica that lags may ignore once the old time has passed.
-    if (change == FieldChange::value || may_be_missing || (!expires && feed.knows_field_expiry()))
+    if (change == FieldChange::value || may_be_missing)
         feed.send({"HSET", key, field.name, field.value});
-    if (expires && feed.knows_field_expiry())
-        feed.send({"HPEXPIREAT", key, std::to_string(field.expire_at_ms), "FIELDS", "1", field.name});
+    else if (!expires)  // a replica that lags may ignore HPERSIST once the old time has passed
+        feed.send_field_expiry({"HSET", key, field.name, field.value});
+    if (expires)
+        feed.send_field_expiry(
+            {"HPEXPIREAT", key, std::to_string(field.expire_at_ms), "FIELDS", "1", field.name});
 }
 
 }  // namespace

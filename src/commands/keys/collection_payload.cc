@@ -60,9 +60,10 @@ bool put_members(Call& call, std::string_view key, const RestoredValue& value, i
 
 std::string dump_value(const Value& value, PageSet* pages, int64_t now_ms, bool compress) {
     if (value.type == ValueType::string) return dump_string(value.bytes, compress);
-    if (value.type == ValueType::stream) return dump_stream(StreamValue(value.bytes, pages), compress);
     if (is_module_type(value.type)) return dump_module_value(value.bytes, compress, pages);
     if (value.type == kLargeString) return dump_paged_string(*pages, value.bytes, compress);
+    if (value.type == ValueType::stream)
+        return dump_stream_with_extras(StreamValue(value.bytes, pages), compress);
     CollectionView view;
     std::deque<std::string> members;
     view.type = value.type;
@@ -88,9 +89,7 @@ std::string dump_value(const Value& value, PageSet* pages, int64_t now_ms, bool 
 std::string dump_key(Call& call, std::string_view key, const Value& value) {
     const bool compress = call.node.config().text("rdbcompression") != "no";
     PageSet* const pages = named_pages(call.keys, key, value.bytes);
-    std::string payload = dump_value(value, pages, call.now_ms, compress);
-    if (value.type == ValueType::stream) append_producers(payload, StreamValue(value.bytes, pages));
-    return payload;
+    return dump_value(value, pages, call.now_ms, compress);
 }
 
 bool put_collection(Call& call, std::string_view key, const RestoredValue& value, int64_t expire_at_ms) {

@@ -13,7 +13,7 @@ namespace torc {
 /// The value as a payload that an RDB file can take. `pages`: those that its record names. Fields of a hash
 /// that have expired by `now_ms` are left out.
 std::string dump_value(const Value& value, PageSet* pages, int64_t now_ms, bool compress);
-/// The reply of DUMP for the key's value: dump_value(), and a stream's record of producers.
+/// The reply of DUMP for the key's value.
 std::string dump_key(Call& call, std::string_view key, const Value& value);
 
 /// Puts a collection under the key as its commands would have made it; none when all fields of a hash have

@@ -11,6 +11,7 @@
 #include "commands/followers.h"
 #include "commands/node_view.h"
 #include "resp/number.h"
+#include "resp/wrapped_command.h"
 
 namespace torc {
 namespace {
@@ -28,7 +29,8 @@ bool introduce(Call& call, std::string_view option, std::string_view value, Foll
         itself.address = value;
     } else if (word_is(option, "capa")) {
         itself.knows_continue_id |= word_is(value, "psync2");
-        itself.field_expiry |= word_is(value, "torc-field-expiry");
+        itself.field_expiry |=
+            word_is(value, "torc-field-expiry") || word_is(value, kWrappedCommandsCapability);
     } else if (word_is(option, "rdb-only")) {
         if (!number) return call.reply.error(errors::kNotInteger), false;
         itself.only_data = *number == 1;

@@ -6,8 +6,9 @@
 
 namespace torc {
 
-std::optional<FoundGroup> find_group(Call& call, std::string_view key, std::string_view name) {
-    auto stream = find_stream(call, key);
+std::optional<FoundGroup> find_group(Call& call, std::string_view key, std::string_view name,
+                                     unsigned traces) {
+    auto stream = find_stream(call, key, traces);
     if (!stream) return std::nullopt;
     auto group = stream->stream.groups().find(name);
     if (!group) {
@@ -24,6 +25,7 @@ ActingConsumer::ActingConsumer(Call& call, std::string_view key, StreamGroup& gr
     consumer_ = consumer;
     consumer_.name = name;  // outlives changes of the group
     notes_.consumer(group.name(), name);
+    if (name.empty()) notes_.consumer_times(group.name(), consumer_);  // keeps that of XNACK hidden
 }
 
 void ActingConsumer::take(StreamId id, int64_t delivered_ms, uint64_t deliveries) {
@@ -42,6 +44,7 @@ void ActingConsumer::finish(bool is_active) {
     if (is_active) consumer_.active_ms = now_ms_;
     group_.set_times(consumer_);
     notes_.position(group_);
+    notes_.consumer_times(group_.name(), consumer_);
 }
 
 }  // namespace torc

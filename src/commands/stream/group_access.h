@@ -21,7 +21,8 @@ struct FoundGroup {
 };
 
 /// Null, with the error replied: another type, or no such key or group.
-std::optional<FoundGroup> find_group(Call& call, std::string_view key, std::string_view name);
+std::optional<FoundGroup> find_group(Call& call, std::string_view key, std::string_view name,
+                                     unsigned traces = Keyspace::kCounted | Keyspace::kUsed);
 
 /// The consumer for which a command reads or claims entries. It changes the group and notes that for
 /// replicas.

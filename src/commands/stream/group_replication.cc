@@ -35,11 +35,38 @@ void StreamNotes::deleted(StreamId id) const {
     if (keys_ != nullptr) note({"XDEL", key_, id.text()});
 }
 
+void StreamNotes::trimmed(size_t length) const {
+    if (keys_ != nullptr) note({"XTRIM", key_, "MAXLEN", "=", std::to_string(length)});
+}
+
+void StreamNotes::consumer_times(std::string_view group, const StreamConsumer& consumer) const {
+    if (keys_ != nullptr) state(consumer_state(group, consumer));
+}
+
+void StreamNotes::producers(const StreamProducers& record) const {
+    if (keys_ != nullptr) state(producers_state(record.summary()));
+}
+
+void StreamNotes::remembered(const StreamProducers& record, std::string_view producer,
+                             std::string_view message, StreamId entry) const {
+    if (keys_ == nullptr) return;
+    ProducerRecord change = record.summary();
+    change.producers.push_back({std::string(producer), {{message_hash(message), entry}}});
+    state(producers_state(change));
+}
+
+void StreamNotes::state(const StreamState& part) const {
+    if (keys_ == nullptr) return;
+    std::vector<std::string_view> words = {kStreamStateCommand, key_};
+    for (const std::string& word : part) words.emplace_back(word);
+    keys_->note_for_replicas(words);
+}
+
 void replicate_notes(ReplicaFeed& feed) {
     std::vector<std::string_view> words;
     for (const std::vector<std::string>& command : feed.notes()) {
         words.assign(command.begin(), command.end());
-        feed.send_words(words);
+        words[0] == kStreamStateCommand ? feed.send_to_torc(words) : feed.send_words(words);
     }
 }
 

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "commands/call.h"
+#include "commands/stream/stream_state.h"
 #include "types/stream/stream_group.h"
 
 namespace torc {
@@ -25,6 +26,16 @@ class StreamNotes {
     void acknowledged(std::string_view group, StreamId id) const;
     void position(const StreamGroup& group) const;
     void deleted(StreamId id) const;
+    /// The oldest entries have been removed, and `length` are left.
+    void trimmed(size_t length) const;
+
+    // Only Torc replicas are sent the following (stream_state.h).
+    void consumer_times(std::string_view group, const StreamConsumer& consumer) const;
+    /// Notes the settings and counts. This and remembered() must precede StreamProducers::put_back().
+    void producers(const StreamProducers& record) const;
+    void remembered(const StreamProducers& record, std::string_view producer, std::string_view message,
+                    StreamId entry) const;
+    void state(const StreamState& part) const;
 
   private:
     void note(std::initializer_list<std::string_view> words) const;

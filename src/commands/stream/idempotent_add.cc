@@ -18,14 +18,6 @@ namespace torc {
 namespace {
 namespace idempotent_add_cc {
 
-/// The stream of args[1]. Returns nothing, with the error replied, if there is none.
-std::optional<FoundStream> find_existing(Call& call) {
-    auto found = find_stream_to_change(call, call.args[1]);
-    if (!found || found->exists) return found;
-    call.reply.error(errors::kNoSuchKey);
-    return std::nullopt;
-}
-
 struct Setting {
     std::string_view option, unit;
     int64_t most;
@@ -43,7 +35,7 @@ struct Setting {
 
 // XCFGSET key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]
 void xcfgset(Call& call) {
-    auto found = find_existing(call);
+    auto found = find_existing_stream(call);
     if (!found) return;
     if (call.args.size() == 2) return call.reply.error("ERR At least one parameter must be specified");
     Setting duration{"IDMP-DURATION", "seconds", 86400}, size{"IDMP-MAXSIZE", "entries", 10000};
@@ -57,6 +49,7 @@ void xcfgset(Call& call) {
     StreamProducers producers = producers_of(call, found->stream);
     const ProducerSettings old = producers.settings();
     producers.configure({duration.value.value_or(old.duration_s), size.value.value_or(old.most_messages)});
+    StreamNotes(call, call.args[1]).producers(producers);
     producers.put_back();
     store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);
     call.reply.ok();
@@ -69,7 +62,7 @@ void xidmprecord(Call& call) {
     if (!entry) return;
     if (producer.empty()) return call.reply.error("ERR producer ID must be non-empty");
     if (message.empty()) return call.reply.error("ERR idempotent ID must be non-empty");
-    auto found = find_existing(call);
+    auto found = find_existing_stream(call);
     if (!found) return;
     if (!found->stream.contains(*entry)) return call.reply.error("ERR No such message in stream");
     StreamProducers producers = producers_of(call, found->stream);
@@ -78,6 +71,7 @@ void xidmprecord(Call& call) {
         return call.reply.error("ERR IID already exists for this producer with a different stream ID");
     }
     producers.remember(producer, message, *entry);
+    StreamNotes(call, call.args[1]).remembered(producers, producer, message, *entry);
     producers.put_back();
     store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);
     call.reply.ok();
@@ -86,7 +80,6 @@ void xidmprecord(Call& call) {
 constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
 constexpr uint64_t kWriteFast = kCatWrite | kCatStream | kCatFast;
 
-// They leave no notes, since Redis 7.0 has no record of producers.
 constexpr CommandSpec kCommands[] = {
     on_write({"xcfgset", -2, kWrite | kFast, kWriteFast, kUpdates, xcfgset}, {'t', kNoEvent},
              replicate_notes),

@@ -60,7 +60,7 @@ std::string parse_release(Args args, Release& release) {
 
 // XNACK key group SILENT | FAIL | FATAL IDS count id... [RETRYCOUNT count] [FORCE]
 void xnack(Call& call) {
-    auto found = find_group(call, call.args[1], call.args[2]);
+    auto found = find_group(call, call.args[1], call.args[2], Keyspace::kUsed);
     if (!found) return;
     Release release;
     if (const std::string error = parse_release(call.args, release); !error.empty())
@@ -82,7 +82,7 @@ void xnack(Call& call) {
         const PendingEntry entry{id, 0, release.deliveries_after(before ? before->deliveries : 0),
                                  group.consumer("").consumer.number};
         group.give(entry);
-        if (exists) notes.given(group.name(), "", entry);
+        exists ? notes.given(group.name(), "", entry) : notes.state(pending_state(group.name(), "", entry));
         ++released;
     }
     if (released != 0) found->store(call, call.args[1], BlockedReaders::may_be_served);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
@@ -30,6 +31,7 @@ struct Trim {
     StreamId lowest;
     int64_t most = 0;  // LIMIT; 0: none
     References references = References::keep;
+    bool names_references = false;
 };
 
 enum class Parsed : uint8_t { option, other, failed };
@@ -41,6 +43,7 @@ Parsed parse_trim(Call& call, size_t& i, Trim& trim) {
         return Parsed::failed;
     };
     if (const auto references = references_option(call.args[i])) {
+        if (std::exchange(trim.names_references, true)) return Parsed::other;
         trim.references = *references;
         return Parsed::option;
     }
@@ -84,21 +87,27 @@ int64_t trim_with_references(Call& call, StreamValue& stream, const Trim& trim, 
     const StreamNotes notes(call, call.args[1]);
     GroupReferences groups(stream.groups(), notes);
     PageStream pages(stream.pages(), call.args[1]);
+    const bool takes_all = trim.references == References::remove;
     std::vector<StreamId> ids;
+    size_t seen = 0, oldest = 0;  // `oldest` counts the ids that precede every entry that stays
     for (StreamCursor cursor = stream.first(); !cursor.at_end() && static_cast<int64_t>(ids.size()) < most;
          cursor.next()) {
         if (trim.by == Trim::By::id && cursor.id() >= trim.lowest) break;
-        if (trim.references == References::remove || !groups.want(cursor.id())) ids.push_back(cursor.id());
+        if (takes_all || !groups.want(cursor.id())) ids.push_back(cursor.id());
+        if (++seen == ids.size()) oldest = seen;
     }
-    const bool takes_all = trim.references == References::remove;
-    // Erased one by one, each entry would be copied for undoing. Only the last has to be noted as deleted.
-    if (takes_all && !ids.empty()) stream.erase_oldest(ids.size() - 1);
-    for (const StreamId id : ids) {
-        if (takes_all) groups.forget(id);
-        if (!takes_all || id == ids.back()) stream.erase(id);
-        notes.deleted(id);
+    // Erased one by one, each entry would be copied for undoing.
+    stream.erase_oldest(oldest);
+    if (oldest != 0) notes.trimmed(stream.size());
+    const StreamId max_deleted = stream.highest_deleted_id();
+    for (size_t i = 0; i < ids.size(); ++i) {
+        if (takes_all) groups.forget(ids[i]);
+        if (i >= oldest && stream.erase(ids[i])) notes.deleted(ids[i]);
         if (pages.is_on()) stream.pages()->pass();
     }
+    // A trimmed entry doesn't count as deleted.
+    if (stream.highest_deleted_id() != max_deleted) notes.state(max_deleted_state(max_deleted));
+    stream.set_highest_deleted_id(max_deleted);
     pages.end();
     groups.put_back();
     return static_cast<int64_t>(ids.size());
@@ -113,10 +122,15 @@ int64_t apply_trim(Call& call, StreamValue& stream, const Trim& trim) {
     } else if (trim.by == Trim::By::id) {
         count = static_cast<int64_t>(stream.index_of(trim.lowest));
     }
+    if (trim.references != References::keep) {
+        // Redis trims exactly then, even with `~`, but LIMIT still counts whole nodes.
+        if (trim.most != 0 && trim.most < size)
+            count = std::min(count, trim.most - trim.most % kEntriesPerNode);
+        return trim_with_references(call, stream, trim, count);
+    }
     if (trim.most != 0) count = std::min(count, trim.most);
     // redis-server removes whole nodes then.
     if (trim.roughly && count != size) count -= count % kEntriesPerNode;
-    if (trim.references != References::keep) return trim_with_references(call, stream, trim, count);
     stream.erase_oldest(static_cast<size_t>(count));
     return count;
 }
@@ -174,9 +188,11 @@ void add_once(Call& call, FoundStream& found, const IdempotencyOption& option, s
     if (!next) return;
     StreamProducers producers = producers_of(call, found.stream);
     const auto known = option.is_replayed ? std::nullopt : producers.find(option.producer, message);
-    known ? producers.count_duplicate() : producers.remember(option.producer, message, *next);
-    producers.put_back();
+    const StreamNotes notes(call, key);
     if (known) {
+        producers.count_duplicate();
+        notes.producers(producers);
+        producers.put_back();
         store_stream(call, key, found, BlockedReaders::keep_waiting);
         return reply_id(call, *known);
     }
@@ -186,6 +202,9 @@ void add_once(Call& call, FoundStream& found, const IdempotencyOption& option, s
         words.insert(words.end(), entry.begin(), entry.end());
         call.keys.note_for_replicas(words);
     }
+    producers.remember(option.producer, message, *next);
+    notes.remembered(producers, option.producer, message, *next);
+    producers.put_back();
     add_entry(call, found, *next, entry, trim);
 }
 
@@ -211,7 +230,7 @@ void xadd(Call& call) {
     }
     const size_t words = call.args.size() - std::min(i + 1, call.args.size());
     const std::string_view id_word = i < call.args.size() ? call.args[i] : std::string_view();
-    const bool lacks_id = idempotency.is_given() && i >= call.args.size();
+    const bool lacks_id = i >= call.args.size();
     if (!lacks_id && id_word != "*" && !id_word.ends_with("-*") && !parse_stream_id(id_word))
         return call.reply.error(kBadStreamId);
     if (!lacks_id && idempotency.is_given() && !idempotency.is_replayed && id_word != "*")

@@ -30,6 +30,13 @@ std::optional<FoundStream> find_stream(Call& call, std::string_view key, unsigne
                        value->expire_at_ms};
 }
 
+std::optional<FoundStream> find_existing_stream(Call& call) {
+    auto found = find_stream_to_change(call, call.args[1]);
+    if (!found || found->exists) return found;
+    call.reply.error(errors::kNoSuchKey);
+    return std::nullopt;
+}
+
 void store_stream(Call& call, std::string_view key, FoundStream& found, BlockedReaders readers) {
     found.stream.leave_pages();
     if (found.stream.wants_pages())

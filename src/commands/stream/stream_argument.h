@@ -26,6 +26,9 @@ std::optional<FoundStream> find_stream(Call& call, std::string_view key,
 inline std::optional<FoundStream> find_stream_to_change(Call& call, std::string_view key) {
     return find_stream(call, key, Keyspace::kUsed);
 }
+/// The stream of args[1], to change it. Returns nothing, with the error replied, if there is none.
+std::optional<FoundStream> find_existing_stream(Call& call);
+
 /// Whether a change may give blocked readers something. Only then are they run, since there may be thousands.
 enum class BlockedReaders : uint8_t { keep_waiting, may_be_served };
 /// A stream without entries is a key all the same.

@@ -121,6 +121,7 @@ void createconsumer(Call& call) {
     auto [consumer, is_new] = found->group.consumer(call.args[4]);
     if (is_new) {
         consumer.seen_ms = call.now_ms;
+        StreamNotes(call, call.args[2]).consumer_times(call.args[3], consumer);
         found->group.set_times(consumer);
         found->store(call, call.args[2], BlockedReaders::keep_waiting);
     }
@@ -198,6 +199,7 @@ void xack(Call& call) {
 
 void replicate_xgroup(ReplicaFeed& feed) {
     feed.send_with_rest({"XGROUP", feed.ran().spec.name}, 2);
+    replicate_notes(feed);
 }
 
 constexpr KeySpec kInserts[] = {{.flags = kKeyRW | kKeyInsert, .begin_index = 2}};

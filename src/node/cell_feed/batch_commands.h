@@ -10,12 +10,13 @@
 #include "base/time.h"
 #include "node/cell_feed/change_journal.h"
 #include "node/psync/change_draft.h"
+#include "node/psync/replica_dialect.h"
 
 namespace torc {
 
 struct BatchTerms {
-    bool field_expiry = false;  // the replicas accept hash fields that expire
-    bool uses_deltas = true;    // false: each value is sent whole, whatever version a replica has
+    ReplicaDialect dialect;
+    bool uses_deltas = true;  // false: each value is sent whole, whatever version a replica has
 };
 
 struct BatchCommands {

@@ -127,7 +127,7 @@ void CellSource::send_batch() {
 
 bool CellSource::publish(const ChangeBatch& batch, const Epoch& taken, bool uses_deltas) {
     const Clock& clock = node_.environment.clock;
-    const BatchTerms terms{node_.config.text("repl-field-expiry") == "yes", uses_deltas};
+    const BatchTerms terms{node_.followers.dialect(), uses_deltas};
     const BatchCommands commands = commands_of_batch(batch, terms, clock);
     rests_until_ns_ = clock.monotonic_ns() + kRestPerLargeValues * commands.large_values_ns;
     if (commands.damaged_key) {

@@ -38,15 +38,14 @@ std::optional<std::vector<ElementChange>> unbroken_changes(const CellView& base,
     return changes;
 }
 
-void add_to_hash(const ElementChange& change, bool field_expiry, KeyCommands& out) {
+void add_to_hash(const ElementChange& change, KeyCommands& out) {
     const std::string_view field = change.element.name;
     if (change.kind == Kind::erase) return out.add({"HDEL"}, {field});
     if (change.kind != Kind::expiry) out.add({"HSET"}, {field, change.element.value});
-    if (!field_expiry) return;
     if (const auto at_ms = static_cast<int64_t>(change.element.number); at_ms != kNoExpiry)
-        out.add({"HPEXPIREAT"}, {std::to_string(at_ms), "FIELDS", "1", field});
+        out.add_field_expiry("HPEXPIREAT", {std::to_string(at_ms), "FIELDS", "1", field});
     else if (change.kind == Kind::expiry)
-        out.add({"HPERSIST"}, {"FIELDS", "1", field});
+        out.add_field_expiry("HPERSIST", {"FIELDS", "1", field});
 }
 
 void add_to_zset(const ElementChange& change, KeyCommands& out) {
@@ -83,7 +82,7 @@ bool add_to_list(Changes changes, uint64_t size, std::string_view marker, KeyCom
 
 /// Throws ReadOnlyPages::Missing.
 bool add_changes(const CellView& base, const CellView& head, Changes changes, PageSet& pages,
-                 bool field_expiry, KeyCommands& out) {
+                 KeyCommands& out) {
     std::string base_scratch, head_scratch;
     // `pages` belong to the head. The sizes that are asked of the base stand in its record.
     const std::string_view before = base.value(base_scratch), after = head.value(head_scratch);
@@ -93,7 +92,7 @@ bool add_changes(const CellView& base, const CellView& head, Changes changes, Pa
                 out.add({"SETRANGE"}, {std::to_string(change.index), change.element.value});
             return true;
         case ValueType::hash:
-            for (const ElementChange& change : changes) add_to_hash(change, field_expiry, out);
+            for (const ElementChange& change : changes) add_to_hash(change, out);
             return true;
         case ValueType::set:
             for (const ElementChange& change : changes)
@@ -116,7 +115,7 @@ bool add_changes(const CellView& base, const CellView& head, Changes changes, Pa
 }  // namespace delta_commands_cc
 }  // namespace
 
-bool add_delta_commands(const ChangedCell& change, bool field_expiry, KeyCommands& out) {
+bool add_delta_commands(const ChangedCell& change, KeyCommands& out) {
     if (change.base.empty() || !change.pages) return false;
     const CellView base = CellView::of_valid(change.base), head = CellView::of_valid(change.cell);
     const auto changes = delta_commands_cc::unbroken_changes(base, change.deltas, head);
@@ -124,8 +123,7 @@ bool add_delta_commands(const ChangedCell& change, bool field_expiry, KeyCommand
     const std::unique_ptr<ReadOnlyPages> all = change.pages->pages();
     CellPages pages(*all);
     try {
-        if (!delta_commands_cc::add_changes(base, head, *changes, pages.elements, field_expiry, out))
-            return false;
+        if (!delta_commands_cc::add_changes(base, head, *changes, pages.elements, out)) return false;
     } catch (const ReadOnlyPages::Missing&) {
         return false;
     }

@@ -14,7 +14,7 @@
 namespace torc {
 
 /// Adds the commands that turn `change.base` into `change.cell`. Returns false if there are none; the added
-/// ones must then be dropped. `field_expiry`: the replicas accept HPEXPIREAT.
-bool add_delta_commands(const ChangedCell& change, bool field_expiry, KeyCommands& out);
+/// ones must then be dropped.
+bool add_delta_commands(const ChangedCell& change, KeyCommands& out);
 
 }  // namespace torc

@@ -1,9 +1,11 @@
 #include "node/cell_feed/stream_commands.h"
 
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
+#include "commands/stream/stream_state.h"
 #include "repl/cell/group_edits.h"
 #include "repl/collection/atom_codec.h"
 #include "types/elements.h"
@@ -14,37 +16,79 @@ namespace {
 /// Edits name a consumer by its number. While none is removed, the final groups tell its name.
 class GroupEditCommands final : public GroupJournal {
   public:
-    GroupEditCommands(const StreamGroups& groups, KeyCommands& out) : groups_(groups), out_(out) {}
+    GroupEditCommands(const StreamValue& after, KeyCommands& out) : after_(after), out_(out) {}
 
-    bool is_complete() const { return is_complete_; }
+    /// Adds what only Torc replicas keep. Returns false if some edit had no command.
+    bool finish() {
+        for (const auto& [group, number] : touched_)
+            if (const auto consumer = find(group, number)) add_state(consumer_state(group, *consumer));
+        if (producers_) add_state(producers_state(partial_producer_record(*producers_, messages_)));
+        return is_complete_;
+    }
 
     void may_change(const StreamGroups& /*groups*/) override {}
-    /// As between two Redis servers, a consumer's idle time isn't replicated.
-    void set_times(std::string_view /*group*/, const StreamConsumer& /*consumer*/) override {}
     void erase_group(std::string_view /*group*/) override { is_complete_ = false; }
-    void erase_consumer(std::string_view /*group*/, uint32_t /*number*/) override { is_complete_ = false; }
+
+    /// A replica forgets the old messages of producers by itself.
+    void erase_consumer(std::string_view group, uint32_t /*number*/) override {
+        is_complete_ &= is_producer_record(group);
+    }
+
+    void set_times(std::string_view group, const StreamConsumer& consumer) override {
+        if (!is_producer_record(group)) {
+            touched_.emplace(group, consumer.number);
+            return;
+        }
+        if (!producers_) producers_ = after_.groups().find(group);
+        const auto row = find(group, consumer.number);
+        if (row && is_settings_row(*row)) is_complete_ = false;  // new settings drop all messages
+    }
 
     void put_group(std::string_view group, StreamId last_id, int64_t entries_read) override {
+        if (is_producer_record(group)) return;
         out_.add({"XGROUP", "SETID"}, {group, last_id.text(), "ENTRIESREAD", std::to_string(entries_read)});
     }
-    void add_consumer(std::string_view group, std::string_view name, uint32_t /*number*/) override {
+
+    void add_consumer(std::string_view group, std::string_view name, uint32_t number) override {
+        if (is_producer_record(group)) return;
         out_.add({"XGROUP", "CREATECONSUMER"}, {group, name});
+        touched_.emplace(group, number);
     }
-    void acknowledge(std::string_view group, StreamId id) override { out_.add({"XACK"}, {group, id.text()}); }
+
+    void acknowledge(std::string_view group, StreamId id) override {
+        if (!is_producer_record(group)) out_.add({"XACK"}, {group, id.text()});
+    }
+
     void give(std::string_view group, const PendingEntry& entry) override {
-        if (!last_ || last_->name() != group) last_ = groups_.find(group);
-        const auto consumer = last_ ? last_->find_consumer(entry.consumer) : std::nullopt;
+        if (is_producer_record(group)) {
+            messages_.insert(entry.id);
+            return;
+        }
+        const auto consumer = find(group, entry.consumer);
         is_complete_ &= consumer.has_value();
         if (!consumer) return;
         out_.add({"XCLAIM"},
                  {group, consumer->name, "0", entry.id.text(), "TIME", std::to_string(entry.delivered_ms),
                   "RETRYCOUNT", std::to_string(entry.deliveries), "FORCE", "JUSTID"});
+        // XNACK also releases deleted entries, which XCLAIM drops.
+        if (consumer->name.empty()) add_state(pending_state(group, "", entry));
+        touched_.emplace(group, entry.consumer);
     }
 
   private:
-    const StreamGroups& groups_;
+    std::optional<StreamConsumer> find(std::string_view group, uint32_t number) {
+        if (!last_ || last_->name() != group) last_ = after_.groups().find(group);
+        return last_ ? last_->find_consumer(number) : std::nullopt;
+    }
+
+    void add_state(const StreamState& part) { out_.add_for_torc(kStreamStateCommand, part); }
+
+    const StreamValue& after_;
     KeyCommands& out_;
     std::optional<StreamGroup> last_;
+    std::set<std::pair<std::string, uint32_t>> touched_;  // consumers, by group and number
+    std::optional<StreamGroup> producers_;                // the record of producers, if it has changed
+    std::set<StreamId> messages_;                         // the pending ids of its new messages
     bool is_complete_ = true;
 };
 
@@ -76,7 +120,7 @@ bool add_stream_commands(const StreamValue& before, std::span<const ElementChang
                          const StreamValue& after, KeyCommands& out) {
     // An edit doesn't tell whether its group is new.
     if (before.groups().size() != after.groups().size()) return false;
-    GroupEditCommands groups(after.groups(), out);
+    GroupEditCommands groups(after, out);
     StreamCounters counters(before);
     uint64_t size = before.size();
     for (const ElementChange& change : changes) {
@@ -97,7 +141,7 @@ bool add_stream_commands(const StreamValue& before, std::span<const ElementChang
             return false;
         }
     }
-    return groups.is_complete();
+    return groups.finish();
 }
 
 }  // namespace torc

@@ -10,7 +10,6 @@
 #include "commands/command.h"
 #include "commands/keys/collection_payload.h"
 #include "commands/large_values.h"
-#include "export/field_expiry.h"
 #include "keyspace/key_news.h"
 #include "node/core/node_core.h"
 #include "node/core/worker_core.h"
@@ -24,30 +23,35 @@ using What = KeyChange::What;
 class DraftFeed final : public ReplicaFeed {
   public:
     DraftFeed(const CommandThatRan& ran, std::span<const KeyChange* const> changes, const KeyNews& news,
-              const Config& config, ChangeDraft& draft)
+              const FollowerTable& replicas, ChangeDraft& draft)
         : ReplicaFeed(ran),
           changes_(changes),
           dropped_fields_(news.dropped_fields),
           notes_(news.for_replicas),
-          config_(config),
+          replicas_(replicas),
           draft_(draft) {}
 
     std::span<const KeyChange* const> changes() const override { return changes_; }
     std::span<const std::string> dropped_fields() const override { return dropped_fields_; }
     std::span<const std::vector<std::string>> notes() const override { return notes_; }
-    bool knows_field_expiry() const override { return config_.text("repl-field-expiry") == "yes"; }
-    void send_words(Args words) override { draft_.add(static_cast<DbId>(ran().keys.db()), words); }
+
+    void send_words(Args words) override { draft_.add(db(), words); }
+    void send_to_torc(Args words) override { replicas_.dialect().add_for_torc(draft_, db(), words); }
+    void send_field_expiry(std::initializer_list<std::string_view> words) override {
+        replicas_.dialect().add_field_expiry(draft_, db(), {words.begin(), words.size()});
+    }
     void send_values() override {
         for (const KeyChange* const change : changes_) send_value(*change);
     }
 
   private:
+    DbId db() const { return static_cast<DbId>(ran().keys.db()); }
     void send_value(const KeyChange& change);
 
     std::span<const KeyChange* const> changes_;
     std::span<const std::string> dropped_fields_;
     std::span<const std::vector<std::string>> notes_;
-    const Config& config_;
+    const FollowerTable& replicas_;
     ChangeDraft& draft_;
 };
 
@@ -62,10 +66,8 @@ void DraftFeed::send_value(const KeyChange& change) {
         return draft_.add(change.db, {"SET", change.key, value->bytes});
     }
     PageSet* const pages = named_pages(keys, change.key, value->bytes);
-    std::string payload = dump_value(*value, pages, ran().expiry_now_ms, false);
-    if (has_field_expiry(payload) && !knows_field_expiry())
-        payload = without_field_expiry(std::move(payload));
-    draft_.add(change.db, {"RESTORE", change.key, expires ? at_ms : "0", payload, "REPLACE", "ABSTTL"});
+    replicas_.dialect().add_restore(draft_, change.db, change.key, value->expire_at_ms,
+                                    dump_value(*value, pages, ran().expiry_now_ms, false));
 }
 
 bool has_expired(const KeyChange& change) {
@@ -96,22 +98,24 @@ void add_expired(const KeyNews& news, ChangeDraft& draft) {
         if (has_expired(change)) draft.add(change.db, {"DEL", change.key});
 }
 
-void add_effects(const CommandThatRan& ran, const KeyNews& news, const Config& config, ChangeDraft& draft) {
+void add_effects(const CommandThatRan& ran, const KeyNews& news, const FollowerTable& replicas,
+                 ChangeDraft& draft) {
     add_expired(news, draft);
     // A copy: a look at a key may note more.
     const std::vector<KeyChange> all(unsettled(news).begin(), unsettled(news).end());
     const std::vector<const KeyChange*> changes = last_changes(all);
     if (changes.empty() && ((ran.spec.flags & kAlwaysReplicated) == 0 || ran.reply.starts_with('-'))) return;
-    DraftFeed feed(ran, changes, news, config, draft);
+    DraftFeed feed(ran, changes, news, replicas, draft);
     (ran.spec.replicate != nullptr ? ran.spec.replicate : replicate_values)(feed);
 }
 
 void note_effects(WorkerCore& worker, const CommandThatRan& ran) {
+    worker.run.news.attach_fields();
     if ((worker.node.news_wishes.load(std::memory_order_relaxed) & KeyNews::kFollowed) == 0) return;
     PageOverlay& pages = worker.run.pages;
     const bool read_in_place = std::exchange(pages.cold.read_in_place, true);
     try {
-        add_effects(ran, worker.run.news, worker.node.config, worker.effects);
+        add_effects(ran, worker.run.news, worker.node.followers, worker.effects);
     } catch (const PageIsDamaged&) {
         worker.node.followers.break_off();
     }

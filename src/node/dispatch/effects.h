@@ -12,15 +12,16 @@
 
 namespace torc {
 
-class Config;
+class FollowerTable;
 struct KeyEvent;
 struct KeyNews;
 struct NodeCore;
 struct WorkerCore;
 
 /// Takes the changes that aren't settled yet. Pages of what it has to look at are in RAM, or are read at once
-/// (PageOverlay::Cold). Fields of a hash keep their expiry only with repl-field-expiry.
-void add_effects(const CommandThatRan& ran, const KeyNews& news, const Config& config, ChangeDraft& draft);
+/// (PageOverlay::Cold).
+void add_effects(const CommandThatRan& ran, const KeyNews& news, const FollowerTable& replicas,
+                 ChangeDraft& draft);
 /// What has expired on the way of a command that failed.
 void add_expired(const KeyNews& news, ChangeDraft& draft);
 

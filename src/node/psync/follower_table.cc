@@ -125,6 +125,7 @@ void FollowerTable::begin_stream(WorkerHost& host) {
 void FollowerTable::end_stream() {
     source_->stop();
     id_.clear();
+    has_torc_replica_ = false;
     stream_.trim(stream_.end());
     bytes_.store(stream_.bytes(), std::memory_order_relaxed);
 }
@@ -153,6 +154,7 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
     const std::lock_guard guard(mutex_);
     if (follower.state != FollowerLink::State::introduces_itself) return;  // it does already
     const bool by_stream = !stream.empty();
+    const bool is_torc = itself.field_expiry && !itself.only_data;
     follower.acknowledges = by_stream;
     follower.connection = &call.client;
     follower.progress_ms = follower.acknowledged_ms = alone_since_ms_ = call.now_ms;
@@ -163,7 +165,8 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
         call.reply.simple(follower.itself.knows_continue_id ? "CONTINUE " + id_ : "CONTINUE");
     } else {
         const bool field_expiry = follower.itself.field_expiry || config_.text("repl-field-expiry") == "yes";
-        if (job_ != nullptr && (id_.empty() || job_->has_field_expiry() != field_expiry))
+        const bool changes_dialect = is_torc && !has_torc_replica_;
+        if (job_ != nullptr && (id_.empty() || job_->has_field_expiry() != field_expiry || changes_dialect))
             return call.reply.error(
                 "LOADING Torc is making a snapshot for another replica: try again in a moment");
         if (by_stream && stream != "?") ++refused_partial_syncs_;
@@ -176,6 +179,7 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
     }
     // A cluster's writes depend on its own replicas, so min-replicas-to-write doesn't apply there.
     has_had_replica_ |= by_stream && !follower.itself.only_data && call.node.cluster() == nullptr;
+    if (is_torc) has_torc_replica_ = true;
     call.client.follows = true;
     followers_.push_back(client.follower);
     client.handle->wake();
@@ -192,6 +196,10 @@ void FollowerTable::snapshot_ended() {
 }
 
 // ---- what they are sent
+
+ReplicaDialect FollowerTable::dialect() const {
+    return {config_.text("repl-field-expiry") == "yes", has_torc_replica_.load()};
+}
 
 uint64_t FollowerTable::publish(ChangeDraft& draft) {
     const std::lock_guard guard(mutex_);

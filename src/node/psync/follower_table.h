@@ -24,6 +24,7 @@
 #include "node/clients/wake_handle.h"
 #include "node/psync/change_draft.h"
 #include "node/psync/change_stream.h"
+#include "node/psync/replica_dialect.h"
 #include "node/psync/replica_source.h"
 #include "node/psync/snapshot_job.h"
 
@@ -80,6 +81,8 @@ class FollowerTable final : public Followers {
     void acknowledge(ClientState& client, uint64_t offset, uint64_t synced_offset) override;
     Facts facts() const override;
 
+    /// The forms in which commands have to be added to the stream.
+    ReplicaDialect dialect() const;
     /// The effects of one commit, with its keys' locks held. Returns the stream's end.
     uint64_t publish(ChangeDraft& draft);
     /// Publishes unless `is_current` returns false. No snapshot begins and no stream ends in between.
@@ -143,6 +146,7 @@ class FollowerTable final : public Followers {
     uint64_t full_syncs_ = 0, partial_syncs_ = 0, refused_partial_syncs_ = 0;
     int64_t checked_ms_ = 0, pinged_ms_ = 0, alone_since_ms_ = 0;
     bool has_had_replica_ = false;
+    std::atomic<bool> has_torc_replica_{false};  // since the stream began; set with all shards locked
     uint64_t backlog_bytes_ = 1 << 20;
     std::atomic<uint64_t> bytes_{0};
 };

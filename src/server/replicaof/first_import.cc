@@ -7,6 +7,7 @@
 #include "base/config/config.h"
 #include "base/log.h"
 #include "base/time.h"
+#include "cluster/wire/slots.h"
 #include "commands/connection/import_connection.h"
 #include "import/redis_import.h"
 #include "node/node.h"
@@ -71,6 +72,7 @@ Result<void> import_redis_data(Node& node, EventLoop& loop, const std::string& p
         log_notice("{:.0f} % read", 100 * part);
     });
     if (node.config().text("rdbchecksum") == "no") import.ignore_checksums();
+    import.drop_slots_by(key_slot);
     const auto report = import.run(path);
     if (!report && report.error().kind == ErrorKind::not_found) {
         log_notice("{}", report.error().message);

@@ -11,6 +11,8 @@
 #include "base/time.h"
 #include "commands/node_view.h"
 #include "commands/persistence.h"
+#include "import/client_form.h"
+#include "import/dropped_slots.h"
 #include "import/redis_import.h"
 #include "node/node.h"
 #include "rdb/mapped_file.h"
@@ -203,6 +205,15 @@ void SourceLink::break_off() {
 
 Result<void> SourceLink::apply(const std::vector<std::string_view>& words) {
     position_.history.clear();
+    if (drops_slots(words))
+        return fail(ErrorKind::refused, "it has dropped slots, so all keys are copied again");
+    // A value that is left out still replaces the one that its key had.
+    if (const std::string type = restored_lacking_type(words); !type.empty()) {
+        leave_out(words[1], type);
+        return pipe_->send({"DEL", words[1]});
+    }
+    if (renames_or_copies(words) && place_.node.following().facts().refused != 0)
+        if (auto sent = pipe_->send({"DEL", words[2]}); !sent) return sent;
     return pipe_->send(words);
 }
 

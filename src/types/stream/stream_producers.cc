@@ -58,6 +58,18 @@ int64_t latest_expired_ms(const StreamGroup& record, int64_t now_ms) {
     return now_ms - settings_of(record).duration_s * 1000;
 }
 
+/// Calls must come in the order of the pending ids.
+void add_message(ProducerRecord& to, const StreamGroup& record, const PendingEntry& message) {
+    const auto sender = record.find_consumer(static_cast<uint32_t>(message.id.ms));
+    const auto sent = record.find_consumer(message.consumer);
+    const auto hash = sent ? hash_in_row(sent->name) : std::nullopt;
+    if (!sender || sender->name.empty() || !sent || !hash) return;
+    const std::string_view name = sender->name.substr(1);
+    if (to.producers.empty() || to.producers.back().name != name)
+        to.producers.push_back({std::string(name), {}});
+    to.producers.back().messages.push_back({*hash, entry_of(*sent)});
+}
+
 /// A new group must be put before it gets consumers, so that replicas are told of them.
 StreamGroup take_record(StreamGroups& groups) {
     StreamGroup empty(kRecordGroup);
@@ -67,6 +79,14 @@ StreamGroup take_record(StreamGroups& groups) {
 
 }  // namespace stream_producers_cc
 }  // namespace
+
+bool is_producer_record(std::string_view group) {
+    return group == stream_producers_cc::kRecordGroup;
+}
+
+bool is_settings_row(const StreamConsumer& row) {
+    return row.name == stream_producers_cc::kSettingsRow;
+}
 
 std::vector<StreamGroup> client_groups(const StreamGroups& groups) {
     std::vector<StreamGroup> all = groups.all();
@@ -105,20 +125,21 @@ std::optional<ProducerRecord> producer_record(const StreamGroups& groups) {
     using namespace stream_producers_cc;
     const auto group = groups.find(kRecordGroup);
     if (!group) return std::nullopt;
-    const StreamConsumer counts = counts_of(*group);
-    ProducerRecord record{settings_of(*group), {}, counts.seen_ms, counts.active_ms};
-    uint64_t last_producer = UINT64_MAX;
+    ProducerRecord record = partial_producer_record(*group);
     group->pending().walk({}, [&](const PendingEntry& message) {
-        const auto sender = group->find_consumer(static_cast<uint32_t>(message.id.ms));
-        const auto sent = group->find_consumer(message.consumer);
-        const auto hash = sent ? hash_in_row(sent->name) : std::nullopt;
-        if (!sender || sender->name.empty() || !sent || !hash) return true;
-        if (std::exchange(last_producer, message.id.ms) != message.id.ms || record.producers.empty())
-            record.producers.push_back({std::string(sender->name.substr(1)), {}});
-        record.producers.back().messages.push_back({*hash, entry_of(*sent)});
+        add_message(record, *group, message);
         return true;
     });
     return record;
+}
+
+ProducerRecord partial_producer_record(const StreamGroup& record, const std::set<StreamId>& messages) {
+    using namespace stream_producers_cc;
+    const StreamConsumer counts = counts_of(record);
+    ProducerRecord part{settings_of(record), {}, counts.seen_ms, counts.active_ms};
+    for (const StreamId id : messages)
+        if (const auto message = record.pending().find(id)) add_message(part, record, *message);
+    return part;
 }
 
 StreamProducers::StreamProducers(StreamGroups& groups, const std::function<ProducerSettings()>& usual,
@@ -169,6 +190,17 @@ std::optional<StreamId> StreamProducers::find(std::string_view producer, std::st
 void StreamProducers::remember(std::string_view producer, std::string_view message, StreamId entry) {
     forget_some_expired();
     remember(producer, message_hash(message), entry);
+}
+
+void StreamProducers::apply(const ProducerRecord& change) {
+    configure(change.settings);
+    for (const ProducerRecord::Producer& producer : change.producers) {
+        for (const ProducerRecord::Message& message : producer.messages) {
+            forget_some_expired();
+            remember(producer.name, message.hash, message.entry);
+        }
+    }
+    set(row(stream_producers_cc::kCountsRow), change.added, change.duplicates);
 }
 
 void StreamProducers::load(const ProducerRecord& record) {

@@ -20,6 +20,7 @@
 #include <forward_list>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,8 @@
 
 namespace torc {
 
+/// True for the name of the hidden group.
+bool is_producer_record(std::string_view group);
 /// All groups but the record of producers, and their number.
 std::vector<StreamGroup> client_groups(const StreamGroups& groups);
 size_t client_group_count(const StreamGroups& groups);
@@ -65,6 +68,10 @@ struct ProducerRecord {
 Hash128 message_hash(std::string_view message);
 /// Returns nothing for a stream without a record.
 std::optional<ProducerRecord> producer_record(const StreamGroups& groups);
+/// Returns the settings and counts of the hidden group, and only the messages with these pending ids.
+ProducerRecord partial_producer_record(const StreamGroup& record, const std::set<StreamId>& messages = {});
+/// True if this consumer of the hidden group holds its settings.
+bool is_settings_row(const StreamConsumer& row);
 
 /// Takes the record out of the groups, to change it. put_back() must follow.
 class StreamProducers {
@@ -84,6 +91,10 @@ class StreamProducers {
     void count_duplicate();
     /// Adds the messages of `record`, and takes its counts.
     void load(const ProducerRecord& record);
+    /// Repeats a change on a replica: takes the settings and counts, and remembers the messages.
+    void apply(const ProducerRecord& change);
+    /// Returns the settings and counts, without messages.
+    ProducerRecord summary() const { return partial_producer_record(group_); }
 
     void put_back() { groups_.put(group_); }
 

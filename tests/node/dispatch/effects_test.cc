@@ -145,7 +145,8 @@ TEST_F(Effects, OfRemovalsByReferencesAreTheEntriesThatWent) {
     (*client)("XACK x g 4-0");
     effects();
     EXPECT_THAT(of("XTRIM x MAXLEN 6 KEEPREF"), ElementsAre("XTRIM x MAXLEN = 6"));
-    EXPECT_THAT(of("XTRIM x MAXLEN 5 DELREF"), ElementsAre("MULTI", "XACK x g 2-0", "XDEL x 2-0", "EXEC"));
+    EXPECT_THAT(of("XTRIM x MAXLEN 5 DELREF"),
+                ElementsAre("MULTI", "XTRIM x MAXLEN = 5", "XACK x g 2-0", "EXEC"));
     EXPECT_THAT(of("XADD x MAXLEN 5 ACKED 8-0 f v"),
                 ElementsAre("MULTI", "XADD x 8-0 f v", "XDEL x 4-0", "EXEC"));
     EXPECT_THAT(of("XDELEX x IDS 2 5-0 9-0"), ElementsAre("XDEL x 5-0"));
