@@ -109,8 +109,8 @@ void WorkerCore::send_round() {
     node.client_memory.evict_if_needed();
     Lsn durable = 0;
     if (held) {
-        node.flush_log();
-        if (node.sync_before_reply() && node.sync_wanted) node.sync_wanted();
+        if (node.replies_wait_for_log() && node.store->log_enabled()) unflushed_lsn = node.store->log().last_lsn();
+        finish_flush();
         durable = node.durable_lsn();
     }
     // A send may close its client, which leaves the lists: see forget().
@@ -129,8 +129,18 @@ void WorkerCore::send_round() {
     // The log may have got further between the look at it above and our being known to wait; whoever moved it
     // then didn't post (notify_log_progress has the other half of this pair of fences).
     std::atomic_thread_fence(std::memory_order_seq_cst);
+    finish_flush();
     const bool synced = coordinator != nullptr && coordinator->has_synced_answers();
     if (node.durable_lsn() != durable || synced || node.log_is_failing()) release_waiting();
+}
+
+/// If another thread is writing, the log reports when it has finished, and release_waiting() calls this again.
+void WorkerCore::finish_flush() {
+    if (unflushed_lsn == 0) return;
+    Log& log = node.store->log();
+    if (log.written_lsn() < unflushed_lsn && !log.flush() && log.state() == Log::State::ok) return;
+    unflushed_lsn = 0;
+    if (node.sync_before_reply() && node.sync_wanted) node.sync_wanted();
 }
 
 void WorkerCore::release_waiting() {
@@ -153,6 +163,7 @@ void WorkerCore::release_waiting() {
         }
         note_waiting();
         std::atomic_thread_fence(std::memory_order_seq_cst);
+        finish_flush();
     } while (waiting_count.load(std::memory_order_relaxed) != 0 && node.durable_lsn() != durable);
 }
 

@@ -46,11 +46,12 @@ void Log::accept_writes(State no_longer) {
     core_->notify();
 }
 
-/// Writes until the buffer is empty. The caller holds the flushing flag.
+/// Writes the bytes that are buffered now. On a slow disk other threads refill the buffer during each write, so
+/// waiting for an empty one would keep this thread from its own clients. The caller holds the flushing flag.
 bool Log::write_buffer() {
     Core& core = *core_;
     LogBuffer::Peeked peeked;
-    for (;;) {
+    for (const uint64_t end = appended_bytes(); bytes_written() < end;) {
         {
             const std::lock_guard guard(core.lock);
             if (!core.buffer.peek(core.pieces, peeked)) return true;
@@ -85,27 +86,26 @@ bool Log::write_buffer() {
         }
         core.segments.note_written(segment.ticket.id, bytes, lowest, highest);
         bytes_written_.fetch_add(peeked.bytes, std::memory_order_relaxed);
-        if (peeked.lsn > written_lsn_.load(std::memory_order_relaxed)) {
+        if (peeked.lsn > written_lsn_.load(std::memory_order_relaxed))
             written_lsn_.store(peeked.lsn, std::memory_order_release);
-            core.notify();
-        }
     }
+    return true;
 }
 
 bool Log::flush() {
     Core& core = *core_;
     const Lsn target = last_lsn();
-    while (buffered_bytes_.load(std::memory_order_relaxed) != 0) {
-        if (state() == State::sync_failed) return false;
-        // Who fails here has appended before; the writer looks once more after it gave the flag back, and the
-        // two exchanges make it see that.
-        if (core.flushing.exchange(true, std::memory_order_acq_rel)) return written_lsn() >= target;
-        const bool done = write_buffer();
-        core.flushing.exchange(false, std::memory_order_acq_rel);
-        if (!done) return false;
-        if (state() == State::write_failed) accept_writes(State::write_failed);
-    }
-    return written_lsn() >= target;
+    if (buffered_bytes() == 0 && written_lsn() >= target) return true;
+    if (state() == State::sync_failed) return false;
+    if (core.flushing.exchange(true, std::memory_order_acq_rel)) return written_lsn() >= target;
+    const Lsn before = written_lsn();
+    const bool done = write_buffer();
+    // This exchange shows the bytes of every thread that found the flag taken. Those threads flush again when
+    // they are notified, so the flag must be free by then.
+    core.flushing.exchange(false, std::memory_order_acq_rel);
+    if (done && state() == State::write_failed) accept_writes(State::write_failed);
+    if (written_lsn() != before || (done && last_lsn() > before)) core.notify();
+    return done;
 }
 
 }  // namespace torc

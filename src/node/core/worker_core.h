@@ -126,6 +126,7 @@ struct WorkerCore : ClientThread {
   private:
     int64_t bytes_to_stay() const;  // of memory: not what is about to be deleted
     void send_round();
+    void finish_flush();
     void note_waiting();
     bool holds_answers() const;
     bool has_new_answers() const;
@@ -139,6 +140,8 @@ struct WorkerCore : ClientThread {
 
     /// The list that's being walked: a client that dies meanwhile becomes null in it.
     std::vector<ClientCore*> walking;
+    /// Held replies need the log up to here, and another thread was writing when this one flushed. 0: none.
+    Lsn unflushed_lsn = 0;
 };
 
 }  // namespace torc

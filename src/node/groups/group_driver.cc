@@ -117,7 +117,8 @@ void GroupDriver::before_frames() {
         if (any_news) table_.wake_waiting(true);
         if (!touched_.empty()) {
             table_.await_log();
-            if (promises_.durable() != durable) table_.on_log_progress();
+            // Another thread may have been writing during the first flush, and have finished since.
+            if (promises_.make_durable() != durable) table_.on_log_progress();
         }
     }
     promises_.write();

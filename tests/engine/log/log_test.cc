@@ -356,10 +356,23 @@ TEST(Log, ManyThreadsAppendFlushAndSync) {
     }
 }
 
-// The last one to append never waits for a flush that has already looked: whoever writes looks again.
+TEST(Log, AFlushEndsAlthoughOthersKeepAppending) {
+    LogFixture f(1 << 20);
+    ASSERT_TRUE(f.start());
+    int appended = 0;
+    f.log->on_progress([&] {
+        if (++appended < 100) f.put("other", "v");
+    });
+    const Lsn own = f.put("own", "v");
+    EXPECT_TRUE(f.log->flush());
+    EXPECT_EQ(f.log->written_lsn(), own);
+}
+
+// A thread that finds another one writing is notified when it can flush.
 TEST(Log, NoFlushIsLost) {
     LogFixture f(1 << 20);
     ASSERT_TRUE(f.start());
+    f.log->on_progress([&] { f.log->flush(); });
     for (int round = 0; round < 300; ++round) {
         std::vector<std::thread> threads;
         for (int t = 0; t < 2; ++t) {
