@@ -17,6 +17,7 @@ PageCopy StoredPages::copy(PageNumber page) const {
         if (found.record != nullptr) return {PageCopy::State::found, std::string(found.record->value())};
         // One that shows no name may be this page.
         const auto stored = store_.read(pages_of(db_), key, found.address);
+        if (!stored && stored.error().kind != ErrorKind::corrupt) return {PageCopy::State::damaged, {}, true};
         if (!stored || (stored->key == key.bytes && stored->value_damaged)) return {PageCopy::State::damaged};
         if (stored->key == key.bytes) return {PageCopy::State::found, std::string(stored->value)};
         of_others.push_back(found.address);
@@ -26,25 +27,41 @@ PageCopy StoredPages::copy(PageNumber page) const {
 std::string_view StoredPages::read(PageNumber page) {
     const auto [at, is_new] = copies_.try_emplace(page);
     if (is_new) at->second = copy(page);
+    has_met_io_error_ |= at->second.is_io_error;
     if (at->second.state != PageCopy::State::found) throw Missing{};
     return at->second.bytes;
 }
 
-bool has_sound_pages(Store& store, SlotId slot, std::string_view head) {
+namespace {
+
+enum class PagesVerdict : uint8_t { sound, damaged, unreadable };
+
+PagesVerdict verify_stored_pages(Store& store, SlotId slot, std::string_view head) {
     constexpr uint64_t kBytesAtOnce = 1 << 20;
     const PageOwner owner = *page_owner(ValueType::cell, head);
     const StoredPages all(store, slot, owner.collection);
     for (PageNumber page = 0; page < owner.bound; ++page)
-        if (all.copy(page).state == PageCopy::State::damaged) return false;
-    try {
-        for (PageCheck check; !check.is_done();) {
-            StoredPages some(store, slot, owner.collection);
+        if (const PageCopy copy = all.copy(page); copy.state == PageCopy::State::damaged)
+            return copy.is_io_error ? PagesVerdict::unreadable : PagesVerdict::damaged;
+    for (PageCheck check; !check.is_done();) {
+        StoredPages some(store, slot, owner.collection);
+        try {
             check.step(head, some, kBytesAtOnce);
+        } catch (const StoredPages::Missing&) {
+            return some.has_met_io_error() ? PagesVerdict::unreadable : PagesVerdict::damaged;
         }
-    } catch (const StoredPages::Missing&) {
-        return false;
     }
-    return true;
+    return PagesVerdict::sound;
+}
+
+}  // namespace
+
+bool has_sound_pages(Store& store, SlotId slot, std::string_view head) {
+    return verify_stored_pages(store, slot, head) == PagesVerdict::sound;
+}
+
+bool has_damaged_pages(Store& store, SlotId slot, std::string_view head) {
+    return verify_stored_pages(store, slot, head) == PagesVerdict::damaged;
 }
 
 }  // namespace torc

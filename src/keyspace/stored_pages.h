@@ -17,6 +17,7 @@ struct PageCopy {
     enum class State : uint8_t { found, absent, damaged };
     State state = State::absent;
     std::string bytes = {};
+    bool is_io_error = false;  // with `damaged`: the read failed, and the page may be intact
 };
 using PageCopies = std::unordered_map<PageNumber, PageCopy>;
 
@@ -30,6 +31,7 @@ class StoredPages final : public ReadOnlyPages {
 
     std::string_view read(PageNumber page) override;
     PageCopy copy(PageNumber page) const;
+    bool has_met_io_error() const { return has_met_io_error_; }
 
   private:
     Store& store_;
@@ -38,9 +40,12 @@ class StoredPages final : public ReadOnlyPages {
     const PageCopies* earlier_;
     DbId db_;
     PageCopies copies_;
+    bool has_met_io_error_ = false;  // in read()
 };
 
 /// Whether all pages of a collection's head can be read, and are what it says.
 bool has_sound_pages(Store& store, SlotId slot, std::string_view head);
+/// True only if the damage is certain, so that the key may be dropped. A read that fails proves nothing.
+bool has_damaged_pages(Store& store, SlotId slot, std::string_view head);
 
 }  // namespace torc

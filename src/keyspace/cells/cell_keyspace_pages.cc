@@ -242,7 +242,7 @@ std::string_view CellKeyspace::sound_or_lost(std::string_view key) {
         const bool is_only_copy =
             cluster.placement.copies(key) == 1 ||
             std::ranges::all_of(owners, [&](NodeId owner) { return owner == cluster.self; });
-        if (!is_only_copy) {
+        if (!is_only_copy && has_damaged_pages(run_.store, at.slot, bytes_of(at))) {
             log_warning("A value in slot {} has a damaged page: it is being restored from the other replicas",
                         at.slot);
             forget(key);

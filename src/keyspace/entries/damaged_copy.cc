@@ -43,7 +43,7 @@ bool drop_damaged_records(CellStore& cells, WriteBatch& batch, const KeyRef& key
 bool drop_damaged_pages(CellStore& cells, WriteBatch& batch, const KeyRef& key) {
     Record* const record = cells.store().lookup(0, key).record;
     if (record == nullptr || !is_paged_cell(record->value()) ||
-        has_sound_pages(cells.store(), key.slot, record->value()))
+        !has_damaged_pages(cells.store(), key.slot, record->value()))
         return false;
     cells.forget(batch, key, record);
     return true;

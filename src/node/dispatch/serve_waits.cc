@@ -10,6 +10,7 @@
 #include "commands/command_table.h"
 #include "commands/errors.h"
 #include "commands/node_view.h"
+#include "keyspace/key_refused.h"
 #include "keyspace/load_in_place.h"
 #include "keyspace/stored_pages.h"
 #include "node/clients/client_core.h"
@@ -132,7 +133,14 @@ Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     worker.plan.settle();
     if (!worker.locks.try_take(worker.plan)) return Attempt::locked;
     // All but the target of a move are in RAM: they have just been written, or aren't there.
-    for (const KeyRef& each : run.known) load_in_place(run.store, run.store.physical_db(wait.db), each);
+    const auto loads = [&](const KeyRef& each) {
+        return load_in_place(run.store, run.store.physical_db(wait.db), each);
+    };
+    if (!std::ranges::all_of(run.known, loads)) {  // the command would take the key for absent, and replace it
+        wait.reply = "-" + std::string(kUnreadableKey) + "\r\n";
+        worker.locks.release();
+        return Attempt::replied;
+    }
     Lsn seen = 0;
     if (run.store.has_moved_pages() && !lock_page_homes(worker, run.store.physical_db(wait.db), seen))
         return Attempt::locked;
