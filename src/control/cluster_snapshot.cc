@@ -122,6 +122,7 @@ void ControlPlane::refresh_snapshot() {
         move_started_ms_ = at.wall_ms;
 
     auto next = std::make_shared<ClusterSnapshot>();
+    next->made_ms = at.monotonic_ms;
     ClusterPicture& picture = next->picture;
     picture.self = settings_.self.id;
     picture.cluster_id = state.cluster_id;

@@ -12,6 +12,7 @@
 namespace torc {
 
 struct ClusterSnapshot {
+    int64_t made_ms = 0;  // monotonic
     ClusterPicture picture;
     std::vector<ClusterLink> links;  // control links; a worker's are its own
     CatchUpState catch_up;

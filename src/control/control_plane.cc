@@ -163,6 +163,7 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     if (what == kFounding) election_.on_message(link.peer(), body, agreement_.ring().cluster_id != 0);
     if (what == kStepReport) step_reports_.on_message(agreement_.ring(), link.peer(), body);
     if (what == kJoinRefusal) on_join_refusal(link.peer(), body);
+    if (what == DiskReports::kFrameKind) disk_reports_.on_message(link.peer(), body, now().monotonic_ms);
     if (what == kTakeOver) take_over_.on_message(link.peer(), body, now().monotonic_ms);
     if (what == kStepDown) step_down_.on_message(link.peer(), body);
     if (what == kBusyWatch) busy_watch_.on_message(link.peer(), body, now());
@@ -199,6 +200,7 @@ void ControlPlane::on_tick() {
     const int64_t ms = now().monotonic_ms;
     keep_links();
     tend_databases();
+    report_disk();
     tend_meetings();
     tend_levels();
     if (ms >= next_seek_ms_) {
@@ -227,6 +229,14 @@ void ControlPlane::tend_databases() {
     cluster_.databases_enabled.store(database_gate_.decide(agreement_.ring()));
     for (const NodeId peer : database_gate_.take_peers_to_tell(agreement_.ring()))
         send(peer, kDatabasesEnabled, {});
+}
+
+void ControlPlane::report_disk() {
+    const auto report = disk_reports_.on_tick(cluster_.disk.load(), now().monotonic_ms);
+    if (!report) return;
+    for (const Member* member : membership_->members())
+        if (link_version(member->facts.id) >= DiskReports::kSince)
+            send(member->facts.id, DiskReports::kFrameKind, *report);
 }
 
 void ControlPlane::gather() {
@@ -259,6 +269,7 @@ void ControlPlane::pump() {
     for (const Outgoing& out : step_down_.take_outgoing()) send(out.to, kStepDown, out.payload);
     for (const Outgoing& out : busy_watch_.take_outgoing()) send(out.to, kBusyWatch, out.payload);
     changed_ |= take_over_.take_changed();
+    changed_ |= disk_reports_.take_changed();
     changed_ |= step_down_.take_changed();
     if (!changed_) return;
     keep_links();
@@ -488,6 +499,8 @@ void ControlPlane::publish() {
         peer.hostname = member->facts.hostname;
         peer.datacenter = member->facts.datacenter;
         peer.rack = member->facts.rack;
+        peer.disk = disk_reports_.state_of(peer.id);
+        topology->has_disk_faults |= peer.disk != DiskState::healthy;
         peer.actor = member->facts.actor;
         peer.incarnation = member->facts.incarnation;
         peer.doubted = doubted_in(*member);

@@ -11,6 +11,7 @@
 //   9 databases are enabled
 //   10 step report (control/levels/step_reports.h)
 //   11 the reason for refusing a request to join, as text
+//   20 the state of the sender's disk (control/disk_reports.h)
 //
 // Thread rule: the control thread, except submit(), identity(), members() and status().
 #pragma once
@@ -35,6 +36,7 @@
 #include "control/busy_watch.h"
 #include "control/clock_sync.h"
 #include "control/database_gate.h"
+#include "control/disk_reports.h"
 #include "control/founder_election.h"
 #include "control/levels/admission_terms.h"
 #include "control/levels/leader_reach.h"
@@ -182,6 +184,7 @@ class ControlPlane final : public BusControl, public BusUser {
     void tend_move();
     void tend_tombstones();
     void tend_databases();
+    void report_disk();
     void keep_links();
     void publish();
     void refute(uint64_t incarnation);
@@ -221,6 +224,7 @@ class ControlPlane final : public BusControl, public BusUser {
     TakeOver take_over_;
     StepDown step_down_{cluster_, *settings_.level_host, [this](NodeId peer) { return link_version(peer); }};
     BusyWatch busy_watch_{cluster_};
+    DiskReports disk_reports_;
     Readiness readiness_;
     PrimaryChoice primary_choice_;
     SentinelPorts sentinel_ports_;

@@ -3,6 +3,7 @@
 #include "commands/cluster/quorum_reach.h"
 #include "control/cluster_snapshot.h"
 #include "control/control_plane.h"
+#include "node/core/disk_health.h"
 #include "node/log_progress.h"
 #include "node/node_parts.h"
 
@@ -12,6 +13,11 @@ namespace {
 constexpr unsigned kWarmBudget = 512;  // keys per step
 /// A log that no reply waits for is written when it has waited this long.
 constexpr int64_t kLeisureMs = 5000;
+constexpr int64_t kMaxSnapshotAgeMs = 2500;
+
+void sample_free_space(NodeCore& node) {
+    node.disk_free_bytes = node.environment.disk.free_bytes(node.config.text("dir")).value_or(0);
+}
 
 }  // namespace
 
@@ -35,7 +41,7 @@ bool Node::loading() const {
 }
 
 void Node::take_samples() {
-    core_->disk_free_bytes = core_->environment.disk.free_bytes(core_->config.text("dir")).value_or(0);
+    sample_free_space(*core_);
     const int64_t now_ms = core_->environment.clock.wall_ms();
     if (!core_->load_history.is_due(now_ms)) return;
     const NodeFacts facts = parts_->faces.facts();
@@ -61,6 +67,7 @@ void Node::sync_step() {
     take_samples();
     if (loading() || !core_->store->log_enabled()) return;
     Log& log = core_->store->log();
+    core_->disk_health->begin_sync();
     if (log.state() != Log::State::ok) log.retry();
     const bool waited_for = core_->replies_wait_for_log();
     if (waited_for)
@@ -74,6 +81,7 @@ void Node::sync_step() {
         if (!synced) parts_->sync_trouble.say(synced.error().message);
         if (save_is_due) parts_->faces.backups().note_save(synced.has_value());
     }
+    core_->disk_health->end_sync();
     notify_log_progress(core_->workers_mutex, core_->workers);
 }
 
@@ -93,7 +101,9 @@ int64_t Node::maintenance_step() {
     }
     const bool saving = parts_->faces.backups().run_if_wanted();
     if (parts_->round_file != nullptr) parts_->round_file->step();
-    return parts_->maintenance.step(saving);
+    const int64_t wait_us = parts_->maintenance.step(saving);
+    if (core_->log_refuses_data()) sample_free_space(*core_);  // for DiskHealth::borrow_space()
+    return wait_us;
 }
 
 int64_t Node::memory_step() {
@@ -156,9 +166,13 @@ bool Node::serves_clients() const {
 std::string Node::why_not_ready() const {
     if (core_->is_stopping.load()) return "stopping";
     if (loading() || core_->importing.load()) return "loading";
+    if (std::string fault = core_->disk_health->why_not_ready(); !fault.empty()) return fault;
     if (core_->cluster == nullptr) return {};
     const auto seen = core_->control->snapshot();
     if (seen == nullptr) return "loading";
+    // Only a sync of the cluster's files blocks that thread. Peers then take this node for down.
+    if (core_->environment.clock.monotonic_ns() / 1'000'000 - seen->made_ms > kMaxSnapshotAgeMs)
+        return "disk fault: the cluster's control thread does not respond";
     std::string why = seen->why_not_ready(core_->cluster->gathered(), !core_->log_refuses_data());
     if (why.empty() && !reaches_quorum(seen->picture, core_->config.live))
         return "no quorum: too few other nodes are reachable";

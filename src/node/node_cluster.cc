@@ -7,6 +7,7 @@
 #include "cluster/paxos/node_identity.h"
 #include "control/cluster_settings.h"
 #include "control/control_plane.h"
+#include "engine/log/segment_set_writer.h"
 #include "keyspace/cells/cell_loader.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/entries/damaged_copy.h"
@@ -75,7 +76,9 @@ Result<void> Node::open_cluster() {
     core_->store->set_table_hook(parts_->table_hook.get());
     config.on_change("key-policy", [this] { return apply_key_policies(); });
     parts_->round_file = std::make_unique<RoundFile>(*core_);
-    parts_->promise_file = std::make_unique<PromiseFile>(environment.disk, directory);
+    // Votes may use the reserve of a full disk, because nothing can be deleted without a leader.
+    parts_->promise_file =
+        std::make_unique<PromiseFile>(SegmentSetWriter::of(core_->store->segments()).disk(), directory);
     core_->promises = parts_->promise_file.get();
     core_->followers.attach(*core_->store, std::make_unique<CellSource>(*core_, parts_->faces.functions()));
     core_->tracking.is_on_cluster(core_->cluster->tracking_peers);

@@ -9,6 +9,7 @@
 #include "engine/format/manifest.h"
 #include "keyspace/cells/cell_store.h"
 #include "node/cleanup/former_self.h"
+#include "node/core/watched_disk.h"
 #include "node/dispatch/dispatch.h"
 #include "node/log_progress.h"
 #include "node/node.h"
@@ -128,7 +129,7 @@ Result<void> Node::open_store() {
     const bool is_half_imported = disk.exists(options.directory + "/" + std::string(kImportMarkName));
     const bool has_own_data =
         disk.exists(options.directory + "/" + std::string(kManifestName)) && !is_half_imported;
-    auto store = Store::open(disk, core_->environment.clock, options);
+    auto store = Store::open(*core_->store_disk, core_->environment.clock, options);
     if (!store) return fail(store.error());
     core_->store = std::move(*store);
     core_->disk_free_bytes = disk.free_bytes(options.directory).value_or(0);

@@ -11,6 +11,8 @@
 #include "node/cleanup/field_expirer.h"
 #include "node/clients/client_core.h"
 #include "node/coordinator.h"
+#include "node/core/disk_health.h"
+#include "node/dispatch/disk_faults.h"
 #include "node/dispatch/serve_waits.h"
 #include "node/core/worker_core.h"
 #include "node/node.h"
@@ -191,6 +193,7 @@ void WorkerCore::on_timer() {
     if (node.loading.load()) return;
     wake_locked_out();
     if (scripting != nullptr) return check_deadlines();
+    check_disk();
     if (index == 0) {
         node.memory_overhead.sample(store, node.followers.bytes() + node.base_memory_bytes.load());
         node.followers.on_timer(now_ms);
@@ -225,6 +228,14 @@ void WorkerCore::on_timer() {
         node.watches.sweep(shard);
         lock.unlock();
     }
+}
+
+void WorkerCore::check_disk() {
+    DiskHealth& health = *node.disk_health;
+    if (index == 0) health.on_tick(host);
+    if (node.log_is_abandoned.load()) release_waiting();
+    if (const uint64_t times = health.times_yielded(); std::exchange(times_yielded, times) != times)
+        reroute_blocked_commands(*this);
 }
 
 void WorkerCore::check_deadlines() {

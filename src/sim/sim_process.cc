@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "control/control_plane.h"
+#include "node/core/disk_health.h"
 #include "node/core/node_core.h"
 
 namespace torc {
@@ -108,7 +109,7 @@ Result<void> SimProcess::start() {
             worker->on_timer();
             worker->end_turn();
         });
-    every(kSyncUs, [this] { node_->sync_step(); });
+    every(kSyncUs, [this] { sync_step(); });
     every(kMaintenanceUs, [this] { (void)node_->maintenance_step(); });
     return {};
 }
@@ -162,9 +163,19 @@ void SimProcess::sync() {
         if (alive.expired()) return;
         run([this] {
             sync_wanted_ = false;
-            node_->sync_step();
+            sync_step();
         });
     });
+}
+
+void SimProcess::sync_step() {
+    if (!sync_hangs_) return node_->sync_step();
+    if (!std::exchange(is_in_sync_call_, true)) node_->core().disk_health->begin_sync();
+}
+
+void SimProcess::set_sync_hangs(bool hangs) {
+    sync_hangs_ = hangs;
+    if (!hangs && std::exchange(is_in_sync_call_, false)) sync();
 }
 
 void SimProcess::stood_still() {

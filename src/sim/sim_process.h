@@ -71,6 +71,8 @@ class SimProcess final : public SimStation {
     void terminate(std::function<void()> stopped);
     /// The threads that run commands do nothing for so long, as during a script. The control thread goes on.
     void keep_busy(int64_t us);
+    /// While on, the next sync of the log doesn't return. Reads, writes and other files are not affected.
+    void set_sync_hangs(bool hangs);
 
     // ---- SimStation
     BusIdentity identity() override { return node_->bus_control()->identity(); }
@@ -94,6 +96,7 @@ class SimProcess final : public SimStation {
     void run(std::function<void()> what);
     void run_when_free(std::function<void()> what);
     void sync();
+    void sync_step();
 
     Setting setting_;
     Config config_;
@@ -104,6 +107,7 @@ class SimProcess final : public SimStation {
     std::vector<std::shared_ptr<SimSession>> sessions_;
     uint64_t next_session_ = 1;
     bool sync_wanted_ = false;
+    bool sync_hangs_ = false, is_in_sync_call_ = false;
     bool silent_death_ = false;
     int64_t busy_until_us_ = 0;
     std::function<void()> stopped_ = [] {};

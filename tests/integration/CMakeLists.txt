@@ -53,6 +53,9 @@ torc_test(NAME compat.own_words LABELS compat TIMEOUT 60 COMMAND ${own_words_tes
 torc_test(FULL NAME compat.own_words_newer LABELS compat TIMEOUT 60 COMMAND ${own_words_test} --newer)
 # Mounts a small tmpfs, and fails where it may not.
 torc_test(NAME process.full_disk LABELS process TIMEOUT 240 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/full_disk_test.py $<TARGET_FILE:torc-server>)
+if(NOT TORC_SANITIZE)
+  torc_test(NAME process.slow_disk LABELS process TIMEOUT 120 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/slow_disk_test.py $<TARGET_FILE:torc-server>)
+endif()
 set(crash_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/crash_test.py $<TARGET_FILE:torc-server> --source ${CMAKE_SOURCE_DIR} --seconds 1)
 torc_test(NAME process.crash LABELS process TIMEOUT 300 COMMAND ${crash_test} --points none --random 5)
 if(TORC_CRASH_POINTS)

@@ -3,7 +3,7 @@
 //   append()   any thread, under its shard locks: copies the batch into the memory buffer under a short spin
 //              lock and gives it LSNs and addresses. Never does I/O, never waits for a flusher.
 //   flush()    any I/O thread, at the end of its loop turn, no locks held: writes the buffer. One thread
-//              writes at a time; the others learn of it through wait_written().
+//              writes at a time; the others flush again when on_progress() tells them.
 //   sync()     the background sync thread (or, under appendfsync always, whoever flushes, through it).
 //
 // Durability of a reply: written_lsn() >= the highest LSN of the shards it saw (synced_lsn() under `always`).
@@ -88,7 +88,7 @@ class Log {
     void limit_growth(const GrowthLimit& limit);
 
     /// Writes what is buffered. True when everything appended before the call is written on return; false
-    /// when another thread is writing or the disk refused.
+    /// when another thread is writing or the disk refused. That thread leaves later bytes to the next flush.
     bool flush();
     /// fdatasync of all that is written; blocking. Also recovers from an earlier failure.
     Result<void> sync();

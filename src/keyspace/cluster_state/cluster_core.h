@@ -23,6 +23,7 @@
 #include "keyspace/cluster_state/database_sizes.h"
 #include "keyspace/cluster_state/deadline_extensions.h"
 #include "keyspace/cluster_state/delta_backlog.h"
+#include "keyspace/cluster_state/disk_state.h"
 #include "keyspace/cluster_state/doubted_nodes.h"
 #include "keyspace/cluster_state/due_index.h"
 #include "keyspace/cluster_state/evictions_under_way.h"
@@ -56,6 +57,7 @@ struct Peer {
     std::string hostname;
     std::string datacenter;
     std::string rack;
+    DiskState disk = DiskState::healthy;
     ShardSet unsettled;
     ShardSet ceded;  // left to it by this node a moment ago (take_over.h): not all know yet
     bool is_leaving = false;    // it has announced a planned stop
@@ -82,6 +84,7 @@ struct Topology {
     std::shared_ptr<const RingTable> ring;
     std::vector<Peer> peers;  // all but ourselves, by id
     HandoverStage handover = HandoverStage::none;
+    bool has_disk_faults = false;  // some peer's disk isn't healthy
 
     bool has_stepped_down() const { return handover >= HandoverStage::stepped_down; }
     const Peer* peer(NodeId id) const;
@@ -175,6 +178,7 @@ class ClusterCore {
     WriteSources sources;
     DoubtedNodes doubted;
     LoopActivity loops;
+    std::atomic<DiskState> disk{DiskState::healthy};  // set by node/core/disk_health.h
     DeadlineExtensions extensions;
     SwitchRequest switch_request;
     ChangedKeys changed_keys;

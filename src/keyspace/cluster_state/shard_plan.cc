@@ -19,6 +19,7 @@ Replica replica_of(const Topology& topology, const ClusterCore& cluster, NodeId 
         replica.self = replica.alive = replica.usable = replica.local = true;
         replica.settled = cluster.taken(shard);
         replica.stepped_down = topology.has_stepped_down();
+        replica.disk = cluster.disk.load();
     } else if (const Peer* peer = topology.peer(id)) {
         replica.alive = peer->liveness == Liveness::alive;
         replica.usable = peer->usable();
@@ -26,6 +27,7 @@ Replica replica_of(const Topology& topology, const ClusterCore& cluster, NodeId 
         replica.ceded = peer->ceded.test(shard);
         replica.stepped_down = peer->stepped_down;
         replica.ping_ms = peer->ping_ms;
+        replica.disk = peer->disk;
     }
     if (const RingMember* member = topology.ring->state().member(id))
         replica.local = member->datacenter == cluster.datacenter;
@@ -39,7 +41,7 @@ int best_coordinator(const ShardPlan& plan) {
         const Replica& replica = plan.replicas[i];
         if (!replica.usable) continue;
         const int merits = (replica.local ? 8 : 0) + (replica.alive ? 4 : 0) + (replica.settled ? 2 : 0);
-        const int rank = replica.stepped_down ? 1 : 2 + merits;
+        const int rank = replica.stepped_down || plan.yields(replica) ? 1 : 2 + merits;
         if (rank > best_rank) {
             best_rank = rank;
             best = static_cast<int>(i);
@@ -130,6 +132,12 @@ void make_shard_plan(ShardPlan& plan, const Topology& topology, const ClusterCor
 bool ShardPlan::ceded_to_earlier(NodeId node) const {
     const auto at = std::ranges::find(replicas, node, &Replica::id);
     return at != replicas.end() && at->ceded && self_owns() && at - replicas.begin() < self;
+}
+
+bool ShardPlan::yields(const Replica& replica) const {
+    return !replica.settled && std::ranges::any_of(replicas, [&](const Replica& other) {
+        return other.owner && other.alive && other.disk < replica.disk;
+    });
 }
 
 size_t ShardPlan::usable_owners() const {

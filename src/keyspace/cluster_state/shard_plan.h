@@ -23,6 +23,7 @@ struct Replica {
     bool ceded = false;       // by this node, lately: others may not know (take_over.h)
     bool local = false;       // in this node's datacenter
     bool stepped_down = false;  // it coordinates only if no other replica is usable (step_down.h)
+    DiskState disk = DiskState::healthy;
     uint16_t datacenter = 0;
     int64_t ping_ms = 0;
     friend bool operator==(const Replica&, const Replica&) = default;
@@ -43,13 +44,16 @@ struct ShardPlan {
     std::vector<NodeId> fallbacks;  // usable members that are no replicas, nearest first
 
     /// The first alive and settled owner, local datacenter first; else the first alive, else the first
-    /// usable, else -1. An owner that has stepped down comes last.
+    /// usable, else -1. An owner that has stepped down or yields comes last.
     int coordinator() const { return best; }
     /// Has this node left the shard to that one, which comes before it?
     bool ceded_to_earlier(NodeId node) const;
     bool self_owns() const { return self >= 0 && replicas[static_cast<size_t>(self)].owner; }
     bool self_stepped_down() const { return self >= 0 && replicas[static_cast<size_t>(self)].stepped_down; }
     size_t usable_owners() const;
+    /// True if that replica has left the shard to one with a better disk.
+    bool yields(const Replica& replica) const;
+    bool self_yields() const { return !taken && self >= 0 && yields(replicas[static_cast<size_t>(self)]); }
     friend bool operator==(const ShardPlan&, const ShardPlan&) = default;
 };
 

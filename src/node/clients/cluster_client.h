@@ -113,6 +113,8 @@ struct ClusterClient {
     bool join_failed = false;             // too few have
     std::vector<ShardId> joined_shards;   // while `joined`, beside the one it's routed by
     bool was_damaged = false;             // they were asked since this node's copy can't be read
+    bool join_met_disk_fault = false;     // this node's disk kept it from merging their answers
+    int64_t disk_wait_end_ns = 0;         // monotonic; 0: it hasn't waited (node/dispatch/disk_faults.h)
 
     // ---- the connection: its commands take effect in their order, wherever they run
     uint32_t forwards = 0;          // under way
@@ -141,8 +143,9 @@ struct ClusterClient {
     bool must_watch = false;  // the running EXEC: refused where no key is watched (a session's own end)
 
     void end_command() {
-        joined = caught_up = needs_all_slots = switch_timed_out = was_damaged = false;
         pins = nullptr;
+        joined = caught_up = needs_all_slots = switch_timed_out = was_damaged = join_met_disk_fault = false;
+        disk_wait_end_ns = 0;
     }
     /// May a command run, or be sent, before every forward has been answered? It would overtake none.
     bool may_follow(bool write, uint64_t topology) const {

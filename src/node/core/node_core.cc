@@ -1,6 +1,8 @@
 #include "node/core/node_core.h"
 
 #include "control/control_plane.h"
+#include "node/core/disk_health.h"
+#include "node/core/watched_disk.h"
 #include "node/core/worker_core.h"
 
 namespace torc {
@@ -18,6 +20,8 @@ unsigned stat_threads(const Config& config) {
 NodeCore::NodeCore(Config& configuration, NodeEnvironment env)
     : config(configuration),
       environment(std::move(env)),
+      store_disk(std::make_unique<WatchedDisk>(environment.disk, environment.clock)),
+      disk_health(std::make_unique<DiskHealth>(*this)),
       command_stats(CommandTable::instance().all(), stat_threads(configuration)) {
     started_ms = environment.clock.wall_ms();
 }

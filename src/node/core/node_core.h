@@ -43,12 +43,14 @@ namespace torc {
 struct MigrationJob;
 struct WorkerCore;
 class ControlPlane;
+class DiskHealth;
 class NodeView;
 class PromiseFile;
 class ScriptRunner;
 class SharedFunctions;
 class Transactions;
 class UsageStats;
+class WatchedDisk;
 
 /// Whether linearizable keys keep the log on (node/node_required_log.cc). `on`: it holds all keys.
 enum class RequiredLog : uint8_t { no, starting, on };
@@ -59,6 +61,8 @@ struct NodeCore {
 
     Config& config;
     NodeEnvironment environment;
+    const std::unique_ptr<WatchedDisk> store_disk;
+    const std::unique_ptr<DiskHealth> disk_health;
     std::unique_ptr<Store> store;
     WatchTable watches;
     ClientRegistry clients;
@@ -90,6 +94,8 @@ struct NodeCore {
     std::atomic<bool> loading{true};
     std::atomic<bool> importing{false};
     std::atomic<RequiredLog> required_log{RequiredLog::no};
+    /// A sync hangs, and other replicas can do without this one. The log then counts as failing.
+    std::atomic<bool> log_is_abandoned{false};
     std::atomic<bool> replays_commands{false};  // of redis-server's append-only files
     std::atomic<bool> active_expire{true};
     std::atomic<bool> expiring_cold{false};  // keys that are on disk only: a task is at it
@@ -135,12 +141,15 @@ struct NodeCore {
 
     bool log_is_failing() const {
         return !loading.load(std::memory_order_acquire) && store->log_enabled() &&
-               store->log().state() != Log::State::ok;
+               (store->log().state() != Log::State::ok || log_is_abandoned.load(std::memory_order_relaxed));
     }
     /// May a change that adds so many bytes be logged now? There may be no log.
     Log::Growth log_growth(uint64_t bytes) const {
         if (!store->log_enabled() || loading.load(std::memory_order_acquire)) return Log::Growth::free;
-        return store->log().growth(bytes);
+        const Log::Growth growth = store->log().growth(bytes);
+        // Peers don't wait for a node that has told them that it is full.
+        const bool stays_full = growth == Log::Growth::waits && cluster != nullptr && cluster->disk == DiskState::full;
+        return stays_full ? Log::Growth::refused : growth;
     }
     /// So many bytes of data can't be logged: the log fails, or the disk is full.
     bool log_refuses_data(uint64_t bytes = 1) const {

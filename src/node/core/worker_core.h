@@ -136,12 +136,14 @@ struct WorkerCore : ClientThread {
     void shrink_quiet_clients();
     void wake_listeners_for_new_rules();
     void check_deadlines();
+    void check_disk();
     void wake_locked_out();
 
     /// The list that's being walked: a client that dies meanwhile becomes null in it.
     std::vector<ClientCore*> walking;
     /// Held replies need the log up to here, and another thread was writing when this one flushed. 0: none.
     Lsn unflushed_lsn = 0;
+    uint64_t times_yielded = 0;  // DiskHealth::times_yielded() at the last tick
 };
 
 }  // namespace torc

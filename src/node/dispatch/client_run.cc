@@ -281,7 +281,7 @@ void ClientCore::resume() {
             if (fetch.running()) return;
             break;
         case Pause::room:
-            if (!worker.node.store->log().has_room()) return;
+            if (!worker.node.store->log().has_room() && !worker.node.log_is_failing()) return;
             break;
         case Pause::quorum:
             if (cluster.joining) return;

@@ -11,6 +11,7 @@
 #include "commands/cluster/cluster_scan.h"
 #include "commands/node_view.h"
 #include "commands/transactions.h"
+#include "node/core/disk_health.h"
 #include "node/dispatch/accounting.h"
 #include "node/core/command_databases.h"
 #include "node/dispatch/command_keys.h"
@@ -163,9 +164,14 @@ bool log_has_room(const WorkerCore& worker, const ClientCore& client, const Comm
     if (!holds_for_any(client, spec, may_change_data) || !worker.run.store.log_enabled()) return true;
     // What a script adds isn't known, and it can't wait once it runs. A failing log refuses its writes.
     const bool has_script = holds_for_any(client, spec, runs_script);
-    if (!worker.run.store.log().has_room()) return has_script && worker.node.log_is_failing();
     const uint64_t added = data_added(*client.state, spec, args) + (has_script ? 1 : 0);
-    if (added == 0 || worker.node.log_growth(added + worker.batch.byte_size()) != Log::Growth::waits) return true;
+    const Log::Growth growth = added == 0 ? Log::Growth::free : worker.node.log_growth(added + worker.batch.byte_size());
+    const bool is_failing = worker.node.log_is_failing();
+    // On a cluster the router then finds another coordinator.
+    if (__builtin_expect(is_failing || growth == Log::Growth::refused, 0)) worker.node.disk_health->note_refusal(added);
+    if (is_failing) return true;
+    if (!worker.run.store.log().has_room()) return false;
+    if (growth != Log::Growth::waits) return true;
     if (worker.node.maintenance_wanted) worker.node.maintenance_wanted();
     return false;
 }
@@ -304,6 +310,7 @@ Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& com
 
 /// Passes the committed changes on to replicas and listeners, and registers a client that blocks. `appended`
 /// is the result of commit(). Returns the log position that the reply has to wait for.
+template <bool kShort>
 [[gnu::always_inline]] inline Lsn publish_changes(WorkerCore& worker, ClientCore& client,
                                                   const Prepared& command, Args args, Lsn appended) {
     RunningCommand& run = worker.run;
@@ -317,8 +324,11 @@ Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& com
     if (__builtin_expect(client.state->block.kind == Block::Kind::elements, 0))
         begin_key_wait(worker, client, *command.spec, args);
     const Lsn seen = std::max(appended, seen_lsn(worker, command));
+    if (appended != 0) client.state->last_write_lsn = appended;
+    // A leader's reply waits for the logs of a majority, of which its own need not be one.
+    if (!kShort && __builtin_expect(client.cluster.entry.is_set(), 0) && client.feeder == nullptr) return seen;
     client.seen_lsn = std::max(client.seen_lsn, seen);
-    if (appended != 0) client.own_lsn = client.state->last_write_lsn = appended;
+    if (appended != 0) client.own_lsn = appended;
     return seen;
 }
 
@@ -348,6 +358,7 @@ template <bool kShort>
     if (!kShort && !client.fetch.idle()) {
         const Fetched fetched = take_fetched(worker, client, command);
         if (fetched == Fetched::damaged) return ask_others(worker, client, command, args);
+        if (fetched == Fetched::paused) return Outcome::again;
         if (fetched == Fetched::refused) {
             if (runs_queue(spec)) end_transaction(*worker.node.transactions, *client.state);
             account(worker, client, spec, args, timing, mark, errors_before);
@@ -384,7 +395,7 @@ template <bool kShort>
     }
     if (__builtin_expect(walks, 0) && worker.coordinator != nullptr) keep_script(worker, client);
     const Lsn appended = commit(worker, client, command);
-    const Lsn seen = publish_changes(worker, client, command, args, appended);
+    const Lsn seen = publish_changes<kShort>(worker, client, command, args, appended);
 
     if (__builtin_expect(walks, 0) && !end_walk(run)) return retry_walk(worker, client, command, mark);
     if (__builtin_expect(!client.fetch.idle(), 0)) end_fetch(worker, client);

@@ -3,6 +3,7 @@
 #include "keyspace/cells/cell_store.h"
 #include "node/core/command_databases.h"
 #include "node/dispatch/command_keys.h"
+#include "node/dispatch/disk_faults.h"
 #include "node/dispatch/dispatch.h"
 
 #include <algorithm>
@@ -93,6 +94,14 @@ Fetched meet_damage(WorkerCore& worker, ClientCore& client, const Prepared& comm
     return Fetched::ready;
 }
 
+Fetched meet_read_error(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, ShardId shard,
+                        const Error& error) {
+    if ((spec.flags & kInternal) == 0 && waits_for_better_disk(worker, client, shard, DiskState::unreadable))
+        return Fetched::paused;
+    client.reply.error(std::string(kKeyReadFailed) + ": " + error.message);
+    return Fetched::refused;
+}
+
 }  // namespace
 
 void refuse_for_damaged_page(WorkerCore& worker, ClientCore& client) {
@@ -123,10 +132,8 @@ Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& 
             if (met != Fetched::ready) return met;
             continue;
         } else if (!key.result) {
-            if (key.result.error().kind != ErrorKind::corrupt) {
-                client.reply.error("ERR reading the key from disk failed: " + key.result.error().message);
-                return Fetched::refused;
-            }
+            if (key.result.error().kind != ErrorKind::corrupt)
+                return meet_read_error(worker, client, spec, at.shard(), key.result.error());
             // The entry may have moved while it was read; one that still stands there is damaged beyond its
             // header.
             const Lookup now = worker.run.store.lookup_except(key.db, at, client.fetch.not_these());

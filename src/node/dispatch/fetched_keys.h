@@ -20,6 +20,7 @@ enum class Fetched : uint8_t {
     ready,
     refused,  // the error is written
     damaged,  // a key of it, here: the other replicas are to be asked (ClusterHooks::ask_others())
+    paused,   // a read has failed, and the client waits for another replica (disk_faults.h)
 };
 /// Puts what the last round read into RAM, pinned.
 Fetched install_fetched(WorkerCore& worker, ClientCore& client, const Prepared& command);

@@ -14,9 +14,11 @@
 #include "commands/transactions.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cluster_state/cluster_core.h"
+#include "keyspace/cluster_state/replica_disks.h"
 #include "node/core/node_core.h"
 #include "commands/script/shebang.h"
 #include "node/core/worker_core.h"
+#include "node/dispatch/disk_faults.h"
 #include "rdb/module_data.h"
 #include "rdb/rdb_mark.h"
 #include "repl/paged/paged_cell.h"
@@ -187,20 +189,35 @@ bool merges_deletions_only(const GateInput& in) {
     return true;
 }
 
-bool log_works(const GateInput& in, std::string& why) {
+bool own_log_works(const GateInput& in, std::string& why) {
     // As in Redis, so that who asks by it learns of the trouble: an entry of usual size wouldn't be taken.
     constexpr uint64_t kUsualEntry = 10 << 10;
     const bool asks = has(in, kHealthCheck);
     if (!has(in, kWrite) && !asks && !ends_writing_transaction(in)) return true;
-    // On a cluster another node may run it: the coordinator looks again (ClusterHooks::route).
-    if (in.worker.coordinator != nullptr && !has(in, kInternal)) return true;
     const uint64_t added = asks ? kUsualEntry : data_added(in.client, in.spec, in.args);
     if (__builtin_expect(!in.node.log_is_failing(), 1) &&
         (added == 0 ||
          __builtin_expect(in.node.log_growth(added + in.worker.batch.byte_size()) != Log::Growth::refused, 1) ||
-         merges_deletions_only(in)))
+         has(in, kNeedsOwnCopy) || merges_deletions_only(in)))  // JoinOp has borrowed the space
         return true;
     why = log_refusal(in.node);
+    return false;
+}
+
+/// On a cluster another node may run the command: the coordinator looks again (ClusterHooks::route).
+bool log_works(const GateInput& in, std::string& why) {
+    return (in.worker.coordinator != nullptr && !has(in, kInternal)) || own_log_works(in, why);
+}
+
+/// The router can't tell what a script will add, so each of its commands is checked where it runs.
+bool logs_take_inner_command(const GateInput& in, std::string& why) {
+    if (in.worker.coordinator != nullptr && !has(in, kWrite)) return true;
+    if (!own_log_works(in, why)) return false;
+    const RunningCommand& run = in.worker.run;
+    if (!run.is_linearizable || frees_space(in.spec)) return true;
+    const ShardId shard = run.known.empty() ? 0 : run.known.front().shard();
+    if (!ReplicaDisks(*run.topology, *in.node.cluster).lacks_room(shard)) return true;
+    why = kReplicasLackRoom;
     return false;
 }
 
@@ -328,7 +345,8 @@ std::string log_refusal(const NodeCore& node) {
     if (!node.log_is_failing())
         return "MISCONF The disk is full. Commands that add data are refused until there's room again; "
                "deletions still work.";
-    return "MISCONF Torc can't write its log (" + node.store->log().state_message() +
+    const std::string cause = node.log_is_abandoned ? "a sync does not return" : node.store->log().state_message();
+    return "MISCONF Torc can't write its log (" + cause +
            "). Commands that change data are refused until it can; see the server's log.";
 }
 
@@ -350,7 +368,7 @@ bool may_run_inside(const GateInput& in, std::string& why) {
         why = kOutOfMemory;
         return false;
     }
-    return pass_all<fits_cluster, log_works, may_write_here, fits_entry_limit>(in, why);
+    return pass_all<fits_cluster, logs_take_inner_command, may_write_here, fits_entry_limit>(in, why);
 }
 
 bool may_run_meanwhile(const GateInput& in, std::string& why) {

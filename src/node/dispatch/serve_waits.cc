@@ -136,7 +136,8 @@ Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     const auto loads = [&](const KeyRef& each) {
         return load_in_place(run.store, run.store.physical_db(wait.db), each);
     };
-    if (!std::ranges::all_of(run.known, loads)) {  // the command would take the key for absent, and replace it
+    if (!std::ranges::all_of(run.known,
+                             loads)) {  // the command would take the key for absent, and replace it
         wait.reply = "-" + std::string(kUnreadableKey) + "\r\n";
         worker.locks.release();
         return Attempt::replied;

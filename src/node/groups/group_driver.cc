@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "keyspace/cluster_state/replica_disks.h"
 #include "node/groups/group_members.h"
 
 namespace torc {
@@ -162,14 +163,15 @@ void GroupDriver::on_timer() {
 }
 
 void GroupDriver::tick_groups() {
-    const bool may_lead =
-        peers_.plans.topology().handover == HandoverStage::none && !worker_.node.log_is_failing();
+    const bool may_lead = peers_.plans.topology().handover == HandoverStage::none &&
+                          !worker_.node.log_is_failing() && !promises_.is_stuck();
+    const ReplicaDisks disks(peers_.plans.topology(), peers_.cluster);
     for (const GroupId id : in_use_) {
         SharedGroup& shared = table_[id];
         bool has_work = false;
         {
             const SharedGroup::Locked group = shared.lock();
-            group->set_may_lead(may_lead);
+            group->set_may_lead(may_lead && !disks.yields(first_shard_of(id)));
             group->on_tick(backlog_share_.bytes(), *this, now_ms());
             backlog_share_.add(group->backlog_bytes());
             has_work = group->wanted_transfer() || has_entries(*group);

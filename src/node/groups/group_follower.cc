@@ -8,6 +8,8 @@
 #include "base/log.h"
 #include "bus/bus_message.h"
 #include "keyspace/cells/flush_change.h"
+#include "keyspace/cluster_state/replica_disks.h"
+#include "node/core/disk_health.h"
 
 namespace torc {
 namespace {
@@ -42,7 +44,7 @@ bool GroupFollower::apply_entries(GroupId id) {
         if (!first) return true;
         const bool has_room = worker_.node.log_takes_more();
         collect_run(id, *group, *first, singles == 0 && has_room ? kLongestRun : 1);
-        if (!has_room && !is_logged_without_room(*first)) {
+        if (!has_room && !is_logged_without_room(id, *first)) {
             group->cancel_apply();
             return false;
         }
@@ -84,12 +86,15 @@ void GroupFollower::collect_run(GroupId id, const Group& group, const Group::Ent
 }
 
 /// A full disk takes deletions, which make room, and a term's first entry, without which nothing can be read
-/// or deleted.
-bool GroupFollower::is_logged_without_room(const Group::Entry& entry) const {
+/// or deleted. If the group has no majority with room, its leader adds no more data. The entries that it has
+/// made already are logged too, because all reads and deletions would wait behind them.
+bool GroupFollower::is_logged_without_room(GroupId id, const Group::Entry& entry) const {
     const std::optional<EntryPayload> payload = parse_entry(entry.payload);
     if (entry.payload.empty() || !payload) return true;
     if (worker_.node.log_is_failing() || !worker_.node.store->log().has_room()) return false;
-    return only_deletes(payload->changes);
+    if (only_deletes(payload->changes)) return true;
+    return ReplicaDisks(*worker_.run.topology, *worker_.node.cluster).lacks_room(first_shard_of(id)) &&
+           worker_.node.disk_health->borrow_space(entry.payload.size());
 }
 
 /// Applies the run's one entry. The keys of the next ones are probably on disk too, and are read as well.

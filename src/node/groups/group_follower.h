@@ -43,7 +43,7 @@ class GroupFollower {
     };
 
     void collect_run(GroupId id, const Group& group, const Group::Entry& first, size_t most);
-    bool is_logged_without_room(const Group::Entry& entry) const;
+    bool is_logged_without_room(GroupId id, const Group::Entry& entry) const;
     void apply_blocking(const Group& group);
     void end_blocking(const StoredPosition& position, const EntryApplier::Outcome& outcome);
     void end_entries(Group& group, size_t count, const StoredPosition& position,

@@ -43,6 +43,7 @@ void PromiseKeeper::write(bool is_retry) {
     if (!is_due_ || is_writing_ || (has_failed_ && !is_retry)) return;
     is_due_ = false;
     is_writing_ = true;
+    write_began_ns_ = node_.environment.clock.monotonic_ns();
     worker_.host.run_blocking([this, lives = std::weak_ptr(lives_), &host = worker_.host,
                                &file = *node_.promises, promises = wanted_,
                                groups = std::exchange(unconfirmed_, {})] {
@@ -64,6 +65,12 @@ void PromiseKeeper::on_written(const Promises& written, const std::set<GroupId>&
     }
     stored_ = written;
     for (const GroupId group : groups) on_stored_(group, written.of_groups.at(group));
+}
+
+bool PromiseKeeper::is_stuck() const {
+    constexpr int64_t kStuckNs = 800'000'000;
+    return has_failed_ ||
+           (is_writing_ && node_.environment.clock.monotonic_ns() - write_began_ns_ > kStuckNs);
 }
 
 Lsn PromiseKeeper::make_durable() {

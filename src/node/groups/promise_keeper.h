@@ -37,6 +37,9 @@ class PromiseKeeper {
     /// acknowledged.
     Lsn make_durable();
     Lsn durable() const;
+    /// True if the last write has failed, or the running one has taken so long that a campaign would time
+    /// out.
+    bool is_stuck() const;
 
   private:
     void on_written(const Promises& written, const std::set<GroupId>& groups, const Result<void>& outcome);
@@ -47,6 +50,7 @@ class PromiseKeeper {
     Promises wanted_, stored_;
     std::set<GroupId> unconfirmed_;  // their promises are in no write yet
     bool is_due_ = false, is_writing_ = false, has_failed_ = false;
+    int64_t write_began_ns_ = 0;
     RepeatedWarning trouble_;
     const std::shared_ptr<bool> lives_ = std::make_shared<bool>();
 };

@@ -232,7 +232,9 @@ Routed LeaderSession::route(const RouteInput& in) {
     ClusterClient& state = in.client.cluster;
     if (running_->replicas != nullptr) return Routed::here;
     if (__builtin_expect(is_serving() && !state.needs_all_slots, 1)) {
-        if (refuses_write(shared_.worker, in)) return Routed::refused;
+        if (const Routed admitted = admit_on_leader(shared_.worker, in, begin_.group);
+            admitted != Routed::here)
+            return admitted;
         state.entry = {begin_.group, begin_.term, running_->head.is_confirmed};
         return Routed::here;
     }

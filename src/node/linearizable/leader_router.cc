@@ -49,10 +49,11 @@ bool LeaderRouter::may_read_own_copy(const RouteInput& in, SlotId slot) const {
     if (__builtin_expect(!client.state->readonly.load(std::memory_order_relaxed), 1)) return false;
     const CommandSpec& spec = in.spec();
     const LinearizableClient& state = *client.cluster.linearizable;
+    const ShardPlan& plan = parts_.peers.plans.plan(shard_of(slot));
     return (spec.flags & kReadonly) != 0 && !spec.keys.empty() && !runs_script(spec) &&
            !may_wait_for_elements(spec) && state.unanswered == 0 && !state.watch &&
-           parts_.peers.levels.level(client, false) == Consistency::one &&
-           parts_.peers.plans.plan(shard_of(slot)).self_owns();
+           parts_.peers.levels.level(client, false) == Consistency::one && plan.self_owns() &&
+           !plan.self_yields();
 }
 
 /// Returns true, and sets the error, if the client is sent to the leader.
@@ -68,7 +69,9 @@ bool LeaderRouter::redirects(const RouteInput& in, SlotId slot, bool writes) {
 }
 
 Routed LeaderRouter::run_directly(const RouteInput& in, const Way& way) const {
-    if (refuses_write(parts_.worker, in)) return Routed::refused;
+    if (const Routed admitted = admit_on_leader(parts_.worker, in, way.stream.group());
+        admitted != Routed::here)
+        return admitted;
     in.client.cluster.entry = {way.stream.group(), way.term};
     in.client.cluster.linearizable->running = &way.stream;
     return Routed::here;

@@ -8,7 +8,9 @@
 #include <string>
 
 #include "keyspace/cells/cell_keyspace.h"
+#include "node/core/disk_health.h"
 #include "node/core/worker_core.h"
+#include "node/dispatch/disk_faults.h"
 #include "node/dispatch/serve_waits.h"
 
 namespace torc {
@@ -60,6 +62,10 @@ class LocalReplica {
     bool log_is_failing() const { return node_.log_is_failing(); }
     bool log_refuses_data(uint64_t bytes = 1) const { return node_.log_refuses_data(bytes); }
     bool log_takes_more() const { return node_.log_takes_more(); }
+    bool borrow_space(uint64_t bytes) const { return node_.disk_health->borrow_space(bytes); }
+    bool waits_for_better_disk(ClientCore& client, ShardId shard, DiskState fault) const {
+        return torc::waits_for_better_disk(worker_, client, shard, fault);
+    }
     Lsn durable_lsn() const { return node_.durable_lsn(); }
     void request_sync() const { node_.request_sync(); }
 

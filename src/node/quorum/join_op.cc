@@ -4,6 +4,7 @@
 
 #include "cluster/wire/slots.h"
 #include "node/clients/client_core.h"
+#include "node/clients/routing_pause.h"
 #include "node/peers/peer_layer.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/transfer/reconciler.h"
@@ -27,6 +28,19 @@ std::map<std::string_view, std::string_view> cells_by_key(std::string_view chang
 std::string_view cell_in(const std::map<std::string_view, std::string_view>& cells, std::string_view key) {
     const auto found = cells.find(key);
     return found == cells.end() ? std::string_view() : found->second;
+}
+
+uint64_t bytes_of_words(const std::vector<std::string>& words) {
+    uint64_t bytes = 0;
+    for (const std::string& word : words) bytes += word.size();
+    return bytes;
+}
+
+bool covers_cell(std::string_view own, std::string_view other) {
+    const auto view = CellView::parse(other);
+    if (own.empty() || !view || !view->is_sound()) return false;
+    std::string merged;
+    return is_paged_cell(own) ? has_all_of(own, other) : merge_cells(merged, own, other, SIZE_MAX) == Merged::unchanged;
 }
 
 }  // namespace
@@ -53,15 +67,26 @@ bool JoinOp::start() {
     }
     if (answers_.empty()) return finish(met());
     ClusterCounters::add(peers_.cluster.counters.quorum_joins);
-    ask();
+    ask(!terms_.all_alive && healthy_replicas_suffice());
     return false;
 }
 
+/// A replica with a faulty disk may not take its read repair, so it is asked only if the others are late.
+bool JoinOp::healthy_replicas_suffice() const {
+    Quorum healthy = quorum_;
+    for (const Answer& answer : answers_) {
+        const Replica& replica = plan_->replicas[answer.place];
+        if (replica.alive && replica.disk == DiskState::healthy) healthy.count(answer.place);
+    }
+    return healthy.met() && healthy.answers() > 1;
+}
+
 /// Whoever hasn't answered and isn't being waited for: its link wasn't up yet, or has broken.
-void JoinOp::ask() {
+void JoinOp::ask(bool only_healthy) {
     const ReadMessage message{number, true, {keys_.begin(), keys_.end()}};
     for (Answer& answer : answers_)
-        if (!answer.waiting && !quorum_.counted(answer.place))
+        if (!answer.waiting && !quorum_.counted(answer.place) &&
+            (!only_healthy || plan_->replicas[answer.place].disk == DiskState::healthy))
             answer.waiting = peers_.links.send(answer.node, message);
 }
 
@@ -144,7 +169,43 @@ void JoinOp::merge() {
     }
     if (terms_.own_damaged) return heal(std::move(words));
     if (words.size() == 1) return run(nullptr, {"ping"}, &JoinOp::merged);
+    if (peers_.local.log_refuses_data(bytes_of_words(words))) return merge_without_room(std::move(words));
     run(&kJoinCommand, words, &JoinOp::merged);
+}
+
+template <class Then>
+void JoinOp::read_own_cells(Then then) {
+    std::vector<std::string> words = {"cells"};
+    words.insert(words.end(), keys_.begin(), keys_.end());
+    auto on_reply = [peers = &peers_, op = number, this, then = std::move(then)](std::string_view mine) {
+        if (!peers->ops.has(op)) return;
+        if (mine.starts_with(kDamaged) && !terms_.own_damaged) return ask_others();
+        if (is_disk_error(mine)) return end_for_disk_fault();
+        then(cells_by_key(raw_reply(mine).value_or(std::string_view())));
+    };
+    peers_.runner.run(&kCellsCommand, words, {}, std::move(on_reply));
+}
+
+/// Only the cells that this node lacks need space, and usually there are none.
+void JoinOp::merge_without_room(std::vector<std::string> words) {
+    read_own_cells([this, words = std::move(words)](const Cells& mine) {
+        std::vector<std::string> lacking = {words.front()};
+        for (size_t i = 1; i < words.size(); i += 2)
+            if (!covers_cell(cell_in(mine, words[i]), words[i + 1])) lacking.insert(lacking.end(), {words[i], words[i + 1]});
+        if (lacking.size() == 1) return merged();
+        if (!peers_.local.borrow_space(bytes_of_words(lacking))) return end_for_disk_fault();
+        run(&kJoinCommand, lacking, &JoinOp::merged);
+    });
+}
+
+/// Not even a write may go on, since this node's copy may lack what the others have answered.
+void JoinOp::end_for_disk_fault() {
+    if (ClientCore* const client = client_->client()) {
+        client->cluster.join_met_disk_fault = true;
+        client->cluster.joined = false;
+        resume_routing(*client);
+    }
+    peers_.ops.remove(number);
 }
 
 /// As merge(), and what is damaged here and nobody else has is gone.
@@ -170,6 +231,7 @@ void JoinOp::run(const CommandSpec* spec, const std::vector<std::string>& words,
                           [peers = &peers_, op = number, this, then](std::string_view reply) {
                               if (!peers->ops.has(op)) return;
                               if (reply.starts_with(kDamaged) && !terms_.own_damaged) return ask_others();
+                              if (is_disk_error(reply)) return end_for_disk_fault();
                               (this->*(reply.starts_with('-') ? &JoinOp::not_merged : then))();
                           });
 }
@@ -186,20 +248,15 @@ void JoinOp::ask_others() {
 
 /// The log or the memory is full: what others have can't be answered from here.
 void JoinOp::not_merged() {
+    if (peers_.local.log_refuses_data()) return end_for_disk_fault();
     if (!terms_.must && !is_behind()) return merged();
     if (finish(false)) peers_.ops.remove(number);
 }
 
 void JoinOp::merged() {
-    std::vector<std::string> words = {"cells"};
-    words.insert(words.end(), keys_.begin(), keys_.end());
-    peers_.runner.run(&kCellsCommand, words, {},
-                          [peers = &peers_, op = number, this](std::string_view mine) {
-                              if (!peers->ops.has(op)) return;
-                              if (mine.starts_with(kDamaged) && !terms_.own_damaged) return ask_others();
-                              const Cells cells = cells_by_key(raw_reply(mine).value_or(std::string_view()));
-                              if (std::exchange(has_fetched_, true) || !fetch_behind_heads(cells)) repair(cells);
-                          });
+    read_own_cells([this](const Cells& mine) {
+        if (std::exchange(has_fetched_, true) || !fetch_behind_heads(mine)) repair(mine);
+    });
 }
 
 bool JoinOp::fetch_behind_heads(const Cells& mine) {

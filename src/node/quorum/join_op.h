@@ -67,13 +67,19 @@ class JoinOp final : public BusOp {
     /// Another replica has shown a heavy collection that isn't here yet: not even a write goes on then.
     bool is_behind() const { return lacks_heavy_ && (fetching_ != 0 || fetch_failed_); }
     bool enough() const;
-    void ask();
+    void ask(bool only_healthy = false);
+    bool healthy_replicas_suffice() const;
     void own_is_damaged();
     bool finish(bool met);
     void merge();
+    void merge_without_room(std::vector<std::string> words);
+    void end_for_disk_fault();
     void heal(std::vector<std::string> words);
     void ask_others();
     void run(const CommandSpec* spec, const std::vector<std::string>& words, void (JoinOp::*then)());
+    /// Calls `then` with this node's cells of the keys, if they can be read.
+    template <class Then>
+    void read_own_cells(Then then);
     void merged();
     void not_merged();
     using Cells = std::map<std::string_view, std::string_view>;  // by key

@@ -8,6 +8,7 @@
 #include "consensus/group_table.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/cluster_state/replica_disks.h"
 #include "node/core/node_core.h"
 #include "keyspace/cluster_state/shared_copy.h"
 #include "node/core/worker_core.h"
@@ -20,6 +21,10 @@ constexpr int64_t kStepTimeoutMs = 5'000;
 /// Owners that are taken for dead are settled without after so long, and so long after this node's start.
 constexpr int64_t kShowUpMs = 2'000;
 constexpr int64_t kWatchMs = 500;
+
+ReplicaDisks disks_of(const PeerLayer& peers) {
+    return {peers.plans.topology(), peers.cluster};
+}
 
 }  // namespace
 
@@ -76,8 +81,9 @@ class ShardSync::ExchangeOp final : public BusOp {
         if (std::exchange(again_, false)) {
             if (!sync_.peers_.links.send_exchange(peer_, {.op = number, .bytes = request_, .least = least_}))
                 return end(false);
-            sent_ms_ = now;
-            return false;
+            // A peer with a faulty disk may answer `later` for ever.
+            if (disks_of(sync_.peers_).state_of(peer_) == DiskState::healthy) sent_ms_ = now;
+            return now - sent_ms_ > kStepTimeoutMs && end(false);
         }
         if (sent_ms_ != 0 && now - sent_ms_ > kStepTimeoutMs) return end(false);
         return advance();
@@ -151,10 +157,6 @@ void ShardSync::on_timer() {
     const int64_t now = peers_.clock.now_ms();
     const int64_t rate = local_.settings().transfer_bytes_per_second.load() / local_.threads();
     peers_.transfer_rate.refill(rate, now);
-    // A node that can't write its log leaves deciding to others, and has missed writes when it can again.
-    if (local_.thread() == 0 && local_.log_refuses_data() &&
-        peers_.plans.topology().ring->state().members.size() > 1)
-        cluster_.unsettle_all();
     spread_what_came_along();
     start_more();
     catch_up_.on_timer();
@@ -206,6 +208,7 @@ bool ShardSync::wants(ShardId shard, bool ours, const ShardState& state, int64_t
         const int64_t bytes = cluster_.cells[shard].bytes.load(std::memory_order_relaxed);
         return bytes > 0 && bytes != state.kept_bytes;
     }
+    if (disks_of(peers_).yields(shard)) return repairs_.contains(shard);
     if (!is_compared_in_time(shard, state, now)) return true;
     return !cluster_.placement.is_plain() && cluster_.foreign(*peers_.plans.topology().ring, shard).bytes > 0;
 }
@@ -251,7 +254,8 @@ void ShardSync::settle_without_comparing(const ShardSet& ours) {
         shards_[shard].last_ms = now;
         shards_[shard].equal = true;
         offer_again(shards_[shard], peers_.plans.ring().epoch());
-        if (ours[shard] && !cluster_.settled(shard) && follows_leader(shard)) cluster_.settle(shard);
+        if (ours[shard] && !cluster_.settled(shard) && !disks_of(peers_).yields(shard) && follows_leader(shard))
+            cluster_.settle(shard);
     }
     while (!repairs_.empty()) end_repair(repairs_.begin()->first, ours[repairs_.begin()->first]);
 }
@@ -260,6 +264,12 @@ void ShardSync::settle_without_comparing(const ShardSet& ours) {
 /// sends to this node is in none that has begun, and never comes by itself.
 bool ShardSync::would_prove(ShardId shard, const ShardState& state, NodeId owner) const {
     return cluster_.settled(shard) || peers_.sources.gets_writes_of(owner, state.begun_ms);
+}
+
+/// A replica with a faulty disk can't finish a comparison. It counts as down while the others are a majority.
+bool ShardSync::is_left_out(ShardId shard, NodeId owner) const {
+    const ReplicaDisks disks = disks_of(peers_);
+    return disks.state_of(owner) != DiskState::healthy && disks.has_healthy_majority(shard);
 }
 
 bool ShardSync::start_one(ShardId shard, ShardState& state, int64_t now) {
@@ -284,7 +294,7 @@ bool ShardSync::start_one(ShardId shard, ShardState& state, int64_t now) {
     NodeId best = next_of_repair(shard);
     int64_t best_ms = INT64_MAX;
     for (const NodeId owner : best == 0 ? ring.owners(shard) : std::span<const NodeId>()) {
-        if (owner == cluster_.self) continue;
+        if (owner == cluster_.self || is_left_out(shard, owner)) continue;
         const Peer* peer = peers_.plans.topology().peer(owner);
         if (peer == nullptr || peer->liveness != Liveness::alive || !would_prove(shard, state, owner)) continue;
         const auto at = state.compared_ms.find(owner);
@@ -348,7 +358,7 @@ bool ShardSync::all_there_compared(ShardId shard, const ShardState& state) const
     return std::ranges::all_of(peers_.plans.topology().ring->owners(shard), [&](NodeId owner) {
         if (owner == cluster_.self || state.compared_ms.contains(owner)) return true;
         const Peer* peer = peers_.plans.topology().peer(owner);
-        return waited && (peer == nullptr || !peer->usable());
+        return waited && (peer == nullptr || !peer->usable() || is_left_out(shard, owner));
     });
 }
 
@@ -370,7 +380,7 @@ bool ShardSync::enough_compared(ShardId shard, const ShardState& state, Copies c
 void ShardSync::settle_if_proven(ShardId shard, ShardState& state) {
     if (cluster_.settled(shard) || state.unsettles != cluster_.unsettle_count()) return;
     const RingTable& ring = *peers_.plans.topology().ring;
-    if (ring.owners(shard).empty()) return;
+    if (ring.owners(shard).empty() || disks_of(peers_).yields(shard)) return;
     // Of keys that aren't its own to keep it needs no proof.
     const auto proves_kind = [&](const auto& kind) {
         return kind->copies <= ring.rank(cluster_.self, shard) || enough_compared(shard, state, kind->copies);

@@ -101,6 +101,7 @@ class ShardSync {
     void start_more();
     bool follows_leader(ShardId shard) const;
     void settle_without_comparing(const ShardSet& ours);
+    bool is_left_out(ShardId shard, NodeId owner) const;
     bool would_prove(ShardId shard, const ShardState& state, NodeId owner) const;
     bool start_one(ShardId shard, ShardState& state, int64_t now);
     void ended(ShardId shard, NodeId peer, bool good, bool equal, uint64_t unsettles,

@@ -2,7 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
+#include <charconv>
+#include <optional>
 #include <vector>
 
 #include "base/mutant.h"
@@ -16,20 +17,6 @@
 namespace torc {
 namespace {
 
-uint64_t argument_bytes(const ForwardMessage& message) {
-    uint64_t bytes = 0;
-    for (const std::vector<std::string_view>& words : message.commands)
-        for (const std::string_view word : words) bytes += word.size();
-    return bytes;
-}
-
-bool changes_data(const ForwardMessage& message) {
-    return std::ranges::any_of(message.commands, [](const std::vector<std::string_view>& words) {
-        const CommandSpec* const spec = CommandTable::instance().find(words.front());
-        return spec != nullptr && may_change_data(*spec);
-    });
-}
-
 /// The key of the first command that has exactly one; empty if none has.
 std::string_view first_key(const ForwardMessage& message) {
     for (const std::vector<std::string_view>& words : message.commands) {
@@ -37,6 +24,15 @@ std::string_view first_key(const ForwardMessage& message) {
         if (position > 0 && position < words.size()) return words[position];
     }
     return {};
+}
+
+std::optional<ShardId> shard_to_flush(const ForwardMessage& message) {
+    if (message.transaction) return std::nullopt;
+    const std::vector<std::string_view>& words = message.commands.front();
+    if (words.size() != 2 || errand_command(words[0]) != &kFlushShardCommand) return std::nullopt;
+    ShardId shard = kShards;
+    std::from_chars(words[1].data(), words[1].data() + words[1].size(), shard);
+    return shard < kShards ? std::optional(shard) : std::nullopt;
 }
 
 bool is_loopback_host(std::string_view host) {
@@ -80,9 +76,10 @@ void ForwardServer::serve(PeerLink& link, const ForwardMessage& message, const K
     BusExecutor* const executor = sessions_.executor_for(link, message.session);
     if (executor == nullptr) return answer(link.number, message.op, BusStatus::later);
     if (message.transaction)
-        return executor->run_transaction(message.commands, settings, reply_sink(link.number, message));
+        return executor->run_transaction(message.commands, settings,
+                                         reply_sink(link.number, message, hashed));
     const std::vector<std::string_view>& words = message.commands.front();
-    executor->run(errand_command(words.front()), words, settings, reply_sink(link.number, message));
+    executor->run(errand_command(words.front()), words, settings, reply_sink(link.number, message, hashed));
 }
 
 /// Returns `done` if the request may run here.
@@ -98,12 +95,10 @@ BusStatus ForwardServer::admit(const PeerLink& link, const ForwardMessage& messa
         // Two nodes that claim a shard at once each hand it to the other. The earlier owner coordinates.
         if (message.relayed && plan.ceded_to_earlier(link.peer)) return BusStatus::elsewhere;
     }
-    if (__builtin_expect(peers_.local.log_refuses_data(argument_bytes(message)), 0) &&
-        changes_data(message)) {
-        // This node gives up coordinating even while smaller writes fit, or this write would come back.
-        peers_.cluster.unsettle_all();
-        return BusStatus::elsewhere;
-    }
+    // A flush isn't routed again, and would leave the keys that a faulty disk has missed.
+    if (__builtin_expect(peers_.cluster.disk.load(std::memory_order_relaxed) != DiskState::healthy, 0))
+        if (const auto shard = shard_to_flush(message); shard && peers_.plans.plan(*shard).self_yields())
+            return BusStatus::elsewhere;
     return BusStatus::done;
 }
 
@@ -121,14 +116,16 @@ std::string_view ForwardServer::removed_command(const ForwardMessage& message) c
     return {};
 }
 
-BusExecutor::Sink ForwardServer::reply_sink(LinkNumber link, const ForwardMessage& message) {
+BusExecutor::Sink ForwardServer::reply_sink(LinkNumber link, const ForwardMessage& message,
+                                            const KeyRef& hashed) {
     const CommandSpec* const spec =
         message.transaction ? nullptr
                             : SpecCache::of_this_thread().find(message.commands.front().front()).spec;
-    const bool is_plain_write = spec != nullptr && (spec->flags & kWrite) != 0;
-    return [this, link, op = message.op, is_plain_write](std::string_view reply) {
-        // The disk may fill up while a write waits. A script's error doesn't prove that nothing was changed.
-        if (is_plain_write && reply.starts_with("-MISCONF"))
+    // A script's error doesn't prove that nothing was changed.
+    const bool is_plain = spec != nullptr && !spec->keys.empty() && !runs_script(*spec);
+    return [this, link, op = message.op, is_plain, shard = hashed.shard()](std::string_view reply) {
+        // A command that was relayed here can't be relayed again.
+        if (is_plain && is_disk_error(reply) && peers_.plans.plan(shard).self_yields())
             answer(link, op, BusStatus::elsewhere);
         else if (__builtin_expect(reply == kCalledReply, 0))
             answer(link, op, BusStatus::called);

@@ -28,7 +28,7 @@ class ForwardServer {
   private:
     BusStatus admit(const PeerLink& link, const ForwardMessage& message, const KeyRef& hashed);
     std::string_view removed_command(const ForwardMessage& message) const;
-    BusExecutor::Sink reply_sink(LinkNumber link, const ForwardMessage& message);
+    BusExecutor::Sink reply_sink(LinkNumber link, const ForwardMessage& message, const KeyRef& hashed);
     void answer(LinkNumber link, uint64_t op, BusStatus status, std::string_view reply = {});
 
     PeerLayer& peers_;

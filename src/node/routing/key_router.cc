@@ -7,6 +7,7 @@
 
 #include "base/mutant.h"
 #include "cluster/wire/slots.h"
+#include "keyspace/cluster_state/replica_disks.h"
 #include "node/clients/key_waits.h"
 #include "node/quorum/digest_op.h"
 #include "node/quorum/join_op.h"
@@ -39,6 +40,18 @@ bool names_several_keys(const CommandRules& rules, const RouteInput& in) {
     return keys > 1;
 }
 
+/// WATCH and EXEC aren't relayed, since they belong to a session on this node.
+bool must_relay_read(const RouteInput& in, const ShardPlan& plan) {
+    return __builtin_expect(plan.self_yields(), 0) && (in.spec().flags & kReadonly) != 0 &&
+           KeyRouter::must_relay(in.client, plan);
+}
+
+ShardPlan without_refusing_disks(ShardPlan plan, const ReplicaDisks& disks) {
+    for (Replica& replica : plan.replicas) replica.usable &= replica.self || !refuses_data(replica.disk);
+    std::erase_if(plan.fallbacks, [&](NodeId node) { return refuses_data(disks.state_of(node)); });
+    return plan;
+}
+
 }  // namespace
 
 Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
@@ -46,17 +59,14 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
     ClusterCore& cluster = peers_.cluster;
     const ShardId shard = shard_of(slot);
     const bool write = access == Access::write;
-    const uint64_t bytes = write ? rules_.bytes_added(in) : 0;
-    // A node that can't write its log leaves coordination to the others.
-    if (write && in.is_from_client() && __builtin_expect(peers_.local.log_refuses_data(bytes), 0) &&
-        cluster.settled(shard) && !peers_.plans.is_alone())
-        cluster.unsettle_all();
+    if (__builtin_expect(std::exchange(state.join_met_disk_fault, false), 0))
+        return wait_or_refuse_for_disk(in, shard);
     const ShardPlan& plan = peers_.plans.plan(shard);
     if (!admit(in, plan, write)) return Routed::refused;
 
     // The shard's coordinator coordinates these keys even if their policy leaves it without a copy.
     const ShardPlan& replicas = peers_.plans.plan(shard, copies_of_keys(in));
-    const bool relays = write && must_relay(in.client, plan);
+    const bool relays = write ? must_relay(in.client, plan) : must_relay_read(in, plan);
     if (__builtin_expect(state.relayed, 0) && write && peers_.handover.holds_until_taken(in.client, shard))
         return Routed::wait;
     if (state.joined && !relays) return Routed::here;  // it has had its quorum read
@@ -70,7 +80,7 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
     if (waits_for_catch_up(in, shard)) return Routed::wait;
     bool needs_quorum = false;
     if (write) {
-        if (!can_write(in, replicas, level, bytes)) return Routed::refused;
+        if (!can_write(in, replicas, level, rules_.bytes_added(in))) return Routed::refused;
         // Even a fallback coordinator that is in sync lacks the writes that only a third replica
         // acknowledged.
         const bool is_current =
@@ -101,6 +111,13 @@ bool KeyRouter::admit(const RouteInput& in, const ShardPlan& plan, bool write) {
     return __builtin_expect(peers_.levels.policies() == nullptr, 1) || apply_policies(in, write);
 }
 
+/// For a command whose quorum read this node couldn't merge into its copy.
+Routed KeyRouter::wait_or_refuse_for_disk(const RouteInput& in, ShardId shard) {
+    const DiskState fault = std::max(peers_.cluster.disk.load(), DiskState::unreadable);
+    if (peers_.local.waits_for_better_disk(in.client, shard, fault)) return Routed::wait;
+    return peers_.local.log_refuses_data() ? in.refuse(rules_.log_error()) : in.refuse(kKeyReadFailed);
+}
+
 bool KeyRouter::apply_policies(const RouteInput& in, bool write) {
     ClusterClient& state = in.client.cluster;
     rules_.for_each_key(in, [&](std::string_view key) { peers_.levels.add_key(state, key); });
@@ -129,6 +146,7 @@ bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan) {
     if (plan.best < 0 || plan.best == plan.self) return false;
     if (plan.self_stepped_down()) return true;
     if (client.cluster.relayed) return false;
+    if (plan.self_yields()) return true;
     const Replica& best = plan.replicas[static_cast<size_t>(plan.best)];
     return best.ceded || (plan.self_owns() && !plan.taken && best.alive && best.settled);
 }
@@ -145,7 +163,7 @@ bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan) {
 ///   - it reads several keys: read repair works key by key, so this copy may have a part of a transaction.
 bool KeyRouter::may_read_here(const RouteInput& in, const ShardPlan& replicas, ShardId shard,
                               Consistency level) const {
-    if (level == Consistency::one) return replicas.self_owns();
+    if (level == Consistency::one) return replicas.self_owns() && !replicas.self_yields();
     const ClientCore& client = in.client;
     return replicas.all_near && replicas.owners == peers_.plans.ring().state().members.size() &&
            peers_.cluster.settled(shard) && client.cluster.forwards == 0 && client.cluster.watching == 0 &&
@@ -203,10 +221,19 @@ bool KeyRouter::can_write(const RouteInput& in, const ShardPlan& replicas, Consi
         return false;
     }
     unsigned have = 0, need = 0;
-    if (WriteOp::possible(replicas, level, peers_.levels.sloppy(in.client), have, need)) return true;
-    ClusterCounters::add(peers_.cluster.counters.no_replicas);
-    in.error =
-        fmt::format("NOREPLICAS not enough replicas are up to acknowledge the write ({} of {})", have, need);
+    const bool sloppy = peers_.levels.sloppy(in.client);
+    if (!WriteOp::possible(replicas, level, sloppy, have, need)) {
+        ClusterCounters::add(peers_.cluster.counters.no_replicas);
+        in.error = fmt::format("NOREPLICAS not enough replicas are up to acknowledge the write ({} of {})",
+                               have, need);
+        return false;
+    }
+    const Topology& topology = peers_.plans.topology();
+    if (__builtin_expect(!topology.has_disk_faults, 1) || bytes == 0 ||
+        WriteOp::possible(without_refusing_disks(replicas, {topology, peers_.cluster}), level, sloppy, have,
+                          need))
+        return true;
+    in.error = kReplicasLackRoom;
     return false;
 }
 

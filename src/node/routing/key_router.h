@@ -50,6 +50,7 @@ class KeyRouter {
 
   private:
     bool admit(const RouteInput& in, const ShardPlan& plan, bool write);
+    Routed wait_or_refuse_for_disk(const RouteInput& in, ShardId shard);
     Copies copies_of_keys(const RouteInput& in);
     bool may_read_here(const RouteInput& in, const ShardPlan& replicas, ShardId shard,
                        Consistency level) const;

@@ -1,0 +1,190 @@
+// Clusters with full, unreadable and hanging disks, at both levels (docs/internals/disk-faults.md).
+#include <fmt/format.h>
+
+#include "node/core/node_core.h"
+#include "tests/sim/leader_clients_fixture.h"
+
+namespace torc {
+namespace {
+namespace disk_faults_test_cc {
+
+using testing::StartsWith;
+
+constexpr std::string_view kOk = "+OK\r\n";
+
+/// The parameter makes all keys linearizable. Machine `a_` coordinates or leads the hash tag {t}.
+class DiskFaults : public LeaderClientsFixture, public testing::WithParamInterface<bool> {
+  protected:
+    DiskFaults() : LeaderClientsFixture(options()) {
+        const auto topology = core(0).topology();
+        const auto owners = topology->ring->owners(shard_of(key_slot("t")));
+        for (unsigned i = 0; i < 3; ++i) {
+            const NodeId id = cluster_.machine(i).id;
+            (id == owners[0] ? a_ : id == owners[1] ? b_ : c_) = i;
+        }
+        if (GetParam()) find_roles();
+    }
+    static SimCluster::Options options() {
+        SimCluster::Options options = all_keys_linearizable();
+        if (!GetParam()) options.founder_directives.clear();
+        options.always_sync = true;
+        options.directives = {"--tables", "yes", "--enable-debug-command", "yes"};
+        return options;
+    }
+
+    SimDisk& disk(unsigned machine) { return *cluster_.machine(machine).disk; }
+    SimProcess& process(unsigned machine) { return *cluster_.machine(machine).process; }
+    std::string why_not_ready(unsigned machine) { return process(machine).node().why_not_ready(); }
+    void fill(unsigned machine) {
+        disk(machine).set_capacity(disk(machine).used_bytes());
+        process(machine).node().maintenance_step();
+    }
+    void fail_reads(unsigned machine) {
+        disk(machine).fail_read_at(disk(machine).read_operations() + 1, ErrorKind::io, true);
+    }
+    void move_keys_to_tables() {
+        for (const unsigned machine : {a_, b_, c_}) ASSERT_EQ(ask(machine, "DEBUG MERGE-TABLES"), kOk);
+    }
+    void store_large_values(const std::string& options = "") {
+        for (int i = 0; i < 20; ++i)
+            send(a_, kLane, fmt::format("SET {{t}}large{} {} {}", i, std::string(60'000, 'v'), options));
+        cluster_.run_for(kS);
+    }
+    bool takes_writes_soon() {
+        for (int attempt = 0; attempt < 150; ++attempt)
+            if (ask(a_, "SET {t}new v") == kOk) return true;
+        return false;
+    }
+    void heal() {
+        for (const unsigned machine : {a_, b_, c_}) {
+            disk(machine).set_capacity(UINT64_MAX);
+            disk(machine).clear_faults();
+            process(machine).set_sync_hangs(false);
+        }
+        cluster_.run_for(kS);
+        for (const unsigned machine : {a_, b_, c_})
+            EXPECT_TRUE(run_until(10 * kS, [&] { return why_not_ready(machine).empty(); }))
+                << why_not_ready(machine);
+    }
+};
+
+TEST_P(DiskFaults, AFullNodeHandsOverWithoutAnError) {
+    const Connection waiting = connect(a_), waiting_elsewhere = connect(c_);
+    write(waiting, {"BLPOP {t}jobs 0"});
+    write(waiting_elsewhere, {"BLPOP {t}jobs 0"});
+    store_large_values();
+    fill(a_);
+    EXPECT_EQ(ask(connect(a_), {"INCR {t}n"}), ":1\r\n");
+    EXPECT_EQ(ask(b_, "INCR {t}n"), ":2\r\n");
+    EXPECT_EQ(ask(a_, "GET {t}n"), bulk("2"));
+    EXPECT_EQ(ask(b_, "RPUSH {t}jobs x x"), ":2\r\n");
+    for (const Connection& each : {waiting, waiting_elsewhere})
+        EXPECT_EQ(read(each), "*2\r\n" + bulk("{t}jobs") + bulk("x"));
+    EXPECT_EQ(why_not_ready(a_), "disk fault: the disk is full");
+    heal();
+    EXPECT_EQ(ask(a_, "INCR {t}n"), ":3\r\n");
+}
+
+TEST_P(DiskFaults, DisksThatFillInTurnAreFreedByDeletions) {
+    store_large_values();
+    fill(a_);
+    EXPECT_EQ(ask(b_, "SET {t}missed v"), kOk);
+    fill(b_);
+    send(c_, kLane, "SET {t}in-flight v");
+    cluster_.run_for(kS);
+    EXPECT_THAT(ask(c_, "SET {t}new v"), StartsWith("-MISCONF"));
+    fill(c_);
+    cluster_.run_for(kS);
+    for (const unsigned machine : {a_, b_, c_}) {
+        EXPECT_EQ(ask(machine, "GET {t}missed"), bulk("v"));
+        EXPECT_THAT(ask(machine, "SET {t}new v"), StartsWith("-MISCONF"));
+        EXPECT_THAT(ask(machine, "EVAL \"redis.call('SET', KEYS[1], 1)\" 1 {t}new"), StartsWith("-MISCONF"));
+    }
+    EXPECT_EQ(why_not_ready(c_), "");
+    for (const unsigned machine : {a_, b_, c_})
+        EXPECT_EQ(ask(machine, fmt::format("DEL {{t}}large{}", machine)), ":1\r\n");
+    EXPECT_EQ(ask(a_, "FLUSHALL"), kOk);
+    EXPECT_EQ(ask(a_, "EXISTS {t}missed"), ":0\r\n");
+    EXPECT_TRUE(takes_writes_soon());
+}
+
+TEST_P(DiskFaults, DisksThatFillTogetherAreFreedByExpiry) {
+    store_large_values("EX 4");
+    for (const unsigned machine : {a_, b_, c_}) fill(machine);
+    for (const unsigned machine : {a_, b_, c_}) send(machine, kLane, "SET {t}new v");
+    cluster_.run_for(kS);
+    EXPECT_THAT(ask(b_, "SET {t}new v"), StartsWith("-MISCONF"));
+    EXPECT_EQ(ask(b_, "STRLEN {t}large0"), ":60000\r\n");
+    EXPECT_TRUE(takes_writes_soon());
+}
+
+TEST_P(DiskFaults, FullNodesServeWhatTheFirstHasMissedAfterARestart) {
+    store_large_values();
+    fill(a_);
+    EXPECT_EQ(ask(b_, "MSET {t}read v {t}deleted v"), kOk);
+    for (const unsigned machine : {b_, c_}) fill(machine);
+    for (const unsigned machine : {a_, b_, c_}) {
+        cluster_.crash(machine);
+        disk(machine).set_capacity(disk(machine).used_bytes() + 30'000);
+    }
+    for (const unsigned machine : {a_, b_, c_}) ASSERT_TRUE(cluster_.start(machine));
+    cluster_.run_for(5 * kS);
+    EXPECT_EQ(ask(a_, "GET {t}read"), bulk("v"));
+    EXPECT_EQ(ask(b_, "DEL {t}deleted"), ":1\r\n");
+    EXPECT_EQ(ask(c_, "EXISTS {t}deleted"), ":0\r\n");
+}
+
+TEST_P(DiskFaults, AKeyThatCannotBeReadComesFromAnotherReplica) {
+    EXPECT_EQ(ask(a_, "MSET {t}k v {t}n 7"), kOk);
+    move_keys_to_tables();
+    fail_reads(a_);
+    const Reply value = send(a_, kLane, "GET {t}k"), number = send(b_, kLane, "INCR {t}n");
+    cluster_.run_for(2 * kS);
+    EXPECT_EQ(*value, bulk("v"));
+    EXPECT_EQ(*number, ":8\r\n");
+    EXPECT_EQ(why_not_ready(a_), "disk fault: reads fail");
+    heal();
+    EXPECT_EQ(ask(a_, "INCR {t}n"), ":9\r\n");
+}
+
+TEST_P(DiskFaults, PagesThatNoReplicaCanReadAreKept) {
+    const std::string count = "EVAL \"return #redis.call('HVALS', KEYS[1])\" 1 {t}h";
+    ask(a_, "EVAL \"for i = 1, 600 do redis.call('HSET', KEYS[1], i, ('v'):rep(100)) end\" 1 {t}h");
+    move_keys_to_tables();
+    // Only the heads come back into memory.
+    for (const unsigned machine : {a_, b_, c_}) EXPECT_EQ(ask(machine, "EXISTS {t}h"), ":1\r\n");
+    for (const unsigned machine : {a_, b_, c_}) fail_reads(machine);
+    for (int i = 0; i < 10; ++i) EXPECT_THAT(ask(a_, count), StartsWith("-"));
+    for (const unsigned machine : {a_, b_, c_})
+        EXPECT_EQ(core(machine).cells[shard_of(key_slot("t"))].keys, 1);
+    heal();
+    EXPECT_EQ(ask(a_, count), ":600\r\n");
+}
+
+TEST_P(DiskFaults, AHungSyncIsWaitedForOnlyIfAllHang) {
+    const Connection client = connect(a_);
+    for (const unsigned machine : {a_, b_, c_}) process(machine).set_sync_hangs(true);
+    write(client, {"INCR {t}n"});
+    cluster_.run_for(2500 * kMs);
+    EXPECT_EQ(*client.received, "");
+    EXPECT_EQ(why_not_ready(b_), "disk fault: a sync does not return");
+
+    for (const unsigned machine : {b_, c_}) process(machine).set_sync_hangs(false);
+    EXPECT_THAT(read(client, kS), StartsWith(GetParam() ? ":1" : "-INDOUBT"));
+    EXPECT_EQ(ask(client, {"INCR {t}n"}), ":2\r\n");
+    EXPECT_EQ(ask(c_, "INCR {t}n"), ":3\r\n");
+    heal();
+}
+
+TEST_P(DiskFaults, ANodeWhoseControlThreadHangsIsNotReady) {
+    EXPECT_EQ(why_not_ready(a_), "");
+    cluster_.machine(a_).clock.advance_ms(3000);
+    EXPECT_THAT(why_not_ready(a_), StartsWith("disk fault"));
+}
+
+INSTANTIATE_TEST_SUITE_P(Levels, DiskFaults, testing::Bool(),
+                         [](const auto& level) { return level.param ? "Linearizable" : "Quorum"; });
+
+}  // namespace disk_faults_test_cc
+}  // namespace
+}  // namespace torc
