@@ -122,6 +122,8 @@ def tidy(path: str, database: str, filters: list[str]) -> tuple[int, str]:
 
 
 def look(path: str, members: list[str], filters: list[str]) -> tuple[int, str]:
+    if members[0].startswith(("tests/", "redis-tests/")):
+        filters = [*filters, "--checks=-performance-*"]  # a test should be plain rather than fast
     status, said = tidy(path, HERE, filters)
     if "clang-diagnostic-error" not in said:
         return status, said

@@ -245,7 +245,7 @@ class TieredStore {
   private:
     void check_walks(DbId db, const std::multiset<std::string>& names) {
         std::multiset<std::string> walked, sliced, scanned;
-        for (SlotId slot = 0; slot < slots_; ++slot) {
+        for (SlotId slot = 0; slot < static_cast<SlotId>(slots_); ++slot) {
             const std::lock_guard guard(store->shard_lock(shard_of(slot)));
             store->walk_slot(db, slot,
                              [&](Record* record, LogAddress at) { walked.insert(name_of(record, at)); });

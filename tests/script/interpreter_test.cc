@@ -43,8 +43,8 @@ TEST_F(InterpreterTest, ErrorsMayBeAnything) {
     // Also what answers by raising another one, and what mustn't be changed.
     for (const char* source : {"error()", "error({})", "error(redis)", "error(redis.call)",
                                "error({err = {}})", "error({err = 5})",
-                               "error(setmetatable({}, {__index = function() error('again') end, __newindex "
-                               "= function() error('x') end}))"})
+                               ("error(setmetatable({}, {__index = function() error('again') end, __newindex "
+                                "= function() error('x') end}))")})
         EXPECT_TRUE(run(source).starts_with("-ERR ")) << source;
     EXPECT_EQ(run("return {verbatim_string = setmetatable({}, {__index = function() error('x') end})}"),
               "$0\r\n\r\n");

@@ -26,7 +26,7 @@ TEST(RingPreview, AFourthNodeTakesItsShareFromTheThreeThatHeldEverything) {
     EXPECT_EQ(changes[0].gained, 0u);
     EXPECT_EQ(changes[3].now, 0u);
     EXPECT_EQ(changes[3].gained, changes[3].then);
-    EXPECT_NEAR(changes[3].then, 3 * kShards / 4, kShards / 10);
+    EXPECT_NEAR(changes[3].then, 0.75 * kShards, 0.1 * kShards);
 }
 
 TEST(RingPreview, WhoLeavesGivesAllToTheOthers) {

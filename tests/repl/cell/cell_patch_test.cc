@@ -118,7 +118,7 @@ TEST_F(Patched, ExpiryAndDeletion) {
 
 TEST_F(Patched, AnyOtherCellIsRefused) {
     fill(ValueType::zset, 300);
-    const std::string first = before, second = replica.cell;
+    const std::string second = replica.cell;
     std::vector<Element> fewer = {{"a", {}, 0}, {"b", {}, 0}};
     put(fewer);
     put(fewer);

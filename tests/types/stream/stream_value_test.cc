@@ -147,15 +147,8 @@ TEST(StreamValue, InCompactPagesItIsTheSameStream) {
 
 TEST(StreamValue, CompactEntriesAreReadBackAndLeaveThePagesPlain) {
     const std::string digits(301, '9');
-    const std::vector<std::string_view> words = {"",
-                                                 "0",
-                                                 "007",
-                                                 "-1.5",
-                                                 "2024/01/02 03:04:05+06",
-                                                 "12x",
-                                                 "\xff"
-                                                 "1",
-                                                 digits};
+    const std::vector<std::string_view> words = {"",    "0",     "007", "-1.5", "2024/01/02 03:04:05+06",
+                                                 "12x", "\3771", digits};
     StreamValue plain, compact;
     MapPages pages;
     plain.append({1000, 0}, words);
