@@ -89,7 +89,7 @@ find_package(OpenSSL REQUIRED COMPONENTS Crypto SSL)
 find_library(TORC_XXHASH xxhash REQUIRED)
 find_library(TORC_LZF lzf REQUIRED)
 find_library(TORC_ZSTD zstd REQUIRED)
-find_library(TORC_RE2 re2 REQUIRED)
+find_library(TORC_RE2_STATIC libre2.a REQUIRED)  # the shared library hides the hooks that types/json/json_regex.cc sets
 find_library(TORC_URING uring REQUIRED)
 
 # Lua as C++, whose errors run destructors (src/script/lua.h). Static, so that its string hash can be replaced.
@@ -152,7 +152,7 @@ set_source_files_properties(${version_source} PROPERTIES SKIP_UNITY_BUILD_INCLUS
 target_sources(torc_base PRIVATE ${version_source})
 torc_library(tls DEPENDS torc_base OpenSSL::SSL)
 torc_library(resp DEPENDS torc_base)
-torc_library(types DEPENDS torc_resp ${TORC_RE2})
+torc_library(types DEPENDS torc_resp ${TORC_RE2_STATIC})
 torc_library(rdb DEPENDS torc_types)
 torc_library(engine DEPENDS torc_base ${TORC_ZSTD})
 torc_library(cluster DEPENDS torc_base OpenSSL::Crypto)

@@ -46,8 +46,8 @@ Result<void> add_pieces(PieceWriter& writer, const RestoredValue& value) {
 
 /// For a single server. Returns false, with the key unchanged, if the server has refused a piece. It may
 /// still take RESTORE, which needs fewer permissions and is safe to retry.
-Result<bool> write_and_rename(TargetLink& link, unsigned db, const KeyBatch::Key& key,
-                              const RestoredValue& value, bool replaces, RestoreReport& report) {
+Result<bool> write_under_draft_name(TargetLink& link, unsigned db, const KeyBatch::Key& key,
+                                    const RestoredValue& value, bool replaces, RestoreReport& report) {
     // This waits for a server that is loading, and finds the mark that an earlier release may have left.
     const std::string mark = std::string(key.name).append(kUnfinishedSuffix);
     const auto marks = link.ask(db, {"EXISTS", mark});
@@ -150,8 +150,8 @@ Result<RestoreReport> write_batch(TargetLink& link, const KeyBatch& batch, const
         const auto large = piecewise_value(key.value, is_cluster);
         Result<bool> is_done = false;
         if (large)
-            is_done = (is_cluster ? write_in_place : write_and_rename)(link, batch.db, key, *large,
-                                                                       rules.replaces, report);
+            is_done = (is_cluster ? write_in_place : write_under_draft_name)(link, batch.db, key, *large,
+                                                                             rules.replaces, report);
         if (!is_done) return fail(is_done.error());
         if (!*is_done) commands.push_back(command_for(key, rules.replaces, times));
     }
