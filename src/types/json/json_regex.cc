@@ -3,13 +3,14 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <charconv>
 #include <mutex>
 
 namespace torc {
 namespace {
 namespace json_regex_cc {
 
-constexpr size_t kMostPatternBytes = 32 << 10, kMostCostlyParts = 256;
+constexpr size_t kMostPatternBytes = 32 << 10, kMostCostlyParts = 256, kMostOptionalCopies = 8192;
 constexpr int64_t kMostMemoryBytes = 4 << 20;  // for the program and the cache
 /// The reverse of a smaller program always fits into that memory too.
 constexpr int kLargeProgram = 1 << 15;
@@ -41,6 +42,31 @@ size_t costly_parts(std::string_view pattern) {
     return count;
 }
 
+/// Counts one for each `?`, and the upper bound of each `{n,m}`. RE2 joins neighbouring repetitions, and
+/// compiles the result in quadratic time.
+size_t optional_copies(std::string_view pattern) {
+    auto count = static_cast<size_t>(std::ranges::count(pattern, '?'));
+    for (size_t at = pattern.find(','); at != std::string_view::npos; at = pattern.find(',', at + 1)) {
+        uint16_t bound = 0;
+        const char* const end = std::from_chars(pattern.begin() + at + 1, pattern.end(), bound).ptr;
+        if (end != pattern.end() && *end == '}') count += bound;
+    }
+    return count;
+}
+
+/// The product of the counts behind groups, up to the most that RE2 allows for nested repetitions.
+size_t group_copies(std::string_view pattern) {
+    constexpr size_t kMostNestedCopies = 1000;
+    size_t product = 1;
+    for (size_t at = pattern.find("){"); at != std::string_view::npos; at = pattern.find("){", at + 1)) {
+        uint16_t count = 0;
+        const char* const end = std::from_chars(pattern.begin() + at + 2, pattern.end(), count).ptr;
+        if (end != pattern.end() && *end == ',') std::from_chars(end + 1, pattern.end(), count);
+        product = std::min(kMostNestedCopies, product * std::max<size_t>(count, 1));
+    }
+    return product;
+}
+
 [[noreturn]] void refuse() {
     throw JsonError{"ERR the regular expression is too large"};
 }
@@ -50,9 +76,11 @@ size_t costly_parts(std::string_view pattern) {
 
 JsonRegex::JsonRegex(std::string_view pattern, JsonBudget& budget) : budget_(budget) {
     using namespace json_regex_cc;
-    const size_t costly = costly_parts(pattern);
-    if (pattern.size() > kMostPatternBytes || costly > kMostCostlyParts) refuse();
-    budget_.spend(pattern.size() * kStepsPerPatternByte + costly * kStepsPerCostlyPart);
+    if (pattern.size() > kMostPatternBytes) refuse();
+    const size_t costly = costly_parts(pattern), copies = optional_copies(pattern);
+    if (costly > kMostCostlyParts || copies > kMostOptionalCopies) refuse();
+    budget_.spend(pattern.size() * kStepsPerPatternByte + costly * kStepsPerCostlyPart +
+                  copies * copies * group_copies(pattern) / kInstructionsPerStep);
     watch_caches();
     RE2::Options options(RE2::Quiet);
     options.set_max_mem(kMostMemoryBytes);

@@ -36,10 +36,16 @@ TEST(JsonRegex, ASearchThatCouldExceedTheBudgetDoesNotStart) {
 
 TEST(JsonRegex, HugePatternsAreRefusedAndMalformedOnesMatchNothing) {
     JsonBudget budget;
-    std::string repetitions;
+    std::string repetitions, optional;
+    for (int i = 0; i < 9; ++i) optional += "a{0,999}";
     for (int i = 0; i < 257; ++i) repetitions += "ba{2}";
-    for (const std::string& pattern : {std::string(40'000, 'a'), repetitions, std::string(R"(\pL{1000})")})
+    for (const std::string& pattern :
+         {std::string(40'000, 'a'), repetitions, optional, std::string(R"(\pL{1000})")})
         EXPECT_THROW(JsonRegex(pattern, budget), JsonError);
+    std::string group = "(";
+    for (int i = 0; i < 4000; ++i) group += "a?";
+    EXPECT_THROW(JsonRegex(group + "){10}", budget), JsonError);
+    EXPECT_TRUE(JsonRegex(R"(^(\w{1,63}\.){1,10}\pL{2,24}$)", budget).is_found_in("www.example.org"));
     EXPECT_FALSE(JsonRegex("(", budget).is_found_in("("));
 }
 
