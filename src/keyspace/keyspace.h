@@ -254,10 +254,10 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     /// Ends the walk with this error, by throwing it.
     [[noreturn]] void refuse_walk(KeyRefused refused) const;
     /// Called for each corrupt key or block that a walk meets. Throws KeyRefused if the walk must not go on.
-    virtual void check_damage(const ListedKey& /*key*/) const {}
+    virtual void check_damage(const NamedKey& /*key*/) const {}
     /// Visits the key if it is a live one of the walked database. An unread one may leave the command unfinished().
     void visit_key(const WalkedKey& key, const Visit& visit);
-    void visit_listed(const ListedKey& key, const Visit& visit) const;
+    void visit_listed(const NamedKey& key, const Visit& visit) const;
     /// Makes some random draws in a locked shard. Returns nothing if they meet no live key.
     std::optional<std::string_view> draw_key(ShardId shard);
     /// KEYS, which has all locks, needs one step; EXEC has them too, but can't wait for the disk.

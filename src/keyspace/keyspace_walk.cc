@@ -61,7 +61,7 @@ void StoreKeyspace::check_earlier_reads() const {
     if (run_.task_result) check_read(*run_.task_result);
 }
 
-void StoreKeyspace::visit_listed(const ListedKey& key, const Visit& visit) const {
+void StoreKeyspace::visit_listed(const NamedKey& key, const Visit& visit) const {
     if (key.state != WalkedKey::State::sound) {
         check_damage(key);
         if (key.state != WalkedKey::State::damaged) return;
@@ -71,12 +71,12 @@ void StoreKeyspace::visit_listed(const ListedKey& key, const Visit& visit) const
 }
 
 void StoreKeyspace::visit_names(const NameList& names, const Visit& visit) const {
-    names.visit([&](const ListedKey& key) { visit_listed(key, visit); });
+    names.visit([&](const NamedKey& key) { visit_listed(key, visit); });
 }
 
 void StoreKeyspace::visit_key(const WalkedKey& key, const Visit& visit) {
     if (key.state != WalkedKey::State::unread) {
-        if (const auto listed = ListedKey::of(key)) visit_listed(*listed, visit);
+        if (const auto listed = NamedKey::of(key)) visit_listed(*listed, visit);
         return;
     }
     const auto known = run_.cold_names->find(key.address.units);
@@ -92,7 +92,7 @@ void StoreKeyspace::visit_key(const WalkedKey& key, const Visit& visit) {
     read.expire_at_ms = name->expire_at_ms;
     read.type = name->type;
     read.state = name->state;
-    if (const auto listed = ListedKey::of(read)) visit_listed(*listed, visit);
+    if (const auto listed = NamedKey::of(read)) visit_listed(*listed, visit);
 }
 
 uint64_t StoreKeyspace::scan(uint64_t cursor, const Visit& visit) {

@@ -10,9 +10,9 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 using testing::SizeIs;
 
-class Peer final : public SimStation, public BusUser {
+class NetPeer final : public SimStation, public BusUser {
   public:
-    Peer(SimNet& net, unsigned machine)
+    NetPeer(SimNet& net, unsigned machine)
         : control(net, machine, 0, [](std::function<void()> run) { run(); }),
           data(net, machine, 1, [](std::function<void()> run) { run(); }) {
         who.id = machine + 1;
@@ -44,7 +44,7 @@ class SimNetTest : public testing::Test {
     }
     SimEvents events;
     SimNet net{events, 1};
-    Peer a{net, 0}, b{net, 1};
+    NetPeer a{net, 0}, b{net, 1};
 };
 
 TEST_F(SimNetTest, FramesOfOneLinkComeInOrderBothWays) {
@@ -118,7 +118,7 @@ TEST_F(SimNetTest, OfTwoDialledAtOnceOneStays) {
 TEST_F(SimNetTest, WhatADeadProcessDialledIsNoLinkOfTheNextOne) {
     a.data.keep_link(2, {SimNet::host_of(1), SimNet::kBusPort});
     a.data.die(false);
-    Peer next(net, 0);
+    NetPeer next(net, 0);
     run_ms(1000);
     EXPECT_THAT(next.links, IsEmpty());
     EXPECT_THAT(b.links, IsEmpty());

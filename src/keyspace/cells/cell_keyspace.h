@@ -135,7 +135,7 @@ class CellKeyspace final : public StoreKeyspace {
     void flush_shard(ShardId shard, std::optional<DbId> db);
 
   private:
-    void check_damage(const ListedKey& key) const override;
+    void check_damage(const NamedKey& key) const override;
     DbId walked_db() const override { return walked_; }
     bool lists(ShardId shard) const override { return mine(shard) && keys_in(shard) != 0; }
     ClusterDatabase& other_database(DbId db);

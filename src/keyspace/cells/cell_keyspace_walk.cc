@@ -56,7 +56,7 @@ bool CellKeyspace::mine(ShardId shard) const {
 
 /// Other replicas still have the keys that are damaged here, so an answer without them would be wrong. A lost
 /// record is passed over, because it stays in the index after anti-entropy has brought its key back.
-void CellKeyspace::check_damage(const ListedKey& key) const {
+void CellKeyspace::check_damage(const NamedKey& key) const {
     if (key.state == WalkedKey::State::lost_record) return;
     const bool has_name = key.state == WalkedKey::State::damaged;
     const ShardId shard = shard_of(has_name ? key_slot(key.name) : key.slot);

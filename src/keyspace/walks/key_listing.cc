@@ -4,25 +4,25 @@
 
 namespace torc {
 
-std::optional<ListedKey> ListedKey::of(const WalkedKey& key) {
+std::optional<NamedKey> NamedKey::of(const WalkedKey& key) {
     if (key.type != ValueType::cell)
-        return ListedKey{key.key, key.expire_at_ms, key.type, key.state, key.slot};
+        return NamedKey{key.key, key.expire_at_ms, key.type, key.state, key.slot};
     const auto cell = CellView::parse(key.value);
-    if (!cell) return ListedKey{.name = key.key, .state = WalkedKey::State::damaged};
+    if (!cell) return NamedKey{.name = key.key, .state = WalkedKey::State::damaged};
     if (!cell->exists()) return std::nullopt;
-    return ListedKey{key.key, cell->expire_at_ms(), cell->type()};
+    return NamedKey{key.key, cell->expire_at_ms(), cell->type()};
 }
 
 void NameList::add(const WalkedKey& key) {
     if (key.has_name() && filter && !filter(key.key)) return;
-    const auto listed = ListedKey::of(key);
+    const auto listed = NamedKey::of(key);
     if (!listed) return;
     names_.push_back({listed->expire_at_ms, static_cast<uint32_t>(key.key.size()), listed->type,
                       listed->state, listed->slot});
     text_ += key.key;
 }
 
-void NameList::visit(const std::function<void(const ListedKey&)>& visit) const {
+void NameList::visit(const std::function<void(const NamedKey&)>& visit) const {
     size_t at = 0;
     for (const Name& name : names_) {
         visit({std::string_view(text_).substr(at, name.length), name.expire_at_ms, name.type, name.state,

@@ -15,7 +15,7 @@
 namespace torc {
 
 /// What a listing needs to know of a key. For a cell, the type and expiry are those of its value.
-struct ListedKey {
+struct NamedKey {
     std::string_view name;
     int64_t expire_at_ms = kNoExpiry;
     ValueType type = ValueType::string;
@@ -23,14 +23,14 @@ struct ListedKey {
     SlotId slot = 0;  // of a lost block
 
     /// Returns nothing for the cell of a deleted key.
-    static std::optional<ListedKey> of(const WalkedKey& key);
+    static std::optional<NamedKey> of(const WalkedKey& key);
 };
 
 class NameList {
   public:
     void add(const WalkedKey& key);
     size_t size() const { return names_.size(); }
-    void visit(const std::function<void(const ListedKey&)>& visit) const;
+    void visit(const std::function<void(const NamedKey&)>& visit) const;
 
     /// If set, add() keeps only the names that pass.
     std::function<bool(std::string_view name)> filter;
