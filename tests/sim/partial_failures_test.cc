@@ -140,7 +140,7 @@ class PartialFailures : public LeaderClientsFixture, public testing::WithParamIn
                 machine.disk_delay_us = is_faulty ? 20 * kMs : 100;
                 return;
             case Fault::hung_fsync:
-                machine.disk_delay_us = is_faulty ? kFaultUs : 100;
+                machine.process->set_sync_hangs(is_faulty);
                 return;
             default:
                 return cluster_.jump_clock(
