@@ -51,7 +51,7 @@ FAMILIES = {
         "(HEXPIRE K (0|100000)|HPEXPIRE K (0|200000000)) (|NX|XX) L",
         "(HEXPIREAT K (1|4000000000|5000000000)|HPEXPIREAT K (1|4000000000000|4500000000001)) (C L|L C)",
         "(HTTL|HPTTL|HEXPIRETIME|HPEXPIRETIME|HPERSIST|HGETDEL) K L", "HGETEX K ((|PERSIST|P|P) L|L (PERSIST|P))",
-        "HSETEX K ((|FNX|FXX) (|KEEPTTL|P|P) W|W (|FNX|FXX) (KEEPTTL|P))"]),
+        "HSETEX K ((|FNX|FXX) (|KEEPTTL|P|P) W|W (|FNX|FXX) (KEEPTTL|P))", "HSCAN K 0 MATCH F NOVALUES"]),
     "sorted sets": (["ZADD k 1 a 2 b"], ["ZADD K 3 F", "SADD j F", "DEL j"], [
         "(ZRANK|ZREVRANK) K F WITHSCORE", "(ZUNION|ZINTER) 2 K j (|WEIGHTS R R) AGGREGATE COUNT (|WITHSCORES)",
         "(ZUNIONSTORE|ZINTERSTORE) K 2 K j (|WEIGHTS R R) AGGREGATE COUNT"]),
@@ -191,6 +191,8 @@ def is_left_out(words, redis):
         return re.search(r"IFD(EQ|NE) (?!\w{16}\b)", line)
     if words[0] in ("XADD", "XTRIM"):  # Torc takes LIMIT 0 without ~, and reports a misplaced LIMIT first
         return "LIMIT" in words and not re.search(r"(MAXLEN|MINID) ~ \S+ LIMIT", line)
+    if words[0] == "HSCAN":  # cursors and the order of fields are each server's own
+        return words[2:4] != ["0", "MATCH"]
     if "CLAIM" in words:  # Torc hands out released entries by id, and Redis in the order of their release
         groups = redis.ask("XINFO STREAM k FULL")["groups"]
         return any(group["nacked-count"] > 1 for group in groups)

@@ -48,7 +48,8 @@ CHANGES = f"""
 """
 RETRIES = "XADD @stream IDMP p one * f 1 | XADD @stream IDMP p two * f 1 | XADD @stream IDMPAUTO q * f 2"
 MODULES = f"""JSON.SET {{m}}json $ {{"a":[1,2.5,null,"b"]}} | JSON.ARRAPPEND {{m}}json $.a true
-              PEXPIREAT {{m}}json {LATER} | BF.RESERVE {{m}}bloom 0.01 2 EXPANSION 3 | BF.MADD {{m}}bloom a b c d"""
+              PEXPIREAT {{m}}json {LATER} | BF.RESERVE {{m}}bloom 0.01 2 EXPANSION 3 | BF.MADD {{m}}bloom a b c d
+              BF.RESERVE {{m}}paged-bloom 0.01 100000 | JSON.SET {{m}}paged-json $ [{"123456," * 20000}0]"""
 
 
 def run_all(server, text):
@@ -167,6 +168,8 @@ class OneServer(CopiesCase):
         self.fill(source, old, chained, target)
         self.check_redis_7(source, old)
         run_all(source, MODULES)
+        self.catch_up(source, chained, target)
+        run_all(source, "BF.ADD {m}paged-bloom a | JSON.NUMINCRBY {m}paged-json $[7] 1")
         self.first_ids = run_all(source, self.for_all_sizes(RETRIES))
         self.link(by_snapshot, source)
         self.catch_up(source, chained, by_snapshot, target)
@@ -206,7 +209,8 @@ class Clusters(OneServer):
     sizes = OneServer.sizes | {"huge": (12, 130_000)}
 
     def start_source(self):
-        others = Cluster(TORC_SERVER, str(self.root), ["--io-threads", "1", "--cluster-request-timeout", "30000"])
+        others = Cluster(TORC_SERVER, str(self.root), ["--io-threads", "1", "--cluster-request-timeout", "30000",
+                                                       "--cluster-coordinators", "one"])
         self.addCleanup(lambda: [node.kill() for node in others.nodes])
         others.form(2)
         node = self.cluster_node("source", "--cluster-seeds", others.nodes[0].bus)
