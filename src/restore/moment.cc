@@ -9,7 +9,9 @@
 #include <cstdlib>
 #include <ctime>
 #include <optional>
-#include <set>
+#include <span>
+
+#include "restore/time_zone.h"
 
 namespace torc {
 namespace {
@@ -27,6 +29,12 @@ constexpr TimeUnit kTimeUnits[] = {
     {"m", kMinuteMs},  {"min", kMinuteMs}, {"minute", kMinuteMs}, {"h", kHourMs},     {"hr", kHourMs},
     {"hour", kHourMs}, {"d", kDayMs},      {"day", kDayMs},       {"w", 7 * kDayMs},  {"week", 7 * kDayMs}};
 
+constexpr std::string_view kMonthNames[] = {"january",   "february", "march",    "april",
+                                            "may",       "june",     "july",     "august",
+                                            "september", "october",  "november", "december"};
+constexpr std::string_view kWeekdayNames[] = {"sunday",   "monday", "tuesday", "wednesday",
+                                              "thursday", "friday", "saturday"};
+
 /// Text in lower case that is consumed from the left.
 class TimeReader {
   public:
@@ -39,6 +47,7 @@ class TimeReader {
         return true;
     }
     void skip_spaces() { span_of(" ", rest_.size()); }
+    void skip_separators() { span_of(" ,", rest_.size()); }
     std::string_view letters() { return span_of("abcdefghijklmnopqrstuvwxyz", rest_.size()); }
     std::string_view digits(size_t most = SIZE_MAX) { return span_of("0123456789", most); }
     /// Returns -1 unless there are at least `least` digits. `most` is below 19.
@@ -48,9 +57,9 @@ class TimeReader {
         if (text.size() >= least) std::from_chars(text.data(), text.data() + text.size(), value);
         return value;
     }
-    /// Takes a decimal point and its digits, if they come next.
+    /// Takes a decimal point or comma and its digits, if they come next.
     int64_t thousandths() {
-        if (!take(".")) return 0;
+        if (!take(".") && !take(",")) return 0;
         std::string text(digits());
         text.resize(3, '0');
         return TimeReader(text).number(3, 3);
@@ -73,6 +82,7 @@ std::optional<int64_t> parse_age_ms(std::string_view text) {
     int64_t sum = 0;
     do {
         const int64_t count = reader.take("an ") || reader.take("a ") ? 1 : reader.number(1, 9);
+        if (reader.take(",")) return std::nullopt;  // "1,000" has two meanings
         const int64_t fraction = reader.thousandths();
         reader.skip_spaces();
         const std::string_view word = reader.letters();
@@ -87,32 +97,76 @@ std::optional<int64_t> parse_age_ms(std::string_view text) {
     return sum;
 }
 
-/// Ten digits are seconds, and thirteen are milliseconds.
+/// Ten digits are seconds, and each further three make them milliseconds, microseconds and nanoseconds.
 std::optional<int64_t> parse_unix_ms(std::string_view text) {
     TimeReader reader(text);
     reader.take("@");
     TimeReader as_ms = reader;
-    if (const int64_t ms = as_ms.number(13, 13); ms >= 0 && as_ms.at_end()) return ms;
+    const int64_t ms = as_ms.number(13, 13);
+    if (ms >= 0 && as_ms.digits(6).size() % 3 == 0 && as_ms.at_end()) return ms;
     const int64_t seconds = reader.number(10, 10);
     const int64_t fraction = reader.thousandths();
     if (seconds < 0 || !reader.at_end()) return std::nullopt;
     return seconds * kSecondMs + fraction;
 }
 
-std::optional<std::chrono::sys_days> take_date(TimeReader& reader) {
+/// The parts of a calendar time. A number that the text lacks is -1.
+struct CalendarTime {
+    int64_t year = -1, month = -1, day = -1;
+    int64_t weekday = -1;  // 0 is Sunday
+    bool is_yesterday = false;
+    int64_t time_of_day_ms = 0;
+    std::optional<int64_t> offset_ms;
+    std::string_view zone_abbreviation;
+};
+
+/// Takes a name, or at least its first three letters. Returns its index, or -1 and takes nothing.
+int64_t take_name(TimeReader& reader, std::span<const std::string_view> names) {
+    TimeReader rest = reader;
+    const std::string_view word = rest.letters();
+    const auto name =
+        std::ranges::find_if(names, [&](std::string_view each) { return each.starts_with(word); });
+    if (word.size() < 3 || name == names.end()) return -1;
+    rest.skip_separators();
+    reader = rest;
+    return name - names.begin();
+}
+
+/// Returns -1, and takes nothing, unless four digits come next.
+int64_t take_year(TimeReader& reader) {
+    reader.skip_separators();
+    return TimeReader(reader).digits().size() == 4 ? reader.number(4, 4) : -1;
+}
+
+/// Takes "2026-03-01" or "20260301".
+bool take_iso_date(TimeReader& reader, CalendarTime& time) {
     TimeReader date = reader;
     const int64_t year = date.number(4, 4);
     date.take("-");
     const int64_t month = date.number(2, 2);
     date.take("-");
     const int64_t day = date.number(2, 2);
-    if (year < 0 || month < 0 || day < 0) return std::nullopt;
-    const std::chrono::year_month_day whole{std::chrono::year(static_cast<int>(year)),
-                                            std::chrono::month(static_cast<unsigned>(month)),
-                                            std::chrono::day(static_cast<unsigned>(day))};
-    if (!whole.ok()) return std::nullopt;
+    if (year < 0 || month < 0 || day < 0) return false;
     reader = date;
-    return std::chrono::sys_days(whole);
+    time.year = year;
+    time.month = month;
+    time.day = day;
+    return true;
+}
+
+/// Takes "1 mar" or "mar 1", and the year if it follows.
+bool take_named_date(TimeReader& reader, CalendarTime& time) {
+    TimeReader date = reader;
+    int64_t day = date.number(1, 2);
+    date.skip_spaces();
+    const int64_t month = take_name(date, kMonthNames);
+    if (day < 0) day = date.number(1, 2);
+    if (month < 0 || day < 0) return false;
+    reader = date;
+    time.year = take_year(reader);
+    time.month = month + 1;
+    time.day = day;
+    return true;
 }
 
 /// Returns milliseconds since midnight. `is_compact`: colons may be left out, as after the T of ISO 8601.
@@ -140,45 +194,61 @@ std::optional<int64_t> take_time_of_day(TimeReader& reader, bool is_compact) {
     return hour * kHourMs + minute * kMinuteMs + second * kSecondMs + ms;
 }
 
-/// Returns the zone's offset from UTC. Takes nothing unless all the rest is a zone.
-std::optional<int64_t> take_zone_ms(TimeReader& reader) {
-    TimeReader zone = reader;
-    const bool is_named = zone.take("z") || zone.take("utc") || zone.take("gmt");
-    int64_t offset = 0;
-    if (const bool is_west = zone.take("-"); is_west || zone.take("+")) {
-        const int64_t hours = zone.number(1, 2);
-        const int64_t minutes = zone.take(":") || !zone.at_end() ? zone.number(2, 2) : 0;
-        if (hours < 0 || hours > 14 || minutes < 0 || minutes > 59) return std::nullopt;
-        offset = (is_west ? -1 : 1) * (hours * kHourMs + minutes * kMinuteMs);
-    } else if (!is_named) {
-        return std::nullopt;
+/// Takes an offset or an abbreviation, if one comes next. Returns false for a malformed offset.
+bool take_zone(TimeReader& reader, CalendarTime& time) {
+    const std::string_view name = reader.letters();
+    if (name == "z" || name == "utc" || name == "gmt") {
+        time.offset_ms = 0;
+    } else if (!name.empty()) {
+        time.zone_abbreviation = name;
+        return true;
     }
-    if (!zone.at_end()) return std::nullopt;
-    reader = zone;
-    return offset;
+    const bool is_west = reader.take("-");
+    if (!is_west && !reader.take("+")) return true;
+    const int64_t hours = reader.number(1, 2);
+    const int64_t minutes =
+        reader.take(":") || !TimeReader(reader).digits().empty() ? reader.number(2, 2) : 0;
+    time.offset_ms = (is_west ? -1 : 1) * (hours * kHourMs + minutes * kMinuteMs);
+    return hours >= 0 && hours <= 14 && minutes >= 0 && minutes <= 59;
 }
 
-int64_t local_offset_ms(int64_t ms) {
-    const std::time_t seconds = ms / kSecondMs;
-    std::tm local{};
-    ::tzset();
-    ::localtime_r(&seconds, &local);
-    return local.tm_gmtoff * kSecondMs;
+/// [weekday] [date] time [zone] [year], or a date alone.
+std::optional<CalendarTime> read_calendar_time(std::string_view text) {
+    TimeReader reader(text);
+    // A line of the server's log begins with the process id and the role.
+    if (TimeReader line = reader; !line.digits().empty() && line.take(":m ")) reader = line;
+    CalendarTime time;
+    time.weekday = take_name(reader, kWeekdayNames);
+    const bool has_date = take_iso_date(reader, time) || take_named_date(reader, time);
+    if (has_date && reader.at_end()) return time;
+    if (!has_date && time.weekday >= 0) return std::nullopt;
+    if (!has_date && !reader.take("today")) time.is_yesterday = reader.take("yesterday");
+    const bool is_compact = has_date && reader.take("t");
+    reader.skip_separators();
+    reader.take("at ");
+    const auto time_of_day_ms = take_time_of_day(reader, is_compact);
+    reader.skip_spaces();
+    if (!time_of_day_ms || !take_zone(reader, time)) return std::nullopt;
+    time.time_of_day_ms = *time_of_day_ms;
+    if (has_date && time.year < 0) time.year = take_year(reader);
+    return reader.at_end() ? std::optional(time) : std::nullopt;
 }
 
-/// `shown_ms`: what a local clock shows, counted as if it were UTC.
-Result<int64_t> utc_of_local(int64_t shown_ms, std::string_view text) {
-    std::set<int64_t> matches;
-    for (const int64_t near_ms : {shown_ms - kDayMs, shown_ms + kDayMs}) {
-        const int64_t offset = local_offset_ms(near_ms);
-        if (local_offset_ms(shown_ms - offset) == offset) matches.insert(shown_ms - offset);
-    }
-    if (matches.size() == 1) return *matches.begin();
-    return fail(
-        ErrorKind::invalid,
-        fmt::format("{:?} {} in the local zone, because the clocks were changed; add the offset, as in "
-                    "+02:00",
-                    text, matches.empty() ? "doesn't exist" : "occurs twice"));
+/// Days count from 1970. Returns nothing if the date doesn't exist, or falls on another weekday.
+std::optional<int64_t> day_number(const CalendarTime& time, int64_t today) {
+    namespace chrono = std::chrono;
+    if (time.month < 0) return today - (time.is_yesterday ? 1 : 0);
+    const chrono::month_day day(chrono::month(static_cast<unsigned>(time.month)),
+                                chrono::day(static_cast<unsigned>(time.day)));
+    // The journal prints no year. Tomorrow's date comes from another zone rather than from last year.
+    const chrono::year_month_day tomorrow{chrono::sys_days(chrono::days(today + 1))};
+    chrono::year_month_day date =
+        (time.year < 0 ? tomorrow.year() : chrono::year(static_cast<int>(time.year))) / day;
+    if (time.year < 0 && date > tomorrow) date -= chrono::years(1);
+    if (!date.ok()) return std::nullopt;
+    const chrono::sys_days days(date);
+    if (time.weekday >= 0 && chrono::weekday(days).c_encoding() != time.weekday) return std::nullopt;
+    return days.time_since_epoch().count();
 }
 
 std::unexpected<Error> not_a_time(std::string_view text) {
@@ -190,21 +260,18 @@ std::unexpected<Error> not_a_time(std::string_view text) {
 }
 
 Result<int64_t> parse_calendar_ms(std::string_view text, int64_t now_ms) {
-    TimeReader reader(text);
-    const auto date = take_date(reader);
-    const bool is_yesterday = !date && reader.take("yesterday");
-    if (!date && !is_yesterday) reader.take("today");
-    const bool is_compact = date && reader.take("t");
-    reader.skip_spaces();
-    reader.take("at ");
-    const auto time_ms = date && !is_compact && reader.at_end() ? 0 : take_time_of_day(reader, is_compact);
-    reader.skip_spaces();
-    const auto zone_ms = take_zone_ms(reader);
-    if (!time_ms || !reader.at_end()) return not_a_time(text);
-    const int64_t today = (now_ms + zone_ms.value_or(local_offset_ms(now_ms))) / kDayMs;
-    const int64_t day = date ? date->time_since_epoch().count() : today - (is_yesterday ? 1 : 0);
-    const int64_t shown_ms = day * kDayMs + *time_ms;
-    return zone_ms ? shown_ms - *zone_ms : utc_of_local(shown_ms, text);
+    const auto time = read_calendar_time(text);
+    if (!time) return not_a_time(text);
+    const auto offset_at = [fixed_ms = time->offset_ms, zone = time->zone_abbreviation](int64_t shown_ms) {
+        return fixed_ms ? Result<int64_t>(*fixed_ms) : offset_of_shown_ms(shown_ms, zone);
+    };
+    const int64_t local_ms = local_offset_ms(now_ms);
+    const auto day = day_number(*time, (now_ms + offset_at(now_ms + local_ms).value_or(local_ms)) / kDayMs);
+    if (!day) return not_a_time(text);
+    const int64_t shown_ms = *day * kDayMs + time->time_of_day_ms;
+    const auto offset_ms = offset_at(shown_ms);
+    if (!offset_ms) return fail(ErrorKind::invalid, fmt::format("{:?} {}", text, offset_ms.error().message));
+    return shown_ms - *offset_ms;
 }
 
 Result<int64_t> parse_time_ms(std::string_view text, int64_t now_ms) {

@@ -22,8 +22,8 @@ inline constexpr Lsn lsn_at_end_of(int64_t ms) {
 }
 
 /// Takes ISO 8601 with or without a zone, "14:02", "yesterday 2:02pm", "10 minutes ago", "1h30m ago", "now",
-/// Unix time in seconds or milliseconds, and "lsn:NUMBER". ErrorKind::invalid for anything else, and for a
-/// local time that a change of daylight saving time has skipped or repeated.
+/// Unix time, "lsn:NUMBER", and times as the server's log, date(1), systemd and Python print them in English.
+/// ErrorKind::invalid for anything else, and for a time whose offset is unclear (time_zone.h).
 Result<Lsn> parse_moment(std::string_view text, int64_t now_ms);
 
 /// ISO 8601 in the local zone, with milliseconds and the zone's offset. parse_moment() takes it.

@@ -52,6 +52,47 @@ TEST_F(Moments, AreLocalWithoutAZone) {
     EXPECT_EQ(ms("2026-04-01 02:00"), 31 * (24 * kHour));
 }
 
+TEST_F(Moments, TakeWhatOtherProgramsPrint) {
+    for (const char* text : {
+             "01 Mar 2026 14:02:17.000",  // the server's log
+             "4711:M 01 Mar 2026 14:02:17.000",
+             "Sun Mar  1 14:02:17 CET 2026",  // date
+             "Sun Mar  1 01:02:17 PM UTC 2026",
+             "Sun Mar  1 16:02:17 +03 2026",
+             "Sun 01 Mar 2026 08:02:17 AM EST",
+             "Sun  1 Mar 13:02:17 GMT 2026",
+             "Sun, 01 Mar 2026 14:02:17 +0100",
+             "2026-03-01T14:02:17,000000000+01:00",
+             "Sun 2026-03-01 14:02:17 CET",  // systemd
+             "Mar 01 14:02:17",
+             "1772370137000000",
+             "2026-03-01 14:02:17,000",  // Python
+             "Sun Mar  1 14:02:17 2026",
+             "1772370137000000000",
+         })
+        EXPECT_EQ(ms(text), 13 * kHour + 2 * kMinute + 17'000) << text;
+    EXPECT_EQ(ms("Dec 31 23:00:00"), ms("2025-12-31 23:00"));
+    EXPECT_EQ(ms("2026-10-25 02:30 CET") - ms("2026-10-25 02:30 CEST"), kHour);
+}
+
+TEST_F(Moments, TakeAnAmbiguousAbbreviationOnlyOfTheLocalZone) {
+    EXPECT_THAT(error("14:02 IST"), testing::HasSubstr("ambiguous zone"));
+    ::setenv("TZ", "IST-5:30", 1);
+    EXPECT_EQ(ms("14:02 IST"), 8 * kHour + 32 * kMinute);
+}
+
+TEST_F(Moments, RefuseLocalTimesInAnUnknownZone) {
+    for (const char* zone : {"Europe/Berlinn", "Europe", ":Nowhere", "CEST", "+02:00"}) {
+        ::setenv("TZ", zone, 1);
+        EXPECT_THAT(error("14:02"), testing::HasSubstr("doesn't know the zone")) << zone;
+        EXPECT_EQ(ms("14:00Z"), ms("an hour ago"));
+    }
+    for (const char* zone : {"", "UTC", "<+00>0"}) {
+        ::setenv("TZ", zone, 1);
+        EXPECT_EQ(ms("14:00"), 14 * kHour) << zone;
+    }
+}
+
 TEST_F(Moments, CountBackFromNow) {
     EXPECT_EQ(ms("now"), 15 * kHour);
     EXPECT_EQ(ms("10 minutes ago"), 15 * kHour - 10 * kMinute);
@@ -85,7 +126,10 @@ TEST_F(Moments, RefuseEverythingElse) {
                              "10 ago",
                              " ago",
                              "3 months ago",
-                             "14:02 CET",
+                             "Mon 2026-03-01 14:02",
+                             "Sun 14:02",
+                             "30 Feb 2026 14:02",
+                             "1,000 seconds ago",
                              "14:02+25",
                              "lsn:",
                              "lsn:1x",
