@@ -10,6 +10,8 @@
 namespace torc {
 namespace {
 
+constexpr uint8_t kKeysUpgrading = 1, kKeysNeedPasswordWithTls = 2;  // the flags of the file
+
 bool is_known_member(const BusMembers& members, NodeId node) {
     return std::ranges::find(members.known, node) != members.known.end();
 }
@@ -50,6 +52,13 @@ Result<std::unique_ptr<MemberKeys>> MemberKeys::open(Disk& disk, const std::stri
 bool MemberKeys::is_upgrading() const {
     const std::lock_guard guard(mutex_);
     return is_upgrading_;
+}
+
+void MemberKeys::upgrade_from_certificates(const BusMembers& members) {
+    const std::lock_guard guard(mutex_);
+    if (!std::exchange(has_old_file_, false)) return;
+    is_upgrading_ |= !std::ranges::all_of(members.in_ring, [&](NodeId node) { return keys_.contains(node); });
+    ++changes_;
 }
 
 bool MemberKeys::recognizes(const BusApplicant& peer, const BusMembers& members) const {
@@ -95,7 +104,7 @@ Result<void> MemberKeys::save() {
 std::string MemberKeys::encode() const {
     WireWriter out;
     write_bus_key(out, own_.private_key());
-    out.u8(is_upgrading_ ? 1 : 0);
+    out.u8(kKeysNeedPasswordWithTls | (is_upgrading_ ? kKeysUpgrading : 0));
     for (const auto& [node, key] : keys_) {
         out.u64(node);
         write_bus_key(out, key);
@@ -107,7 +116,7 @@ std::string MemberKeys::encode() const {
 bool MemberKeys::decode(std::string_view bytes) {
     WireReader in(bytes);
     const BusKey private_key = read_bus_key(in);
-    const bool is_upgrading = in.u8() != 0;
+    const uint8_t flags = in.u8();
     std::map<NodeId, BusKey> keys;
     while (in.ok() && in.left() != 0) {
         const NodeId node = in.u64();
@@ -115,7 +124,8 @@ bool MemberKeys::decode(std::string_view bytes) {
     }
     if (!in.ok()) return false;
     own_ = BusKeyPair(private_key);
-    is_upgrading_ = is_upgrading;
+    is_upgrading_ = (flags & kKeysUpgrading) != 0;
+    has_old_file_ = (flags & kKeysNeedPasswordWithTls) == 0;
     keys_ = std::move(keys);
     return true;
 }

@@ -31,6 +31,9 @@ class MemberKeys {
 
     const BusKeyPair& own() const { return own_; }
     bool is_upgrading() const;
+    /// Begins an upgrade if the file is from a release that admitted nodes by their certificates alone. Its
+    /// nodes prove no password, and this node may have been down when one of them joined.
+    void upgrade_from_certificates(const BusMembers& members);
 
     /// Whether the peer is a member that was admitted before, or one that an upgrade has to let in.
     bool recognizes(const BusApplicant& peer, const BusMembers& members) const;
@@ -53,6 +56,7 @@ class MemberKeys {
     mutable std::mutex mutex_;
     std::map<NodeId, BusKey> keys_;
     bool is_upgrading_ = false;
+    bool has_old_file_ = false;  // at the start
     uint64_t changes_ = 0, saved_changes_ = 0;
 };
 

@@ -109,5 +109,20 @@ TEST_F(MemberKeysTest, ADamagedFileIsReplacedAndAdmitsNobody) {
     EXPECT_TRUE(load_cluster_file(disk, "d", kKeysFileName));
 }
 
+TEST_F(MemberKeysTest, AFileFromBeforePasswordsWithTlsBeginsOneUpgrade) {
+    ASSERT_TRUE(store_cluster_file(disk, "d", kKeysFileName, std::string(32, 'k') + '\0'));
+    start(kRingOfThree);
+    keys->upgrade_from_certificates(kRingOfThree);
+    EXPECT_TRUE(keys->recognizes(with_key(2, 20), kRingOfThree));
+    EXPECT_FALSE(keys->recognizes(with_key(9, 90), kRingOfThree));
+    for (const NodeId node : kRingOfThree.in_ring) keys->note_admitted(with_key(node, 20), kRingOfThree);
+    keys->update(kRingOfThree);
+
+    const BusMembers grown{.has_ring = true, .in_ring = {2, 3, 4}, .known = {2, 3, 4}};
+    start(grown);
+    keys->upgrade_from_certificates(grown);
+    EXPECT_FALSE(keys->recognizes(with_key(4, 40), grown));
+}
+
 }  // namespace member_keys_test
 }  // namespace torc

@@ -5,11 +5,13 @@ network namespaces. The rolling upgrade is in upgrade_test.py.
 usage: bus_admission_test.py TORC_SERVER [TEST ...]
 """
 import os
+import pathlib
 import sys
 import unittest
 
 from cluster_harness import PATIENT, Cluster, Node, Workplace, wait_for
 from cluster_net import Network
+from tls_certificates import Authority
 
 SERVER = None
 NO_PASSWORD = "no password in common. Give all nodes the same requirepass"
@@ -68,6 +70,21 @@ class BusAdmission(unittest.TestCase):
         check_refused(cluster, "a different cluster-secret", "--cluster-secret", "", "--requirepass", "pw",
                       login=["pw"])
         cluster.add()
+
+    def test_a_certificate_does_not_replace_the_password(self):
+        authority = Authority(pathlib.Path(self.enterContext(Workplace("certificates"))))
+        certificate, key = authority.sign("node")
+        cluster = self.cluster("--tls-cluster", "yes", "--tls-cert-file", certificate, "--tls-key-file", key,
+                               "--tls-ca-cert-file", authority.certificate)
+        cluster.add("--requirepass", "pw", login=["pw"])
+        check_refused(cluster, NO_PASSWORD)
+        cluster.add("--requirepass", "pw", login=["pw"])
+
+    def test_an_applications_password_admits_no_node(self):
+        cluster = self.cluster()
+        cluster.add("--user", "default", "on", "nopass", "~*", "+@all", "-acl",
+                    "--user", "app", "on", ">app", "~app:*", "+@read")
+        check_refused(cluster, NO_PASSWORD, "--requirepass", "app", login=["app"])
 
     def test_an_acl_file_has_the_password(self):
         cluster = self.cluster()

@@ -46,7 +46,7 @@ std::string_view bus_refusal_text(BusRefusal reason) {
             return "the two nodes are in different clusters";
         case BusRefusal::password:
             return "the two nodes have no password in common. Give all nodes the same requirepass, or the "
-                   "same cluster-secret";
+                   "same cluster-secret. Of ACL users, only administrators count";
         case BusRefusal::protected_mode:
             return "protected mode admits only nodes on the same machine while no password is set. Give all "
                    "nodes the same requirepass or cluster-secret, or, if the network is trusted, "

@@ -15,27 +15,35 @@ bool may_change_users(const AccessRules& rules) {
     return rules.allows(*CommandTable::find_subcommand(*acl, kWords[1]), kWords);
 }
 
+bool may_use_all_keys(const AccessRules& rules) {
+    constexpr std::string_view kGet[] = {"get", "key"}, kSet[] = {"set", "key", "value"};
+    const CommandTable& commands = CommandTable::instance();
+    return rules.selectors().size() == 1 && rules.selectors().front().keys() == "~*" &&
+           rules.allows(*commands.find(kGet[0]), kGet) && rules.allows(*commands.find(kSet[0]), kSet);
+}
+
 }  // namespace
 
 AdminPasswords admin_passwords(const UserTable& users) {
     auto enabled = users.all();
     std::erase_if(enabled, [](const auto& user) { return !user.second->is_on(); });
     std::ranges::stable_partition(enabled, [](const auto& user) { return user.first == kDefaultUser; });
-    const bool needs_no_login =
-        !enabled.empty() && enabled[0].first == kDefaultUser && enabled[0].second->needs_no_password();
+    const bool has_default = !enabled.empty() && enabled[0].first == kDefaultUser;
+    const bool needs_no_login = has_default && enabled[0].second->needs_no_password();
     if (needs_no_login && may_change_users(*enabled[0].second)) return {.is_open = true, .hashes = {}};
 
     AdminPasswords found;
     std::set<std::string_view> seen;
-    for (const bool admins_only : {true, false}) {
-        for (const auto& [name, rules] : enabled) {
-            if (admins_only && !may_change_users(*rules)) continue;
-            for (const std::string& hash : rules->passwords())
-                if (seen.insert(hash).second) found.hashes.push_back(hash);
-        }
-        if (!found.hashes.empty()) return found;
-    }
-    found.is_open = needs_no_login;
+    const auto add = [&](const AccessRules& rules) {
+        for (const std::string& hash : rules.passwords())
+            if (seen.insert(hash).second) found.hashes.push_back(hash);
+    };
+    for (const auto& [name, rules] : enabled)
+        if (may_change_users(*rules)) add(*rules);
+    if (found.hashes.empty() && has_default && may_use_all_keys(*enabled[0].second)) add(*enabled[0].second);
+    found.is_open = needs_no_login && std::ranges::all_of(enabled, [](const auto& user) {
+                        return user.second->passwords().empty();
+                    });
     return found;
 }
 

@@ -17,7 +17,8 @@ struct AdminPasswords {
 };
 
 /// The passwords of the enabled users that may run ACL SETUSER, and so can give themselves any right. With
-/// requirepass alone, that is the one. If no such user has a password, those of all enabled users.
+/// requirepass alone, that is the one. If no such user has a password, those of `default` count if it may
+/// read and write all keys. Otherwise there is none, and only cluster-secret can admit a new node.
 AdminPasswords admin_passwords(const UserTable& users);
 
 }  // namespace torc

@@ -19,12 +19,14 @@ BusAdmission::BusAdmission(const Config& config, const UserTable& users, const C
       clock_(clock),
       keys_(std::move(keys)),
       members_(std::move(members)),
-      has_own_authentication_(!config.text("cluster-secret").empty() || config.text("tls-cluster") == "yes") {
+      has_secret_(!config.text("cluster-secret").empty()),
+      has_tls_(config.text("tls-cluster") == "yes") {
+    if (has_tls_ && !has_secret_) keys_->upgrade_from_certificates(members_());
 }
 
 BusCredentials BusAdmission::credentials() const {
     BusCredentials credentials{.keys = keys_->own(), .is_upgrading = keys_->is_upgrading()};
-    if (!has_own_authentication_) credentials.passwords = admin_passwords(users_).hashes;
+    if (!has_secret_) credentials.passwords = admin_passwords(users_).hashes;
     return credentials;
 }
 
@@ -36,11 +38,11 @@ BusRefusal BusAdmission::admit(const BusApplicant& peer) {
 }
 
 BusRefusal BusAdmission::judge(const BusApplicant& peer, const BusMembers& members) const {
-    if (has_own_authentication_ || keys_->recognizes(peer, members)) return BusRefusal::none;
+    if (has_secret_ || keys_->recognizes(peer, members)) return BusRefusal::none;
     if (!admin_passwords(users_).is_open)
         return peer.knows_password ? BusRefusal::none : BusRefusal::password;
-    return peer.is_local || !config_.live.protected_mode.load() ? BusRefusal::none
-                                                                : BusRefusal::protected_mode;
+    return has_tls_ || peer.is_local || !config_.live.protected_mode.load() ? BusRefusal::none
+                                                                            : BusRefusal::protected_mode;
 }
 
 void BusAdmission::on_tick() {

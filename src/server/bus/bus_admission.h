@@ -1,9 +1,10 @@
 // Which peers may have a bus link. The handshake has compared cluster-secret already; then the first rule
 // that applies decides:
 //
-//   cluster-secret or tls-cluster is set       admitted: the secret or the certificate was the proof
+//   cluster-secret is set                      admitted: the secret was the proof
 //   a member that this node recognizes         admitted (cluster/member_keys.h)
 //   clients need a password                    admitted if it proves one (commands/acl/admin_passwords.h)
+//   tls-cluster is set                         admitted: a client needs no more than a certificate either
 //   protected-mode is on                       admitted if it runs on this machine
 //   otherwise                                  admitted
 //
@@ -43,7 +44,7 @@ class BusAdmission final : public BusGate {
     const Clock& clock_;
     const std::unique_ptr<MemberKeys> keys_;
     const std::function<BusMembers()> members_;
-    const bool has_own_authentication_;  // cluster-secret or tls-cluster
+    const bool has_secret_, has_tls_;
     RepeatedWarning unsaved_{clock_};
     int64_t next_save_ns_ = 0;
 };

@@ -30,8 +30,12 @@ TEST(AdminPasswords, AreThoseOfEnabledUsersWhoMayChangeUsers) {
     EXPECT_EQ(counted({"default -@admin", "admin on >b +@all"}), "b");
 }
 
-TEST(AdminPasswords, WithoutSuchAUserAnyEnabledUsersCount) {
-    EXPECT_EQ(counted({"default >a -@dangerous", "app on >b +get", "gone off >c +@all"}), "ab");
+TEST(AdminPasswords, WithoutSuchAUserOnlyADefaultUserWithAllKeysCounts) {
+    EXPECT_EQ(counted({"default >a -@dangerous", "app on >b +get", "gone off >c +@all"}), "a");
+    EXPECT_EQ(counted({"default >a -@admin resetkeys ~app:*"}), "");
+    EXPECT_EQ(counted({"default >a -@all +@read"}), "");
+    EXPECT_EQ(counted({"default off", "app on >b ~app:* +@all -@admin"}), "");
+    EXPECT_EQ(counted({"default -@admin", "app on >b ~* +@all -@admin"}), "");
 }
 
 TEST(AdminPasswords, ANodeIsOpenOnlyIfClientsNeedNoPassword) {
