@@ -2,12 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <filesystem>
 #include <utility>
 
 #include "export/field_expiry.h"
 #include "rdb/dump_payload.h"
-#include "rdb/rdb_writer.h"
+#include "rdb/rdb_draft.h"
 
 namespace torc {
 namespace {
@@ -42,33 +41,17 @@ Result<RestoreReport> write_past_keys(PastKeys& keys, const FileRestore& restore
     return report;
 }
 
-Result<RestoreReport> write_and_rename(PastKeys& keys, const FileRestore& restore, const std::string& draft,
-                                       const PastKeys::Progress& progress) {
-    const auto file = posix_disk().create(draft);
-    if (!file) return fail(file.error());
-    const auto append = [&file, at = uint64_t{0}](std::string_view piece) mutable {
-        return (*file)->write_at(std::exchange(at, at + piece.size()), {&piece, 1});
-    };
-    auto report = write_past_keys(keys, restore, append, progress);
-    if (!report) return report;
-    if (auto synced = (*file)->sync(); !synced) return fail(synced.error());
-    if (auto renamed = posix_disk().rename(draft, restore.path); !renamed) return fail(renamed.error());
-    const std::string parent = std::filesystem::path(restore.path).parent_path();
-    if (auto synced = posix_disk().sync_directory(parent.empty() ? "." : parent); !synced)
-        return fail(synced.error());
-    return report;
-}
-
 }  // namespace
 
 Result<RestoreReport> restore_into_file(PastKeys& keys, const FileRestore& restore,
                                         const PastKeys::Progress& progress) {
     if (restore.is_dry_run)
         return write_past_keys(keys, restore, [](std::string_view) { return Result<void>(); }, progress);
-    const std::string draft = restore.path + ".part";
-    if (posix_disk().exists(draft)) (void)posix_disk().remove(draft);
-    auto report = write_and_rename(keys, restore, draft, progress);
-    if (!report && posix_disk().exists(draft)) (void)posix_disk().remove(draft);
+    RdbDraft draft(posix_disk(), restore.path + ".part");
+    if (auto begun = draft.begin(restore.path, Readers::owner); !begun) return fail(begun.error());
+    auto report = write_past_keys(keys, restore, draft.sink(), progress);
+    if (!report) return report;
+    if (auto committed = draft.commit(restore.path); !committed) return fail(committed.error());
     return report;
 }
 

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <sched.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -9,6 +10,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <map>
 #include <optional>
 #include <thread>
@@ -185,6 +187,26 @@ void yield_to_other_programs() {
     (void)::syscall(SYS_sched_setattr, 0, &attributes, 0);
 }
 
+/// New files and folders are for their owner alone, and for the group of a directory that only it may share.
+void restrict_new_files(const std::string& directory) {
+    struct stat status{};
+    const bool is_for_group =
+        ::stat(directory.c_str(), &status) == 0 && (status.st_mode & (S_IRGRP | S_IRWXO)) == S_IRGRP;
+    const mode_t usual_mask = ::umask(S_IRWXG | S_IRWXO);
+    if (is_for_group) ::umask(usual_mask | S_IRWXO);
+}
+
+/// Earlier releases have left the nodes' folders open to all users.
+void restrict_old_folders(const std::string& directory) {
+    namespace fs = std::filesystem;
+    const auto catalog = load_catalog(posix_disk(), directory);
+    if (!catalog) return;
+    std::error_code ignored;  // some file systems have no modes
+    for (const CatalogChain& chain : catalog->chains)
+        fs::permissions(node_folder(directory, chain.node), fs::perms::others_all, fs::perm_options::remove,
+                        ignored);
+}
+
 void print_summary(const BackupSummary& summary) {
     std::string line = fmt::format(
         "Backup of {}: {} of {} nodes, {} copied in {} files, {} reused", iso_time(summary.time_ms),
@@ -236,6 +258,8 @@ Result<int> write(const Wish& wish) {
     if (wish.from.empty())
         if (const auto catalog = load_catalog(posix_disk(), wish.directory); !catalog)
             return fail(catalog.error());
+    restrict_new_files(wish.directory);
+    restrict_old_folders(wish.directory);
     const auto writer = BackupWriter::open(context);
     if (!writer) return fail(writer.error());
     if (!wish.from.empty()) {

@@ -10,6 +10,7 @@
 #include "export/field_expiry.h"
 #include "import/client/cluster_export.h"
 #include "rdb/mapped_file.h"
+#include "rdb/rdb_draft.h"
 #include "rdb/rdb_reader.h"
 #include "tools/command.h"
 #include "tools/progress_bar.h"
@@ -45,16 +46,6 @@ Result<ExportWish> parse_export_wish(const std::vector<std::string>& arguments) 
     if (auto used = wish.server.check_use(); !used) return fail(used.error());
     if (wish.path.empty()) return fail(ErrorKind::invalid, "missing output file; see torc --help");
     return wish;
-}
-
-/// Appends to a file.
-RdbWriter::Sink sink_to(File& file) {
-    return [&file, at = uint64_t{0}](std::string_view piece) mutable -> Result<void> {
-        const std::string_view pieces[] = {piece};
-        auto written = file.write_at(at, pieces);
-        at += piece.size();
-        return written;
-    };
 }
 
 struct Contents {
@@ -96,17 +87,26 @@ Result<Contents> look_at(const std::string& path, RdbWriter* copy, FieldExpiry f
     }
 }
 
-/// The same file, but for hashes whose fields expire.
-Result<void> rewrite(const std::string& path, FieldExpiry field_expiry) {
-    const std::string draft = path + ".new";
-    if (posix_disk().exists(draft)) (void)posix_disk().remove(draft);
-    const auto file = posix_disk().create(draft);
-    if (!file) return fail(file.error());
-    RdbWriter out(sink_to(**file));
-    out.begin(system_clock().wall_ms(), field_expiry == FieldExpiry::keep);
-    if (const auto copied = look_at(path, &out, field_expiry); !copied) return fail(copied.error());
+/// Writes the final file from a draft that has hashes whose fields expire.
+Result<void> convert_field_expiry(const ExportWish& wish, const RdbDraft& fetched, const Contents& contents) {
+    const std::string which = fmt::format("{} hashes have fields that expire, such as {:?}",
+                                          contents.with_field_expiry, contents.first_with_field_expiry);
+    if (wish.field_expiry == FieldExpiry::refuse)
+        return fail(ErrorKind::refused,
+                    which +
+                        ", which needs redis-server 7.4 or later: --field-expiry drop exports those "
+                        "fields without their expiry, --field-expiry keep with it");
+    RdbDraft draft(posix_disk(), fetched.path() + ".new");
+    if (auto begun = draft.begin(wish.path, Readers::owner); !begun) return begun;
+    RdbWriter out(draft.sink());
+    out.begin(system_clock().wall_ms(), wish.field_expiry == FieldExpiry::keep);
+    if (const auto copied = look_at(fetched.path(), &out, wish.field_expiry); !copied)
+        return fail(copied.error());
     if (auto ended = out.end(); !ended) return ended;
-    return posix_disk().rename(draft, path);
+    fmt::print("{}: {}\n", which,
+               wish.field_expiry == FieldExpiry::drop ? "they are exported without their expiry"
+                                                      : "redis-server 7.4 or later is needed");
+    return draft.commit(wish.path);
 }
 
 Result<bool> is_torc_cluster(const Source& server) {
@@ -117,7 +117,7 @@ Result<bool> is_torc_cluster(const Source& server) {
     return info->contains("cluster_enabled:1") && info->contains("# Torc");
 }
 
-Result<void> fetch_from_server(const ExportWish& wish, File& file) {
+Result<void> fetch_from_server(const ExportWish& wish, RdbDraft& draft) {
     const auto address = wish.server.address(wish.from);
     if (!address) return fail(address.error());
     const Source server{*address, wish.user};
@@ -125,7 +125,7 @@ Result<void> fetch_from_server(const ExportWish& wish, File& file) {
     if (!is_cluster) return fail(is_cluster.error());
     ProgressBar bar("export");
     if (*is_cluster) {
-        RdbWriter out(sink_to(file));
+        RdbWriter out(draft.sink());
         const auto connect = [&server](const std::string& node) -> Result<ServerConnection> {
             auto made = connect_as(server.user, {node, server.address.tls, server.address.tls_name});
             if (!made) return fail(made.error());
@@ -136,56 +136,35 @@ Result<void> fetch_from_server(const ExportWish& wish, File& file) {
     }
     // Making the file takes the server longer than sending it takes.
     return download_rdb(
-        server, file, [&bar](double part) { bar.show(0.8 * part); },
+        server, draft, [&bar](double part) { bar.show(0.8 * part); },
         [&bar](double part) { bar.show(0.8 + 0.2 * part); });
 }
 
-Result<void> fetch(const ExportWish& wish, const std::string& draft) {
-    const auto file = posix_disk().create(draft);
-    if (!file) return fail(file.error());
+Result<void> fetch(const ExportWish& wish, RdbDraft& draft) {
     if (posix_disk().exists(wish.from)) {
         if (const auto lock = lock_at_rest(wish.from); !lock) return fail(lock.error());
         ProgressBar bar("export");
-        RdbWriter out(sink_to(**file));
+        RdbWriter out(draft.sink());
         const auto report =
             export_directory(posix_disk(), wish.from, out, [&bar](double part) { bar.show(part); });
         return report ? Result<void>() : fail(report.error());
     }
-    return fetch_from_server(wish, **file);
+    return fetch_from_server(wish, draft);
 }
 
 Result<int> export_file(const ExportWish& wish) {
-    Disk& disk = posix_disk();
-    const std::string draft = wish.path + ".part";
-    if (disk.exists(draft)) (void)disk.remove(draft);
-    const auto finish = [&]() -> Result<int> {
-        if (const auto fetched = fetch(wish, draft); !fetched) return fail(fetched.error());
-        const auto found = look_at(draft, nullptr, FieldExpiry::keep);
-        if (!found) return fail(found.error());
-        if (found->with_field_expiry != 0) {
-            const std::string which = fmt::format("{} hashes have fields that expire, such as {:?}",
-                                                  found->with_field_expiry, found->first_with_field_expiry);
-            if (wish.field_expiry == FieldExpiry::refuse)
-                return fail(ErrorKind::refused,
-                            which +
-                                ", which needs redis-server 7.4 or later: --field-expiry drop exports those "
-                                "fields without their expiry, --field-expiry keep with it");
-            if (auto rewritten = rewrite(draft, wish.field_expiry); !rewritten)
-                return fail(rewritten.error());
-            fmt::print("{}: {}\n", which,
-                       wish.field_expiry == FieldExpiry::drop ? "they are exported without their expiry"
-                                                              : "redis-server 7.4 or later is needed");
-        }
-        if (auto renamed = disk.rename(draft, wish.path); !renamed) return fail(renamed.error());
-        fmt::print("{} keys, {} libraries of functions\n", found->keys, found->functions);
-        if (found->unreadable == 0) return 0;
-        fmt::print("{} keys are damaged and left out; a lost part of a table counts as one\n",
-                   found->unreadable);
-        return kExitDamaged;
-    };
-    const auto done = finish();
-    if (!done && disk.exists(draft)) (void)disk.remove(draft);
-    return done;
+    RdbDraft draft(posix_disk(), wish.path + ".part");
+    if (const auto begun = draft.begin(wish.path, Readers::owner); !begun) return fail(begun.error());
+    if (const auto fetched = fetch(wish, draft); !fetched) return fail(fetched.error());
+    const auto found = look_at(draft.path(), nullptr, FieldExpiry::keep);
+    if (!found) return fail(found.error());
+    const auto committed =
+        found->with_field_expiry == 0 ? draft.commit(wish.path) : convert_field_expiry(wish, draft, *found);
+    if (!committed) return fail(committed.error());
+    fmt::print("{} keys, {} libraries of functions\n", found->keys, found->functions);
+    if (found->unreadable == 0) return 0;
+    fmt::print("{} keys are damaged and left out; a lost part of a table counts as one\n", found->unreadable);
+    return kExitDamaged;
 }
 
 }  // namespace

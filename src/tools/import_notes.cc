@@ -53,19 +53,28 @@ Result<void> ImportNotes::take_up(CommandPipe& server) const {
     const auto sent = RedisImport(server, [](double) {}).run(kKeptFile);
     if (!sent) return fail(sent.error());
     if (auto removed = posix_disk().remove(kFile); !removed) return removed;
+    if (auto synced = posix_disk().sync_directory("."); !synced) return synced;
     return posix_disk().remove(kKeptFile);
 }
 
 Result<void> ImportNotes::keep(std::initializer_list<std::string_view> words) {
-    if (!kept_.is_open()) kept_.open(kKeptFile, std::ios::binary);
-    kept_ << '*' << words.size() << "\r\n";
-    for (const std::string_view word : words) kept_ << '$' << word.size() << "\r\n" << word << "\r\n";
-    if (kept_.flush()) return {};
-    return fail(ErrorKind::io, fmt::format("{} can't be written", kKeptFile));
+    if (kept_ == nullptr) {
+        (void)posix_disk().remove(kKeptFile);  // an earlier import may have left one
+        auto created = posix_disk().create_private(kKeptFile);
+        if (!created) return fail(created.error());
+        kept_ = std::move(*created);
+    }
+    std::string command = fmt::format("*{}\r\n", words.size());
+    for (const std::string_view word : words) command += fmt::format("${}\r\n{}\r\n", word.size(), word);
+    const std::string_view bytes = command;
+    auto written = kept_->write_at(kept_bytes_, {&bytes, 1});
+    if (written) kept_bytes_ += bytes.size();
+    return written;
 }
 
 Result<void> ImportNotes::write(uint64_t steps) {
     if (auto kept = keep({"SELECT", "0"}); !kept) return kept;  // where an import begins
+    if (auto synced = kept_->sync(); !synced) return synced;
     return replace_file(posix_disk(), kFile, fmt::format("{}{}{}", kVersion, steps, what_));
 }
 

@@ -9,9 +9,10 @@
 #pragma once
 
 #include <cstdint>
-#include <fstream>
+#include <memory>
 #include <string>
 
+#include "base/disk.h"
 #include "base/result.h"
 #include "import/client/command_pipe.h"
 
@@ -33,7 +34,8 @@ class ImportNotes {
 
   private:
     std::string what_;  // the line behind STEPS
-    std::ofstream kept_;
+    std::unique_ptr<File> kept_;
+    uint64_t kept_bytes_ = 0;
 };
 
 }  // namespace torc

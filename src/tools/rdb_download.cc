@@ -63,7 +63,7 @@ Result<uint64_t> read_length(int fd, const std::function<void(double)>& preparin
 
 }  // namespace
 
-Result<void> download_rdb(const Source& from, File& to, const std::function<void(double)>& preparing,
+Result<void> download_rdb(const Source& from, RdbDraft& to, const std::function<void(double)>& preparing,
                           const std::function<void(double)>& loading) {
     const auto socket = connect_to(from.address);
     if (!socket) return fail(socket.error());
@@ -79,8 +79,7 @@ Result<void> download_rdb(const Source& from, File& to, const std::function<void
         const auto got =
             read_some(socket->get(), piece.data(), std::min<uint64_t>(piece.size(), *length - at));
         if (!got) return fail(got.error());
-        const std::string_view pieces[] = {{piece.data(), *got}};
-        if (auto written = to.write_at(at, pieces); !written) return written;
+        if (auto written = to.append({piece.data(), *got}); !written) return written;
         at += *got;
         loading(static_cast<double>(at) / static_cast<double>(*length));
     }

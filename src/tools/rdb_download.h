@@ -5,9 +5,9 @@
 #include <functional>
 #include <string>
 
-#include "base/disk.h"
 #include "base/result.h"
 #include "import/client/connect.h"
+#include "rdb/rdb_draft.h"
 
 namespace torc {
 
@@ -17,7 +17,7 @@ struct Source {
 };
 
 /// `preparing`: how much of the file the server has made; `loading`: how much of it is here. 0 to 1.
-Result<void> download_rdb(const Source& from, File& to, const std::function<void(double)>& preparing,
+Result<void> download_rdb(const Source& from, RdbDraft& to, const std::function<void(double)>& preparing,
                           const std::function<void(double)>& loading);
 
 }  // namespace torc

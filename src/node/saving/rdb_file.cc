@@ -8,6 +8,7 @@
 #include "base/config/config.h"
 #include "base/log.h"
 #include "rdb/rdb_dialect.h"
+#include "rdb/rdb_draft.h"
 
 namespace torc {
 namespace {
@@ -59,7 +60,7 @@ bool is_own_rdb(Disk& disk, const Config& config) {
     return noted && found && *noted == *found;
 }
 
-Result<void> install_rdb(Disk& disk, const Config& config, const std::string& draft) {
+Result<void> install_rdb(Disk& disk, const Config& config, RdbDraft& draft) {
     if (config.text("dbfilename").contains('/'))
         return fail(ErrorKind::refused, "dbfilename must be a file name, not a path");
     const std::string path = rdb_path(config);
@@ -69,10 +70,10 @@ Result<void> install_rdb(Disk& disk, const Config& config, const std::string& dr
         if (auto renamed = rename_to_stale(disk, config, path, "a current file replaces it"); !renamed)
             return renamed;
     }
-    const auto stamp = rdb_stamp(disk, draft);
+    const auto stamp = rdb_stamp(disk, draft.path());
     if (!stamp) return fail(stamp.error());
-    if (auto renamed = disk.rename(draft, path); !renamed) return renamed;
-    return replace_file(disk, rdb_stamp_path(config), *stamp);  // syncs the directory, and so the rename
+    if (auto committed = draft.commit(path); !committed) return committed;
+    return replace_file(disk, rdb_stamp_path(config), *stamp);
 }
 
 Result<void> retire_rdb(Disk& disk, const Config& config) {

@@ -12,6 +12,7 @@
 namespace torc {
 
 class Config;
+class RdbDraft;
 
 std::string rdb_path(const Config& config);
 
@@ -26,7 +27,7 @@ bool is_own_rdb(Disk& disk, const Config& config);
 
 /// Puts the complete and synced file `draft` in its place. refused: `dbfilename` is a path, or names a file
 /// that is no RDB file.
-Result<void> install_rdb(Disk& disk, const Config& config, const std::string& draft);
+Result<void> install_rdb(Disk& disk, const Config& config, RdbDraft& draft);
 
 /// For a save that writes none: renames the RDB file, if there is one.
 Result<void> retire_rdb(Disk& disk, const Config& config);

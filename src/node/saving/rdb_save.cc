@@ -16,16 +16,14 @@ constexpr uint64_t kMostUnsyncedRdbBytes = 32 << 20;
 
 }  // namespace
 
-RdbSave::RdbSave(NodeCore& node) : node_(node), draft_path_(node.config.text("dir") + "/save.rdb.tmp") {}
+RdbSave::RdbSave(NodeCore& node)
+    : node_(node), draft_(node.environment.disk, node.config.text("dir") + "/save.rdb.tmp") {}
 
 RdbSave::~RdbSave() {
     if (snapshot_runs_) {
         node_.snapshots->for_save.give_up();
         end_snapshot();
     }
-    draft_ = nullptr;
-    Disk& disk = node_.environment.disk;
-    if (disk.exists(draft_path_)) (void)disk.remove(draft_path_);
 }
 
 void RdbSave::end_snapshot() {
@@ -37,14 +35,7 @@ Result<void> RdbSave::begin() {
     if (++attempts_ > kMostAttempts)
         return fail(ErrorKind::busy,
                     fmt::format("FLUSHALL, FLUSHDB or SWAPDB interrupted it {} times", kMostAttempts));
-    Disk& disk = node_.environment.disk;
-    draft_ = nullptr;
-    if (disk.exists(draft_path_))
-        if (auto removed = disk.remove(draft_path_); !removed) return removed;
-    auto created = disk.create(draft_path_);
-    if (!created) return fail(created.error());
-    draft_ = std::move(*created);
-    written_bytes_ = synced_bytes_ = 0;
+    if (auto begun = draft_.begin(rdb_path(node_.config), Readers::all); !begun) return begun;
     out_.emplace([this](std::string_view piece) { return write(piece); });
 
     const AllShardsLocked locks(*node_.store);
@@ -55,11 +46,8 @@ Result<void> RdbSave::begin() {
 }
 
 Result<void> RdbSave::write(std::string_view piece) {
-    auto written = draft_->write_at(written_bytes_, {&piece, 1});
-    if (written)
-        written_bytes_ += piece.size();
-    else
-        write_failed_ = true;
+    auto written = draft_.append(piece);
+    if (!written) write_failed_ = true;
     return written;
 }
 
@@ -69,9 +57,8 @@ Result<bool> RdbSave::step() {
     Snapshot& snapshot = node_.snapshots->for_save;
     const Snapshot::State state = snapshot.step(kRdbBucketsPerStep);
     if (state == Snapshot::State::goes_on && !write_failed_) {
-        if (written_bytes_ - synced_bytes_ < kMostUnsyncedRdbBytes) return false;
-        synced_bytes_ = written_bytes_;
-        if (auto synced = draft_->sync(); !synced) return fail(synced.error());
+        if (draft_.unsynced_bytes() < kMostUnsyncedRdbBytes) return false;
+        if (auto synced = draft_.sync(); !synced) return fail(synced.error());
         return false;
     }
     if (state == Snapshot::State::goes_on) snapshot.give_up();
@@ -103,12 +90,10 @@ Result<void> RdbSave::keep_last_complete_file() {
 Result<void> RdbSave::finish() {
     if (auto ended = out_->end(); !ended) return ended;  // also tells of an earlier write's error
     if (auto kept = keep_last_complete_file(); !kept) return kept;
-    if (auto synced = draft_->sync(); !synced) return synced;
-    draft_ = nullptr;
-    if (auto installed = install_rdb(node_.environment.disk, node_.config, draft_path_); !installed)
+    if (auto synced = draft_.sync(); !synced) return synced;
+    if (auto installed = install_rdb(node_.environment.disk, node_.config, draft_); !installed)
         return installed;
-    log_notice("{} keys, {} bytes written to {}", out_->keys(), written_bytes_.load(),
-               rdb_path(node_.config));
+    log_notice("{} keys, {} bytes written to {}", out_->keys(), draft_.bytes(), rdb_path(node_.config));
     return {};
 }
 

@@ -4,12 +4,10 @@
 #pragma once
 
 #include <atomic>
-#include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 
-#include "base/disk.h"
+#include "rdb/rdb_draft.h"
 #include "rdb/rdb_writer.h"
 
 namespace torc {
@@ -41,15 +39,12 @@ class RdbSave {
     void end_snapshot();
 
     NodeCore& node_;
-    const std::string draft_path_;
-    std::unique_ptr<File> draft_;
+    RdbDraft draft_;
     std::optional<RdbWriter> out_;
     bool snapshot_runs_ = false;
     unsigned attempts_ = 0;
     /// Commands' threads may write too, under the snapshot's mutex.
-    std::atomic<uint64_t> written_bytes_{0};
     std::atomic<bool> write_failed_{false};
-    uint64_t synced_bytes_ = 0;
 };
 
 }  // namespace torc
