@@ -62,6 +62,17 @@ class ForwardedRights(unittest.TestCase):
         self.assertEqual(self.transaction(self.client("own"), "ACL", "WHOAMI"), [b"OK", b"own"])
         self.assertIn(b" user=own ", self.transaction(self.client("own"), "CLIENT", "INFO")[1])
 
+    def test_a_change_of_the_connection_takes_effect_or_aborts_the_transaction(self):
+        self.make_user("lesser")
+        client = self.client()
+        client.call("DEL", self.key)
+        for command in (("AUTH", "lesser", "any"), ("HELLO", 2, "AUTH", "lesser", "any"), ("CLIENT", "SETNAME", "a"),
+                        ("CLIENT", "REPLY", "OFF"), ("CLIENT", "TRACKING", "ON"), ("READONLY",), ("SUBSCRIBE", "a")):
+            self.assertRegex(str(self.transaction(client, *command)), "^EXECABORT.*outside MULTI")
+        self.assertIsNone(client.call("GET", self.key))
+        replies = client.pipeline([("MULTI",), ("AUTH", "lesser", "any"), ("EXEC",), ("ACL", "WHOAMI")])
+        self.assertEqual(replies[2:], [[b"OK"], b"lesser"])
+
     def test_a_client_on_the_same_machine_stays_local(self):
         self.assertEqual(self.transaction(self.client(), "CONFIG", "SET", "dbfilename", "other.rdb"), [b"OK", b"OK"])
 

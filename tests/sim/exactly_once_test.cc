@@ -76,6 +76,12 @@ TEST_F(ExactlyOnce, EveryNodeServesEveryKindOfCommand) {
     }
 }
 
+TEST_F(ExactlyOnce, OnlyTheLeadersOwnClientsChangeTheirConnectionInATransaction) {
+    EXPECT_THAT(ask(connect(b_), {"MULTI", "INCR x", "AUTH default any", "EXEC"}),
+                EndsWith("outside MULTI\r\n"));
+    EXPECT_THAT(ask(connect(a_), {"MULTI", "INCR x", "AUTH default any", "EXEC"}), EndsWith(":1\r\n+OK\r\n"));
+}
+
 TEST_F(ExactlyOnce, History11ADeposedLeaderRefusesNoLockThatWasReleased) {
     ASSERT_EQ(ask(a_, "SET lock old NX"), "+OK\r\n");
     const Connection client = connect(a_);

@@ -9,6 +9,7 @@
 #include "commands/cluster/cluster_scan.h"
 #include "commands/cluster/clustered.h"
 #include "commands/cluster/slot_stats.h"
+#include "commands/connection_flag.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
@@ -152,8 +153,8 @@ constexpr CommandSpec kCommands[] = {
     on_cluster({"clusterscan", -2, kReadonly | kLocksScan, kCatKeyspace | kCatRead | kCatSlow, kRoutedByCursor,
                 clustered<cluster_scan>},
                Spread::by_cursor),
-    {"readonly", 1, kLoading | kStale | kFast, kFastConnection, {}, clustered<readonly>},
-    {"readwrite", 1, kLoading | kStale | kFast, kFastConnection, {}, clustered<readwrite>},
+    {"readonly", 1, kLoading | kStale | kFast | kChangesConnection, kFastConnection, {}, clustered<readonly>},
+    {"readwrite", 1, kLoading | kStale | kFast | kChangesConnection, kFastConnection, {}, clustered<readwrite>},
 };
 
 }  // namespace cluster_cc

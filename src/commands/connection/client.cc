@@ -6,6 +6,7 @@
 #include "commands/connection/client_name.h"
 #include "commands/connection/client_others.h"
 #include "commands/connection/client_tracking.h"
+#include "commands/connection_flag.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
@@ -143,8 +144,8 @@ constexpr uint64_t kOwn = kCatSlow | kCatConnection;
 constexpr uint64_t kOthers = kCatAdmin | kCatSlow | kCatDangerous | kCatConnection;
 
 constexpr CommandSpec kSubcommands[] = {
-    {"caching", 3, kAnyTime, kOwn, {}, client_caching},
-    {"capa", -3, kAnyTime | kAllowBusy, kOwn, {}, capa},
+    {"caching", 3, kAnyTime | kChangesConnection, kOwn, {}, client_caching},
+    {"capa", -3, kAnyTime | kAllowBusy | kChangesConnection, kOwn, {}, capa},
     {"getname", 2, kAnyTime, kOwn, {}, getname},
     {"getredir", 2, kAnyTime, kOwn, {}, client_getredir},
     {"help", 2, kLoading | kStale | kKeepsCaching, kOwn, {}, help},
@@ -152,13 +153,13 @@ constexpr CommandSpec kSubcommands[] = {
     {"info", 2, kAnyTime, kOwn, {}, client_info},
     {"kill", -3, kAnyTime | kAdmin, kOthers, {}, client_kill},
     {"list", -2, kAnyTime | kAdmin, kOthers, {}, client_list},
-    {"no-evict", 3, kAnyTime | kAdmin, kOthers, {}, no_evict},
-    {"no-touch", 3, kAnyTime, kOwn, {}, no_touch},
+    {"no-evict", 3, kAnyTime | kAdmin | kChangesConnection, kOthers, {}, no_evict},
+    {"no-touch", 3, kAnyTime | kChangesConnection, kOwn, {}, no_touch},
     {"pause", -3, kAnyTime | kAdmin, kOthers, {}, client_pause},
-    {"reply", 3, kAnyTime, kOwn, {}, reply_mode},
-    {"setinfo", 4, kAnyTime, kOwn, {}, setinfo},
-    {"setname", 3, kAnyTime, kOwn, {}, setname},
-    {"tracking", -3, kAnyTime, kOwn, {}, client_tracking},
+    {"reply", 3, kAnyTime | kChangesConnection, kOwn, {}, reply_mode},
+    {"setinfo", 4, kAnyTime | kChangesConnection, kOwn, {}, setinfo},
+    {"setname", 3, kAnyTime | kChangesConnection, kOwn, {}, setname},
+    {"tracking", -3, kAnyTime | kChangesConnection, kOwn, {}, client_tracking},
     {"trackinginfo", 2, kAnyTime, kOwn, {}, client_trackinginfo},
     {"unblock", -3, kAnyTime | kAdmin, kOthers, {}, client_unblock},
     {"unpause", 2, kAnyTime | kAdmin, kOthers, {}, client_unpause},

@@ -12,6 +12,7 @@
 #include "commands/cluster/shown_role.h"
 #include "commands/connection/client_info.h"
 #include "commands/connection/client_name.h"
+#include "commands/connection_flag.h"
 #include "commands/db_argument.h"
 #include "commands/connection/pubsub.h"
 #include "commands/errors.h"
@@ -168,9 +169,9 @@ constexpr uint64_t kAnyTime = kNoScript | kLoading | kStale | kFast | kNoAuth | 
 constexpr uint64_t kFastConnection = kCatFast | kCatConnection;
 
 constexpr CommandSpec kCommands[] = {
-    with_secrets({"auth", -2, kAnyTime, kFastConnection, {}, auth}, Secrets::all),
+    with_secrets({"auth", -2, kAnyTime | kChangesConnection, kFastConnection, {}, auth}, Secrets::all),
     {"echo", 2, kLoading | kStale | kFast, kFastConnection, {}, echo},
-    with_secrets({"hello", -1, kAnyTime, kFastConnection, {}, hello}, Secrets::user_and_password),
+    with_secrets({"hello", -1, kAnyTime | kChangesConnection, kFastConnection, {}, hello}, Secrets::user_and_password),
     {"ping", -1, kFast | kWhileListening | kHealthCheck, kFastConnection, {}, ping},
     {"quit", -1, kAnyTime | kControl | kWhileListening, kFastConnection, {}, quit},
     {"reset", 1, kAnyTime | kControl | kWhileListening | kEndsMonitor, kFastConnection, {}, reset},

@@ -6,6 +6,7 @@
 #include "commands/channels.h"
 #include "commands/client_state.h"
 #include "commands/cluster_view.h"
+#include "commands/connection_flag.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
@@ -161,7 +162,7 @@ void help(Call& call) {
 constexpr KeySpec kOneChannel[] = {{.flags = kKeyNotKey}};
 constexpr KeySpec kManyChannels[] = {{.flags = kKeyNotKey, .last_key = -1}};
 constexpr uint64_t kAsks = kPubsub | kLoading | kStale;
-constexpr uint64_t kListens = kAsks | kNoScript | kWhileListening;
+constexpr uint64_t kListens = kAsks | kNoScript | kWhileListening | kChangesConnection;
 constexpr uint64_t kSlowPubsub = kCatPubsub | kCatSlow;
 constexpr uint64_t kFastPubsub = kCatPubsub | kCatFast;
 

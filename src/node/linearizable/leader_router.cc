@@ -137,6 +137,7 @@ Routed LeaderRouter::route_exec(const RouteInput& in, SlotId slot) {
     CommandStream& stream = way->stream;
     if (state.watch && state.watch->attempt != stream.attempt())
         return parts_.router.transactions().abort(in);
+    if (!way->runs_directly && TransactionRouter::refuses_forwarding(in)) return Routed::refused;
     QueuedSelects selects(client);
     if (!way->runs_directly && !selects.empty() && !in.client.replies->empty()) return in.wait_for_replies();
     const ForwardedRequest request = parts_.router.transactions().pack(in);

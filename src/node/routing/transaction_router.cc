@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "cluster/wire/slots.h"
+#include "commands/acl/access_rules.h"
+#include "commands/connection_flag.h"
 #include "commands/transactions.h"
 #include "keyspace/cells/internal_commands.h"
 
@@ -45,6 +47,8 @@ Routed TransactionRouter::route_watch(const RouteInput& in, SlotId slot, bool on
 }
 
 bool TransactionRouter::refuses_queue(const RouteInput& in) const {
+    // A node of an earlier release forwards any transaction.
+    if (!in.is_from_client() && refuses_forwarding(in)) return true;
     for (const QueuedCommand& queued : in.client.state->queue) {
         const bool is_for_one_node = spans_keyspace(*queued.spec) && !walks_keys(*queued.spec);
         if (queued.spec->spread == Spread::refused ||
@@ -64,6 +68,18 @@ bool TransactionRouter::refuses_size(const RouteInput& in) {
         "ERR a transaction of {} bytes is too large for a cluster, whose nodes send each other at most {}",
         bytes, kMostCommandBytes);
     return true;
+}
+
+bool TransactionRouter::refuses_forwarding(const RouteInput& in) {
+    for (const QueuedCommand& queued : in.client.state->queue) {
+        if ((queued.spec->flags & kChangesConnection) == 0) continue;
+        in.error = fmt::format(
+            "ERR '{}' changes the connection, but this transaction runs on another node. Send it outside "
+            "MULTI",
+            full_command_name(*queued.spec));
+        return true;
+    }
+    return false;
 }
 
 Routed TransactionRouter::abort(const RouteInput& in) {
@@ -109,6 +125,7 @@ Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, 
         return abort(in);
     }
     if (target != 0) {
+        if (refuses_forwarding(in)) return Routed::refused;
         if (write && !state.reads.empty()) return in.wait_for_replies();
         return forward_exec(in, slot, watches ? target : 0);
     }

@@ -32,6 +32,8 @@ class TransactionRouter {
     /// These two return true, and set the error, if a cluster can't run the transaction.
     bool refuses_queue(const RouteInput& in) const;
     static bool refuses_size(const RouteInput& in);
+    /// Returns true, and sets the error, if the transaction can run only on the node that has its connection.
+    static bool refuses_forwarding(const RouteInput& in);
     /// Ends the transaction as if a watched key had changed.
     Routed abort(const RouteInput& in);
     /// Returns a request with the queued commands and their user.
