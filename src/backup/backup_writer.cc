@@ -25,6 +25,19 @@ std::vector<ChainFile> files_to_copy(const CatalogChain& chain) {
     return files;
 }
 
+/// 0 if no time can be restored.
+int64_t last_restorable_ms(const Catalog& catalog) {
+    const std::vector<TimeWindow> windows = restorable_windows(catalog);
+    return windows.empty() ? 0 : windows.back().until_ms;
+}
+
+std::vector<NodeDescription::Member> members_of_last_backup(const Catalog& catalog) {
+    std::vector<NodeDescription::Member> members;
+    if (const auto moment = moment_at(catalog, last_restorable_ms(catalog)))
+        for (const CatalogChain* chain : moment->chains) members.push_back({chain->node, chain->address});
+    return members;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<BackupWriter>> BackupWriter::open(const CopyContext& context) {
@@ -56,8 +69,10 @@ Result<BackupSummary> BackupWriter::run(std::optional<int64_t> keep_ms) {
     Plans plans = plan(*histories, max_age_ms);
     const auto counts = copy(plans, *histories);
     if (!counts) return fail(counts.error());
+    const int64_t previous_ms = last_restorable_ms(catalog_);
     auto summary = commit(std::move(plans));
     if (!summary) return summary;
+    warn_of_gaps(previous_ms);
     summary->counts = *counts;
     const auto removed = remove_old(summary->time_ms - keep_ms.value_or(0), keep_ms.has_value());
     if (!removed) return fail(removed.error());
@@ -66,7 +81,7 @@ Result<BackupSummary> BackupWriter::run(std::optional<int64_t> keep_ms) {
 }
 
 Result<void> BackupWriter::connect() {
-    if (auto connected = nodes_.connect(); !connected) return connected;
+    if (auto connected = nodes_.connect(members_of_last_backup(catalog_)); !connected) return connected;
     const Catalog& source = nodes_.identity();
     if (catalog_.chains.empty()) {
         catalog_.is_cluster = source.is_cluster;
@@ -176,6 +191,23 @@ Result<BackupSummary> BackupWriter::commit(Plans plans) {
     }
     if (!moment) return fail(ErrorKind::refused, "the backup is incomplete: " + moment.error().message);
     return summary;
+}
+
+/// A gap is normal where the nodes keep no log between runs. plan() reports the gaps of a single server.
+void BackupWriter::warn_of_gaps(int64_t since_ms) const {
+    const bool retains = std::ranges::any_of(
+        nodes_.links(), [](const auto& link) { return link.second->description().retention_seconds != 0; });
+    const std::vector<TimeWindow> windows = restorable_windows(catalog_);
+    for (size_t i = 1; catalog_.is_cluster && i < windows.size(); ++i) {
+        const int64_t from_ms = windows[i - 1].until_ms + 1;
+        const auto spans_gap = [&](const CatalogChain& entry) {
+            return entry.chain.covers(from_ms) && entry.chain.covers(windows[i].from_ms);
+        };
+        if (from_ms <= since_ms || (!retains && std::ranges::none_of(catalog_.chains, spans_gap))) continue;
+        context_.on_warning(fmt::format("the history has a gap from {} to {}, which can't be restored: {}",
+                                        iso_time(from_ms), iso_time(windows[i].from_ms - 1),
+                                        moment_at(catalog_, from_ms).error().message));
+    }
 }
 
 Result<uint64_t> BackupWriter::prune(int64_t from_ms) {

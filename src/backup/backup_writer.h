@@ -42,6 +42,7 @@ class BackupWriter {
 
     Result<void> connect();
     void end_chains_with_missing_files();
+    void warn_of_gaps(int64_t since_ms) const;
     Plans plan(const NodeGroup::Histories& histories, int64_t max_age_ms);
     /// Removes the plans of nodes that fail. An error is the local disk's, or that of the last node.
     Result<CopyCounts> copy(Plans& plans, const NodeGroup::Histories& histories);

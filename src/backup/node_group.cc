@@ -47,12 +47,19 @@ Result<NodeLink*> NodeGroup::add_link(const ServerAddress& address, uint64_t exp
     return links_.emplace(id, std::move(*link)).first->second.get();
 }
 
+NodeLink& NodeGroup::best_informed_link() const {
+    for (const auto& [node, link] : links_)
+        if (std::ranges::count(link->description().members, node, &NodeDescription::Member::id) != 0)
+            return *link;
+    return *links_.begin()->second;
+}
+
 Result<NodeLink*> NodeGroup::any_link() {
     std::vector<uint64_t> broken;
     for (const auto& [node, link] : links_)
         if (link->has_failed() || !link->describe()) broken.push_back(node);
     for (const uint64_t node : broken) (void)links_.extract(node);
-    if (!links_.empty()) return links_.begin()->second.get();
+    if (!links_.empty()) return &best_informed_link();
 
     std::vector<ServerAddress> candidates = context_.seeds;
     for (const auto& [node, address] : addresses_)
@@ -66,19 +73,32 @@ Result<NodeLink*> NodeGroup::any_link() {
     return fail(errors.front());
 }
 
-Result<void> NodeGroup::connect() {
+Result<void> NodeGroup::connect(std::vector<NodeDescription::Member> earlier_members) {
     missing_.clear();
     const auto first = any_link();
     if (!first) return fail(first.error());
     const NodeDescription description = (*first)->description();
     addresses_.clear();
     add_members(description);
-    std::vector<uint64_t> former_members;
-    for (const auto& [node, link] : links_)
-        if (identity_.is_cluster && !addresses_.contains(node)) former_members.push_back(node);
-    for (const uint64_t node : former_members) (void)links_.extract(node);
+    earlier_members.insert(earlier_members.begin(), description.outside.begin(), description.outside.end());
+    if (identity_.is_cluster) keep_former_members(earlier_members);
     if (links_.empty()) return fail(ErrorKind::refused, "no member of the cluster can be reached");
     return {};
+}
+
+void NodeGroup::keep_former_members(const std::vector<NodeDescription::Member>& nodes) {
+    std::vector<uint64_t> unwanted;
+    for (const auto& [node, link] : links_)
+        if (!addresses_.contains(node) && std::ranges::count(nodes, node, &NodeDescription::Member::id) == 0)
+            unwanted.push_back(node);
+    for (const uint64_t node : unwanted) (void)links_.extract(node);
+    const ServerAddress& seed = context_.seeds.front();
+    for (const NodeDescription::Member& node : nodes) {
+        if (addresses_.contains(node.id) || links_.contains(node.id) || context_.is_stopped()) continue;
+        // A drained node may be gone. That matters only if it leaves a gap, which the catalog then shows.
+        const auto link = add_link({node.address, seed.tls, seed.tls_name}, node.id);
+        if (link && (*link)->description().retention_seconds == 0) (void)links_.extract(node.id);
+    }
 }
 
 bool NodeGroup::add_members(const NodeDescription& description) {
@@ -113,7 +133,7 @@ Result<NodeGroup::Histories> NodeGroup::seal(const NeedsBase& needs_base) {
         if (histories.size() > 1) end_together(histories);
         if (histories.empty()) return fail(last_error_);
         // The ring at the end of the histories may have a member that connect() hasn't seen.
-        NodeLink& any = *links_.at(histories.begin()->first);
+        NodeLink& any = best_informed_link();
         if (!identity_.is_cluster || round == kMaxSealRounds || !any.describe() ||
             !add_members(any.description()))
             return histories;

@@ -1,4 +1,5 @@
-// The links to a single server, or to all members of a cluster that can be reached. One thread.
+// The links to a single server, or to all members of a cluster that can be reached. Drained nodes that still
+// run are included, because the times before their drain need their logs. One thread.
 #pragma once
 
 #include <cstdint>
@@ -26,7 +27,8 @@ class NodeGroup {
     NodeGroup& operator=(const NodeGroup&) = delete;
 
     /// Finds the members, and connects to those without a working link. Fails if no node answers.
-    Result<void> connect();
+    /// `earlier_members` are tried too, in case the cluster has forgotten them.
+    Result<void> connect(std::vector<NodeDescription::Member> earlier_members = {});
     /// After connect(): an empty catalog that names the server or cluster.
     const Catalog& identity() const { return identity_; }
     const std::map<uint64_t, std::unique_ptr<NodeLink>>& links() const { return links_; }
@@ -44,6 +46,10 @@ class NodeGroup {
   private:
     Result<NodeLink*> add_link(const ServerAddress& address, uint64_t expected_id);
     Result<NodeLink*> any_link();
+    /// Prefers a member, since a node outside the ring may not hear of changes. There must be a link.
+    NodeLink& best_informed_link() const;
+    /// Connects to these nodes where it can, and closes the links to all other nodes outside the ring.
+    void keep_former_members(const std::vector<NodeDescription::Member>& nodes);
     /// Returns true if it has added a link.
     bool add_members(const NodeDescription& description);
     void seal_new_links(Histories& histories, const NeedsBase& needs_base);

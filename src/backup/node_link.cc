@@ -24,6 +24,18 @@ std::string advice_for(const std::string& error) {
     return "";
 }
 
+/// Returns false if the list is malformed.
+bool read_listed_nodes(const ReplyTree& list, std::vector<NodeDescription::Member>& into) {
+    for (const ReplyTree& node : list.items) {
+        if (node.items.size() < 3) return false;
+        const std::string& host = node.items[1].text;
+        into.push_back(
+            {leading_hex(node.items[0].text),
+             fmt::format("{}:{}", host.contains(':') ? "[" + host + "]" : host, node.items[2].text)});
+    }
+    return true;
+}
+
 }  // namespace
 
 NodeLink::NodeLink(const CopyContext& context, const ServerAddress& address)
@@ -99,13 +111,9 @@ Result<void> NodeLink::describe() {
                     (*reply)["log"].number() != 0,
                     (*reply)["retention"].number(),
                     {}};
-    for (const ReplyTree& member : (*reply)["members"].items) {
-        if (member.items.size() < 3) return give_up(ErrorKind::refused, "unexpected list of members");
-        const std::string& host = member.items[1].text;
-        description_.members.push_back(
-            {leading_hex(member.items[0].text),
-             fmt::format("{}:{}", host.contains(':') ? "[" + host + "]" : host, member.items[2].text)});
-    }
+    if (!read_listed_nodes((*reply)["members"], description_.members) ||
+        !read_listed_nodes((*reply)["outside"], description_.outside))
+        return give_up(ErrorKind::refused, "unexpected list of members");
     return {};
 }
 

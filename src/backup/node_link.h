@@ -29,6 +29,7 @@ struct NodeDescription {
     bool has_log = false;
     int64_t retention_seconds = 0;
     std::vector<Member> members;
+    std::vector<Member> outside = {};  // live nodes that are not in the ring, such as drained ones
 };
 
 class NodeLink final : public ArchiveSource {

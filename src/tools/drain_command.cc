@@ -50,6 +50,18 @@ Result<std::string> place_in_ring(CommandPipe& pipe) {
     return fail(ErrorKind::refused, "the node is still starting; try again");
 }
 
+/// A drain moves the keys, but not their history.
+void warn_of_retained_log(CommandPipe& pipe, const std::string& address) {
+    const auto info = ask(pipe, {"INFO", "torc"});
+    if (!info || !info->text.contains("\nlog_retention_oldest_time:") ||
+        info->text.contains("\nlog_retention_oldest_time:0\r"))
+        return;
+    fmt::print(stderr,
+               "torc drain: warning: restoring a time before the drain may need the log that {} retains. Run "
+               "torc backup before you stop the node, or the history may get a gap\n",
+               address);
+}
+
 Result<void> drain_node(const DrainWish& wish) {
     const auto address = wish.server.address(wish.at);
     if (!address) return fail(address.error());
@@ -77,8 +89,10 @@ Result<void> drain_node(const DrainWish& wish) {
         if (now != told) fmt::print("{}: {}\n", wish.at, now);
         told = now;
         (void)std::fflush(stdout);
-        if (is_out && !has_rest) return {};
+        if (is_out && !has_rest) break;
     }
+    warn_of_retained_log(pipe, wish.at);
+    return {};
 }
 
 }  // namespace

@@ -36,7 +36,7 @@ backs up and restores running servers, and sizes, scales and verifies clusters.
                            a server or cluster retains. TIME: 2026-03-01T14:02:00Z, 14:02 (local), "10 minutes ago".
                            Keys of the target are overwritten only with --replace, and deleted only with
                            --delete-others. More options: [--user NAME] [--field-expiry drop|keep] [--scratch DIR]
-                           [--memory 512mb] [--skip-damaged]
+                           [--memory 512mb] [--skip-damaged] [--allow-earlier]
   torc deletions DIR|--from HOST:PORT [--since TIME] [--min-keys 100] [--user NAME] [--scratch DIR]
                            list flushes and mass deletions, each with the --at that restores the moment before it
   torc capacity FILE | --from HOST:PORT [--user NAME] | --keys COUNT:TYPE[:key=B,value=B,field=B,elements=N]...

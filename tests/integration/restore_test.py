@@ -105,6 +105,49 @@ class Short(RestoreCase):
         self.assertEqual(target.call("FCALL", "one", 0), 1)
         self.assertEqual(os.listdir(self.scratch), [])
 
+    def test_a_server_gets_another_moment_only_if_that_is_allowed(self):
+        node = self.node("node")
+        node.call("SET", "key", "old")
+        self.backup(node)
+        node.call("MSET", "key", "new", "other", 1)
+        in_gap = moment()
+        wait_for("the node drops its archive", lambda: figure(node, "log_retention_oldest_time") == 0)
+        self.backup(node)
+        for at in (in_gap, moment(), "now"):
+            self.assertIn("--allow-earlier", self.restore(node, "--at", at, "--replace", "--delete-others", status=2))
+        self.assertEqual(node.call("MGET", "key", "other"), [b"new", b"1"])
+        self.restore(node, "--at", in_gap, "--replace", "--delete-others", "--allow-earlier")
+        self.assertEqual(node.call("MGET", "key", "other"), [b"old", None])
+
+    def test_the_first_command_after_retention_is_switched_on_can_be_undone(self):
+        node = self.node("node")
+        self.fill(node, 100)
+        retain = ("CONFIG", "SET", "log-retention", "1h")
+        self.run_all(node, [retain, ("FLUSHALL",)])
+        self.undo_last_deletion(node, "flush")
+        self.assertEqual(node.call("DBSIZE"), 100)
+        with self.node("other").client() as client:
+            self.assertIn("inside a transaction", str(client.pipeline([("MULTI",), retain, ("EXEC",)])[-1]))
+
+    def test_new_copies_are_private_and_replaced_files_keep_their_mode(self):
+        self.addCleanup(os.umask, os.umask(0o022))
+        node = self.node("node", "--rdb-on-save", "yes")
+        self.fill(node, 10)
+        self.backup(node)
+        self.assertEqual({path.stat().st_mode & 0o777 for path in pathlib.Path(self.backup_dir).rglob("*")},
+                         {0o600, 0o700})
+        path = pathlib.Path(self.root, "node", "dump.rdb")
+        for new_mode, write in ((0o600, lambda: self.torc("export", path, "--from", address(node))),
+                                (0o600, lambda: self.torc("restore", self.backup_dir, "--to", path, "--replace")),
+                                (0o644, lambda: node.call("SAVE"))):
+            write()
+            self.assertEqual(path.stat().st_mode & 0o777, new_mode)
+            for mode in (0o600, 0o660):
+                path.chmod(mode)
+                write()
+                self.assertEqual(path.stat().st_mode & 0o777, mode)
+            path.unlink()
+
 
 class UnderLoad(RestoreCase):
     def load(self, nodes, prefixes):
@@ -202,6 +245,32 @@ class Clusters(RestoreCase):
         nodes[2].call("FLUSHALL")
         self.undo_last_deletion(nodes[1], " 500 keys deleted")
         self.expect("a cluster's FLUSHALL undone", nodes[0], before)
+
+    def test_drained_nodes_keep_the_history_while_they_run_and_a_gap_is_reported(self):
+        source = self.cluster("source", 5, *RETAINING, "--cluster-coordinators", "all")
+        first, drained = source.nodes[0], source.nodes[3:]
+        late_dir = os.path.join(self.root, "late")
+        self.torc("backup", late_dir, "--from", address(first))
+        self.backup(first)
+        self.fill(first, 200)
+        before = contents(first)
+        time.sleep(CLOCK_BOUND_MS / 1000)
+        at = moment()
+        advice = [self.torc("drain", address(node)) for node in drained]
+        self.assertNotIn("gap", self.backup(first))
+        target = self.node("target")
+        for origin in ([self.backup_dir], ["--from", address(first)]):
+            target.call("FLUSHALL")
+            self.torc("restore", *origin, "--to", address(target), "--at", at)
+            self.expect("before two drains", target, before)
+
+        self.assertIn("torc backup before you stop", advice[0])
+        for node in drained:
+            node.kill()
+        self.assertNotIn("torc backup:", self.backup(first))
+        self.assertIn("the history has a gap", self.torc("backup", late_dir, "--from", address(first)))
+        self.torc("restore", late_dir, "--to", address(target), "--at", at, "--replace", "--delete-others", status=2)
+        self.expect("a refused restore", target, before)
 
     def test_an_old_copy_of_a_node_brings_no_purged_deletion_back(self):
         nodes = self.cluster("source", 3, *RETAINING, "--early-reaping", "yes", "--write-consistency", "all").nodes

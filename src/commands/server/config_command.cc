@@ -6,6 +6,7 @@
 #include "base/config/config.h"
 #include "base/log.h"
 #include "commands/acl/user_table.h"
+#include "commands/backup_access.h"
 #include "commands/call.h"
 #include "commands/diagnostics.h"
 #include "commands/errors.h"
@@ -26,12 +27,44 @@ void get(Call& call) {
     }
 }
 
+bool retains_log(Call& call) {
+    const BackupAccess* const access = call.node.backup_access();
+    if (access == nullptr) return false;
+    const BackupAccess::Terms terms = access->terms();
+    return terms.has_log && terms.retention_seconds != 0;
+}
+
+void reply_no_base(Call& call, const Error& error) {
+    call.reply.error("ERR The directives are set, but the retained log hasn't begun yet: " + error.message);
+}
+
+void first_base_taken(Call& call, bool) {
+    BackupAccess& access = *call.node.backup_access();
+    const auto sealed = access.take_answer(call.client);
+    (void)access.close_lease(call.client.block.arguments[0]);
+    sealed ? call.reply.ok() : reply_no_base(call, sealed.error());
+}
+
+/// Holds the reply until the retained log has a base, so that the client's very next command can be undone.
+void await_first_base(Call& call) {
+    BackupAccess& access = *call.node.backup_access();
+    const auto lease = access.open_lease(BackupAccess::kDefaultLeaseSeconds);
+    if (!lease) return reply_no_base(call, lease.error());
+    if (const auto begun = access.begin_seal(call.client, *lease, {.with_base = true}); !begun)
+        return reply_no_base(call, begun.error());
+    call.client.block = {.kind = Block::Kind::time, .arguments = {*lease, 0}, .finish = first_base_taken};
+}
+
 void set(Call& call) {
     if (call.args.size() % 2 != 0) return call.reply.error(errors::kSyntax);
     std::vector<std::pair<std::string, std::string>> pairs;
     for (size_t i = 2; i < call.args.size(); i += 2) pairs.emplace_back(call.args[i], call.args[i + 1]);
+    const bool has_retained = retains_log(call);
     const auto done = call.node.config().set(pairs, call.client.local);
     if (!done) return call.reply.error(done.error().message);
+    // A node that is loading takes its base before it serves keys.
+    if (!has_retained && retains_log(call) && !call.client.in_multi && !call.node.facts().persistence.loading)
+        return await_first_base(call);
     call.reply.ok();
 }
 

@@ -56,26 +56,34 @@ void await_answer(Call& call, const Result<void>& begun) {
     call.client.block = {.kind = Block::Kind::time, .finish = reply_answer};
 }
 
+void reply_nodes(Call& call, std::string_view field, const std::vector<ClusterNode>& nodes) {
+    call.reply.bulk(field);
+    call.reply.array(nodes.size());
+    for (const ClusterNode& node : nodes) {
+        call.reply.array(3);
+        call.reply.bulk(hex_id(node.id));
+        call.reply.bulk(node.client.host);
+        call.reply.integer(node.client.port);
+    }
+}
+
 void nodes(Call& call, BackupAccess& access) {
     const BackupAccess::Terms terms = access.terms();
     const ClusterView* const cluster = call.node.cluster();
     ClusterPicture picture = cluster == nullptr ? ClusterPicture() : cluster->picture();
     if (cluster != nullptr && picture.cluster_id == 0)
         return call.reply.error("ERR this node hasn't joined a cluster yet");
+    std::vector<ClusterNode> outside = picture.nodes;
+    std::erase_if(outside,
+                  [](const ClusterNode& node) { return node.in_ring || node.liveness != Liveness::alive; });
     std::erase_if(picture.nodes, [](const ClusterNode& node) { return !node.in_ring; });
-    call.reply.map(5);
+    call.reply.map(6);
     reply_field(call.reply, "id", hex_id(terms.node));
     reply_field(call.reply, "cluster", cluster == nullptr ? "" : hex_id(picture.cluster_id));
     reply_field(call.reply, "log", terms.has_log);
     reply_field(call.reply, "retention", terms.retention_seconds);
-    call.reply.bulk("members");
-    call.reply.array(picture.nodes.size());
-    for (const ClusterNode& node : picture.nodes) {
-        call.reply.array(3);
-        call.reply.bulk(hex_id(node.id));
-        call.reply.bulk(node.client.host);
-        call.reply.integer(node.client.port);
-    }
+    reply_nodes(call, "members", picture.nodes);
+    reply_nodes(call, "outside", outside);
 }
 
 void open_lease(Call& call, BackupAccess& access) {

@@ -34,13 +34,19 @@ void ArchiveKeeper::start(bool has_gaps, std::string functions) {
     if (node_.cluster != nullptr)
         for (const auto& [prefix, factor] : node_.cluster->placement.factors())
             identity.prefix_factors.push_back(static_cast<uint8_t>(factor));
-    if (!node_.wants_log() && configured_terms().window_ms != 0)
+    RetentionTerms terms = configured_terms();
+    if (!node_.wants_log() && terms.window_ms != 0)
         log_warning("log-retention has no effect while the log is off (appendonly no and save \"\")");
     const std::lock_guard guard(mutex_);
     parts_ = std::make_unique<Parts>(node_, std::move(identity));
     parts_->archive.open(has_gaps);
     if (!node_.store->log_enabled()) parts_->archive.end_chain("the log is off");
     parts_->archive.note_functions({log_clock_ms(node_), std::move(functions)});
+    // The first base must come before the first command, or that command could not be undone.
+    terms.may_begin = node_.store->log_enabled();
+    if (terms.window_ms == 0 || parts_->archive.live_chain() != nullptr) return;
+    note_ring();
+    publish(parts_->retention.step(log_clock_ms(node_), terms));
 }
 
 RetentionTerms ArchiveKeeper::configured_terms() const {
@@ -110,7 +116,9 @@ Result<void> ArchiveKeeper::seal(bool with_base) {
         }
     }
     note_ring();
-    return parts_->archive.seal(log_clock_ms(node_), with_base, false);
+    auto sealed = parts_->archive.seal(log_clock_ms(node_), with_base, false);
+    publish(own_bytes());
+    return sealed;
 }
 
 void ArchiveKeeper::return_log(bool is_wanted) {

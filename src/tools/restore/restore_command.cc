@@ -35,6 +35,7 @@ class RestoreCommand {
     Result<void> check_destination();
     Catalog intact_catalog();
     Error with_advice(Error error) const;
+    bool accepts_earlier_moment() const;
     Result<RestorePlan> plan();
     Result<RestoreReport> write(PastKeys& keys, const RestorePlan& plan);
     void say_moment(const RestorePlan& plan, const PastKeys& keys) const;
@@ -47,7 +48,7 @@ class RestoreCommand {
     FileRestore::FieldExpiry field_expiry_ = FileRestore::FieldExpiry::refuse;
     TargetAccess target_;
     uint64_t memory_bytes_ = std::min(kDefaultRestoreMemory, usable_memory_bytes() / 4);
-    bool skips_damaged_ = false, has_skipped_ = false;
+    bool skips_damaged_ = false, has_skipped_ = false, allows_earlier_ = false;
     const int64_t now_ms_ = system_clock().wall_ms();
 };
 
@@ -75,6 +76,7 @@ void RestoreCommand::add_options(CommandLine& line) {
     line.flag("--replace", rules_.replaces);
     line.flag("--delete-others", rules_.deletes_others);
     line.flag("--dry-run", rules_.is_dry_run);
+    line.flag("--allow-earlier", allows_earlier_);
     line.flag("--skip-damaged", skips_damaged_);
     line.option("--memory", [this](const std::string& text) -> Result<void> {
         constexpr int64_t kLeastBytes = 16 << 10;  // a smaller number lacks its unit
@@ -158,6 +160,12 @@ Catalog RestoreCommand::intact_catalog() {
     return std::move(findings.intact);
 }
 
+bool RestoreCommand::accepts_earlier_moment() const {
+    if (wanted_ == kEndOfLog || allows_earlier_ || rules_.is_dry_run || is_to_file()) return true;
+    // No backup reaches "now", so that word asks for the latest moment. It must not set newer keys back.
+    return wanted_ == lsn_at_end_of(now_ms_) && !rules_.replaces && !rules_.deletes_others;
+}
+
 Result<RestorePlan> RestoreCommand::plan() {
     constexpr int64_t kClocksDifferMs = 60'000;
     if (auto opened = source_.open_moment(ms_of_lsn(wanted_)); !opened) return fail(opened.error());
@@ -168,6 +176,12 @@ Result<RestorePlan> RestoreCommand::plan() {
     if (wanted_ != kEndOfLog && *moment < wanted_ && ms_of_lsn(wanted_) > now_ms_ + kClocksDifferMs)
         return fail(ErrorKind::invalid, fmt::format("{} is in the future: it is {} now",
                                                     time_text(ms_of_lsn(wanted_)), time_text(now_ms_)));
+    if (*moment < wanted_ && !accepts_earlier_moment())
+        return fail(
+            ErrorKind::not_found,
+            fmt::format("the history lacks {}, so nothing was changed. The last moment before it is {}; "
+                        "--allow-earlier restores that one",
+                        time_text(ms_of_lsn(wanted_)), time_text(ms_of_lsn(*moment))));
     return plan_restore(source_.directory(), catalog, *moment);
 }
 
