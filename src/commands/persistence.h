@@ -31,6 +31,8 @@ class Persistence {
     /// BGREWRITEAOF: renames append-only files that Redis has left in the directory, so that no script takes
     /// them for fresh ones. Unlike the rest, this waits for the disk. The error is a whole error reply.
     virtual Result<void> retire_append_only_files() { return {}; }
+    /// Makes a cluster's changed users durable. It too waits for the disk, and its error is a whole reply.
+    virtual Result<void> commit_users() { return {}; }
 
     struct ShutdownWish {
         bool save = false;    // write a backup first

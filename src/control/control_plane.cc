@@ -82,6 +82,7 @@ Membership::Now ControlPlane::now() const {
 }
 
 Result<void> ControlPlane::open() {
+    if (auto opened = order_file_.open(); !opened) return opened;
     if (auto opened = agreement_.open(); !opened) return opened;
     const auto saved = load_cluster_file(disk_, settings_.directory, kMembersFile);
     if (saved) {
@@ -182,6 +183,7 @@ void ControlPlane::on_tick() {
         if (!ready_ || dialer_ == nullptr) return;
         begin();
     }
+    poll_orders();
     run_submitted();
     switch_if_wanted();
     if (cluster_.heard_doubt_of() >= membership_->self().incarnation) refute(cluster_.heard_doubt_of());

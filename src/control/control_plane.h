@@ -42,6 +42,7 @@
 #include "control/levels/leader_reach.h"
 #include "control/levels/level_switcher.h"
 #include "control/levels/step_reports.h"
+#include "control/order_file.h"
 #include "control/primary_choice.h"
 #include "control/readiness.h"
 #include "control/sentinel_ports.h"
@@ -100,6 +101,9 @@ class ControlPlane final : public BusControl, public BusUser {
     void set_ready() { ready_ = true; }
 
     // ---- any thread: what operators and commands ask for; done at the next tick
+    /// Stores the order, which waits for the disk, and calls its function below. After an error, whose message
+    /// is a whole error reply, the order is carried out all the same: a node with a bad disk must be drainable.
+    Result<void> give_order(ClusterOrder::Kind kind, uint64_t argument = 0);
     void meet(const Endpoint& bus);
     /// Founds a cluster, unless one is known; without `force` only while all seeds are up.
     /// Returns the number for founding_outcome().
@@ -153,6 +157,9 @@ class ControlPlane final : public BusControl, public BusUser {
     void tick_clock(Membership::Now at);
     void on_clock_message(NodeId from, std::string_view payload);
     void send_clock_messages();
+    void start_order(const ClusterOrder& order);
+    bool is_pending(const ClusterOrder& order) const;
+    void poll_orders();
     void run_submitted();
     void submit(std::function<void()> task);
     void send(NodeId to, uint8_t what, std::string_view payload);
@@ -229,6 +236,8 @@ class ControlPlane final : public BusControl, public BusUser {
     PrimaryChoice primary_choice_;
     SentinelPorts sentinel_ports_;
     DatabaseGate database_gate_{disk_, settings_.directory, settings_.self.id};
+    OrderFile order_file_{disk_, settings_.directory, settings_.self.id};
+    std::vector<ClusterOrder> started_orders_;
     StepReports step_reports_{settings_.self.id};
     LevelSwitcher level_switcher_{cluster_, *settings_.level_host, step_reports_,
                                   [this](NodeId peer) { return link_version(peer); }};

@@ -6,6 +6,68 @@
 
 namespace torc {
 
+Result<void> ControlPlane::give_order(ClusterOrder::Kind kind, uint64_t argument) {
+    const ClusterOrder order{kind, argument, cluster_id_.load()};
+    const auto stored = order_file_.add(order);
+    start_order(order);
+    if (stored) return {};
+    return fail(stored.error().kind,
+                "ERR The change has begun, but a restart may undo it: " + stored.error().message);
+}
+
+void ControlPlane::start_order(const ClusterOrder& order) {
+    switch (order.kind) {
+        case ClusterOrder::Kind::drain:
+            drain();
+            break;
+        case ClusterOrder::Kind::forget:
+            forget(order.argument);
+            break;
+        case ClusterOrder::Kind::force_remove:
+            force_remove(order.argument);
+            break;
+        case ClusterOrder::Kind::reset:
+            reset(order.argument != 0);
+            break;
+        case ClusterOrder::Kind::set_coordinators:
+            set_coordinators(static_cast<Coordinators>(order.argument));
+            break;
+    }
+    submit([this, order] {
+        std::erase(started_orders_, order);
+        started_orders_.push_back(order);
+        next_save_ms_ = 0;
+    });
+}
+
+/// True until the result of a started order is in the file of the ring or of the members.
+bool ControlPlane::is_pending(const ClusterOrder& order) const {
+    if (order.kind == ClusterOrder::Kind::drain)
+        return agreement_.ring().member(settings_.self.id) != nullptr;
+    // The other orders end within the tick that starts them.
+    return order.kind == ClusterOrder::Kind::set_coordinators && wish_ != 0;
+}
+
+void ControlPlane::poll_orders() {
+    const auto retire = [this](const ClusterOrder& order) {
+        if (const auto removed = order_file_.remove(order); !removed)
+            log_warning("{}", removed.error().message);
+    };
+    std::erase_if(started_orders_, [&](const ClusterOrder& order) {
+        if (is_pending(order)) return false;
+        retire(order);
+        return true;
+    });
+    if (!cluster_.gathered()) return;  // a proposal needs the other members
+    for (const ClusterOrder& order : order_file_.take_restored()) {
+        const bool is_drained = order.kind == ClusterOrder::Kind::drain && !is_pending(order);
+        if (order.cluster_id == agreement_.ring().cluster_id && !is_drained)
+            start_order(order);
+        else
+            retire(order);
+    }
+}
+
 void ControlPlane::drain() {
     submit([this] {
         draining_ = true;

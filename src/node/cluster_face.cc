@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/log.h"
 #include "cluster/ring/cell_levels.h"
 #include "control/cluster_snapshot.h"
 #include "control/control_plane.h"
@@ -185,8 +186,7 @@ Result<void> ClusterFace::forget(NodeId node) {
             ErrorKind::refused,
             "ERR The node is a member of the ring: TORC.DRAIN it, or TORC.RING FORCE-REMOVE it when it's "
             "gone for good");
-    node_.control->forget(node);
-    return {};
+    return node_.control->give_order(ClusterOrder::Kind::forget, node);
 }
 
 Result<void> ClusterFace::drain() {
@@ -198,14 +198,14 @@ Result<void> ClusterFace::drain() {
     if (members < 2)
         return fail(ErrorKind::refused,
                     "ERR This node is alone in its ring: no other node could take its data");
-    node_.control->drain();
-    return {};
+    if (node_.config.text("log-retention") != "0")
+        log_warning("A drain doesn't move the retained log: run torc backup after it, before you stop this node");
+    return node_.control->give_order(ClusterOrder::Kind::drain);
 }
 
 Result<void> ClusterFace::force_remove(NodeId node) {
     if (node == self()) return fail(ErrorKind::refused, "ERR A node can't remove itself: use TORC.DRAIN");
-    node_.control->force_remove(node);
-    return {};
+    return node_.control->give_order(ClusterOrder::Kind::force_remove, node);
 }
 
 Result<void> ClusterFace::set_coordinators(Coordinators coordinators) {
@@ -213,8 +213,7 @@ Result<void> ClusterFace::set_coordinators(Coordinators coordinators) {
     const ClusterNode* const own = seen.node(seen.self);
     if (own == nullptr || !own->in_ring)
         return fail(ErrorKind::refused, "ERR This node is not a member of a ring");
-    node_.control->set_coordinators(coordinators);
-    return {};
+    return node_.control->give_order(ClusterOrder::Kind::set_coordinators, static_cast<uint64_t>(coordinators));
 }
 
 Result<void> ClusterFace::move_primary() {
@@ -225,8 +224,7 @@ Result<void> ClusterFace::move_primary() {
 }
 
 Result<void> ClusterFace::reset(bool hard) {
-    node_.control->reset(hard);
-    return {};
+    return node_.control->give_order(ClusterOrder::Kind::reset, hard ? 1 : 0);
 }
 
 Result<uint64_t> ClusterFace::start_level_change(const LevelChange& change) {

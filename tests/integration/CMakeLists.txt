@@ -168,6 +168,8 @@ torc_test(NAME process.busy_node LABELS process TIMEOUT 200 COMMAND /usr/bin/pyt
   ${CMAKE_CURRENT_SOURCE_DIR}/busy_node_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.forwarded_rights LABELS process TIMEOUT 120 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/forwarded_rights_test.py $<TARGET_FILE:torc-server>)
+torc_test(NAME process.durable_admin LABELS process TIMEOUT 180 COMMAND /usr/bin/python3
+  ${CMAKE_CURRENT_SOURCE_DIR}/durable_admin_test.py $<TARGET_FILE:torc-server>)
 torc_test(NAME process.cluster_shared LABELS process TIMEOUT 300 COMMAND /usr/bin/python3
   ${CMAKE_CURRENT_SOURCE_DIR}/cluster_shared_test.py $<TARGET_FILE:torc-server>)
 torc_test(FULL NAME process.hash_tags LABELS process TIMEOUT 300 COMMAND /usr/bin/python3

@@ -16,6 +16,7 @@
 #include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/node_view.h"
+#include "commands/persistence.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -69,11 +70,18 @@ void getuser(Call& call) {
     }
 }
 
+/// Returns false, and replies the error, if the change could not be made durable.
+bool commit_users(Call& call) {
+    const auto committed = call.node.persistence().commit_users();
+    if (!committed) call.reply.error(committed.error().message);
+    return committed.has_value();
+}
+
 void setuser(Call& call) {
     const Args rules = call.args.subspan(3);
     if (const auto why = call.node.users().set(call.args[2], {rules.begin(), rules.end()}))
         return call.reply.error(*why);
-    call.reply.ok();
+    if (commit_users(call)) call.reply.ok();
 }
 
 /// Who removes its own user still gets the reply.
@@ -91,7 +99,7 @@ void deluser(Call& call) {
         ++removed;
         remove_connections(call, name);
     }
-    call.reply.integer(removed);
+    if (commit_users(call)) call.reply.integer(removed);
 }
 
 // ---- the file of users
@@ -108,7 +116,8 @@ void load(Call& call) {
     const auto loaded = call.node.users().load(path);
     for (const auto& [name, rules] : before)
         if (call.node.users().find(name) == nullptr) remove_connections(call, name);
-    loaded ? call.reply.ok() : call.reply.error(fmt::format("ERR {}", loaded.error().message));
+    if (!loaded) return call.reply.error(fmt::format("ERR {}", loaded.error().message));
+    if (commit_users(call)) call.reply.ok();
 }
 
 void save(Call& call) {

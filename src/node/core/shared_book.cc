@@ -106,22 +106,39 @@ bool SharedBook::begin_store() {
     return changes_ != stored_changes_ && may_store() && !std::exchange(is_storing_, true);
 }
 
-void SharedBook::store() {
+Result<void> SharedBook::write_changes() {
+    const std::lock_guard writing(file_mutex_);
     std::string bytes;
     uint64_t changes = 0;
     {
         const std::lock_guard guard(mutex_);
+        gather();
+        if (changes_ == stored_changes_) return {};
         bytes = encode(book_);
         changes = changes_;
     }
-    const auto stored = store_cluster_file(disk_, directory_, file_, bytes, readers_);
+    auto stored = store_cluster_file(disk_, directory_, file_, bytes, readers_);
     if (stored)
         trouble_.over(fmt::format("the {} can be written again", what_));
     else
         trouble_.say(fmt::format("the {} can't be written: {}", what_, stored.error().message));
     const std::lock_guard guard(mutex_);
-    is_storing_ = false;
     if (stored) stored_changes_ = changes;
+    return stored;
+}
+
+void SharedBook::store() {
+    (void)write_changes();  // it has warned, and the next digest tries again
+    const std::lock_guard guard(mutex_);
+    is_storing_ = false;
+}
+
+Result<void> SharedBook::commit() {
+    is_urgent_.store(true, std::memory_order_relaxed);
+    const auto written = write_changes();
+    if (written) return {};
+    return fail(written.error().kind, fmt::format("ERR The {} have changed, but a restart may undo that: {}",
+                                                  what_, written.error().message));
 }
 
 void SharedBook::store_last_changes() {

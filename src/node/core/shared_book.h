@@ -7,6 +7,7 @@
 // Thread rule: any thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -39,6 +40,14 @@ class SharedBook {
     /// True when the book has to go to the disk: who is told so calls store(), on a thread that may block.
     bool begin_store();
     void store();
+    /// Makes a client's change durable before its reply, and so waits for the disk. After an error, whose
+    /// message is a whole error reply, the change stays in force and is stored later.
+    Result<void> commit();
+    /// True once after commit(): peers are told at the end of that turn, not with the next tick.
+    bool take_urgent() {
+        return is_urgent_.load(std::memory_order_relaxed) &&
+               is_urgent_.exchange(false, std::memory_order_relaxed);
+    }
     /// At a shutdown, once no other thread uses the book: writes what isn't on the disk yet.
     void store_last_changes();
 
@@ -80,6 +89,7 @@ class SharedBook {
     mutable std::mutex mutex_;
 
   private:
+    Result<void> write_changes();
     bool take(const std::string& name, Entry entry);
     std::string encode(const Book& entries) const;
     uint64_t digest() const;
@@ -95,6 +105,8 @@ class SharedBook {
     uint64_t latest_ = 0;
     uint64_t changes_ = 0, stored_changes_ = 0;
     bool is_storing_ = false;
+    std::atomic<bool> is_urgent_{false};
+    std::mutex file_mutex_;  // for the file and trouble_; taken before mutex_
     RepeatedWarning trouble_{clock_};
 };
 

@@ -21,6 +21,10 @@ bool keeps_up(const PeerLink& link) {
     return link.socket->queued_bytes() < size_t{32} << 20;
 }
 
+void store_in_background(SharedBook& book, WorkerHost& host) {
+    if (book.begin_store()) host.run_blocking([&book] { book.store(); });
+}
+
 }  // namespace
 
 template <class Message>
@@ -33,8 +37,7 @@ void MetadataSync::broadcast(const Message& message) {
 template <class Message>
 void MetadataSync::send_updates(SharedBook& book, bool with_digest) {
     const std::string updates = book.news(with_digest);
-    if ((with_digest || !updates.empty()) && book.begin_store())
-        host_.run_blocking([&book] { book.store(); });
+    if (with_digest || !updates.empty()) store_in_background(book, host_);
     if (!updates.empty()) broadcast(Message{updates});
 }
 
@@ -83,6 +86,7 @@ void MetadataSync::load_functions() {
 }
 
 void MetadataSync::before_frames() {
+    if (tables_.users.take_urgent()) send_updates<UsersMessage>(tables_.users, false);
     if (tables_.functions.take_urgent()) send_updates<FunctionsMessage>(tables_.functions, false);
     if (cluster_.changed_keys.wanted()) send_invalidations();
 }
@@ -111,10 +115,12 @@ bool MetadataSync::on_message(PeerLink& link, const BusFrameReader::Message& mes
         tables_.channels.publish(kind, published->channel, published->text);
     } else if (message.kind == BusKind::users) {
         const std::string answer = tables_.users.merge(message.body);
+        store_in_background(tables_.users, host_);
         if (!answer.empty()) append_message(links_.frame_of(link), UsersMessage{answer});
     } else if (message.kind == BusKind::functions) {
         const std::string answer = tables_.functions.merge(message.body);
         load_functions();
+        store_in_background(tables_.functions, host_);
         if (!answer.empty()) append_message(links_.frame_of(link), FunctionsMessage{answer});
     } else {
         return on_tracking_message(link, message);

@@ -36,7 +36,7 @@ class MetadataSync {
 
     /// Sends the periodic digests and subscriptions. Only one worker of the node calls it.
     void on_timer();
-    /// Sends urgent changes of functions, and this iteration's invalidations.
+    /// Sends urgent changes of users and functions, and this iteration's invalidations.
     void before_frames();
     /// These two send what has changed on this worker's own links, ahead of a forwarded command that depends
     /// on it. Another worker may have sent it already, but the command could overtake that link.

@@ -208,6 +208,10 @@ void BackupRunner::save_rdb_at_exit() {
     if (!is_done) log_warning("{} is NOT current: {}", rdb_path(node_.config), is_done.error().message);
 }
 
+Result<void> BackupRunner::commit_users() {
+    return node_.shared_users != nullptr ? node_.shared_users->commit() : Result<void>();
+}
+
 Result<void> BackupRunner::retire_append_only_files() {
     const std::lock_guard guard(retire_mutex_);
     Disk& disk = node_.environment.disk;

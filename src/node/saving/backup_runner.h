@@ -35,6 +35,7 @@ class BackupRunner final : public Persistence {
     Lsn last_lsn() const override;
     Lsn synced_lsn() const override;
     Result<void> retire_append_only_files() override;
+    Result<void> commit_users() override;
     Result<void> request_shutdown(const ShutdownWish& wish) override;
     bool abort_shutdown() override;
     bool shutdown_is_pending() const { return stop_after_.load(); }

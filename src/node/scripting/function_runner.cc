@@ -147,6 +147,11 @@ Result<void> FunctionRunner::add(Catalogue& to, std::shared_ptr<const Loaded> li
 }
 
 Result<void> FunctionRunner::change_to(Catalogue libraries) {
+    if (auto installed = install(std::move(libraries)); !installed) return installed;
+    return node_.shared_functions != nullptr ? node_.shared_functions->commit_edit() : Result<void>();
+}
+
+Result<void> FunctionRunner::install(Catalogue libraries) {
     if (libraries.empty() && libraries_.empty()) return {};
     std::vector<std::string_view> sources;
     for (const auto& [name, library] : libraries) sources.emplace_back(library->facts->code);
@@ -155,7 +160,7 @@ Result<void> FunctionRunner::change_to(Catalogue libraries) {
                     fmt::format("ERR functions can't be saved: {}", stored.error().message));
     put_in_force(std::move(libraries));
     node_.view->backup_access()->note_functions();
-    if (node_.shared_functions != nullptr) node_.shared_functions->hurry();
+    if (node_.shared_functions != nullptr) node_.shared_functions->count_edit();
     return {};
 }
 
@@ -238,7 +243,7 @@ Result<std::vector<std::string>> FunctionRunner::adopt(const std::vector<std::st
         if (!added) left_out.push_back(fmt::format("{}: {}", head ? head->name : "?", added.error().message));
     }
     if (libraries != libraries_)
-        if (auto changed = change_to(std::move(libraries)); !changed) return fail(changed.error());
+        if (auto changed = install(std::move(libraries)); !changed) return fail(changed.error());
     return left_out;
 }
 

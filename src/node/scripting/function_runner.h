@@ -59,6 +59,8 @@ class FunctionRunner final : public Functions {
     /// Adds to a catalogue that isn't in force yet.
     static Result<void> add(Catalogue& to, std::shared_ptr<const Loaded> library, bool replace);
     /// On the disk first, and then in force.
+    Result<void> install(Catalogue libraries);
+    /// Installs a client's change, and commits it for the cluster.
     Result<void> change_to(Catalogue libraries);
     void put_in_force(Catalogue libraries);
 

@@ -34,7 +34,7 @@ void SharedFunctions::adopt(const std::string& name, const Entry& /*entry*/) {
     told_us_.insert_or_assign(name, now_us());
 }
 
-/// Libraries are on the disk when a command that changes them answers, the book only later: a library that it
+/// A command stores the libraries first and the book second, so a library that the book
 /// doesn't know as it is was changed just before the end. One that is missing was never loaded here, so it is
 /// now.
 void SharedFunctions::read_from_disk() {
@@ -75,6 +75,11 @@ void SharedFunctions::load() {
     seen_ = runner_.libraries();
     is_loading_ = false;
     has_work_ |= !left_out;
+}
+
+Result<void> SharedFunctions::commit_edit() {
+    if (has_work()) load();  // the stored map must not be ahead of the stored libraries
+    return commit();
 }
 
 bool SharedFunctions::heard_lately(std::string_view library) const {

@@ -33,17 +33,11 @@ class SharedFunctions final : public SharedBook {
     /// Loads it. Store's lock kUndeclaredKeys is held.
     void load();
 
-    /// A client has changed something: peers are told at the end of the turn, not with the next tick.
-    void hurry() {
-        edits_.fetch_add(1, std::memory_order_relaxed);
-        is_urgent_.store(true, std::memory_order_relaxed);
-    }
-    /// Counts the calls of hurry().
+    /// Calls commit() for a client's change. Store's lock kUndeclaredKeys is held.
+    Result<void> commit_edit();
+    /// Counts the changes of the loaded libraries.
     uint64_t edits() const { return edits_.load(std::memory_order_relaxed); }
-    bool take_urgent() {
-        return is_urgent_.load(std::memory_order_relaxed) &&
-               is_urgent_.exchange(false, std::memory_order_relaxed);
-    }
+    void count_edit() { edits_.fetch_add(1, std::memory_order_relaxed); }
 
     /// Has another node changed or removed the library in the last ten seconds? Clients send the same to each
     /// node, and find it done.
@@ -56,7 +50,6 @@ class SharedFunctions final : public SharedBook {
     bool may_store() const override { return !has_work_; }
 
     FunctionRunner& runner_;
-    std::atomic<bool> is_urgent_{false};
     std::atomic<uint64_t> edits_{0};
     Functions::Libraries seen_;                             // as of the last gather()
     bool has_work_ = false, is_loading_ = true;             // is_loading_: nothing that changes is a client's
