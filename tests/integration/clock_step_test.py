@@ -18,7 +18,7 @@ KEYS = [f"{level}:{i}" for level in ("lin", "plain") for i in range(50)]
 class ClockSteps(unittest.TestCase):
     def check_expiry(self, node):
         with node.client(timeout=30) as client:
-            for lock in ("lin:lock", "plain:lock"):
+            for lock in (f"{level}:lock{time.monotonic_ns()}" for level in ("lin", "plain")):
                 self.assertEqual(client.call("SET", lock, "v", "NX", "PX", 100), b"OK")
                 wait_for(f"{lock} expires", lambda lock=lock: client.call("EXISTS", lock) == 0, 10)
             self.assertEqual(client.pipeline([("GET", key) for key in KEYS]).count(b"v"), len(KEYS))

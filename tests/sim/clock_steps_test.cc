@@ -33,7 +33,9 @@ class ClockSteps : public LeaderClientsFixture {
     void expect_locks_expire(unsigned machine) {
         const std::vector<std::string> lock = {"SET lin:lock v NX PX 500", "SET plain:lock v NX PX 500"};
         const Connection client = connect(machine);
-        EXPECT_EQ(ask(client, lock), "+OK\r\n+OK\r\n");
+        write(client, lock);
+        cluster_.run_for(200 * kMs);  // a command that arrives right after a step is forwarded again
+        EXPECT_EQ(read(client), "+OK\r\n+OK\r\n");
         EXPECT_EQ(ask(client, lock), "$-1\r\n$-1\r\n");
         cluster_.run_for(500 * kMs);
         EXPECT_EQ(ask(client, {"EXISTS lin:lock", "EXISTS plain:lock"}), ":0\r\n:0\r\n");
