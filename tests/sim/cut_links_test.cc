@@ -45,9 +45,12 @@ class CutLinks : public ClusterModesFixture {
         ask(subscriber, {"SUBSCRIBE news"});
         cluster_.net.cut(a_, other, cuts_outgoing);
         cluster_.net.cut(other, a_, cuts_incoming);
-        EXPECT_EQ(ask_quickly(a_, "RPUSH {t}q job"), ":1\r\n");
+        increment_through(a_);
+        const Reply early_read = send(other, kLane, "GET {t}n");
         cluster_.run_for(2 * kS);
-        EXPECT_THAT(*waiter.received, testing::EndsWith(bulk("job")));
+        EXPECT_EQ(*early_read, bulk(std::to_string(count_)));
+        EXPECT_EQ(ask_quickly(a_, "RPUSH {t}q job"), ":1\r\n");
+        EXPECT_THAT(read(waiter, kS), testing::EndsWith(bulk("job")));
         ask_quickly(a_, "PUBLISH news hello");
         EXPECT_THAT(read(subscriber, kS), testing::EndsWith(bulk("hello")));
         for (unsigned machine = 0; machine < cluster_.size(); ++machine) expect_service(machine);
@@ -93,15 +96,16 @@ TEST_P(CutLinks, ANodeThatRestartsDuringACutCatchesUp) {
     EXPECT_EQ(ask(a_, "DBSIZE"), ":0\r\n");
 }
 
-TEST_P(CutLinks, ANodeThatIsCutOffIsNotReadyWithinThreeSeconds) {
+TEST_P(CutLinks, ANodeThatIsCutOffSoonIsNotReady) {
     for (const auto& [is_mute, is_deaf] : {std::pair{true, true}, {true, false}, {false, true}}) {
         for (unsigned other = 0; other < cluster_.size(); ++other) {
             cluster_.net.cut(b_, other, is_mute);
             cluster_.net.cut(other, b_, is_deaf);
         }
-        cluster_.run_for(3 * kS);
+        // Unlike TCP, a simulated link delivers without acknowledgements, so a mute node depends on gossip.
+        cluster_.run_for(is_deaf ? 3 * kS : 8 * kS);
         EXPECT_NE(why_not_ready(b_), "") << "mute " << is_mute << ", deaf " << is_deaf;
-        EXPECT_EQ(why_not_ready(a_), "");
+        increment_through(a_);
         cluster_.net.heal();
         cluster_.run_for(8 * kS);
         EXPECT_EQ(why_not_ready(b_), "");
