@@ -37,6 +37,8 @@ set(slow_repl ExchangeMessage.DamagedReplies* CellCodec.*NeverCrash Exchange.Cos
 set(slow_keyspace PageStreams.ARangeOf* PageStreams.ADiskThat* PageStreams.SetAlgebra*)
 set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWasAwayForLong* */DoubleGrantByStandIns.*
     *TransferStories.*AtAnyStep* TransferStories.AnyDiskOperation* TransferStories.FormerOwners* LargeTransferStories.Hot*
+    OtherModes/CutLinks.* Common/CutLinks.ANodeThatRestarts* Common/CutLinks.ANodeThatIsCutOff*/Linearizable*
+    Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*
     LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* UnloggedSwitches.* ClockSteps.*AreDown
     LinearizableTrials.StrictKeys* Trial.WithoutFaults* Trial.PlainSeeds* LargeCollections.ACopyThatIsBrokenOff*
     LargeCollections.CopiesHave* Threads/FreezeRaces.*/1 Matrix/*_Other_*_3 Matrix/*_All_*_3 Matrix/*_1)
