@@ -4,6 +4,7 @@
 
 #include "engine/table/table.h"
 #include "keyspace/cluster_state/shard_plan.h"
+#include "node/cell_feed/cell_snapshot.h"
 #include "node/core/node_core.h"
 #include "node/state_transfer/slot_keys.h"
 #include "resp/reply_tree.h"
@@ -220,6 +221,19 @@ TEST_P(FailedClusterReads, WalksAreWholeOrFail) {
             EXPECT_EQ(call(1, "DBSIZE") == ":0\r\n", is_done) << command;
             return is_done;
         });
+}
+
+TEST_P(FailedClusterReads, ASnapshotForRedisReplicasIsWholeOrFails) {
+    for_each_read([&](unsigned machine) {
+        const std::atomic<int64_t> max_bytes{1 << 20};
+        const auto journal = std::make_unique<ChangeJournal>(max_bytes);
+        RdbWriter out([](std::string_view) { return Result<void>(); });
+        CellSnapshot snapshot(store(machine), *core(machine).snapshots, *journal, out, {});
+        Result<bool> has_more = true;
+        while (has_more.value_or(false)) has_more = snapshot.step();
+        EXPECT_TRUE(has_more ? out.keys() == all_.size() : has_more.error().kind == ErrorKind::io);
+        return has_more.has_value();
+    });
 }
 
 TEST_P(FailedClusterReads, AReplicaCatchesUpThroughAFailedRead) {
