@@ -10,7 +10,7 @@ import sys
 import tempfile
 import unittest
 
-from cluster_harness import ErrorReply, Node, wait_for
+from cluster_harness import ErrorReply, Gone, Node, wait_for
 
 BINARY = None
 VALUE = b"v" * 20_000
@@ -65,6 +65,8 @@ class MachineLimits(unittest.TestCase):
         node = self.start(ADDRESS_LIMIT, *CACHE)
         self.assertEqual(set(self.fill(node, 10_000)), {b"OK"})
         self.assertEqual(node.call("CONFIG", "GET", "maxmemory"), [b"maxmemory", b"0"])
+        self.assertRaises((Gone, ErrorReply), node.call, "SET", "huge", VALUE * 1500)
+        self.assertRaises(ErrorReply, node.call, "SETRANGE", "huge", 400 << 20, "v")
         self.assertEqual(node.info("memory")["maxmemory"], "0")
         node.kill()
         with node.start().wait_ready().client(60) as client:

@@ -12,6 +12,7 @@
 #include <span>
 
 #include "base/check.h"
+#include "base/allocator.h"
 #include "base/config/config_file.h"
 #include "base/config/config_rewrite.h"
 #include "base/config/directive.h"
@@ -68,12 +69,15 @@ struct Config::Impl {
         const int64_t configured = live.configured_maxmemory_bytes.load();
         live.maxmemory_bytes = configured != 0 ? configured : automatic_limit_bytes;
         if (automatic_limit_bytes == 0) return;
-        const auto bounded = [&](std::string_view name) {
+        const auto bounded = [&](std::string_view name, int64_t share) {
             const int64_t bytes = std::stoll(values[index_of(*find_directive(name))]);
-            return configured != 0 ? bytes : std::min(bytes, automatic_limit_bytes / 3);
+            return configured != 0 ? bytes : std::min(bytes, automatic_limit_bytes / share);
         };
-        live.client_query_buffer_limit_bytes = bounded("client-query-buffer-limit");
-        live.max_reply_bytes = bounded("max-reply-size");
+        // Under an rlimit the unused part of a buffer counts too, and each buffer needs one free range of addresses.
+        const bool has_rlimit = heap_address_limit_bytes().has_value();
+        live.client_query_buffer_limit_bytes = bounded("client-query-buffer-limit", has_rlimit ? 8 : 3);
+        live.max_reply_bytes = bounded("max-reply-size", has_rlimit ? 6 : 3);
+        if (has_rlimit) live.proto_max_bulk_bytes = bounded("proto-max-bulk-len", 1);
     }
     void note_given(const Directive& directive) {
         std::unique_lock lock(values_mutex);
