@@ -231,8 +231,8 @@ TEST_P(StoreWithHashTag, UnusedKeysMakeRoomForNewOnes) {
 
 TEST_P(StoreWithHashTag, KeysOnDiskAreEvictedToo) {
     reopen();
-    limit(store_->used_bytes() + 200'000, GetParam());
-    add_spread_keys(2 * kNew);
+    limit(store_->used_bytes() + (1 << 20), GetParam());
+    add_spread_keys(4 * kNew);
     EXPECT_EQ(store_->shard_size(0, 0) < uint64_t{kOld - kNew}, GetParam() != MaxmemoryPolicy::noeviction);
 }
 

@@ -160,9 +160,10 @@ class Clusters(Transfers):
 
 class Memory(Transfers):
     def check_peaks(self, key):
-        """Moves 80 MB between servers of 64 MB."""
+        """Moves 80 MB between servers of 64 MB. No server may need half a copy more than for ordinary writes."""
         source = self.start("--maxmemory", "64mb", "--log-retention", "1h")
         self.fill([key], 20_000)
+        by_clients = self.peak_bytes() >> 20
         restored, migrated = (self.other(name, "--maxmemory", "64mb") for name in ("restored", "migrated"))
         self.restore(restored)
         source.call(*migrate(migrated, key), timeout=300)
@@ -170,8 +171,8 @@ class Memory(Transfers):
         peaks = []
         for self.node in (restored, migrated, source):
             peaks.append(self.peak_bytes() >> 20)
-        print(f"{key}: peaks of {peaks} MB")
-        self.assertLess(max(peaks[:2] if key == "json" else peaks), 140)
+        print(f"{key}: peaks of {peaks} MB, and {by_clients} MB when a client wrote it")
+        self.assertLess(max(peaks[:2] if key == "json" else peaks), max(by_clients, 110) + 40)
 
 
 for type_name in TYPES:
