@@ -10,13 +10,13 @@
 #include "commands/acl/user_table.h"
 #include "commands/call.h"
 #include "commands/clients.h"
-#include "commands/server/command_info.h"
 #include "commands/command_table.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/node_view.h"
 #include "commands/persistence.h"
+#include "commands/server/command_info.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -72,6 +72,8 @@ void getuser(Call& call) {
 
 /// Returns false, and replies the error, if the change could not be made durable.
 bool commit_users(Call& call) {
+    if (call.node.cluster() == nullptr)
+        return true;  // as in Redis, only ACL SAVE or CONFIG REWRITE stores it
     const auto committed = call.node.persistence().commit_users();
     if (!committed) call.reply.error(committed.error().message);
     return committed.has_value();
@@ -105,8 +107,10 @@ void deluser(Call& call) {
 // ---- the file of users
 
 constexpr std::string_view kNoFile =
-    "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL SETUSER "
-    "command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to store "
+    "ERR This Redis instance is not configured to use an ACL file. You may want to specify users via the ACL "
+    "SETUSER "
+    "command and then issue a CONFIG REWRITE (assuming you have a Redis configuration file set) in order to "
+    "store "
     "users in the Redis configuration.";
 
 void load(Call& call) {
@@ -151,8 +155,8 @@ void dryrun(Call& call) {
     const Denial denial = rules->check(*spec, name, command);
     if (!denial) return call.reply.ok();
     if (denial.reason == Denial::Reason::command) return call.reply.bulk(denial_text(denial, call.args[2]));
-    call.reply.bulk(fmt::format("User {} has no permissions to access the '{}' {}", call.args[2], denial.object,
-                                denial.reason == Denial::Reason::key ? "key" : "channel"));
+    call.reply.bulk(fmt::format("User {} has no permissions to access the '{}' {}", call.args[2],
+                                denial.object, denial.reason == Denial::Reason::key ? "key" : "channel"));
 }
 
 void log(Call& call) {

@@ -108,12 +108,11 @@ TEST_F(SharedUsersTest, GarbageChangesNothing) {
     EXPECT_EQ(b.rules("ann"), "none");
 }
 
-TEST_F(SharedUsersTest, NodesTellEachOther) {
+TEST_F(SharedUsersTest, NodesTellEachOtherWithoutWaitingForATick) {
     stop_cluster();
     start_cluster({kB});
     (void)all_sent_to(kB);
     connect()("ACL SETUSER ann on nopass ~* +@all");
-    pass_ms(100);
     auto sent = all_sent_to(kB);
     std::erase_if(sent, [](const Sent& one) { return one.kind != BusKind::users; });
     ASSERT_EQ(sent.size(), 1u);
