@@ -24,7 +24,14 @@ LoopBus::LoopBus(BusLoop& loop, std::string name, BusControl& control, BusLane l
                .lane = lane,
                .table = control.relays(),
                .dialer = dialer_,
-               .post = [&loop](std::function<void()> task) { loop.post(std::move(task)); },
+               .post =
+                   [this](std::function<void()> task) {
+                       loop_.post([this, posted = std::move(task)] {
+                           // The task may carry a relayed frame, which a pause discards with its tunnel.
+                           notices_pause();
+                           posted();
+                       });
+                   },
                .first_tunnel_id = secure_random_seed()}),
       watch_(control.pause_watch()),
       pulse_(loop.context().get_executor()) {

@@ -213,6 +213,14 @@ TEST_F(BusLinkTest, AStopBetweenTwoFramesOfOneReadDiscardsTheSecond) {
     EXPECT_EQ(user().story().size(), 5u);
 }
 
+TEST_F(BusLinkTest, APauseIsNoticedBeforeAFrameFromAnotherLoop) {
+    const RawPeer relay = link(2);
+    loop_.post([&] { loop_.time.advance_ms(501); });
+    control_.relays().mailbox(kControlLane)(2, encode_relay({.from = 3, .to = 1}));
+    loop_.turn();
+    EXPECT_EQ(user().links(), 0u);
+}
+
 TEST_F(BusLinkTest, ABusyLoopIsNotAPause) {
     RawPeer peer = link(2);
     for (int i = 0; i < 20; ++i) {
