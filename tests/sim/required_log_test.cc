@@ -39,6 +39,13 @@ TEST_F(RequiredLogsWithSavePoints, BeginOnTheFounderAndOnNodesThatJoin) {
     expect_counter_survives_its_majority();
 }
 
+TEST_F(RequiredLogsWithSavePoints, ServeWaitaof) {
+    find_roles();
+    const Connection client = connect(a_);
+    ASSERT_EQ(ask(client, {"SET k 1"}), "+OK\r\n");
+    EXPECT_EQ(ask(client, {"WAITAOF 1 2 0"}), "*2\r\n:1\r\n:2\r\n");
+}
+
 class RequiredLogsInMemory : public RequiredLogs {
   protected:
     RequiredLogsInMemory() : RequiredLogs({"--appendonly", "no", "--save", ""}, "no") {}

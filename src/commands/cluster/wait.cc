@@ -41,6 +41,12 @@ void waitaof_ended(Call& call, bool) {
     call.reply.integer(clients.replicas_synced(call.client));
 }
 
+/// A cluster with linearizable keys ignores `appendonly no`.
+bool logs_before_replies(Call& call) {
+    return call.node.config().live.appendonly.load(std::memory_order_relaxed) ||
+           (call.node.cluster() != nullptr && call.node.facts().persistence.log_enabled);
+}
+
 void waitaof(Call& call) {
     const auto local = parse_integer(call.args[1]);
     if (!local) return call.reply.error(errors::kNotInteger);
@@ -50,7 +56,7 @@ void waitaof(Call& call) {
     if (!replicas || *replicas < 0) return call.reply.error("ERR value is out of range, must be positive");
     const auto deadline = deadline_argument(call, call.args[3]);
     if (!deadline) return;
-    if (*local == 1 && !call.node.config().live.appendonly.load(std::memory_order_relaxed))
+    if (*local == 1 && !logs_before_replies(call))
         return call.reply.error(
             "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.");
 
