@@ -7,6 +7,7 @@
 
 #include "consensus/group_table.h"
 #include "keyspace/cluster_state/cluster_core.h"
+#include "node/core/node_core.h"
 #include "sim/sim_units.h"
 
 namespace torc {
@@ -106,13 +107,20 @@ void StagedFaults::lose_unsynced_entries() {
 }
 
 void StagedFaults::fail_over_to_slow_clocks() {
-    const auto shift_followers = [this](int64_t us) {
-        for (size_t i = 1; i < replicas_.size(); ++i) cluster_.jump_clock(replicas_[i], us);
+    // Nodes ignore steps of their machines' clocks, so this moves their cluster time. It stays within the 2 s
+    // by which a group's time may be ahead.
+    const auto set_followers_behind = [this](int64_t us) {
+        for (size_t i = 1; i < replicas_.size(); ++i) {
+            SimProcess* const process = cluster_.machine(replicas_[i]).process.get();
+            if (process == nullptr) continue;
+            NodeClock& clock = process->node().core().environment.clock;
+            clock.set_offset_us(clock.machine_offset_us() - us);
+        }
     };
     count(FaultClass::clock_jump);
-    shift_followers(-10 * kSecond);
+    set_followers_behind(1500 * kMs);
     then(between_ms(0, 300), [this] { kill(leader(), false); });
-    then(between_ms(200, 500), [shift_followers] { shift_followers(10 * kSecond); });
+    then(between_ms(200, 500), [set_followers_behind] { set_followers_behind(0); });
 }
 
 void StagedFaults::then(int64_t us, std::function<void()> action) {

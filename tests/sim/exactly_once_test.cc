@@ -259,6 +259,8 @@ TEST_F(ExactlyOnce, APopTimesOutAfterTheClocksWereSetBack) {
     for (const int64_t jump_us : {3600 * kS, -3600 * kS}) {
         for (const unsigned machine : {a_, b_, c_}) cluster_.jump_clock(machine, jump_us);
         cluster_.run_for(3 * kS);
+        ASSERT_EQ(ask(a_, "TORC.RING SYNC-CLOCK"), "+OK\r\n");
+        cluster_.run_for(3 * kS);
         ASSERT_EQ(ask(a_, "SET k v"), "+OK\r\n");
     }
     const Connection client = connect(b_);
