@@ -40,10 +40,11 @@ void ControlPlane::start_order(const ClusterOrder& order) {
     });
 }
 
-/// True until the result of a started order is in the file of the ring or of the members.
+/// True until the result of a started order is in the file of the ring or of the members, or until the
+/// node has given the order up.
 bool ControlPlane::is_pending(const ClusterOrder& order) const {
     if (order.kind == ClusterOrder::Kind::drain)
-        return agreement_.ring().member(settings_.self.id) != nullptr;
+        return draining_ && agreement_.ring().member(settings_.self.id) != nullptr;
     // The other orders end within the tick that starts them.
     return order.kind == ClusterOrder::Kind::set_coordinators && wish_ != 0;
 }
@@ -60,7 +61,8 @@ void ControlPlane::poll_orders() {
     });
     if (!cluster_.gathered()) return;  // a proposal needs the other members
     for (const ClusterOrder& order : order_file_.take_restored()) {
-        const bool is_drained = order.kind == ClusterOrder::Kind::drain && !is_pending(order);
+        const bool is_drained =
+            order.kind == ClusterOrder::Kind::drain && agreement_.ring().member(settings_.self.id) == nullptr;
         if (order.cluster_id == agreement_.ring().cluster_id && !is_drained)
             start_order(order);
         else

@@ -208,6 +208,18 @@ TEST_F(LevelPlanes, ARingThatShrinksToOneCoordinatorFormsOneGroup) {
     EXPECT_TRUE(ring(1).has_one_group);
 }
 
+TEST_F(LevelPlanes, ARestartDoesNotResumeADrainThatWasGivenUp) {
+    form(3);
+    core(3).stranded_until_ms[0] = INT64_MAX;
+    ASSERT_TRUE(nodes_.at(3).plane->give_order(ClusterOrder::Kind::drain));
+    run_ms(3000);
+    EXPECT_THAT(nodes_.at(3).plane->status().last, HasSubstr("can't be drained"));
+    kill(3);
+    start_again(3, {1});
+    run_ms(10'000);
+    EXPECT_EQ(ring(1).members.size(), 3U);
+}
+
 TEST_F(LevelPlanes, AnOlderMemberOrAKeyPolicyPreventsASwitch) {
     old_ = {3};
     form(3);
