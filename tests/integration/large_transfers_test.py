@@ -133,6 +133,13 @@ class Interference(Transfers):
         self.fails("BUSYKEY", *self.migrate_with(self.target, "SET", "list", "theirs"))
         self.assertEqual((self.node.call("LLEN", "list"), self.target.call("KEYS", "*")), (1200, [b"list"]))
 
+    def test_a_value_that_keeps_changing_is_copied_whole(self):
+        self.fill(["hash"])
+        self.connect().pipeline([("HSETEX", "hash", "PX", 5 * number, "FIELDS", 1, -number, "brief")
+                                 for number in range(1, 1500)])
+        self.node.call(*migrate(self.target, "hash", "COPY"), timeout=170)
+        self.assertEqual(contents(self.target, "hash"), contents(self.node, "hash"))
+
     def test_a_user_who_may_only_restore_gets_the_value_whole(self):
         self.target.call("ACL", "SETUSER", "default", "-@write", "+restore")
         self.check_copied(self.target, ["list"], lambda: self.restore(self.target))

@@ -162,7 +162,10 @@ bool KeyMover::transfer_pieces(Key& key, const ReplyTree& taken) {
     if (!is_copied || !*is_copied) {
         writer.abandon();
         key.digest = "torn";  // no value has this digest, so the next TAKE holds the key's writers back
-        return is_copied.has_value() || key.goes_whole;
+        if (!is_copied) return key.goes_whole;
+        // Fields expire even then. A copy may be out of date, so one payload is enough for its last attempt.
+        key.goes_whole = request_.copies && key.transfers + 1 == key_mover_cc::kMostTransfers;
+        return true;
     }
     key.digest = taken.items[0].text;
     key.is_on_target = true;
