@@ -58,9 +58,10 @@ Result<void> PieceWriter::finish(Words expiry) {
 
 void PieceWriter::abandon() {
     if (!std::exchange(has_created_, false)) return;
+    if (!watch_own_key()) return;
     // Redis takes no transaction while it is out of memory.
     std::vector<Words> commands = {Words{"UNLINK", unfinished_key_}};
-    if (options_.is_cluster) commands.insert(commands.begin(), Words{"ASKING"});
+    if (options_.is_cluster) commands.insert(commands.begin(), {Words{"UNWATCH"}, Words{"ASKING"}});
     (void)exchange_(commands);
 }
 
@@ -82,10 +83,25 @@ Result<void> PieceWriter::flush() {
     return {};
 }
 
+Result<void> PieceWriter::watch_own_key() {
+    if (!options_.is_cluster) return {};
+    const auto replies =
+        exchange_({Words{"ASKING"}, Words{"WATCH", key_}, Words{"ASKING"}, Words{"PEXPIRETIME", key_}});
+    if (!replies) return fail(replies.error());
+    const ReplyTree& reply = (*replies)[1].kind == '-' ? (*replies)[1] : replies->back();
+    if (reply.kind == ':' && (reply.text == "-2" || reply.text == own_expiry_)) return {};
+    (void)exchange_({Words{"UNWATCH"}});
+    return fail(ErrorKind::refused, reply.kind == '-' ? reply.text : kPieceKeyIsBusy);
+}
+
 Result<ReplyTree> PieceWriter::change(std::vector<Words> commands) {
+    if (const auto watched = watch_own_key(); !watched) return fail(watched.error());
     commands.insert(commands.begin(), Words{"EXISTS", unfinished_key_});
+    const size_t last = commands.size() - 1;
+    if (options_.is_cluster) commands.push_back(Words{"PEXPIRETIME", key_});
     const auto replies = transact(std::move(commands));
     if (!replies) return fail(replies.error());
+    if (options_.is_cluster) own_expiry_ = replies->back().text;
     const bool existed = replies->front().number() != 0;
     if (existed && !has_created_) return fail(ErrorKind::refused, kPieceKeyIsBusy);
     if (!existed && has_created_)
@@ -95,7 +111,7 @@ Result<ReplyTree> PieceWriter::change(std::vector<Words> commands) {
         if (reply.kind == '-') return fail(ErrorKind::refused, reply.text);
         if (reply.is_null) return fail(ErrorKind::refused, "ERR a piece of the value was ignored");
     }
-    return replies->back();
+    return (*replies)[last];
 }
 
 Result<std::vector<ReplyTree>> PieceWriter::transact(std::vector<Words> commands) {

@@ -44,6 +44,9 @@ class PieceWriter {
     Result<void> flush();
     /// Returns the replies within that of EXEC, including errors.
     Result<std::vector<ReplyTree>> transact(std::vector<Words> commands);
+    /// On a cluster, fails if a client has created or replaced the key, which its expiry shows. Otherwise the
+    /// next transaction runs only if the key stays unchanged.
+    Result<void> watch_own_key();
     /// Runs commands on the unfinished key, and returns the last reply.
     Result<ReplyTree> change(std::vector<Words> commands);
 
@@ -51,6 +54,7 @@ class PieceWriter {
     const Options options_;
     const std::string key_, unfinished_key_;
     std::string unsent_;
+    std::string own_expiry_;  // on a cluster: PEXPIRETIME after the last piece
     bool has_created_ = false;
 };
 

@@ -133,6 +133,14 @@ class Interference(Transfers):
         self.fails("BUSYKEY", *self.migrate_with(self.target, "SET", "list", "theirs"))
         self.assertEqual((self.node.call("LLEN", "list"), self.target.call("KEYS", "*")), (1200, [b"list"]))
 
+    def test_a_cluster_keeps_what_its_client_sets_between_pieces(self):
+        cluster = Cluster(self.binary, self.root, PATIENT)
+        self.addCleanup(cluster.stop)
+        self.target = cluster.form(1).nodes[0]
+        self.fails("BUSYKEY|did not run", *self.migrate_with(self.target, "SET", "list", "theirs"))
+        self.assertEqual([self.target.call(name, "list") for name in ("GET", "TTL")], [b"theirs", -1])
+        self.assertEqual(self.node.call("LLEN", "list"), 1200)
+
     def test_a_value_that_keeps_changing_is_copied_whole(self):
         self.fill(["hash"])
         self.connect().pipeline([("HSETEX", "hash", "PX", 5 * number, "FIELDS", 1, -number, "brief")
