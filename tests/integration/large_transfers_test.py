@@ -137,6 +137,10 @@ class Interference(Transfers):
         cluster = Cluster(self.binary, self.root, PATIENT)
         self.addCleanup(cluster.stop)
         self.target = cluster.form(1).nodes[0]
+        self.node.call(*migrate(self.target, "list", "COPY"))
+        self.assertNotIn("cmdstat_rpush", self.target.info("commandstats"), "a value that fits goes whole")
+        self.target.call("DEL", "list")
+        self.target.call("ACL", "SETUSER", "default", "-restore")
         self.fails("BUSYKEY|did not run", *self.migrate_with(self.target, "SET", "list", "theirs"))
         self.assertEqual([self.target.call(name, "list") for name in ("GET", "TTL")], [b"theirs", -1])
         self.assertEqual(self.node.call("LLEN", "list"), 1200)

@@ -16,6 +16,7 @@ namespace key_mover_cc {
 using Failure = CommandLink::Answers::Failure;
 
 constexpr size_t kKeysPerBatch = 32;  // their payloads are in memory at once
+constexpr size_t kDefaultMaxBulkBytes = 512 << 20;
 constexpr unsigned kMostTransfers = 5;
 constexpr std::chrono::milliseconds kLeasePoll{5};
 /// This node answers in the end, though CLIENT PAUSE may delay that.
@@ -110,6 +111,13 @@ bool KeyMover::begin_transfer(Key& key) {
     return false;
 }
 
+PieceWriter::Words KeyMover::restore_command(const Key& key, const ReplyTree& taken) const {
+    PieceWriter::Words words = {source_.is_cluster ? "RESTORE-ASKING" : "RESTORE", key.name,
+                                taken.items[1].text, taken.items[2].text};
+    if (request_.replaces || key.is_on_target) words.emplace_back("REPLACE");
+    return words;
+}
+
 bool KeyMover::add_transfer(Key& key, const ReplyTree& taken) {
     key.is_gone = taken.items.size() != 3;
     if (key.is_gone) {
@@ -118,10 +126,7 @@ bool KeyMover::add_transfer(Key& key, const ReplyTree& taken) {
         return true;
     }
     if (!begin_transfer(key) || !target_) return false;
-    std::vector<std::string_view> words = {source_.is_cluster ? "RESTORE-ASKING" : "RESTORE", key.name,
-                                           taken.items[1].text, taken.items[2].text};
-    if (request_.replaces || key.is_on_target) words.emplace_back("REPLACE");
-    target_->commands.add(words);
+    target_->commands.add(restore_command(key, taken));
     key.digest = taken.items[0].text;
     key.is_on_target = true;
     return true;
@@ -145,13 +150,28 @@ void KeyMover::finish_transfers(std::vector<Key>& sent, std::vector<Key>& again)
     target_has_failed_ = true;
 }
 
+bool KeyMover::try_transfer_whole(Key& key) {
+    add_step({"TAKE", key.name, token_, "", timeout_, "WHOLE"});
+    const auto answers = source_.commands.exchange(key_mover_cc::kLongestStep);
+    if (answers.replies.empty() || answers.replies.front().items.size() != 3) return false;
+    const ReplyTree& taken = answers.replies.front();
+    if (taken.items[2].text.size() > key_mover_cc::kDefaultMaxBulkBytes) return false;
+    const auto restored = ask_target({restore_command(key, taken)});
+    if (!restored || restored->front().kind != '+') return false;
+    key.digest = taken.items[0].text;
+    key.is_on_target = key.goes_whole = true;
+    return true;
+}
+
 bool KeyMover::transfer_pieces(Key& key, const ReplyTree& taken) {
     if (!begin_transfer(key)) return false;
     const auto info = ask_target({PieceWriter::Words{"INFO", "cluster"}});
     if (!info) return false;
+    const bool is_cluster = info->front().text.contains("cluster_enabled:1");
+    // A cluster's clients would see the pieces arrive, so pieces are the last resort there.
+    if (is_cluster && key.transfers == 1 && try_transfer_whole(key)) return !request_.copies;
     PieceWriter writer([this](const auto& commands) { return ask_target(commands); }, key.name,
-                       {.replaces = request_.replaces || key.is_on_target,
-                        .is_cluster = info->front().text.contains("cluster_enabled:1")});
+                       {.replaces = request_.replaces || key.is_on_target, .is_cluster = is_cluster});
     const Result<bool> is_copied = copy_pieces(key, taken, writer);
     key.goes_whole = !is_copied && is_copied.error().message.starts_with("NOPERM");
     if (!is_copied && !key.goes_whole) {

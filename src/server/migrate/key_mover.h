@@ -57,6 +57,9 @@ class KeyMover {
     bool begin_transfer(Key& key);
     /// Sends a value for which TAKE gave no payload. Returns true if the key needs another round.
     bool transfer_pieces(Key& key, const ReplyTree& taken);
+    /// Returns false if either side refuses the value as one payload.
+    bool try_transfer_whole(Key& key);
+    PieceWriter::Words restore_command(const Key& key, const ReplyTree& taken) const;
     /// Returns false if the value has changed since TAKE.
     Result<bool> copy_pieces(const Key& key, const ReplyTree& taken, PieceWriter& writer);
     Result<std::vector<ReplyTree>> ask_target(const std::vector<PieceWriter::Words>& commands);
