@@ -171,14 +171,6 @@ void Node::watch_settings() {
         core_->followers.break_off();
         return {};
     });
-    core_->config.on_change("log-retention", [this]() -> Result<void> {
-        const bool begins = core_->wants_log() && core_->config.text("log-retention") != "0" &&
-                            parts_->faces.backup_access()->keeper().oldest_ms() == 0;
-        // EXEC can't wait for the first base.
-        if (begins && inside_exec())
-            return fail(ErrorKind::refused, "can't be switched on inside a transaction");
-        return {};
-    });
     core_->config.on_change("save", [this] { return apply_log_setting(); });
     core_->config.on_change("appendonly", [this]() -> Result<void> {
         if (auto applied = apply_log_setting(); !applied) return applied;

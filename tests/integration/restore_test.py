@@ -127,7 +127,7 @@ class Short(RestoreCase):
         self.undo_last_deletion(node, "flush")
         self.assertEqual(node.call("DBSIZE"), 100)
         with self.node("other").client() as client:
-            self.assertIn("inside a transaction", str(client.pipeline([("MULTI",), retain, ("EXEC",)])[-1]))
+            self.assertEqual(client.pipeline([("MULTI",), retain, ("EXEC",)])[-1], [b"OK"])
 
     def test_new_copies_are_private_and_replaced_files_keep_their_mode(self):
         self.addCleanup(os.umask, os.umask(0o022))
