@@ -83,6 +83,23 @@ TEST_F(ClusterWalks, AShardedRingRefusesWhatNoCopyCanAnswer) {
     EXPECT_THAT(call(0, "FLUSHALL"), testing::StartsWith("-NOREPLICAS no replica"));
 }
 
+TEST_F(ClusterWalks, WalksWaitForAReplicaThatIsInSync) {
+    form(3);
+    cluster_.crash(0);
+    cluster_.run_for(10 * kS);
+    for (int i = 0; i < 60; ++i) ASSERT_EQ(call(1, fmt::format("SET k{} 1", i)), "+OK\r\n");
+    cluster_.run_for(2 * kS);
+    for (unsigned machine = 1; machine < 3; ++machine) cluster_.crash(machine);
+    for (unsigned machine = 0; machine < 3; ++machine) ASSERT_TRUE(cluster_.start(machine));
+    ASSERT_TRUE(run_until([this] { return core(0).gathered(); }));
+    std::string keys;
+    run_until([&] {
+        if (!keys.starts_with('*')) keys = call(0, "KEYS *");
+        return keys.starts_with('*');
+    });
+    EXPECT_THAT(keys, testing::StartsWith("*60\r\n"));
+}
+
 TEST_F(ClusterWalks, KeysOfOtherNodesStayUntilTheCommandHasRun) {
     form(4);
     std::string adds = "PING", sources;
