@@ -67,12 +67,56 @@ std::set<std::string> with_databases_in(const std::string& info, std::set<std::s
     return all;
 }
 
+Result<void> shift_field_back(CommandPipe& server, std::string_view key, std::string_view field,
+                              int64_t at_ms) {
+    if (!is_shifted(at_ms, kFieldShiftMs)) return {};
+    return server.send({"HPEXPIREAT", key, std::to_string(at_ms - kFieldShiftMs), "FIELDS", "1", field});
+}
+
+std::unexpected<Error> times_refused(const ReplyTree& error) {
+    return fail(ErrorKind::refused, "the expiry times can't be set: " + error.text);
+}
+
+Result<void> shift_named_fields_back(CommandPipe& server, std::string_view key,
+                                     std::span<const ReplyTree> fields) {
+    std::vector<std::vector<std::string_view>> questions;
+    questions.reserve(fields.size());
+    for (const ReplyTree& field : fields)
+        questions.push_back({"HPEXPIRETIME", key, "FIELDS", "1", field.text});
+    const auto replies = server.ask_together(questions);
+    if (!replies) return fail(replies.error());
+    Result<void> done;
+    for (size_t i = 0; done && i < fields.size(); ++i) {
+        const ReplyTree times = reply_tree((*replies)[i]);
+        if (times.items.size() != 1) return times_refused(times);
+        done = shift_field_back(server, key, fields[i].text, times.items[0].number());
+    }
+    return done;
+}
+
+/// For a hash that is too large for DUMP.
+Result<void> shift_scanned_fields_back(CommandPipe& server, std::string_view key) {
+    size_t count = kKeysAtOnce;
+    for (std::string cursor = "0";;) {
+        const auto reply = server.ask({"HSCAN", key, cursor, "COUNT", std::to_string(count), "NOVALUES"});
+        if (!reply) return fail(reply.error());
+        const ReplyTree page = reply_tree(*reply);
+        if (page.is_error("WRONGTYPE")) return {};  // the name has been used again
+        if (page.is_error("OOM") && count > 1) {
+            count /= 2;
+            continue;
+        }
+        if (page.items.size() != 2) return times_refused(page);
+        if (auto done = shift_named_fields_back(server, key, page.items[1].items); !done) return done;
+        cursor = page.items[0].text;
+        if (cursor == "0") return {};
+    }
+}
+
 Result<void> shift_fields_back(CommandPipe& server, std::string_view key, const RestoredValue& hash) {
     Result<void> done;
     for (size_t i = 0; done && i < hash.fields_expire_at.size(); ++i)
-        if (const int64_t at_ms = hash.fields_expire_at[i]; is_shifted(at_ms, kFieldShiftMs))
-            done = server.send({"HPEXPIREAT", key, std::to_string(at_ms - kFieldShiftMs), "FIELDS", "1",
-                                hash.elements[2 * i]});
+        done = shift_field_back(server, key, hash.elements[2 * i], hash.fields_expire_at[i]);
     return done;
 }
 
@@ -88,17 +132,19 @@ Result<void> DeferredExpiry::shift_back(CommandPipe& server, std::span<const std
     }
     const auto replies = server.ask_together(questions);
     if (!replies) return fail(replies.error());
-    for (const std::string& reply : *replies)
-        if (reply.starts_with('-'))
-            return fail(ErrorKind::refused, "the expiry times can't be set: " + reply_tree(reply).text);
     auto reply = replies->begin();
     for (const std::string_view key : keys) {
+        if (reply->starts_with('-')) return times_refused(reply_tree(*reply));
         const int64_t at_ms = std::max<int64_t>(reply_tree(*reply++).number(), 0);
-        const std::string payload = needs_value(key) ? reply_tree(*reply++).text : std::string();
-        const auto hash = expiring_hash_in(payload);
+        const ReplyTree dump = needs_value(key) ? reply_tree(*reply++) : ReplyTree();
+        if (dump.kind == '-') {
+            if (undo) continue;  // without a copy, the key must not expire before the import resumes
+            if (auto scanned = shift_scanned_fields_back(server, key); !scanned) return scanned;
+        }
+        const auto hash = dump.kind == '-' ? std::nullopt : expiring_hash_in(dump.text);
         if (!hash && !is_shifted(at_ms, kShiftMs)) continue;
         Result<void> done;
-        if (undo) done = undo({"RESTORE", key, std::to_string(at_ms), payload, "REPLACE", "ABSTTL"});
+        if (undo) done = undo({"RESTORE", key, std::to_string(at_ms), dump.text, "REPLACE", "ABSTTL"});
         if (done && hash) done = shift_fields_back(server, key, *hash);
         if (done && is_shifted(at_ms, kShiftMs))
             done = server.send({"PEXPIREAT", key, std::to_string(at_ms - kShiftMs)});

@@ -255,6 +255,15 @@ class AppendOnlyFiles(CopiesCase):
             for key in keys:
                 self.assertEqual(server(f"HPEXPIRETIME {key} FIELDS 3 a b c"), [LATER, -1, -2], key)
 
+    def test_a_hash_that_is_too_large_for_dump(self):
+        server = self.torc("running", "--maxmemory", "8mb")
+        log = "|".join(f"HSET h f{number} {os.urandom(10_000).hex()}" for number in range(800))
+        log += f"| HPEXPIREAT h {LATER} FIELDS 2 f1 f799 | PEXPIREAT h {LATER + 1} | SET z 1 PXAT {LATER}"
+        (self.root / "large.aof").write_bytes(as_logged(log))
+        self.tool("import", "large.aof", "--to", address(server))
+        self.assertEqual(run_all(server, "HPEXPIRETIME h FIELDS 3 f1 f2 f799 | PEXPIRETIME h | PEXPIRETIME z"),
+                         [[LATER, -1, LATER], LATER + 1, LATER])
+
     def test_dropped_slots(self):
         # The slots of a, b, c and d are 15495, 3300, 7365 and 11298.
         log = """MSET a 1 b 1 c 1 d 1 | SELECT 3 | SET a 1 | CLUSTER SYNCSLOTS FINISH | CLUSTER FLUSHSLOT 15495 ASYNC
