@@ -264,6 +264,14 @@ class AppendOnlyFiles(CopiesCase):
         self.assertEqual(run_all(server, "HPEXPIRETIME h FIELDS 3 f1 f2 f799 | PEXPIRETIME h | PEXPIRETIME z"),
                          [[LATER, -1, LATER], LATER + 1, LATER])
 
+    def test_dropped_slots_spare_the_targets_own_keys(self):
+        server = self.torc("running")
+        run_all(server, "SELECT 3 | SET {b}own 1")
+        (self.root / "trimmed.aof").write_bytes(as_logged("SET a 1 | TRIMSLOTS RANGES 1 3300 3300"))
+        with self.assertRaisesRegex(AssertionError, "1 refused by the server.*TRIMSLOTS"):
+            self.tool("import", "trimmed.aof", "--to", address(server))
+        self.assertEqual(list(keys_of(server)), [(3, b"{b}own"), (0, b"a")])
+
     def test_dropped_slots(self):
         # The slots of a, b, c and d are 15495, 3300, 7365 and 11298.
         log = """MSET a 1 b 1 c 1 d 1 | SELECT 3 | SET a 1 | CLUSTER SYNCSLOTS FINISH | CLUSTER FLUSHSLOT 15495 ASYNC
