@@ -135,12 +135,18 @@ class Model:
 
     def calculate(self, operation, operand):
         def change(node):
-            result = operation(node.value, operand)
-            if not -2**63 <= result < (2**64 if node.value >= 2**63 else 2**63):
-                raise Refused
+            is_signed = isinstance(node.value, int) and node.value < 2**63
+            try:
+                result = operation(node.value, operand)
+            except OverflowError as error:
+                raise Refused from error
+            if not -2**63 <= result < (2**63 if is_signed else 2**64):
+                if is_signed:
+                    raise Refused
+                result = operation(float(node.value), operand)
             node.value = result
             return result
-        return text(self.edit(int, change)).encode()
+        return text(self.edit(int, change)).replace("e+", "e").encode()
 
     def resize(self, kind, new_value):
         def change(node):

@@ -113,10 +113,13 @@ void append_json_double(std::string& out, double number) {
 std::string calculate_json(JsonOperation operation, const JsonNumber& a, const JsonNumber& b) {
     if (const auto x = as_wide_integer(a), y = as_wide_integer(b); x && y) {
         const auto result = calculate_integers(operation, *x, *y);
-        const JsonWide highest = a.large || b.large ? JsonWide{UINT64_MAX} : JsonWide{INT64_MAX};
-        if (!result || *result < INT64_MIN || *result > highest) throw JsonError{"ERR numeric overflow"};
-        return *result < 0 ? std::to_string(static_cast<int64_t>(*result))
-                           : std::to_string(static_cast<uint64_t>(*result));
+        const bool has_large = a.large || b.large;
+        const JsonWide highest = has_large ? JsonWide{UINT64_MAX} : JsonWide{INT64_MAX};
+        if (result && *result >= INT64_MIN && *result <= highest)
+            return *result < 0 ? std::to_string(static_cast<int64_t>(*result))
+                               : std::to_string(static_cast<uint64_t>(*result));
+        // Redis takes a large integer for a double, so it accepts such a command and sends it to replicas.
+        if (!has_large) throw JsonError{"ERR numeric overflow"};
     }
     const double result = operation == JsonOperation::add        ? a.real + b.real
                           : operation == JsonOperation::multiply ? a.real * b.real

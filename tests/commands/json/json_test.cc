@@ -147,12 +147,16 @@ TEST_F(JsonTest, Numbers) {
     EXPECT_EQ(json("JSON.NUMINCRBY k .a 0.5"), "*1 ,28.5");
 }
 
+TEST_F(JsonTest, IntegersAboveTheSignedRangeOverflowIntoDoubles) {
+    set("[12345678901234567890,18446744073709551614]");
+    EXPECT_EQ(json("JSON.NUMMULTBY k [0] -1"), "$22 -1.2345678901234567e19");
+    EXPECT_EQ(json("JSON.NUMINCRBY k [1] 2"), "$21 1.8446744073709552e19");
+}
+
 TEST_F(JsonTest, IntegersAboveTheSignedRangeAreExact) {
     set("[12345678901234567890,-1]");
     EXPECT_EQ(json("JSON.NUMINCRBY k $[0] 1"), "$22 [12345678901234567891]");
     EXPECT_EQ(json("JSON.NUMINCRBY k [1] 18446744073709551615"), "$20 18446744073709551614");
-    for (const char* line : {"JSON.NUMINCRBY k [1] 2", "JSON.NUMMULTBY k [0] -1", "JSON.NUMPOWBY k [1] 2"})
-        EXPECT_EQ(json(line), "-ERR numeric overflow") << line;
     EXPECT_EQ(json("JSON.GET k $[?@<12345678901234567892]"), "$22 [12345678901234567891]");
     EXPECT_EQ(json("JSON.RESP k [0]"), "$20 12345678901234567891");
     use_resp3();
