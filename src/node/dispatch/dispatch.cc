@@ -87,7 +87,8 @@ template <bool kShort>
     if (!kShort && worker.coordinator != nullptr) {
         if (std::string why; !fits_one_cell(worker, selected_db(*client.state), spec, args, why))
             return client.reply.error(why);
-        if (spec.keys.empty()) worker.run.walked_shards = client.cluster.walked_shards;
+        if (spec.keys.empty() || (spec.flags & kLocksScan) != 0)  // the cursor of CLUSTERSCAN counts as a key
+            worker.run.walked_shards = client.cluster.walked_shards;
         longest = std::min<int64_t>(longest, kMostCommandBytes);
         largest = std::min<int64_t>(longest, kMostCollectionBytes);
         if ((spec.categories & kCatStream) != 0 && !worker.run.known.empty())
