@@ -16,8 +16,9 @@ constexpr size_t kDuePerPass = 1 << 14;
 
 bool Store::Impl::table_expiries_wait(int64_t now_ms) const {
     if (!tables.is_active() || table_hook != nullptr) return false;
-    const int64_t pause_ms = table_expiry_paused_until_ms.load(std::memory_order_relaxed) - now_ms;
-    if (pause_ms > 0 && pause_ms <= 2 * kTableExpiryDelayMs) return false;  // longer: the clock was set back
+    const int64_t until_ms = table_expiry_paused_until_ms.load(std::memory_order_relaxed);
+    // A longer pause means that the clock was set back.
+    if (until_ms > now_ms && until_ms <= now_ms + 2 * kTableExpiryDelayMs) return false;
     for (unsigned shard = 0; shard < kShards; ++shard)
         if (tables.next_due_ms(static_cast<ShardId>(shard)) <= now_ms - kTableExpiryDelayMs) return true;
     return false;
