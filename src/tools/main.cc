@@ -2,6 +2,7 @@
 
 #include <cstdio>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include "base/version.h"
@@ -64,7 +65,7 @@ Exit codes: 0 success; 1 the directory is damaged, some data was left out, or ve
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
     std::vector<std::string> arguments(argv + 1, argv + argc);
     const std::string command = arguments.empty() ? "" : arguments.front();
     if (!arguments.empty()) arguments.erase(arguments.begin());
@@ -92,5 +93,9 @@ int main(int argc, char** argv) {
         fmt::print(stderr, "{}", kHelp);
     else
         fmt::print(stderr, "torc: unknown command {}; see torc --help\n", command);
+    return torc::kExitFailed;
+} catch (const std::system_error& error) {
+    // fmt throws when it can't write, for example to a full disk or a closed pipe.
+    std::fprintf(stderr, "torc: %s\n", error.what());
     return torc::kExitFailed;
 }

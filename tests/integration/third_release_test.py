@@ -10,6 +10,7 @@ log has later changes to them. The server that wrote them was killed.
 import json
 import os
 import shutil
+import subprocess
 import sys
 import unittest
 
@@ -53,6 +54,13 @@ class ThirdRelease(SecondRelease):
 
     def test_a_node_with_linearizable_keys_whose_tables_are_rewritten(self):
         self.open_write_and_reopen("linearizable", merges=True)
+
+    def test_the_tool_reports_output_that_it_cannot_write(self):
+        with open("/dev/full", "w") as full:
+            done = subprocess.run([second_release_test.TOOL, "dump", os.path.join(self.kept, "alone")], stdout=full,
+                                  stderr=subprocess.PIPE, text=True, check=False)
+        self.assertEqual(done.returncode, 2, done.stderr)
+        self.assertIn("No space left", done.stderr)
 
     def test_a_backup_of_a_cluster(self):
         backup = shutil.copytree(os.path.join(self.kept, "backup"), os.path.join(self.directory, "backup"))
