@@ -140,10 +140,10 @@ class Interference(Transfers):
         self.node.call(*migrate(self.target, "list", "COPY"))
         self.assertNotIn("cmdstat_rpush", self.target.info("commandstats"), "a value that fits goes whole")
         self.target.call("DEL", "list")
-        self.target.call("ACL", "SETUSER", "default", "-restore")
+        self.fill(["list"], 2400)  # more than the source's memory
         self.fails("BUSYKEY|did not run", *self.migrate_with(self.target, "SET", "list", "theirs"))
         self.assertEqual([self.target.call(name, "list") for name in ("GET", "TTL")], [b"theirs", -1])
-        self.assertEqual(self.node.call("LLEN", "list"), 1200)
+        self.assertEqual(self.node.call("LLEN", "list"), 6000)
 
     def test_a_value_that_keeps_changing_is_copied_whole(self):
         self.fill(["hash"])

@@ -127,8 +127,8 @@ class IntoACluster(Importing):
         source.rename("beyond a message", "in another slot")
         self.wait(lambda: self.is_level(source), "all is there")
         self.expect_same(source)
-        for node in self.nodes:
-            self.assertRegex(node.info("commandstats").get("cmdstat_restore", "calls=0,"), "^calls=0,")
+        restores = [node.info("commandstats").get("cmdstat_restore", "calls=0").split(",")[0] for node in self.nodes]
+        self.assertEqual([calls for calls in restores if calls != "calls=0"], ["calls=1"], "only the stream's groups")
 
     def test_under_load(self):
         """Connections are cut, and the import itself is stopped, killed and begun again."""
