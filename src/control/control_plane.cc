@@ -21,7 +21,6 @@ constexpr int64_t kSnapshotMs = 250;
 constexpr int64_t kGatherMs = 3000;
 /// A joiner that's down for so long is given up.
 constexpr int64_t kGiveUpJoinerMs = 30'000;
-constexpr std::string_view kMembersFile = "cluster-members";
 
 MemberFacts facts_of(const ControlPlane::Settings& settings, uint64_t actor, int64_t started_ms) {
     MemberFacts facts;
@@ -35,14 +34,6 @@ MemberFacts facts_of(const ControlPlane::Settings& settings, uint64_t actor, int
     facts.rack = settings.self.rack;
     facts.vnodes = settings.self.vnodes;
     facts.started_ms = started_ms;
-    return facts;
-}
-
-/// What a later run has to know of another node: who and where it is. The rest changes all the time.
-MemberFacts lasting(MemberFacts facts) {
-    facts.incarnation = facts.version = facts.ring_epoch = facts.actor = 0;
-    facts.started_ms = 0;
-    facts.unsettled.clear();
     return facts;
 }
 
@@ -84,15 +75,8 @@ Membership::Now ControlPlane::now() const {
 Result<void> ControlPlane::open() {
     if (auto opened = order_file_.open(); !opened) return opened;
     if (auto opened = agreement_.open(); !opened) return opened;
-    const auto saved = load_cluster_file(disk_, settings_.directory, kMembersFile);
-    if (saved) {
-        // Only addresses: a damaged list costs no more than asking the seeds again.
-        if (const auto members = decode_members(*saved))
-            for (const MemberFacts& facts : *members)
-                if (facts.id != settings_.self.id) membership_->remember(facts, now());
-    } else if (saved.error().kind != ErrorKind::not_found) {
-        log_warning("{}", saved.error().message);
-    }
+    for (const MemberFacts& facts : member_file_.load())
+        if (facts.id != settings_.self.id) membership_->remember(facts, now());
     seen_incarnation_ = membership_->self().incarnation;
     cluster_.set_incarnation(seen_incarnation_);
     on_ring_adopted();
@@ -116,8 +100,9 @@ BusMembers ControlPlane::members() const {
     return others;
 }
 
-void ControlPlane::start(BusDialer& dialer, WorkerHost&) {
+void ControlPlane::start(BusDialer& dialer, WorkerHost& host) {
     dialer_ = &dialer;
+    host_ = &host;
 }
 
 void ControlPlane::begin() {
@@ -531,19 +516,9 @@ void ControlPlane::publish() {
 }
 
 void ControlPlane::save_members() {
-    members_changed_ = false;
-    std::vector<MemberFacts> facts, places;
-    for (const Member* member : membership_->members()) {
-        facts.push_back(member->facts);
-        places.push_back(lasting(member->facts));
-    }
-    // A save is a sync, for which this thread stands still. On a slow disk that makes others doubt this node,
-    // and with each doubt facts change: if they were saved it would go on for ever.
-    std::string next = encode_members(places);
-    if (next == saved_places_) return;
-    const auto saved = store_cluster_file(disk_, settings_.directory, kMembersFile, encode_members(facts));
-    if (!saved) return log_warning("{}", saved.error().message);
-    saved_places_ = std::move(next);
+    std::vector<MemberFacts> facts;
+    for (const Member* member : membership_->members()) facts.push_back(member->facts);
+    members_changed_ = !member_file_.save(*host_, std::move(facts));
 }
 
 // ---- from other threads

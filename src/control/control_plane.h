@@ -42,6 +42,7 @@
 #include "control/levels/leader_reach.h"
 #include "control/levels/level_switcher.h"
 #include "control/levels/step_reports.h"
+#include "control/member_file.h"
 #include "control/order_file.h"
 #include "control/primary_choice.h"
 #include "control/readiness.h"
@@ -236,6 +237,7 @@ class ControlPlane final : public BusControl, public BusUser {
     PrimaryChoice primary_choice_;
     SentinelPorts sentinel_ports_;
     DatabaseGate database_gate_{disk_, settings_.directory, settings_.self.id};
+    MemberFile member_file_{disk_, settings_.directory};
     OrderFile order_file_{disk_, settings_.directory, settings_.self.id};
     std::vector<ClusterOrder> started_orders_;
     StepReports step_reports_{settings_.self.id};
@@ -250,6 +252,7 @@ class ControlPlane final : public BusControl, public BusUser {
     std::map<NodeId, ShardSet> doubted_;
     std::map<NodeId, uint64_t> refuted_from_;  // the incarnation in which each was last held for down here
     BusDialer* dialer_ = nullptr;
+    WorkerHost* host_ = nullptr;
 
     std::map<NodeId, PeerLinks> links_;
     std::map<NodeId, Endpoint> kept_;
@@ -260,7 +263,6 @@ class ControlPlane final : public BusControl, public BusUser {
     bool draining_ = false;
     bool has_met_majority_ = false;  // of the ring's members, at some time since the start
     bool members_changed_ = false;
-    std::string saved_places_;  // of the members, as the file has them
     uint64_t seeks_ = 0, seeks_in_vain_ = 0;
     NodeId refused_by_ = 0;  // the node that last refused to let this one join, and when
     int64_t refused_at_ms_ = 0;

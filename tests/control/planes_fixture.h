@@ -19,7 +19,7 @@ namespace torc {
 class NoHost final : public WorkerHost {
   public:
     void post(std::function<void()>) override {}
-    void run_blocking(std::function<void()>) override {}
+    void run_blocking(std::function<void()> task) override { task(); }
 };
 
 /// Several control planes whose dialled links are pairs of queues.
