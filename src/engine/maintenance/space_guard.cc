@@ -8,9 +8,10 @@ namespace torc {
 namespace {
 
 constexpr int64_t kRhythmNs = 5'000'000;
-constexpr int64_t kPatienceNs = 5'000'000'000;  // for compaction to free something
-constexpr uint64_t kUnlimited = 1ULL << 60;     // low enough to be added to
-constexpr uint64_t kHeadStart = 2;              // segments by which compaction begins below the bound
+constexpr int64_t kPatienceNs = 5'000'000'000;            // for compaction to free something
+constexpr int64_t kTimeoutWithoutRoomNs = 1'000'000'000;  // without room even for a hint file
+constexpr uint64_t kUnlimited = 1ULL << 60;               // low enough to be added to
+constexpr uint64_t kHeadStart = 2;  // segments by which compaction begins below the bound
 constexpr uint64_t kPercentWhenShort = 120;
 constexpr uint64_t kMostReserve = 4 << 20;
 constexpr uint64_t kLeastReserve = 64 << 10;
@@ -97,7 +98,8 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
 
     is_holding_ = by_bound == 0 || by_disk == 0;
     if (!is_holding_) gained_at_ns_ = now;
-    if (now - gained_at_ns_ > kPatienceNs) is_working = false;
+    if (now - gained_at_ns_ > (use.free < kLeastReserve ? kTimeoutWithoutRoomNs : kPatienceNs))
+        is_working = false;
     if (!is_working && by_bound < configured.segment_bytes) {
         by_bound = configured.segment_bytes;
         if (by_disk != 0) gained_at_ns_ = now;
