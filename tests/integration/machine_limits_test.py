@@ -4,6 +4,7 @@ finds because its own /proc/PID/cgroup and mountinfo are covered in a private mo
 
 usage: machine_limits_test.py TORC_SERVER
 """
+import contextlib
 import os
 import pathlib
 import sys
@@ -82,6 +83,18 @@ class MachineLimits(unittest.TestCase):
         with self.assertRaises(ErrorReply):
             node.call("MGET", *[0] * 10_000)
         self.assertEqual(node.call("GET", 0), VALUE)
+
+    def test_a_script_or_many_large_requests_do_not_end_the_server(self):
+        node = self.start(ADDRESS_LIMIT, *CACHE)
+        script = "for i = 1, ARGV[1] do redis.call('SET', i, ARGV[2]) end"
+        self.assertRaisesRegex(ErrorReply, "^OOM", node.call, "EVAL", script, 0, 20_000, VALUE)
+        node.call("EVAL", script, 0, 100, VALUE)
+        unfinished = b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3000000\r\n" + bytes(2_900_000)
+        for _ in range(100):
+            with contextlib.suppress(ConnectionError):
+                self.enterContext(node.client()).socket.sendall(unfinished)
+        self.assertNotEqual(node.info("stats")["evicted_clients"], "0")
+        self.assertEqual(node.call("GET", 1), VALUE)
 
     def test_the_automatic_limit_follows_the_cgroup_until_maxmemory_is_set(self):
         node = self.start_in({"cgroup": "0::/", "mountinfo": f"1 1 0:1 / {self.root}/v2 rw - cgroup2 none rw",

@@ -51,6 +51,10 @@ void ClientMemory::update(ClientCore& client) {
     const size_t bytes = client_footprint(client);
     client.state->total_memory.store(bytes, std::memory_order_relaxed);
     set_counted(client, counts_as_client(*client.state) ? bytes : 0);
+    if (bytes <= ClientCore::kLargeRead || !live_.has_automatic_limit() || limit_bytes(live_) != 0) return;
+    // Many large requests or replies at once must not exhaust the machine's memory.
+    const auto limit = static_cast<size_t>(live_.maxmemory_bytes.load()) / 2;
+    if (total_bytes_.load(std::memory_order_relaxed) > limit) evict(limit);
 }
 
 void ClientMemory::remove(ClientCore& client) {

@@ -363,8 +363,17 @@ bool fits_one_cell(const WorkerCore& worker, DbId db, const CommandSpec& spec, A
     return false;
 }
 
+/// A script's changes stay in memory until it ends, and are copied on their way into the log. They may exceed
+/// maxmemory, as in Redis. A third above the automatic limit, though, the machine's memory ends.
+static bool script_exhausts_machine(const GateInput& in) {
+    const LiveSettings& live = in.node.config.live;
+    if (!live.has_automatic_limit()) return false;
+    const auto limit = static_cast<uint64_t>(live.maxmemory_bytes.load());
+    return in.node.store->used_bytes() + 3 * in.worker.batch.byte_size() > limit + limit / 3;
+}
+
 bool may_run_inside(const GateInput& in, std::string& why) {
-    if (in.worker.has_no_room && has(in, kDenyOom)) {
+    if (has(in, kDenyOom) && (in.worker.has_no_room || script_exhausts_machine(in))) {
         why = kOutOfMemory;
         return false;
     }
