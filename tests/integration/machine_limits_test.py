@@ -4,7 +4,6 @@ finds because its own /proc/PID/cgroup and mountinfo are covered in a private mo
 
 usage: machine_limits_test.py TORC_SERVER
 """
-import contextlib
 import os
 import pathlib
 import sys
@@ -90,10 +89,11 @@ class MachineLimits(unittest.TestCase):
         self.assertRaisesRegex(ErrorReply, "^OOM", node.call, "EVAL", script, 0, 20_000, VALUE)
         node.call("EVAL", script, 0, 100, VALUE)
         unfinished = b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$3000000\r\n" + bytes(2_900_000)
+        node.freeze()  # so that it finds all requests at once
         for _ in range(100):
-            with contextlib.suppress(ConnectionError):
-                self.enterContext(node.client()).socket.sendall(unfinished)
-        self.assertNotEqual(node.info("stats")["evicted_clients"], "0")
+            self.enterContext(node.client()).socket.send(unfinished)
+        node.thaw()
+        wait_for("most clients are closed", lambda: int(node.info("stats")["evicted_clients"]) > 50, 20)
         self.assertEqual(node.call("GET", 1), VALUE)
 
     def test_the_automatic_limit_follows_the_cgroup_until_maxmemory_is_set(self):

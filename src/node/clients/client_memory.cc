@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/allocator.h"
 #include "commands/acl/user_table.h"
 #include "node/clients/client_core.h"
 #include "node/clients/client_registry.h"
@@ -13,9 +14,17 @@
 namespace torc {
 namespace {
 
-/// A large buffer's spare room is left out: doubling has only reserved it, or it is given back soon.
+bool has_address_limit() {
+    static const bool has_limit = heap_address_limit_bytes().has_value();
+    return has_limit;
+}
+
+/// A large buffer's spare room is left out: doubling has only reserved it, or it is given back soon. Under an
+/// rlimit it counts, since it takes address space.
 size_t buffer_footprint(const Buffer& buffer) {
-    return std::min(buffer.capacity(), buffer.size() + ClientCore::kLargeRead);
+    const size_t used = buffer.size() + ClientCore::kLargeRead;
+    if (buffer.capacity() <= used) return buffer.capacity();
+    return has_address_limit() ? buffer.capacity() : used;
 }
 
 size_t words_footprint(const std::vector<std::string>& words) {
@@ -52,9 +61,10 @@ void ClientMemory::update(ClientCore& client) {
     client.state->total_memory.store(bytes, std::memory_order_relaxed);
     set_counted(client, counts_as_client(*client.state) ? bytes : 0);
     if (bytes <= ClientCore::kLargeRead || !live_.has_automatic_limit() || limit_bytes(live_) != 0) return;
-    // Many large requests or replies at once must not exhaust the machine's memory.
-    const auto limit = static_cast<size_t>(live_.maxmemory_bytes.load()) / 2;
-    if (total_bytes_.load(std::memory_order_relaxed) > limit) evict(limit);
+    // Many large requests or replies at once must not exhaust the machine's memory. A single one has its
+    // own limits.
+    const auto limit = static_cast<size_t>(live_.maxmemory_bytes.load()) / (has_address_limit() ? 4 : 2);
+    if (total_bytes_.load(std::memory_order_relaxed) > limit + bytes) evict(limit);
 }
 
 void ClientMemory::remove(ClientCore& client) {

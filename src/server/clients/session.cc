@@ -63,12 +63,19 @@ void Session::start() {
 
 void Session::arm_read() {
     if (reading_ || awaiting_turn_end_ || ended_ || closing_) return;
+    // A wake-up is about to close this connection, so its buffer must not grow again.
+    if (client_->state().closed_for.load(std::memory_order_relaxed) == Excess::client_memory) return;
     const bool input_ended = peer_ended_ || (tls_ && tls_->state() == TlsChannel::State::ended);
     if (client_->paused()) return input_ended ? void() : arm_read_ahead();
     if (input_ended) return on_end_of_input();
     reading_ = true;
     if (Buffer& input = client_->input(); input.empty() && input.capacity() > kKeptInput) input.release();
-    socket_.read(prepare_input());
+    try {
+        socket_.read(prepare_input());
+    } catch (const std::bad_alloc&) {
+        reading_ = false;
+        client_->close_for(Excess::client_memory);
+    }
 }
 
 std::span<char> Session::prepare_input() {
