@@ -16,6 +16,8 @@ function ioredis(role) {
     sentinels, password, sentinelPassword, role, name: "mymaster",
     failoverDetector: true, sentinelCommandTimeout: 1000, connectTimeout: 2000, commandTimeout: 3000,
   }).on("error", complain);
+  // ioredis stops reconnecting if +switch-master arrives while it asks a Sentinel for the address.
+  client.on("end", () => client.connect().catch(complain));
   return (number) => client.sadd(library, number);
 }
 
