@@ -104,22 +104,18 @@ set(CMAKE_UNITY_BUILD_BATCH_SIZE 16 CACHE STRING "Files in one compilation; 0 jo
 include(cmake/unity_groups.cmake)
 # The tests of the server replace the node by a fake. They link follow_board without its neighbours, and must not link the
 # files that need the real node.
-set_source_files_properties(src/node/psync/follow_board.cc src/server/clients/http_loop.cc src/server/server.cc
+set_source_files_properties(src/node/local/psync/follow_board.cc src/server/clients/http_loop.cc src/server/server.cc
   src/server/replicaof/cluster_rdb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
-  set_source_files_properties(src/base/hash_avx2.cc PROPERTIES
+  set_source_files_properties(src/base/hashing/hash_avx2.cc PROPERTIES
     COMPILE_OPTIONS "-mavx2;-O3" SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
 endif()
 
 # One library per folder of src; what may link what is the dependency rule of docs/internals/architecture.md.
-function(torc_library name)
+function(torc_library folder)
+  cmake_path(GET folder FILENAME name)
   cmake_parse_arguments(ARG "" "" "DEPENDS" ${ARGN})
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${name}/*.cc)
-  if(NOT sources)
-    add_library(torc_${name} INTERFACE)
-    target_link_libraries(torc_${name} INTERFACE ${ARG_DEPENDS})
-    return()
-  endif()
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${folder}/*.cc)
   add_library(torc_${name} STATIC ${sources})
   torc_unity_groups(torc_${name} ${sources})
   target_link_libraries(torc_${name} PUBLIC ${ARG_DEPENDS})
@@ -177,10 +173,11 @@ list(FILTER sim_sources EXCLUDE REGEX "/(sim_clock|sim_disk|sim_file|vopr)\\.cc$
 add_library(torc_sim_cluster STATIC ${sim_sources})
 target_link_libraries(torc_sim_cluster PUBLIC torc_sim torc_node torc_verify)
 target_precompile_headers(torc_sim_cluster REUSE_FROM torc_base)
-torc_library(import DEPENDS torc_rdb torc_tls)
-torc_library(backup DEPENDS torc_engine torc_cluster torc_import)
-torc_library(restore DEPENDS torc_backup torc_export)
-torc_library(scaling DEPENDS torc_base)
+torc_library(client DEPENDS torc_resp torc_tls)
+torc_library(import DEPENDS torc_rdb torc_client)
+torc_library(tools/backup DEPENDS torc_engine torc_cluster torc_import)
+torc_library(tools/restore DEPENDS torc_backup torc_export)
+torc_library(tools/scaling DEPENDS torc_base)
 torc_library(http DEPENDS torc_commands OpenSSL::Crypto)
 # The admin page's files become string literals.
 set(page_rows "")
@@ -228,11 +225,10 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/src/main.cc)
   add_executable(torc-server src/main.cc)
   target_link_libraries(torc-server PRIVATE torc_server ${TORC_ALLOCATOR_LIBRARY})
 endif()
-file(GLOB_RECURSE tool_sources CONFIGURE_DEPENDS src/tools/*.cc)
-if(tool_sources)
-  add_executable(torc ${tool_sources})
-  target_link_libraries(torc PRIVATE torc_backup torc_engine torc_import torc_export torc_restore torc_scaling torc_verify)
-endif()
+file(GLOB tool_sources CONFIGURE_DEPENDS src/tools/*.cc)
+add_executable(torc ${tool_sources})
+target_link_libraries(torc PRIVATE torc_restore torc_scaling torc_verify)
+target_precompile_headers(torc REUSE_FROM torc_base)
 
 add_executable(vopr src/sim/vopr.cc)
 target_link_libraries(vopr PRIVATE torc_sim_cluster ${TORC_ALLOCATOR_LIBRARY})

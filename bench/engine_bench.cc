@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "base/disk.h"
-#include "base/hash.h"
-#include "base/rng.h"
+#include "base/hashing/hash.h"
+#include "base/io/disk.h"
+#include "base/random/rng.h"
 #include "base/time.h"
 #include "cluster/wire/slots.h"
 #include "engine/store.h"

@@ -27,7 +27,7 @@
 #include <string>
 #include <vector>
 
-#include "base/command_line.h"
+#include "base/text/command_line.h"
 #include "key_owners.h"
 #include "load_client.h"
 #include "zipfian.h"

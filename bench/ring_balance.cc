@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/ring/ring.h"
 #include "cluster/ring/token_allocator.h"
 

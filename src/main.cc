@@ -5,15 +5,15 @@
 #include <string>
 #include <vector>
 
-#include "base/allocator.h"
 #include "base/config/config.h"
-#include "base/log.h"
+#include "base/io/log.h"
+#include "base/memory/allocator.h"
 #include "base/version.h"
 #include "server/process.h"
 #include "server/server.h"
 #include "server/service_manager.h"
 
-// jemalloc reads this at its first allocation. What has been free for a second goes where base/allocator.cc
+// jemalloc reads this at its first allocation. What has been free for a second goes where base/memory/allocator.cc
 // has it, at once (muzzy_decay_ms). Each arena begins with some memory of its own, so only those threads get
 // one that need it (choose_heap()).
 extern "C" {

@@ -2,7 +2,7 @@
 // in every run. Each iteration of --gtest_repeat has another seed.
 #include <gtest/gtest.h>
 
-#include "base/thread_rng.h"
+#include "base/random/thread_rng.h"
 
 namespace torc {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <bit>
 
-#include "base/byte_writer.h"
-#include "base/coding.h"
+#include "base/bytes/byte_writer.h"
+#include "base/bytes/coding.h"
 #include "base/config/consistency.h"
 #include "cluster/gossip/member_facts.h"
 

@@ -16,11 +16,11 @@
 #include <utility>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
+#include "bus/packed_commands.h"
 #include "cluster/ring/ring.h"
 #include "cluster/wire/shard_set.h"
 #include "cluster/wire/wire.h"
-#include "bus/packed_commands.h"
 
 namespace torc {
 
@@ -40,9 +40,9 @@ enum class BusKind : uint8_t {
     sending = 13,
     doubt = 14,  // this node is held for down, and others decide for it
     publish = 15,  // to who listens at the receiver
-    users = 16,      // node/core/shared_users.h
+    users = 16,      // node/local/core/shared_users.h
     patch = 17,      // a merge of what has changed in cells  -> ack
-    functions = 18,  // node/scripting/shared_functions.h
+    functions = 18,  // node/local/scripting/shared_functions.h
     tracking = 19,   // keyspace/cluster_state/tracking_peers.h, as the next two  -> telling
     telling = 20,
     changed = 21,
@@ -50,8 +50,8 @@ enum class BusKind : uint8_t {
     progress = 23,
     events = 24,  // send me keyspace events  -> publish
     consensus = 25,  // consensus/group.h
-    transfer = 26,   // node/state_transfer
-    leader_request = 27,  // node/linearizable  -> leader_reply
+    transfer = 26,   // node/linearizable/state_transfer
+    leader_request = 27,  // node/linearizable/origin  -> leader_reply
     leader_reply = 28,
 };
 
@@ -219,13 +219,13 @@ struct PublishMessage {
     static constexpr uint16_t kSince = 6;
 };
 
-/// Who the users are, as node/core/shared_users.h writes it. Version 6.
+/// Who the users are, as node/local/core/shared_users.h writes it. Version 6.
 struct UsersMessage {
     std::string_view news;
     static constexpr uint16_t kSince = 6;
 };
 
-/// The libraries of functions, as node/core/shared_book.h writes them. Version 8.
+/// The libraries of functions, as node/local/core/shared_book.h writes them. Version 8.
 struct FunctionsMessage {
     std::string_view news;
     static constexpr uint16_t kSince = 8;

@@ -1,5 +1,5 @@
 // The encoding of the keys and cells that a message carries (bus_message.h).
-#include "base/byte_writer.h"
+#include "base/bytes/byte_writer.h"
 #include "bus/bus_message.h"
 #include "repl/cell/cell_delta.h"
 #include "repl/cell/cell_edit.h"

@@ -1,5 +1,5 @@
 // The codec of ConsensusMessage (bus_message.h).
-#include "base/byte_writer.h"
+#include "base/bytes/byte_writer.h"
 #include "bus/bus_message.h"
 
 namespace torc {

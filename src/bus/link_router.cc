@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/log.h"
+#include "base/io/log.h"
 
 namespace torc {
 namespace {

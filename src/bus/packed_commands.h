@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/byte_writer.h"
-#include "base/coding.h"
+#include "base/bytes/byte_writer.h"
+#include "base/bytes/coding.h"
 #include "base/types.h"
 
 namespace torc {

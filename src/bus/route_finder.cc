@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/log.h"
-#include "base/rng.h"
+#include "base/io/log.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

@@ -1,7 +1,7 @@
 #include "bus/write_receipt.h"
 
-#include "base/byte_writer.h"
-#include "base/coding.h"
+#include "base/bytes/byte_writer.h"
+#include "base/bytes/coding.h"
 #include "cluster/wire/wire.h"
 
 namespace torc {

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "base/config/consistency.h"
 #include "cluster/wire/node_id.h"
 

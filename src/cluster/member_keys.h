@@ -14,7 +14,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "cluster/wire/bus_gate.h"
 

@@ -62,7 +62,7 @@ enum class Excess : uint8_t {
     query_limit,      // client-query-buffer-limit
     output_limit,     // client-output-buffer-limit
     client_memory,    // maxmemory-clients
-    unsent_replies,   // the bound that holds where neither of those two is set (node/clients/output_bounds.h)
+    unsent_replies,   // the bound that holds where neither of those two is set (node/local/clients/output_bounds.h)
     unauthenticated,  // it writes without reading before AUTH
 };
 inline constexpr size_t kExcessKinds = 6;

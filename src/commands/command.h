@@ -83,7 +83,7 @@ enum CommandFlag : uint64_t {
     // Commands between nodes, when the local copy of their key is corrupt.
     kNeedsOwnCopy = 1ull << 57,  // fails although it writes: its result stands for the local copy, too
     kHeals = 1ull << 58,         // brings the other replicas' copy, so the shard stays in sync
-    // MIGRATE (node/dispatch/migration.h).
+    // MIGRATE (node/local/dispatch/migration.h).
     kMigrates = 1ull << 62,     // the dispatcher hands it to a thread that may wait for another server
     kPassesHolds = 1ull << 63,  // a step of a migration: it doesn't wait for the keys that migrations hold
 };

@@ -1,5 +1,5 @@
 // The consensus groups of one node, shared by its threads. Commands run on any I/O thread, and the first one
-// drives the protocol (node/groups/group_driver.h).
+// drives the protocol (node/linearizable/groups/group_driver.h).
 //
 // Thread rule: any thread. A group's mutex is taken after shard locks, never before, and is held briefly.
 #pragma once

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/paxos/cluster_file.h"
 #include "cluster/wire/wire.h"
 

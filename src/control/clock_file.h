@@ -9,9 +9,9 @@
 #include <string>
 #include <utility>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
+#include "base/io/repeated_warning.h"
 #include "base/node_clock.h"
-#include "base/repeated_warning.h"
 
 namespace torc {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/wire/wire.h"
 
 namespace torc {

@@ -20,8 +20,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/io/repeated_warning.h"
 #include "base/node_clock.h"
-#include "base/repeated_warning.h"
 #include "cluster/ring/ring.h"
 #include "cluster/wire/node_id.h"
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/gossip/member_facts.h"
 #include "cluster/gossip/membership_message.h"
 

@@ -26,8 +26,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/disk.h"
-#include "base/repeated_warning.h"
+#include "base/io/disk.h"
+#include "base/io/repeated_warning.h"
 #include "base/time.h"
 #include "bus/bus.h"
 #include "cluster/gossip/membership.h"

@@ -1,7 +1,7 @@
 // One coordinator or many: the operator's choice, the automatic switch, and the spares of a ring with one.
 #include <fmt/format.h>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "control/control_plane.h"
 
 namespace torc {

@@ -1,7 +1,7 @@
 // Founding a cluster: by a node without seeds at its first start, or on an operator's TORC.RING CREATE.
 #include <fmt/format.h>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "control/control_plane.h"
 
 namespace torc {

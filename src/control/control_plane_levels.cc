@@ -1,7 +1,7 @@
 // The control plane's work for linearizable keys: joint moves and level switches (control/levels/).
 #include <utility>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "control/control_plane.h"
 #include "control/levels/joint_move.h"
 

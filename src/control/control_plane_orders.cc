@@ -1,7 +1,7 @@
 // What operators ask of a node about its cluster. From any thread; done at the next tick.
 #include <fmt/format.h>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "control/control_plane.h"
 
 namespace torc {

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/wire/wire.h"
 #include "control/control_plane.h"
 #include "control/levels/joint_move.h"

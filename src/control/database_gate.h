@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "cluster/ring/ring.h"
 
 namespace torc {

@@ -1,6 +1,6 @@
 #include "control/member_file.h"
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/paxos/cluster_file.h"
 
 namespace torc {

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "bus/worker_host.h"
 #include "cluster/gossip/member_facts.h"
 

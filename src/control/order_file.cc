@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/paxos/cluster_file.h"
 #include "cluster/wire/wire.h"
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "cluster/wire/node_id.h"
 
 namespace torc {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/wire/wire.h"
 #include "control/levels/leader_reach.h"
 

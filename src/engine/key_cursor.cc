@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/tier/table_address.h"
 
 namespace torc {

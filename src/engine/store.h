@@ -24,20 +24,20 @@
 #include <string_view>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "base/types.h"
-#include "engine/format/space.h"
 #include "engine/format/address.h"
-#include "engine/held_pages.h"
-#include "engine/index/expiry_wheel.h"
-#include "engine/log/log.h"
-#include "engine/log/log_batch.h"
 #include "engine/format/page_delta.h"
 #include "engine/format/pages.h"
+#include "engine/format/space.h"
+#include "engine/held_pages.h"
+#include "engine/index/expiry_wheel.h"
 #include "engine/index/record.h"
 #include "engine/index/shard_lock.h"
+#include "engine/log/log.h"
+#include "engine/log/log_batch.h"
 #include "engine/moved_keys.h"
 #include "engine/table_access.h"
 

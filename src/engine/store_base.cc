@@ -12,7 +12,7 @@
 // instead, which gives it a watermark above the flush records.
 #include <deque>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/all_shards_locked.h"
 #include "engine/store_impl.h"
 #include "engine/tier/table_merger.h"

@@ -1,7 +1,7 @@
 // Expiry wheels: noting, judging, removing.
 #include <algorithm>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/index/record_ttl.h"
 #include "engine/log/record_heads.h"
 #include "engine/store_impl.h"

@@ -19,9 +19,9 @@
 #include <optional>
 #include <vector>
 
-#include "base/allocation.h"
 #include "base/check.h"
-#include "base/rng.h"
+#include "base/memory/allocation.h"
+#include "base/random/rng.h"
 #include "engine/format/pages.h"
 #include "engine/format/segment_scanner.h"
 #include "engine/index/dirty_pages.h"

@@ -11,8 +11,8 @@
 #include <span>
 #include <utility>
 
-#include "base/hash.h"
-#include "base/thread_rng.h"
+#include "base/hashing/hash.h"
+#include "base/random/thread_rng.h"
 #include "engine/format/pages.h"
 #include "engine/index/record_ttl.h"
 #include "engine/store_impl.h"

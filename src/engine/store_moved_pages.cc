@@ -3,7 +3,7 @@
 //
 // The home record is pinned in RAM from its creation or from startup on, so finding the pages never reads the
 // disk. A flag per shard and one per store keep that look-up away from all other values.
-#include "base/log.h"
+#include "base/io/log.h"
 #include "engine/format/home_record.h"
 #include "engine/store_impl.h"
 

@@ -3,7 +3,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "engine/store_impl.h"
 
 namespace torc {

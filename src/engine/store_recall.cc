@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/store_impl.h"
 
 namespace torc {

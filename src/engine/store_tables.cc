@@ -1,7 +1,7 @@
 // Single keys in tables: finding, fetching and superseding them, and what a start learns about them.
 #include <algorithm>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/index/record_ttl.h"
 #include "engine/store_impl.h"
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/format/segment_file.h"
 #include "engine/store_impl.h"
 

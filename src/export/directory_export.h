@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "rdb/rdb_writer.h"
 

@@ -4,7 +4,7 @@
 
 #include <cstring>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "rdb/function_payload.h"
 
 namespace torc {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 
 namespace torc {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/wire/slots.h"
 #include "export/field_expiry.h"
 

@@ -2,7 +2,7 @@
 
 #include <openssl/evp.h>
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 
 namespace torc {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "rdb/json_payload.h"
 #include "rdb/value_extent.h"
 #include "resp/number.h"

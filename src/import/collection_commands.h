@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "import/client/command_pipe.h"
+#include "client/command_pipe.h"
 #include "rdb/dump_payload.h"
 
 namespace torc {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "rdb/dump_payload.h"
 #include "rdb/payload_codec.h"
 #include "resp/number.h"

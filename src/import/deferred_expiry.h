@@ -15,7 +15,7 @@
 #include <unordered_set>
 
 #include "base/result.h"
-#include "import/client/command_pipe.h"
+#include "client/command_pipe.h"
 
 namespace torc {
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "resp/number.h"
 #include "resp/reply_tree.h"
 

@@ -8,7 +8,7 @@
 
 #include "base/result.h"
 #include "base/types.h"
-#include "import/client/command_pipe.h"
+#include "client/command_pipe.h"
 
 namespace torc {
 

@@ -10,8 +10,8 @@
 #include <sstream>
 #include <thread>
 
-#include "base/ascii.h"
-#include "base/disk.h"
+#include "base/io/disk.h"
+#include "base/text/ascii.h"
 #include "base/time.h"
 #include "import/redis_import.h"
 #include "rdb/mapped_file.h"

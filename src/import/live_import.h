@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
-#include "base/disk.h"
-#include "import/client/server_link.h"
+#include "base/io/disk.h"
+#include "client/server_link.h"
 #include "import/left_out_keys.h"
 #include "import/source_talk.h"
 #include "import/stream_import.h"

@@ -1,7 +1,7 @@
 #include "import/logged_scripts.h"
 
-#include "base/ascii.h"
-#include "base/sha1.h"
+#include "base/hashing/sha1.h"
+#include "base/text/ascii.h"
 
 namespace torc {
 

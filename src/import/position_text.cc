@@ -5,7 +5,7 @@
 #include <array>
 #include <charconv>
 
-#include "base/crc64.h"
+#include "base/hashing/crc64.h"
 
 namespace torc {
 

@@ -7,8 +7,8 @@
 #include <fstream>
 #include <optional>
 
-#include "base/ascii.h"
 #include "base/config/config_file.h"
+#include "base/text/ascii.h"
 #include "import/client_form.h"
 #include "import/collection_commands.h"
 #include "import/logged_commands.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "import/client/command_pipe.h"
+#include "client/command_pipe.h"
 #include "import/deferred_expiry.h"
 #include "import/dropped_slots.h"
 #include "import/left_out_keys.h"

@@ -6,7 +6,7 @@
 #include <charconv>
 #include <limits>
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "import/client_form.h"
 #include "resp/command_text.h"
 #include "resp/wrapped_command.h"

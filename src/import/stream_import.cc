@@ -6,7 +6,7 @@
 #include <charconv>
 #include <cstdlib>
 
-#include "base/ascii.h"
+#include "base/text/ascii.h"
 #include "base/time.h"
 #include "import/client_form.h"
 #include "import/collection_commands.h"

@@ -26,7 +26,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "import/client/server_link.h"
+#include "client/server_link.h"
 #include "rdb/dump_payload.h"
 
 namespace torc {

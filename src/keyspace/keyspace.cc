@@ -5,7 +5,7 @@
 #include <set>
 
 #include "base/check.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/expired_as.h"
 #include "keyspace/key_refused.h"

@@ -2,7 +2,7 @@
 #include <memory>
 #include <utility>
 
-#include "base/glob.h"
+#include "base/text/glob.h"
 #include "keyspace/keyspace.h"
 
 namespace torc {

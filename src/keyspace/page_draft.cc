@@ -3,7 +3,7 @@
 #include <thread>
 #include <utility>
 
-#include "base/thread_rng.h"
+#include "base/random/thread_rng.h"
 #include "keyspace/keyspace.h"
 
 namespace torc {

@@ -6,10 +6,10 @@
 #include <span>
 
 #include "base/check.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/prefetch.h"
+#include "base/random/thread_rng.h"
 #include "base/scratch.h"
-#include "base/thread_rng.h"
 #include "engine/index/hash_index.h"
 #include "keyspace/cold_fetch.h"
 #include "keyspace/load_in_place.h"

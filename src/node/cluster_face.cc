@@ -2,17 +2,17 @@
 
 #include <algorithm>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/ring/cell_levels.h"
 #include "control/cluster_snapshot.h"
 #include "control/control_plane.h"
 #include "control/primary_choice.h"
-#include "node/clients/client_core.h"
 #include "node/coordinator.h"
-#include "node/core/node_core.h"
-#include "node/groups/group_figures.h"
-#include "node/repair/shard_sync.h"
-#include "node/core/worker_core.h"
+#include "node/leaderless/repair/shard_sync.h"
+#include "node/linearizable/groups/group_figures.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
 
 namespace torc {
 namespace {

@@ -4,13 +4,13 @@
 #include <memory>
 #include <utility>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "base/mutant.h"
 #include "cluster/ring/cell_levels.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
-#include "node/linearizable/linearizable_layer.h"
-#include "node/state_transfer/state_transfers.h"
-#include "node/transfer/whole_cell_ops.h"
+#include "node/leaderless/transfer/whole_cell_ops.h"
+#include "node/linearizable/origin/linearizable_layer.h"
+#include "node/linearizable/state_transfer/state_transfers.h"
 
 namespace torc {
 

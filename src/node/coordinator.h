@@ -18,16 +18,16 @@
 
 #include "bus/bus.h"
 #include "keyspace/cells/cell_store.h"
-#include "node/cleanup/evictor.h"
-#include "node/core/cluster_hooks.h"
-#include "node/groups/group_layer.h"
-#include "node/groups/held_news.h"
+#include "node/leaderless/cleanup/evictor.h"
+#include "node/leaderless/quorum/replicator.h"
+#include "node/leaderless/repair/shard_sync.h"
+#include "node/leaderless/transfer/reconciler.h"
+#include "node/linearizable/groups/group_layer.h"
+#include "node/linearizable/groups/held_news.h"
+#include "node/local/core/cluster_hooks.h"
 #include "node/peers/peer_layer.h"
-#include "node/quorum/replicator.h"
-#include "node/repair/shard_sync.h"
 #include "node/replica/replica_server.h"
 #include "node/routing/router.h"
-#include "node/transfer/reconciler.h"
 
 namespace torc {
 

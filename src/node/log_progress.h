@@ -5,7 +5,7 @@
 #include <mutex>
 #include <vector>
 
-#include "node/core/worker_core.h"
+#include "node/local/core/worker_core.h"
 
 namespace torc {
 

@@ -4,7 +4,7 @@
 #include "control/cluster_snapshot.h"
 #include "control/control_plane.h"
 #include "keyspace/cluster_state/replica_disks.h"
-#include "node/core/disk_health.h"
+#include "node/local/core/disk_health.h"
 #include "node/log_progress.h"
 #include "node/node_parts.h"
 

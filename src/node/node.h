@@ -10,7 +10,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "node/core/node_environment.h"
+#include "node/local/core/node_environment.h"
 
 namespace torc {
 
@@ -66,7 +66,7 @@ class Node {
     void on_maintenance_wanted(std::function<void()> wanted);
     /// One bounded step of bringing values into RAM after a start; false when done.
     bool warm_step();
-    /// One bounded step of keeping the resident set small (base/resident_limit.h); it never waits for the disk.
+    /// One bounded step of keeping the resident set small (base/memory/resident_limit.h); it never waits for the disk.
     /// Returns how long to wait before the next, in microseconds.
     int64_t memory_step();
 

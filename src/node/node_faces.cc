@@ -7,11 +7,11 @@
 
 #include <algorithm>
 
-#include "base/allocator.h"
-#include "base/machine_limits.h"
-#include "node/clients/client_core.h"
-#include "node/core/node_core.h"
-#include "node/core/worker_core.h"
+#include "base/memory/allocator.h"
+#include "base/memory/machine_limits.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
 #include "node/store_maintenance.h"
 
 namespace torc {

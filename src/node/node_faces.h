@@ -5,13 +5,13 @@
 #include <mutex>
 
 #include "commands/node_view.h"
-#include "node/core/client_control.h"
-#include "node/saving/backup_runner.h"
-#include "node/saving/backup_service.h"
 #include "node/cluster_face.h"
-#include "node/scripting/function_runner.h"
-#include "node/scripting/script_runner.h"
-#include "node/dispatch/transaction.h"
+#include "node/local/core/client_control.h"
+#include "node/local/dispatch/transaction.h"
+#include "node/local/saving/backup_runner.h"
+#include "node/local/saving/backup_service.h"
+#include "node/local/scripting/function_runner.h"
+#include "node/local/scripting/script_runner.h"
 #include "stats/usage_stats.h"
 
 namespace torc {

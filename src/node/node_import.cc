@@ -1,8 +1,8 @@
 // The part of Node that marks its data as incomplete while an import or a full synchronization fills them.
-#include "base/log.h"
+#include "base/io/log.h"
+#include "node/local/saving/redis_files.h"
 #include "node/node.h"
 #include "node/node_parts.h"
-#include "node/saving/redis_files.h"
 
 namespace torc {
 

@@ -6,9 +6,9 @@
 
 #include "consensus/group_table.h"
 #include "node/coordinator.h"
-#include "node/core/node_core.h"
-#include "node/core/worker_core.h"
-#include "node/repair/shard_sync.h"
+#include "node/leaderless/repair/shard_sync.h"
+#include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
 
 namespace torc {
 namespace {

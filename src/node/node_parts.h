@@ -6,15 +6,15 @@
 #include <memory>
 #include <string>
 
-#include "base/repeated_warning.h"
-#include "base/resident_limit.h"
+#include "base/io/repeated_warning.h"
+#include "base/memory/resident_limit.h"
 #include "control/clock_file.h"
 #include "keyspace/cells/shard_tally.h"
-#include "node/cleanup/round_file.h"
-#include "node/core/node_core.h"
-#include "node/groups/promise_file.h"
+#include "node/leaderless/cleanup/round_file.h"
+#include "node/linearizable/groups/promise_file.h"
+#include "node/local/core/node_core.h"
+#include "node/local/scripting/shared_functions.h"
 #include "node/node_faces.h"
-#include "node/scripting/shared_functions.h"
 #include "node/store_maintenance.h"
 
 namespace torc {

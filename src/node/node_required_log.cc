@@ -1,6 +1,6 @@
 // The part of Node that keeps the log on for linearizable keys, whatever `appendonly` says. Without the log,
 // replicas that restart in turn would forget committed entries. The log then stays on until the next start.
-#include "base/log.h"
+#include "base/io/log.h"
 #include "node/node.h"
 #include "node/node_parts.h"
 

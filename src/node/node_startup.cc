@@ -3,19 +3,19 @@
 #include <limits>
 
 #include "base/config/config_file.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "control/cluster_settings.h"
 #include "control/control_plane.h"
 #include "engine/format/manifest.h"
 #include "keyspace/cells/cell_store.h"
-#include "node/cleanup/former_self.h"
-#include "node/core/watched_disk.h"
-#include "node/dispatch/dispatch.h"
+#include "node/leaderless/cleanup/former_self.h"
+#include "node/local/core/watched_disk.h"
+#include "node/local/dispatch/dispatch.h"
+#include "node/local/psync/command_source.h"
+#include "node/local/saving/redis_files.h"
 #include "node/log_progress.h"
 #include "node/node.h"
 #include "node/node_parts.h"
-#include "node/psync/command_source.h"
-#include "node/saving/redis_files.h"
 
 namespace torc {
 namespace {

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/config/config.h"
-#include "base/repeated_warning.h"
+#include "base/io/repeated_warning.h"
 #include "engine/maintenance/compaction.h"
 #include "engine/maintenance/scrubber.h"
 #include "engine/maintenance/space_guard.h"

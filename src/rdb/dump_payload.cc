@@ -7,11 +7,11 @@
 #include <optional>
 #include <utility>
 
-#include "base/coding.h"
-#include "base/crc64.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/crc64.h"
+#include "rdb/payload_codec.h"
 #include "resp/number.h"
 #include "types/list/listpack.h"
-#include "rdb/payload_codec.h"
 
 namespace torc {
 namespace {

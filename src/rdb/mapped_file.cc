@@ -9,7 +9,7 @@
 #include <cstring>
 #include <utility>
 
-#include "base/owned_fd.h"
+#include "base/io/owned_fd.h"
 
 namespace torc {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
-#include "base/lzf.h"
+#include "base/bytes/lzf.h"
 #include "rdb/dump_payload.h"
 #include "rdb/payload_codec.h"
 

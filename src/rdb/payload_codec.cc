@@ -3,7 +3,7 @@
 #include <charconv>
 #include <limits>
 
-#include "base/lzf.h"
+#include "base/bytes/lzf.h"
 
 namespace torc {
 namespace {

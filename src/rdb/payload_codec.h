@@ -17,7 +17,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 
 namespace torc {
 

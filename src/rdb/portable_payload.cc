@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/coding.h"
-#include "base/crc64.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/crc64.h"
 #include "rdb/dump_payload.h"
 #include "rdb/payload_codec.h"
 

@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <utility>
 
-#include "base/owned_fd.h"
+#include "base/io/owned_fd.h"
 
 namespace torc {
 namespace {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/coding.h"
-#include "base/crc64.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/crc64.h"
 #include "rdb/module_data.h"
 #include "rdb/portable_payload.h"
 #include "rdb/rdb_mark.h"

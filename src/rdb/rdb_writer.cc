@@ -1,7 +1,7 @@
 #include "rdb/rdb_writer.h"
 
-#include "base/coding.h"
-#include "base/crc64.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/crc64.h"
 #include "rdb/dump_payload.h"
 #include "rdb/payload_codec.h"
 #include "rdb/rdb_mark.h"

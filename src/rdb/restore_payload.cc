@@ -6,8 +6,8 @@
 #include <optional>
 #include <unordered_set>
 
-#include "base/coding.h"
-#include "base/crc64.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/crc64.h"
 #include "rdb/dump_payload.h"
 #include "rdb/module_data.h"
 #include "rdb/module_payload.h"

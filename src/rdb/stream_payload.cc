@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "rdb/dump_payload.h"
 #include "rdb/value_extent.h"
 #include "resp/number.h"

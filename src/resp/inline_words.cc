@@ -1,6 +1,6 @@
 #include "resp/inline_words.h"
 
-#include "base/quoted_words.h"
+#include "base/text/quoted_words.h"
 
 namespace torc {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/secure_random.h"
+#include "base/random/secure_random.h"
 #include "script/interruption.h"
 #include "script/lua_values.h"
 #include "script/string_hash.h"

@@ -5,7 +5,7 @@
 #include <new>
 
 #include "base/check.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 static_assert(std::string_view(LUA_RELEASE) == "Lua 5.1.5", "the structures below are those of this release");
 

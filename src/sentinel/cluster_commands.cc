@@ -1,8 +1,8 @@
 // SENTINEL, ROLE and INFO: the commands that ask about the cluster.
 #include <algorithm>
 
-#include "base/ascii.h"
-#include "base/glob.h"
+#include "base/text/ascii.h"
+#include "base/text/glob.h"
 #include "sentinel/sentinel_call.h"
 #include "sentinel/sentinel_replies.h"
 

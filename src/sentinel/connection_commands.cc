@@ -4,8 +4,8 @@
 #include <optional>
 #include <vector>
 
-#include "base/ascii.h"
 #include "base/secret.h"
+#include "base/text/ascii.h"
 #include "base/version.h"
 #include "commands/connection/client_name.h"
 #include "sentinel/sentinel_call.h"

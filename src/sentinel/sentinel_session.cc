@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/ascii.h"
-#include "base/glob.h"
+#include "base/text/ascii.h"
+#include "base/text/glob.h"
 
 namespace torc {
 namespace {

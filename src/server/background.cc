@@ -2,9 +2,9 @@
 
 #include <chrono>
 
-#include "base/allocator.h"
 #include "base/config/config.h"
-#include "base/log.h"
+#include "base/io/log.h"
+#include "base/memory/allocator.h"
 #include "node/node.h"
 #include "server/io/thread_name.h"
 

@@ -14,7 +14,7 @@
 #include <mutex>
 #include <thread>
 
-#include "base/automatic_limit.h"
+#include "base/memory/automatic_limit.h"
 #include "base/result.h"
 
 namespace torc {

@@ -15,9 +15,9 @@
 #include <new>
 #include <system_error>
 
-#include "base/allocator.h"
-#include "base/disk.h"
-#include "base/log.h"
+#include "base/io/disk.h"
+#include "base/io/log.h"
+#include "base/memory/allocator.h"
 
 namespace torc {
 namespace {

@@ -6,10 +6,10 @@
 
 #include "base/config/config.h"
 #include "base/config/config_file.h"
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "cluster/member_keys.h"
 #include "commands/acl/user_table.h"
-#include "node/core/shared_users.h"
+#include "node/local/core/shared_users.h"
 
 namespace torc {
 namespace {

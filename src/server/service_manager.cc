@@ -8,8 +8,8 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "base/log.h"
-#include "base/owned_fd.h"
+#include "base/io/log.h"
+#include "base/io/owned_fd.h"
 
 namespace torc {
 

@@ -8,7 +8,7 @@
 #include <tuple>
 
 #include "keyspace/cells/cell_store.h"
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "resp/command_text.h"
 #include "sim/sim_connection.h"
 #include "sim/sim_units.h"

@@ -4,7 +4,7 @@
 
 #include "consensus/group_table.h"
 #include "keyspace/cluster_state/cluster_core.h"
-#include "node/groups/group_members.h"
+#include "node/linearizable/groups/group_members.h"
 
 namespace torc {
 namespace {

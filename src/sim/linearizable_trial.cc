@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "sim/availability_check.h"
 #include "sim/cluster_probes.h"
 #include "sim/nemesis.h"

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "engine/format/pages.h"
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "sim/key_label.h"
 #include "sim/mixed_commands.h"
 #include "sim/workload.h"

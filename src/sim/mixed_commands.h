@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "resp/reply_tree.h"
 
 namespace torc {

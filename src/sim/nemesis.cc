@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "control/control_plane.h"
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "sim/sim_units.h"
 
 namespace torc {

@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "sim/fault_class.h"
 #include "sim/sim_cluster.h"
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "keyspace/cluster_state/reaping_rounds.h"
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "sim/nemesis.h"
 #include "sim/sim_units.h"
 

@@ -9,8 +9,8 @@
 #include "bus/patched_changes.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
 #include "node/coordinator.h"
-#include "node/core/node_core.h"
-#include "node/core/worker_core.h"
+#include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
 #include "sim/checkers.h"
 #include "sim/key_label.h"
 

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "base/thread_rng.h"
+#include "base/random/thread_rng.h"
 #include "control/control_plane.h"
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "sim/group_health.h"
 
 namespace torc {

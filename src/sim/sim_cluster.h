@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "sim/sim_process.h"
 
 namespace torc {

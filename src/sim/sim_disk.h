@@ -25,8 +25,8 @@
 #include <string>
 #include <vector>
 
-#include "base/disk.h"
-#include "base/rng.h"
+#include "base/io/disk.h"
+#include "base/random/rng.h"
 #include "sim/sim_file.h"
 
 namespace torc {

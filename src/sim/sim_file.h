@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc {
 

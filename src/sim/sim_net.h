@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "bus/bus.h"
 #include "node/worker.h"
 #include "sim/sim_events.h"

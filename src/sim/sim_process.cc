@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "control/control_plane.h"
-#include "node/core/disk_health.h"
-#include "node/core/node_core.h"
+#include "node/local/core/disk_health.h"
+#include "node/local/core/node_core.h"
 
 namespace torc {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/config/config.h"
-#include "node/clients/client.h"
+#include "node/local/clients/client.h"
 #include "node/node.h"
 #include "node/worker.h"
 #include "sim/sim_clock.h"

@@ -7,7 +7,7 @@
 
 #include "consensus/group_table.h"
 #include "keyspace/cluster_state/cluster_core.h"
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "sim/sim_units.h"
 
 namespace torc {

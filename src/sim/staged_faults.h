@@ -6,7 +6,7 @@
 #include <functional>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "sim/fault_class.h"
 #include "sim/sim_cluster.h"
 

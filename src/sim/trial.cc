@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "sim/checkers.h"
 #include "sim/cluster_probes.h"
 #include "sim/freeze_race.h"

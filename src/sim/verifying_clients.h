@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "sim/sim_cluster.h"
 #include "sim/sim_connection.h"
 #include "sim/sim_units.h"

@@ -26,9 +26,9 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/command_line.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "base/mutant.h"
+#include "base/text/command_line.h"
 #include "base/version.h"
 #include "sim/linearizable_trial.h"
 #include "sim/trial.h"

@@ -19,7 +19,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "resp/reply_tree.h"
 #include "sim/history.h"
 #include "sim/sim_cluster.h"

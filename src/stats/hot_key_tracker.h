@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "commands/node_facts.h"
 #include "commands/usage_view.h"
 #include "stats/frequent_keys.h"

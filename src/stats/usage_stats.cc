@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "base/ascii.h"
 #include "base/config/config.h"
+#include "base/text/ascii.h"
 #include "stats/shown_words.h"
 
 namespace torc {

@@ -1,4 +1,4 @@
-// torc autoscale: watches a cluster, and starts and ends machines by the user's commands. scaling/autoscaler
+// torc autoscale: watches a cluster, and starts and ends machines by the user's commands. tools/scaling/autoscaler
 // decides.
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -10,11 +10,11 @@
 #include <thread>
 
 #include "base/time.h"
-#include "scaling/autoscaler.h"
 #include "tools/autoscale_config.h"
 #include "tools/cluster_talk.h"
 #include "tools/command.h"
 #include "tools/machine_command.h"
+#include "tools/scaling/autoscaler.h"
 #include "tools/server_options.h"
 
 namespace torc {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "scaling/autoscaler.h"
+#include "tools/scaling/autoscaler.h"
 
 namespace torc {
 

@@ -15,11 +15,11 @@
 #include <optional>
 #include <thread>
 
-#include "backup/backup_check.h"
-#include "backup/backup_writer.h"
-#include "backup/moments.h"
 #include "base/config/directive_value.h"
 #include "cluster/wire/node_id.h"
+#include "tools/backup/backup_check.h"
+#include "tools/backup/backup_writer.h"
+#include "tools/backup/moments.h"
 #include "tools/command.h"
 #include "tools/progress_bar.h"
 #include "tools/server_options.h"

@@ -1,5 +1,5 @@
 // torc capacity: how many nodes of what size. Keys are sampled or imagined, a server of this command's own
-// says what they take, and scaling/cluster_size does the sums.
+// says what they take, and tools/scaling/cluster_size does the sums.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -7,11 +7,11 @@
 #include <cstdlib>
 
 #include "base/config/directive_value.h"
-#include "import/client/connect.h"
-#include "scaling/cluster_size.h"
+#include "client/connect.h"
 #include "tools/command.h"
 #include "tools/data_sample.h"
 #include "tools/imagined_data.h"
+#include "tools/scaling/cluster_size.h"
 #include "tools/server_options.h"
 #include "tools/trial_server.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/secure_random.h"
+#include "base/random/secure_random.h"
 #include "engine/check/directory_check.h"
 #include "engine/check/directory_files.h"
 #include "engine/check/directory_repair.h"

@@ -7,7 +7,7 @@
 #include <array>
 #include <charconv>
 
-#include "base/secure_random.h"
+#include "base/random/secure_random.h"
 #include "tools/command.h"
 
 namespace torc {

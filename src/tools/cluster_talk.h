@@ -7,10 +7,10 @@
 #include <vector>
 
 #include "base/result.h"
-#include "import/client/command_pipe.h"
-#include "import/client/connect.h"
+#include "client/command_pipe.h"
+#include "client/connect.h"
 #include "resp/reply_tree.h"
-#include "scaling/autoscaler.h"
+#include "tools/scaling/autoscaler.h"
 #include "tools/server_options.h"
 
 namespace torc {

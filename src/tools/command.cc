@@ -4,7 +4,7 @@
 
 #include <cstdlib>
 
-#include "import/client/command_pipe.h"
+#include "client/command_pipe.h"
 
 namespace torc {
 

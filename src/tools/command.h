@@ -8,11 +8,11 @@
 #include <string_view>
 #include <vector>
 
-#include "base/command_line.h"
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
-#include "import/client/command_pipe.h"
-#include "import/client/connect.h"
+#include "base/text/command_line.h"
+#include "client/command_pipe.h"
+#include "client/connect.h"
 
 namespace torc {
 

@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/random/rng.h"
 #include "base/result.h"
-#include "base/rng.h"
-#include "import/client/command_pipe.h"
-#include "scaling/cluster_size.h"
+#include "client/command_pipe.h"
+#include "tools/scaling/cluster_size.h"
 #include "tools/trial_server.h"
 
 namespace torc {

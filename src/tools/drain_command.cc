@@ -5,7 +5,7 @@
 #include <chrono>
 #include <thread>
 
-#include "import/client/connect.h"
+#include "client/connect.h"
 #include "resp/reply_tree.h"
 #include "tools/command.h"
 #include "tools/server_options.h"

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "engine/check/directory_files.h"
 #include "engine/check/directory_tables.h"
-#include "engine/format/record_codec.h"
 #include "engine/format/page_delta.h"
+#include "engine/format/record_codec.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scanner.h"
 #include "tools/command.h"

@@ -8,7 +8,7 @@
 #include "base/time.h"
 #include "export/directory_export.h"
 #include "export/field_expiry.h"
-#include "import/client/cluster_export.h"
+#include "import/cluster_export.h"
 #include "rdb/mapped_file.h"
 #include "rdb/rdb_draft.h"
 #include "rdb/rdb_reader.h"

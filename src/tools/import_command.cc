@@ -3,8 +3,8 @@
 #include <atomic>
 #include <cstdlib>
 
+#include "client/connect.h"
 #include "cluster/wire/slots.h"
-#include "import/client/connect.h"
 #include "import/redis_import.h"
 #include "tools/command.h"
 #include "tools/import_notes.h"

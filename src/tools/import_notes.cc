@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "import/redis_import.h"
 
 namespace torc {

@@ -12,9 +12,9 @@
 #include <memory>
 #include <string>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
-#include "import/client/command_pipe.h"
+#include "client/command_pipe.h"
 
 namespace torc {
 

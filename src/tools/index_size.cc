@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/index/hash_index.h"
 #include "engine/index/reclaimer.h"
 

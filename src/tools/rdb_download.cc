@@ -8,8 +8,8 @@
 #include <cstring>
 #include <vector>
 
-#include "import/client/command_pipe.h"
-#include "import/client/connect.h"
+#include "client/command_pipe.h"
+#include "client/connect.h"
 #include "import/source_talk.h"
 #include "tools/command.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "import/client/connect.h"
+#include "client/connect.h"
 #include "rdb/rdb_draft.h"
 
 namespace torc {

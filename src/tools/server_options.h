@@ -3,9 +3,9 @@
 
 #include <string>
 
-#include "base/command_line.h"
 #include "base/result.h"
-#include "import/client/connect.h"
+#include "base/text/command_line.h"
+#include "client/connect.h"
 
 namespace torc {
 

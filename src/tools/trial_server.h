@@ -8,9 +8,9 @@
 #include <memory>
 #include <string>
 
-#include "base/owned_fd.h"
+#include "base/io/owned_fd.h"
 #include "base/result.h"
-#include "import/client/command_pipe.h"
+#include "client/command_pipe.h"
 
 namespace torc {
 

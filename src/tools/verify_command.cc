@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/secure_random.h"
+#include "base/random/secure_random.h"
 #include "resp/reply_tree.h"
 #include "tools/command.h"
 #include "tools/server_options.h"

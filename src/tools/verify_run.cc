@@ -12,7 +12,7 @@
 #include <mutex>
 #include <thread>
 
-#include "base/secure_random.h"
+#include "base/random/secure_random.h"
 #include "tools/command.h"
 #include "tools/stop_signal.h"
 #include "verify/verify_client.h"

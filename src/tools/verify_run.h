@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "import/client/connect.h"
+#include "client/connect.h"
 #include "verify/verify_tally.h"
 
 namespace torc {

@@ -6,9 +6,9 @@
 #include <limits>
 #include <utility>
 
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/varint.h"
 #include "types/hash/hash_value.h"
 #include "types/hash/set_value.h"
 #include "types/list/list_value.h"

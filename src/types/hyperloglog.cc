@@ -5,8 +5,8 @@
 #include <cmath>
 #include <limits>
 
-#include "base/coding.h"
-#include "base/vector_loops.h"
+#include "base/bytes/coding.h"
+#include "base/bytes/vector_loops.h"
 #include "types/common/murmur.h"
 
 namespace torc::hll {

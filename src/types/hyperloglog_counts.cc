@@ -1,6 +1,6 @@
 #include "types/hyperloglog_counts.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "types/hyperloglog.h"
 
 namespace torc::hll {

@@ -2,8 +2,8 @@
 
 #include <cstring>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 #include "types/common/element_journal.h"
 
 namespace torc {

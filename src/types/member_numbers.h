@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 

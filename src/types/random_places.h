@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc {
 

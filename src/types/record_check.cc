@@ -9,9 +9,9 @@
 #include <optional>
 #include <utility>
 
-#include "base/byte_reader.h"
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 #include "types/zset/zset_columns.h"
 
 namespace torc {

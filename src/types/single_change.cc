@@ -6,9 +6,9 @@
 #include <cmath>
 #include <utility>
 
-#include "base/byte_reader.h"
-#include "base/coding.h"
-#include "base/varint.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 #include "types/hash/hash_value.h"
 #include "types/hash/set_value.h"
 #include "types/list/packed_list.h"

@@ -15,7 +15,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/byte_writer.h"
+#include "base/bytes/byte_writer.h"
 #include "base/types.h"
 
 namespace torc {

@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "verify/key_history.h"
 
 namespace torc::verify {

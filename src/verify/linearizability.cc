@@ -6,8 +6,8 @@
 #include <bit>
 #include <unordered_map>
 
-#include "base/hash.h"
-#include "base/rng.h"
+#include "base/hashing/hash.h"
+#include "base/random/rng.h"
 #include "verify/counterexample.h"
 
 namespace torc::verify {

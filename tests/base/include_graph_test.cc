@@ -25,13 +25,12 @@ const std::map<std::string, Folders> kMayInclude = {
     {"base", {}},
     {"tls", {"base"}},
     {"resp", {"base"}},
+    {"client", {"base", "tls", "resp"}},
     {"types", {"base", "resp"}},
     {"rdb", {"base", "resp", "types"}},
-    {"import", {"base", "tls", "resp", "types", "rdb"}},
+    {"import", {"base", "tls", "resp", "client", "types", "rdb"}},
     {"engine", {"base"}},
-    {"scaling", {"base"}},
     {"cluster", {"base"}},
-    {"backup", {"base", "resp", "import", "engine", "cluster"}},
     {"consensus", {"base", "cluster"}},
     {"repl", {"base", "types", "engine", "cluster"}},
     {"commands", {"base", "resp", "types", "rdb", "cluster"}},
@@ -41,39 +40,41 @@ const std::map<std::string, Folders> kMayInclude = {
     {"bus", {"base", "cluster", "repl"}},
     {"keyspace", {"base", "resp", "types", "cluster", "consensus", "commands", "engine", "repl", "bus"}},
     {"export", {"base", "types", "rdb", "cluster", "commands", "engine", "keyspace"}},
-    {"restore", {"base", "resp", "types", "rdb", "import", "engine", "cluster", "consensus", "repl", "keyspace", "export", "backup"}},
     {"control", {"base", "cluster", "consensus", "commands", "repl", "bus", "keyspace"}},
     {"script", {"base", "resp"}},
     {"node", {"base", "script", "resp", "types", "rdb", "cluster", "consensus", "commands", "engine", "repl", "stats", "bus", "keyspace", "export", "control"}},
     {"verify", {"base", "resp"}},
     {"sim", {"base", "resp", "verify", "cluster", "consensus", "commands", "engine", "repl", "bus", "keyspace", "control", "node"}},
-    {"server", {"base", "resp", "cluster", "commands", "http", "sentinel", "bus", "node", "rdb", "import", "export", "tls"}},
-    {"tools", {"base", "resp", "tls", "engine", "cluster", "backup", "rdb", "import", "export", "restore", "scaling", "verify"}},
+    {"server", {"base", "resp", "cluster", "commands", "http", "sentinel", "bus", "node", "rdb", "client", "import", "export", "tls"}},
+    {"tools", {"base", "resp", "tls", "client", "types", "engine", "cluster", "consensus", "repl", "keyspace", "rdb", "import", "export", "verify"}},
     {"main", {"base", "server"}},
 };
 
 /// The layers inside a folder, lowest first. A layer may include only itself and the layers before it.
 /// "" stands for the files directly in the folder.
 const std::map<std::string, std::vector<std::string>> kLayers = {
-    {"base", {"", "config"}},
+    {"base", {"", "bytes", "text", "hashing", "random", "io", "memory", "config"}},
     {"types", {"common", "list", "zset", "hash", "stream", "", "bloom", "json"}},
-    {"import", {"client", ""}},
     {"engine", {"format", "table", "log", "index", "tier", "maintenance", "archive", "check", ""}},
     {"cluster", {"wire", "ring", "gossip", "paxos", ""}},
     {"consensus", {"", "state", "election", "replication", "roles"}},
     {"repl", {"versions", "collection", "cell", "paged", "merkle"}},
     {"keyspace", {"walks", "", "cluster_state", "cells", "entries"}},
     {"node",
-     {"clients", "pubsub", "psync", "core", "dispatch", "scripting", "saving",  // a single server
-      "cell_feed", "peers", "transfer", "quorum", "cleanup", "repair",          // the cluster
-      "groups", "state_transfer", "routing", "leader", "linearizable", "replica", ""}},
+     {"local/clients", "local/pubsub", "local/psync", "local/core", "local/dispatch", "local/scripting", "local/saving",
+      "peers/cell_feed", "peers",
+      "leaderless/transfer", "leaderless/quorum", "leaderless/cleanup", "leaderless/repair",
+      "routing",
+      "linearizable/groups", "linearizable/state_transfer", "linearizable/leader", "linearizable/origin",
+      "replica", ""}},
+    {"tools", {"scaling", "backup", "restore", ""}},
     {"server", {"io", "bus", "clients", "sentinel", "replicaof", "migrate", ""}},
 };
 
 constexpr size_t kLongestFile = 1000;
 
 struct SourceFile {
-    std::string path;    // from the root: src/base/log.h
+    std::string path;    // from the root: src/base/io/log.h
     std::string folder;  // base; "main" for src/main.cc
     std::vector<std::string> lines;
 };
@@ -102,7 +103,7 @@ std::vector<SourceFile> source_files(const std::string& top) {
     return files;
 }
 
-/// "base/log.h" of `#include "base/log.h"`, else "".
+/// "base/io/log.h" of `#include "base/io/log.h"`, else "".
 std::string included(const std::string& line, char open, char close) {
     if (!line.starts_with("#include ")) return "";
     const size_t begin = line.find(open), end = line.rfind(close);
@@ -128,7 +129,7 @@ TEST(IncludeGraph, FoldersIncludeOnlyWhatTheyMay) {
     }
 }
 
-/// The place of "node/core/node_core.h" among its folder's layers; their number if it is in none.
+/// The place of "node/local/core/node_core.h" among its folder's layers; their number if it is in none.
 size_t layer_of(const std::vector<std::string>& layers, const fs::path& header) {
     const fs::path layer = header.parent_path().lexically_relative(*header.begin());
     return static_cast<size_t>(std::ranges::find(layers, layer == "." ? "" : layer.string()) - layers.begin());
@@ -201,7 +202,7 @@ TEST(IncludeGraph, SocketsAreTheShellsAlone) {
 
 TEST(IncludeGraph, OnePlaceSyncs) {
     for (const SourceFile& file : source_files("src")) {
-        if (file.path == "src/base/disk_posix.cc") continue;
+        if (file.path == "src/base/io/disk_posix.cc") continue;
         for (const std::string& line : file.lines) {
             EXPECT_EQ(line.find("::fsync("), std::string::npos) << file.path;
             EXPECT_EQ(line.find("::fdatasync("), std::string::npos) << file.path;

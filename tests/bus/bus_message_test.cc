@@ -5,8 +5,8 @@
 
 #include <functional>
 
-#include "base/coding.h"
-#include "base/rng.h"
+#include "base/bytes/coding.h"
+#include "base/random/rng.h"
 #include "repl/cell/cell.h"
 
 namespace torc {
@@ -115,7 +115,7 @@ bool decode(const BusFrameReader::Message& message) {
             return decode_publish(message.body).has_value();
         case BusKind::users:
         case BusKind::functions:
-            return true;  // node/core/shared_book.h reads them
+            return true;  // node/local/core/shared_book.h reads them
         case BusKind::tracking:
             return decode_tracking(message.body).has_value();
         case BusKind::telling:
@@ -133,7 +133,7 @@ bool decode(const BusFrameReader::Message& message) {
         case BusKind::transfer:
         case BusKind::leader_request:
         case BusKind::leader_reply:
-            return true;  // node/state_transfer and node/linearizable read them
+            return true;  // node/linearizable/state_transfer and node/linearizable/origin read them
     }
     ADD_FAILURE() << "a kind that isn't one";
     return false;

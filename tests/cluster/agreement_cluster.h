@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/paxos/agreement_state.h"
 #include "cluster/paxos/ring_agreement.h"
 #include "cluster/paxos/step_verdict.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/gossip/membership.h"
 
 namespace torc {

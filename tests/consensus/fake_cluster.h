@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "consensus/group.h"
 #include "consensus/state/messages.h"
 

@@ -4,7 +4,7 @@
 
 #include <array>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/control/planes_fixture.h"
 
 namespace torc {

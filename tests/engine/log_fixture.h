@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/log/log.h"
 #include "engine/log/log_batch.h"
 #include "engine/log/segment_set.h"

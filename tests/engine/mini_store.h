@@ -13,11 +13,11 @@
 #include <utility>
 #include <vector>
 
-#include "base/hash.h"
-#include "engine/maintenance/compaction.h"
+#include "base/hashing/hash.h"
 #include "engine/index/live_index.h"
 #include "engine/log/log.h"
 #include "engine/log/segment_set_writer.h"
+#include "engine/maintenance/compaction.h"
 #include "sim/sim_clock.h"
 #include "sim/sim_disk.h"
 

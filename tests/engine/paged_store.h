@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scanner.h"
 #include "engine/maintenance/compaction.h"

@@ -8,9 +8,9 @@
 #include <memory>
 #include <set>
 #include <thread>
-#include "base/disk.h"
-#include "base/hash.h"
-#include "base/rng.h"
+#include "base/hashing/hash.h"
+#include "base/io/disk.h"
+#include "base/random/rng.h"
 #include "engine/store.h"
 
 namespace torc {

@@ -2,7 +2,7 @@
 #include <atomic>
 #include <thread>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "engine/check/directory_check.h"
 #include "engine/maintenance/backup.h"
 #include "tests/engine/tiered_store.h"

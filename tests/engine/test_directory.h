@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/format/record_codec.h"
 #include "engine/format/segment_file.h"
 #include "engine/log/segment_set_writer.h"

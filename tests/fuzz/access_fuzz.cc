@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/glob.h"
+#include "base/text/glob.h"
 #include "commands/acl/access_rules.h"
 #include "commands/command_table.h"
 

@@ -16,7 +16,7 @@
 
 #include "base/buffer.h"
 #include "base/check.h"
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/wire/bus_frame.h"
 #include "cluster/wire/bus_handshake.h"
 

@@ -4,12 +4,12 @@
 #include <string>
 #include <string_view>
 
-#include "backup/backup_files.h"
-#include "backup/catalog.h"
-#include "backup/chain_plan.h"
-#include "backup/moments.h"
 #include "base/check.h"
 #include "engine/archive/envelope.h"
+#include "tools/backup/backup_files.h"
+#include "tools/backup/catalog.h"
+#include "tools/backup/chain_plan.h"
+#include "tools/backup/moments.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     using namespace torc;

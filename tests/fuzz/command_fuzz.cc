@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "commands/families.h"
 #include "resp/number.h"
 #include "resp/parser.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "types/json/json_matches.h"
 #include "types/json/json_merge.h"
 

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "restore/moment.h"
+#include "tools/restore/moment.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     using namespace torc;

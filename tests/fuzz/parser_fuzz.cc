@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "resp/parser.h"
 
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 #include "tests/types/sample_records.h"
 #include "types/elements.h"
 #include "types/record_check.h"

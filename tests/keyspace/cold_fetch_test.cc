@@ -5,7 +5,7 @@
 #include <sstream>
 #include <string>
 
-#include "node/core/worker_core.h"
+#include "node/local/core/worker_core.h"
 #include "tests/node/node_fixture.h"
 
 namespace torc {

@@ -11,12 +11,12 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/wire/slots.h"
 #include "bus/bus.h"
 #include "bus/bus_message.h"
+#include "cluster/wire/slots.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/coordinator.h"
-#include "node/core/worker_core.h"
+#include "node/local/core/worker_core.h"
 #include "repl/cell/cell.h"
 #include "tests/node/node_fixture.h"
 

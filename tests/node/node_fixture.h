@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "base/config/config.h"
-#include "node/clients/client.h"
 #include "keyspace/keyspace.h"
+#include "node/local/clients/client.h"
+#include "node/local/core/node_core.h"
 #include "node/node.h"
-#include "node/core/node_core.h"
 #include "node/worker.h"
 #include "sim/sim_clock.h"
 #include "sim/sim_disk.h"

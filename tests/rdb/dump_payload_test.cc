@@ -6,8 +6,8 @@
 #include <map>
 #include <string>
 
-#include "base/coding.h"
-#include "base/crc64.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/crc64.h"
 
 namespace torc {
 namespace {

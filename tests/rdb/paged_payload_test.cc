@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "base/coding.h"
-#include "base/rng.h"
+#include "base/bytes/coding.h"
+#include "base/random/rng.h"
 #include "rdb/dump_payload.h"
 #include "tests/types/map_pages.h"
 

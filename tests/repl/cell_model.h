@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "base/types.h"
 #include "repl/cell/cell.h"
 

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/hash.h"
-#include "base/rng.h"
+#include "base/hashing/hash.h"
+#include "base/random/rng.h"
 #include "cluster/wire/slots.h"
 #include "repl/merkle/exchange.h"
 

@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "repl/collection/collection_parts.h"
 #include "repl/paged/paged_cell.h"
 #include "tests/repl/cell_fixture.h"

@@ -6,7 +6,7 @@
 #include <cstring>
 #include <limits>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

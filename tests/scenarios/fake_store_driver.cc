@@ -2,7 +2,7 @@
 #include <mutex>
 #include <set>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "tests/scenarios/store_driver.h"
 
 namespace torc {

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "engine/maintenance/compaction.h"
 #include "engine/store.h"
 #include "engine/store_live_index.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "node/psync/follow_board.h"
+#include "node/local/psync/follow_board.h"
 
 namespace torc {
 namespace {

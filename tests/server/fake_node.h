@@ -20,7 +20,7 @@
 
 #include "base/config/config.h"
 #include "bus/bus.h"
-#include "node/clients/client.h"
+#include "node/local/clients/client.h"
 #include "node/node.h"
 #include "node/worker.h"
 

@@ -3,7 +3,7 @@
 
 #include "engine/format/pages.h"
 #include "keyspace/keyspace.h"
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "tests/sim/cluster_fixture.h"
 
 namespace torc {

@@ -1,7 +1,7 @@
 // Wall clocks that step, under keys of both levels. Keys that begin with "lin:" are linearizable.
 #include <fmt/format.h>
 
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "tests/sim/leader_clients_fixture.h"
 
 namespace torc {

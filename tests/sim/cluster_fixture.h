@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "sim/sim_cluster.h"

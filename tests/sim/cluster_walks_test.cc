@@ -4,9 +4,9 @@
 
 #include "engine/table/table.h"
 #include "keyspace/cluster_state/shard_plan.h"
-#include "node/cell_feed/cell_snapshot.h"
-#include "node/core/node_core.h"
-#include "node/state_transfer/slot_keys.h"
+#include "node/linearizable/state_transfer/slot_keys.h"
+#include "node/local/core/node_core.h"
+#include "node/peers/cell_feed/cell_snapshot.h"
 #include "resp/reply_tree.h"
 #include "tests/keyspace/walks/failed_reads.h"
 #include "tests/sim/cluster_fixture.h"

@@ -1,7 +1,7 @@
 // Clusters with full, unreadable and hanging disks, at both levels (docs/internals/disk-faults.md).
 #include <fmt/format.h>
 
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "tests/sim/leader_clients_fixture.h"
 
 namespace torc {

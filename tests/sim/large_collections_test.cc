@@ -5,7 +5,7 @@
 
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/keyspace.h"
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "repl/paged/paged_cell.h"
 #include "tests/sim/cluster_fixture.h"
 

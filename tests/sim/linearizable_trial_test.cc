@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/log.h"
+#include "base/io/log.h"
 
 namespace torc {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <deque>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "sim/sim_net.h"
 
 namespace torc {

@@ -5,7 +5,7 @@
 
 #include "commands/cluster_view.h"
 #include "commands/node_view.h"
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "tests/sim/cluster_fixture.h"
 
 namespace torc {

@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/wire/slots.h"
-#include "keyspace/cluster_state/cluster_core.h"
 #include "control/control_plane.h"
-#include "sim/workload.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "sim/sim_units.h"
+#include "sim/workload.h"
 
 namespace torc {
 namespace {

@@ -5,10 +5,10 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "keyspace/cluster_state/cluster_core.h"
-#include "node/cleanup/former_self.h"
-#include "node/core/node_core.h"
+#include "node/leaderless/cleanup/former_self.h"
+#include "node/local/core/node_core.h"
 #include "sim/sim_units.h"
 
 namespace torc {

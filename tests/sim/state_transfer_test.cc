@@ -6,7 +6,7 @@
 #include "keyspace/keyspace.h"
 #include "keyspace/load_in_place.h"
 #include "keyspace/stored_pages.h"
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "tests/sim/cluster_fixture.h"
 
 namespace torc {

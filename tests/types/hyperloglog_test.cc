@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc::hll {
 namespace {

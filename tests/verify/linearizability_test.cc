@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/verify/history_builder.h"
 
 namespace torc::verify {

@@ -12,16 +12,16 @@
 #include <span>
 
 #include "base/check.h"
-#include "base/allocator.h"
 #include "base/config/config_file.h"
 #include "base/config/config_rewrite.h"
 #include "base/config/directive.h"
 #include "base/config/directive_value.h"
 #include "base/config/module_lines.h"
-#include "base/disk.h"
-#include "base/glob.h"
 #include "base/config/plain_text.h"
 #include "base/config/settings_file.h"
+#include "base/io/disk.h"
+#include "base/memory/allocator.h"
+#include "base/text/glob.h"
 
 namespace torc {
 namespace {

@@ -100,7 +100,7 @@ class Config {
     Result<void> set(const std::vector<std::pair<std::string, std::string>>& pairs, bool from_local = false);
     /// For what a command of its own changes (REPLICAOF), so that it's shown and written back: no hook is called.
     void note(std::string_view name, std::string value);
-    /// Sets the limit that is in effect while maxmemory is 0 (base/automatic_limit.h), and calls the hook of maxmemory.
+    /// Sets the limit that is in effect while maxmemory is 0 (base/memory/automatic_limit.h), and calls the hook of maxmemory.
     /// It also lowers the live limits of a client's input and of a reply. No text() changes. `bytes` is positive.
     void set_automatic_limit(int64_t bytes);
     /// Writes the values back into the file, keeping its comments and order. `users`: what the lines `user` are to

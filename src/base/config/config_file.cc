@@ -15,7 +15,7 @@
 
 #include "base/config/directive.h"
 #include "base/config/plain_text.h"
-#include "base/quoted_words.h"
+#include "base/text/quoted_words.h"
 
 namespace torc {
 namespace {

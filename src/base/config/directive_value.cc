@@ -12,10 +12,10 @@
 #include <optional>
 #include <vector>
 
-#include "base/ascii.h"
 #include "base/config/config_file.h"
 #include "base/config/key_policy.h"
-#include "base/machine_limits.h"
+#include "base/memory/machine_limits.h"
+#include "base/text/ascii.h"
 
 namespace torc {
 namespace {

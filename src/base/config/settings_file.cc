@@ -9,8 +9,8 @@
 #include <cstring>
 #include <filesystem>
 
-#include "base/disk.h"
-#include "base/owned_fd.h"
+#include "base/io/disk.h"
+#include "base/io/owned_fd.h"
 
 namespace torc {
 namespace {

@@ -16,7 +16,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/gossip/local_health.h"
 #include "cluster/gossip/member_post.h"
 #include "cluster/gossip/member_table.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 #include "cluster/wire/shard_set.h"
 
 namespace torc {

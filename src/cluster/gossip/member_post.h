@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/gossip/gossip_queue.h"
 #include "cluster/gossip/member_table.h"
 #include "cluster/gossip/membership_message.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "cluster/gossip/member_facts.h"
 #include "cluster/wire/shard_set.h"
 

@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/gossip/failure_detector.h"
 #include "cluster/gossip/member_post.h"
 #include "cluster/gossip/member_table.h"

@@ -4,8 +4,8 @@
 
 #include <cstring>
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 namespace {

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "cluster/paxos/ring_agreement.h"
 

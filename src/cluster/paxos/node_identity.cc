@@ -1,7 +1,7 @@
 #include "cluster/paxos/node_identity.h"
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 #include "base/mutant.h"
 #include "cluster/paxos/cluster_file.h"
 #include "cluster/wire/wire.h"

@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "cluster/wire/node_id.h"
 

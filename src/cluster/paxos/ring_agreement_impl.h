@@ -10,7 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/paxos/agreement_acceptor.h"
 #include "cluster/paxos/agreement_message.h"
 #include "cluster/paxos/agreement_round.h"

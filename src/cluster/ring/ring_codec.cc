@@ -13,8 +13,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 #include "cluster/ring/ring.h"
 
 namespace torc {

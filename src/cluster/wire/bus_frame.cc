@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 

@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 
 namespace torc {
 namespace {

@@ -3,7 +3,7 @@
 #include <array>
 #include <bit>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "base/types.h"
 
 namespace torc {

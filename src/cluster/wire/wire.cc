@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/coding.h"
-#include "base/varint.h"
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 
 namespace torc {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/byte_reader.h"
+#include "base/bytes/byte_reader.h"
 
 namespace torc {
 

@@ -7,9 +7,9 @@
 #include <cstdint>
 
 #include "base/check.h"
-#include "base/glob.h"
+#include "base/hashing/sha256.h"
 #include "base/secret.h"
-#include "base/sha256.h"
+#include "base/text/glob.h"
 #include "commands/absent_commands.h"
 #include "commands/command_table.h"
 #include "commands/server/command_info.h"

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/config/config.h"
-#include "base/secure_random.h"
+#include "base/random/secure_random.h"
 #include "commands/acl/user_table.h"
 #include "commands/call.h"
 #include "commands/clients.h"

@@ -7,8 +7,8 @@
 #include "base/config/config.h"
 #include "base/config/plain_text.h"
 #include "base/config/settings_file.h"
-#include "base/disk.h"
-#include "base/sha256.h"
+#include "base/hashing/sha256.h"
+#include "base/io/disk.h"
 #include "commands/args.h"
 #include "commands/clients.h"
 

@@ -6,13 +6,13 @@
 #include <string>
 
 #include "base/config/config.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "commands/call.h"
 #include "commands/cluster/cluster_info.h"
-#include "commands/cluster/quorum_reach.h"
-#include "commands/node_view.h"
 #include "commands/cluster/cluster_map.h"
+#include "commands/cluster/quorum_reach.h"
 #include "commands/cluster_view.h"
+#include "commands/node_view.h"
 #include "commands/node_view.h"
 #include "commands/server/reply_field.h"
 

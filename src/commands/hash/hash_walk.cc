@@ -1,5 +1,5 @@
 // Hashes: fields by chance (HRANDFIELD) and in steps (HSCAN).
-#include "base/thread_rng.h"
+#include "base/random/thread_rng.h"
 #include "commands/errors.h"
 #include "commands/hash/hash_access.h"
 #include "commands/hash/hash_commands.h"

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/config/config.h"
-#include "base/secure_random.h"
+#include "base/random/secure_random.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
 #include "commands/hyperloglog/hyperloglog_commands.h"

@@ -1,7 +1,7 @@
 // Commands that walk a database: SCAN in steps, KEYS at once, RANDOMKEY by chance.
 #include <string>
 
-#include "base/glob.h"
+#include "base/text/glob.h"
 #include "commands/call.h"
 #include "commands/families.h"
 #include "commands/keys/scan_options.h"

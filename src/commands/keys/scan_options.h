@@ -6,7 +6,7 @@
 #include <optional>
 #include <string_view>
 
-#include "base/glob.h"
+#include "base/text/glob.h"
 #include "commands/call.h"
 
 namespace torc {

@@ -2,8 +2,8 @@
 #include <algorithm>
 
 #include "base/config/config.h"
-#include "base/glob.h"
 #include "base/script_flags.h"
+#include "base/text/glob.h"
 #include "commands/call.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/families.h"

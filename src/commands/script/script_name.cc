@@ -2,8 +2,8 @@
 
 #include <array>
 
-#include "base/hash.h"
-#include "base/sha1.h"
+#include "base/hashing/hash.h"
+#include "base/hashing/sha1.h"
 
 namespace torc {
 namespace {

@@ -5,15 +5,15 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/glob.h"
+#include "base/text/glob.h"
 #include "commands/call.h"
-#include "commands/docs/command_docs.h"
-#include "commands/server/built_in_modules.h"
-#include "commands/server/command_info.h"
 #include "commands/command_table.h"
+#include "commands/docs/command_docs.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
+#include "commands/server/built_in_modules.h"
+#include "commands/server/command_info.h"
 
 namespace torc {
 namespace {

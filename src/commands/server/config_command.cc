@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "base/config/config.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "commands/acl/user_table.h"
 #include "commands/backup_access.h"
 #include "commands/call.h"

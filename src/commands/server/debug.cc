@@ -5,18 +5,18 @@
 #include <thread>
 
 #include "base/config/config.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "commands/call.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
+#include "commands/keys/collection_payload.h"
+#include "commands/keys/value_encoding.h"
+#include "commands/large_values.h"
 #include "commands/node_view.h"
 #include "commands/persistence.h"
-#include "commands/keys/collection_payload.h"
-#include "commands/large_values.h"
-#include "commands/keys/value_encoding.h"
-#include "resp/number.h"
 #include "rdb/dump_payload.h"
+#include "resp/number.h"
 
 namespace torc {
 namespace {

@@ -2,7 +2,7 @@
 #include <string>
 #include <vector>
 
-#include "base/thread_rng.h"
+#include "base/random/thread_rng.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
 #include "commands/random_count.h"

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <bit>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "base/config/config.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "commands/errors.h"
 #include "commands/node_view.h"
 #include "commands/stream/group_replication.h"

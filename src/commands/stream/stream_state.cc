@@ -1,6 +1,6 @@
 #include "commands/stream/stream_state.h"
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
 #include "commands/stream/group_access.h"

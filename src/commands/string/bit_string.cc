@@ -3,8 +3,8 @@
 #include <bit>
 #include <cstring>
 
+#include "base/bytes/vector_loops.h"
 #include "base/check.h"
-#include "base/vector_loops.h"
 
 namespace torc::bits {
 namespace {

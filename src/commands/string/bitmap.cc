@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "base/vector_loops.h"
+#include "base/bytes/vector_loops.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/families.h"
 #include "commands/string/bit_arguments.h"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 namespace {

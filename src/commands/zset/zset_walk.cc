@@ -1,5 +1,5 @@
 // Sorted sets: members by chance (ZRANDMEMBER) and in steps (ZSCAN).
-#include "base/thread_rng.h"
+#include "base/random/thread_rng.h"
 #include "commands/errors.h"
 #include "commands/keys/collection_scan.h"
 #include "commands/random_count.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/byte_reader.h"
+#include "base/bytes/byte_reader.h"
 
 namespace torc::consensus {
 namespace {

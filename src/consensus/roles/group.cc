@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/byte_reader.h"
+#include "base/bytes/byte_reader.h"
 #include "base/check.h"
 #include "consensus/roles/roles.h"
 #include "consensus/state/group_state.h"

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/varint.h"
 
 namespace torc::consensus {
 namespace {

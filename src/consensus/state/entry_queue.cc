@@ -3,8 +3,8 @@
 #include <cstring>
 #include <utility>
 
-#include "base/byte_reader.h"
-#include "base/varint.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/varint.h"
 
 namespace torc::consensus {
 namespace {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "consensus/group.h"
 #include "consensus/state/group_quorum.h"
 #include "consensus/state/local_copy.h"

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "base/byte_reader.h"
-#include "base/byte_writer.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/byte_writer.h"
 
 namespace torc::consensus {
 namespace {

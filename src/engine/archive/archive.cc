@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/crash_point.h"
-#include "base/hash.h"
-#include "base/log.h"
+#include "base/hashing/hash.h"
+#include "base/io/log.h"
 #include "engine/format/loss_mark.h"
 #include "engine/format/segment_file.h"
 #include "engine/maintenance/backup.h"

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
+#include "base/random/rng.h"
 #include "base/result.h"
-#include "base/rng.h"
 #include "engine/archive/node_history.h"
 #include "engine/log/log.h"
 #include "engine/log/segment_set_writer.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/coding.h"
-#include "base/varint.h"
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 #include "engine/archive/envelope.h"
 #include "engine/format/segment_file.h"
 #include "engine/table/table_format.h"

@@ -15,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/byte_reader.h"
+#include "base/bytes/byte_reader.h"
 #include "base/types.h"
 #include "engine/format/manifest.h"
 

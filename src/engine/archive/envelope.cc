@@ -4,9 +4,9 @@
 
 #include <cstdint>
 
-#include "base/coding.h"
-#include "base/hash.h"
-#include "base/varint.h"
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 namespace {

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 

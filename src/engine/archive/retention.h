@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "base/repeated_warning.h"
+#include "base/io/repeated_warning.h"
 #include "base/time.h"
 #include "engine/archive/archive.h"
 

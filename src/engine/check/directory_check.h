@@ -10,11 +10,11 @@
 #include <string>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "engine/check/directory_files.h"
-#include "engine/log/log_tail.h"
 #include "engine/format/segment_scan.h"
+#include "engine/log/log_tail.h"
 
 namespace torc {
 

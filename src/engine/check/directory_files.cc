@@ -7,7 +7,7 @@
 #include <memory>
 #include <optional>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "engine/check/directory_tables.h"
 #include "engine/format/segment_file.h"
 

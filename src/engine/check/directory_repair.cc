@@ -8,7 +8,7 @@
 #include <tuple>
 
 #include "base/crash_point.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/check/table_repair.h"
 #include "engine/format/hint_file.h"
 #include "engine/format/loss_mark.h"

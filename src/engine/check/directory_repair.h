@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "engine/check/directory_check.h"
 #include "engine/check/directory_files.h"

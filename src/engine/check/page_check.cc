@@ -6,7 +6,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/check/directory_tables.h"
 #include "engine/format/pages.h"
 #include "engine/format/segment_file.h"

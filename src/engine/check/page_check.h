@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "engine/check/directory_files.h"
 

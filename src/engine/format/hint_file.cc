@@ -9,7 +9,7 @@
 #include <tuple>
 
 #include "base/crash_point.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/format/key_ttl.h"
 
 namespace torc {

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "engine/format/pages.h"
 
 namespace torc {

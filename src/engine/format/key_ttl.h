@@ -12,7 +12,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "base/types.h"
 
 namespace torc {

@@ -1,12 +1,12 @@
 // The file `RECORDS-LOST`: the log has lost records whose keys are unknown, so older ones may show in their
 // place. It is made before a new hint file or manifest hides the gap. The engine never reads it; a cluster's
-// node does, and removes it (node/cleanup/round_file.h).
+// node does, and removes it (node/leaderless/cleanup/round_file.h).
 #pragma once
 
 #include <string>
 #include <string_view>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 
 namespace torc {

@@ -5,9 +5,9 @@
 #include <cstring>
 #include <utility>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "base/crash_point.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 namespace {

@@ -1,8 +1,8 @@
 #include "engine/format/page_delta.h"
 
-#include "base/byte_writer.h"
+#include "base/bytes/byte_writer.h"
+#include "base/bytes/varint.h"
 #include "base/scratch.h"
-#include "base/varint.h"
 
 namespace torc {
 namespace {

@@ -22,8 +22,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 #include "base/types.h"
 #include "engine/format/space.h"
 

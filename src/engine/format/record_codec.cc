@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/byte_writer.h"
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/byte_writer.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 namespace {

@@ -6,7 +6,7 @@
 #include <charconv>
 #include <cstring>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 namespace {

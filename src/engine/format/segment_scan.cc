@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "engine/format/hint_file.h"
 #include "engine/format/page_delta.h"
 #include "engine/format/page_positions.h"

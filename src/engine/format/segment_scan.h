@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "base/types.h"
 #include "engine/format/format.h"

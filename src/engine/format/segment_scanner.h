@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "engine/format/record_codec.h"
 

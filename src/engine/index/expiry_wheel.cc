@@ -4,7 +4,7 @@
 #include <bit>
 #include <utility>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

@@ -4,9 +4,9 @@
 #include <cstdlib>
 #include <new>
 
-#include "base/allocation.h"
 #include "base/check.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
+#include "base/memory/allocation.h"
 #include "engine/index/reclaimer.h"
 
 namespace torc {

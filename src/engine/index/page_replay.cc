@@ -5,7 +5,7 @@
 #include <numeric>
 #include <span>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/prefetch.h"
 #include "engine/format/page_delta.h"
 #include "engine/format/page_positions.h"

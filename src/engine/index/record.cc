@@ -5,9 +5,9 @@
 #include <cstring>
 #include <new>
 
-#include "base/allocation.h"
-#include "base/allocator.h"
 #include "base/check.h"
+#include "base/memory/allocation.h"
+#include "base/memory/allocator.h"
 
 namespace torc {
 namespace {

@@ -19,7 +19,7 @@
 #include <cstring>
 #include <string_view>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "base/types.h"
 #include "engine/format/address.h"
 

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "base/types.h"
 #include "engine/format/space.h"
 

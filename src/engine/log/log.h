@@ -25,7 +25,7 @@
 #include <memory>
 #include <string>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "base/types.h"

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "base/repeated_warning.h"
+#include "base/io/repeated_warning.h"
 #include "base/spin_lock.h"
 #include "engine/log/log.h"
 #include "engine/log/log_buffer.h"

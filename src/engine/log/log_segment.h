@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/types.h"
 #include "engine/log/segment_set_writer.h"
 

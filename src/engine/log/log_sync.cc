@@ -5,13 +5,13 @@
 #include <algorithm>
 #include <thread>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "base/crash_point.h"
-#include "engine/log/log.h"
-#include "engine/log/log_core.h"
 #include "engine/format/record_codec.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scan.h"
+#include "engine/log/log.h"
+#include "engine/log/log_core.h"
 
 namespace torc {
 namespace {

@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "engine/format/hint_merge.h"
-#include "engine/log/log_tail.h"
 #include "engine/format/manifest.h"
+#include "engine/log/log_tail.h"
 #include "engine/log/segment_set.h"
 #include "engine/log/segment_table.h"
 

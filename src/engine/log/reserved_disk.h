@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 
 namespace torc {

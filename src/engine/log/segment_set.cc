@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <unordered_map>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "engine/format/database_map.h"
 #include "engine/format/segment_file.h"
 #include "engine/log/segment_set_impl.h"

@@ -14,12 +14,12 @@
 #include <string_view>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "base/types.h"
-#include "engine/format/space.h"
 #include "engine/format/address.h"
 #include "engine/format/format.h"
+#include "engine/format/space.h"
 
 namespace torc {
 

@@ -6,11 +6,11 @@
 
 #include "base/check.h"
 #include "base/crash_point.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "engine/format/database_map.h"
 #include "engine/format/loss_mark.h"
-#include "engine/log/recovery.h"
 #include "engine/format/segment_file.h"
+#include "engine/log/recovery.h"
 #include "engine/table/table_format.h"
 
 namespace torc {

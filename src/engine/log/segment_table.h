@@ -13,7 +13,7 @@
 #include <mutex>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "engine/format/address.h"
 #include "engine/format/format.h"
 #include "engine/format/hint_file.h"

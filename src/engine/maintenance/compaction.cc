@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/crash_point.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "engine/format/hint_file.h"
 #include "engine/format/record_codec.h"
 #include "engine/format/segment_file.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/crash_point.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "engine/format/segment_file.h"
 
 namespace torc {

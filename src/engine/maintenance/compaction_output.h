@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "base/types.h"
 #include "engine/log/segment_set_writer.h"

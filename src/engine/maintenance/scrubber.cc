@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/hash.h"
-#include "base/log.h"
+#include "base/hashing/hash.h"
+#include "base/io/log.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scan.h"
 

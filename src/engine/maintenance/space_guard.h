@@ -20,7 +20,7 @@
 #include <cstdint>
 #include <string>
 
-#include "base/repeated_warning.h"
+#include "base/io/repeated_warning.h"
 #include "base/time.h"
 #include "engine/log/log.h"
 #include "engine/log/segment_set_writer.h"

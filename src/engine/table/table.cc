@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "base/allocation.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
+#include "base/memory/allocation.h"
 #include "engine/table/table_frame.h"
 #include "engine/table/table_index.h"
 

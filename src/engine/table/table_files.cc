@@ -1,7 +1,7 @@
 #include "engine/table/table_files.h"
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 #include "engine/format/segment_file.h"
 
 namespace torc {

@@ -14,7 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "engine/table/table_format.h"
 

@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <charconv>
 
-#include "base/byte_reader.h"
-#include "base/hash.h"
-#include "base/varint.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/varint.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 namespace {

@@ -2,9 +2,9 @@
 
 #include <zstd.h>
 
-#include "base/byte_writer.h"
+#include "base/bytes/byte_writer.h"
 #include "base/check.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 namespace {

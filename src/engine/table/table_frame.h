@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/byte_reader.h"
+#include "base/bytes/byte_reader.h"
 #include "engine/table/table_entry.h"
 
 struct ZSTD_CCtx_s;

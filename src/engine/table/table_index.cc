@@ -3,8 +3,8 @@
 #include <bit>
 #include <cstring>
 
-#include "base/allocation.h"
-#include "base/coding.h"
+#include "base/bytes/coding.h"
+#include "base/memory/allocation.h"
 
 namespace torc {
 namespace {

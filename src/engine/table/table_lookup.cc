@@ -1,7 +1,7 @@
 // Finding the block of a point, and an entry in it.
 #include <algorithm>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "engine/table/table.h"
 #include "engine/table/table_frame.h"
 #include "engine/table/table_index.h"

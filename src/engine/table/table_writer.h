@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 #include "engine/table/table_files.h"
 #include "engine/table/table_format.h"

@@ -4,7 +4,7 @@
 #include <mutex>
 #include <tuple>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/index/hash_index.h"
 
 namespace torc {

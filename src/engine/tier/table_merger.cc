@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "engine/tier/shard_recount.h"
 
 namespace torc {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "bus/bus_message.h"
 #include "keyspace/cells/cell_keyspace.h"
 #include "keyspace/cells/cell_store.h"

@@ -6,7 +6,7 @@
 #include <array>
 #include <bitset>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "bus/bus.h"
 #include "engine/all_shards_locked.h"
 #include "engine/key_cursor.h"

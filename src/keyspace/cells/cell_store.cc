@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "cluster/ring/cell_levels.h"
 #include "cluster/wire/cell_name.h"
 #include "engine/format/key_ttl.h"

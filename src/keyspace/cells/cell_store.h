@@ -80,7 +80,7 @@ class CellStore {
     bool may_page_strings = false;
     /// Are all members known to take repl/cell/group_edits.h?
     bool may_send_group_edits = false;
-    /// The record by which the running script can be taken back (node/dispatch/script_retry.h).
+    /// The record by which the running script can be taken back (node/local/dispatch/script_retry.h).
     CellUndo undo{*this};
 
     /// A number for new pages.

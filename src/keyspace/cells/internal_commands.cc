@@ -4,9 +4,9 @@
 #include <charconv>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "base/config/config.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "bus/bus_message.h"
 #include "bus/patched_changes.h"
 #include "commands/call.h"

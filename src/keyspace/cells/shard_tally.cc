@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/byte_reader.h"
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 #include "cluster/wire/cell_name.h"
 
 namespace torc {

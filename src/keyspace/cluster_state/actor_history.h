@@ -1,4 +1,4 @@
-// Which actors are at work, and which were a while ago (node/cleanup/trimmer.h). An actor is one run of a node.
+// Which actors are at work, and which were a while ago (node/leaderless/cleanup/trimmer.h). An actor is one run of a node.
 //
 // Thread-safe.
 #pragma once

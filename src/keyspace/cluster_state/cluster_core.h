@@ -30,9 +30,9 @@
 #include "keyspace/cluster_state/key_placement.h"
 #include "keyspace/cluster_state/loop_activity.h"
 #include "keyspace/cluster_state/pinned_copies.h"
-#include "keyspace/switch_request.h"
 #include "keyspace/cluster_state/tracking_peers.h"
 #include "keyspace/cluster_state/write_sources.h"
+#include "keyspace/switch_request.h"
 #include "repl/cell/cell.h"
 #include "repl/merkle/merkle.h"
 #include "repl/versions/stamp_clock.h"
@@ -178,7 +178,7 @@ class ClusterCore {
     WriteSources sources;
     DoubtedNodes doubted;
     LoopActivity loops;
-    std::atomic<DiskState> disk{DiskState::healthy};  // set by node/core/disk_health.h
+    std::atomic<DiskState> disk{DiskState::healthy};  // set by node/local/core/disk_health.h
     DeadlineExtensions extensions;
     SwitchRequest switch_request;
     ChangedKeys changed_keys;

@@ -4,7 +4,7 @@
 #include <mutex>
 #include <vector>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "cluster/ring/cell_levels.h"
 #include "consensus/group_table.h"
 #include "keyspace/cells/shard_tally.h"

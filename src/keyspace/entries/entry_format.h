@@ -13,7 +13,7 @@
 #include <optional>
 #include <string_view>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 
 namespace torc {
 

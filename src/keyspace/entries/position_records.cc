@@ -4,7 +4,7 @@
 #include <mutex>
 #include <optional>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "keyspace/load_in_place.h"
 
 namespace torc {

@@ -5,8 +5,8 @@
 #include "base/mutant.h"
 #include "commands/command_table.h"
 #include "keyspace/cells/internal_commands.h"
-#include "node/dispatch/dispatch.h"
-#include "node/core/worker_core.h"
+#include "node/local/core/worker_core.h"
+#include "node/local/dispatch/dispatch.h"
 
 namespace torc {
 namespace {

@@ -16,7 +16,7 @@
 
 #include "base/inline_function.h"
 #include "commands/acl/user_table.h"
-#include "node/clients/client_core.h"
+#include "node/local/clients/client_core.h"
 
 namespace torc {
 

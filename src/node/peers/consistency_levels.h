@@ -10,7 +10,7 @@
 #include "base/config/config.h"
 #include "base/config/consistency.h"
 #include "keyspace/cluster_state/cluster_core.h"
-#include "node/clients/client_core.h"
+#include "node/local/clients/client_core.h"
 
 namespace torc {
 

@@ -11,8 +11,8 @@
 #include <cstdint>
 #include <span>
 
+#include "node/local/pubsub/notifier.h"
 #include "node/peers/peer_links.h"
-#include "node/pubsub/notifier.h"
 
 namespace torc {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/clients/routing_pause.h"
+#include "node/local/clients/routing_pause.h"
 
 namespace torc {
 namespace {

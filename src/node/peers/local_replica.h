@@ -8,10 +8,10 @@
 #include <string>
 
 #include "keyspace/cells/cell_keyspace.h"
-#include "node/core/disk_health.h"
-#include "node/core/worker_core.h"
-#include "node/dispatch/disk_faults.h"
-#include "node/dispatch/serve_waits.h"
+#include "node/local/core/disk_health.h"
+#include "node/local/core/worker_core.h"
+#include "node/local/dispatch/disk_faults.h"
+#include "node/local/dispatch/serve_waits.h"
 
 namespace torc {
 

@@ -5,9 +5,9 @@
 #include <vector>
 
 #include "engine/index/shard_lock.h"
-#include "node/pubsub/channel_table.h"
-#include "node/pubsub/tracking_table.h"
-#include "node/scripting/shared_functions.h"
+#include "node/local/pubsub/channel_table.h"
+#include "node/local/pubsub/tracking_table.h"
+#include "node/local/scripting/shared_functions.h"
 
 namespace torc {
 namespace {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "control/control_plane.h"
-#include "node/scripting/shared_functions.h"
+#include "node/local/scripting/shared_functions.h"
 
 namespace torc {
 namespace {

@@ -10,9 +10,9 @@
 #include "commands/command_table.h"
 #include "commands/renamed_commands.h"
 #include "keyspace/cells/internal_commands.h"
-#include "node/clients/key_waits.h"
-#include "node/core/spec_cache.h"
-#include "node/dispatch/gates.h"
+#include "node/local/clients/key_waits.h"
+#include "node/local/core/spec_cache.h"
+#include "node/local/dispatch/gates.h"
 
 namespace torc {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/mutant.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
-#include "node/quorum/write_finisher.h"
+#include "node/leaderless/quorum/write_finisher.h"
 #include "repl/cell/cell_delta.h"
 #include "repl/cell/unseen_writes.h"
 

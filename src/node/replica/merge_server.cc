@@ -5,11 +5,11 @@
 #include <utility>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "bus/patched_changes.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
-#include "node/transfer/whole_cell_ops.h"
+#include "node/leaderless/transfer/whole_cell_ops.h"
 #include "repl/cell/unseen_writes.h"
 #include "repl/paged/paged_cell.h"
 

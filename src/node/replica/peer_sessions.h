@@ -3,7 +3,7 @@
 //
 // Replies leave as fast as their link drains. A link with too much unsent is reset, which would fail every
 // client's commands on it because one client pipelined reads of large values. So a large reply stays with its
-// executor, which pauses like any connection that isn't read (node/clients/output_bounds.h).
+// executor, which pauses like any connection that isn't read (node/local/clients/output_bounds.h).
 //
 // Thread rule: the worker's thread.
 #pragma once

@@ -4,9 +4,9 @@
 #include <optional>
 #include <string>
 
-#include "base/coding.h"
-#include "node/leader/leader_messages.h"
-#include "node/repair/shard_sync.h"
+#include "base/bytes/coding.h"
+#include "node/leaderless/repair/shard_sync.h"
+#include "node/linearizable/leader/leader_messages.h"
 #include "repl/cell/cell_delta.h"
 
 namespace torc {

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
-#include "node/core/command_databases.h"
-#include "node/dispatch/command_keys.h"
-#include "node/dispatch/gates.h"
-#include "node/dispatch/key_walks.h"
+#include "node/local/core/command_databases.h"
+#include "node/local/dispatch/command_keys.h"
+#include "node/local/dispatch/gates.h"
+#include "node/local/dispatch/key_walks.h"
 #include "node/routing/route_input.h"
 
 namespace torc {

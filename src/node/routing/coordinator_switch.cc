@@ -7,7 +7,7 @@
 
 #include "cluster/wire/bus_hello.h"
 #include "commands/errors.h"
-#include "node/clients/routing_pause.h"
+#include "node/local/clients/routing_pause.h"
 
 namespace torc {
 namespace {

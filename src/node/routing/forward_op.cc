@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/mutant.h"
-#include "node/clients/client_core.h"
-#include "node/clients/key_waits.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/clients/key_waits.h"
 #include "node/routing/forwarder.h"
 
 namespace torc {

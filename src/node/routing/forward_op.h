@@ -7,8 +7,8 @@
 #include <string>
 
 #include "bus/bus_op.h"
+#include "node/leaderless/quorum/write_finisher.h"
 #include "node/peers/peer_layer.h"
-#include "node/quorum/write_finisher.h"
 #include "node/routing/forwarded_request.h"
 
 namespace torc {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "bus/packed_commands.h"
-#include "node/dispatch/gates.h"
+#include "node/local/dispatch/gates.h"
 #include "node/peers/bus_executor.h"
 #include "node/routing/queued_selects.h"
 
@@ -26,7 +26,7 @@ struct ForwardedRequest {
     bool write = false;       // it may change data
     bool resendable = false;  // it may be sent again although an earlier attempt may have run
     bool waits = false;       // it may block until there are elements
-    bool finishable = false;  // it may be answered from its receipt (node/quorum/write_finisher.h)
+    bool finishable = false;  // it may be answered from its receipt (node/leaderless/quorum/write_finisher.h)
 
     // ---- where it runs
     ShardId shard = 0;  // on this shard's coordinator, which may be this node

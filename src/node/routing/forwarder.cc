@@ -9,8 +9,8 @@
 #include "commands/command_table.h"
 #include "commands/db_argument.h"
 #include "keyspace/cells/internal_commands.h"
-#include "node/clients/key_waits.h"
-#include "node/core/command_databases.h"
+#include "node/local/clients/key_waits.h"
+#include "node/local/core/command_databases.h"
 #include "node/routing/forward_op.h"
 
 namespace torc {

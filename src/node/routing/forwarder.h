@@ -11,7 +11,7 @@
 #include <memory>
 #include <string_view>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "node/peers/peer_layer.h"
 #include "node/routing/command_rules.h"
 #include "node/routing/forwarded_request.h"

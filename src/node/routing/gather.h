@@ -10,9 +10,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "commands/command.h"
-#include "node/clients/reply_queue.h"
+#include "node/local/clients/reply_queue.h"
 
 namespace torc {
 

@@ -8,11 +8,11 @@
 #include "base/mutant.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cluster_state/replica_disks.h"
-#include "node/clients/key_waits.h"
-#include "node/quorum/digest_op.h"
-#include "node/quorum/join_op.h"
-#include "node/quorum/write_op.h"
-#include "node/repair/catch_up.h"
+#include "node/leaderless/quorum/digest_op.h"
+#include "node/leaderless/quorum/join_op.h"
+#include "node/leaderless/quorum/write_op.h"
+#include "node/leaderless/repair/catch_up.h"
+#include "node/local/clients/key_waits.h"
 
 namespace torc {
 namespace {

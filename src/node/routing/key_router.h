@@ -5,7 +5,7 @@
 // Thread rule: the worker's thread.
 #pragma once
 
-#include "node/quorum/command_packer.h"
+#include "node/leaderless/quorum/command_packer.h"
 #include "node/routing/forwarder.h"
 
 namespace torc {

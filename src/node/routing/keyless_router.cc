@@ -14,7 +14,7 @@
 #include "commands/command_table.h"
 #include "commands/renamed_commands.h"
 #include "keyspace/cells/internal_commands.h"
-#include "node/dispatch/refusals.h"
+#include "node/local/dispatch/refusals.h"
 
 namespace torc {
 namespace {

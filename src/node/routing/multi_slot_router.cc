@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "cluster/wire/slots.h"
-#include "node/quorum/join_op.h"
+#include "node/leaderless/quorum/join_op.h"
 
 namespace torc {
 

@@ -5,9 +5,9 @@
 #include <string_view>
 
 #include "commands/args.h"
-#include "node/clients/client_core.h"
-#include "node/core/cluster_hooks.h"
-#include "node/core/worker_core.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/core/cluster_hooks.h"
+#include "node/local/core/worker_core.h"
 
 namespace torc {
 

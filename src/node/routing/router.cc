@@ -9,8 +9,8 @@
 #include "cluster/wire/slots.h"
 #include "commands/db_argument.h"
 #include "keyspace/key_refused.h"
-#include "node/clients/key_waits.h"
-#include "node/quorum/join_op.h"
+#include "node/leaderless/quorum/join_op.h"
+#include "node/local/clients/key_waits.h"
 
 namespace torc {
 namespace {

@@ -3,13 +3,13 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "base/hash.h"
-#include "repl/versions/cell_codec.h"
+#include "base/hashing/hash.h"
+#include "repl/cell/paged_string.h"
 #include "repl/collection/cell_value.h"
 #include "repl/collection/collected_cell.h"
 #include "repl/collection/collection.h"
-#include "repl/cell/paged_string.h"
 #include "repl/collection/single_edit.h"
+#include "repl/versions/cell_codec.h"
 #include "types/hash/hash_value.h"
 
 namespace torc {

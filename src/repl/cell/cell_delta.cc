@@ -1,6 +1,6 @@
 #include "repl/cell/cell_delta.h"
 
-#include "base/byte_writer.h"
+#include "base/bytes/byte_writer.h"
 #include "base/scratch.h"
 #include "repl/versions/cell_codec.h"
 #include "types/stream/stream_value.h"

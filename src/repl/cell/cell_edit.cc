@@ -1,7 +1,7 @@
 #include "repl/cell/cell_edit.h"
 
-#include "base/byte_reader.h"
-#include "base/byte_writer.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/byte_writer.h"
 #include "base/scratch.h"
 #include "repl/cell/cell_patch.h"
 #include "repl/collection/single_edit.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <span>
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 #include "repl/collection/collection.h"
 #include "repl/versions/byte_difference.h"
 #include "repl/versions/cell_codec.h"

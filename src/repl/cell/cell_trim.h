@@ -1,7 +1,7 @@
 // The end of ended actors (invariant 16). An actor is one run of a node, so a cell's context grows by an
 // entry whenever a node was restarted between two writes of the key, and a counter by a total. Once an actor
 // has ended, all owners have seen all that it wrote to the key, and nobody else holds anything of it (who
-// asks all members finds that out: node/cleanup/trimmer.h), its entry says nothing any more. It's retired: not
+// asks all members finds that out: node/leaderless/cleanup/trimmer.h), its entry says nothing any more. It's retired: not
 // listed, and below the context's floor, which says that everything unlisted down there is covered to its
 // end. So a copy that still lists the entry, whenever it comes back, loses it by merging, and its old values
 // with it.

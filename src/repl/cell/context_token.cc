@@ -4,8 +4,8 @@
 // forger gains nothing that DEL wouldn't give him.
 #include <array>
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 #include "repl/cell/cell.h"
 #include "repl/versions/cell_codec.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "base/scratch.h"
 #include "repl/collection/atom_codec.h"
 #include "repl/versions/byte_difference.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "repl/cell/cell_delta.h"
 #include "repl/collection/collected_cell.h"
 #include "repl/versions/cell_codec.h"

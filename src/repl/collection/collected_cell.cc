@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/byte_writer.h"
-#include "base/varint.h"
+#include "base/bytes/byte_writer.h"
+#include "base/bytes/varint.h"
 #include "repl/versions/varint.h"
 
 namespace torc {

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/byte_writer.h"
+#include "base/bytes/byte_writer.h"
 #include "base/types.h"
 #include "repl/collection/collection.h"
 #include "repl/versions/cell_codec.h"

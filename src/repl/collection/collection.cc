@@ -5,7 +5,7 @@
 #include <unordered_set>
 #include <utility>
 
-#include "base/byte_writer.h"
+#include "base/bytes/byte_writer.h"
 #include "base/check.h"
 #include "repl/collection/atom_choice.h"
 #include "repl/collection/cell_value.h"

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "repl/collection/collection.h"
 #include "repl/versions/varint.h"
 

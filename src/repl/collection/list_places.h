@@ -9,7 +9,7 @@
 #include <span>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "repl/collection/collection.h"
 
 namespace torc {

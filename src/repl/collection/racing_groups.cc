@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "repl/collection/cell_value.h"
 #include "types/stream/stream_groups.h"
 

@@ -5,8 +5,8 @@
 #include <bit>
 #include <utility>
 
+#include "base/bytes/varint.h"
 #include "base/scratch.h"
-#include "base/varint.h"
 #include "repl/collection/collection_parts.h"
 #include "repl/collection/list_places.h"
 

@@ -1,6 +1,6 @@
 #include "repl/merkle/merkle.h"
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 

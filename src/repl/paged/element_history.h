@@ -19,7 +19,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "repl/cell/cell_delta.h"
 #include "repl/collection/collected_cell.h"
 #include "repl/collection/element_total.h"

@@ -8,7 +8,7 @@
 #include <bit>
 #include <cstring>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "repl/versions/varint.h"
 
 namespace torc {

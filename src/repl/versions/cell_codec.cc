@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/byte_writer.h"
+#include "base/bytes/byte_writer.h"
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 namespace {

@@ -19,7 +19,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "base/types.h"
 #include "engine/format/pages.h"
 #include "repl/versions/dot.h"

@@ -1,4 +1,4 @@
-// The varints that only cells need, on top of base/varint.h: 128 bits wide, signed, and in front of a text.
+// The varints that only cells need, on top of base/bytes/varint.h: 128 bits wide, signed, and in front of a text.
 #pragma once
 
 #include <cstdint>
@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
-#include "base/byte_reader.h"
-#include "base/varint.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/varint.h"
 
 namespace torc {
 

@@ -16,7 +16,7 @@
 #include <functional>
 #include <memory>
 
-#include "base/repeated_warning.h"
+#include "base/io/repeated_warning.h"
 #include "base/time.h"
 #include "cluster/member_keys.h"
 #include "cluster/wire/bus_gate.h"

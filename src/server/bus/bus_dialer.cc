@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "base/log.h"
-#include "base/secure_random.h"
+#include "base/io/log.h"
+#include "base/random/secure_random.h"
 
 namespace torc {
 namespace {

@@ -13,11 +13,11 @@
 #include <string>
 
 #include "base/buffer.h"
-#include "cluster/wire/bus_handshake.h"
+#include "base/io/owned_fd.h"
 #include "bus/bus.h"
-#include "server/io/asio.h"
+#include "cluster/wire/bus_handshake.h"
 #include "server/bus/bus_loop.h"
-#include "base/owned_fd.h"
+#include "server/io/asio.h"
 #include "tls/tls_channel.h"
 
 namespace torc {

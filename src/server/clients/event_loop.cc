@@ -8,12 +8,12 @@
 
 #include "base/check.h"
 #include "base/config/config.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "node/node.h"
-#include "server/io/disk_pool.h"
 #include "server/bus/loop_bus.h"
-#include "server/io/posted_function.h"
 #include "server/clients/session.h"
+#include "server/io/disk_pool.h"
+#include "server/io/posted_function.h"
 #include "server/io/thread_name.h"
 
 namespace torc {

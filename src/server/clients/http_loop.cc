@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "base/config/config.h"
-#include "base/secure_random.h"
+#include "base/random/secure_random.h"
 #include "node/node.h"
 #include "server/io/thread_name.h"
 

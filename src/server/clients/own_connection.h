@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "base/owned_fd.h"
+#include "base/io/owned_fd.h"
 #include "base/result.h"
 
 namespace torc {

@@ -9,11 +9,11 @@
 #include <utility>
 
 #include "base/config/config.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "base/time.h"
 #include "commands/acl/login.h"
+#include "node/local/clients/output_bounds.h"
 #include "node/node.h"
-#include "node/clients/output_bounds.h"
 #include "server/clients/event_loop.h"
 
 namespace torc {

@@ -24,7 +24,7 @@
 #include <memory>
 
 #include "commands/client_state.h"
-#include "node/clients/client.h"
+#include "node/local/clients/client.h"
 #include "server/io/output_limit.h"
 #include "server/io/poller.h"
 #include "server/io/task_queue.h"

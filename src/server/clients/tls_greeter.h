@@ -15,8 +15,8 @@
 #include <string>
 #include <thread>
 
-#include "base/owned_fd.h"
-#include "base/repeated_warning.h"
+#include "base/io/owned_fd.h"
+#include "base/io/repeated_warning.h"
 #include "commands/client_state.h"
 #include "server/io/asio.h"
 #include "tls/tls_channel.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <chrono>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc {
 

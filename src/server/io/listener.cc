@@ -15,9 +15,9 @@
 #include <string_view>
 #include <utility>
 
-#include "base/log.h"
+#include "base/io/log.h"
+#include "base/io/owned_fd.h"
 #include "base/time.h"
-#include "base/owned_fd.h"
 #include "server/io/socket_facts.h"
 
 namespace torc {

@@ -20,7 +20,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/owned_fd.h"
+#include "base/io/owned_fd.h"
 #include "server/io/socket_batch.h"
 
 namespace torc {

@@ -8,7 +8,7 @@
 #include <cstring>
 
 #include "base/check.h"
-#include "base/log.h"
+#include "base/io/log.h"
 
 namespace torc {
 namespace {

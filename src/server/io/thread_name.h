@@ -3,7 +3,7 @@
 
 #include <pthread.h>
 
-#include "base/allocator.h"
+#include "base/memory/allocator.h"
 
 namespace torc {
 

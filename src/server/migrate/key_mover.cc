@@ -6,7 +6,7 @@
 #include <thread>
 #include <utility>
 
-#include "base/secure_random.h"
+#include "base/random/secure_random.h"
 #include "rdb/value_pieces.h"
 
 namespace torc {

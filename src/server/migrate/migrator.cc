@@ -6,8 +6,8 @@
 #include <system_error>
 #include <utility>
 
-#include "node/core/node_core.h"
-#include "node/dispatch/migration.h"
+#include "node/local/core/node_core.h"
+#include "node/local/dispatch/migration.h"
 #include "server/clients/own_connection.h"
 #include "server/io/thread_name.h"
 #include "server/migrate/key_mover.h"

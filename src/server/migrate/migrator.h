@@ -1,4 +1,4 @@
-// The threads that run MIGRATE (node/dispatch/migration.h). They start as jobs come, up to kMostThreads, and
+// The threads that run MIGRATE (node/local/dispatch/migration.h). They start as jobs come, up to kMostThreads, and
 // further jobs wait for one of them. Each job reaches the keys through a connection inside the process, so
 // routing, cold keys, the log and replicas work as for any command.
 //

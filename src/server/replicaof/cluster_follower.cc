@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include "base/config/config.h"
-#include "base/log.h"
-#include "node/core/node_core.h"
+#include "base/io/log.h"
+#include "node/local/core/node_core.h"
+#include "node/local/psync/replica_source.h"
 #include "node/node.h"
-#include "node/psync/replica_source.h"
 #include "resp/reply_tree.h"
 #include "server/clients/own_connection.h"
 #include "server/io/backoff.h"

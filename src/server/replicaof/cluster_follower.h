@@ -16,9 +16,9 @@
 #include <string>
 #include <thread>
 
-#include "base/repeated_warning.h"
+#include "base/io/repeated_warning.h"
 #include "import/live_import.h"
-#include "node/psync/follow_board.h"
+#include "node/local/psync/follow_board.h"
 #include "server/replicaof/source_socket.h"
 
 namespace torc {

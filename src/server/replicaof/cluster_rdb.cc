@@ -9,12 +9,12 @@
 #include <memory>
 #include <utility>
 
-#include "base/log.h"
+#include "base/io/log.h"
 #include "bus/worker_host.h"
 #include "export/field_expiry.h"
-#include "import/client/cluster_export.h"
-#include "node/clients/client_core.h"
-#include "node/core/node_core.h"
+#include "import/cluster_export.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/core/node_core.h"
 #include "node/node.h"
 #include "server/clients/own_connection.h"
 #include "server/io/thread_name.h"

@@ -1,5 +1,5 @@
 // Answers `redis-cli --rdb` on a cluster node. A thread reads all keys of the cluster through a connection
-// inside the process (import/client/cluster_export.h), writes them to a file without a name, and sends that.
+// inside the process (import/cluster_export.h), writes them to a file without a name, and sends that.
 // A failure before the file is complete reaches the client as an error reply.
 //
 // One file is made at a time. begin() is called on the client's thread; stop() once, while the loops still
@@ -12,7 +12,7 @@
 #include <string>
 #include <thread>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "base/result.h"
 
 namespace torc {

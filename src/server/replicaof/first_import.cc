@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/config/config.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "base/time.h"
 #include "cluster/wire/slots.h"
 #include "commands/connection/import_connection.h"

@@ -13,7 +13,7 @@
 #include <string>
 #include <thread>
 
-#include "base/repeated_warning.h"
+#include "base/io/repeated_warning.h"
 #include "import/source_talk.h"
 #include "server/replicaof/source_socket.h"
 

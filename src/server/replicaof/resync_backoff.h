@@ -3,7 +3,7 @@
 
 #include <chrono>
 
-#include "base/secure_random.h"
+#include "base/random/secure_random.h"
 #include "server/io/backoff.h"
 
 namespace torc {

@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "base/config/config.h"
-#include "base/disk.h"
-#include "base/log.h"
+#include "base/io/disk.h"
+#include "base/io/log.h"
 #include "base/time.h"
 #include "commands/node_view.h"
 #include "commands/persistence.h"

@@ -18,12 +18,12 @@
 #include <string>
 #include <vector>
 
-#include "base/repeated_warning.h"
-#include "import/client/command_pipe.h"
+#include "base/io/repeated_warning.h"
+#include "client/command_pipe.h"
 #include "import/left_out_keys.h"
 #include "import/source_talk.h"
 #include "import/synced_offset.h"
-#include "node/psync/follow_board.h"
+#include "node/local/psync/follow_board.h"
 #include "server/replicaof/source_socket.h"
 
 namespace torc {

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/owned_fd.h"
+#include "base/io/owned_fd.h"
 #include "base/result.h"
 #include "tls/tls_channel.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/config/config.h"
-#include "base/log.h"
+#include "base/io/log.h"
 #include "commands/connection/client_name.h"
 #include "server/io/socket_facts.h"
 #include "server/io/thread_name.h"

@@ -14,7 +14,7 @@
 #include <memory>
 #include <thread>
 
-#include "base/repeated_warning.h"
+#include "base/io/repeated_warning.h"
 #include "base/result.h"
 #include "sentinel/node_sentinel.h"
 #include "sentinel/sentinel_events.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <bit>
 
-#include "base/byte_reader.h"
-#include "base/coding.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/coding.h"
 #include "types/bloom/bloom_sizing.h"
 
 namespace torc {

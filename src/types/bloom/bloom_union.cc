@@ -7,7 +7,7 @@
 #include <tuple>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 
 namespace torc {
 namespace {

@@ -18,8 +18,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 #include "types/common/bisect.h"
 #include "types/common/page_numbers.h"
 #include "types/common/page_set.h"

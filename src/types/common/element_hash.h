@@ -5,8 +5,8 @@
 #include <span>
 #include <string_view>
 
-#include "base/hash.h"
-#include "base/secure_random.h"
+#include "base/hashing/hash.h"
+#include "base/random/secure_random.h"
 
 namespace torc {
 

@@ -7,7 +7,7 @@
 #include <cstring>
 #include <string_view>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 
 namespace torc {
 

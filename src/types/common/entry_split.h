@@ -12,7 +12,7 @@
 #include <memory>
 #include <string_view>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 
 namespace torc {
 

@@ -33,9 +33,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "types/common/element_hash.h"
 #include "types/common/entry_split.h"
 #include "types/common/page_set.h"

@@ -8,7 +8,7 @@
 #include <span>
 #include <string_view>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "types/common/page_set.h"
 
 namespace torc {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 
 namespace torc {
 namespace {

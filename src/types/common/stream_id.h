@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 
 namespace torc {
 

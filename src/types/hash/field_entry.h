@@ -2,7 +2,7 @@
 //
 //   [length of name][length of value][its expiry 8, if the fields have room for one][name][value]
 //
-// Lengths are as in base/varint.h. Pure functions of well-formed bytes: any thread.
+// Lengths are as in base/bytes/varint.h. Pure functions of well-formed bytes: any thread.
 #pragma once
 
 #include <cstddef>
@@ -10,9 +10,9 @@
 #include <cstring>
 #include <string_view>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 #include "base/types.h"
-#include "base/varint.h"
 #include "types/common/element_match.h"
 
 namespace torc {

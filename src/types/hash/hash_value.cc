@@ -5,8 +5,8 @@
 #include <limits>
 #include <numeric>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 #include "types/common/element_journal.h"
 
 namespace torc {

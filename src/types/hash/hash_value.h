@@ -7,7 +7,7 @@
 //   layout: bit 0 the fields are in pages (hashed_pages.h; field_expiries.h if some expire) | bit 1
 //   redis-server would have left its compact encoding | bit 2 fields expire
 //
-// Integers are little-endian, lengths as in base/varint.h, times in ms since 1970, -1 for never.
+// Integers are little-endian, lengths as in base/bytes/varint.h, times in ms since 1970, -1 for never.
 //
 // Thread rule: one thread. Views live until the next change. Names and values that are passed in must not be
 // views of this hash's own bytes.
@@ -22,9 +22,9 @@
 #include <string_view>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 #include "base/types.h"
-#include "base/varint.h"
 #include "types/common/element_hash.h"
 #include "types/common/element_index.h"
 #include "types/common/hashed_pages.h"

@@ -4,8 +4,8 @@
 #include <cstring>
 #include <numeric>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 #include "types/common/element_journal.h"
 #include "types/common/element_match.h"
 

@@ -8,7 +8,7 @@
 //   encodings | bit 2 strings
 //           bits 3-4 width of the integers: 0 two bytes, 1 four, 2 eight
 //
-// Integers are little-endian, lengths as in base/varint.h. Strings never become integers again.
+// Integers are little-endian, lengths as in base/bytes/varint.h. Strings never become integers again.
 //
 // Thread rule: one thread. Members that are passed in must not be views of this set's own bytes.
 #pragma once
@@ -22,8 +22,8 @@
 #include <string_view>
 #include <vector>
 
-#include "base/coding.h"
-#include "base/varint.h"
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 #include "resp/number.h"
 #include "types/common/element_hash.h"
 #include "types/common/element_index.h"

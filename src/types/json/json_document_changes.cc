@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "base/types.h"
 #include "types/common/page_stream.h"
 #include "types/json/json_array.h"

@@ -4,7 +4,7 @@
 #include <array>
 #include <bit>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "base/types.h"
 
 namespace torc {

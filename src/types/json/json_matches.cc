@@ -5,7 +5,7 @@
 #include <numeric>
 #include <tuple>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "types/json/json_select.h"
 
 namespace torc {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 
 namespace torc {
 namespace {

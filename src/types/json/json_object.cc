@@ -1,7 +1,7 @@
 #include "types/json/json_object.h"
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 namespace {

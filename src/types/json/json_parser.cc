@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 #include "types/json/json_number.h"
 
 namespace torc {

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "base/coding.h"
-#include "base/varint.h"
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 #include "types/list/packed_list.h"
 
 namespace torc::list_run {

@@ -4,9 +4,9 @@
 #include <cstring>
 #include <vector>
 
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/varint.h"
 #include "types/common/element_journal.h"
 #include "types/list/listpack.h"
 #include "types/list/packed_list.h"

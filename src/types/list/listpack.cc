@@ -3,7 +3,7 @@
 #include <limits>
 #include <utility>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "resp/number.h"
 
 namespace torc {

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <cstring>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 
 namespace torc::packed_list {
 namespace {

@@ -4,10 +4,10 @@
 #include <cstring>
 #include <utility>
 
-#include "base/allocation.h"
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 #include "base/check.h"
-#include "base/coding.h"
-#include "base/varint.h"
+#include "base/memory/allocation.h"
 #include "types/list/list_run.h"
 #include "types/list/packed_list.h"
 

@@ -20,7 +20,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/varint.h"
+#include "base/bytes/varint.h"
 #include "types/common/stream_id.h"
 
 namespace torc {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "base/coding.h"
-#include "base/varint.h"
+#include "base/bytes/coding.h"
+#include "base/bytes/varint.h"
 
 namespace torc {
 

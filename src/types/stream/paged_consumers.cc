@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 #include "types/stream/entry_element.h"
 
 namespace torc {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "base/byte_reader.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 #include "types/stream/entry_element.h"
 #include "types/stream/group_journal.h"
 

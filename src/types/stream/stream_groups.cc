@@ -1,8 +1,8 @@
 #include "types/stream/stream_groups.h"
 
-#include "base/byte_reader.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 #include "types/common/element_journal.h"
 #include "types/stream/group_journal.h"
 

@@ -22,7 +22,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "types/stream/stream_group.h"
 
 namespace torc {

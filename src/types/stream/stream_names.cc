@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-#include "base/varint.h"
+#include "base/bytes/varint.h"
 
 namespace torc::stream_names {
 namespace {

@@ -1,7 +1,7 @@
 // The names of fields that a stream's entries have in common, kept once instead of in each entry. A set of
 // names has a number, from 1 on.
 //
-//   [how many][length, name]...     for each set; numbers as in base/varint.h
+//   [how many][length, name]...     for each set; numbers as in base/bytes/varint.h
 #pragma once
 
 #include <cstddef>

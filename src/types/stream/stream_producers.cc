@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 
 namespace torc {
 namespace {

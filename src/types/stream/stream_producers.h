@@ -25,7 +25,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "types/stream/stream_groups.h"
 
 namespace torc {

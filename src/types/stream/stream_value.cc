@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 #include "types/common/element_journal.h"
 #include "types/stream/entry_element.h"
 #include "types/stream/stream_names.h"

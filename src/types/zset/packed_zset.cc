@@ -7,7 +7,7 @@
 #include <type_traits>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 
 namespace torc {
 namespace {

@@ -4,8 +4,8 @@
 #include <bit>
 #include <utility>
 
+#include "base/bytes/coding.h"
 #include "base/check.h"
-#include "base/coding.h"
 
 namespace torc {
 namespace {

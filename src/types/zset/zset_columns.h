@@ -23,8 +23,8 @@
 #include <optional>
 #include <string_view>
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 #include "types/common/bisect.h"
 
 namespace torc {

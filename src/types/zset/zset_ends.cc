@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 
 namespace torc {
 namespace {

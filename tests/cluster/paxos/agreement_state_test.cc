@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/cluster/bits_apart.h"
 
 namespace torc {

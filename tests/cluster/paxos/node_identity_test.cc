@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/paxos/cluster_file.h"
 #include "sim/sim_disk.h"
 

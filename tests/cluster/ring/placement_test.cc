@@ -7,7 +7,7 @@
 #include <set>
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/ring/token_allocator.h"
 
 namespace torc {

@@ -7,8 +7,8 @@
 #include <set>
 #include <string>
 
-#include "base/coding.h"
-#include "base/rng.h"
+#include "base/bytes/coding.h"
+#include "base/random/rng.h"
 #include "cluster/ring/token_allocator.h"
 
 namespace torc {

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/ring/ring.h"
 
 namespace torc {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "base/coding.h"
-#include "base/rng.h"
+#include "base/bytes/coding.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

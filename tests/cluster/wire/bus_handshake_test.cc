@@ -6,7 +6,7 @@
 #include <memory>
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/wire/bus_frame.h"
 
 namespace torc {

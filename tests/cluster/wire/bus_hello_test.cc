@@ -4,8 +4,8 @@
 
 #include <set>
 
-#include "base/coding.h"
-#include "base/rng.h"
+#include "base/bytes/coding.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

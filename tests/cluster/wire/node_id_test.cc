@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

@@ -3,10 +3,10 @@
 #include <limits>
 #include <string>
 
-#include "base/coding.h"
-#include "base/crc64.h"
-#include "tests/commands/connected_node.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/crc64.h"
 #include "rdb/dump_payload.h"
+#include "tests/commands/connected_node.h"
 
 namespace torc::testing {
 namespace {

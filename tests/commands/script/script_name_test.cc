@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/sha1.h"
+#include "base/hashing/sha1.h"
 
 namespace torc {
 namespace {

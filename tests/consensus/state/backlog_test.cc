@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "base/byte_reader.h"
-#include "base/rng.h"
-#include "base/varint.h"
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/varint.h"
+#include "base/random/rng.h"
 
 namespace torc::consensus {
 namespace {

@@ -5,7 +5,7 @@
 #include <set>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc::consensus {
 namespace {

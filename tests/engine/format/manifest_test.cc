@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "base/coding.h"
-#include "base/hash.h"
+#include "base/bytes/coding.h"
+#include "base/hashing/hash.h"
 #include "sim/sim_disk.h"
 
 namespace torc {

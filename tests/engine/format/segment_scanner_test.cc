@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "engine/format/segment_file.h"
 #include "sim/sim_disk.h"
 

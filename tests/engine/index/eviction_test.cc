@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

@@ -8,8 +8,8 @@
 #include <thread>
 #include <vector>
 
-#include "base/hash.h"
-#include "base/rng.h"
+#include "base/hashing/hash.h"
+#include "base/random/rng.h"
 #include "engine/index/reclaimer.h"
 
 namespace torc {

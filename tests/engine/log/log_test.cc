@@ -8,7 +8,7 @@
 #include <thread>
 #include <vector>
 
-#include "base/disk.h"
+#include "base/io/disk.h"
 #include "engine/format/segment_file.h"
 #include "engine/log/segment_set_writer.h"
 #include "tests/engine/log_fixture.h"

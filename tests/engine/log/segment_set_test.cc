@@ -9,7 +9,7 @@
 #include <thread>
 #include <vector>
 
-#include "base/coding.h"
+#include "base/bytes/coding.h"
 #include "engine/format/record_codec.h"
 #include "engine/format/segment_file.h"
 #include "engine/log/segment_set_writer.h"

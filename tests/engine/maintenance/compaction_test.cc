@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/engine/mini_store.h"
 
 namespace torc {

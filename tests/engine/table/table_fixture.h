@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "engine/table/table_cursor.h"
 #include "engine/table/table_writer.h"
 #include "sim/sim_disk.h"

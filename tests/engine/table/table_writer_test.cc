@@ -1,7 +1,7 @@
 #include "engine/table/table_writer.h"
 
-#include "base/coding.h"
-#include "base/rng.h"
+#include "base/bytes/coding.h"
+#include "base/random/rng.h"
 #include "tests/engine/table/table_fixture.h"
 
 namespace torc {

@@ -4,7 +4,7 @@
 
 #include <set>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/node/cell_recount.h"
 #include "tests/node/cluster_fixture.h"
 

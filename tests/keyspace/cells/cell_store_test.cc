@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/node/cell_recount.h"
 #include "tests/node/cluster_fixture.h"
 

@@ -4,8 +4,8 @@
 
 #include <map>
 
-#include "base/hash.h"
-#include "base/rng.h"
+#include "base/hashing/hash.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

@@ -7,10 +7,10 @@
 #include <map>
 #include <utility>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "bus/patched_changes.h"
 #include "keyspace/cells/internal_commands.h"
-#include "node/core/node_core.h"
+#include "node/local/core/node_core.h"
 #include "repl/cell/cell_patch.h"
 #include "tests/node/cluster_fixture.h"
 #include "types/list/list_value.h"

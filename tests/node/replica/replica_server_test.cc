@@ -1,8 +1,8 @@
 // What peers ask of a node, well-meant or not.
 #include <gmock/gmock.h>
 
-#include "base/coding.h"
-#include "base/rng.h"
+#include "base/bytes/coding.h"
+#include "base/random/rng.h"
 #include "tests/node/cluster_fixture.h"
 
 namespace torc {

@@ -4,9 +4,9 @@
 
 #include <set>
 
-#include "base/rng.h"
-#include "node/clients/client_core.h"
-#include "node/core/worker_core.h"
+#include "base/random/rng.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/core/worker_core.h"
 #include "tests/node/node_fixture.h"
 
 namespace torc {

@@ -5,7 +5,7 @@
 
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/repl/cell_fixture.h"
 #include "types/elements.h"
 

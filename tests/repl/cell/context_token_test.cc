@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/repl/cell_fixture.h"
 
 namespace torc {

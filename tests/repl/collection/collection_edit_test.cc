@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "repl/collection/collection_parts.h"
 #include "types/elements.h"
 

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "repl/collection/collection.h"
 #include "tests/model_runs.h"
 #include "tests/repl/cell_fixture.h"

@@ -5,7 +5,7 @@
 #include <array>
 #include <set>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/repl/cell_fixture.h"
 #include "types/stream/stream_value.h"
 

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "repl/cell/cell.h"
 #include "repl/cell/cell_patch.h"
 #include "repl/cell/cell_write.h"

@@ -6,7 +6,7 @@
 #include <functional>
 #include <set>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/wire/slots.h"
 #include "tests/repl/fake_exchange_copy.h"
 

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/wire/slots.h"
 #include "tests/repl/fake_exchange_copy.h"
 

@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "cluster/wire/slots.h"
 
 namespace torc {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/repl/cell_fixture.h"
 #include "tests/repl/cell_model.h"
 

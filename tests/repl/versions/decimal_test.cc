@@ -5,7 +5,7 @@
 #include <cmath>
 #include <limits>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

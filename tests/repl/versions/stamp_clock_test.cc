@@ -6,7 +6,7 @@
 #include <thread>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

@@ -3,7 +3,7 @@
 #include <fcntl.h>
 #include <gmock/gmock.h>
 
-#include "base/hash.h"
+#include "base/hashing/hash.h"
 #include "server/bus/bus_links.h"
 #include "server/bus/loop_bus.h"
 #include "tests/server/bus_fixture.h"

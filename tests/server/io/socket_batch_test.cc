@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-#include "base/owned_fd.h"
+#include "base/io/owned_fd.h"
 
 namespace torc {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "base/coding.h"
-#include "base/rng.h"
+#include "base/bytes/coding.h"
+#include "base/random/rng.h"
 #include "tests/types/map_pages.h"
 #include "types/bloom/bloom_sizing.h"
 #include "types/bloom/bloom_union.h"

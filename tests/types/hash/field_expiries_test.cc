@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/types/map_pages.h"
 #include "types/hash/hash_value.h"
 

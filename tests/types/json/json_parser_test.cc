@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "types/json/json_number.h"
 
 namespace torc {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "base/rng.h"
-#include "base/varint.h"
+#include "base/bytes/varint.h"
+#include "base/random/rng.h"
 #include "types/list/packed_list.h"
 
 namespace torc {

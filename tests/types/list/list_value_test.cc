@@ -5,7 +5,7 @@
 #include <deque>
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/types/map_pages.h"
 #include "types/record_check.h"
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "base/allocation.h"
-#include "base/rng.h"
-#include "base/varint.h"
+#include "base/bytes/varint.h"
+#include "base/memory/allocation.h"
+#include "base/random/rng.h"
 #include "tests/types/map_pages.h"
 #include "types/list/list_run.h"
 #include "types/list/packed_list.h"

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "types/stream/stream_groups.h"
 
 namespace torc {

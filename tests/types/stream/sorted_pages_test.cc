@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/types/map_pages.h"
 
 namespace torc {

@@ -6,7 +6,7 @@
 #include <array>
 #include <map>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/types/map_pages.h"
 #include "types/stream/stream_groups.h"
 

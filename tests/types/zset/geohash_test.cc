@@ -4,7 +4,7 @@
 
 #include <cmath>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc::geo {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 #include "tests/types/map_pages.h"
 
 namespace torc {

@@ -8,7 +8,7 @@
 #include <map>
 #include <set>
 
-#include "base/rng.h"
+#include "base/random/rng.h"
 
 namespace torc {
 namespace {

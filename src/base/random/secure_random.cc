@@ -1,0 +1,25 @@
+#include "base/random/secure_random.h"
+
+#include <sys/random.h>
+
+#include <cerrno>
+
+#include "base/check.h"
+
+namespace torc {
+
+void fill_secure_random(std::span<std::byte> bytes) {
+    while (!bytes.empty()) {
+        const ssize_t filled = ::getrandom(bytes.data(), bytes.size(), 0);
+        TORC_CHECK(filled >= 0 || errno == EINTR);
+        if (filled > 0) bytes = bytes.subspan(static_cast<size_t>(filled));
+    }
+}
+
+uint64_t secure_random_seed() {
+    uint64_t seed = 0;
+    fill_secure_random(std::as_writable_bytes(std::span(&seed, 1)));
+    return seed;
+}
+
+}  // namespace torc

@@ -1,0 +1,213 @@
+#include "import/cluster_export.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <utility>
+
+#include "base/time.h"
+#include "client/command_pipe.h"
+#include "resp/reply_tree.h"
+
+namespace torc {
+namespace {
+
+constexpr size_t kDumpedAtOnce = 200;
+
+class ClusterExport {
+  public:
+    ClusterExport(const ExportedCluster& cluster, RdbWriter& out, const std::function<void(double)>& progress)
+        : cluster_(cluster), out_(out), progress_(progress) {}
+
+    Result<void> run();
+
+  private:
+    using Question = std::vector<std::string_view>;
+    using Listers = std::map<std::string, int64_t>;  // nodes, and for how many slots
+    struct Link {
+        ServerConnection connection;
+        CommandPipe pipe;
+    };
+
+    Result<CommandPipe*> pipe_to(const std::string& node);
+    Result<ReplyTree> ask(const std::string& node, const Question& question);
+    Result<std::vector<ReplyTree>> ask_all(const std::string& node, const std::vector<Question>& questions,
+                                           bool may_move = true);
+    Result<Listers> who_lists();
+    Result<bool> has_database(unsigned db);
+    Result<void> add_database(const Listers& listers);
+    Result<void> add_listed_by(const std::string& node, size_t listers);
+    Result<void> add_keys(const std::string& node, std::span<const ReplyTree> names);
+
+    const ExportedCluster& cluster_;
+    RdbWriter& out_;
+    const std::function<void(double)>& progress_;
+    std::map<std::string, Link> nodes_;         // by HOST:PORT
+    std::map<std::string, unsigned> selected_;  // by node
+    unsigned db_ = 0;                           // that is being exported
+    unsigned listers_done_ = 0;
+};
+
+Result<CommandPipe*> ClusterExport::pipe_to(const std::string& node) {
+    if (const auto known = nodes_.find(node); known != nodes_.end()) return &known->second.pipe;
+    auto made = cluster_.connect(node);
+    if (!made) return fail(made.error());
+    set_timeouts(made->get(), 1);
+    CommandPipe pipe(made->get());
+    pipe.wait_while([this](int) { return cluster_.is_wanted(); });
+    return &nodes_.emplace(node, Link{std::move(*made), std::move(pipe)}).first->second.pipe;
+}
+
+/// An error reply is an error, but for "MOVED slot node" (cluster-redirect), which is followed once.
+Result<std::vector<ReplyTree>> ClusterExport::ask_all(const std::string& node,
+                                                      const std::vector<Question>& questions, bool may_move) {
+    const auto pipe = pipe_to(node);
+    if (!pipe) return fail(pipe.error());
+    if (std::exchange(selected_[node], db_) != db_)
+        if (const auto chosen = ask(node, {"SELECT", std::to_string(db_)}); !chosen)
+            return fail(chosen.error());
+    const auto replies = (*pipe)->ask_together(questions);
+    if (!replies) return fail(replies.error());
+    std::vector<ReplyTree> trees;
+    for (size_t i = 0; i < questions.size(); ++i) {
+        ReplyTree& tree = trees.emplace_back(reply_tree((*replies)[i]));
+        if (tree.kind != '-') continue;
+        if (!may_move || !tree.text.starts_with("MOVED "))
+            return fail(ErrorKind::refused, fmt::format("{} on {}: {}", questions[i][0], node, tree.text));
+        auto there = ask_all(tree.text.substr(tree.text.rfind(' ') + 1), {questions[i]}, false);
+        if (!there) return there;
+        tree = std::move(there->front());
+    }
+    return trees;
+}
+
+Result<ReplyTree> ClusterExport::ask(const std::string& node, const Question& question) {
+    auto replies = ask_all(node, {question});
+    if (!replies) return fail(replies.error());
+    return std::move(replies->front());
+}
+
+Result<void> ClusterExport::add_keys(const std::string& node, std::span<const ReplyTree> names) {
+    std::vector<Question> questions;
+    for (const ReplyTree& name : names) {
+        questions.push_back({"DUMP", name.text});
+        questions.push_back({"PEXPIRETIME", name.text});
+    }
+    auto replies = ask_all(node, questions);
+    if (!replies) return fail(replies.error());
+    constexpr int64_t kNoKey = -2;
+    for (size_t i = 0; i < names.size(); ++i) {
+        ReplyTree& payload = (*replies)[2 * i];
+        const int64_t at_ms = (*replies)[2 * i + 1].number();
+        if (payload.is_null || at_ms == kNoKey) continue;
+        cluster_.convert(payload.text);
+        out_.add_key(db_, names[i].text, payload.text, at_ms < 0 ? kNoExpiry : at_ms);
+    }
+    return {};
+}
+
+/// Any node lists all keys, but with cluster-keyspace-scope node: then each master those of its slots.
+Result<ClusterExport::Listers> ClusterExport::who_lists() {
+    const std::string& first = cluster_.first_node;
+    if (cluster_.lists_all_keys) return Listers{{first, kSlots}};
+    const auto scope = ask(first, {"CONFIG", "GET", "cluster-keyspace-scope"});
+    if (!scope) return fail(scope.error());
+    if ((*scope)["cluster-keyspace-scope"].text != "node") return Listers{{first, kSlots}};
+    const auto ranges = ask(first, {"CLUSTER", "SLOTS"});
+    if (!ranges) return fail(ranges.error());
+    Listers listers;
+    int64_t covered = 0;
+    for (const ReplyTree& range : ranges->items) {
+        if (range.items.size() < 3 || range.items[2].items.size() < 2) continue;
+        const auto& master = range.items[2].items;
+        const int64_t slots = range.items[1].number() - range.items[0].number() + 1;
+        listers[master[0].text + ":" + master[1].text] += slots;
+        covered += slots;
+    }
+    if (covered != kSlots) return fail(ErrorKind::refused, "some slots have no node that is up");
+    for (const auto& [node, slots] : listers) {
+        const auto its = ask(node, {"CONFIG", "GET", "cluster-keyspace-scope"});
+        if (!its) return fail(its.error());
+        if ((*its)["cluster-keyspace-scope"].text != "node") return Listers{{node, kSlots}};
+    }
+    return listers;
+}
+
+Result<void> ClusterExport::add_listed_by(const std::string& node, size_t listers) {
+    std::string cursor = "0";  // a slot
+    do {
+        const auto step = ask(node, {"SCAN", cursor, "COUNT", "1000"});
+        if (!step) return fail(step.error());
+        if (step->items.size() != 2)
+            return fail(ErrorKind::refused, node + " sent an unexpected reply to SCAN");
+        const std::span names(step->items[1].items);
+        for (size_t at = 0; at < names.size(); at += kDumpedAtOnce)
+            if (auto added = add_keys(node, names.subspan(at, std::min(kDumpedAtOnce, names.size() - at)));
+                !added)
+                return added;
+        progress_((listers_done_ + std::atof(cursor.c_str()) / kSlots) / static_cast<double>(listers));
+        cursor = step->items[0].text;
+    } while (cursor != "0" && !out_.failed());
+    ++listers_done_;
+    return {};
+}
+
+/// False once SELECT refuses the number. That is an error if the node has keys in this or a later database.
+Result<bool> ClusterExport::has_database(unsigned db) {
+    const std::string& first = cluster_.first_node;
+    const auto chosen = ask(first, {"SELECT", std::to_string(db)});
+    if (chosen) {
+        selected_[first] = db;
+        return true;
+    }
+    if (chosen.error().kind != ErrorKind::refused) return fail(chosen.error());
+    const auto info = ask(first, {"INFO", "keyspace"});
+    if (!info) return fail(info.error());
+    const size_t last = info->text.rfind("\ndb");
+    if (last != std::string::npos && std::stoul(info->text.substr(last + 3)) >= db)
+        return fail(chosen.error());
+    return false;
+}
+
+Result<void> ClusterExport::add_database(const Listers& listers) {
+    listers_done_ = 0;
+    for (const auto& [node, slots] : listers) {
+        if (db_ != 0) {
+            const auto size = ask(node, {"DBSIZE"});
+            if (!size) return fail(size.error());
+            if (size->number() == 0) continue;
+        }
+        if (auto added = add_listed_by(node, listers.size()); !added) return added;
+    }
+    return {};
+}
+
+Result<void> ClusterExport::run() {
+    out_.begin(system_clock().wall_ms(), cluster_.for_7_4);
+    const auto libraries = ask(cluster_.first_node, {"FUNCTION", "LIST", "WITHCODE"});
+    if (!libraries) return fail(libraries.error());
+    for (const ReplyTree& library : libraries->items) out_.add_function(library["library_code"].text);
+    const auto before = who_lists();
+    if (!before) return fail(before.error());
+    for (;; ++db_) {
+        if (auto added = add_database(*before); !added) return added;
+        const auto more = has_database(db_ + 1);
+        if (!more) return fail(more.error());
+        if (!*more) break;
+    }
+    const auto after = who_lists();
+    if (!after) return fail(after.error());
+    if (*after != *before) return fail(ErrorKind::refused, "slots moved during the export: try again");
+    return out_.end();
+}
+
+}  // namespace
+
+Result<void> export_cluster(const ExportedCluster& cluster, RdbWriter& out,
+                            const std::function<void(double)>& progress) {
+    return ClusterExport(cluster, out, progress).run();
+}
+
+}  // namespace torc

@@ -1,0 +1,140 @@
+#include "node/leaderless/cleanup/evictor.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "base/config/config.h"
+#include "base/config/consistency.h"
+#include "base/memory/allocation.h"
+#include "cluster/ring/cell_levels.h"
+#include "cluster/wire/slots.h"
+#include "keyspace/cells/cell_keyspace.h"
+#include "keyspace/cells/cell_store.h"
+#include "keyspace/cells/internal_commands.h"
+#include "node/leaderless/quorum/write_op.h"
+#include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
+#include "node/peers/shard_plans.h"
+#include "repl/paged/paged_cell.h"
+
+namespace torc {
+namespace {
+
+constexpr Consistency kLevel = Consistency::quorum;
+
+}  // namespace
+
+Evictor::Evictor(WorkerCore& worker, ShardPlans& plans)
+    : worker_(worker), plans_(plans), under_way_(worker.node.cluster->evictions) {}
+
+bool Evictor::may_take_of(ShardId shard) {
+    const ShardCells& cells = worker_.node.cluster->cells[shard];
+    const auto& there = spares_what_stays() ? cells.with_expiry : cells.keys;
+    return there.load(std::memory_order_relaxed) > 0 && (evicts_leaderless(shard) || evicts_linearizable(shard));
+}
+
+/// It's for this node to decide by everybody's count and not only by that of its datacenter, and there's a
+/// quorum to tell.
+bool Evictor::evicts_leaderless(ShardId shard) {
+    const ClusterCore& cluster = *worker_.node.cluster;
+    const bool sloppy = worker_.node.config.live.sloppy_quorum.load(std::memory_order_relaxed);
+    unsigned have = 0, need = 0;
+    // Just after taking the shard, a node with a log moves keys to disk. One without has to delete them, or
+    // refuse writes. A write of the previous coordinator that is still on its way survives the deletion.
+    const bool is_in_charge =
+        plans_.trusts_own_copy(shard) || (!worker_.node.store->log_enabled() && plans_.may_expire(shard) &&
+                                          plans_.plan(shard).self == plans_.plan(shard).first);
+    return !has_only_linearizable_cells(plans_.ring()) && is_in_charge &&
+           answers_for(plans_.topology(), cluster.self, shard) &&
+           WriteOp::possible(plans_.plan(shard), kLevel, sloppy, have, need) &&
+           !worker_.node.log_is_failing();
+}
+
+bool Evictor::evicts_linearizable(ShardId shard) const {
+    return serves_group_of(plans_.ring(), *worker_.node.cluster, shard) && !worker_.node.log_is_failing();
+}
+
+bool Evictor::evicts_key(ShardId shard, std::string_view name) {
+    if (is_switching_cell(plans_.ring(), name)) return false;
+    return is_linearizable_cell(plans_.ring(), name) ? evicts_linearizable(shard) : evicts_leaderless(shard);
+}
+
+bool Evictor::evicts_all_keys(ShardId shard) {
+    const RingTable& ring = plans_.ring();
+    return !ring.state().level_switch && (has_only_linearizable_cells(ring) || evicts_leaderless(shard)) &&
+           (!has_linearizable_cells(ring) || evicts_linearizable(shard));
+}
+
+bool Evictor::spares_what_stays() const {
+    return is_volatile(static_cast<MaxmemoryPolicy>(worker_.node.config.live.maxmemory_policy.load()));
+}
+
+EvictionChoice::Verdict Evictor::judge(SlotId slot, const Record& record) {
+    if (record.type() == kPageType) {
+        // Where keys go, their pages go with them.
+        const bool stays = !spares_what_stays() && may_take_of(shard_of(slot)) && evicts_all_keys(shard_of(slot));
+        return {stays ? Fate::stays : Fate::unloads, false, kNoExpiry};
+    }
+    const auto view = CellView::parse(record.value());
+    if (!view) return {};
+    if (!view->exists()) return {Fate::unloads, true, kNoExpiry};
+    const int64_t expire_at_ms = view->key_expire_at_ms();
+    const bool spared = spares_what_stays() && expire_at_ms == kNoExpiry;
+    if (spared || !evicts_key(shard_of(slot), record.key())) return {Fate::unloads, false, expire_at_ms};
+    const KeyRef key = make_key_ref(record.key(), worker_.node.store->hash_seed());
+    return {under_way_.may_begin(key.hash) ? Fate::goes : Fate::busy, false, expire_at_ms};
+}
+
+void Evictor::take(SlotId, const Record& record) {
+    const KeyRef key = make_key_ref(record.key(), worker_.node.store->hash_seed());
+    under_way_.begin(key.hash, std::max(allocation_size(record.allocated_size()), cell_weight(record.value())));
+    taken_.push_back({std::string(record.key()), eviction_mark(record), key.hash});
+    worker_.host.post([] {});
+}
+
+/// Without a log, the replica that is full first does all the evicting, and only among its own shards. If hash tags
+/// have put most keys into the shards of others, it would delete keys in use and spare those. So a node whose own
+/// shards are small waits for up to a sixteenth of maxmemory longer, and the others get full first.
+uint64_t Evictor::measure_allowance() {
+    constexpr double kMinDeficit = 0.1, kFullDeficit = 0.3;  // of its own shards' mean size against that of all
+    const Store& store = *worker_.node.store;
+    if (!worker_.node.evicts() || store.log_enabled() || worker_.node.loading.load() ||
+        store.maxmemory() == 0 || store.used_bytes() < store.maxmemory() / 2)
+        return 0;
+    double keys = 0, shards = 0, own_keys = 0, own_shards = 0;
+    for (ShardId shard = 0; shard < kShards; ++shard) {
+        if (!plans_.plan(shard).self_owns()) continue;
+        const ShardCells& cells = worker_.node.cluster->cells[shard];
+        const auto here = static_cast<double>((spares_what_stays() ? cells.with_expiry : cells.keys).load());
+        keys += here;
+        ++shards;
+        if (!evicts_leaderless(shard) && !evicts_linearizable(shard)) continue;
+        own_keys += here;
+        ++own_shards;
+    }
+    if (own_shards == 0 || keys < shards) return 0;  // so few keys are uneven by chance
+    const double deficit = 1 - (own_keys / own_shards) / (keys / shards);
+    const double share = std::clamp((deficit - kMinDeficit) / (kFullDeficit - kMinDeficit), 0.0, 1.0);
+    return static_cast<uint64_t>(share * static_cast<double>(store.maxmemory()) / 16);
+}
+
+void Evictor::run() {
+    constexpr int64_t kMeasureEveryMs = 100;
+    if (std::abs(worker_.now_ms - measured_ms_) >= kMeasureEveryMs) {
+        measured_ms_ = worker_.now_ms;
+        allowance_bytes_ = measure_allowance();
+    }
+    if (taken_.empty()) return;
+    if (executor_ == nullptr) executor_ = std::make_unique<BusExecutor>(worker_);
+    BusExecutor::Settings settings;
+    settings.write_level = static_cast<uint8_t>(kLevel);
+    // Each may find that more has to go: that's for the next turn.
+    for (const Taken& each : std::exchange(taken_, {})) {
+        settings.writes = std::make_shared<WriteAcks>();
+        executor_->run(&kEvictCommand, {"evict", each.key, each.mark}, settings,
+                       [this, hash = each.hash](std::string_view) { under_way_.end(hash); });
+    }
+}
+
+}  // namespace torc

@@ -1,0 +1,111 @@
+#include "node/leaderless/cleanup/expirer.h"
+
+#include <string>
+#include <utility>
+
+#include "cluster/ring/cell_levels.h"
+#include "cluster/wire/slots.h"
+#include "keyspace/cells/cell_keyspace.h"
+#include "keyspace/cells/internal_commands.h"
+#include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
+
+namespace torc {
+namespace {
+
+constexpr size_t kKeysPerTick = 4096;
+constexpr size_t kKeysAtOnce = 512;  // of one shard
+constexpr size_t kMostReading = 64;  // shards
+/// What can't be read, or was refused, comes again.
+constexpr int64_t kAgainMs = 5'000;
+
+/// For a cell that is due: true if the key itself stays.
+bool outlives_fields(std::string_view cell, int64_t now_ms) {
+    const CellView view = CellView::of_valid(cell);
+    return view.type() == ValueType::hash &&
+           (view.expire_at_ms() == kNoExpiry || view.expire_at_ms() > now_ms);
+}
+
+}  // namespace
+
+Expirer::Expirer(WorkerCore& worker, PeerLayer& peers, CellCopy& copy, TableDues& table_dues)
+    : peers_(peers),
+      cluster_(peers.cluster),
+      copy_(copy),
+      table_dues_(table_dues),
+      fields_(worker, [this](std::string_view key) { return expires_fields_of(key); }),
+      next_shard_(peers.local.thread()) {}
+
+void Expirer::on_timer() {
+    const LocalReplica& local = peers_.local;
+    if (!local.expires_actively() || local.writes_are_paused()) return;
+    local.release_locks();
+    fields_.on_timer();
+    std::erase_if(reading_, [this](Batch& batch) { return expire(batch); });
+    size_t taken = 0;
+    // The tick goes round until no shard has more, since one shard may hold most of the keys.
+    const unsigned own_shards = (kShards - local.thread() + local.threads() - 1) / local.threads();
+    for (unsigned idle = 0; idle < own_shards;) {
+        ++idle;
+        if (taken >= kKeysPerTick || reading_.size() >= kMostReading || fields_.is_full()) return;
+        Batch batch{static_cast<ShardId>(next_shard_), peers_.clock.now_ms(), {}};
+        next_shard_ += local.threads();
+        if (next_shard_ >= kShards) next_shard_ = local.thread();
+        if (!take_due(batch)) continue;
+        taken += batch.refs.size();
+        if (batch.refs.size() >= kKeysAtOnce) idle = 0;
+        if (!expire(batch)) reading_.push_back(std::move(batch));
+    }
+}
+
+bool Expirer::expires_leaderless(ShardId shard) const {
+    return !has_only_linearizable_cells(peers_.plans.ring()) && peers_.plans.may_expire(shard) &&
+           answers_for(peers_.plans.topology(), cluster_.self, shard);
+}
+
+bool Expirer::expires_linearizable(ShardId shard) const {
+    return serves_group_of(peers_.plans.ring(), cluster_, shard);
+}
+
+bool Expirer::expires_fields_of(std::string_view key) const {
+    const RingTable& ring = peers_.plans.ring();
+    if (!peers_.local.expires_actively() || peers_.local.writes_are_paused() || is_switching_cell(ring, key))
+        return false;
+    const ShardId shard = shard_of(key_slot(key));
+    return is_linearizable_cell(ring, key) ? expires_linearizable(shard) : expires_leaderless(shard);
+}
+
+bool Expirer::take_due(Batch& batch) {
+    const int64_t now_ms = peers_.local.wall_ms();
+    DueIndex& expiries = cluster_.dues[batch.shard].expiries;
+    if ((expiries.next_ms() > now_ms && !table_dues_.has_due(batch.shard, TableDues::kExpiries, now_ms)) ||
+        !(expires_leaderless(batch.shard) || expires_linearizable(batch.shard)))
+        return false;
+    ShardLock& lock = peers_.local.store().shard_lock(batch.shard);
+    if (!lock.try_lock()) return false;
+    expiries.take(batch.shard, now_ms, kKeysAtOnce, now_ms + kAgainMs, batch.refs);
+    lock.unlock();
+    if (batch.refs.size() < kKeysAtOnce) table_dues_.want(batch.shard, TableDues::kExpiries, now_ms);
+    return !batch.refs.empty();
+}
+
+/// Deletes what is there of the batch. True when nothing is left to wait for.
+bool Expirer::expire(Batch& batch) {
+    const RingTable& ring = peers_.plans.ring();
+    std::vector<std::string> leaderless = {"expire"}, linearizable = {"expire"};
+    copy_.visit_due(batch.shard, cluster_.dues[batch.shard].expiries, batch.refs,
+                    [&](std::string_view key, std::string_view cell) {
+                        if (is_switching_cell(ring, key)) return;
+                        if (outlives_fields(cell, peers_.local.wall_ms())) return fields_.add(0, key);
+                        (is_linearizable_cell(ring, key) ? linearizable : leaderless).emplace_back(key);
+                    });
+    const auto run = [this](const std::vector<std::string>& words) {
+        ClusterCounters::add(cluster_.counters.expired, words.size() - 1);
+        peers_.runner.run(&kExpireCommand, words, {}, [](std::string_view) {});
+    };
+    if (leaderless.size() > 1 && expires_leaderless(batch.shard)) run(leaderless);
+    if (linearizable.size() > 1 && expires_linearizable(batch.shard)) run(linearizable);
+    return batch.refs.empty() || peers_.clock.now_ms() - batch.begun_ms >= kAgainMs;
+}
+
+}  // namespace torc

@@ -1,0 +1,47 @@
+// The file `cluster-reaping`: which round of early reaping this directory has reached, and how far its log
+// was synced then (keyspace/cluster_state/reaping_rounds.h; docs/internals/disk-formats.md). A member whose
+// directory turns out to be behind stops here, and doesn't start on it again under its id
+// (node/leaderless/cleanup/former_self.h).
+//
+// Thread rule: open() by who loads the data, then step() on the thread for maintenance. Both block.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/io/repeated_warning.h"
+#include "base/result.h"
+#include "keyspace/cluster_state/reaping_rounds.h"
+
+namespace torc {
+
+struct NodeCore;
+
+inline constexpr std::string_view kRoundFileName = "cluster-reaping";
+
+class RoundFile {
+  public:
+    explicit RoundFile(NodeCore& node);
+
+    /// When the cells are loaded, and before the node talks to others. Refuses a directory that is behind.
+    /// `has_gaps`: recovery has missed records. That counts as behind, and so does engine/format/loss_mark.h.
+    Result<void> open(bool has_gaps = false);
+    /// Saves what the rounds want saved; what fails is tried again by the next call.
+    void step();
+
+  private:
+    Result<std::optional<RoundNotes>> load() const;
+    Result<void> save();
+    bool has_to_stop();
+    std::string remedy() const;
+
+    NodeCore& node_;
+    ReapingRounds& rounds_;
+    const std::string directory_;
+    RepeatedWarning trouble_;
+    bool is_replaced_ = false;  // kReplacedMarkName is there
+    bool is_outdated_ = true;   // what the file says of the log
+};
+
+}  // namespace torc

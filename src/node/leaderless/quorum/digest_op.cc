@@ -1,0 +1,172 @@
+#include "node/leaderless/quorum/digest_op.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cluster/wire/cell_name.h"
+#include "node/local/clients/client_core.h"
+#include "node/peers/peer_layer.h"
+
+namespace torc {
+namespace {
+
+/// Between one look for somebody to ask and the next, while nobody is asked.
+constexpr int64_t kDigestRetryMs = 30;
+
+}  // namespace
+
+ReadUnderWay::ReadUnderWay(std::shared_ptr<ReplyQueue> replies, ShardId shard)
+    : replies_(std::move(replies)), shard_(shard) {
+    begin(replies_->client(), shard_);
+}
+
+ReadUnderWay::~ReadUnderWay() {
+    if (replies_ != nullptr) end(replies_->client(), shard_);
+}
+
+void ReadUnderWay::begin(ClientCore* client, ShardId shard) {
+    if (client != nullptr) client->cluster.reads.push_back(shard);
+}
+
+void ReadUnderWay::end(ClientCore* client, ShardId shard) {
+    if (client == nullptr) return;
+    auto& reads = client->cluster.reads;
+    if (const auto at = std::ranges::find(reads, shard); at != reads.end()) reads.erase(at);
+    if (client->pause == Pause::replies && reads.empty()) client->handle->wake();
+}
+
+DigestOp::DigestOp(PeerLayer& peers, Read read, const std::shared_ptr<ReplyQueue>& replies,
+                   uint64_t reply)
+    : peers_(peers),
+      read_(std::move(read)),
+      ticket_(replies, reply),
+      under_way_(replies, read_.may_see_other_shards ? ReadUnderWay::kAnyShard : read_.shard),
+      plan_(peers.plans.shared_plan(read_.shard, peers.cluster.placement.most(read_.keys))),
+      quorum_(*plan_, read_.level, false),
+      asked_ms_(read_.begun_ns / 1'000'000) {
+    if (plan_->self >= 0) quorum_.count(static_cast<size_t>(plan_->self));
+}
+
+bool DigestOp::start() {
+    peers_.hedging.begun();
+    for (unsigned missing = quorum_.need() - quorum_.have(); missing > 0 && ask_one(); --missing) {
+    }
+    return over();
+}
+
+void DigestOp::go_on(std::span<const Sent> sent) {
+    for (const Sent& each : sent) {
+        const auto replica = std::ranges::find(plan_->replicas, each.node, &Replica::id);
+        if (replica == plan_->replicas.end()) continue;  // by a newer ring it's none
+        const auto place = static_cast<size_t>(replica - plan_->replicas.begin());
+        if (!each.waiting) quorum_.count(place);
+        asked_.push_back({each.node, place, read_.begun_ns, each.waiting});
+    }
+}
+
+bool DigestOp::ask_one() {
+    int best = -1, best_rank = -1;
+    for (size_t i = 0; i < plan_->owners; ++i) {
+        const Replica& replica = plan_->replicas[i];
+        if (replica.self || !replica.usable) continue;
+        if (std::ranges::find(asked_, replica.id, &Asked::node) != asked_.end()) continue;
+        const int rank = (replica.local ? 4 : 0) + (replica.alive ? 2 : 0) + (replica.settled ? 1 : 0);
+        if (rank > best_rank) {
+            best_rank = rank;
+            best = static_cast<int>(i);
+        }
+    }
+    if (best < 0) return false;
+    const NodeId node = plan_->replicas[static_cast<size_t>(best)].id;
+    const bool sent =
+        peers_.links.send(node, ReadMessage{number, false, {read_.keys.begin(), read_.keys.end()}});
+    asked_.push_back({node, static_cast<size_t>(best), peers_.clock.now_ns(), sent});
+    return sent || ask_one();
+}
+
+bool answers(const PeerLayer& peers, NodeId node) {
+    const Peer* const peer = peers.plans.topology().peer(node);
+    return peer != nullptr && peer->liveness == Liveness::alive;
+}
+
+bool DigestOp::waits() const {
+    return std::ranges::any_of(
+        asked_, [this](const Asked& asked) { return asked.waiting && answers(peers_, asked.node); });
+}
+
+bool DigestOp::over() {
+    if (answered_) return true;
+    // With nobody left to ask it waits: a link that's lost, or not up yet, may be there at the next tick.
+    if (!waits()) (void)ask_one();
+    return false;
+}
+
+bool DigestOp::on_ack(NodeId from, const AckMessage& ack) {
+    return on_read_reply(from, {ack.op, ack.status, read_.digest, {}});
+}
+
+bool DigestOp::on_read_reply(NodeId from, const ReadReply& reply) {
+    const auto asked = std::ranges::find(asked_, from, &Asked::node);
+    if (asked == asked_.end() || !asked->waiting || answered_) return answered_;
+    asked->waiting = false;
+    if (reply.status != BusStatus::done) return over();
+    peers_.hedging.answered(peers_.clock.now_ns() - asked->asked_ns);
+    if (reply.digest != read_.digest) {
+        peers_.plans.note_mismatch(read_.shard);
+        answered_ = true;
+        // The read runs again, after the replicas' copies have been merged.
+        LocalRunner::Task again;
+        again.commands = std::move(read_.command);
+        again.settings.resp3 = read_.resp3;
+        again.settings.db = split_cell_name(read_.keys.front()).db;
+        again.settings.must_join = true;
+        again.settings.read_level = static_cast<uint8_t>(read_.level);
+        again.sink = [ticket = ticket_, read = std::move(under_way_)](std::string_view all) { ticket.complete(all); };
+        peers_.runner.defer(std::move(again));
+        return true;
+    }
+    quorum_.count(asked->place);
+    if (quorum_.met()) {
+        answered_ = true;
+        if (asked->hedge) ClusterCounters::add(peers_.cluster.counters.hedges_won);
+        peers_.times.count(false, read_.level, peers_.clock.now_ns() - read_.begun_ns);
+        ticket_.complete();
+    }
+    return over();
+}
+
+bool DigestOp::on_peer_lost(NodeId peer) {
+    const auto asked = std::ranges::find(asked_, peer, &Asked::node);
+    if (asked == asked_.end() || !asked->waiting) return false;
+    asked->waiting = false;
+    return over();
+}
+
+bool DigestOp::on_tick(int64_t now_ms) {
+    if (answered_) return true;
+    Hedging& hedging = peers_.hedging;
+    const bool hedges = waits();  // else who was asked is lost or suspected, and anybody will do
+    if (now_ms - asked_ms_ < (hedges ? hedging.after_ms() : kDigestRetryMs)) return false;
+    if (hedges && !hedging.may()) return false;
+    asked_ms_ = now_ms;
+    asked_.erase(std::remove_if(asked_.begin(), asked_.end(),
+                                [this](const Asked& a) { return !a.waiting && !quorum_.counted(a.place); }),
+                 asked_.end());
+    if (!ask_one() || !hedges) return false;
+    hedging.spend();
+    asked_.back().hedge = true;
+    ClusterCounters::add(peers_.cluster.counters.hedges);
+    return false;
+}
+
+bool DigestOp::on_deadline() {
+    if (answered_) return true;
+    answered_ = true;
+    ClusterCounters::add(peers_.cluster.counters.no_replicas);
+    ticket_.fail(fmt::format("NOREPLICAS {} of {} replicas answered the read in time", quorum_.have(),
+                             quorum_.need()));
+    return true;
+}
+
+}  // namespace torc

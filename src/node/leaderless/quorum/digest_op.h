@@ -1,0 +1,98 @@
+// A read that has run here and waits for R - 1 other replicas to say that they have the same (their digest
+// over the command's keys is ours). One that has something else makes the command run again, after a join.
+#pragma once
+
+#include <boost/container/small_vector.hpp>
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+
+#include "bus/bus_op.h"
+#include "bus/packed_commands.h"
+#include "keyspace/cluster_state/shard_plan.h"
+#include "node/local/clients/reply_queue.h"
+
+namespace torc {
+
+struct PeerLayer;
+
+/// While it lives, a connection's writes to the shard wait: the reply of a read before them isn't sure yet.
+class ReadUnderWay {
+  public:
+    /// In place of the shard, for a read that may see keys of several. All writes wait for it.
+    static constexpr ShardId kAnyShard = kShards;
+
+    ReadUnderWay(std::shared_ptr<ReplyQueue> replies, ShardId shard);
+    ReadUnderWay(ReadUnderWay&&) noexcept = default;
+    ~ReadUnderWay();
+
+    /// The same without one, for who keeps many. `client` null: it's gone.
+    static void begin(ClientCore* client, ShardId shard);
+    static void end(ClientCore* client, ShardId shard);
+
+  private:
+    std::shared_ptr<ReplyQueue> replies_;  // null: moved on
+    ShardId shard_;
+};
+
+/// Is an answer to be expected soon? Who is suspected may stand still: another one is asked then.
+bool answers(const PeerLayer& peers, NodeId node);
+
+class DigestOp final : public BusOp {
+  public:
+    struct Read {
+        ShardId shard = 0;
+        Consistency level = Consistency::quorum;
+        bool resp3 = false;
+        bool may_see_other_shards = false;
+        boost::container::small_vector<std::string, 1> keys;
+        uint64_t digest = 0;  // of this node's copies of them
+        PackedCommands command;
+        int64_t begun_ns = 0;  // LoopClock::now_ns() when it had run
+    };
+    /// `reply`: its place in the queue, where it is already.
+    DigestOp(PeerLayer& peers, Read read, const std::shared_ptr<ReplyQueue>& replies, uint64_t reply);
+
+    /// True when it's over at once: nobody can be asked.
+    bool start();
+    /// In place of start(): these have been asked before (read_group.h).
+    struct Sent {
+        NodeId node = 0;
+        bool waiting = false;  // else it has the same
+    };
+    void go_on(std::span<const Sent> sent);
+
+    /// To a question of before: it has the same.
+    bool on_ack(NodeId from, const AckMessage& ack) override;
+    bool on_read_reply(NodeId from, const ReadReply& reply) override;
+    bool on_peer_lost(NodeId peer) override;
+    bool on_tick(int64_t now_ms) override;
+    bool on_deadline() override;
+
+  private:
+    struct Asked {
+        NodeId node = 0;
+        size_t place = 0;
+        int64_t asked_ns = 0;
+        bool waiting = false;
+        bool hedge = false;  // asked since others were slow
+    };
+    /// Asks the best replica that hasn't been asked. False when there's none.
+    bool ask_one();
+    /// For somebody who answers.
+    bool waits() const;
+    bool over();
+
+    PeerLayer& peers_;
+    Read read_;
+    const ReplyTicket ticket_;
+    ReadUnderWay under_way_;
+    const std::shared_ptr<const ShardPlan> plan_;
+    Quorum quorum_;
+    boost::container::small_vector<Asked, 2> asked_;
+    int64_t asked_ms_ = 0;
+    bool answered_ = false;
+};
+
+}  // namespace torc

@@ -1,0 +1,369 @@
+#include "node/leaderless/quorum/join_op.h"
+
+#include <algorithm>
+
+#include "cluster/wire/slots.h"
+#include "keyspace/cells/internal_commands.h"
+#include "node/leaderless/transfer/reconciler.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/clients/routing_pause.h"
+#include "node/peers/peer_layer.h"
+#include "repl/paged/paged_cell.h"
+
+namespace torc {
+
+namespace {
+
+constexpr int64_t kAllAliveNs = 500'000'000;
+constexpr std::string_view kDamaged = "-CORRUPT";
+
+/// Those that are well-formed.
+std::map<std::string_view, std::string_view> cells_by_key(std::string_view changes) {
+    std::map<std::string_view, std::string_view> cells;
+    while (const auto change = next_change(changes))
+        if (CellView::parse(change->cell)) cells.emplace(change->key, change->cell);
+    return cells;
+}
+
+std::string_view cell_in(const std::map<std::string_view, std::string_view>& cells, std::string_view key) {
+    const auto found = cells.find(key);
+    return found == cells.end() ? std::string_view() : found->second;
+}
+
+uint64_t bytes_of_words(const std::vector<std::string>& words) {
+    uint64_t bytes = 0;
+    for (const std::string& word : words) bytes += word.size();
+    return bytes;
+}
+
+bool covers_cell(std::string_view own, std::string_view other) {
+    const auto view = CellView::parse(other);
+    if (own.empty() || !view || !view->is_sound()) return false;
+    std::string merged;
+    return is_paged_cell(own) ? has_all_of(own, other) : merge_cells(merged, own, other, SIZE_MAX) == Merged::unchanged;
+}
+
+}  // namespace
+
+JoinOp::JoinOp(PeerLayer& peers, Reconciler& reconciler, ClientCore& client, ShardId shard, std::vector<std::string> keys,
+               JoinTerms terms)
+    : peers_(peers),
+      reconciler_(reconciler),
+      client_(client.replies),
+      shard_(shard),
+      keys_(std::move(keys)),
+      terms_(terms),
+      born_ns_(peers.clock.now_ns()),
+      pauses_(peers.fencing.pauses()) {}
+
+bool JoinOp::start() {
+    plan_ = peers_.plans.shared_plan(shard_, peers_.cluster.placement.most(keys_));
+    quorum_ = Quorum(*plan_, terms_.level, false);
+    if (plan_->self_owns()) quorum_.count(static_cast<size_t>(plan_->self));
+    if (terms_.own_damaged) own_is_damaged();
+    for (size_t i = 0; i < plan_->owners; ++i) {
+        const Replica& replica = plan_->replicas[i];
+        if (!replica.self && replica.usable) answers_.push_back({replica.id, i, false, false, {}});
+    }
+    if (answers_.empty()) return finish(met());
+    ClusterCounters::add(peers_.cluster.counters.quorum_joins);
+    ask(!terms_.all_alive && healthy_replicas_suffice());
+    return false;
+}
+
+/// A replica with a faulty disk may not take its read repair, so it is asked only if the others are late.
+bool JoinOp::healthy_replicas_suffice() const {
+    Quorum healthy = quorum_;
+    for (const Answer& answer : answers_) {
+        const Replica& replica = plan_->replicas[answer.place];
+        if (replica.alive && replica.disk == DiskState::healthy) healthy.count(answer.place);
+    }
+    return healthy.met() && healthy.answers() > 1;
+}
+
+/// Whoever hasn't answered and isn't being waited for: its link wasn't up yet, or has broken.
+void JoinOp::ask(bool only_healthy) {
+    const ReadMessage message{number, true, {keys_.begin(), keys_.end()}};
+    for (Answer& answer : answers_)
+        if (!answer.waiting && !quorum_.counted(answer.place) &&
+            (!only_healthy || plan_->replicas[answer.place].disk == DiskState::healthy))
+            answer.waiting = peers_.links.send(answer.node, message);
+}
+
+bool JoinOp::on_tick(int64_t) {
+    if (phase_ == Phase::reading) ask();
+    if (phase_ == Phase::reading && terms_.all_alive && peers_.clock.now_ns() - born_ns_ >= kAllAliveNs) {
+        terms_.all_alive = false;
+        if (enough()) merge();
+    }
+    return phase_ == Phase::over;
+}
+
+JoinOp::Answer* JoinOp::answer_of(NodeId node) {
+    const auto at = std::ranges::find(answers_, node, &Answer::node);
+    return at == answers_.end() ? nullptr : &*at;
+}
+
+bool JoinOp::nobody_left() const {
+    return std::ranges::none_of(answers_, [](const Answer& answer) { return answer.waiting; });
+}
+
+/// What this node answered itself was no answer.
+void JoinOp::own_is_damaged() {
+    terms_.own_damaged = terms_.must = true;
+    // Any one of the others may have missed what this node alone acknowledged with another.
+    if (terms_.level == Consistency::one) terms_.level = Consistency::quorum;
+    const Quorum before = quorum_;
+    quorum_ = Quorum(*plan_, terms_.level, false);
+    for (const Answer& answer : answers_)
+        if (before.counted(answer.place)) quorum_.count(answer.place);
+}
+
+bool JoinOp::met() const {
+    if (quorum_.met() || !terms_.own_damaged) return quorum_.met();
+    for (size_t i = 0; i < plan_->owners; ++i)
+        if (!plan_->replicas[i].self && !quorum_.counted(i)) return false;
+    return quorum_.answers() > 0;
+}
+
+/// A read of one is met by our own copy: then all who answer in time are waited for.
+bool JoinOp::enough() const {
+    const bool awaited = terms_.all_alive && std::ranges::any_of(answers_, [this](const Answer& answer) {
+                             return answer.waiting && plan_->replicas[answer.place].alive;
+                         });
+    return met() && (quorum_.answers() > 1 || terms_.own_damaged) && !awaited;
+}
+
+bool JoinOp::on_read_reply(NodeId from, const ReadReply& reply) {
+    Answer* answer = answer_of(from);
+    if (answer == nullptr || !answer->waiting || phase_ != Phase::reading) return false;
+    answer->waiting = false;
+    if (reply.status == BusStatus::done) {
+        answer->changes = reply.changes;
+        quorum_.count(answer->place);
+    }
+    if (enough()) {
+        merge();
+        return false;
+    }
+    // Too few, and nobody is left to wait for; before the deadline a lost one may come back.
+    if (nobody_left() && !terms_.must && quorum_.answers() > (plan_->self_owns() ? 1u : 0u)) merge();
+    return false;
+}
+
+void JoinOp::merge() {
+    phase_ = Phase::merging;
+    has_fetched_ = fetch_failed_ = false;
+    std::vector<std::string> words = {terms_.own_damaged ? "heal" : "join"};
+    for (const Answer& answer : answers_) {
+        std::string_view rest = answer.changes;
+        while (const auto change = next_change(rest)) {
+            if (is_paged_cell(change->cell)) {
+                // What is damaged here goes before the elements have come.
+                if (terms_.own_damaged) peers_.cluster.unsettle(shard_of(key_slot(change->key)));
+                continue;
+            }
+            words.emplace_back(change->key);
+            words.emplace_back(change->cell);
+        }
+    }
+    if (terms_.own_damaged) return heal(std::move(words));
+    if (words.size() == 1) return run(nullptr, {"ping"}, &JoinOp::merged);
+    if (peers_.local.log_refuses_data(bytes_of_words(words))) return merge_without_room(std::move(words));
+    run(&kJoinCommand, words, &JoinOp::merged);
+}
+
+template <class Then>
+void JoinOp::read_own_cells(Then then) {
+    std::vector<std::string> words = {"cells"};
+    words.insert(words.end(), keys_.begin(), keys_.end());
+    auto on_reply = [peers = &peers_, op = number, this, then = std::move(then)](std::string_view mine) {
+        if (!peers->ops.has(op)) return;
+        if (mine.starts_with(kDamaged) && !terms_.own_damaged) return ask_others();
+        if (is_disk_error(mine)) return end_for_disk_fault();
+        then(cells_by_key(raw_reply(mine).value_or(std::string_view())));
+    };
+    peers_.runner.run(&kCellsCommand, words, {}, std::move(on_reply));
+}
+
+/// Only the cells that this node lacks need space, and usually there are none.
+void JoinOp::merge_without_room(std::vector<std::string> words) {
+    read_own_cells([this, words = std::move(words)](const Cells& mine) {
+        std::vector<std::string> lacking = {words.front()};
+        for (size_t i = 1; i < words.size(); i += 2)
+            if (!covers_cell(cell_in(mine, words[i]), words[i + 1])) lacking.insert(lacking.end(), {words[i], words[i + 1]});
+        if (lacking.size() == 1) return merged();
+        if (!peers_.local.borrow_space(bytes_of_words(lacking))) return end_for_disk_fault();
+        run(&kJoinCommand, lacking, &JoinOp::merged);
+    });
+}
+
+/// Not even a write may go on, since this node's copy may lack what the others have answered.
+void JoinOp::end_for_disk_fault() {
+    if (ClientCore* const client = client_->client()) {
+        client->cluster.join_met_disk_fault = true;
+        client->cluster.joined = false;
+        resume_routing(*client);
+    }
+    peers_.ops.remove(number);
+}
+
+/// As merge(), and what is damaged here and nobody else has is gone.
+void JoinOp::heal(std::vector<std::string> words) {
+    const auto has = [](std::string_view changes, std::string_view key) {
+        while (const auto change = next_change(changes))
+            if (change->key == key) return !is_paged_cell(change->cell);
+        return false;
+    };
+    for (const std::string& key : keys_) {
+        if (std::ranges::any_of(answers_, [&](const Answer& answer) { return has(answer.changes, key); }))
+            continue;
+        words.push_back(key);
+        words.emplace_back();
+    }
+    run(&kHealCommand, words, &JoinOp::merged);
+}
+
+/// A command of the node's own, and then the next step.
+void JoinOp::run(const CommandSpec* spec, const std::vector<std::string>& words, void (JoinOp::*then)()) {
+    // The op may be gone, by its deadline, when it comes back.
+    peers_.runner.run(spec, words, {},
+                          [peers = &peers_, op = number, this, then](std::string_view reply) {
+                              if (!peers->ops.has(op)) return;
+                              if (reply.starts_with(kDamaged) && !terms_.own_damaged) return ask_others();
+                              if (is_disk_error(reply)) return end_for_disk_fault();
+                              (this->*(reply.starts_with('-') ? &JoinOp::not_merged : then))();
+                          });
+}
+
+/// Our copy has turned out to be damaged: more answers may be needed.
+void JoinOp::ask_others() {
+    own_is_damaged();
+    if (enough()) return merge();
+    phase_ = Phase::reading;
+    // What came while nobody listened is asked for again.
+    for (Answer& answer : answers_) answer.waiting = false;
+    ask();
+}
+
+/// The log or the memory is full: what others have can't be answered from here.
+void JoinOp::not_merged() {
+    if (peers_.local.log_refuses_data()) return end_for_disk_fault();
+    if (!terms_.must && !is_behind()) return merged();
+    if (finish(false)) peers_.ops.remove(number);
+}
+
+void JoinOp::merged() {
+    read_own_cells([this](const Cells& mine) {
+        if (std::exchange(has_fetched_, true) || !fetch_behind_heads(mine)) repair(mine);
+    });
+}
+
+bool JoinOp::fetch_behind_heads(const Cells& mine) {
+    const auto fetched = [&peers = peers_, op = number, this](bool good) {
+        if (!peers.ops.has(op)) return;
+        fetch_failed_ |= !good;
+        if (--fetching_ == 0) fetch_failed_ ? not_merged() : merged();
+    };
+    for (const Answer& answer : answers_) {
+        std::vector<std::string_view> keys;
+        for (std::string_view rest = answer.changes; const auto change = next_change(rest);)
+            if (is_paged_cell(change->cell) && CellView::parse(change->cell) &&
+                !has_all_of(cell_in(mine, change->key), change->cell)) {
+                keys.push_back(change->key);
+                lacks_heavy_ |= is_heavy_collection(change->cell, peers_.cluster.most_light_weight());
+            }
+        if (keys.empty()) continue;
+        const bool has_begun = reconciler_.reconcile(answer.node, keys, fetched);
+        fetching_ += has_begun ? 1 : 0;
+        fetch_failed_ |= !has_begun;
+    }
+    if (fetching_ != 0 || !fetch_failed_) return fetching_ != 0;
+    not_merged();
+    return true;
+}
+
+void JoinOp::repair(const Cells& mine) {
+    phase_ = Phase::repairing;
+    for (Answer& answer : answers_)
+        if (quorum_.counted(answer.place)) repair(answer, mine);
+    if (std::ranges::none_of(answers_, &Answer::repairing) && finish(met())) peers_.ops.remove(number);
+}
+
+void JoinOp::repair(Answer& answer, const Cells& mine) {
+    const Cells theirs = cells_by_key(answer.changes);
+    std::string changes;
+    for (const auto& [key, cell] : mine) {
+        const uint64_t from = cell_digest(cell_in(theirs, key)), to = cell_digest(cell);
+        if (from == to) continue;
+        if (is_paged_cell(cell)) {
+            answer.lacks_more |= !peers_.cluster.deltas.append_since(changes, shard_of(key_slot(key)), key, from, to);
+            answer.in_pages.emplace_back(key);
+        } else {
+            append_change(changes, key, cell);
+        }
+    }
+    if (changes.empty() && !answer.lacks_more) return;
+    ClusterCounters::add(peers_.cluster.counters.read_repairs);
+    answer.repairing = answer.waiting =
+        changes.empty() ? reconcile(answer) : peers_.links.send(answer.node, MergeMessage{number, MergeReason::repair, changes});
+}
+
+/// False when it isn't waited for.
+bool JoinOp::reconcile(Answer& answer) {
+    if (!terms_.must) {  // it may take long, and a write has its own quorum
+        for (const std::string& key : answer.in_pages) reconciler_.want(answer.node, key);
+        return false;
+    }
+    const std::vector<std::string_view> keys(answer.in_pages.begin(), answer.in_pages.end());
+    const auto done = [&peers = peers_, op = number, this, &answer](bool) {
+        peers.ops.step(op, [&](BusOp&) { return answer.repairing && repaired(answer); });
+    };
+    return reconciler_.reconcile(answer.node, keys, done);
+}
+
+bool JoinOp::on_ack(NodeId from, const AckMessage& ack) {
+    Answer* answer = answer_of(from);
+    if (answer == nullptr || !answer->repairing) return false;
+    if (ack.status == BusStatus::unlike) answer->in_pages = keys_;  // none of them was joined
+    if ((ack.status == BusStatus::unlike || answer->lacks_more) && reconcile(*answer)) return false;
+    return repaired(*answer);
+}
+
+bool JoinOp::repaired(Answer& answer) {
+    answer.repairing = answer.waiting = false;
+    const bool waits = std::ranges::any_of(answers_, [](const Answer& a) { return a.repairing; });
+    return !waits && finish(met());
+}
+
+bool JoinOp::on_peer_lost(NodeId peer) {
+    Answer* answer = answer_of(peer);
+    if (answer == nullptr || !answer->waiting) return false;
+    if (phase_ == Phase::repairing) return answer->repairing && repaired(*answer);
+    ReadReply lost;
+    lost.status = BusStatus::refused;
+    return on_read_reply(peer, lost);
+}
+
+bool JoinOp::on_deadline() {
+    // What others answered must be here before a read may count them.
+    return finish(met() && phase_ == Phase::repairing);
+}
+
+bool JoinOp::finish(bool met) {
+    if (phase_ == Phase::over) return true;
+    phase_ = Phase::over;
+    if (terms_.must && met) peers_.times.count(false, terms_.level, peers_.clock.now_ns() - born_ns_);
+    if (ClientCore* client = client_->client()) {
+        client->cluster.joining = false;
+        // While this node stood still others may have decided: the command is routed as if it had just come.
+        client->cluster.joined = pauses_ == peers_.fencing.pauses();
+        client->cluster.caught_up &= client->cluster.joined;
+        client->cluster.join_failed = client->cluster.joined && (terms_.must || is_behind()) && !met;
+        client->cluster.was_damaged = client->cluster.joined && terms_.own_damaged;
+        client->handle->wake();
+    }
+    return true;
+}
+
+}  // namespace torc

@@ -1,0 +1,110 @@
+// Before a command runs on what may be a stale copy: other replicas' cells of its keys are fetched and joined
+// into this node's, and replicas that turned out to be behind are brought up to date before the reply leaves,
+// so that reads never go back in time (invariant 2).
+//
+// Where this node's own copy of a key is damaged it counts for nothing: a quorum of the others is joined, or
+// all of them where they are fewer than that, and only what they have takes its place (invariant 11).
+//
+// Of cells in pages only the heads are fetched: where they differ, the reconciler does the rest.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "bus/bus_op.h"
+#include "keyspace/cluster_state/shard_plan.h"
+#include "node/local/clients/reply_queue.h"
+
+namespace torc {
+
+class Reconciler;
+struct PeerLayer;
+class WakeHandle;
+struct CommandSpec;
+
+struct JoinTerms {
+    Consistency level = Consistency::quorum;
+    /// The level has to be met (a read), else the command gets -NOREPLICAS; a write goes on with what it has.
+    bool must = true;
+    /// Beyond the level, whoever isn't even suspected is waited for, for a while.
+    bool all_alive = false;
+    /// This node's own copy is no answer; a command that must do without the others' gets -CORRUPT.
+    bool own_damaged = false;
+};
+
+class JoinOp final : public BusOp {
+  public:
+    /// `client` is paused until it's over: then ClusterClient::joined is set and it's woken.
+    JoinOp(PeerLayer& peers, Reconciler& reconciler, ClientCore& client, ShardId shard, std::vector<std::string> keys,
+           JoinTerms terms);
+
+    /// True when it's over at once: nobody need be asked.
+    bool start();
+
+    bool on_read_reply(NodeId from, const ReadReply& reply) override;
+    bool on_ack(NodeId from, const AckMessage& ack) override;
+    bool on_peer_lost(NodeId peer) override;
+    bool on_tick(int64_t now_ms) override;
+    bool on_deadline() override;
+
+  private:
+    enum class Phase : uint8_t { reading, merging, repairing, over };
+    struct Answer {
+        NodeId node = 0;
+        size_t place = 0;
+        bool waiting = false;
+        bool repairing = false;
+        std::string changes;
+        std::vector<std::string> in_pages = {};  // keys that it was sent deltas of, or is to be reconciled in
+        bool lacks_more = false;                 // than it was sent
+    };
+    Answer* answer_of(NodeId node);
+    bool nobody_left() const;
+    bool met() const;
+    /// Another replica has shown a heavy collection that isn't here yet: not even a write goes on then.
+    bool is_behind() const { return lacks_heavy_ && (fetching_ != 0 || fetch_failed_); }
+    bool enough() const;
+    void ask(bool only_healthy = false);
+    bool healthy_replicas_suffice() const;
+    void own_is_damaged();
+    bool finish(bool met);
+    void merge();
+    void merge_without_room(std::vector<std::string> words);
+    void end_for_disk_fault();
+    void heal(std::vector<std::string> words);
+    void ask_others();
+    void run(const CommandSpec* spec, const std::vector<std::string>& words, void (JoinOp::*then)());
+    /// Calls `then` with this node's cells of the keys, if they can be read.
+    template <class Then>
+    void read_own_cells(Then then);
+    void merged();
+    void not_merged();
+    using Cells = std::map<std::string_view, std::string_view>;  // by key
+    /// False when there's nothing to be fetched.
+    bool fetch_behind_heads(const Cells& mine);
+    void repair(const Cells& mine);
+    void repair(Answer& answer, const Cells& mine);
+    bool reconcile(Answer& answer);
+    bool repaired(Answer& answer);
+
+    PeerLayer& peers_;
+    Reconciler& reconciler_;
+    const std::shared_ptr<ReplyQueue> client_;  // tells whether it's still there
+    const ShardId shard_;
+    const std::vector<std::string> keys_;
+    JoinTerms terms_;
+    const int64_t born_ns_;
+    const uint64_t pauses_;  // Fencing::pauses() when it began
+    std::shared_ptr<const ShardPlan> plan_;
+    Quorum quorum_;
+    Phase phase_ = Phase::reading;
+    std::vector<Answer> answers_;
+    bool has_fetched_ = false;  // what stands behind heads
+    unsigned fetching_ = 0;
+    bool fetch_failed_ = false, lacks_heavy_ = false;
+};
+
+}  // namespace torc

@@ -1,0 +1,222 @@
+#include "node/leaderless/quorum/replicator.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "bus/write_receipt.h"
+#include "commands/command_table.h"
+#include "keyspace/cells/internal_commands.h"
+#include "node/leaderless/quorum/digest_op.h"
+#include "node/leaderless/quorum/read_group.h"
+#include "node/leaderless/quorum/sync_op.h"
+#include "node/leaderless/quorum/write_group.h"
+#include "repl/cell/cell_delta.h"
+#include "repl/cell/cell_trim.h"
+#include "repl/cell/unseen_writes.h"
+
+namespace torc {
+namespace {
+
+/// Moves the reply from the output into the client's queue. It leaves when the returned number is completed.
+uint64_t hold_reply(ClientCore& client, const Replicator::Reply& reply) {
+    const uint64_t number = client.replies->push_pending(client.output.view().substr(reply.mark), reply.lsn,
+                                                         reply.own, client.reply_is_muted);
+    client.output.truncate(reply.mark);
+    client.reply_is_pending = true;
+    return number;
+}
+
+/// True if the changes contain all that the command has read. Its reply may otherwise show a write that only
+/// this node has, and perhaps not on disk (invariant 13).
+bool changes_cover_reads(const CommandSpec& spec, const RunningCommand& run) {
+    if ((spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kRunsCommands | kControl)) != 0) return false;
+    return !run.known.empty() && std::ranges::all_of(run.known, [&run](const KeyRef& key) {
+        for (std::string_view rest = run.changes; const auto change = next_change(rest);)
+            if (change->key == key.bytes) return true;
+        return false;
+    });
+}
+
+}  // namespace
+
+void Replicator::ran(ClientCore& client, const Prepared& command, Args args, const Reply& reply) {
+    RunningCommand& run = peers_.local.run();
+    if (__builtin_expect(!run.expired.empty(), 0)) delete_expired_keys();
+    const bool has_read_quorum = std::exchange(client.cluster.joined, false);
+    if (run.changes.empty()) {
+        // A leader's command has become an entry already, or needs no other copy.
+        if (!has_read_quorum && !client.cluster.entry.is_set())
+            check_read(client, *command.spec, args, reply);
+        return;
+    }
+    std::string_view changes = run.changes;
+    const SlotId slot = command.one_key ? command.key.slot : key_slot(next_change(changes)->key);
+    wrote_ = true;
+    if (is_replicated(*command.spec)) replicate(client, *command.spec, slot, reply);
+    run.changes.clear();
+    run.patched_changes.clear();
+}
+
+/// Queues the deletion of the keys that the command found expired, where this node is responsible for them.
+void Replicator::delete_expired_keys() {
+    std::vector<std::string>& expired = peers_.local.run().expired;
+    if (peers_.local.writes_are_paused()) expired.clear();
+    for (const std::string& key : expired) {
+        const ShardId shard = shard_of(key_slot(key));
+        if (peers_.plans.may_expire(shard) &&
+            answers_for(peers_.plans.topology(), peers_.cluster.self, shard))
+            peers_.runner.run(&kExpireCommand, {"expire", key}, {}, [](std::string_view) {});
+    }
+    expired.clear();
+}
+
+void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId slot, const Reply& reply) {
+    RunningCommand& run = peers_.local.run();
+    batches_.before_write(slot, run.changes);
+    const ShardId shard = shard_of(slot);
+    const ShardPlan& plan = peers_.plans.plan(shard, peers_.plans.copies_of(run.changes));
+    ClusterClient& state = client.cluster;
+    if (client.feeder == nullptr) state.wrote_at.clear();
+    if (state.writes == nullptr) state.writes = std::make_shared<WriteAcks>();
+    const WriteOp::Terms terms{peers_.levels.level(client, true), peers_.levels.sloppy(client)};
+    if (plan.replicas.size() == 1 && plan.self_owns()) {
+        state.writes->add(nullptr);
+        return peers_.times.count(true, terms.level, 0);
+    }
+    // A blocked XREADGROUP has created its consumer, but has no reply yet.
+    const bool has_reply = client.state->block.kind == Block::Kind::none;
+    const bool deltas = has_deltas(run.changes);
+    if (deltas) ClusterCounters::add(peers_.cluster.counters.patches_sent, plan.replicas.size() - 1);
+    const auto seen = deltas ? std::optional(versions_seen_by_deltas(run.changes)) : std::nullopt;
+    const std::string& patched = run.patched_changes;
+    const bool patches = !patched.empty() && !deltas && sends_patches(state, shard, plan);
+    if (WriteGroup* const batch = batches_.for_write(plan, terms, (patches ? patched : run.changes).size())) {
+        const bool waits = !batch->is_met_at_once();
+        if (!waits) peers_.times.count(true, terms.level, 0);
+        const bool wants_receipt = state.source.origin != 0 && waits && has_reply && !patches &&
+                                   batch->carries_receipts_for(state.source.origin);
+        const std::string_view receipt =
+            wants_receipt ? make_receipt(client, spec, terms.level, reply) : std::string_view();
+        const uint64_t held = waits && has_reply ? hold_reply(client, reply) : 0;
+        return patches ? batch->add_patched(client, shard, patched, run.changes, held)
+                       : batch->add(client, shard, run.changes, seen, receipt, held);
+    }
+    auto acks = std::make_shared<ReplicaAcks>();
+    state.writes->add(acks);
+    ReplyTicket ticket(client.replies, has_reply ? hold_reply(client, reply) : 0);
+    WriteOp::Begun begun{peers_.clock.now_ns(), peers_.fencing.pauses(), peers_.fencing.times_fenced(), seen};
+    auto op = std::make_unique<WriteOp>(peers_, reconciler_, shard, terms, std::move(run.changes),
+                                        std::move(acks), std::move(ticket), std::move(begun));
+    peers_.ops.add(std::move(op), peers_.clock.request_timeout_ms()).start();
+}
+
+/// Decides between the running command's patched changes and its whole cells.
+bool Replicator::sends_patches(const ClusterClient& state, ShardId shard, const ShardPlan& plan) const {
+    const RunningCommand& run = peers_.local.run();
+    if (!has_edits(run.patched_changes)) return WriteGroup::all_speak(peers_, plan, PatchMessage::kSince);
+    // Only whole cells have a receipt, from which the node that forwarded the write can finish it.
+    const bool prefers_whole = state.source.origin != 0 || peers_.plans.had_unusable_patch(shard);
+    return (!prefers_whole || run.changes.size() >= peers_.cluster.least_patched) &&
+           WriteGroup::all_speak(peers_, plan, PatchMessage::kEditsSince);
+}
+
+/// Empty if the write gets no receipt. The result is valid until the next call.
+std::string_view Replicator::make_receipt(const ClientCore& client, const CommandSpec& spec,
+                                          Consistency level, const Reply& reply) {
+    const RunningCommand& run = peers_.local.run();
+    const std::string_view bytes = client.output.view().substr(reply.mark);
+    if (run.changes.size() + bytes.size() > WriteReceipt::kMaxWriteBytes || !changes_cover_reads(spec, run))
+        return {};
+    const ForwardSource& source = client.cluster.source;
+    receipt_.clear();
+    append_write_receipt(receipt_,
+                         {source.origin, source.op, source.stamp, peers_.cluster.actor, level, bytes});
+    return receipt_;
+}
+
+/// A delta carries no version vector, so MergeMessage::seen tells the replicas which writes it has seen.
+std::string Replicator::versions_seen_by_deltas(std::string_view changes) const {
+    Store& store = peers_.local.store();
+    const std::vector<KeyRef>& known = peers_.local.run().known;
+    std::string seen;
+    std::optional<std::string_view> last_key;
+    while (const auto change = next_change(changes)) {
+        if (!is_delta(change->cell) || std::exchange(last_key, change->key) == change->key) continue;
+        const bool is_hashed = !known.empty() && known.front().bytes == change->key;
+        const KeyRef key = is_hashed ? known.front() : make_key_ref(change->key, store.hash_seed());
+        // A context's only entry is that of this write.
+        const Record* const record = store.lookup(0, key).record;
+        if (record != nullptr && listed_entries(record->value()) > 1)
+            append_seen_writes(seen, record->value(), peers_.cluster.actor);
+    }
+    return seen;
+}
+
+void Replicator::check_read(ClientCore& client, const CommandSpec& spec, Args args, const Reply& reply) {
+    const std::vector<KeyRef>& keys = peers_.local.run().known;
+    const bool is_blocked = client.state->block.kind != Block::Kind::none;
+    const bool reads_keys = (spec.flags & (kReadonly | kInternal | kLocksAll | kLocksScan)) == kReadonly;
+    if (is_blocked || !reads_keys || keys.empty()) return;
+    const Consistency level = peers_.levels.level(client, false);
+    const ShardPlan& plan =
+        peers_.plans.plan(keys.front().shard(), peers_.cluster.placement.most(keys, &KeyRef::bytes));
+    if (level == Consistency::one || plan.owners <= 1 || !plan.self_owns())
+        peers_.times.count(false, level, 0);
+    else
+        compare_digests(client, spec, args, level, hold_reply(client, {reply.mark, reply.lsn, 0}));
+}
+
+void Replicator::compare_digests(ClientCore& client, const CommandSpec& spec, Args args, Consistency level,
+                                 uint64_t held_reply) {
+    const std::vector<KeyRef>& keys = peers_.local.run().known;
+    const ShardId shard = keys.front().shard();
+    digests_.clear();
+    for (const KeyRef& key : keys) digests_.push_back(cell_digest(peers_.local.cells().cell(key.bytes)));
+    const uint64_t digest = combined_digest(digests_);
+    const bool may_batch = keys.size() == 1 && !runs_script(spec);
+    if (ReadGroup* const batch = may_batch ? batches_.for_read(keys.front(), args, level) : nullptr)
+        return batch->add(client, shard, args, keys.front().bytes, digest, held_reply);
+    DigestOp::Read read;
+    read.shard = shard;
+    read.level = level;
+    read.resp3 = client.reply.protocol() == 3;
+    read.may_see_other_shards = runs_script(spec);
+    for (const KeyRef& key : keys) {
+        read.keys.emplace_back(key.bytes);
+        read.may_see_other_shards |= key.shard() != shard;
+    }
+    read.digest = digest;
+    packer_.pack(read.command, *client.state, spec, args);
+    read.begun_ns = peers_.clock.now_ns();
+    DigestOp& op =
+        peers_.ops.add(std::make_unique<DigestOp>(peers_, std::move(read), client.replies, held_reply),
+                       peers_.clock.request_timeout_ms());
+    if (op.start()) peers_.ops.remove(op.number);
+}
+
+void Replicator::ask_synced(const WriteAcks& writes) {
+    // A replica's disk may be slow. If its link breaks, the request ends at once.
+    constexpr int64_t kSyncTimeoutMs = 60'000;
+    using Request = std::pair<NodeId, SyncOp::Writes>;
+    boost::container::small_vector<Request, 3> requests;
+    writes.for_each([&](const WriteAcks::Acks& acks) {
+        if (acks == nullptr) return;
+        for (ReplicaAcks::Replica& replica : acks->replicas) {
+            const PeerLink* const link = peers_.links.dialled(replica.node);
+            // A newer link may lead to a restarted process, which may have lost the write.
+            if (replica.asked || link == nullptr || link->number != replica.link ||
+                link->version() < SyncMessage::kSince)
+                continue;
+            replica.asked = true;
+            auto request = std::ranges::find(requests, replica.node, &Request::first);
+            if (request == requests.end()) request = requests.insert(requests.end(), {replica.node, {}});
+            request->second.push_back(acks);
+        }
+    });
+    for (auto& [node, acks] : requests) {
+        const SyncOp& op = peers_.ops.add(std::make_unique<SyncOp>(node, std::move(acks)), kSyncTimeoutMs);
+        (void)peers_.links.send(node, SyncMessage{op.number});
+    }
+}
+
+}  // namespace torc

@@ -1,0 +1,281 @@
+#include "node/leaderless/quorum/write_op.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/mutant.h"
+#include "node/leaderless/transfer/reconciler.h"
+#include "node/local/clients/cluster_client.h"
+#include "node/local/core/worker_core.h"
+#include "node/peers/peer_layer.h"
+#include "repl/cell/cell_delta.h"
+
+namespace torc {
+
+WriteOp::WriteOp(PeerLayer& peers, Reconciler& reconciler, ShardId shard, Terms terms, std::string changes,
+                 std::shared_ptr<ReplicaAcks> acks, ReplyTicket ticket, Begun begun)
+    : peers_(peers),
+      reconciler_(reconciler),
+      shard_(shard),
+      terms_(terms),
+      acks_(std::move(acks)),
+      ticket_(std::move(ticket)),
+      changes_(std::move(changes)),
+      begun_(std::move(begun)) {}
+
+bool WriteOp::possible(const ShardPlan& plan, Consistency level, bool sloppy, unsigned& have,
+                       unsigned& need) {
+    if (std::ranges::all_of(plan.replicas, &Replica::usable)) return true;
+    Quorum quorum(plan, level, true);
+    size_t stand_ins = plan.fallbacks.size();
+    for (size_t i = 0; i < plan.replicas.size(); ++i) {
+        if (plan.replicas[i].usable) {
+            quorum.count(i);
+        } else if (sloppy && stand_ins > 0) {
+            --stand_ins;
+            quorum.count(i);
+        }
+    }
+    have = quorum.have();
+    need = quorum.need();
+    return quorum.met();
+}
+
+void WriteOp::start() {
+    plan_ = peers_.plans.shared_plan(shard_, peers_.plans.copies_of(changes_));
+    epoch_ = peers_.plans.topology().ring->epoch();
+    quorum_ = owners_ = Quorum(*plan_, terms_.level, true);
+    started_ms_ = peers_.clock.now_ms();
+    targets_.clear();
+    bool counted = plan_->self >= 0;
+    if (counted) count(static_cast<size_t>(plan_->self), false);
+    for (size_t i = 0; i < plan_->replicas.size(); ++i) {
+        const Replica& replica = plan_->replicas[i];
+        if (replica.self) continue;
+        if (replica.usable) {
+            send_to(replica.id, i, false);
+        } else if (!counted && terms_.sloppy) {
+            // We are no replica ourselves: we stand in for the first that's down.
+            counted = true;
+            count(i, true);
+        } else {
+            find_stand_in(i);
+        }
+    }
+    settle_if_met();
+}
+
+void WriteOp::go_on(uint64_t epoch, bool answered, std::span<const Sent> sent) {
+    plan_ = peers_.plans.shared_plan(shard_, peers_.plans.copies_of(changes_));
+    epoch_ = epoch;
+    quorum_ = owners_ = Quorum(*plan_, terms_.level, true);
+    started_ms_ = begun_.ns / 1'000'000;
+    answered_ = answered;
+    if (plan_->self >= 0) count(static_cast<size_t>(plan_->self), false);
+    for (const Sent& to : sent) {
+        const auto replica = std::ranges::find(plan_->replicas, to.node, &Replica::id);
+        if (replica == plan_->replicas.end()) continue;  // the ring is another: it's about to start anew
+        const auto place = static_cast<size_t>(replica - plan_->replicas.begin());
+        targets_.push_back({to.node, place, false, to.waiting});
+        if (!to.waiting) count(place, false);
+    }
+}
+
+bool WriteOp::send_changes(NodeId node, MergeReason reason) {
+    MergeMessage message{number, reason, changes_};
+    if (begun_.seen && peers_.links.version_of(node) >= MergeMessage::kRacesSince) message.seen = *begun_.seen;
+    return peers_.links.send(node, message);
+}
+
+void WriteOp::send_to(NodeId node, size_t place, bool stand_in) {
+    const bool sent = send_changes(node, stand_in ? MergeReason::stand_in : MergeReason::write);
+    targets_.push_back({node, place, stand_in, sent});
+    if (mutant("ack-counted-when-sent")) count(place, stand_in);
+    if (!sent) find_stand_in(place);  // each is asked once
+}
+
+void WriteOp::find_stand_in(size_t place) {
+    if (!terms_.sloppy) return;
+    for (const NodeId fallback : plan_->fallbacks) {
+        if (fallback == peers_.cluster.self) continue;
+        if (std::ranges::find(targets_, fallback, &Target::node) != targets_.end()) continue;
+        send_to(fallback, place, true);
+        return;
+    }
+}
+
+void WriteOp::count(size_t place, bool stand_in) {
+    quorum_.count(place);
+    if (!stand_in) owners_.count(place);
+}
+
+/// Only owners can tell that another coordinator has written the key. So stand-ins count once the owners can't
+/// meet the level or have been silent, and never after one of them has reported a race.
+bool WriteOp::is_met() const {
+    if (owners_.met()) return true;
+    if (!quorum_.met() || std::ranges::any_of(targets_, &Target::raced)) return false;
+    Quorum expected = owners_;
+    for (const Target& target : targets_)
+        if (target.waiting && !target.stand_in) expected.count(target.place);
+    return (hedged_ || !expected.met()) && begun_.doubts == peers_.fencing.times_fenced() && !is_of_older_ring();
+}
+
+void WriteOp::settle_if_met() {
+    if (answered_ || !is_met()) return;
+    answered_ = true;
+    peers_.times.count(true, terms_.level, peers_.clock.now_ns() - begun_.ns);
+    ticket_.complete();
+}
+
+bool WriteOp::over() {
+    // Unanswered, it waits for its deadline: who was lost may be back before (send_again()).
+    return answered_ && !ring_is_old_ &&
+           std::ranges::none_of(targets_, [](const Target& target) { return target.waiting; });
+}
+
+/// Replicas whose link broke, or wasn't up yet, get the change once more when it's back: joining it twice is
+/// joining it once. Not after a pause of this node: others may have decided on the key meanwhile, and what
+/// was decided here before must not be acknowledged as if it were new.
+void WriteOp::send_again() {
+    if (answered_ || begun_.pauses != peers_.fencing.pauses()) return;
+    for (Target& target : targets_)
+        if (!target.waiting && !target.stand_in && !target.raced && !quorum_.counted(target.place))
+            target.waiting = send_changes(target.node, MergeReason::write);
+}
+
+/// Its copy wasn't the one that a patch or a delta was made of. Not after a pause, as send_again().
+void WriteOp::send_whole(Target& target) {
+    if (!answered_ && begun_.pauses != peers_.fencing.pauses()) return;
+    target.waiting = send_changes(target.node, MergeReason::write);
+    if (!target.waiting) find_stand_in(target.place);
+}
+
+/// It gets what it lacks, and then this write once more: only that is acknowledged.
+void WriteOp::reconcile(Target& target) {
+    constexpr uint8_t kMostTries = 3;
+    std::vector<std::string_view> keys;
+    for (std::string_view rest = changes_; const auto change = next_change(rest);)
+        if (is_delta(change->cell) && (keys.empty() || keys.back() != change->key)) keys.push_back(change->key);
+    const auto done = [&peers = peers_, op = number, this, node = target.node](bool good) {
+        peers.ops.step(op, [&](BusOp&) { return on_reconciled(node, good); });
+    };
+    target.waiting = target.reconciled < kMostTries && reconciler_.reconcile(target.node, keys, done);
+    if (target.waiting)
+        ++target.reconciled;
+    else if (!answered_)
+        find_stand_in(target.place);
+}
+
+bool WriteOp::on_reconciled(NodeId node, bool good) {
+    const auto target = std::ranges::find(targets_, node, &Target::node);
+    if (target == targets_.end() || !target->waiting) return false;
+    target->waiting = false;
+    if (good)
+        send_whole(*target);
+    else if (!answered_)
+        find_stand_in(target->place);
+    return over();
+}
+
+/// This node fetches what it has missed, or its next writes of these keys would race as well. The client is told
+/// as soon as the other owners are too few for the level.
+void WriteOp::on_race(Target& target) {
+    constexpr size_t kMostFetched = 64;
+    target.raced = true;
+    std::string_view rest = changes_;
+    for (size_t n = 0; n < kMostFetched; ++n)
+        if (const auto change = next_change(rest)) reconciler_.want(target.node, change->key);
+    Quorum possible(*plan_, terms_.level, true);
+    for (size_t place = 0; place < plan_->replicas.size(); ++place) {
+        const auto has_raced = [place](const Target& each) { return each.place == place && each.raced; };
+        if (plan_->replicas[place].usable && std::ranges::none_of(targets_, has_raced)) possible.count(place);
+    }
+    if (!possible.met()) give_up();
+}
+
+bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
+    const auto target = std::ranges::find(targets_, from, &Target::node);
+    if (target == targets_.end() || !target->waiting) return false;
+    target->waiting = false;
+    if (!answered_ && is_of_older_ring()) {
+        restart();
+        return over();
+    }
+    const size_t place = target->place;
+    const bool stand_in = target->stand_in;
+    // Decided by a node that was held for down: others may have decided otherwise.
+    if (!answered_ && begun_.doubts != peers_.fencing.times_fenced()) return false;
+    if (ack.status == BusStatus::done) {
+        count(place, stand_in);
+        if (!stand_in && acks_ != nullptr)
+            acks_->replicas.push_back({.node = from, .link = peers_.ops.answering_link()});
+        settle_if_met();
+    } else if (ack.status == BusStatus::concurrent) {
+        on_race(*target);
+    } else if (ack.status == BusStatus::elsewhere) {
+        ring_is_old_ = true;
+    } else if (ack.status == BusStatus::unlike && has_deltas(changes_)) {
+        reconcile(*target);
+    } else if (ack.status == BusStatus::unlike) {
+        ClusterCounters::add(peers_.cluster.counters.patches_unlike);
+        peers_.plans.note_unusable_patch(shard_);
+        send_whole(*target);
+    } else if (ack.status != BusStatus::doubted && !answered_) {
+        // Who has yet to hear that this node knows is sent it again, by send_again().
+        find_stand_in(place);
+    }
+    return over();
+}
+
+bool WriteOp::on_peer_lost(NodeId peer) {
+    const auto target = std::ranges::find(targets_, peer, &Target::node);
+    if (target == targets_.end() || !target->waiting) return false;
+    target->waiting = false;
+    const size_t place = target->place;
+    // Even an answered write wants its N copies: the stand-in keeps one until the replica is back.
+    find_stand_in(place);
+    return over();
+}
+
+bool WriteOp::is_of_older_ring() const {
+    return epoch_ != peers_.plans.topology().ring->epoch();
+}
+
+/// Not after a pause, as send_again().
+void WriteOp::restart() {
+    if (!answered_ && begun_.pauses != peers_.fencing.pauses()) return;
+    ring_is_old_ = false;
+    const bool was_answered = answered_;
+    if (acks_ != nullptr) acks_->replicas.clear();
+    start();
+    answered_ |= was_answered;
+}
+
+bool WriteOp::on_tick(int64_t now_ms) {
+    const bool knows_better = ring_is_old_ && peers_.plans.topology().version != plan_->version;
+    if (knows_better || (!answered_ && is_of_older_ring())) restart();
+    if (!ring_is_old_) send_again();
+    if (hedged_ || now_ms - started_ms_ < kSilenceMs) return false;
+    hedged_ = true;
+    settle_if_met();
+    for (size_t i = 0, n = targets_.size(); i < n; ++i)
+        if (targets_[i].waiting && !targets_[i].stand_in && !answered_) find_stand_in(targets_[i].place);
+    return false;
+}
+
+void WriteOp::give_up() {
+    if (std::exchange(answered_, true)) return;
+    ClusterCounters::add(peers_.cluster.counters.in_doubt);
+    const bool raced = std::ranges::any_of(targets_, &Target::raced);
+    const Quorum& counted = quorum_.met() ? owners_ : quorum_;
+    ticket_.fail(fmt::format("INDOUBT write may have been applied (acks {}/{}{})", counted.have(), counted.need(),
+                             raced ? "; another node wrote the key at the same time" : ""));
+}
+
+bool WriteOp::on_deadline() {
+    give_up();
+    return true;
+}
+
+}  // namespace torc

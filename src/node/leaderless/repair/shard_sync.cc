@@ -1,0 +1,394 @@
+#include "node/leaderless/repair/shard_sync.h"
+
+#include <algorithm>
+
+#include "base/config/config.h"
+#include "base/mutant.h"
+#include "cluster/ring/cell_levels.h"
+#include "consensus/group_table.h"
+#include "keyspace/cells/cell_keyspace.h"
+#include "keyspace/cells/internal_commands.h"
+#include "keyspace/cluster_state/replica_disks.h"
+#include "keyspace/cluster_state/shared_copy.h"
+#include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
+
+namespace torc {
+namespace {
+
+constexpr unsigned kMostAtOnce = 16;
+constexpr int64_t kStepTimeoutMs = 5'000;
+/// Owners that are taken for dead are settled without after so long, and so long after this node's start.
+constexpr int64_t kShowUpMs = 2'000;
+constexpr int64_t kWatchMs = 500;
+
+ReplicaDisks disks_of(const PeerLayer& peers) {
+    return {peers.plans.topology(), peers.cluster};
+}
+
+}  // namespace
+
+/// One comparison of a shard with one peer.
+class ShardSync::ExchangeOp final : public BusOp {
+  public:
+    ExchangeOp(ShardSync& sync, ShardId shard, NodeId peer, Compared done)
+        : sync_(sync),
+          shard_(shard),
+          peer_(peer),
+          done_(std::move(done)),
+          least_(least_shared(*sync.peers_.plans.topology().ring, shard, sync.cluster_.self, peer)),
+          shared_(sync.copy_, sync.cluster_, least_),
+          exchange_(shared_, shard) {}
+
+    /// True when it's over.
+    bool advance() {
+        sync_.copy_.compare_with(peer_);
+        for (;;) {
+            switch (exchange_.step()) {
+                case Exchange::State::request: {
+                    const std::string request = exchange_.next_request();
+                    sync_.peers_.transfer_rate.spend(request.size());
+                    const ExchangeMessage message{.op = number, .bytes = request, .least = least_};
+                    if (!sync_.peers_.links.send_exchange(peer_, message)) return end(false);
+                    request_ = request;
+                    sent_ms_ = sync_.peers_.clock.now_ms();
+                    return false;
+                }
+                case Exchange::State::waiting:
+                case Exchange::State::later:
+                    return false;
+                case Exchange::State::done:
+                    return end(true);
+                case Exchange::State::failed:
+                    return end(false);
+            }
+        }
+    }
+
+    bool on_exchange_reply(NodeId from, const ExchangeMessage& reply) override {
+        if (from != peer_) return false;
+        if (reply.status == BusStatus::later) {
+            again_ = true;
+            return false;
+        }
+        if (reply.status != BusStatus::done) return end(false);
+        sync_.peers_.transfer_rate.spend(reply.bytes.size());
+        exchange_.on_reply(reply.bytes);
+        return advance();
+    }
+    bool on_peer_lost(NodeId peer) override { return peer == peer_ && end(false); }
+    bool on_tick(int64_t now) override {
+        if (std::exchange(again_, false)) {
+            if (!sync_.peers_.links.send_exchange(peer_, {.op = number, .bytes = request_, .least = least_}))
+                return end(false);
+            // A peer with a faulty disk may answer `later` for ever.
+            if (disks_of(sync_.peers_).state_of(peer_) == DiskState::healthy) sent_ms_ = now;
+            return now - sent_ms_ > kStepTimeoutMs && end(false);
+        }
+        if (sent_ms_ != 0 && now - sent_ms_ > kStepTimeoutMs) return end(false);
+        return advance();
+    }
+    bool on_deadline() override { return end(false); }
+
+  private:
+    bool end(bool good) {
+        if (std::exchange(over_, true)) return true;
+        const ExchangeStats& stats = exchange_.stats();
+        ClusterCounters& counters = sync_.cluster_.counters;
+        ClusterCounters::add(counters.exchanges);
+        ClusterCounters::add(counters.repaired_in, stats.pulled);
+        ClusterCounters::add(counters.repaired_out, stats.pushed);
+        // The trees differ and no key does: one of them is wrong, unless they count linearizable keys.
+        if (good && !exchange_.was_equal() && stats.keys_differing == 0 &&
+            !has_linearizable_cells(sync_.peers_.plans.ring()))
+            for (unsigned slot = shard_ * kSlotsPerShard; slot < (shard_ + 1u) * kSlotsPerShard; ++slot)
+                (void)sync_.copy_.correct_leaves(static_cast<SlotId>(slot));
+        done_(good, exchange_);
+        return true;
+    }
+
+    ShardSync& sync_;
+    const ShardId shard_;
+    const NodeId peer_;
+    const Compared done_;
+    const Copies least_;
+    SharedCopy shared_;
+    Exchange exchange_;
+    std::string request_;
+    int64_t sent_ms_ = 0;
+    bool again_ = false;
+    bool over_ = false;
+};
+
+ShardSync::ShardSync(WorkerCore& worker, PeerLayer& peers, Reconciler& reconciler)
+    : peers_(peers),
+      cluster_(peers.cluster),
+      local_(peers.local),
+      copy_(worker, peers, reconciler),
+      table_dues_(peers),
+      reaper_(peers, copy_, table_dues_),
+      trimmer_(peers, copy_),
+      expirer_(worker, peers, copy_, table_dues_),
+      catch_up_(peers,
+                [this](ShardId shard, NodeId owner, std::function<void(bool)> done) {
+                    local_.release_locks();
+                    compare(shard, owner, [done = std::move(done)](bool good, const Exchange&) { done(good); });
+                }),
+      table_repair_(
+          peers,
+          [this](ShardId shard, std::function<void(bool)> done) {
+              want_repair(shard, [done = std::move(done)](const Repaired& result) { done(result.complete); });
+          }),
+      shards_(kShards),
+      next_shard_(local_.thread()),
+      born_ms_(peers.clock.now_ms()) {}
+
+ShardSync::~ShardSync() = default;
+
+std::optional<std::string> ShardSync::answer(NodeId peer, Copies least, std::string_view request) {
+    if (local_.is_loading()) return std::string();
+    local_.release_locks();
+    copy_.compare_with(peer);
+    SharedCopy shared(copy_, cluster_, least);
+    return answer_exchange(shared, request);
+}
+
+void ShardSync::on_timer() {
+    const int64_t now = peers_.clock.now_ms();
+    const int64_t rate = local_.settings().transfer_bytes_per_second.load() / local_.threads();
+    peers_.transfer_rate.refill(rate, now);
+    spread_what_came_along();
+    start_more();
+    catch_up_.on_timer();
+    expirer_.on_timer();
+    reaper_.on_timer();
+    table_dues_.on_timer();
+    table_repair_.on_timer();
+    trimmer_.on_timer();
+    watch_comparisons();
+    copy_.age_cold(now);
+}
+
+void ShardSync::spread_what_came_along() {
+    const RingState& ring = peers_.plans.topology().ring->state();
+    if (ring.cluster_id == 0 || ring.move || ring.cluster_id == spread_in_ ||
+        !peers_.plans.topology().ring->is_member(cluster_.self))
+        return;
+    spread_in_ = ring.cluster_id;
+    if (ring.members.size() == 1) return;
+    for (unsigned shard = local_.thread(); shard < kShards; shard += local_.threads())
+        if (cluster_.cells[shard].bytes.load(std::memory_order_relaxed) > 0)
+            want_repair(static_cast<ShardId>(shard), [](const Repaired&) {});
+}
+
+void ShardSync::watch_comparisons() {
+    const int64_t now = peers_.clock.now_ms();
+    if (now < next_watch_ms_) return;
+    next_watch_ms_ = now + kWatchMs;
+    const RingTable& ring = *peers_.plans.topology().ring;
+    const ShardSet& owned = ring.owned(cluster_.self);
+    unsigned divergent = 0;
+    int64_t oldest_ms = 0;
+    for (unsigned s = local_.thread(); s < kShards; s += local_.threads()) {
+        if (!owned[s] || ring.owners(static_cast<ShardId>(s)).size() < 2) continue;
+        if (has_only_linearizable_cells(ring)) break;
+        const ShardState& state = shards_[s];
+        divergent += state.equal ? 0 : 1;
+        const int64_t ms = state.last_ms != 0 ? state.last_ms : born_ms_;
+        if (oldest_ms == 0 || ms < oldest_ms) oldest_ms = ms;
+    }
+    divergent_.store(divergent, std::memory_order_relaxed);
+    oldest_comparison_ms_.store(oldest_ms, std::memory_order_relaxed);
+}
+
+bool ShardSync::wants(ShardId shard, bool ours, const ShardState& state, int64_t now) const {
+    if (now < state.retry_ms || state.running != 0 || state.handing_off) return false;
+    if (!ours && mutant("hints-not-restarted")) return false;
+    if (!ours) {
+        const int64_t bytes = cluster_.cells[shard].bytes.load(std::memory_order_relaxed);
+        return bytes > 0 && bytes != state.kept_bytes;
+    }
+    if (disks_of(peers_).yields(shard)) return repairs_.contains(shard);
+    if (!is_compared_in_time(shard, state, now)) return true;
+    return !cluster_.placement.is_plain() && cluster_.foreign(*peers_.plans.topology().ring, shard).bytes > 0;
+}
+
+/// Of an owned shard: does nothing call for a comparison at the moment?
+bool ShardSync::is_compared_in_time(ShardId shard, const ShardState& state, int64_t now) const {
+    return cluster_.settled(shard) && !repairs_.contains(shard) && !is_due(state, now);
+}
+
+bool ShardSync::is_due(const ShardState& state, int64_t now) const {
+    return now - state.last_ms > local_.settings().anti_entropy_seconds.load() * 1000;
+}
+
+void ShardSync::start_more() {
+    if (local_.is_loading() || !peers_.transfer_rate.has_room()) return;
+    const int64_t now = peers_.clock.now_ms();
+    const RingTable& ring = *peers_.plans.topology().ring;
+    const ShardSet ours = ring.owned(cluster_.self) | ring.next_owned(cluster_.self);
+    if (has_only_linearizable_cells(ring)) return settle_without_comparing(ours);
+    for (unsigned n = 0; n < kShards / local_.threads() && running_ < kMostAtOnce; ++n) {
+        const auto shard = static_cast<ShardId>(next_shard_);
+        next_shard_ += local_.threads();
+        if (next_shard_ >= kShards) next_shard_ = local_.thread();
+        ShardState& state = shards_[shard];
+        offer_again(state, ring.epoch());
+        if (wants(shard, ours[shard], state, now)) (void)start_one(shard, state, now);
+    }
+}
+
+/// True if this node's copy has reached the term of its group's leader.
+bool ShardSync::follows_leader(ShardId shard) const {
+    SharedGroup* const group = group_of_shard(peers_.plans.ring(), cluster_, shard);
+    if (group == nullptr || group->leader() == 0) return false;
+    const GroupStatus status = group->lock()->status();
+    return status.last.term == status.term && !status.is_transferring && !status.is_amnesiac;
+}
+
+/// The groups keep all copies equal, so there is nothing to compare or to hand off.
+void ShardSync::settle_without_comparing(const ShardSet& ours) {
+    const int64_t now = peers_.clock.now_ms();
+    for (unsigned s = local_.thread(); s < kShards; s += local_.threads()) {
+        const auto shard = static_cast<ShardId>(s);
+        shards_[shard].last_ms = now;
+        shards_[shard].equal = true;
+        offer_again(shards_[shard], peers_.plans.ring().epoch());
+        if (ours[shard] && !cluster_.settled(shard) && !disks_of(peers_).yields(shard) && follows_leader(shard))
+            cluster_.settle(shard);
+    }
+    while (!repairs_.empty()) end_repair(repairs_.begin()->first, ours[repairs_.begin()->first]);
+}
+
+/// Does a comparison with that owner, begun now, prove anything for long? What a thread of it writes before it
+/// sends to this node is in none that has begun, and never comes by itself.
+bool ShardSync::would_prove(ShardId shard, const ShardState& state, NodeId owner) const {
+    return cluster_.settled(shard) || peers_.sources.gets_writes_of(owner, state.begun_ms);
+}
+
+/// A replica with a faulty disk can't finish a comparison. It counts as down while the others are a majority.
+bool ShardSync::is_left_out(ShardId shard, NodeId owner) const {
+    const ReplicaDisks disks = disks_of(peers_);
+    return disks.state_of(owner) != DiskState::healthy && disks.has_healthy_majority(shard);
+}
+
+bool ShardSync::start_one(ShardId shard, ShardState& state, int64_t now) {
+    const RingTable& ring = *peers_.plans.topology().ring;
+    if (!ring.owns(cluster_.self, shard) && !ring.will_own(cluster_.self, shard)) {
+        if (repairs_.contains(shard)) end_repair(shard, false);
+        hand_off(shard, state);
+        return true;
+    }
+    if (is_compared_in_time(shard, state, now)) {
+        hand_off(shard, state);
+        return true;
+    }
+    const uint64_t unsettles = cluster_.unsettle_count();
+    if (state.unsettles != unsettles) {
+        state.unsettles = unsettles;
+        state.begun_ms = now;
+        state.compared_ms.clear();
+    }
+    settle_if_proven(shard, state);
+    // Whoever a repair waits for, or hasn't been compared with yet, else the one whose turn is longest ago.
+    NodeId best = next_of_repair(shard);
+    int64_t best_ms = INT64_MAX;
+    for (const NodeId owner : best == 0 ? ring.owners(shard) : std::span<const NodeId>()) {
+        if (owner == cluster_.self || is_left_out(shard, owner)) continue;
+        const Peer* peer = peers_.plans.topology().peer(owner);
+        if (peer == nullptr || peer->liveness != Liveness::alive || !would_prove(shard, state, owner)) continue;
+        const auto at = state.compared_ms.find(owner);
+        const int64_t ms = at == state.compared_ms.end() ? 0 : at->second;
+        if (ms < best_ms) {
+            best_ms = ms;
+            best = owner;
+        }
+    }
+    // Whoever is there was compared with a moment ago; what a shard waits for that isn't settled is the
+    // others.
+    const bool waits = !cluster_.settled(shard) && !repairs_.contains(shard) &&
+                       state.compared_ms.contains(best) && !is_due(state, now);
+    if (best == 0 || waits) {
+        state.retry_ms = now + kRetryMs;
+        return false;
+    }
+    ++state.running;
+    ++running_;
+    const uint64_t proves_for = would_prove(shard, state, best) ? unsettles : kProvesNothing;
+    compare(shard, best, [this, shard, best, proves_for](bool good, const Exchange& exchange) {
+        // The trees also differ by linearizable keys whose entries are on their way.
+        const bool is_equal = exchange.was_equal() || (has_linearizable_cells(peers_.plans.ring()) &&
+                                                       exchange.stats().keys_differing == 0);
+        ended(shard, best, good, is_equal, proves_for, exchange.stats());
+    });
+    return true;
+}
+
+void ShardSync::compare(ShardId shard, NodeId peer, Compared done) {
+    const uint64_t number =
+        peers_.ops.add(std::make_unique<ExchangeOp>(*this, shard, peer, std::move(done)), 600'000).number;
+    peers_.ops.step(number, [](BusOp& op) { return static_cast<ExchangeOp&>(op).advance(); });
+}
+
+void ShardSync::ended(ShardId shard, NodeId peer, bool good, bool equal, uint64_t unsettles,
+                      const ExchangeStats& stats) {
+    ShardState& state = shards_[shard];
+    --state.running;
+    --running_;
+    const int64_t now = peers_.clock.now_ms();
+    repair_went_on(shard, peer, good, stats);
+    if (!good) {
+        state.retry_ms = now + kRetryMs;
+        return;
+    }
+    state.last_ms = now;
+    state.equal = equal;
+    if (unsettles == state.unsettles) state.compared_ms[peer] = now;
+    settle_if_proven(shard, state);
+    start_more();
+}
+
+/// A number of copies proves too little: stand-ins acknowledge as well while owners are away, and once they
+/// are gone the one owner that stayed may have what none of the others has. So whoever is there is compared
+/// with. Who seems to be away gets a moment to show up: a node that was cut off hears of the others one by
+/// one, and one that has just started hasn't heard of anybody.
+bool ShardSync::all_there_compared(ShardId shard, const ShardState& state) const {
+    const int64_t now = peers_.clock.now_ms();
+    const bool waited = now - state.begun_ms >= kShowUpMs && now - born_ms_ >= kStrangerMs;
+    return std::ranges::all_of(peers_.plans.topology().ring->owners(shard), [&](NodeId owner) {
+        if (owner == cluster_.self || state.compared_ms.contains(owner)) return true;
+        const Peer* peer = peers_.plans.topology().peer(owner);
+        return waited && (peer == nullptr || !peer->usable() || is_left_out(shard, owner));
+    });
+}
+
+/// Has it been compared with so many others that any acknowledged write of a key with so many copies is at
+/// one of them, or here?
+bool ShardSync::enough_compared(ShardId shard, const ShardState& state, Copies copies) const {
+    const RingTable& ring = *peers_.plans.topology().ring;
+    const auto owners = ring.owners(shard);
+    size_t keepers = 0, known = 0;
+    for (const NodeId id : owners) {
+        if (copies != kAllOwners && ring.rank(owners, id) >= copies) continue;
+        ++keepers;
+        known += id == cluster_.self || state.compared_ms.contains(id) ? 1 : 0;
+    }
+    // W = N/2 + 1 acknowledged: N - W + 1 copies always include one of them.
+    return known >= keepers - keepers / 2;
+}
+
+void ShardSync::settle_if_proven(ShardId shard, ShardState& state) {
+    if (cluster_.settled(shard) || state.unsettles != cluster_.unsettle_count()) return;
+    const RingTable& ring = *peers_.plans.topology().ring;
+    if (ring.owners(shard).empty() || disks_of(peers_).yields(shard)) return;
+    // Of keys that aren't its own to keep it needs no proof.
+    const auto proves_kind = [&](const auto& kind) {
+        return kind->copies <= ring.rank(cluster_.self, shard) || enough_compared(shard, state, kind->copies);
+    };
+    const bool enough = enough_compared(shard, state, kAllOwners) &&
+                        std::ranges::all_of(cluster_.placement.kinds(), proves_kind) &&
+                        all_there_compared(shard, state);
+    if (enough || mutant("settled-too-early")) cluster_.settle(shard);
+}
+
+}  // namespace torc

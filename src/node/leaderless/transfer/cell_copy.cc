@@ -1,0 +1,341 @@
+#include "node/leaderless/transfer/cell_copy.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <utility>
+
+#include "base/config/config.h"
+#include "base/hashing/hash.h"
+#include "base/scratch.h"
+#include "keyspace/cells/merge_guard.h"
+#include "keyspace/page_snapshots.h"
+#include "node/leaderless/transfer/reconciler.h"
+#include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
+#include "node/peers/peer_layer.h"
+#include "repl/paged/paged_cell.h"
+
+namespace torc {
+namespace {
+
+/// Gives the lock back at the end of the scope, if it was to be had.
+class TriedLock {
+  public:
+    explicit TriedLock(ShardLock& lock) : lock_(lock), held_(lock.try_lock()) {}
+    ~TriedLock() {
+        if (held_) lock_.unlock();
+    }
+    TriedLock(const TriedLock&) = delete;
+    TriedLock& operator=(const TriedLock&) = delete;
+    explicit operator bool() const { return held_; }
+
+  private:
+    ShardLock& lock_;
+    const bool held_;
+};
+
+/// What is kept of what was read, on all threads: a part of maxmemory within these bounds.
+constexpr int64_t kPartOfMemory = 16;
+constexpr int64_t kLeastBytes = 1 << 20;
+constexpr int64_t kMaxCopyBytes = 16 << 20;
+
+}  // namespace
+
+CellCopy::CellCopy(WorkerCore& worker, PeerLayer& peers, Reconciler& reconciler)
+    : worker_(worker),
+      peers_(peers),
+      reconciler_(reconciler),
+      cells_(*worker_store(worker), peers.cluster),
+      records_(worker.host, cells_.store()),
+      listings_(worker.host, cells_.store()) {}
+
+Store* CellCopy::worker_store(WorkerCore& worker) {
+    return worker.node.store.get();
+}
+
+const MerkleForest& CellCopy::forest() const {
+    return worker_.node.cluster->forest;
+}
+
+void CellCopy::age_cold(int64_t now_ms) {
+    const int64_t maxmemory = worker_.node.config.live.maxmemory_bytes.load();
+    const int64_t bytes =
+        maxmemory == 0 ? kMaxCopyBytes : std::clamp(maxmemory / kPartOfMemory, kLeastBytes, kMaxCopyBytes);
+    const auto each = static_cast<size_t>(bytes) / worker_.count / 2;
+    records_.set_bound(each);
+    listings_.set_bound(each);
+    records_.age(now_ms);
+    listings_.age(now_ms);
+    release_if_large(out_);
+    if (worker_.index != 0) return;
+    cells_.cluster().deltas.trim(worker_.now_ms, static_cast<size_t>(bytes));
+    cells_.cluster().snapshots->expire(cells_.store(), worker_.now_ms);
+}
+
+bool CellCopy::walk(SlotId slot, const std::function<void(std::string_view key, uint64_t digest)>& visit) {
+    return walk_locked(slot, std::nullopt, visit, [] {});
+}
+
+bool CellCopy::correct_leaves(SlotId slot) {
+    ClusterCore& cluster = cells_.cluster();
+    std::map<Copies, std::array<uint64_t, kLeavesPerSlot>> leaves;
+    leaves[kAllOwners];
+    for (const auto& kind : cluster.placement.kinds()) leaves[kind->copies];
+    const auto add = [&](std::string_view key, uint64_t digest) {
+        leaves[cluster.placement.copies(key)][leaf_of_key(key)] ^= entry_hash(key, digest);
+    };
+    return walk_locked(slot, std::nullopt, add, [&] {
+        for (const auto& [copies, hashes] : leaves)
+            for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)
+                cluster.forest_of(copies).correct(slot, leaf, hashes[leaf]);
+    });
+}
+
+bool CellCopy::walk_locked(SlotId slot, std::optional<unsigned> leaf,
+                           const std::function<void(std::string_view key, uint64_t digest)>& visit,
+                           const std::function<void()>& at_end) {
+    listings_.take_read();
+    const TriedLock lock(cells_.store().shard_lock(shard_of(slot)));
+    if (!lock) return false;
+    const auto visit_cold = [&](const SlotListings::ColdKey& key, LogAddress) {
+        if (!key.damaged) visit(key.key, key.digest);
+    };
+    if (!listings_.visit_cold(slot, leaf, visit_cold)) return false;
+    KeyCursor(cells_.store()).walk_index(slot, [&](const WalkedKey& key) {
+        // A digest takes the whole cell, and a slot is walked for each of its leaves.
+        if (key.record != nullptr && (!leaf || leaf_of_key(key.key) == *leaf))
+            visit(key.key, CellView::of_valid(key.value).digest());
+    });
+    at_end();
+    return true;
+}
+
+bool CellCopy::list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) {
+    out.clear();
+    const auto add = [&](std::string_view key, uint64_t digest) { out.push_back({std::string(key), digest}); };
+    return walk_locked(slot, leaf, add, [] {});
+}
+
+void CellCopy::fetch(std::span<const std::string_view> keys) {
+    Store& store = cells_.store();
+    for (const std::string_view name : keys) {
+        const KeyRef key = make_key_ref(name, store.hash_seed());
+        const TriedLock lock(store.shard_lock(key.shard()));
+        if (!lock) continue;
+        const std::string_view cell = find(0, key, ColdRecords::Need::perhaps).value;
+        if (is_paged_cell(cell) && cell_weight(cell) <= cells_.cluster().most_light_weight())
+            (void)find_pages(key, cell, ColdRecords::Need::perhaps);
+    }
+    records_.read_on();
+    listings_.read_on();
+}
+
+Record* CellCopy::due_record(const DueIndex::Ref& ref, bool& later) {
+    Store& store = cells_.store();
+    Record* due = nullptr;
+    std::vector<LogAddress> cold;
+    const auto is_due = [&](std::string_view key) {
+        return ref.is_of({key, hash64(key, store.hash_seed()), ref.slot});
+    };
+    const auto collect = [&](Record* record, LogAddress address) {
+        if (record == nullptr)
+            cold.push_back(address);
+        else if (is_due(record->key()))
+            due = record;
+    };
+    const auto load = [&](const StoredRecord& stored, LogAddress address) {
+        const KeyRef key = make_key_ref(stored.key, store.hash_seed());
+        if (stored.value_damaged || !ref.is_of(key) || !store.install(0, key, address, stored)) return;
+        store.unpin(0, key);
+        due = store.lookup(0, key).record;
+        records_.drop(address);
+    };
+    store.match_hash(0, ref.slot, ref.hash, collect, Among::index);
+    for (size_t i = 0; i < cold.size() && due == nullptr; ++i) {
+        const StoredRecord* const stored = records_.find(cold[i], ColdRecords::Need::perhaps);
+        later |= stored == nullptr;
+        if (stored != nullptr) load(*stored, cold[i]);
+    }
+    if (due != nullptr || later) return due;
+    // TableDues brings a table's keys into memory when they are due. So it is rare that this has to wait.
+    const KeyCursor cursor(store, 0, KeyCursor::LogReads::deferred);
+    later = !cursor.walk_hash(ref.slot, ref.hash, [&](const WalkedKey& key) {
+        if (due == nullptr && key.is_sound() && is_due(key.key)) due = cursor.load(key);
+    });
+    return due;
+}
+
+void CellCopy::visit_due(ShardId shard, DueIndex& index, std::vector<DueIndex::Ref>& refs,
+                         const std::function<void(std::string_view key, std::string_view cell)>& visit) {
+    records_.take_read();
+    const TriedLock lock(cells_.store().shard_lock(shard));
+    if (!lock) return;
+    std::erase_if(refs, [&](const DueIndex::Ref& ref) {
+        bool later = false;
+        const Record* const record = due_record(ref, later);
+        if (record != nullptr)
+            visit(record->key(), record->value());
+        else if (!later)
+            index.drop(ref);  // its key has gone without a word
+        return record != nullptr || !later;
+    });
+}
+
+void CellCopy::unload_tombstones(ShardId shard) {
+    const TriedLock lock(cells_.store().shard_lock(shard));
+    if (lock) cells_.unload_tombstones(shard);
+}
+
+CellCopy::Found CellCopy::find(SpaceId space, const KeyRef& key, ColdRecords::Need need) {
+    std::vector<LogAddress> not_these;
+    for (;;) {
+        const Lookup found = cells_.store().lookup_except(space, key, not_these);
+        if (found.state == Lookup::State::absent) return {};
+        if (found.state == Lookup::State::resident) return {Read::found, found.record->value()};
+        const StoredRecord* const stored = records_.find(space, key, found.address, need);
+        if (stored == nullptr) return {Read::later};
+        if (stored->key == key.bytes) return stored->value_damaged ? Found{} : Found{Read::found, stored->value, found.address};
+        not_these.push_back(found.address);
+    }
+}
+
+std::optional<std::vector<CellCopy::Found>> CellCopy::find_pages(const KeyRef& key, std::string_view head,
+                                                                 ColdRecords::Need need) {
+    const PageOwner owner = *page_owner(ValueType::cell, head);
+    std::vector<Found> pages;
+    for (PageNumber number = 0; number < owner.bound; ++number) {
+        const PageName name(owner.collection, number);
+        pages.push_back(find(pages_of(0), name.ref(key.slot, cells_.store().hash_seed()), need));
+    }
+    if (std::ranges::find(pages, Read::later, &Found::read) != pages.end()) return std::nullopt;
+    return pages;
+}
+
+ExchangeCopy::Read CellCopy::make_whole(const KeyRef& key, std::string_view head, std::string& whole) {
+    const auto found = find_pages(key, head, ColdRecords::Need::now);
+    if (!found) return Read::later;
+    PageViews pages;
+    for (const Found& page : *found) pages.push_back(page.read == Read::found ? std::optional(page.value) : std::nullopt);
+    whole = whole_cell(head, pages).value_or("");
+    for (const Found& page : *found)
+        if (page.address) records_.drop(page.address);
+    if (whole.empty()) peers_.runner.check_pages(key.bytes);
+    return whole.empty() ? Read::absent : Read::found;
+}
+
+ExchangeCopy::Read CellCopy::read(std::string_view name, std::string& cell) {
+    cell.clear();
+    records_.take_read();
+    const KeyRef key = make_key_ref(name, cells_.store().hash_seed());
+    const TriedLock lock(cells_.store().shard_lock(key.shard()));
+    if (!lock) return Read::later;
+    Found found = find(0, key, ColdRecords::Need::now);
+    std::string whole;
+    if (is_paged_cell(found.value) && cell_weight(found.value) <= cells_.cluster().most_light_weight()) {
+        found.read = make_whole(key, found.value, whole);
+        found.value = whole;
+    }
+    if (found.read != Read::found) return found.read;
+    append_replicated(cell, found.value);
+    if (found.address) records_.drop(found.address);
+    return Read::found;
+}
+
+std::optional<Merged> CellCopy::join(const KeyRef& key, std::string_view local, const CellView& incoming, size_t& dropped) {
+    // The ring has moved on: what was fetched would be handed off again before the sender asks anew, for ever.
+    const Copies copies = cells_.cluster().placement.copies(key.bytes);
+    if (is_paged_cell(incoming.bytes()) && peers_.plans.plan(key.shard(), copies).self < 0) return Merged::unchanged;
+    const bool is_heavy = is_paged_cell(local) && cell_weight(local) > cells_.cluster().most_light_weight();
+    if (is_heavy || is_paged_cell(incoming.bytes())) {
+        const auto order = local.empty() ? std::nullopt : merge_by_contexts(out_, local, incoming);
+        if (order != Merged::unchanged) reconciler_.want(peer_, key.bytes);
+        return has_all_of(local, incoming.bytes()) ? std::optional(Merged::unchanged) : std::nullopt;
+    }
+    std::string whole;
+    if (is_paged_cell(local)) {
+        if (const auto merged = merge_by_contexts(out_, local, incoming)) return merged;
+        if (make_whole(key, local, whole) != Read::found) return std::nullopt;
+        local = whole;
+    }
+    return merge_cells(out_, local, incoming.bytes(), worker_.run.siblings.most(key.bytes), &dropped);
+}
+
+bool CellCopy::merge(std::string_view name, std::string_view cell) {
+    const auto incoming = CellView::parse(cell);
+    if (!incoming || !StampClock::acceptable(incoming->newest(), worker_.now_ms)) return true;
+    if (!is_paged_cell(cell) && !incoming->is_sound()) return true;
+    records_.take_read();
+    Store& store = cells_.store();
+    if (!worker_.node.log_takes_more()) return false;
+    if (worker_.is_above_maxmemory()) (void)worker_.make_room();  // the timer alone doesn't keep up with a join
+    const KeyRef key = make_key_ref(name, store.hash_seed());
+    const TriedLock lock(store.shard_lock(key.shard()));
+    if (!lock) return false;
+    if (MergeGuard(peers_.cluster, peers_.plans.topology()).refuses(name)) return true;
+    std::vector<LogAddress> not_these;
+    Record* old = nullptr;
+    const StoredRecord* damaged = nullptr;
+    LogAddress damaged_at;
+    for (;;) {
+        const Lookup found = store.lookup_except(0, key, not_these);
+        if (found.state == Lookup::State::absent) break;
+        if (found.state == Lookup::State::resident) {
+            old = found.record;
+            break;
+        }
+        const StoredRecord* const stored = records_.find(0, key, found.address, ColdRecords::Need::now);
+        if (stored == nullptr) return false;
+        if (stored->key == name && !stored->value_damaged) {
+            (void)store.install(0, key, found.address, *stored);
+            store.unpin(0, key);
+            records_.drop(found.address);
+            continue;
+        }
+        if (stored->key == name) {
+            damaged = stored;
+            damaged_at = found.address;
+        }
+        not_these.push_back(found.address);
+    }
+    size_t dropped = 0;
+    const std::string_view local = old == nullptr ? std::string_view() : old->value();
+    if (damaged != nullptr && is_paged_cell(cell)) peers_.runner.check_pages(name);
+    if (const auto merged = join(key, local, *incoming, dropped); !merged || merged == Merged::unchanged)
+        return merged.has_value();
+    ClusterCore& cluster = cells_.cluster();
+    cluster.stamps.observe(incoming->newest(), worker_.now_ms + StampClock::kObserveAheadMs);
+    if (dropped != 0) ClusterCounters::add(cluster.counters.siblings_dropped, dropped);
+    store.begin(worker_.batch, worker_.now_ms);
+    // Another replica's copy takes the place of what can't be read any more.
+    if (damaged != nullptr) (void)cells_.lose(worker_.batch, key, damaged_at, *damaged);
+    cells_.replace(worker_.batch, key, old, out_, CellView::of_valid(out_));
+    store.commit(worker_.batch);
+    if (worker_.node.watches.any(key.shard())) worker_.node.watches.touch(key.shard(), 0, name);
+    return true;
+}
+
+size_t CellCopy::forget_damaged(SlotId slot) {
+    Store& store = cells_.store();
+    if (!worker_.node.log_takes_more()) return 0;
+    const TriedLock lock(store.shard_lock(shard_of(slot)));
+    if (!lock) return 0;
+    size_t forgotten = 0;
+    store.begin(worker_.batch, worker_.now_ms);
+    (void)listings_.visit_cold(slot, std::nullopt,
+                               [&](const SlotListings::ColdKey& listed, LogAddress address) {
+                                   if (!listed.damaged) return;
+                                   StoredRecord damaged;
+                                   damaged.value_length = listed.value_length;
+                                   damaged.padded_size = listed.padded_size;
+                                   // One whose head can't be read either shows no key but "", under which it
+                                   // isn't found.
+                                   const KeyRef key = make_key_ref(listed.key, store.hash_seed());
+                                   if (key.slot == slot && cells_.lose(worker_.batch, key, address, damaged))
+                                       ++forgotten;
+                               });
+    store.commit(worker_.batch);
+    return forgotten;
+}
+
+}  // namespace torc

@@ -1,0 +1,90 @@
+// This node's cells as anti-entropy, hand-off and what has become due see them: lists, reads and joins that
+// never wait. What stands in the way (a lock, a key that is only on disk) is said as "later", and by the next
+// call the disk has been read. How much is kept of what was read is bounded, whatever lies on the disk.
+//
+// On its worker's thread, with no shard lock held.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "keyspace/cells/cell_store.h"
+#include "node/leaderless/transfer/cold_records.h"
+#include "node/leaderless/transfer/slot_listings.h"
+#include "repl/merkle/exchange.h"
+
+namespace torc {
+
+class Reconciler;
+struct PeerLayer;
+struct WorkerCore;
+
+class CellCopy final : public ExchangeCopy {
+  public:
+    CellCopy(WorkerCore& worker, PeerLayer& peers, Reconciler& reconciler);
+
+    const MerkleForest& forest() const override;
+    bool list(SlotId slot, unsigned leaf, std::vector<KeyDigest>& out) override;
+    /// Of a cell in pages beyond ClusterCore::most_light_weight(), the head.
+    Read read(std::string_view key, std::string& cell) override;
+    /// Whose cells merge() is given from here on: what stands behind a head is fetched from there.
+    void compare_with(NodeId peer) { peer_ = peer; }
+    bool merge(std::string_view key, std::string_view cell) override;
+    void fetch(std::span<const std::string_view> keys) override;
+
+    /// Visits every key of a slot, with its cell's digest. False: later.
+    bool walk(SlotId slot, const std::function<void(std::string_view key, uint64_t digest)>& visit);
+    /// Makes the slot's leaves what its keys say: a record that turned unreadable on disk left its trace in
+    /// them. False: later.
+    bool correct_leaves(SlotId slot);
+    /// Drops the slot's cells whose value can't be read any more: for a node that isn't to keep them. Of the
+    /// records that walk() has just passed by; returns how many. What is in the way stays for the next time.
+    size_t forget_damaged(SlotId slot);
+
+    /// Visits those of a shard's cells that `index` has called due and that can be had, and takes them off
+    /// `refs`: they are in memory then, for the command that follows. The rest is on its way: call again.
+    void visit_due(ShardId shard, DueIndex& index, std::vector<DueIndex::Ref>& refs,
+                   const std::function<void(std::string_view key, std::string_view cell)>& visit);
+    /// Moves the cells of a shard's tombstones to the log, if it isn't locked.
+    void unload_tombstones(ShardId shard);
+
+    /// Has the disk read what is wanted by now, as fetch() does, and forgets what was read and not asked for
+    /// again for a while. At the end of each tick.
+    void age_cold(int64_t now_ms);
+
+  private:
+    static Store* worker_store(WorkerCore& worker);
+    /// A record's value, in memory or as it was read, and then where it lies. The shard is locked.
+    struct Found {
+        Read read = Read::absent;  // or damaged
+        std::string_view value = {};
+        LogAddress address = {};
+    };
+    Found find(SpaceId space, const KeyRef& key, ColdRecords::Need need);
+    /// The same of each page of a head, by number; nothing while some are on their way.
+    std::optional<std::vector<Found>> find_pages(const KeyRef& key, std::string_view head, ColdRecords::Need need);
+    Read make_whole(const KeyRef& key, std::string_view head, std::string& whole);
+    /// Into `out_`; nothing: later.
+    std::optional<Merged> join(const KeyRef& key, std::string_view local, const CellView& incoming, size_t& dropped);
+    /// `leaf`: nothing for all.
+    bool walk_locked(SlotId slot, std::optional<unsigned> leaf,
+                     const std::function<void(std::string_view key, uint64_t digest)>& visit,
+                     const std::function<void()>& at_end);
+    /// The cell that the reference stands for, in memory; null: there's none, or it's `later`.
+    Record* due_record(const DueIndex::Ref& ref, bool& later);
+
+    WorkerCore& worker_;
+    PeerLayer& peers_;
+    Reconciler& reconciler_;
+    CellStore cells_;
+    ColdRecords records_;
+    SlotListings listings_;
+    NodeId peer_ = 0;
+    std::string out_;
+};
+
+}  // namespace torc

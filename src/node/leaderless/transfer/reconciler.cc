@@ -1,0 +1,210 @@
+#include "node/leaderless/transfer/reconciler.h"
+
+#include <memory>
+#include <vector>
+
+#include "cluster/ring/cell_levels.h"
+#include "cluster/wire/slots.h"
+#include "keyspace/cells/internal_commands.h"
+#include "node/leaderless/transfer/whole_cell_ops.h"
+#include "node/peers/peer_layer.h"
+#include "repl/paged/paged_cell.h"
+
+namespace torc {
+namespace {
+
+constexpr int64_t kReconcileMs = 30'000;
+/// After a failure: who refuses a whole cell isn't sent it with each write.
+constexpr int64_t kRestMs = 1000;
+
+std::string first_cell(std::string_view changes) {
+    const auto change = next_change(changes);
+    return change ? std::string(change->cell) : std::string();
+}
+
+}  // namespace
+
+class Reconciler::Op final : public BusOp {
+  public:
+    Op(Reconciler& all, NodeId peer, std::string_view key)
+        : all_(all), peers_(all.peers_), peer_(peer), key_(key) {}
+    Op(const Op&) = delete;
+    Op& operator=(const Op&) = delete;
+    ~Op() override { all_.running_.erase({peer_, key_}); }
+
+    void begin() {
+        served_ = std::exchange(waiting_, {});
+        deadline_ms = peers_.clock.now_ms() + kReconcileMs;
+        mark = nullptr;  // it holds no cell of the last round
+        is_new_ = served_.empty();
+        ask_head();
+    }
+    void wait(Done done) { (std::exchange(is_new_, false) ? served_ : waiting_).push_back(std::move(done)); }
+    bool has_failed() const { return phase_ == Phase::resting; }
+
+    bool on_read_reply(NodeId from, const ReadReply& reply) override {
+        if (from != peer_ || (phase_ != Phase::asking && phase_ != Phase::pulling)) return false;
+        if (reply.status != BusStatus::done) return fail();
+        if (phase_ == Phase::pulling) return join(reply.changes);
+        theirs_ = first_cell(reply.changes);
+        if (!theirs_.empty() && !CellView::parse(theirs_)) return fail();
+        peers_.runner.run(&kCellsCommand, {"cells", key_}, {}, then(&Op::compare));
+        return false;
+    }
+    bool on_ack(NodeId from, const AckMessage& ack) override {
+        if (from != peer_ || phase_ != Phase::pushing) return false;
+        if (ack.status == BusStatus::done) return succeed();
+        return ack.status == BusStatus::unlike && !claim_ ? push_whole() : fail();
+    }
+    bool on_peer_lost(NodeId peer) override { return peer == peer_ && !has_failed() && fail(); }
+    bool on_tick(int64_t) override { return phase_ == Phase::yielding && ask_head(); }
+    bool on_deadline() override { return has_failed() || fail(); }
+
+  private:
+    enum class Phase : uint8_t { asking, running, pulling, pushing, yielding, resting };
+
+    // Each step returns true when the op is over.
+
+    template <class Message>
+    bool send(Phase phase, const Message& message) {
+        phase_ = phase;
+        return !peers_.links.send(peer_, message) && fail();
+    }
+    /// For who comes back with a result, when this may be over.
+    template <class Outcome>
+    std::function<void(Outcome)> then(bool (Op::*next)(Outcome)) {
+        phase_ = Phase::running;
+        return [&peers = peers_, op = number, this, next](Outcome outcome) {
+            peers.ops.step(op, [&](BusOp&) { return phase_ == Phase::running && (this->*next)(outcome); });
+        };
+    }
+
+    bool ask_head() { return send(Phase::asking, ReadMessage{number, true, {key_}}); }
+
+    bool compare(std::string_view reply) {
+        const auto cells = raw_reply(reply);
+        if (!cells) return fail();
+        const std::string mine = first_cell(*cells);
+        digest_ = cell_digest(mine);
+        if (digest_ == cell_digest(theirs_)) return succeed();
+        const bool has_all = has_all_of(mine, theirs_);
+        // With equal contexts, too: the cap on siblings may have left each with others.
+        both_lack_ = has_all == has_all_of(theirs_, mine);
+        if (both_lack_) return pull(0);
+        return has_all ? push() : pull(digest_);
+    }
+
+    /// `since`: the digest of this copy, or 0 for the whole cell.
+    bool pull(uint64_t since) {
+        if (!take_turn()) return false;
+        ReadMessage ask{number, true, {key_}};
+        ask.since = digest_ = since;
+        return send(Phase::pulling, ask);
+    }
+    bool join(std::string_view changes) {
+        std::vector<std::string_view> words = {"join"};
+        while (const auto change = next_change(changes)) {
+            if (change->key != key_) return fail();
+            words.insert(words.end(), {change->key, change->cell});
+        }
+        if (words.size() == 1) return fail();
+        if (is_delta(words[2]))
+            peers_.runner.run(&kJoinCommand, words, {}, then(&Op::took_deltas));
+        else
+            join_whole_aside(peers_, peer_, {key_, words[2]}, then(&Op::joined));
+        return false;
+    }
+    bool took_deltas(std::string_view reply) {
+        return is_unlike(reply) && digest_ != 0 ? pull(0) : joined(!reply.starts_with('-'));
+    }
+    bool joined(bool good) {
+        if (!good) return fail();
+        return both_lack_ ? push_whole() : succeed();
+    }
+
+    /// Deltas are sent as they're found, up to the last: this thread's next write then fits.
+    bool push() {
+        std::string changes;
+        if (!peers_.cluster.deltas.append_since(changes, shard_of(key_slot(key_)), key_, cell_digest(theirs_),
+                                                digest_))
+            return push_whole();
+        return send(Phase::pushing, MergeMessage{number, MergeReason::repair, changes});
+    }
+    bool push_whole() {
+        if (take_turn()) read_missing_aside(peers_, key_, {}, then(&Op::send_whole));
+        return false;
+    }
+    bool send_whole(std::string_view changes) {
+        return changes.empty() ? fail()
+                               : send(Phase::pushing, MergeMessage{number, MergeReason::repair, changes});
+    }
+
+    /// False when another thread is at the same: this one looks again afterwards.
+    bool take_turn() {
+        if (!claim_ && !claim_.take(peers_.cluster.transfers, peer_, key_)) phase_ = Phase::yielding;
+        return static_cast<bool>(claim_);
+    }
+
+    bool succeed() {
+        claim_.release();
+        for (const Done& done : std::exchange(served_, {})) done(true);
+        if (waiting_.empty()) return true;
+        begin();
+        return false;
+    }
+    bool fail() {
+        claim_.release();
+        phase_ = Phase::resting;
+        deadline_ms = peers_.clock.now_ms() + kRestMs;
+        for (std::vector<Done>* const some : {&served_, &waiting_})
+            for (const Done& done : std::exchange(*some, {})) done(false);
+        return false;
+    }
+
+    Reconciler& all_;
+    PeerLayer& peers_;
+    const NodeId peer_;
+    const std::string key_;
+    Phase phase_ = Phase::asking;
+    std::vector<Done> served_, waiting_;  // by this round; for the next
+    bool is_new_ = false;                 // who has begun it is still to be noted
+    std::string theirs_;
+    uint64_t digest_ = 0;
+    bool both_lack_ = false;
+    CellTransfers::Claim claim_;
+};
+
+Reconciler::Op* Reconciler::op_for(NodeId peer, std::string_view key) {
+    if (peers_.links.version_of(peer) < ReadMessage::kMissingSince) return nullptr;
+    if (is_linearizable_cell(peers_.plans.ring(), key)) return nullptr;
+    Op*& op = running_[{peer, std::string(key)}];
+    if (op == nullptr) {
+        op = &peers_.ops.add(std::make_unique<Op>(*this, peer, key), kReconcileMs);
+        op->begin();
+    }
+    return op->has_failed() ? nullptr : op;
+}
+
+bool Reconciler::reconcile(NodeId peer, std::span<const std::string_view> keys, Done done) {
+    struct Tally {
+        size_t left;
+        Done done;
+        bool good = true;
+    };
+    const auto tally = std::make_shared<Tally>(Tally{keys.size(), std::move(done)});
+    for (const std::string_view key : keys) {
+        Op* const op = op_for(peer, key);
+        if (op == nullptr) return false;
+        op->wait([tally](bool good) {
+            tally->good &= good;
+            if (--tally->left == 0) tally->done(tally->good);
+        });
+    }
+    return true;
+}
+
+void Reconciler::want(NodeId peer, std::string_view key) {
+    if (!running_.contains({peer, std::string(key)})) (void)reconcile(peer, {&key, 1}, [](bool) {});
+}
+
+}  // namespace torc

@@ -1,0 +1,46 @@
+// The classes of this folder, put together for one worker.
+//
+// Thread rule: the worker's thread.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "node/linearizable/groups/entry_writer.h"
+#include "node/linearizable/groups/group_driver.h"
+#include "node/linearizable/groups/group_views.h"
+
+namespace torc {
+
+class GroupLayer {
+  public:
+    using MakeTransfer = std::function<std::unique_ptr<StateTransfer>(GroupDriver&)>;
+
+    GroupLayer(WorkerCore& worker, PeerLayer& peers, MakeTransfer make_transfer);
+    ~GroupLayer();
+
+    /// Starts the driver once it is needed. Call it after the topology was refreshed.
+    void begin_turn() {
+        if (__builtin_expect(driver_ != nullptr || peers_.plans.ring().has_levels(), 0)) drive();
+    }
+    /// Null on all workers but the first, and until the ring has had linearizable keys.
+    GroupDriver* driver() const { return driver_.get(); }
+    /// Has the driver look at a group that this thread has changed.
+    void mark_dirty(GroupId group);
+    /// Ends the driver and its transfers.
+    void stop();
+
+    GroupViews views;
+    EntryWriter writer;
+
+  private:
+    void drive();
+
+    WorkerCore& worker_;
+    PeerLayer& peers_;
+    MakeTransfer make_transfer_;  // null once the driver was made, or may not be
+    std::unique_ptr<GroupDriver> driver_;
+    std::unique_ptr<StateTransfer> transfer_;
+};
+
+}  // namespace torc

@@ -1,0 +1,69 @@
+#include "node/linearizable/groups/held_news.h"
+
+#include <utility>
+
+namespace torc {
+namespace {
+
+/// By then the command's client has been told that the outcome is unknown.
+constexpr int64_t kLongestHeldNewsMs = 10'000;
+
+}  // namespace
+
+void HeldNews::add(const Awaited& awaited, CommandNews news) {
+    queues_[awaited.group].push_back({awaited, std::move(news), peers_.clock.now_ms()});
+}
+
+bool HeldNews::release_queues() {
+    bool has_published = false;
+    for (auto next = queues_.begin(); next != queues_.end();) {
+        std::deque<Held>& queue = next->second;
+        for (; !queue.empty(); queue.pop_front()) {
+            const Fate fate = fate_of(queue.front());
+            if (fate == Fate::open) break;
+            if (fate == Fate::dropped) continue;
+            publish(queue.front().news);
+            has_published = true;
+        }
+        next = queue.empty() ? queues_.erase(next) : std::next(next);
+    }
+    return has_published;
+}
+
+HeldNews::Fate HeldNews::fate_of(const Held& held) {
+    const Progress progress = views_.progress(held.awaited);
+    if (progress == Progress::committed) return Fate::committed;
+    if (progress == Progress::pending) return Fate::open;
+    const Fate fate = fate_after_term(held.awaited);
+    const bool is_late = peers_.clock.now_ms() - held.since_ms > kLongestHeldNewsMs;
+    return fate == Fate::open && is_late ? Fate::dropped : fate;
+}
+
+/// Once this copy follows the next leader, its backlog shows whether the entry has survived.
+HeldNews::Fate HeldNews::fate_after_term(const Awaited& awaited) {
+    if (!awaited.has_changes) return Fate::dropped;  // the command runs again
+    const SharedGroup::Locked group = views_.table()[awaited.group].lock();
+    const Term term = group->leadership().term;
+    if (term.node == 0 || group->last().term != term || group->committed() < awaited.number)
+        return Fate::open;
+    bool has_survived = false;
+    (void)group->read_backlog(awaited.number - 1, [&](const Group::Entry& entry) {
+        has_survived = entry.position == Position{awaited.term, awaited.number};
+        return false;
+    });
+    return has_survived ? Fate::committed : Fate::dropped;
+}
+
+void HeldNews::publish(const CommandNews& news) {
+    for (const CommandNews::Message& message : news.messages) {
+        node_.channels.publish(message.kind, message.channel, message.text);
+        peers_.metadata.publish({message.kind == ChannelKind::shard, message.channel, message.text});
+    }
+    if (node_.notifier.has_subscriptions()) peers_.events.relay(news.events);
+    const Notifier::Send send = [this](std::string_view channel, std::string_view message) {
+        node_.channels.publish(ChannelKind::channel, channel, message);
+    };
+    for (const KeyEvent& event : news.events) Notifier::for_each_channel(node_.notifier.kinds(), event, send);
+}
+
+}  // namespace torc

@@ -1,0 +1,59 @@
+// Keyspace events and published messages of commands that ran on a group's leader. They wait here until the
+// command's entry is committed, so that no subscriber hears of a write that a failover discards.
+//
+// One worker holds the news of all workers, since events of one key must keep their order.
+//
+// Thread rule: the thread of the group driver.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "commands/channels.h"
+#include "commands/effects/key_change.h"
+#include "node/linearizable/groups/group_views.h"
+#include "node/peers/peer_layer.h"
+
+namespace torc {
+
+struct CommandNews {
+    struct Message {
+        ChannelKind kind = ChannelKind::channel;
+        std::string channel, text;
+    };
+    std::vector<Message> messages;
+    std::vector<KeyEvent> events;
+};
+
+class HeldNews {
+  public:
+    HeldNews(NodeCore& node, PeerLayer& peers, GroupViews& views)
+        : node_(node), peers_(peers), views_(views) {}
+
+    void add(const Awaited& awaited, CommandNews news);
+    /// Publishes the news of committed commands, and drops that of discarded ones. Returns true if it has
+    /// published any.
+    bool release() { return __builtin_expect(!queues_.empty(), 0) && release_queues(); }
+
+  private:
+    struct Held {
+        Awaited awaited;
+        CommandNews news;
+        int64_t since_ms = 0;  // monotonic
+    };
+    enum class Fate : uint8_t { open, committed, dropped };
+
+    bool release_queues();
+    Fate fate_of(const Held& held);
+    Fate fate_after_term(const Awaited& awaited);
+    void publish(const CommandNews& news);
+
+    NodeCore& node_;
+    PeerLayer& peers_;
+    GroupViews& views_;
+    std::map<GroupId, std::deque<Held>> queues_;  // none is empty
+};
+
+}  // namespace torc

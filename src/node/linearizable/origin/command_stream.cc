@@ -1,0 +1,321 @@
+#include "node/linearizable/origin/command_stream.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace torc {
+namespace {
+
+/// An idle stream keeps its buffers, and its session on the leader, for this long.
+constexpr int64_t kIdleStreamMs = 2'000;
+
+}  // namespace
+
+CommandStream::CommandStream(Shared& shared, ClientCore& client, GroupId group, StreamName name)
+    : shared_(shared), client_(client), group_(group), name_(name) {}
+
+CommandStream::~CommandStream() {
+    std::string* const frame = has_session_ ? shared_.links.frame_of(path_.link) : nullptr;
+    if (frame != nullptr)
+        append_request(*frame, attempt_, blocking_ ? RequestType::cancel : RequestType::close);
+    shared_.by_attempt.erase(attempt_);
+    if (is_holding_) std::erase(shared_.holding, this);
+    if (!unanswered_.empty()) shared_.leaders.unwatch(group_);
+}
+
+// ---- a new command
+
+bool CommandStream::admits(const LeaderPath& path, bool runs_directly, bool writes) {
+    const bool is_same_attempt = attempt_ != 0 && path == path_;
+    if (!unanswered_.empty())
+        return is_same_attempt && runs_directly == runs_directly_ && (!writes || receipts_.is_complete());
+    if (__builtin_expect(!is_same_attempt, 0)) {
+        end_attempt();
+        begin_attempt(path);
+    }
+    runs_directly_ = runs_directly;
+    quiet_ms_ = 0;
+    return true;
+}
+
+CommandStream::Unanswered& CommandStream::add_staged() {
+    if (unanswered_.empty()) shared_.leaders.watch(group_);
+    Unanswered& command = unanswered_.push({staged_});
+    command.begun_ns = shared_.peers.clock.now_ns();
+    command.bytes = bodies_.size() - std::exchange(body_bytes_, bodies_.size());
+    client_.cluster.forwarded_bytes += command.bytes;
+    ++client_.cluster.linearizable->unanswered;
+    return command;
+}
+
+void CommandStream::send() {
+    add_staged().slot = client_.replies->push_pending({}, 0, 0, client_.reply_is_muted);
+    client_.reply_is_pending = true;
+    send_last();
+}
+
+void CommandStream::send(BusExecutor::Sink sink) {
+    add_staged().sink = std::make_unique<BusExecutor::Sink>(std::move(sink));
+    send_last();
+}
+
+void CommandStream::send_blocking(std::vector<std::string> keys) {
+    blocking_ = Blocking{std::move(keys)};
+    client_.cluster.waits_elsewhere = true;
+    send();
+}
+
+void CommandStream::send_last() {
+    Unanswered& command = *std::prev(unanswered_.end());
+    command.since = shared_.leaders.committed(group_);
+    transmit(next_number() - 1, command, bodies_.view().substr(body_bytes_ - command.bytes), false);
+}
+
+/// If the link is gone, check_attempt() will notice.
+void CommandStream::transmit(uint64_t number, const Unanswered& command, std::string_view body,
+                             bool is_repeated) {
+    std::string* const frame = shared_.links.frame_of(path_.link);
+    if (frame == nullptr) return;
+    if (__builtin_expect(!std::exchange(has_session_, true), 0)) {
+        AttemptBegin begin{name_, path_.link, group_, path_.term};
+        uint64_t end = first_number_;
+        for (const Unanswered& each : unanswered_) {
+            ++end;
+            if (!each.may_have_written) continue;
+            // A read's receipt stands in a later write's entry, so only the writes count.
+            begin.since = begin.lookup_end == 0 ? each.since : std::min(begin.since, each.since);
+            begin.lookup_end = end;
+        }
+        append_begin(*frame, attempt_, begin);
+    }
+    CommandHead head{number, first_number_};
+    head.is_void = is_repeated && command.kind == Kind::watch;
+    if (path_.link != kLoopbackLink) {
+        const Leadership& leadership = shared_.leaders.views().leadership(group_);
+        head.is_confirmed = leadership.confirms && leadership.term == path_.term;
+        ClusterCounters::add(shared_.peers.cluster.counters.forwards_sent);
+    }
+    if (__builtin_expect(is_repeated, 0)) {
+        const int64_t waited_ms = (shared_.peers.clock.now_ns() - command.begun_ns) / 1'000'000;
+        head.waited_ms = static_cast<uint32_t>(std::clamp<int64_t>(waited_ms, 0, UINT32_MAX));
+    }
+    append_command(*frame, attempt_, head, body);
+}
+
+void CommandStream::ran(const Awaited& awaited, size_t mark) {
+    const std::string_view reply = client_.output.view().substr(mark);
+    const bool has_receipt = awaited.has_changes && staged_ == Kind::write;
+    if (!has_receipt) receipts_.add(next_number(), reply);
+    Unanswered& command = add_staged();
+    command.has_changes = has_receipt;
+    command.entry = awaited.number;
+    command.round = awaited.round;
+    // Other threads may have committed its entry already.
+    if (has_receipt) command.since = std::min(awaited.number - 1, shared_.leaders.committed(group_));
+    command.slot = client_.replies->push_pending(reply, 0, 0, client_.reply_is_muted);
+    client_.output.truncate(mark);
+    client_.reply_is_pending = true;
+    if (!std::exchange(is_holding_, true)) shared_.holding.push_back(this);
+}
+
+void CommandStream::unwatch() {
+    std::string* const frame = has_session_ ? shared_.links.frame_of(path_.link) : nullptr;
+    if (frame != nullptr) append_request(*frame, attempt_, RequestType::unwatch);
+}
+
+// ---- replies
+
+void CommandStream::pop() {
+    const size_t bytes = unanswered_.front().bytes;
+    bodies_.consume(bytes);
+    body_bytes_ -= bytes;
+    client_.cluster.forwarded_bytes -= bytes;
+    --client_.cluster.linearizable->unanswered;
+    unanswered_.pop();
+    receipts_.drop_below(++first_number_);
+    quiet_ms_ = 0;
+    if (!unanswered_.empty()) return;
+    shared_.leaders.unwatch(group_);
+    if (__builtin_expect(bodies_.capacity() > (size_t{1} << 20), 0)) bodies_.release();
+}
+
+void CommandStream::finish(std::string_view reply) {
+    const uint64_t slot = unanswered_.front().slot;
+    const std::unique_ptr<BusExecutor::Sink> sink = std::move(unanswered_.front().sink);
+    pop();
+    if (__builtin_expect(blocking_.has_value(), 0)) {
+        blocking_.reset();
+        client_.cluster.waits_elsewhere = client_.state->blocked = false;
+        client_.state->unblock = 0;
+    }
+    if (sink != nullptr)
+        (*sink)(reply);
+    else
+        client_.replies->complete(slot, reply);
+}
+
+void CommandStream::fail_first(std::string_view if_not_applied) {
+    const bool is_in_doubt = unanswered_.front().may_have_written;
+    ClusterCounters& counters = shared_.peers.cluster.counters;
+    ClusterCounters::add(is_in_doubt ? counters.in_doubt : counters.no_replicas);
+    finish(is_in_doubt ? "-INDOUBT write may have been applied (no leader could tell its outcome)\r\n"
+                       : fmt::format("-{}\r\n", if_not_applied));
+}
+
+void CommandStream::fail_all(std::string_view if_not_applied) {
+    end_attempt();
+    while (!unanswered_.empty()) fail_first(if_not_applied);
+    if (std::exchange(is_set_aside_, false)) client_.cluster.end_forward();
+}
+
+void CommandStream::on_reply(const LeaderReply& reply) {
+    if (__builtin_expect(reply.type == ReplyType::ended, 0)) {
+        has_session_ = false;
+        was_refused_ = true;
+        end_attempt(reply.number);
+        return check_attempt();
+    }
+    if (unanswered_.empty() || runs_directly_ || reply.number != first_number_) return;
+    shared_.leaders.note_committed(group_, path_.term, reply.committed);
+    switch (reply.type) {
+        case ReplyType::done:
+            return finish(reply.bytes);
+        case ReplyType::unknown:
+            return fail_first(
+                "TRYAGAIN the leader has changed, and can't tell the order of this command and a later "
+                "write; "
+                "the command was not applied");
+        case ReplyType::blocked:
+            return on_blocked(reply.bytes);
+        case ReplyType::called:
+            return on_called();
+        case ReplyType::confirm_receipt:
+            if (std::string* const frame = shared_.links.frame_of(path_.link))
+                append_received(*frame, attempt_, first_number_);
+            return;
+        case ReplyType::needs_one_group:
+            return set_aside();
+        case ReplyType::ended:
+            return;
+    }
+}
+
+bool CommandStream::release_held() {
+    is_holding_ = attempt_ != 0 && runs_directly_ && !unanswered_.empty();
+    while (is_holding_) {
+        const Unanswered& first = unanswered_.front();
+        const Awaited awaited{group_, path_.term, first.entry, first.round};
+        if (shared_.leaders.views().progress(awaited) != Progress::committed) break;
+        const uint64_t slot = first.slot;
+        pop();
+        client_.replies->complete(slot);
+        is_holding_ = !unanswered_.empty();
+    }
+    return is_holding_;
+}
+
+// ---- attempts
+
+void CommandStream::begin_attempt(const LeaderPath& path) {
+    attempt_ = ++shared_.last_attempt;
+    shared_.by_attempt[attempt_] = this;
+    path_ = path;
+    groups_since_ = shared_.peers.plans.ring().state().groups_since;
+    was_refused_ = runs_directly_ = false;
+}
+
+/// The attempt's commands from that number on are known to have changed nothing in it.
+void CommandStream::end_attempt(uint64_t first_without_effect) {
+    if (attempt_ == 0) return;
+    std::string* const frame =
+        std::exchange(has_session_, false) ? shared_.links.frame_of(path_.link) : nullptr;
+    if (frame != nullptr) append_request(*frame, attempt_, RequestType::cancel);
+    shared_.by_attempt.erase(std::exchange(attempt_, 0));
+    if (blocking_ && blocking_->is_blocked) return;
+    uint64_t number = first_number_;
+    for (Unanswered& command : unanswered_) {
+        const bool may_have_run = number++ < first_without_effect;
+        command.may_have_written |=
+            runs_directly_ ? command.has_changes : may_have_run && command.kind == Kind::write;
+    }
+}
+
+void CommandStream::check_attempt() {
+    if (unanswered_.empty()) return;
+    if (is_set_aside_) return reroute_if_settled();
+    if (attempt_ != 0 && shared_.leaders.is_open(group_, path_)) return;
+    end_attempt();
+    if (blocking_ && !may_go_on_waiting()) return;
+    // The receipts of the old groups are gone. This node was not waited for when the ring was switched.
+    const RingTable& ring = shared_.peers.plans.ring();
+    if (ring.state().groups_since != groups_since_ || !ring.has_levels()) return fail_all(kSwitchTakesLong);
+    const std::optional<LeaderPath> path = shared_.leaders.path(group_);
+    // A leader of a lower term would not know what a higher one has done with the commands.
+    if (!path || path->term < path_.term || (was_refused_ && *path == path_)) return;
+    begin_attempt(*path);
+    resend();
+    shared_.leaders.views().table().counters.commands_resent.fetch_add(unanswered_.size(),
+                                                                       std::memory_order_relaxed);
+}
+
+void CommandStream::resend() {
+    if (blocking_) blocking_->is_blocked = false;
+    const uint64_t committed = shared_.leaders.committed(group_);
+    for (Unanswered& command : unanswered_)
+        if (!command.may_have_written) command.since = committed;
+    std::string_view bodies = bodies_.view();
+    uint64_t number = first_number_;
+    for (const Unanswered& command : unanswered_) {
+        transmit(number++, command, bodies.substr(0, command.bytes), true);
+        bodies.remove_prefix(command.bytes);
+    }
+}
+
+// ---- time
+
+/// True if the first command is in the hands of a leader, and may take any time there.
+bool CommandStream::is_patient() {
+    const bool waits = (blocking_ && blocking_->is_blocked) || unanswered_.front().kind == Kind::replica_wait;
+    return waits && attempt_ != 0 && shared_.leaders.has_majority(group_);
+}
+
+bool CommandStream::has_run_out_of_patience() {
+    if (is_set_aside_) return quiet_ms_ >= kSwitchPatienceMs;
+    if (!shared_.leaders.has_majority(group_)) {
+        const bool has_sent = attempt_ != 0 && !(blocking_ && blocking_->is_blocked);
+        const auto is_open = [&](const Unanswered& command) {
+            return command.may_have_written || (has_sent && command.kind == Kind::write);
+        };
+        // A write is worth the wait, because a majority that comes back can tell its outcome.
+        return quiet_ms_ >= kLeaderPatienceMs || std::ranges::none_of(unanswered_, is_open);
+    }
+    if (quiet_ms_ < kLeaderPatienceMs) return false;
+    const int64_t now_ms = shared_.peers.clock.now_ms();
+    const NodeId leader = path_.link == kLoopbackLink ? DeadlineExtensions::kAnyPeer : path_.term.node;
+    return !shared_.peers.cluster.extensions.is_extended(leader, now_ms - (quiet_ms_ - kLeaderPatienceMs),
+                                                         now_ms);
+}
+
+bool CommandStream::on_timer(int64_t elapsed_ms) {
+    quiet_ms_ += elapsed_ms;
+    if (unanswered_.empty()) {
+        const auto& watch = client_.cluster.linearizable->watch;
+        return quiet_ms_ < kIdleStreamMs || (watch && watch->group == group_);
+    }
+    was_refused_ = false;
+    check_attempt();
+    if (blocking_ && client_.state->unblock.load() != 0) (void)may_go_on_waiting();
+    if (unanswered_.empty()) return true;
+    if (is_patient()) quiet_ms_ = 0;
+    if (has_run_out_of_patience()) fail_all(is_set_aside_ ? kSwitchTakesLong : kNoMajority);
+    return true;
+}
+
+bool CommandStream::has_work_from_before(int64_t ns) const {
+    if (unanswered_.empty() || is_set_aside_ || (blocking_ && blocking_->is_blocked)) return false;
+    return unanswered_.front().kind != Kind::replica_wait && unanswered_.front().begun_ns <= ns;
+}
+
+}  // namespace torc

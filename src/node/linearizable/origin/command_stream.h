@@ -1,0 +1,172 @@
+// The unanswered commands of one connection for one consensus group, on the client's node.
+//
+// An attempt sends them in order to one leader, in one term and over one link. When the term or the link
+// ends, a new attempt sends all of them again, and replies to earlier attempts are ignored. If this node
+// leads, most commands run directly on their own connection; their replies are held until they are committed,
+// and they are resent like any others if the term ends first.
+//
+// A command joins the stream in two steps: stage() encodes it, and then either send() or ran() adds it.
+//
+// Thread rule: the worker's thread.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "node/linearizable/leader/fifo.h"
+#include "node/linearizable/leader/leader_directory.h"
+#include "node/linearizable/leader/linearizable_client.h"
+#include "node/linearizable/leader/receipts.h"
+#include "node/routing/forwarder.h"
+
+namespace torc {
+
+/// A command waits this long for a leader, or for any sign of progress from it.
+inline constexpr int64_t kLeaderPatienceMs = 9'800;
+/// A command waits this long for the ring to switch its keys' level or group.
+inline constexpr int64_t kSwitchPatienceMs = 12'000;
+
+inline constexpr std::string_view kNoMajority =
+    "NOREPLICAS no leader with a majority of this key's replicas can be reached; the command was not applied";
+inline constexpr std::string_view kSwitchTakesLong =
+    "TRYAGAIN the cluster is changing the level or the group of these keys; the command was not applied";
+
+class CommandStream {
+  public:
+    /// The objects that all streams of a worker share.
+    struct Shared {
+        PeerLayer& peers;
+        const CommandRules& rules;
+        Forwarder& forwarder;
+        LeaderDirectory& leaders;
+        LeaderLinks& links;
+        uint64_t last_attempt = 0;
+        boost::unordered_flat_map<uint64_t, CommandStream*> by_attempt = {};
+        std::vector<CommandStream*> holding = {};  // streams with replies of commands that ran directly
+    };
+    enum class Kind : uint8_t {
+        read,
+        write,
+        watch,
+        replica_wait,  // WAIT or WAITAOF, which may take any time
+    };
+
+    CommandStream(Shared& shared, ClientCore& client, GroupId group, StreamName name);
+    /// Unanswered commands may still run, unless they wait for elements.
+    ~CommandStream();
+
+    ClientCore& client() const { return client_; }
+    GroupId group() const { return group_; }
+    uint64_t serial() const { return name_.serial; }
+    /// 0 between two attempts.
+    uint64_t attempt() const { return attempt_; }
+
+    // ---- a new command
+    /// Prepares for a command that takes this path. Returns false if earlier commands must be answered first.
+    bool admits(const LeaderPath& path, bool runs_directly, bool writes);
+    /// `command` is Args or PackedCommands. Returns false if it is too large for the bus.
+    template <class Command>
+    bool stage(Kind kind, const CommandOptions& options, const Command& command) {
+        bodies_.truncate(body_bytes_);
+        append_body(bodies_, options, command);
+        staged_ = kind;
+        return bodies_.size() - body_bytes_ <= kMaxLeaderMessageBytes;
+    }
+    /// Sends the staged command, whose reply becomes that of the client's current command.
+    void send();
+    /// Sends the staged command, whose reply goes to `sink`.
+    void send(BusExecutor::Sink sink);
+    /// Sends the staged command, which may wait for elements of these keys. The stream must be empty.
+    void send_blocking(std::vector<std::string> keys);
+    /// For the staged command, which runs directly: see EntryWriter::Receipts.
+    void write_receipts(std::string_view reply, std::string& into) {
+        into.clear();
+        if (staged_ == Kind::write) receipts_.take(name_, next_number(), reply, into);
+    }
+    /// The staged command has run directly. Its reply begins at `mark` of the client's output.
+    void ran(const Awaited& awaited, size_t mark);
+    /// Ends the WATCH that the leader keeps for this attempt.
+    void unwatch();
+
+    // ---- events
+    void on_reply(const LeaderReply& reply);
+    /// Lets the committed replies of commands that ran directly go. Returns true if some are still held.
+    bool release_held();
+    /// Begins a new attempt if the present one can't go on.
+    void check_attempt();
+    /// Returns false if the stream has been idle for so long that it should be destroyed.
+    bool on_timer(int64_t elapsed_ms);
+    /// True if a command that began before then is unanswered, and doesn't wait for elements or replicas.
+    bool has_work_from_before(int64_t ns) const;
+
+  private:
+    struct Unanswered {
+        Kind kind = Kind::read;
+        bool may_have_written = false;  // in an earlier attempt
+        bool has_changes = false;       // this and the next two are its Awaited, if it ran directly
+        uint64_t entry = 0, round = 0;
+        uint64_t since = 0;  // an entry that was committed before its first attempt
+        int64_t begun_ns = 0;
+        size_t bytes = 0;   // of its body
+        uint64_t slot = 0;  // of its reply in the client's ReplyQueue, unless there is a sink
+        std::unique_ptr<BusExecutor::Sink> sink = nullptr;
+    };
+    /// The state of a command that may wait for elements. Its stream has no other command.
+    struct Blocking {
+        std::vector<std::string> keys;
+        bool is_blocked = false;  // it takes nothing unless it is sent again
+    };
+
+    // command_stream.cc
+    uint64_t next_number() const { return first_number_ + unanswered_.size(); }
+    Unanswered& add_staged();
+    void send_last();
+    void transmit(uint64_t number, const Unanswered& command, std::string_view body, bool is_repeated);
+    void pop();
+    void finish(std::string_view reply);
+    void fail_first(std::string_view if_not_applied);
+    void fail_all(std::string_view if_not_applied);
+    void begin_attempt(const LeaderPath& path);
+    void end_attempt(uint64_t first_without_effect = UINT64_MAX);
+    void resend();
+    bool is_patient();
+    bool has_run_out_of_patience();
+
+    // command_stream_waits.cc
+    void on_blocked(std::string_view words);
+    void on_called();
+    bool may_go_on_waiting();
+    bool keys_have_moved() const;
+    void set_aside();
+    void reroute_if_settled();
+    ForwardedRequest first_as_request(const CommandBody& body);
+
+    Shared& shared_;
+    ClientCore& client_;
+    const GroupId group_;
+    const StreamName name_;
+
+    Fifo<Unanswered> unanswered_;
+    uint64_t first_number_ = 1;  // of unanswered_.front()
+    Buffer bodies_;              // of the unanswered commands, and then of the staged one
+    size_t body_bytes_ = 0;      // without the staged one
+    Kind staged_ = Kind::read;
+    std::optional<Blocking> blocking_;
+
+    uint64_t attempt_ = 0;
+    LeaderPath path_;            // of the latest attempt
+    uint64_t groups_since_ = 0;  // RingState::groups_since of that attempt
+    bool has_session_ = false;   // the leader was sent the attempt's `begin`
+    bool runs_directly_ = false;
+    bool is_holding_ = false;    // it stands in Shared::holding
+    bool was_refused_ = false;   // by the leader of `path_`, since the last timer tick
+    bool is_set_aside_ = false;  // its commands haven't run, and are routed anew after the ring's switch
+    ReceiptWriter receipts_;     // of the commands that run directly
+    int64_t quiet_ms_ = 0;       // since the last reply, or since the stream was last empty
+};
+
+}  // namespace torc

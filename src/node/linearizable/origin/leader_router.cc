@@ -1,0 +1,174 @@
+#include "node/linearizable/origin/leader_router.h"
+
+#include <utility>
+
+#include "commands/transactions.h"
+#include "node/linearizable/leader/leader_gates.h"
+#include "node/local/clients/key_waits.h"
+
+namespace torc {
+namespace {
+
+CommandStream::Kind read_or_write_kind(bool writes) {
+    return writes ? CommandStream::Kind::write : CommandStream::Kind::read;
+}
+
+void note_write_in(ClientCore& client, GroupId group) {
+    LinearizableClient& state = *client.cluster.linearizable;
+    state.wrote_in.assign(1, group);
+    state.wrote_leaderless_keys = false;
+}
+
+}  // namespace
+
+CommandOptions LeaderRouter::options_of(const ClientCore& client, bool writes) {
+    return {.db = selected_db(*client.state), .is_resp3 = client.reply.protocol() == 3, .writes = writes};
+}
+
+std::expected<LeaderRouter::Way, Routed> LeaderRouter::find_way(const RouteInput& in, GroupId group,
+                                                                bool writes, bool may_run_directly) {
+    LeaderDirectory& leaders = parts_.leaders;
+    const std::optional<LeaderPath> path = leaders.path(group);
+    const bool runs_directly = may_run_directly && path && path->link == kLoopbackLink;
+    if (!path || !leaders.has_majority(group) || (runs_directly && writes && leaders.is_congested(group)))
+        return std::unexpected(parts_.paused.wait_for_leader(in, group));
+    CommandStream& stream = parts_.streams.stream_of(in.client, group);
+    if (!stream.admits(*path, runs_directly, writes)) return std::unexpected(in.wait_for_replies());
+    return Way{stream, path->term, runs_directly};
+}
+
+std::expected<CommandStream*, Routed> LeaderRouter::stream_for_part(const RouteInput& in, GroupId group) {
+    const auto way = find_way(in, group, false, false);
+    if (!way) return std::unexpected(way.error());
+    return &way->stream;
+}
+
+/// READONLY allows stale reads. They must still not overtake the connection's earlier commands.
+bool LeaderRouter::may_read_own_copy(const RouteInput& in, SlotId slot) const {
+    const ClientCore& client = in.client;
+    if (__builtin_expect(!client.state->readonly.load(std::memory_order_relaxed), 1)) return false;
+    const CommandSpec& spec = in.spec();
+    const LinearizableClient& state = *client.cluster.linearizable;
+    const ShardPlan& plan = parts_.peers.plans.plan(shard_of(slot));
+    return (spec.flags & kReadonly) != 0 && !spec.keys.empty() && !runs_script(spec) &&
+           !may_wait_for_elements(spec) && state.unanswered == 0 && !state.watch &&
+           parts_.peers.levels.level(client, false) == Consistency::one && plan.self_owns() &&
+           !plan.self_yields();
+}
+
+/// Returns true, and sets the error, if the client is sent to the leader.
+bool LeaderRouter::redirects(const RouteInput& in, SlotId slot, bool writes) {
+    PeerLayer& peers = parts_.peers;
+    if (__builtin_expect(!peers.local.settings().cluster_redirect.load(std::memory_order_relaxed), 1))
+        return false;
+    if (!in.is_from_client() || in.spec().keys.empty()) return false;
+    const std::optional<LeaderPath> path =
+        parts_.leaders.path(parts_.leaders.views().group_of(shard_of(slot)));
+    return path && path->link != kLoopbackLink &&
+           parts_.router.keys().redirects(in, slot, path->term.node, writes);
+}
+
+Routed LeaderRouter::run_directly(const RouteInput& in, const Way& way) const {
+    if (const Routed admitted = admit_on_leader(parts_.worker, in, way.stream.group());
+        admitted != Routed::here)
+        return admitted;
+    in.client.cluster.entry = {way.stream.group(), way.term};
+    in.client.cluster.linearizable->running = &way.stream;
+    return Routed::here;
+}
+
+Routed LeaderRouter::route(const RouteInput& in, SlotId slot) {
+    const CommandSpec& spec = in.spec();
+    const bool writes = may_change_data(spec);
+    if (may_read_own_copy(in, slot)) return Routed::here;
+    if (redirects(in, slot, writes)) return Routed::refused;
+    const GroupId group = parts_.leaders.views().group_of(shard_of(slot));
+    const bool may_block = may_wait_for_elements(spec);
+    const auto way = find_way(in, group, writes, !may_block);
+    if (!way) return way.error();
+    CommandStream& stream = way->stream;
+    const CommandOptions options = options_of(in.client, writes);
+    bool fits = false;
+    if (__builtin_expect(runs_script(spec), 0)) {
+        PackedCommands packed;
+        parts_.packer.pack(packed, *in.client.state, spec, in.args);
+        fits = stream.stage(read_or_write_kind(writes), options, packed);
+    } else {
+        fits = stream.stage(read_or_write_kind(writes), options, in.args);
+    }
+    if (!fits) return in.refuse(kTooLargeForLeader);
+    if (writes) note_write_in(in.client, group);
+    if (way->runs_directly) return run_directly(in, *way);
+    if (__builtin_expect(may_block, 0)) {
+        std::vector<std::string> keys;
+        parts_.rules.for_each_key(in, [&](std::string_view key) { keys.emplace_back(key); });
+        stream.send_blocking(std::move(keys));
+    } else {
+        stream.send();
+    }
+    return Routed::elsewhere;
+}
+
+Routed LeaderRouter::route_watch(const RouteInput& in, SlotId slot) {
+    const GroupId group = parts_.leaders.views().group_of(shard_of(slot));
+    const auto way = find_way(in, group, false, true);
+    if (!way) return way.error();
+    CommandStream& stream = way->stream;
+    if (!stream.stage(CommandStream::Kind::watch, options_of(in.client, false), in.args))
+        return in.refuse(kTooLargeForLeader);
+    std::optional<LinearizableClient::Watch>& watch = in.client.cluster.linearizable->watch;
+    if (!watch) watch = {group, slot, stream.attempt()};
+    if (watch->attempt != stream.attempt()) {
+        in.client.reply.ok();  // the earlier watch is lost, so EXEC fails whatever becomes of these keys
+        return Routed::answered;
+    }
+    if (way->runs_directly) return run_directly(in, *way);
+    stream.send();
+    return Routed::elsewhere;
+}
+
+Routed LeaderRouter::route_exec(const RouteInput& in, SlotId slot) {
+    ClientState& client = *in.client.state;
+    LinearizableClient& state = *in.client.cluster.linearizable;
+    const bool writes = parts_.rules.is_write(in);
+    const GroupId group = parts_.leaders.views().group_of(shard_of(slot));
+    const auto way = find_way(in, group, writes, true);
+    if (!way) return way.error();
+    CommandStream& stream = way->stream;
+    if (state.watch && state.watch->attempt != stream.attempt())
+        return parts_.router.transactions().abort(in);
+    if (!way->runs_directly && TransactionRouter::refuses_forwarding(in)) return Routed::refused;
+    QueuedSelects selects(client);
+    if (!way->runs_directly && !selects.empty() && !in.client.replies->empty()) return in.wait_for_replies();
+    const ForwardedRequest request = parts_.router.transactions().pack(in);
+    CommandOptions options = options_of(in.client, writes);
+    options.is_transaction = true;
+    options.must_watch = state.watch.has_value();
+    options.is_local = client.local;
+    options.user = request.user;
+    if (!stream.stage(read_or_write_kind(writes), options, request.commands))
+        return in.refuse(kTooLargeForLeader);
+    if (writes) note_write_in(in.client, group);
+    if (way->runs_directly) return run_directly(in, *way);
+    state.watch.reset();  // the EXEC on the leader ends the watch
+    end_transaction(*parts_.worker.node.transactions, client);
+    send_exec(in, stream, std::move(selects));
+    return Routed::elsewhere;
+}
+
+/// After a SELECT in the transaction the client's next commands wait, since the reply decides their database.
+void LeaderRouter::send_exec(const RouteInput& in, CommandStream& stream, QueuedSelects selects) const {
+    if (selects.empty()) return stream.send();
+    ClientCore& client = in.client;
+    client.cluster.waits_elsewhere = client.reply_is_pending = true;
+    const ReplyTicket ticket(client.replies, client.replies->push_pending({}, 0, 0, client.reply_is_muted));
+    stream.send([ticket, selects = std::move(selects)](std::string_view reply) {
+        if (ClientCore* const sender = ticket.client()) {
+            selects.apply(reply, *sender->state);
+            sender->cluster.waits_elsewhere = false;
+        }
+        ticket.complete(reply);
+    });
+}
+
+}  // namespace torc

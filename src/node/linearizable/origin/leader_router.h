@@ -1,0 +1,57 @@
+// Takes a command on the linearizable keys of one group to that group's leader. If this node leads, the
+// command runs here; otherwise it joins the connection's stream (command_stream.h), which sends it.
+//
+// Thread rule: the worker's thread.
+#pragma once
+
+#include <expected>
+
+#include "node/linearizable/origin/paused_commands.h"
+#include "node/linearizable/origin/stream_table.h"
+#include "node/routing/router.h"
+
+namespace torc {
+
+inline constexpr std::string_view kTooLargeForLeader = "ERR the command is too large for the cluster's bus";
+
+class LeaderRouter {
+  public:
+    struct Parts {
+        WorkerCore& worker;
+        PeerLayer& peers;
+        const CommandRules& rules;
+        const CommandPacker& packer;
+        Router& router;
+        LeaderDirectory& leaders;
+        StreamTable& streams;
+        PausedCommands& paused;
+    };
+    explicit LeaderRouter(const Parts& parts) : parts_(parts) {}
+
+    /// Any command but WATCH and EXEC. `slot` is that of one of its keys, or any for a command without keys.
+    Routed route(const RouteInput& in, SlotId slot);
+    Routed route_watch(const RouteInput& in, SlotId slot);
+    Routed route_exec(const RouteInput& in, SlotId slot);
+
+    /// Returns a stream that the client may send a part of its command by, or how the routing ends.
+    std::expected<CommandStream*, Routed> stream_for_part(const RouteInput& in, GroupId group);
+    static CommandOptions options_of(const ClientCore& client, bool writes);
+
+  private:
+    struct Way {
+        CommandStream& stream;
+        Term term;
+        bool runs_directly;
+    };
+
+    std::expected<Way, Routed> find_way(const RouteInput& in, GroupId group, bool writes,
+                                        bool may_run_directly);
+    bool may_read_own_copy(const RouteInput& in, SlotId slot) const;
+    bool redirects(const RouteInput& in, SlotId slot, bool writes);
+    Routed run_directly(const RouteInput& in, const Way& way) const;
+    void send_exec(const RouteInput& in, CommandStream& stream, QueuedSelects selects) const;
+
+    const Parts parts_;
+};
+
+}  // namespace torc

@@ -1,0 +1,190 @@
+#include "node/linearizable/origin/level_router.h"
+
+#include <fmt/format.h>
+
+#include "cluster/wire/cell_name.h"
+#include "cluster/wire/slots.h"
+#include "commands/errors.h"
+#include "keyspace/cells/internal_commands.h"
+#include "node/linearizable/leader/leader_session.h"
+#include "node/local/dispatch/refusals.h"
+
+namespace torc {
+namespace {
+
+constexpr std::string_view kMixedLevels =
+    "ERR Keys in request are of different levels: some are linearizable, and some are not";
+
+bool is_flush_command(const CommandSpec& spec) {
+    return spec.spread == Spread::flush;
+}
+
+}  // namespace
+
+LevelRouter::LevelRouter(const LeaderRouter::Parts& parts, Forwarder& forwarder)
+    : parts_(parts),
+      to_leader_(parts),
+      splits_(parts.peers, forwarder, parts.router.slots(), parts.leaders, to_leader_) {}
+
+void LevelRouter::Keys::add(KeyLevel level, SlotId key_slot) {
+    has_linearizable |= level == KeyLevel::linearizable;
+    has_leaderless |= level == KeyLevel::leaderless;
+    has_switching |= level == KeyLevel::switching;
+    if (!slot) slot = key_slot;
+    has_one_slot &= *slot == key_slot;
+}
+
+bool LevelRouter::has_one_group_of_all_keys() const {
+    return ring().state().has_one_group && ring().state().linearizable.covers_all();
+}
+
+LevelRouter::Keys LevelRouter::keys_of(const RouteInput& in) const {
+    Keys keys;
+    if (in.command.one_key)
+        keys.add(ring().level_of(in.command.key.bytes), in.command.key.slot);
+    else
+        parts_.rules.for_each_key(
+            in, [&](std::string_view key) { keys.add(ring().level_of(key), key_slot(key)); });
+    return keys;
+}
+
+std::optional<Routed> LevelRouter::route_unadmitted(const RouteInput& in) {
+    if (LinearizableClient* const state = in.client.cluster.linearizable.get()) {
+        if (state->session != nullptr) return state->session->route(in);
+        state->running = nullptr;
+    }
+    if ((in.spec().flags & kInternal) == 0) return std::nullopt;
+    return ring().has_levels() && is_replicated(in.spec()) ? route_own_command(in) : Routed::here;
+}
+
+/// Only the leader expires and evicts. Elsewhere such a command does nothing; its sender will try again.
+Routed LevelRouter::route_own_command(const RouteInput& in) {
+    Keys keys;
+    GroupViews& views = parts_.leaders.views();
+    bool has_one_group = true;
+    parts_.rules.for_each_key(in, [&](std::string_view name) {
+        const SlotId slot = key_slot(name);
+        keys.add(ring().level_of(split_cell_name(name).key), slot);
+        has_one_group &= views.group_of(shard_of(slot)) == views.group_of(shard_of(*keys.slot));
+    });
+    if (!keys.has_linearizable && !keys.has_switching) return Routed::here;
+    if (keys.has_leaderless || keys.has_switching || !has_one_group) return Routed::answered;
+    const GroupId group = views.group_of(shard_of(*keys.slot));
+    const std::optional<LeaderPath> path = parts_.leaders.path(group);
+    if (!path || path->link != kLoopbackLink || parts_.leaders.is_congested(group)) return Routed::answered;
+    in.client.cluster.entry = {group, path->term, true};
+    return Routed::here;
+}
+
+std::optional<Routed> LevelRouter::route(const RouteInput& in) {
+    LinearizableClient& state = linearizable_state(in.client);
+    const std::optional<Routed> routed = route_by_level(in);
+    if (routed != Routed::wait) state.paused_ms = 0;
+    return routed;
+}
+
+std::optional<Routed> LevelRouter::route_by_level(const RouteInput& in) {
+    const CommandSpec& spec = in.spec();
+    if (__builtin_expect(runs_queue(spec), 0)) return route_exec(in);
+    const bool is_watch = spec.spread == Spread::watch;
+    if (is_watch && in.client.state->in_multi) return Routed::here;  // the command reports the error
+    Keys keys = keys_of(in);
+    if (!keys.slot) return route_without_keys(in);
+    if (__builtin_expect(is_watch, 0)) in.client.cluster.linearizable->watched_in_epoch = ring().epoch();
+    if (const auto& watch = in.client.cluster.linearizable->watch; is_watch && watch && keys.has_linearizable)
+        keys.add(KeyLevel::linearizable, watch->slot);
+    return route_by_keys(in, keys);
+}
+
+std::optional<Routed> LevelRouter::route_by_keys(const RouteInput& in, const Keys& keys) {
+    const CommandSpec& spec = in.spec();
+    if (keys.has_switching) return parts_.paused.wait_for_ring(in);
+    if (!keys.has_linearizable) return leave_to_leaderless(in);
+    const bool has_one_group = ring().state().has_one_group;
+    const bool is_split = !has_one_group && !keys.has_one_slot && spec.spread == Spread::by_keys;
+    if (keys.has_leaderless && !is_split) return in.refuse(kMixedLevels);
+    if (parts_.peers.levels.policies() != nullptr &&
+        !parts_.router.keys().apply_policies(in, parts_.rules.is_write(in)))
+        return Routed::refused;
+    if (is_split) return splits_.route_by_keys(in);
+    if (!has_one_group &&
+        (!keys.has_one_slot || in.client.cluster.needs_all_slots || parts_.rules.queues_walk(in) ||
+         (CommandRules::sorts_across_slots(in) && parts_.router.coordinator_switch().may_switch())))
+        return wait_for_one_group(in);
+    if (__builtin_expect(runs_queue(spec), 0)) return to_leader_.route_exec(in, *keys.slot);
+    if (__builtin_expect(spec.spread == Spread::watch, 0)) return to_leader_.route_watch(in, *keys.slot);
+    return to_leader_.route(in, *keys.slot);
+}
+
+std::optional<Routed> LevelRouter::route_without_keys(const RouteInput& in) {
+    const CommandSpec& spec = in.spec();
+    const RingState& state = ring().state();
+    if (spec.spread == Spread::wait) {
+        if (in.client.cluster.linearizable->wrote_in.empty() || state.linearizable.empty())
+            return std::nullopt;
+        return splits_.route_wait(in);
+    }
+    // A peer that asks for the keys of this node has split the walk already.
+    const bool is_whole_walk = walks_keys(spec) && in.is_from_client() &&
+                               (is_flush_command(spec) || !parts_.peers.local.settings().scope_is_node() ||
+                                in.client.state->user == kPeerUser);
+    if (!is_whole_walk && !runs_script(spec))
+        return walks_keys(spec) ? leave_to_leaderless(in) : std::nullopt;
+    if (state.level_switch && (is_flush_command(spec) || runs_script(spec) || has_one_group_of_all_keys()))
+        return parts_.paused.wait_for_ring(in);
+    if (has_one_group_of_all_keys()) return to_leader_.route(in, 0);
+    if (is_flush_command(spec) && !state.linearizable.empty()) return splits_.route_flush(in);
+    if (in.client.cluster.needs_all_slots && state.linearizable.covers_all()) return wait_for_one_group(in);
+    return leave_to_leaderless(in);
+}
+
+std::optional<Routed> LevelRouter::route_exec(const RouteInput& in) {
+    const ClientState& client = *in.client.state;
+    if (!client.in_multi || client.multi_failed) return Routed::here;
+    TransactionRouter& transactions = parts_.router.transactions();
+    const RingState& state = ring().state();
+    const std::optional<LinearizableClient::Watch>& watch = in.client.cluster.linearizable->watch;
+    if (watch && state.linearizable.empty()) return transactions.abort(in);
+    const ClusterClient& cluster = in.client.cluster;
+    const bool watches_leaderless =
+        cluster.watched_slot >= 0 || (!watch && (client.watch != nullptr || cluster.must_watch));
+    Keys keys = keys_of(in);
+    if (watch) keys.add(KeyLevel::linearizable, watch->slot);
+    keys.has_leaderless |= watches_leaderless;
+    const bool flushes = holds_for_any(in.client, in.spec(), is_flush_command);
+    if (flushes || (!keys.slot && parts_.rules.may_touch_any_key(in))) {
+        if (state.level_switch) return parts_.paused.wait_for_ring(in);
+        if (flushes && !state.linearizable.empty() && !state.linearizable.covers_all())
+            return in.refuse(kMixedLevels);
+        const bool needs_all_slots = in.client.cluster.needs_all_slots || parts_.rules.queues_walk(in);
+        if (!keys.slot && state.linearizable.covers_all() && (state.has_one_group || needs_all_slots))
+            keys.add(KeyLevel::linearizable, 0);
+    }
+    // The levels may be mixed only because watched keys have been switched. A watch doesn't survive that.
+    if (keys.has_linearizable && keys.has_leaderless && (watch || watches_leaderless) &&
+        cluster.linearizable->watched_in_epoch != state.epoch)
+        return transactions.abort(in);
+    if (keys.has_linearizable && (transactions.refuses_queue(in) || transactions.refuses_size(in)))
+        return Routed::refused;
+    return route_by_keys(in, keys);
+}
+
+std::optional<Routed> LevelRouter::leave_to_leaderless(const RouteInput& in) {
+    LinearizableClient& state = *in.client.cluster.linearizable;
+    // A walk would overtake the connection's commands on linearizable keys.
+    if (state.unanswered != 0 && (walks_keys(in.spec()) || parts_.rules.queues_walk(in)))
+        return in.wait_for_replies();
+    if (!state.wrote_in.empty() && parts_.rules.is_write(in)) state.wrote_in.clear();
+    return std::nullopt;
+}
+
+Routed LevelRouter::wait_for_one_group(const RouteInput& in) {
+    const CoordinatorSwitch& coordinators = parts_.router.coordinator_switch();
+    if (coordinators.may_switch())
+        parts_.peers.cluster.switch_request.make(upper_case(in.spec().name));
+    else if (!ring().state().level_switch)
+        return in.refuse(fmt::format("{}. {}", errors::kCrossSlot, coordinators.remedy()));
+    return parts_.paused.wait_for_ring(in);
+}
+
+}  // namespace torc

@@ -1,0 +1,46 @@
+// Finds the level of a command from its keys, and passes it to the routers of that level
+// (docs/internals/linearizable.md). A command on keys of both levels is refused, unless it is split anyway.
+//
+// Thread rule: the worker's thread.
+#pragma once
+
+#include <optional>
+
+#include "node/linearizable/origin/split_router.h"
+
+namespace torc {
+
+class LevelRouter final : public LevelRouting {
+  public:
+    LevelRouter(const LeaderRouter::Parts& parts, Forwarder& forwarder);
+
+    std::optional<Routed> route_unadmitted(const RouteInput& in) override;
+    std::optional<Routed> route(const RouteInput& in) override;
+
+  private:
+    /// The keys that a command names.
+    struct Keys {
+        bool has_linearizable = false, has_leaderless = false, has_switching = false;
+        std::optional<SlotId> slot;  // of the first
+        bool has_one_slot = true;
+
+        void add(KeyLevel level, SlotId key_slot);
+    };
+
+    const RingTable& ring() const { return parts_.peers.plans.ring(); }
+    bool has_one_group_of_all_keys() const;
+    Keys keys_of(const RouteInput& in) const;
+    Routed route_own_command(const RouteInput& in);
+    std::optional<Routed> route_by_level(const RouteInput& in);
+    std::optional<Routed> route_without_keys(const RouteInput& in);
+    std::optional<Routed> route_exec(const RouteInput& in);
+    std::optional<Routed> route_by_keys(const RouteInput& in, const Keys& keys);
+    std::optional<Routed> leave_to_leaderless(const RouteInput& in);
+    Routed wait_for_one_group(const RouteInput& in);
+
+    const LeaderRouter::Parts parts_;
+    LeaderRouter to_leader_;
+    SplitRouter splits_;
+};
+
+}  // namespace torc

@@ -1,0 +1,133 @@
+#include "node/linearizable/origin/linearizable_layer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/scratch.h"
+#include "node/linearizable/origin/handover_delay.h"
+#include "node/local/clients/key_waits.h"
+
+namespace torc {
+
+LinearizableLayer::LinearizableLayer(const Parts& parts)
+    : worker_(parts.worker),
+      peers_(parts.peers),
+      groups_(parts.groups),
+      links_(peers_.links),
+      leaders_(peers_, groups_.views),
+      server_(parts.worker, peers_, leaders_, links_, parts.make_executor),
+      streams_({peers_, parts.rules, parts.forwarder, leaders_, links_}),
+      paused_(peers_, leaders_),
+      router_({parts.worker, peers_, parts.rules, parts.packer, parts.router, leaders_, streams_, paused_},
+              parts.forwarder) {
+    parts.router.set_levels(router_);
+    groups_.writer.set_receipts(
+        [this](ClientCore& client, std::string_view reply) { return receipts_of(client, reply); });
+}
+
+void LinearizableLayer::stop() {
+    streams_.stop();
+    server_.stop();
+}
+
+bool LinearizableLayer::has_work() const {
+    return leaders_.watches_any() || server_.has_active_sessions() || !paused_.empty() ||
+           links_.has_loopback_frame();
+}
+
+void LinearizableLayer::end_turn() {
+    if (__builtin_expect(has_work(), 0)) poll();
+}
+
+void LinearizableLayer::poll() {
+    if (!std::exchange(is_awaiting_, true)) groups_.views.await(true);
+    has_held_ = false;
+    streams_.release_held();
+    if (leaders_.take_change()) streams_.check_attempts();
+    if (!paused_.empty()) paused_.poll();
+    server_.poll();
+    // A frame's requests bring replies, and a few of those bring requests again.
+    constexpr int kLoopbackRounds = 3;
+    for (int round = 0; round < kLoopbackRounds && links_.has_loopback_frame(); ++round) {
+        links_.take_loopback_frame(loopback_frame_);
+        BusFrameReader reader(loopback_frame_);
+        while (const auto message = reader.next()) (void)on_message(kLoopbackLink, *message);
+        server_.poll();
+    }
+}
+
+void LinearizableLayer::before_frames() {
+    if (__builtin_expect(!has_work(), 1)) return;
+    if (!std::exchange(delays_handovers_, true))
+        peers_.ops.add(std::make_unique<HandoverDelay>(peers_.plans, streams_), kForeverMs);
+    if (!is_awaiting_ || has_held_ || server_.has_news() || links_.has_loopback_frame())
+        peers_.local.host().post([] {});
+}
+
+void LinearizableLayer::on_timer() {
+    // Time in which this thread stood still doesn't count against the commands.
+    constexpr int64_t kLongestTickMs = 1'000;
+    const int64_t now_ms = peers_.clock.now_ms();
+    const int64_t elapsed_ms = std::min(now_ms - std::exchange(last_tick_ms_, now_ms), kLongestTickMs);
+    const RingTable& ring = peers_.plans.ring();
+    if (std::exchange(epoch_at_tick_, ring.epoch()) != ring.epoch() && ring.has_levels())
+        call_leaderless_waiters();
+    streams_.on_timer(elapsed_ms);
+    paused_.on_timer(elapsed_ms);
+    server_.on_timer();
+    release_if_large(receipts_, loopback_frame_);
+    if (!has_work() && std::exchange(is_awaiting_, false)) groups_.views.await(false);
+}
+
+/// A command that blocked here while its keys were leaderless is routed again, because only a leader is woken
+/// by the writes to linearizable keys.
+void LinearizableLayer::call_leaderless_waiters() {
+    const auto has_switched = [this](const std::string& key) {
+        return peers_.plans.ring().level_of(key) != KeyLevel::leaderless;
+    };
+    for (const ClientCore* const client : worker_.clients) {
+        KeyWait* const wait = client->key_wait.get();
+        if (wait == nullptr || client->cluster.entry.is_set() ||
+            std::ranges::none_of(wait->keys, has_switched) || !wait->take(KeyWait::State::called))
+            continue;
+        worker_.node.key_waits.remove(*wait);
+        wait->handle->wake();
+    }
+}
+
+std::string_view LinearizableLayer::receipts_of(ClientCore& client, std::string_view reply) {
+    const LinearizableClient* const state = client.cluster.linearizable.get();
+    // An empty reply doesn't tell, since the flush of a shard has one too.
+    const bool is_unfinished =
+        client.state->block.kind != Block::Kind::none || peers_.local.cells().unfinished();
+    if (state == nullptr || is_unfinished || (state->session == nullptr && state->running == nullptr))
+        return {};
+    if (state->session != nullptr)
+        state->session->write_receipts(reply, receipts_);
+    else
+        state->running->write_receipts(reply, receipts_);
+    return receipts_;
+}
+
+void LinearizableLayer::ran(ClientCore& client, size_t mark) {
+    LinearizableClient* const state = client.cluster.linearizable.get();
+    if (state == nullptr) return;
+    const Awaited& awaited = groups_.writer.awaited();
+    if (state->session != nullptr) return state->session->ran(client, awaited);
+    if (CommandStream* const stream = std::exchange(state->running, nullptr)) {
+        stream->ran(awaited, mark);
+        has_held_ = true;
+    }
+}
+
+bool LinearizableLayer::on_message(LinkNumber link, const BusFrameReader::Message& message) {
+    if (message.kind == BusKind::leader_reply) return streams_.on_reply(message.body);
+    return server_.on_request(link, message.body);
+}
+
+void LinearizableLayer::on_link_down(LinkNumber link) {
+    server_.on_link_down(link);
+    leaders_.on_links_changed();
+}
+
+}  // namespace torc

@@ -1,0 +1,41 @@
+// Removes keys whose time has passed, on a node without a cluster (there shard_sync sees to it). Each worker
+// removes what is in RAM from its share of the shards, in short slices between its clients' turns for as long
+// as there's more. What is only on disk is removed by one task for all workers, on a thread that may block.
+// Hashes in which only some fields have expired are handed on.
+#pragma once
+
+#include <memory>
+#include <string_view>
+
+#include "base/types.h"
+#include "node/local/core/due_hashes.h"
+
+namespace torc {
+
+struct NodeCore;
+struct WorkerCore;
+
+class ActiveExpiry {
+  public:
+    explicit ActiveExpiry(WorkerCore& worker) : worker_(worker) {}
+
+    /// Must be called before the first on_timer().
+    void hand_hashes_to(DueHashes& hashes) { hashes_ = &hashes; }
+    /// False on a replica, during an import, while writes are paused, and after DEBUG SET-ACTIVE-EXPIRE 0.
+    bool is_on() const;
+    void on_timer();
+
+  private:
+    void run_slice();
+    void start_cold_task();
+    /// The readers that are blocked on an expired stream's groups get their error with the worker's next
+    /// tick.
+    void note_stream(DbId db, std::string_view key);
+
+    WorkerCore& worker_;
+    DueHashes* hashes_ = nullptr;
+    bool posted_ = false;                                     // the next slice
+    std::shared_ptr<bool> lives_ = std::make_shared<bool>();  // for work that returns from another thread
+};
+
+}  // namespace torc

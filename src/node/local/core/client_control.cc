@@ -1,0 +1,60 @@
+#include "node/local/core/client_control.h"
+
+#include <algorithm>
+
+#include "node/local/clients/client_core.h"
+#include "node/local/core/worker_core.h"
+
+namespace torc {
+namespace {
+
+/// Counts `remaining` down when the worker is between two commands. A slow script runs tasks in its middle.
+void confirm_pause(WorkerCore& worker, std::shared_ptr<std::atomic<size_t>> remaining,
+                   std::shared_ptr<WakeHandle> asker) {
+    worker.host.post([&worker, remaining = std::move(remaining), asker = std::move(asker)] {
+        if (worker.scripting != nullptr) return confirm_pause(worker, remaining, asker);
+        if (remaining->fetch_sub(1) == 1) asker->wake();
+    });
+}
+
+}  // namespace
+
+void ClientControl::pause(ClientState& asker, Clients::Pause what, int64_t until_ms) {
+    pause_.pause(until_ms, what == Clients::Pause::all, clock_.wall_ms());
+    ClientCore& client = registry_.core_of(asker);
+    std::lock_guard guard(workers_mutex_);
+    auto remaining = std::make_shared<std::atomic<size_t>>(workers_.size());
+    client.hold = remaining;
+    for (WorkerCore* worker : workers_) confirm_pause(*worker, remaining, client.handle);
+}
+
+void ClientControl::unpause() {
+    pause_.unpause();
+}
+
+int64_t ClientControl::writes_replicated(const ClientState& client) const {
+    if (cluster_ == nullptr) return followers_.count_at(registry_.core_of(client).change_end);
+    const auto& writes = registry_.core_of(client).cluster.writes;
+    return writes == nullptr ? live_replicas() : writes->least();
+}
+
+int64_t ClientControl::replicas_synced(const ClientState& client) const {
+    if (cluster_ == nullptr) return followers_.count_synced_at(registry_.core_of(client).change_end);
+    const auto& writes = registry_.core_of(client).cluster.writes;
+    return writes == nullptr ? live_replicas() : writes->least_synced();
+}
+
+int64_t ClientControl::live_replicas() const {
+    const std::shared_ptr<const Topology> topology = cluster_->topology();
+    const auto owners = static_cast<int64_t>(topology->ring->owners(0).size());
+    const auto live = std::ranges::count_if(topology->peers, [&](const Peer& peer) {
+        return peer.usable() && topology->ring->is_member(peer.id);
+    });
+    return std::clamp<int64_t>(live, 0, std::max<int64_t>(owners - 1, 0));
+}
+
+bool ClientControl::writes_synced(const ClientState& client) const {
+    return !store_->log_enabled() || store_->log().synced_lsn() >= client.last_write_lsn;
+}
+
+}  // namespace torc

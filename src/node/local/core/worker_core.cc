@@ -1,0 +1,130 @@
+// The methods of WorkerCore that commands call. The loop itself is in node/worker.cc.
+#include "node/local/core/worker_core.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "commands/clients.h"
+#include "commands/cluster_view.h"
+#include "commands/node_view.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/core/cluster_hooks.h"
+#include "node/local/core/keeps_keys.h"
+
+namespace torc {
+namespace {
+
+constexpr unsigned kEvictBudget = 64;    // keys per attempt
+constexpr unsigned kEvictAttempts = 16;  // attempts before a command goes on all the same
+constexpr unsigned kEvictInVain = 2;     // ... of which so many, one after the other, may free nothing
+constexpr unsigned kEvictAttemptsFarAbove = 128;  // while commands with many keys outrun eviction
+
+}  // namespace
+
+void WorkerCore::wait_for_log(ClientCore& client) {
+    if (client.in_waiting) return;
+    client.in_waiting = true;
+    waiting.push_back(&client);
+    note_waiting();
+}
+
+void WorkerCore::note_waiting() {
+    // Other threads look at it: written when it changes, not each turn.
+    const size_t count = waiting.size() + (holds_answers() ? 1 : 0);
+    if (waiting_count.load(std::memory_order_relaxed) != count)
+        waiting_count.store(count, std::memory_order_release);
+}
+
+bool WorkerCore::holds_answers() const {
+    return coordinator != nullptr && coordinator->holds_answers();
+}
+
+void WorkerCore::wait_for_time(ClientCore& client) {
+    if (client.in_timed) return;
+    client.in_timed = true;
+    timed.push_back(&client);
+}
+
+int64_t WorkerCore::bytes_to_stay() const {
+    const uint64_t promised = coordinator == nullptr ? 0 : coordinator->eviction_choice().promised_bytes();
+    return static_cast<int64_t>(node.store->used_bytes()) - static_cast<int64_t>(promised);
+}
+
+bool WorkerCore::is_above_maxmemory() const {
+    const int64_t limit = node.config.live.maxmemory_bytes.load();
+    return limit != 0 && bytes_to_stay() > limit;
+}
+
+bool WorkerCore::make_room() {
+    // Keys that are really evicted change what WATCHers see and count as changes.
+    std::vector<std::pair<DbId, std::string>> evicted;
+    const auto on_evicted = [this, &evicted](DbId db, std::string_view key) {
+        const ShardId shard = make_key_ref(key, node.store->hash_seed()).shard();
+        if (node.watches.any(shard)) node.watches.touch(shard, node.logical_db(db), key);
+        if (!run.news.any_wish()) return;
+        evicted.emplace_back(node.logical_db(db), key);
+        node.followers.publish_removal(node.logical_db(db), key);
+    };
+    locks.release();
+    KeepsKeys keeps_keys;
+    EvictionChoice* choice = coordinator == nullptr ? nullptr : &coordinator->eviction_choice();
+    if (node.follow.epoch() != 0) choice = &keeps_keys;
+    unsigned in_vain = 0;
+    const int64_t limit = node.config.live.maxmemory_bytes.load();
+    const unsigned attempts = bytes_to_stay() - limit > limit / 16 ? kEvictAttemptsFarAbove : kEvictAttempts;
+    for (unsigned attempt = 0; attempt < attempts && in_vain < kEvictInVain && is_above_maxmemory();
+         ++attempt) {
+        const int64_t before = bytes_to_stay();
+        const bool helped = node.store->evict_step(batch, now_ms, kEvictBudget, on_evicted, choice);
+        for (const auto& [db, key] : std::exchange(evicted, {}))
+            node.notifier.publish(KeyChange::What::evicted, db, key);
+        if (!helped || node.store->eviction_rests(now_ms)) return helped;
+        in_vain = bytes_to_stay() < before ? 0 : in_vain + 1;
+        // What isn't written yet can't be unloaded.
+        if (is_above_maxmemory() && node.store->log_enabled()) node.store->log().flush();
+    }
+    // Still above, but there is something to evict, only not at this moment (locked by others, or waiting for
+    // the disk): the excess is bounded by the log's buffer, and the next command goes on evicting.
+    return true;
+}
+
+void WorkerCore::begin_block(ClientCore& client) {
+    const Block& block = client.state->block;
+    const bool for_replicas = block.kind == Block::Kind::synced_by_replicas;
+    client.waits_for_sync = block.kind == Block::Kind::synced || (for_replicas && block.arguments[0] != 0);
+    if (client.waits_for_sync) node.request_sync();
+    replica_waits |= for_replicas || block.kind == Block::Kind::replicated;
+    if ((for_replicas || block.kind == Block::Kind::replicated) && coordinator == nullptr)
+        node.followers.ask_all();
+    if (for_replicas) (void)has_what_it_waits_for(client);
+}
+
+/// For waits on disks, replicas and the ring. Asks the replicas that haven't been asked.
+bool WorkerCore::has_what_it_waits_for(ClientCore& client) {
+    const ClientState& state = *client.state;
+    const Block& block = state.block;
+    if (block.kind == Block::Kind::replicated)
+        return node.view->clients().writes_replicated(state) >= block.arguments[0];
+    if (block.kind == Block::Kind::founding)
+        return node.view->cluster()->founding_outcome(static_cast<uint64_t>(block.arguments[0])).has_value();
+    if (block.kind == Block::Kind::level_change)
+        return node.view->cluster()
+            ->level_change_outcome(static_cast<uint64_t>(block.arguments[0]))
+            .has_value();
+    if (block.kind != Block::Kind::synced_by_replicas)
+        return block.kind == Block::Kind::synced && node.store->log().synced_lsn() >= block.lsn;
+    if (coordinator != nullptr && client.cluster.writes != nullptr)
+        coordinator->ask_synced(*client.cluster.writes);
+    return node.view->clients().replicas_synced(state) >= block.arguments[1] &&
+           (block.arguments[0] == 0 || node.view->clients().writes_synced(state));
+}
+
+void WorkerCore::forget(ClientCore& client) {
+    std::erase(clients, &client);
+    std::erase(dirty, &client);
+    std::erase(waiting, &client);
+    std::erase(timed, &client);
+    std::ranges::replace(walking, &client, static_cast<ClientCore*>(nullptr));
+}
+
+}  // namespace torc

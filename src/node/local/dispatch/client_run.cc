@@ -1,0 +1,488 @@
+// The part of ClientCore that parses a connection's input and runs its commands.
+#include <algorithm>
+#include <vector>
+
+#include "commands/call.h"
+#include "commands/node_view.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/clients/key_waits.h"
+#include "node/local/core/command_databases.h"
+#include "node/local/core/worker_core.h"
+#include "node/local/dispatch/accounting.h"
+#include "node/local/dispatch/dispatch.h"
+#include "node/local/dispatch/fetched_keys.h"
+#include "node/local/dispatch/serve_waits.h"
+
+namespace torc {
+namespace {
+
+/// Of a command that was counted when it began to wait.
+void count_late_error(WorkerCore& worker, const CommandSpec& spec, std::string_view error) {
+    worker.stats.failed(spec);
+    worker.node.error_stats.count(error);
+}
+
+}  // namespace
+
+ClientCore::ClientCore(WorkerCore& worker_core, ClientPort& client_port,
+                       std::unique_ptr<ClientState> client_state, CommandFeeder* command_feeder)
+    : worker(worker_core),
+      thread(worker_core),
+      port(client_port),
+      state(std::move(client_state)),
+      handle(std::make_shared<WakeHandle>(client_port)),
+      inbox(std::make_shared<Inbox>(handle)),
+      reply(output),
+      feeder(command_feeder),
+      replies(std::make_shared<ReplyQueue>(*this)) {
+    state->created_ms = worker.now_ms;
+    state->last_used_ms = worker.now_ms;
+    state->id = worker.node.clients.next_id();
+    worker.clients.push_back(this);
+    worker.node.users.greet(*state);
+    state->authenticated |= feeder != nullptr;
+    worker.node.clients.add(*this);
+}
+
+ClientCore::~ClientCore() {
+    if (pause == Pause::lock) handle->unpark(worker.node.store->shard_lock(parked_at));
+    if (key_wait != nullptr && key_wait->take(KeyWait::State::ended)) worker.node.key_waits.remove(*key_wait);
+    if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::called) call_next(worker, *key_wait);
+    if (called_wait != nullptr) call_next(worker, *called_wait);
+    handle->detach();
+    replies->detach();
+    if (worker.coordinator != nullptr) worker.coordinator->forget(*this);
+    std::ranges::move(fetch.pins(), std::back_inserter(worker.pins_left));
+    if (state->watch != nullptr) state->watch->dead = true;
+    worker.node.monitors.remove(inbox.get());
+    worker.node.channels.forget(*state);
+    worker.node.tracking.end(*state);
+    worker.node.followers.remove(*this);
+    worker.node.clients.remove(*this);
+    worker.node.client_memory.remove(*this);
+    worker.forget(*this);
+}
+
+void ClientCore::on_input() {
+    state->last_used_ms.store(worker.now_ms, std::memory_order_relaxed);
+    set_dirty();
+    if (__builtin_expect(pause != Pause::none, 0)) {
+        if (pause != Pause::reader) return;
+        if (!state->authenticated && input.size() > bounds.held_input_bytes) return close_for(Excess::unauthenticated);
+        if (must_wait_for_reader()) return;
+        pause = Pause::none;
+    }
+    while (run_batch()) {
+    }
+}
+
+void ClientCore::consume_input(size_t bytes) {
+    input.consume(bytes);
+    input_left -= std::min(input_left, bytes);
+}
+
+bool ClientCore::parse_batch() {
+    worker.words.clear();
+    worker.prepared.clear();
+    const ParseLimits limits{worker.node.config.live.proto_max_bulk_bytes.load(std::memory_order_relaxed),
+                             state->authenticated};
+    size_t at = 0;
+    bool more = true;
+    while (more && worker.prepared.size() < ahead) {
+        const size_t first = worker.words.size();
+        const ParseResult result = parser.parse({input.data() + at, input.size() - at}, limits, worker.words);
+        at += result.consumed;
+        if (result.status == ParseStatus::command) {
+            Prepared& command = worker.prepared.emplace_back();
+            command.first_word = static_cast<uint32_t>(first);
+            command.word_count = static_cast<uint32_t>(worker.words.size() - first);
+            command.end = at;
+            // An inline command has been unquoted in place: if it or one before it has to wait, what was
+            // parsed after it would be parsed a second time. Before AUTH has run, its limits hold for one
+            // command only.
+            more = !result.was_inline && state->authenticated;
+        } else {
+            parse_failed = result.status == ParseStatus::error;
+            more = false;
+        }
+    }
+    unparsed_from = at;
+    return !worker.prepared.empty();
+}
+
+bool ClientCore::run_batch() {
+    refresh_bounds();
+    if (!retry.empty() && !run_retry()) return false;
+    if (feeder != nullptr) return feeder->feed();
+    if (input.empty()) return false;
+    if (!parse_batch()) {
+        consume_input(unparsed_from);
+        if (parse_failed) protocol_error(parser.error());
+        return false;
+    }
+    prepare_batch(worker, *state, worker.prepared);
+    const std::span<const Prepared> batch = worker.prepared;
+    for (const Prepared& command : batch) {
+        const auto index = static_cast<size_t>(&command - batch.data());
+        if (index + kRecordsAhead < batch.size()) prefetch_record(worker, *state, batch[index + kRecordsAhead]);
+        if (__builtin_expect(run_one(command), 1)) continue;
+        release_batch(worker);
+        // The keys of the batch's other commands are being fetched too, so those commands won't stop again.
+        if (pause != Pause::fetch) ahead = index + 1;
+        consume_input(command.end);
+        if (unparsed_from != command.end) parser = RequestParser();
+        return false;
+    }
+    release_batch(worker);
+    ahead = std::min(2 * ahead, kBatch);
+    consume_input(unparsed_from);
+    if (parse_failed) {
+        protocol_error(parser.error());
+        return false;
+    }
+    // More may be there: the batch was full, or it ended at an inline command.
+    return !input.empty() && !parser.pending();
+}
+
+bool ClientCore::run_retry() {
+    const std::vector<std::string> words = std::exchange(retry, {});  // the views point here
+    worker.words.assign(words.begin(), words.end());
+    Prepared command;
+    command.word_count = static_cast<uint32_t>(words.size());
+    if (retry_spec != nullptr)
+        prepare_as(worker, command, *std::exchange(retry_spec, nullptr));
+    else
+        prepare(worker, *state, command);
+    // What it would take would be lost with it.
+    if (__builtin_expect(command.spec != nullptr && may_wait_for_elements(*command.spec), 0) && port.peer_left()) {
+        start_closing(true);
+        return false;
+    }
+    const size_t mark = output.size();
+    const bool go_on = run_one(command);
+    release_batch(worker);
+    if (retry.empty()) {
+        waits_until.reset();
+        if (!fetch.idle()) abandon_fetch(worker, *this);
+    }
+    end_call(mark);
+    return go_on;
+}
+
+bool ClientCore::run_one(const Prepared& command) {
+    if (__builtin_expect(worker.coordinator == nullptr && feeder == nullptr, 1))
+        return after(dispatch(worker, *this, command), command);
+    if (feeder != nullptr) refresh_bounds();  // each of its commands may come from elsewhere
+    const size_t mark = output.size();
+    const bool behind = !replies->empty();
+    const uint32_t unmarked_before = unmarked_replies;
+    const Outcome outcome = dispatch(worker, *this, command);
+    if (outcome == Outcome::done) settle_reply(mark, behind, unmarked_before);
+    if (outcome != Outcome::again) cluster.end_command();
+    return after(outcome, command);
+}
+
+void ClientCore::settle_reply(size_t mark, bool behind, uint32_t unmarked_before) {
+    if (std::exchange(reply_is_pending, false)) return;
+    if (behind && !replies->empty()) {
+        replies->push_ready(std::string(output.view().substr(mark)), seen_lsn, own_lsn,
+                            unmarked_replies - unmarked_before);
+        output.truncate(mark);
+        unmarked_replies = unmarked_before;
+    } else {
+        end_reply();
+    }
+}
+
+bool ClientCore::after(Outcome outcome, const Prepared& command) {
+    if (__builtin_expect(outcome == Outcome::done, 1)) {
+        if (__builtin_expect(!state->close_after_reply && !state->close_asap.load(std::memory_order_relaxed),
+                             1))
+            return __builtin_expect(output.size() < bounds.hold_bytes, 1) || pace_by_reader();
+        if (state->close_after_reply && !replies->empty() && !state->close_asap) {
+            pause = Pause::replies;  // resume() closes
+            return false;
+        }
+        start_closing(state->closed_for != Excess::none);
+        return false;
+    }
+    if (outcome == Outcome::again) {
+        const auto first = worker.words.begin() + command.first_word;
+        retry.assign(first, first + command.word_count);
+        if (feeder != nullptr) retry_spec = command.spec;
+        if (pause == Pause::room) worker.wait_for_log(*this);
+        state->paused = pause == Pause::client_pause;
+    } else {
+        state->blocked = true;
+        worker.begin_block(*this);
+    }
+    const bool has_no_end = key_wait != nullptr && state->block.deadline_ms == 0 && key_wait->again_ms == 0;
+    if ((pause == Pause::block && !has_no_end) || pause == Pause::client_pause) worker.wait_for_time(*this);
+    return false;
+}
+
+/// Other nodes are reading for a client that caches. It may be told already that those keys have changed, and has to
+/// hear of it after it got the old values.
+bool ClientCore::has_reads_elsewhere() const {
+    if (!state->tracking.on.load(std::memory_order_relaxed) || replies == nullptr || replies->empty()) return false;
+    const CommandSpec* const last = state->last_command.load(std::memory_order_relaxed);
+    return last == nullptr || (last->flags & kBlocking) == 0;
+}
+
+bool ClientCore::listens_without_leave() {
+    if (!is_listening(*state)) return false;
+    const uint64_t generation = worker.node.users.generation();
+    return std::exchange(channels_generation, generation) != generation && !worker.node.users.may_listen(*state);
+}
+
+void ClientCore::resume() {
+    if (pause == Pause::closing && state->closed_for != Excess::none) return port.close(true);
+    if (pause == Pause::closing || pause == Pause::script) return;
+    set_dirty();
+    std::string pushed = inbox->take();
+    if (listens_without_leave()) return start_closing(true);
+    // The command's reply comes before the invalidations that the command has caused.
+    const bool is_replied = key_wait != nullptr && key_wait->state.load() == KeyWait::State::replied;
+    if (is_replied) finish_key_wait();
+    if (!pushed.empty()) {
+        // Who published it may have told of a change that isn't in the log yet.
+        const Lsn last = worker.node.store->log().last_lsn();
+        if (has_reads_elsewhere()) {
+            replies->push_ready(std::move(pushed), last, 0, 0);
+        } else {
+            output.append(pushed);
+            seen_lsn = std::max(seen_lsn, last);
+        }
+        check_unsent();
+    }
+    const bool is_fed = follower == nullptr || worker.node.followers.feed(*this);
+    if (!is_fed || inbox->overflowed() || state->close_asap) {
+        start_closing(true);
+        return;
+    }
+    if (is_replied) {
+        while (run_batch()) {
+        }
+        return;
+    }
+    if (key_wait != nullptr && key_wait->state.load() == KeyWait::State::called) return retry_key_wait();
+    const int unblock = cluster.waits_elsewhere ? 0 : state->unblock.exchange(0);  // see ForwardOp
+    if (unblock != 0 && pause == Pause::block) {
+        finish_block(true, unblock != 1);
+        return;
+    }
+    switch (pause) {
+        case Pause::none:
+            return;  // a read may be under way into `input`: it isn't ours to touch
+        case Pause::lock:
+            handle->unpark(worker.node.store->shard_lock(parked_at));
+            break;
+        case Pause::fetch:
+            if (fetch.running()) return;
+            break;
+        case Pause::room:
+            if (!worker.node.store->log().has_room() && !worker.node.log_is_failing()) return;
+            break;
+        case Pause::quorum:
+            if (cluster.joining) return;
+            break;
+        case Pause::replies:
+            if (!replies->empty()) return;
+            if (state->close_after_reply) {
+                pause = Pause::none;
+                start_closing(false);
+                return;
+            }
+            break;
+        case Pause::reader:
+            if (must_wait_for_reader()) return;
+            state->last_used_ms.store(worker.now_ms, std::memory_order_relaxed);
+            break;
+        case Pause::client_pause:  // perhaps not for this command: the dispatcher looks again
+            break;
+        case Pause::block:
+        case Pause::script:
+        case Pause::closing:
+            return;
+    }
+    pause = Pause::none;
+    state->paused = false;
+    while (run_batch()) {
+    }
+}
+
+void ClientCore::finish_key_wait() {
+    const std::shared_ptr<KeyWait> wait = std::exchange(key_wait, nullptr);
+    state->block = Block{};
+    state->blocked = false;
+    pause = Pause::none;
+    ++unmarked_replies;
+    output.append(wait->reply);
+    if (wait->reply.size() >= worker.node.usage->least_bytes()) {
+        const std::vector<std::string_view> args(wait->words.begin(), wait->words.end());
+        note_usage(worker, *this, {*wait->spec, args, 0, 0, wait->reply.size()});
+    }
+    if (wait->reply.starts_with('-')) count_late_error(worker, *wait->spec, std::string_view(wait->reply).substr(1));
+    seen_lsn = std::max(seen_lsn, wait->lsn);
+    own_lsn = std::max(own_lsn, wait->lsn);
+    if (wait->lsn != 0) state->last_write_lsn = wait->lsn;
+}
+
+void ClientCore::retry_key_wait() {
+    const std::shared_ptr<KeyWait> wait = std::exchange(key_wait, nullptr);
+    waits_until = std::exchange(state->block, Block{}).deadline_ms;
+    state->blocked = false;
+    pause = Pause::none;
+    called_wait = wait;
+    if (feeder != nullptr && (wait->spec->flags & kWrite) != 0) {
+        begin_remote_call(worker, *this);
+        ++unmarked_replies;
+        output.append(kCalledReply);
+        end_reply();
+        while (run_batch()) {
+        }
+        return;
+    }
+    retry = wait->words;
+    if (feeder != nullptr) retry_spec = wait->spec;
+    while (run_batch()) {
+    }
+}
+
+void ClientCore::end_call(size_t mark) {
+    if (__builtin_expect(called_wait == nullptr, 1) || !retry.empty()) return;
+    const std::shared_ptr<KeyWait> wait = std::exchange(called_wait, nullptr);
+    // A pop with several keys may have taken from another one than it was called for.
+    const bool had_choice = key_wait == nullptr && wait->keys.size() > 1 && (wait->spec->flags & kWrite) != 0;
+    if (had_choice || (output.size() > mark && output.data()[mark] == '-')) call_next(worker, *wait);
+}
+
+bool ClientCore::awaits_elements() const {
+    const bool is_paused_before = !retry.empty() && retry_spec != nullptr && may_wait_for_elements(*retry_spec);
+    return key_wait != nullptr || called_wait != nullptr || cluster.waits_elsewhere || is_paused_before;
+}
+
+void ClientCore::finish_block(bool timed_out, bool with_error) {
+    if (key_wait != nullptr) {
+        if (!key_wait->take(KeyWait::State::ended)) {
+            // Just being served by another thread, or called: resume() goes on with it, or this is tried again.
+            state->block.deadline_ms = worker.now_ms;
+            worker.wait_for_time(*this);
+            return;
+        }
+        worker.node.key_waits.remove(*std::exchange(key_wait, nullptr));
+    }
+    const Block block = std::exchange(state->block, Block{});
+    waits_for_sync = false;
+    state->blocked = false;
+    pause = Pause::none;
+    set_dirty();
+    ++unmarked_replies;
+    if (with_error) {
+        reply.error(kUnblocked);
+        count_late_error(worker, *state->last_command.load(), kUnblocked);
+    } else if (block.finish != nullptr) {
+        const CommandSpec* spec = state->last_command.load();
+        Keyspace& keys = selected_keyspace(worker, *state);
+        // A finisher sees no data: it has no locks.
+        state->block.arguments[0] = block.arguments[0];
+        state->block.arguments[1] = block.arguments[1];
+        state->block.lsn = block.lsn;
+        Call call{*spec, {}, keys, *state, *worker.node.view, reply, worker.now_ms};
+        block.finish(call, timed_out);
+        state->block = Block{};
+    }
+    end_reply();
+    while (run_batch()) {
+    }
+}
+
+void ClientCore::protocol_error(std::string_view text) {
+    const size_t mark = reply.position();
+    const uint32_t unmarked_before = unmarked_replies;
+    reply.error(text);
+    ++unmarked_replies;
+    worker.node.error_stats.count(text);
+    if (replies->empty()) return start_closing(false);
+    settle_reply(mark, true, unmarked_before);  // behind those that other nodes are asked for
+    state->close_after_reply = true;
+    pause = Pause::replies;  // resume() closes
+}
+
+// ---- the server's face
+
+Client::~Client() = default;
+
+Buffer& Client::input() {
+    return core_->input;
+}
+
+void Client::preview(std::string_view bytes) {
+    preview_key(core_->worker, *core_->state, probable_key_of(bytes));
+}
+
+void Client::on_input() {
+    if (!core_->worker.previewed.empty()) prefetch_previewed(core_->worker);
+    // A read that filled what was offered says that there's more: offer more.
+    if (core_->input.size() >= core_->read_size && core_->read_size < ClientCore::kLargeRead)
+        core_->read_size = std::min(core_->read_size * 4, ClientCore::kLargeRead);
+    KeyspaceCounters::add(core_->worker.traffic.input_bytes, core_->input.size() - core_->input_left);
+    KeyspaceCounters::add(core_->worker.traffic.reads);
+    core_->state->input_bytes.store(core_->input.size(),
+                                    std::memory_order_relaxed);  // for CLIENT LIST itself
+    core_->state->input_free.store(core_->input.capacity() - core_->input.size(), std::memory_order_relaxed);
+    core_->input_left = core_->input.size();
+    core_->on_input();
+}
+
+void Client::resume() {
+    core_->resume();
+}
+bool Client::paused() const {
+    return core_->pause != Pause::none;
+}
+bool Client::waits_for_reader() const {
+    return core_->pause == Pause::reader;
+}
+void Client::close_for(Excess excess) {
+    core_->close_for(excess);
+}
+
+size_t Client::read_size() const {
+    // A big argument on its way gets room for all of it once, though not before it has proved to be coming.
+    if (core_->parser.pending() && core_->parser.needed() > core_->input.size() + core_->read_size) {
+        const size_t missing = core_->parser.needed() - core_->input.size();
+        return std::min(missing, std::max<size_t>(core_->input.size(), ClientCore::kLargeRead));
+    }
+    return core_->read_size;
+}
+
+const Buffer& Client::output() const {
+    return core_->output;
+}
+size_t Client::sendable() const {
+    return core_->sendable();
+}
+
+bool Client::owes_replies() const {
+    return !core_->replies->empty() && !core_->cluster.waits_elsewhere;
+}
+
+bool Client::waits_elsewhere() const {
+    return core_->cluster.waits_elsewhere;
+}
+
+void Client::sent(size_t bytes) {
+    KeyspaceCounters::add(core_->worker.traffic.output_bytes, bytes);
+    KeyspaceCounters::add(core_->worker.traffic.writes);
+    core_->consume_output(bytes);
+    core_->state->output_bytes.store(core_->output.size(), std::memory_order_relaxed);
+    const bool follows = core_->state->follows.load(std::memory_order_relaxed);
+    if (__builtin_expect(follows, 0) && bytes != 0 && core_->output.empty()) core_->handle->wake();
+}
+
+ClientState& Client::state() {
+    return *core_->state;
+}
+
+}  // namespace torc

@@ -1,0 +1,36 @@
+#include "node/local/dispatch/disk_faults.h"
+
+#include "keyspace/cluster_state/replica_disks.h"
+
+namespace torc {
+
+bool is_disk_error(std::string_view reply) {
+    return reply.starts_with('-') &&
+           (reply.starts_with("-MISCONF") || reply.substr(1).starts_with(kKeyReadFailed));
+}
+
+bool waits_for_better_disk(const WorkerCore& worker, ClientCore& client, ShardId shard, DiskState fault) {
+    constexpr int64_t kMaxWaitNs = 1'500'000'000;
+    if (worker.coordinator == nullptr ||
+        !ReplicaDisks(worker.coordinator->topology(), *worker.node.cluster).has_better_peer(shard, fault))
+        return false;
+    ClusterClient& state = client.cluster;
+    const int64_t now_ns = worker.node.environment.clock.monotonic_ns();
+    if (state.disk_wait_end_ns == 0) state.disk_wait_end_ns = now_ns + kMaxWaitNs;
+    if (now_ns >= state.disk_wait_end_ns) return false;
+    state.joined = state.caught_up = false;  // another node may coordinate meanwhile
+    client.pause = Pause::client_pause;
+    return true;
+}
+
+void reroute_blocked_commands(WorkerCore& worker) {
+    for (const ClientCore* const client : worker.clients) {
+        KeyWait* const wait = client->key_wait.get();
+        if (wait == nullptr || client->cluster.entry.is_set() || !wait->take(KeyWait::State::called))
+            continue;
+        worker.node.key_waits.remove(*wait);
+        wait->handle->wake();
+    }
+}
+
+}  // namespace torc

@@ -1,0 +1,67 @@
+#include "node/local/dispatch/refusals.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cctype>
+
+#include "commands/absent_commands.h"
+#include "commands/transactions.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/core/worker_core.h"
+
+namespace torc {
+namespace {
+
+/// A word as error texts show it: at most `bytes` of it, and nothing from a NUL on.
+std::string_view shown(std::string_view word, size_t bytes) {
+    return word.substr(0, std::min(bytes, word.find('\0')));
+}
+
+}  // namespace
+
+std::string unknown_command(Args args) {
+    // Clients that probe for a module look for the words "unknown command", so the error begins with them.
+    if (const auto feature = absent_feature(lower_case(shown(args[0], 128))); !feature.empty())
+        return fmt::format("ERR unknown command '{}', because Torc doesn't have {}", shown(args[0], 128), feature);
+    // At most 128 bytes of the name and of the arguments each, as clients' logs expect it.
+    std::string text =
+        fmt::format("ERR unknown command '{}', with args beginning with: ", shown(args[0], 128));
+    std::string beginning;
+    for (size_t i = 1; i < args.size() && beginning.size() < 128; ++i)
+        beginning += fmt::format("'{}' ", shown(args[i], 128 - beginning.size()));
+    return text + beginning;
+}
+
+std::string unknown_subcommand(const CommandSpec& container, Args args) {
+    return fmt::format("ERR unknown subcommand '{}'. Try {} HELP.", shown(args[1], 128),
+                       upper_case(container.name));
+}
+
+bool is_web_request(Args args) {
+    return word_is(args[0], "post") || word_is(args[0], "host:");
+}
+
+std::string full_name(const Prepared& command) {
+    if (command.spec == command.container) return std::string(command.spec->name);
+    return fmt::format("{}|{}", command.container->name, command.spec->name);
+}
+
+void refuse_command(WorkerCore& worker, ClientCore& client, const Prepared& command, std::string_view text) {
+    std::string aborted;
+    if (command.spec != nullptr && runs_queue(*command.spec)) {
+        // An EXEC that can't run is the end of the transaction, and says why.
+        if (text.starts_with("ERR ")) text.remove_prefix(4);
+        aborted = fmt::format("EXECABORT Transaction discarded because of: {}", text);
+        text = aborted;
+        end_transaction(*worker.node.transactions, *client.state);
+    } else if (client.state->in_multi) {
+        client.state->multi_failed = true;
+    }
+    client.reply.error(text);
+    worker.node.error_stats.count(text);
+    if (command.spec != nullptr && (command.spec->flags & kInternal) == 0)
+        worker.stats.rejected(*command.spec);
+}
+
+}  // namespace torc

@@ -1,0 +1,25 @@
+// Refuses a command before it has run, and words the errors for commands that no table has.
+#pragma once
+
+#include <string>
+
+#include "commands/args.h"
+#include "node/local/core/worker_core.h"
+
+namespace torc {
+
+struct ClientCore;
+struct Prepared;
+struct WorkerCore;
+
+std::string unknown_command(Args args);
+std::string unknown_subcommand(const CommandSpec& container, Args args);
+/// A page in somebody's browser can send a POST to a port of this machine, with commands in its body.
+bool is_web_request(Args args);
+/// The command as error texts call it: "config|get".
+std::string full_name(const Prepared& command);
+
+/// An error before the command ran; inside MULTI it spoils the transaction.
+void refuse_command(WorkerCore& worker, ClientCore& client, const Prepared& command, std::string_view text);
+
+}  // namespace torc

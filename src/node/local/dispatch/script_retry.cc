@@ -1,0 +1,111 @@
+#include "node/local/dispatch/script_retry.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "commands/cluster_view.h"
+#include "commands/command_table.h"
+#include "commands/node_view.h"
+#include "keyspace/cells/cell_store.h"
+#include "node/local/core/command_databases.h"
+#include "node/local/dispatch/command_keys.h"
+#include "node/local/dispatch/gates.h"
+
+namespace torc {
+namespace {
+
+struct HeldMessages {
+    struct Message {
+        ChannelKind kind;
+        std::string channel, text;
+    };
+    std::vector<Message> messages;
+    size_t bytes = 0;  // at most CellUndo::kMostBytes
+};
+/// The messages of the script that this thread runs.
+thread_local HeldMessages held_messages;
+
+bool hold_message(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
+    held_messages.bytes += sizeof(HeldMessages::Message) + args[1].size() + args[2].size();
+    if (held_messages.bytes > CellUndo::kMostBytes) return false;
+    // Only a shard channel is routed like a key.
+    const ChannelKind kind = spec.keys.empty() ? ChannelKind::channel : ChannelKind::shard;
+    held_messages.messages.push_back({kind, std::string(args[1]), std::string(args[2])});
+    client.reply.integer(static_cast<int64_t>(worker.node.channels.receivers(kind, args[1])));
+    return true;
+}
+
+/// Returns false if the command can't be taken back.
+bool note_keys(WorkerCore& worker, const ClientState& client, const CommandSpec& spec, Args args) {
+    if (!has_effects(spec)) return !spec.keys.empty() || (spec.flags & kFast) != 0;  // not CONFIG SET
+    std::vector<KeyPosition> keys;
+    if (spec.keys.empty() || !find_keys(spec, args, keys)) return false;
+    for (const DbId db : databases_of(worker, client, spec, args)) {
+        for (const KeyPosition& key : keys) {
+            const CellName name(db, args[static_cast<size_t>(key.index)]);
+            if (!worker.run.cells->undo.note(name.view(), worker.now_ms)) return false;
+        }
+    }
+    return true;
+}
+
+/// The transaction's own writes have spoiled its WATCH, which held when it began. Its keys were locked since.
+void watch_again(NodeCore& node, const std::shared_ptr<WatchState>& watch) {
+    watch->dirty.store(false);
+    for (const WatchState::Key& key : watch->keys) {
+        const ShardId shard = make_key_ref(key.name, node.store->hash_seed()).shard();
+        node.watches.add(shard, key.db, key.name, key.expired, watch);
+    }
+}
+
+}  // namespace
+
+void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
+    if (holds_for_any(client, spec, runs_lua) && worker.coordinator->may_switch())
+        worker.run.cells->undo.begin();
+}
+
+bool note_inner_command(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
+    if (!worker.run.cells->undo.is_recording() || runs_lua(spec)) return false;
+    if ((spec.flags & kPublishes) != 0) {
+        if (hold_message(worker, client, spec, args)) return true;
+    } else if (note_keys(worker, *client.state, spec, args)) {
+        return false;
+    }
+    keep_script(worker, client);
+    return false;
+}
+
+void keep_script(WorkerCore& worker, const ClientCore& client) {
+    CellUndo& undo = worker.run.cells->undo;
+    if (!undo.is_recording()) return;
+    undo.end();
+    const HeldMessages held = std::exchange(held_messages, {});
+    for (const HeldMessages::Message& message : held.messages) {
+        worker.node.channels.publish(message.kind, message.channel, message.text);
+        worker.node.view->cluster()->publish(*client.state, message.kind, message.channel, message.text);
+    }
+}
+
+bool can_take_back_script(WorkerCore& worker) {
+    worker.keyspaces[0]->finish();  // pending changes become cells
+    CellUndo& undo = worker.run.cells->undo;
+    return undo.is_recording() && undo.prepare_roll_back();
+}
+
+void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
+    RunningCommand& run = worker.run;
+    run.cells->undo.roll_back(run.batch, worker.now_ms);
+    held_messages = {};
+    run.changes.clear();
+    run.patched_changes.clear();
+    run.long_contexts.clear();
+    run.ready.clear();
+    run.news.clear();
+    worker.effects.clear();
+    if (runs_queue(spec) && client.state->watch != nullptr) watch_again(worker.node, client.state->watch);
+    client.cluster.needs_all_slots = true;
+}
+
+}  // namespace torc

@@ -1,0 +1,387 @@
+#include "node/local/dispatch/serve_waits.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/buffer.h"
+#include "commands/blocking.h"
+#include "commands/call.h"
+#include "commands/command_table.h"
+#include "commands/errors.h"
+#include "commands/node_view.h"
+#include "keyspace/key_refused.h"
+#include "keyspace/load_in_place.h"
+#include "keyspace/stored_pages.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/clients/key_waits.h"
+#include "node/local/core/worker_core.h"
+#include "node/local/dispatch/command_keys.h"
+#include "node/local/dispatch/effects.h"
+#include "node/local/dispatch/fetched_keys.h"
+#include "node/local/dispatch/gates.h"
+#include "node/local/pubsub/event_names.h"
+#include "repl/cell/cell.h"
+#include "repl/paged/paged_cell.h"
+#include "types/stream/stream_value.h"
+
+namespace torc {
+namespace {
+
+using State = KeyWait::State;
+
+ValueType awaited_type(const KeyWait& wait) {
+    const uint64_t family = wait.spec->categories;
+    return (family & kCatStream) != 0      ? ValueType::stream
+           : (family & kCatSortedSet) != 0 ? ValueType::zset
+                                           : ValueType::list;
+}
+
+/// Its group goes with the stream, so it's told when that's gone. All others wait for the next value.
+bool reads_in_group(const KeyWait& wait) {
+    return awaited_type(wait) == ValueType::stream && (wait.spec->flags & kWrite) != 0;
+}
+
+/// Only a value of its own type serves a command: under the key that was written, or the source of a move.
+bool met_another_type(WorkerCore& worker, const KeyWait& wait, std::string_view key) {
+    if (!wait.reply.starts_with("-WRONGTYPE") || reads_in_group(wait)) return false;
+    const bool moves = wait.spec->keys.size() == 2;
+    const auto at =
+        moves ? worker.run.known.begin() : std::ranges::find(worker.run.known, key, &KeyRef::bytes);
+    const Lookup found = worker.run.store.lookup(worker.run.store.physical_db(wait.db), *at);
+    return found.state != Lookup::State::resident || found.record->type() != awaited_type(wait);
+}
+
+/// What one attempt at a waiting command came to.
+enum class Attempt : uint8_t { replied, still_waits, key_is_gone, locked };
+
+Lsn run_woken(WorkerCore& worker, KeyWait& wait, Args args, ClientState& stand_in) {
+    Buffer output;
+    ReplyWriter reply(output, wait.protocol);
+    StoreKeyspace& keys = *worker.keyspaces[wait.db];
+    keys.begin();
+    Call call{*wait.spec,
+              args,
+              keys,
+              stand_in,
+              *worker.node.view,
+              reply,
+              worker.now_ms,
+              worker.node.config.live.proto_max_bulk_bytes.load(std::memory_order_relaxed)};
+    PageOverlay& pages = worker.run.pages;
+    pages.cold.read_in_place = true;  // for the reason that load_keys() has
+    bool is_whole = true;
+    try {
+        // A read may name a stream any number of times. A write hands out each element once.
+        const bool reads = (wait.spec->flags & kWrite) == 0;
+        const ReplyBound bound(
+            reply, reads ? static_cast<size_t>(worker.node.config.live.max_reply_bytes) : SIZE_MAX);
+        wait.spec->run(call);
+        is_whole = !reply.overflowed();
+        note_effects(worker, {*wait.spec, args, output.view(), worker.now_ms, keys});
+        name_events(*wait.spec, args, worker.now_ms, worker.run.news);
+    } catch (const PageIsDamaged&) {
+        pages.drop();
+        worker.run.news.take_back();
+        output.clear();
+        reply.error(kDamagedPage);
+    }
+    if (!is_whole) {
+        output.clear();
+        reply.error(errors::kReplyTooLarge);
+    }
+    pages.cold.read_in_place = false;
+    if (!worker.run.edited.empty() || !pages.empty()) keys.finish();
+    wait.reply = output.view();
+    const Lsn lsn = worker.run.store.commit(worker.batch);
+    publish_effects(worker);
+    if (!worker.run.news.changes.empty()) worker.node.notifier.publish(worker.run.news, 0);
+    return lsn;
+}
+
+/// Nobody who waits for elements of this key could get any. (Readers of a stream are told that it's gone.)
+bool is_gone(const WorkerCore& worker, const KeyWait& wait, std::string_view key) {
+    if ((wait.spec->categories & kCatStream) != 0) return false;
+    const auto at = std::ranges::find(worker.run.known, key, &KeyRef::bytes);
+    return !is_stored(worker.run.store, worker.run.store.physical_db(wait.db), *at);
+}
+
+/// Has its user lost the right to it meanwhile? Then that's its reply.
+bool is_refused_now(WorkerCore& worker, KeyWait& wait, Args args) {
+    if (wait.users_generation == worker.node.users.generation()) return false;
+    ClientState stand_in;
+    stand_in.user = wait.user;
+    std::string why;
+    if (is_still_permitted({worker.node, worker, stand_in, *wait.spec, args}, why)) return false;
+    wait.reply = "-" + why + "\r\n";
+    return true;
+}
+
+/// `key`: the one that was written.
+Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
+    const std::vector<std::string_view> args(wait.words.begin(), wait.words.end());
+    if (is_refused_now(worker, wait, args)) return Attempt::replied;
+    RunningCommand& run = worker.run;
+    worker.plan.clear();
+    run.known.clear();
+    run.next_known = 0;
+    run.found.key.bytes = {};
+    for (const std::string& each : wait.keys) {
+        run.known.push_back(make_key_ref(each, run.store.hash_seed()));
+        worker.plan.add(run.known.back().shard());
+    }
+    worker.plan.settle();
+    if (!worker.locks.try_take(worker.plan)) return Attempt::locked;
+    // All but the target of a move are in RAM: they have just been written, or aren't there.
+    const auto loads = [&](const KeyRef& each) {
+        return load_in_place(run.store, run.store.physical_db(wait.db), each);
+    };
+    if (!std::ranges::all_of(run.known,
+                             loads)) {  // the command would take the key for absent, and replace it
+        wait.reply = "-" + std::string(kUnreadableKey) + "\r\n";
+        worker.locks.release();
+        return Attempt::replied;
+    }
+    Lsn seen = 0;
+    if (run.store.has_moved_pages() && !lock_page_homes(worker, run.store.physical_db(wait.db), seen))
+        return Attempt::locked;
+    if (is_gone(worker, wait, key)) {
+        wait.state.store(State::waiting);  // under the locks: the next write sees it
+        worker.locks.release();
+        return Attempt::key_is_gone;
+    }
+    run.now_ms = worker.now_ms;
+    run.keeps_expired = worker.node.follow.epoch() != 0;
+    run.sees_expired = false;
+    run.store.begin(worker.batch, worker.now_ms);
+    ClientState stand_in;
+    stand_in.db = wait.db;
+    const size_t ready_before = run.ready.size();
+    wait.lsn = std::max(seen, run_woken(worker, wait, args, stand_in));
+    const bool waits = stand_in.block.kind != Block::Kind::none || met_another_type(worker, wait, key);
+    if (waits) {
+        wait.again_ms = again_ms(stand_in.block);
+        run.ready.resize(ready_before);    // as in begin_key_wait()
+        wait.state.store(State::waiting);  // under the locks: the next write sees it
+    }
+    worker.locks.release();
+    return waits ? Attempt::still_waits : Attempt::replied;
+}
+
+/// Later, in a turn of its own: somebody else holds a shard.
+void serve_later(WorkerCore& worker, DbId db, std::string key) {
+    worker.host.post([&worker, db, key = std::move(key)]() mutable {
+        if (worker.scripting != nullptr) return serve_later(worker, db, std::move(key));
+        worker.run.ready.emplace_back(db, key);
+        serve_waits(worker);
+    });
+}
+
+using Waits = std::vector<std::shared_ptr<KeyWait>>;
+
+/// Where a walk over the waits of a key goes on.
+enum class Next : uint8_t { wait, queue, none };
+
+/// Calls visit(wait) in the order of arrival, for the queues that begin with `firsts`. Waits that come
+/// meanwhile have seen what there is, and are left out.
+template <class Visit>
+void walk_waits(const KeyWaits& waits, std::string_view key, Waits firsts, const Visit& visit) {
+    if (firsts.empty()) return;
+    const uint64_t newest = waits.newest();
+    const auto is_later = [](const auto& a, const auto& b) { return a->ticket > b->ticket; };
+    std::ranges::make_heap(firsts, is_later);
+    while (!firsts.empty()) {
+        std::ranges::pop_heap(firsts, is_later);
+        std::shared_ptr<KeyWait>& wait = firsts.back();
+        const Next next = visit(*wait);
+        if (next == Next::none) return;
+        wait = next == Next::wait ? waits.next(key, *wait) : nullptr;
+        if (wait != nullptr && wait->ticket <= newest)
+            std::ranges::push_heap(firsts, is_later);
+        else
+            firsts.pop_back();
+    }
+}
+
+/// Removes the queues of groups that have read everything: a reader that is called in vain loses its turn.
+void drop_idle_groups(Store& store, SlotId slot, const CellView& cell, Waits& firsts) {
+    const auto owner = page_owner(ValueType::cell, cell.bytes());
+    StoredPages stored(store, slot, owner ? owner->collection : 0);
+    CellPages pages(stored);
+    const StreamValue stream(*cell.plain_value(), &pages.elements);
+    std::erase_if(firsts, [&](const std::shared_ptr<KeyWait>& wait) {
+        if (wait->queue.kind != KeyWait::Kind::of_group) return false;
+        try {
+            const auto group = stream.groups().find(wait->queue.group);
+            return group && stream.last_id() <= group->last_id &&
+                   !group->find_consumer(StreamGroup::kKeeperOfLate);
+        } catch (const StoredPages::Missing&) {
+            return false;  // the reader meets the damage itself
+        }
+    });
+}
+
+/// Returns the type of the key's value, if it has one. Takes out of `firsts` the queues that can't be served.
+std::optional<ValueType> look_at_cell(Store& store, const KeyRef& key, Waits& firsts) {
+    const Lookup found = store.lookup(0, key);
+    if (found.state == Lookup::State::resident) {
+        const CellView cell = CellView::of_valid(found.record->value());
+        if (cell.exists() && cell.type() == ValueType::stream)
+            drop_idle_groups(store, key.slot, cell, firsts);
+        if (cell.exists()) return cell.type();
+    }
+    std::erase_if(firsts, [](const auto& wait) { return wait->queue.kind == KeyWait::Kind::plain; });
+    return std::nullopt;
+}
+
+/// Returns false if the command no longer waits.
+bool call_wait(KeyWaits& waits, KeyWait& wait) {
+    if (wait.handle->peer_left() || !wait.take(State::called)) return false;
+    waits.remove(wait);
+    wait.handle->wake();
+    return true;
+}
+
+/// Calls the whole queue that `silent` has left, if the key still has something for it. Any number of the
+/// next waiters may belong to the same node, and each would cost a timeout. Returns false if the shard is
+/// locked.
+bool call_rest_of_queue(WorkerCore& worker, const KeyWait& silent, const std::string& key) {
+    KeyWaits& waits = worker.node.key_waits;
+    Waits firsts = waits.firsts(silent.db, key);
+    std::erase_if(firsts, [&](const auto& first) { return first->queue != silent.queue; });
+    if (firsts.empty()) return true;
+    const CellName name(silent.db, key);
+    const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
+    if (!worker.locks.try_take_one(at.shard())) return false;
+    (void)load_in_place(worker.run.store, 0, at);  // the value may have left memory since it was written
+    const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
+    worker.locks.release();
+    walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
+        if (type == awaited_type(wait) || reads_in_group(wait)) call_wait(waits, wait);
+        return Next::wait;
+    });
+    return true;
+}
+
+/// On a cluster: see key_waits.h.
+void call_waiting(WorkerCore& worker, DbId db, const std::string& key) {
+    KeyWaits& waits = worker.node.key_waits;
+    Waits firsts = waits.firsts(db, key);
+    if (firsts.empty()) return;
+    const CellName name(db, key);
+    const KeyRef at = make_key_ref(name.view(), worker.run.store.hash_seed());
+    if (!worker.locks.try_take_one(at.shard())) return serve_later(worker, db, key);
+    const std::optional<ValueType> type = look_at_cell(worker.run.store, at, firsts);
+    worker.locks.release();
+    walk_waits(waits, key, std::move(firsts), [&](KeyWait& wait) {
+        const ValueType wanted = awaited_type(wait);
+        if (type != wanted && !reads_in_group(wait)) return Next::wait;
+        if (!call_wait(waits, wait)) return Next::wait;
+        if (wanted != ValueType::stream) return Next::none;
+        return wait.queue.kind == KeyWait::Kind::of_group ? Next::queue : Next::wait;
+    });
+}
+
+Next serve(WorkerCore& worker, KeyWait& wait, const std::string& key) {
+    if (!wait.take(State::running)) return Next::wait;
+    if (wait.handle->peer_left()) {  // its own thread ends it; what it would get would be lost
+        wait.state.store(State::waiting);
+        return Next::wait;
+    }
+    switch (attempt(worker, wait, key)) {
+        case Attempt::key_is_gone:
+            return Next::none;
+        case Attempt::still_waits:  // for another type, or a stream's entries that others were given
+            return wait.queue.kind == KeyWait::Kind::of_group ? Next::queue : Next::wait;
+        case Attempt::locked:
+            wait.state.store(State::waiting);
+            serve_later(worker, wait.db, key);
+            return Next::none;
+        case Attempt::replied:
+            break;
+    }
+    worker.node.key_waits.remove(wait);
+    wait.state.store(State::replied);
+    wait.handle->wake();
+    return Next::wait;
+}
+
+void serve_key(WorkerCore& worker, DbId db, const std::string& key) {
+    if (worker.coordinator != nullptr) return call_waiting(worker, db, key);
+    const KeyWaits& waits = worker.node.key_waits;
+    walk_waits(waits, key, waits.firsts(db, key), [&](KeyWait& wait) { return serve(worker, wait, key); });
+}
+
+}  // namespace
+
+void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
+    // A group's reader writes when it was seen. That gives nobody anything, and two would wake each other for
+    // ever.
+    worker.run.ready.clear();
+    auto wait = std::make_shared<KeyWait>();
+    wait->spec = &spec;
+    if (client.state->block.words.empty())
+        wait->words.assign(args.begin(), args.end());
+    else
+        wait->words = std::move(client.state->block.words);
+    if (const auto group_at = static_cast<size_t>(competing_group_at(client.state->block)); group_at != 0)
+        wait->queue = {KeyWait::Kind::of_group, std::string(args[group_at])};
+    else if (reads_in_group(*wait))
+        wait->queue.kind = KeyWait::Kind::claiming;
+    std::vector<KeyPosition> positions;
+    find_keys(spec, args, positions);
+    for (const KeyPosition& position : positions)
+        wait->keys.emplace_back(args[static_cast<size_t>(position.index)]);
+    wait->db = static_cast<DbId>(client.state->db.load());
+    wait->protocol = client.reply.protocol();
+    wait->user = client.state->user;
+    wait->users_generation = client.state->access_generation;
+    wait->handle = client.handle;
+    wait->again_ms = again_ms(client.state->block);
+    if (client.waits_until) client.state->block.deadline_ms = *client.waits_until;
+    worker.node.key_waits.add(wait);
+    client.key_wait = std::move(wait);
+    if (worker.coordinator != nullptr) worker.coordinator->tell_blocked(client);
+}
+
+void call_next(WorkerCore& worker, const KeyWait& wait) {
+    for (const std::string& key : wait.keys) serve_later(worker, wait.db, key);
+}
+
+void begin_remote_call(WorkerCore& worker, ClientCore& client) {
+    constexpr int64_t kCallTimeoutNs = 500'000'000;
+    KeyWait& wait = *client.called_wait;
+    if (wait.queue.kind == KeyWait::Kind::claiming) return;  // such readers are all called at once
+    wait.call_expires_ns = worker.node.environment.clock.monotonic_ns() + kCallTimeoutNs;
+    worker.wait_for_time(client);
+}
+
+void check_remote_call(WorkerCore& worker, ClientCore& client) {
+    KeyWait& wait = *client.called_wait;
+    if (wait.call_expires_ns == 0) return;
+    const auto call_rest = [&](const std::string& key) { return call_rest_of_queue(worker, wait, key); };
+    const bool has_expired = worker.node.environment.clock.monotonic_ns() >= wait.call_expires_ns;
+    if (has_expired && std::ranges::all_of(wait.keys, call_rest))
+        wait.call_expires_ns = 0;
+    else
+        worker.wait_for_time(client);
+}
+
+void serve_waits_later(WorkerCore& worker) {
+    for (auto& [db, key] : std::exchange(worker.run.ready, {})) serve_later(worker, db, std::move(key));
+}
+
+void serve_waits(WorkerCore& worker) {
+    worker.locks.release();
+    for (const DbId db : std::exchange(worker.run.ready_dbs, {}))
+        for (std::string& key : worker.node.key_waits.keys_of(db))
+            worker.run.ready.emplace_back(db, std::move(key));
+    // Serving a move makes another key ready.
+    while (!worker.run.ready.empty()) {
+        auto ready = std::exchange(worker.run.ready, {});
+        ready.erase(std::ranges::unique(ready).begin(), ready.end());
+        for (const auto& [db, key] : ready) serve_key(worker, db, key);
+    }
+}
+
+}  // namespace torc

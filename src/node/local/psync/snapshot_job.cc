@@ -1,0 +1,66 @@
+#include "node/local/psync/snapshot_job.h"
+
+#include <utility>
+
+#include "base/io/log.h"
+#include "bus/worker_host.h"
+#include "node/local/psync/replica_source.h"
+
+namespace torc {
+namespace {
+
+constexpr unsigned kBucketsAtOnce = 512;  // then the thread looks after other work
+
+}  // namespace
+
+SnapshotJob::SnapshotJob(ReplicaSource& source, WorkerHost& host, Disk& disk, std::string path,
+                         bool field_expiry, std::function<void()> on_end)
+    : source_(source),
+      host_(host),
+      disk_(disk),
+      path_(std::move(path)),
+      field_expiry_(field_expiry),
+      on_end_(std::move(on_end)),
+      out_([this](std::string_view piece) { return write(piece); }) {}
+
+void SnapshotJob::begin() {
+    source_.begin_snapshot(out_, field_expiry_);
+    host_.run_blocking([self = shared_from_this()] { self->go_on(); });
+}
+
+Result<void> SnapshotJob::write(std::string_view piece) {
+    if (file_ == nullptr) {
+        auto created = disk_.create(path_);
+        if (!created) return fail(created.error());
+        file_ = std::move(*created);
+        if (auto removed = disk_.remove(path_); !removed) return removed;
+    }
+    const std::string_view pieces[] = {piece};
+    if (auto written = file_->write_at(size_, pieces); !written) return written;
+    size_ += piece.size();
+    return {};
+}
+
+double SnapshotJob::progress() const {
+    return source_.snapshot_progress();
+}
+
+void SnapshotJob::go_on() {
+    const Snapshot::State state = source_.step_snapshot(kBucketsAtOnce);
+    const bool has_more = state == Snapshot::State::goes_on;
+    if (has_more && !out_.failed()) return host_.run_blocking([self = shared_from_this()] { self->go_on(); });
+    source_.end_snapshot(has_more);
+    finish(state == Snapshot::State::done);
+}
+
+void SnapshotJob::finish(bool complete) {
+    if (const auto ended = out_.end(); !ended) {
+        log_warning("The snapshot for replicas can't be written: {}", ended.error().message);
+        complete = false;
+    }
+    if (complete) log_notice("Snapshot for replicas: {} keys, {} bytes", out_.keys(), size_);
+    state_.store(complete ? State::done : State::failed, std::memory_order_release);
+    on_end_();
+}
+
+}  // namespace torc

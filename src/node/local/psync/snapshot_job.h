@@ -1,0 +1,58 @@
+// The file that a full synchronisation sends: an RDB file from a ReplicaSource, made by the
+// threads that may block, and without a name, so that no crash leaves it behind. Everybody who asks while
+// it's being made gets the same one.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <span>
+#include <string>
+
+#include "base/io/disk.h"
+#include "rdb/rdb_writer.h"
+
+namespace torc {
+
+class ReplicaSource;
+class WorkerHost;
+
+class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
+  public:
+    /// The file is created at `path` and unlinked at once. `on_end` runs on a thread of the disk pool when
+    /// the job is done or has failed.
+    SnapshotJob(ReplicaSource& source, WorkerHost& host, Disk& disk, std::string path, bool field_expiry,
+                std::function<void()> on_end);
+
+    /// All shards are locked.
+    void begin();
+
+    enum class State : uint8_t { runs, done, failed };
+    State state() const { return state_.load(std::memory_order_acquire); }
+    bool has_field_expiry() const { return field_expiry_; }
+    double progress() const;  // 0 to 1
+    /// Of the whole; when it's done, as read_at().
+    uint64_t bytes() const { return size_; }
+    /// Blocks on the disk.
+    Result<size_t> read_at(uint64_t offset, std::span<char> into) const {
+        return file_->read_at(offset, into);
+    }
+
+  private:
+    Result<void> write(std::string_view piece);
+    void go_on();
+    void finish(bool complete);
+
+    ReplicaSource& source_;
+    WorkerHost& host_;
+    Disk& disk_;
+    const std::string path_;
+    const bool field_expiry_;
+    const std::function<void()> on_end_;
+    std::atomic<State> state_{State::runs};
+    std::unique_ptr<File> file_;
+    uint64_t size_ = 0;
+    RdbWriter out_;
+};
+
+}  // namespace torc

@@ -1,0 +1,121 @@
+#include "node/local/pubsub/notifier.h"
+
+#include <fmt/format.h>
+
+#include "commands/effects/key_events.h"
+#include "node/local/pubsub/channel_table.h"
+#include "node/local/pubsub/tracking_table.h"
+
+namespace torc {
+namespace {
+
+constexpr std::string_view kEventLetters = "KEg$lshzxetdmnSTIV";  // peers exchange these as bits
+constexpr std::string_view kUsualEvents = "g$lshzxetd";           // `A`
+
+uint64_t kind_bit(char letter) {
+    return uint64_t{1} << kEventLetters.find(letter);
+}
+
+uint64_t subkey_channel_bits() {
+    return kind_bit('S') | kind_bit('T') | kind_bit('I') | kind_bit('V');
+}
+
+/// The channels of Redis 8.8 that name the fields of a hash.
+void send_subkey_events(uint64_t kinds, const KeyEvent& event, const Notifier::Send& send) {
+    const unsigned db = event.db;
+    std::string list;
+    for (const std::string& field : event.fields)
+        list += fmt::format("{}{}:{}", list.empty() ? "" : ",", field.size(), field);
+    if ((kinds & kind_bit('S')) != 0)
+        send(fmt::format("__subkeyspace@{}__:{}", db, event.key), fmt::format("{}|{}", event.name, list));
+    if ((kinds & kind_bit('T')) != 0)
+        send(fmt::format("__subkeyevent@{}__:{}", db, event.name),
+             fmt::format("{}:{}|{}", event.key.size(), event.key, list));
+    // A line break in the key would make the channel ambiguous.
+    if ((kinds & kind_bit('I')) != 0 && !event.key.contains('\n'))
+        for (const std::string& field : event.fields)
+            send(fmt::format("__subkeyspaceitem@{}__:{}\n{}", db, event.key, field), event.name);
+    if ((kinds & kind_bit('V')) != 0)
+        send(fmt::format("__subkeyspaceevent@{}__:{}|{}", db, event.name, event.key), list);
+}
+
+}  // namespace
+
+void Notifier::choose(std::string_view letters) {
+    uint64_t kinds = 0;
+    for (const char letter : letters) {
+        if (letter == 'A')
+            for (const char each : kUsualEvents) kinds |= kind_bit(each);
+        else if (kEventLetters.contains(letter))
+            kinds |= kind_bit(letter);
+    }
+    const uint64_t channels = kind_bit('K') | kind_bit('E') | subkey_channel_bits();
+    const bool goes_somewhere = (kinds & channels) != 0;
+    const bool names_events = (kinds & ~channels) != 0;
+    const std::lock_guard guard(mutex_);
+    kinds_.store(goes_somewhere && names_events ? kinds : 0);
+    update_wishes();
+}
+
+void Notifier::update_wishes() {
+    uint64_t all = kinds();
+    for (const auto& [peer, subscription] : subscriptions_) all |= subscription.kinds;
+    has_subscriptions_.store(!subscriptions_.empty());
+    unsigned wished = 0;
+    if (all != 0) wished |= KeyNews::kEvents;
+    if ((all & kind_bit('m')) != 0) wished |= KeyNews::kMisses;
+    if ((all & subkey_channel_bits()) != 0) wished |= KeyNews::kFields;
+    wishes_.fetch_or(wished);
+    wishes_.fetch_and(wished | ~(KeyNews::kEvents | KeyNews::kMisses | KeyNews::kFields));
+}
+
+void Notifier::subscribe(NodeId peer, const Subscription& subscription) {
+    const std::lock_guard guard(mutex_);
+    if (subscription.kinds == 0)
+        subscriptions_.erase(peer);
+    else
+        subscriptions_[peer] = subscription;
+    update_wishes();
+}
+
+void Notifier::end_subscriptions_before(int64_t renewed_ms) {
+    const std::lock_guard guard(mutex_);
+    std::erase_if(subscriptions_, [&](const auto& entry) { return entry.second.renewed_ms < renewed_ms; });
+    update_wishes();
+}
+
+std::map<NodeId, Notifier::Subscription> Notifier::subscriptions() const {
+    const std::lock_guard guard(mutex_);
+    return subscriptions_;
+}
+
+void Notifier::for_each_channel(uint64_t kinds, const KeyEvent& event, const Send& send) {
+    if ((kinds & kind_bit(event.kind)) == 0) return;
+    const unsigned db = event.db;
+    if ((kinds & kind_bit('K')) != 0) send(fmt::format("__keyspace@{}__:{}", db, event.key), event.name);
+    if ((kinds & kind_bit('E')) != 0) send(fmt::format("__keyevent@{}__:{}", db, event.name), event.key);
+    if (!event.fields.empty()) send_subkey_events(kinds, event, send);
+}
+
+void Notifier::publish(KeyNews& news, uint64_t by) {
+    const Send send = [this](std::string_view channel, std::string_view message) {
+        channels_.publish(ChannelKind::channel, channel, message);
+    };
+    for (const KeyEvent& event : news.events) for_each_channel(kinds(), event, send);
+    if ((wishes_.load(std::memory_order_relaxed) & KeyNews::kChanges) != 0) tracking_.tell(news.changes, by);
+    news.clear();
+}
+
+void Notifier::publish(KeyChange::What what, DbId db, std::string_view key) {
+    if (wishes_.load(std::memory_order_relaxed) != 0) publish({what, db, std::string(key)});
+}
+
+void Notifier::publish(KeyChange change) {
+    constexpr EventRule kNoCommand{'g', kNoEvent};
+    KeyNews news;
+    news.changes.push_back(std::move(change));
+    KeyEvents(kNoCommand, {}, 0, news.changes, news.events).emit_each(kNoEvent);
+    publish(news, 0);
+}
+
+}  // namespace torc

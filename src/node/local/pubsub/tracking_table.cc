@@ -1,0 +1,231 @@
+#include "node/local/pubsub/tracking_table.h"
+
+#include <algorithm>
+#include <set>
+
+#include "base/buffer.h"
+#include "commands/acl/user_table.h"
+#include "commands/client_state.h"
+#include "commands/command_table.h"
+#include "keyspace/cluster_state/tracking_peers.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/clients/client_registry.h"
+#include "resp/reply.h"
+
+namespace torc {
+
+void TrackingTable::begin(ClientState& client) {
+    const std::lock_guard guard(mutex_);
+    const bool broadcasts = client.tracking.broadcasts;
+    tracking_.insert_or_assign(client.id, broadcasts);
+    std::erase_if(listeners_, [&](const auto& one) { return one.second == client.id; });
+    if (broadcasts)
+        for (const std::string& prefix : client.tracking.prefixes) listeners_.emplace(prefix, client.id);
+    client.tracking.on = true;
+    wishes_.fetch_or(wish_);
+    // visit() skips the node's own connections.
+    if (peers_ != nullptr) clients_.visit(client.id, [this](ClientCore&) { peers_->has_clients(true); });
+}
+
+void TrackingTable::end(ClientState& client) {
+    if (!client.tracking.on.exchange(false)) return;
+    ++client.tracking.period;
+    const std::lock_guard guard(mutex_);
+    tracking_.erase(client.id);
+    std::erase_if(listeners_, [&](const auto& one) { return one.second == client.id; });
+    if (!tracking_.empty()) return;
+    wishes_.fetch_and(~static_cast<unsigned>(KeyNews::kChanges));
+    forget_all();
+}
+
+void TrackingTable::ran(ClientState& client, const CommandSpec& spec, Args args, bool inside_another) {
+    TrackingChoice& choice = client.tracking;
+    // A script's commands say what it has read.
+    if ((spec.flags & kReadonly) != 0 && !runs_lua(spec) && choice.keeps_reads()) {
+        std::vector<KeyPosition> positions;
+        find_keys(spec, args, positions);
+        for (const KeyPosition& position : positions)
+            remember(client, args[static_cast<size_t>(position.index)]);
+    }
+    // CLIENT CACHING speaks of one command, or of a transaction.
+    if (!inside_another && !client.in_multi && (spec.flags & kKeepsCaching) == 0)
+        choice.caching = TrackingChoice::Caching::unsaid;
+}
+
+void TrackingTable::may_read(ClientState& client, const CommandSpec& spec, Args args) {
+    if (!client.tracking.keeps_reads()) return;
+    if (runs_queue(spec)) {
+        for (const QueuedCommand& queued : client.queue)
+            may_read(client, *queued.spec,
+                     std::vector<std::string_view>(queued.words.begin(), queued.words.end()));
+        return;
+    }
+    if ((spec.flags & (kReadonly | kRunsCommands)) == 0) return;
+    std::vector<KeyPosition> positions;
+    find_keys(spec, args, positions);
+    for (const KeyPosition& position : positions) remember(client, args[static_cast<size_t>(position.index)]);
+}
+
+void TrackingTable::remember(const ClientState& client, std::string_view key) {
+    const uint64_t period = client.tracking.period.load(std::memory_order_relaxed);
+    Part& part = part_of(key);
+    {
+        const std::lock_guard guard(part.mutex);
+        auto found = part.readers.find(key);
+        if (found == part.readers.end()) {
+            found = part.readers.emplace(std::string(key), std::vector<Reader>()).first;
+            keys_.fetch_add(1, std::memory_order_relaxed);
+        }
+        if (const auto known = std::ranges::find(found->second, client.id, &Reader::client);
+            known != found->second.end()) {
+            known->period = period;
+            return;
+        }
+        found->second.push_back({client.id, period});
+        items_.fetch_add(1, std::memory_order_relaxed);
+    }
+    const uint64_t most = most_keys_.load(std::memory_order_relaxed);
+    while (most != 0 && keys() > most) make_room();
+}
+
+void TrackingTable::make_room() {
+    Part& part = parts_[next_part_.fetch_add(1, std::memory_order_relaxed) % kParts];
+    std::string key;
+    {
+        const std::lock_guard guard(part.mutex);
+        if (part.readers.empty()) return;
+        key = part.readers.begin()->first;
+    }
+    tell_readers(key, 0);
+}
+
+void TrackingTable::forget_all() {
+    for (Part& part : parts_) {
+        const std::lock_guard guard(part.mutex);
+        for (const auto& [key, readers] : part.readers)
+            items_.fetch_sub(readers.size(), std::memory_order_relaxed);
+        keys_.fetch_sub(part.readers.size(), std::memory_order_relaxed);
+        part.readers.clear();
+    }
+}
+
+void TrackingTable::tell(std::span<const KeyChange> changes, uint64_t by) {
+    using What = KeyChange::What;
+    bool any = false;
+    for (const KeyChange& change : changes) {
+        if (change.what == What::missed || change.what == What::named) continue;
+        if (change.what == What::flushed) return tell_all_flushed();
+        tell_readers(change.key, by);
+        any = true;
+    }
+    if (any) tell_listeners(changes, by);
+}
+
+void TrackingTable::tell_changed(std::span<const std::string_view> keys) {
+    if (!any()) return;
+    std::vector<KeyChange> changes;
+    for (const std::string_view key : keys)
+        changes.push_back({KeyChange::What::changed, 0, std::string(key)});
+    tell(changes, 0);
+}
+
+bool TrackingTable::any() const {
+    const std::lock_guard guard(mutex_);
+    return !tracking_.empty();
+}
+
+void TrackingTable::tell_readers(std::string_view key, uint64_t by) {
+    std::vector<Reader> readers;
+    Part& part = part_of(key);
+    {
+        const std::lock_guard guard(part.mutex);
+        const auto found = part.readers.find(key);
+        if (found == part.readers.end()) return;
+        readers = std::move(found->second);
+        part.readers.erase(found);
+        keys_.fetch_sub(1, std::memory_order_relaxed);
+        items_.fetch_sub(readers.size(), std::memory_order_relaxed);
+    }
+    const std::vector<std::string_view> keys = {key};
+    for (const Reader& reader : readers) send(reader, &keys, by);
+}
+
+void TrackingTable::tell_listeners(std::span<const KeyChange> changes, uint64_t by) {
+    const std::lock_guard guard(mutex_);
+    for (const auto& [prefix, client] : listeners_) {
+        std::set<std::string_view> keys;
+        for (const KeyChange& change : changes)
+            if (change.what != KeyChange::What::missed && change.key.starts_with(prefix))
+                keys.insert(change.key);
+        std::vector<std::string_view> list(keys.begin(), keys.end());
+        if (!list.empty()) keep_readable(client, list);
+        if (!list.empty()) send({client, kAnyPeriod}, &list, by);
+    }
+}
+
+void TrackingTable::keep_readable(uint64_t client, std::vector<std::string_view>& keys) {
+    UserTable::Rules rules;
+    clients_.visit(client, [&](ClientCore& core) {
+        const std::lock_guard guard(core.state->names_mutex);
+        rules = users_.find(core.state->user);
+    });
+    std::erase_if(keys, [&](std::string_view key) { return rules == nullptr || !rules->may_read(key); });
+}
+
+void TrackingTable::tell_all_flushed() {
+    forget_all();
+    const std::lock_guard guard(mutex_);
+    for (const auto& [client, broadcasts] : tracking_) send({client, kAnyPeriod}, nullptr, 0);
+}
+
+size_t TrackingTable::prefixes() const {
+    const std::lock_guard guard(mutex_);
+    std::set<std::string_view> different;
+    for (const auto& [prefix, client] : listeners_) different.insert(prefix);
+    return different.size();
+}
+
+void TrackingTable::send(Reader reader, const std::vector<std::string_view>* keys, uint64_t by) {
+    const uint64_t client = reader.client;
+    uint64_t target = 0;
+    clients_.visit(client, [&](ClientCore& core) {
+        const TrackingChoice& choice = core.state->tracking;
+        const bool is_own_change = client == by && choice.no_loop;  // then this is its own thread
+        const bool is_current = reader.period == kAnyPeriod || reader.period == choice.period;
+        if (!choice.on || !is_current || is_own_change) return;
+        const uint64_t redirect = choice.redirect;
+        target = redirect != 0 ? redirect : client;
+    });
+    if (target == 0) return;
+    const bool redirected = target != client;
+    const bool sent = clients_.visit(target, [&](ClientCore& core) {
+        const int protocol = core.state->protocol.load(std::memory_order_relaxed);
+        // In RESP2 a connection can be told only what it listens to, and not between its own replies.
+        if (protocol != 3 && (!redirected || !is_listening(*core.state))) return;
+        Buffer bytes;
+        ReplyWriter writer(bytes, protocol);
+        writer.push(protocol == 3 ? 2 : 3);
+        writer.bulk(protocol == 3 ? "invalidate" : "message");
+        if (protocol != 3) writer.bulk("__redis__:invalidate");
+        if (keys == nullptr) {
+            writer.null();
+        } else {
+            writer.array(keys->size());
+            for (const std::string_view key : *keys) writer.bulk(key);
+        }
+        core.inbox->post(bytes.view());
+    });
+    if (sent) return;
+    clients_.visit(client, [&](ClientCore& core) {
+        core.state->tracking.is_broken = true;
+        if (core.state->protocol != 3) return;
+        Buffer bytes;
+        ReplyWriter writer(bytes, 3);
+        writer.push(2);
+        writer.bulk("tracking-redir-broken");
+        writer.integer(static_cast<int64_t>(target));
+        core.inbox->post(bytes.view());
+    });
+}
+
+}  // namespace torc

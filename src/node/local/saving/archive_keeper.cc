@@ -1,0 +1,158 @@
+#include "node/local/saving/archive_keeper.h"
+
+#include <algorithm>
+
+#include "base/hashing/hash.h"
+#include "base/io/log.h"
+#include "node/local/core/node_core.h"
+
+namespace torc {
+namespace {
+
+constexpr int64_t kRetentionEveryNs = 250'000'000;
+
+}  // namespace
+
+uint64_t archive_owner(const NodeCore& node) {
+    return node.cluster != nullptr ? node.cluster->self
+                                   : SegmentSetWriter::of(node.store->segments()).directory_id();
+}
+
+int64_t log_clock_ms(const NodeCore& node) {
+    return node.environment.clock.wall_ms();
+}
+
+ArchiveKeeper::Parts::Parts(NodeCore& node, NodeHistory identity)
+    : archive(node.store->segments(), node.store->log(), std::move(identity)),
+      retention(archive, node.environment.clock) {}
+
+void ArchiveKeeper::start(bool has_gaps, std::string functions) {
+    NodeHistory identity;
+    identity.node = archive_owner(node_);
+    identity.run_id =
+        hash64(std::to_string(node_.environment.clock.wall_us()), node_.environment.random_seed);
+    if (node_.cluster != nullptr)
+        for (const auto& [prefix, factor] : node_.cluster->placement.factors())
+            identity.prefix_factors.push_back(static_cast<uint8_t>(factor));
+    RetentionTerms terms = configured_terms();
+    if (!node_.wants_log() && terms.window_ms != 0)
+        log_warning("log-retention has no effect while the log is off (appendonly no and save \"\")");
+    const std::lock_guard guard(mutex_);
+    parts_ = std::make_unique<Parts>(node_, std::move(identity));
+    parts_->archive.open(has_gaps);
+    if (!node_.store->log_enabled()) parts_->archive.end_chain("the log is off");
+    parts_->archive.note_functions({log_clock_ms(node_), std::move(functions)});
+    // The first base must come before the first command, or that command could not be undone.
+    terms.may_begin = node_.store->log_enabled();
+    if (terms.window_ms == 0 || parts_->archive.live_chain() != nullptr) return;
+    note_ring();
+    publish(parts_->retention.step(log_clock_ms(node_), terms));
+}
+
+RetentionTerms ArchiveKeeper::configured_terms() const {
+    RetentionTerms terms;
+    terms.window_ms = std::stoll(node_.config.text("log-retention")) * 1000;
+    terms.max_bytes = std::stoull(node_.config.text("log-retention-size"));
+    if (terms.max_bytes == 0 && terms.window_ms != 0) {
+        const auto free = node_.environment.disk.free_bytes(node_.store->segments().directory());
+        terms.max_bytes = free.value_or(UINT64_MAX) / 2 + own_bytes() / 2;
+    }
+    return terms;
+}
+
+bool ArchiveKeeper::step(std::optional<Lsn> pinned_from, bool is_disk_short) {
+    {
+        const std::lock_guard guard(mutex_);
+        parts_->archive.collect();
+        note_ring();
+    }
+    const int64_t now_ns = node_.environment.clock.monotonic_ns();
+    const bool is_urgent = is_disk_short && has_chains();
+    if (!is_urgent && looked_at_ns_ != 0 && now_ns - looked_at_ns_ < kRetentionEveryNs) return false;
+    looked_at_ns_ = now_ns;
+    // CONFIG SET takes our mutex while it holds the configuration's, so these come first.
+    RetentionTerms terms = configured_terms();
+    const bool wants_log = node_.wants_log();
+
+    const std::lock_guard guard(mutex_);
+    if (has_borrowed_log() && (wants_log || !pinned_from)) return_log(wants_log);
+    if (has_borrowed_log()) terms.window_ms = 0;
+    terms.pinned_from = pinned_from;
+    terms.may_begin = node_.store->log_enabled() && !is_disk_short;
+    const bool makes_room = is_disk_short && parts_->archive.own_bytes() != 0;
+    if (makes_room) {
+        log_warning("The disk is nearly full: the retained log of {} MB is removed{}",
+                    parts_->archive.own_bytes() >> 20, pinned_from ? ", and running backups fail" : "");
+        parts_->archive.drop_all();
+    }
+    publish(parts_->retention.step(log_clock_ms(node_), terms));
+    return makes_room;
+}
+
+void ArchiveKeeper::publish(uint64_t own_bytes) {
+    const std::vector<Chain>& chains = parts_->archive.history().chains;
+    const auto oldest = std::ranges::find_if(chains, [](const Chain& chain) { return !chain.bases.empty(); });
+    oldest_ms_ = oldest == chains.end() ? 0 : oldest->bases.front().time_ms;
+    own_bytes_ = own_bytes;
+}
+
+void ArchiveKeeper::note_ring() {
+    if (node_.cluster == nullptr) return;
+    const auto topology = node_.cluster->topology();
+    const RingState& ring = topology->ring->state();
+    if (ring.cluster_id == 0 || noted_ring_ == std::pair(ring.cluster_id, ring.epoch)) return;
+    noted_ring_ = {ring.cluster_id, ring.epoch};
+    parts_->archive.note_ring({log_clock_ms(node_), encode_ring(ring)});
+}
+
+Result<void> ArchiveKeeper::seal(bool with_base) {
+    const std::lock_guard guard(mutex_);
+    if (!node_.store->log_enabled()) {
+        log_notice("The log is switched on for as long as a backup runs");
+        is_log_borrowed_ = true;
+        if (auto switched = node_.store->set_log_enabled(true); !switched) {
+            is_log_borrowed_ = false;
+            return switched;
+        }
+    }
+    note_ring();
+    auto sealed = parts_->archive.seal(log_clock_ms(node_), with_base, false);
+    publish(own_bytes());
+    return sealed;
+}
+
+void ArchiveKeeper::return_log(bool is_wanted) {
+    if (!is_wanted) {
+        parts_->archive.drop_all();
+        (void)node_.store->set_log_enabled(false);
+        log_notice("No backup runs any more, so the log is off again");
+    }
+    is_log_borrowed_ = false;
+}
+
+void ArchiveKeeper::note_functions(ChainNote note) {
+    const std::lock_guard guard(mutex_);
+    parts_->archive.note_functions(std::move(note));
+}
+
+std::string ArchiveKeeper::encoded_history() {
+    const std::lock_guard guard(mutex_);
+    return encode_node_history(parts_->archive.history());
+}
+
+bool ArchiveKeeper::has_chains() {
+    const std::lock_guard guard(mutex_);
+    return !parts_->archive.history().chains.empty();
+}
+
+Result<void> ArchiveKeeper::switch_log(bool on) {
+    const std::lock_guard guard(mutex_);
+    if (has_borrowed_log()) {
+        is_log_borrowed_ = !on;
+        return {};
+    }
+    if (!on) parts_->archive.end_chain("the log is switched off");
+    return node_.store->set_log_enabled(on);
+}
+
+}  // namespace torc

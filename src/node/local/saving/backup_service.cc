@@ -1,0 +1,228 @@
+#include "node/local/saving/backup_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/io/log.h"
+#include "commands/functions.h"
+#include "commands/node_view.h"
+#include "engine/archive/file_checksum.h"
+#include "engine/format/segment_file.h"
+#include "engine/table/table_format.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
+#include "rdb/function_payload.h"
+#include "resp/number.h"
+
+namespace torc {
+namespace {
+
+constexpr std::string_view kLastBackupFileName = "last-backup";
+
+Result<std::string> read_archived_range(Disk& disk, const std::string& directory,
+                                        const BackupAccess::RangeRequest& range) {
+    const auto file = disk.open(path_in(archive_folder(directory, range.chain), range.name), false);
+    if (!file) return fail(file.error().kind, "ERR " + file.error().message);
+    std::string bytes(range.bytes, '\0');
+    const auto read = (*file)->read_at(range.offset, bytes);
+    if (!read) return fail(read.error().kind, "ERR " + read.error().message);
+    bytes.resize(*read);
+    if (range.wants_hash) return fmt::format("{:016x}", hash_of_block(bytes));
+    return bytes;
+}
+
+}  // namespace
+
+BackupService::BackupService(NodeCore& node)
+    : node_(node),
+      leases_(node.environment.clock,
+              node.environment.random_seed + static_cast<uint64_t>(node.environment.clock.wall_us())) {}
+
+void BackupService::start(bool has_gaps) {
+    keeper_.start(has_gaps, dumped_functions());
+    const std::string path = path_in(node_.store->segments().directory(), kLastBackupFileName);
+    if (!node_.environment.disk.exists(path)) return;
+    const std::string text = read_file(node_.environment.disk, path).value_or("");
+    done_ms_ = stored_done_ms_ = std::max<int64_t>(parse_integer(text).value_or(0), 0);
+}
+
+// ---- the maintenance thread
+
+bool BackupService::step(bool is_disk_short) {
+    archive_functions();
+    serve_seals();
+    store_done_time();
+    std::optional<Lsn> pinned_from;
+    {
+        const std::lock_guard guard(mutex_);
+        if (leases_.expire() != 0)
+            log_notice("A backup has stopped without closing its lease, which ends now");
+        pinned_from = leases_.pinned_from();
+        std::erase_if(awaited_, [this](const auto& awaited) {
+            return awaited.second.answer && !node_.clients.visit(awaited.first, [](ClientCore&) {});
+        });
+    }
+    if (keeper_.step(pinned_from, is_disk_short)) {
+        const std::lock_guard guard(mutex_);
+        leases_.revoke_all();
+    }
+    return !is_disk_short && keeper_.has_chains();
+}
+
+void BackupService::archive_functions() {
+    std::vector<ChainNote> notes;
+    {
+        const std::lock_guard guard(mutex_);
+        notes.swap(function_notes_);
+    }
+    for (ChainNote& note : notes) keeper_.note_functions(std::move(note));
+}
+
+void BackupService::serve_seals() {
+    std::vector<WantedSeal> wanted;
+    {
+        const std::lock_guard guard(mutex_);
+        wanted.swap(wanted_seals_);
+    }
+    if (wanted.empty()) return;
+    const auto sealed = keeper_.seal(std::ranges::any_of(wanted, &WantedSeal::with_base));
+    archive_functions();
+    Result<std::string> answer = keeper_.encoded_history();
+    if (!sealed) answer = fail(sealed.error().kind, "ERR " + sealed.error().message);
+    for (const WantedSeal& seal : wanted) {
+        const auto renewed =
+            renew_lease(seal.lease);  // writing all data may have taken longer than the lease
+        deliver(seal.ticket, renewed ? answer : fail(renewed.error()));
+    }
+}
+
+void BackupService::store_done_time() {
+    const int64_t done_ms = done_ms_.load();
+    if (std::exchange(stored_done_ms_, done_ms) == done_ms) return;
+    const std::string path = path_in(node_.store->segments().directory(), kLastBackupFileName);
+    if (const auto stored = replace_file(node_.environment.disk, path, std::to_string(done_ms)); !stored)
+        log_warning("{}", stored.error().message);
+}
+
+// ---- any thread
+
+void BackupService::add_facts(PersistenceFacts& facts) const {
+    const int64_t done_ms = done_ms_.load();
+    facts.copied_at_s = done_ms / 1000;
+    if (done_ms != 0)
+        facts.copy_age_s = std::max<int64_t>(node_.environment.clock.wall_ms() - done_ms, 0) / 1000;
+    facts.retained_since_s = (keeper_.oldest_ms() + 999) / 1000;
+    facts.retained_bytes = keeper_.own_bytes();
+    const std::lock_guard guard(mutex_);
+    facts.backup_leases = leases_.size();
+}
+
+BackupAccess::Terms BackupService::terms() const {
+    return {archive_owner(node_), node_.wants_log(), std::stoll(node_.config.text("log-retention"))};
+}
+
+Result<int64_t> BackupService::open_lease(int64_t seconds) {
+    const std::lock_guard guard(mutex_);
+    return leases_.open(seconds);
+}
+
+Result<void> BackupService::renew_lease(int64_t lease) {
+    const std::lock_guard guard(mutex_);
+    return leases_.renew(lease);
+}
+
+Result<void> BackupService::close_lease(int64_t lease) {
+    const std::lock_guard guard(mutex_);
+    return leases_.close(lease);
+}
+
+Result<void> BackupService::note_done(int64_t lease) {
+    auto renewed = renew_lease(lease);
+    if (renewed) done_ms_ = node_.environment.clock.wall_ms();
+    return renewed;
+}
+
+std::string BackupService::dumped_functions() const {
+    const Functions::Libraries libraries = node_.view->functions().libraries();
+    std::vector<std::string_view> sources;
+    sources.reserve(libraries.size());
+    for (const auto& library : libraries) sources.emplace_back(library->code);
+    return dump_functions(sources, true);
+}
+
+void BackupService::note_functions() {
+    ChainNote note{log_clock_ms(node_), dumped_functions()};
+    const std::lock_guard guard(mutex_);
+    // A moment is a millisecond, so only the last version of each can be restored.
+    if (!function_notes_.empty() && function_notes_.back().time_ms == note.time_ms)
+        function_notes_.pop_back();
+    function_notes_.push_back(std::move(note));
+}
+
+// ---- requests
+
+Result<BackupService::Ticket> BackupService::expect_answer(const ClientState& client, int64_t lease,
+                                                           Lsn copied) {
+    const std::lock_guard guard(mutex_);
+    if (auto renewed = leases_.renew(lease, copied); !renewed) return fail(renewed.error());
+    awaited_[client.id] = {++tickets_, std::nullopt};
+    return Ticket{client.id, tickets_};
+}
+
+// Both kinds of request begin in a later turn of the client's thread, when the client is blocked already.
+
+Result<void> BackupService::begin_seal(ClientState& client, int64_t lease, const SealRequest& request) {
+    const auto ticket = expect_answer(client, lease, request.copied);
+    if (!ticket) return fail(ticket.error());
+    node_.clients.core_of(client).worker.host.post(
+        [this, wanted = WantedSeal{*ticket, lease, request.with_base}] {
+            {
+                const std::lock_guard guard(mutex_);
+                wanted_seals_.push_back(wanted);
+            }
+            if (node_.maintenance_wanted) node_.maintenance_wanted();
+        });
+    return {};
+}
+
+Result<void> BackupService::begin_read(ClientState& client, int64_t lease, RangeRequest request) {
+    if (!segment_id_of(request.name) && !table_id_of(request.name))
+        return fail(ErrorKind::invalid, "ERR that is not the name of a segment or table");
+    const auto ticket = expect_answer(client, lease, 0);
+    if (!ticket) return fail(ticket.error());
+    WorkerHost& host = node_.clients.core_of(client).worker.host;
+    host.post([this, &host, ticket = *ticket, request = std::move(request)] {
+        host.run_blocking([this, ticket, request] {
+            deliver(ticket, read_archived_range(node_.environment.disk, node_.store->segments().directory(),
+                                                request));
+        });
+    });
+    return {};
+}
+
+Result<void> BackupService::begin_cluster_rdb(ClientState& client) {
+    if (!rdb_sender_) return fail(ErrorKind::refused, "ERR this node can't make an RDB file of its cluster");
+    return rdb_sender_(client);
+}
+
+void BackupService::deliver(const Ticket& ticket, Result<std::string> answer) {
+    const std::lock_guard guard(mutex_);
+    const auto awaited = awaited_.find(ticket.client);
+    if (awaited == awaited_.end() || awaited->second.number != ticket.number) return;
+    awaited->second.answer = std::move(answer);
+    if (!node_.clients.unblock(ticket.client, false)) awaited_.erase(awaited);
+}
+
+Result<std::string> BackupService::take_answer(ClientState& client) {
+    const std::lock_guard guard(mutex_);
+    auto awaited = awaited_.extract(client.id);
+    std::optional<Result<std::string>> answer;
+    if (awaited) answer = std::move(awaited.mapped().answer);
+    if (!answer) return fail(ErrorKind::refused, "UNBLOCKED the request was ended by CLIENT UNBLOCK");
+    return std::move(*answer);
+}
+
+}  // namespace torc

@@ -1,0 +1,268 @@
+#include "node/local/scripting/script_run.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/io/log.h"
+#include "base/script_flags.h"
+#include "cluster/wire/slots.h"
+#include "commands/absent_commands.h"
+#include "commands/call.h"
+#include "commands/command_table.h"
+#include "commands/keys/key_patterns.h"
+#include "commands/script/script_scope.h"
+#include "keyspace/cells/cell_keyspace.h"
+#include "keyspace/cluster_state/deadline_extensions.h"
+#include "keyspace/key_refused.h"
+#include "node/local/clients/client_core.h"
+#include "node/local/core/command_databases.h"
+#include "node/local/core/spec_cache.h"
+#include "node/local/core/worker_core.h"
+#include "node/local/dispatch/dispatch.h"
+#include "node/local/dispatch/gates.h"
+#include "node/local/dispatch/key_walks.h"
+#include "node/local/dispatch/script_retry.h"
+
+namespace torc {
+namespace {
+
+constexpr const char* kKilled = "ERR Script killed by user with SCRIPT KILL...";
+constexpr const char* kRunsAgain = "ERR Script ended: it runs again when one node coordinates all keys";
+constexpr const char* kTooLongForCluster =
+    "ERR Script killed: the other nodes of a cluster wait for it for 60 s at most";
+
+const CommandSpec* find_spec(const NodeCore& node, Args words) {
+    const CommandSpec* const spec =
+        node.renamed.meaning(words[0], SpecCache::of_this_thread().find(words[0]).spec);
+    if (spec == nullptr || spec->subcommands.empty() || words.size() < 2) return spec;
+    return CommandTable::find_subcommand(*spec, words[1]);
+}
+
+}  // namespace
+
+void log_of_script(int level, std::string_view text) {
+    constexpr LogLevel kLevels[] = {LogLevel::debug, LogLevel::verbose, LogLevel::notice, LogLevel::warning};
+    log_at(kLevels[level], "script: {}", text);
+}
+
+ScriptRun::ScriptRun(NodeCore& node, ClientCore& client, const Terms& terms)
+    : node_(node),
+      client_(client),
+      terms_(terms),
+      began_ns_(node.environment.clock.monotonic_ns()),
+      lacks_replicas_(node.followers.lacks_replicas()) {}
+
+void ScriptRun::run(ClientCore& client, Call& call, const Terms& terms,
+                    const std::function<void(ScriptHost&, ReplyWriter&)>& body) {
+    NodeCore& node = client.worker.node;
+    ScriptRun self(node, client, terms);
+    if (const std::string why = self.refusal(); !why.empty()) return call.reply.error(why);
+    // A script that allows itself more than there is isn't refused its commands either.
+    bool& has_no_room = client.worker.has_no_room;
+    const bool had_no_room = std::exchange(has_no_room, has_no_room && (terms.flags & kScriptAllowOom) == 0);
+    // As in a transaction nobody waits here, and SELECT is for the script alone.
+    const bool in_multi = std::exchange(call.client.in_multi, true);
+    const unsigned db = call.client.db.load();
+    Buffer result;
+    ReplyWriter reply(result, call.reply.protocol());
+    const ReplyBound bound(reply, call.reply.room());
+    node.running_script.begin(self);
+    body(self, reply);
+    // What came for the client meanwhile has waited: messages, or its end.
+    if (node.running_script.takes_long()) client.handle->wake();
+    node.running_script.end();
+    call.client.db.store(db);
+    call.client.in_multi = in_multi;
+    has_no_room = had_no_room;
+    if (self.runs_again_) throw NeedsAllSlots{};
+    if (reply.overflowed()) return call.reply.overflow();
+    // Through the reply's own writer, which counts errors.
+    if (result.view().starts_with('-'))
+        call.reply.error(result.view().substr(1, result.size() - 3));
+    else
+        call.reply.raw(result.view());
+}
+
+std::string ScriptRun::refusal() const {
+    const uint32_t flags = terms_.flags;
+    if ((flags & kScriptSaysNothing) != 0) return {};
+    if ((flags & kScriptNoWrites) == 0) {
+        if (terms_.read_only) return "ERR Can not execute a script with write flag using *_ro command.";
+        if (node_.log_is_failing()) return log_refusal(node_);
+        if (lacks_replicas_) return std::string(kTooFewReplicas);
+    }
+    if (client_.worker.has_no_room && (flags & (kScriptAllowOom | kScriptNoWrites)) == 0)
+        return "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'";
+    return {};
+}
+
+bool ScriptRun::changes_nothing() const {
+    return terms_.read_only || (terms_.flags & kScriptNoWrites) != 0;
+}
+
+std::string ScriptRun::refusal_of(const CommandSpec& spec, Args words) {
+    if (!arity_fits(spec, words.size())) return "ERR Wrong number of args calling Redis command from script";
+    if ((spec.flags & kNoScript) != 0) return "ERR This Redis command is not allowed from script";
+    if (const Denial denial = node_.users.check(*client_.state, spec, words)) {
+        note_denial(node_, *client_.state, denial, "lua");
+        return "ERR ACL failure in script: " + denial_text(denial, client_.state->user);
+    }
+    if (changes_nothing() && has_effects(spec))
+        return "ERR Write commands are not allowed from read-only scripts.";
+    if (lacks_replicas_ && (spec.flags & kWrite) != 0) return std::string(kTooFewReplicas);
+    std::string why = client_.worker.coordinator == nullptr ? std::string() : refusal_on_cluster(spec, words);
+    if (why.empty()) may_run_inside({node_, client_.worker, *client_.state, spec, words}, why);
+    return why;
+}
+
+std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
+    const RingTable& ring = *client_.worker.coordinator->topology().ring;
+    if (spans_keyspace(spec)) {
+        constexpr const char* kWalks =
+            "ERR Scripts on a cluster can't use commands that walk the whole keyspace";
+        if (!walks_keys(spec)) return kWalks;
+        const bool has_all_keys =
+            client_.worker.run.is_linearizable ? ring.state().has_one_group : ring.decides_as_one();
+        return has_all_keys ? "" : refuse_other_slots(kWalks);
+    }
+    std::vector<KeyPosition>& positions = client_.worker.key_positions;
+    positions.clear();
+    if (!find_keys(spec, words, positions)) return {};
+    if (ring.state().members.empty()) return "CLUSTERDOWN This node has not joined a cluster yet";
+    if (ring.has_levels())
+        if (const std::string_view why = refusal_for_level(spec, words); !why.empty())
+            return why == kKeyOfOtherGroup ? refuse_other_slots(why) : std::string(why);
+    const std::vector<KeyRef>& declared = client_.worker.run.known;
+    const auto is_with_declared = [&](const KeyPosition& position) {
+        return !declared.empty() &&
+               key_slot(words[static_cast<size_t>(position.index)]) == declared.front().slot;
+    };
+    if (ring.decides_as_one()) return {};
+    if (patterns_leave_slot(spec, words) && client_.worker.coordinator->may_switch())
+        return refuse_other_slots("ERR A BY or GET pattern of SORT names keys of other slots");
+    if (std::ranges::all_of(positions, is_with_declared)) return {};
+    return refuse_other_slots(
+        "ERR Scripts on a cluster can only use keys in the slot of those that they are given as KEYS");
+}
+
+/// The worker's key_positions are those of the command.
+std::string_view ScriptRun::refusal_for_level(const CommandSpec& spec, Args words) const {
+    const auto& cells = static_cast<const CellKeyspace&>(*client_.worker.keyspaces[0]);
+    for (const KeyPosition& position : client_.worker.key_positions) {
+        const CellName name(0, words[static_cast<size_t>(position.index)]);
+        const std::string_view why = cells.refusal_of_undeclared(name.view(), (spec.flags & kWrite) != 0);
+        if (!why.empty()) return why;
+    }
+    return {};
+}
+
+std::string ScriptRun::refuse_other_slots(std::string_view why) {
+    const ClusterHooks& cluster = *client_.worker.coordinator;
+    if (cluster.may_switch()) {
+        node_.cluster->switch_request.make("script");
+        runs_again_ = can_take_back_script(client_.worker);
+    }
+    return fmt::format("{}. {}", why, cluster.several_slots_remedy());
+}
+
+static std::string unknown_in_script(std::string_view name) {
+    constexpr std::string_view kUnknown = "ERR Unknown Redis command called from script";
+    const std::string_view feature = absent_feature(lower_case(name));
+    return feature.empty() ? std::string(kUnknown)
+                           : fmt::format("{}: Torc doesn't have {}", kUnknown, feature);
+}
+
+void ScriptRun::run_command(std::span<const std::string_view> words, int protocol, Buffer& reply) {
+    ReplyWriter writer(reply, protocol);
+    if (runs_again_) return writer.error(kRunsAgain);
+    const CommandSpec* const spec = find_spec(node_, words);
+    if (spec == nullptr) return writer.error(unknown_in_script(words[0]));
+    if (const std::string why = refusal_of(*spec, words); !why.empty()) return writer.error(why);
+    if ((spec->flags & kWrite) != 0) {
+        if (!settle(Fate::written)) return writer.error(kKilled);
+        client_.worker.has_no_room = false;  // refusing a later write would leave half of its work
+    }
+    try {
+        take_keys(*spec, words);
+    } catch (const KeyRefused& refused) {
+        if (refused.damaged) client_.worker.coordinator->check_pages(*refused.damaged);
+        return writer.error(refused.error);
+    }
+
+    const size_t mark = client_.reply.position();
+    const int own_protocol = client_.reply.protocol();
+    client_.reply.set_protocol(protocol);
+    const ScriptScope scope;
+    run_inside(client_.worker, client_, *spec, words);
+    client_.reply.set_protocol(own_protocol);
+    reply.append(client_.output.view().substr(mark));
+    client_.reply.rewind(mark);
+    if (reply.empty()) writer.null();
+}
+
+std::optional<bool> ScriptRun::may_run(std::span<const std::string_view> words) {
+    const CommandSpec* const spec = find_spec(node_, words);
+    if (spec == nullptr) return std::nullopt;
+    return !node_.users.check(*client_.state, *spec, words);
+}
+
+/// Locks what the command touches, beyond the keys that the script was called with, and has it in RAM.
+void ScriptRun::take_keys(const CommandSpec& spec, Args words) {
+    HeldLocks& locks = client_.worker.locks;
+    if ((spec.flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0) return locks.widen_to_all();
+    std::vector<KeyPosition>& positions = client_.worker.key_positions;
+    positions.clear();
+    if (!find_keys(spec, words, positions)) return;
+    StoreKeyspace& stored = stored_keyspace(client_.worker, *client_.state);
+    stored.begin();
+    for (const DbId db : databases_of(client_.worker, *client_.state, spec, words)) {
+        Keyspace& keys = stored.in_db(db);
+        for (const KeyPosition& position : positions) keys.take(words[static_cast<size_t>(position.index)]);
+    }
+}
+
+int64_t ScriptRun::duration_ms() const {
+    return (node_.environment.clock.monotonic_ns() - began_ns_) / 1'000'000;
+}
+
+const char* ScriptRun::look_around() {
+    if (is_killed()) return kKilled;
+    if (runs_again_) return kRunsAgain;
+    if (patience_ms_ < 0) patience_ms_ = std::stoll(node_.config.text("busy-reply-threshold"));
+    if (duration_ms() < patience_ms_) return nullptr;
+    if (!node_.running_script.takes_long()) begin_taking_long();
+    const bool is_clustered = client_.worker.coordinator != nullptr;
+    // A planned stop waits for this thread before it ends the loop.
+    const bool must_end =
+        !client_.worker.serve_meanwhile(client_) || (is_clustered && node_.is_stopping.load());
+    if (must_end && !kill()) leave();
+    if (is_killed()) return kKilled;
+    // From then on the commands of other nodes' clients fail, and those clients can't kill the script.
+    if (is_clustered && !has_written() && duration_ms() >= DeadlineExtensions::kLongestMs)
+        return kTooLongForCluster;
+    return nullptr;
+}
+
+void ScriptRun::begin_taking_long() {
+    node_.running_script.set_takes_long();
+    log_warning("Slow script: {} is still running after {} ms. {} stops it, unless it has written data",
+                terms_.name, duration_ms(),
+                terms_.kind == Scripts::Kind::script ? "SCRIPT KILL" : "FUNCTION KILL");
+}
+
+/// The server ends. Half a script mustn't be kept, and what it has changed so far is in memory: so the
+/// process leaves as in a crash, after which the log has all but this script.
+void ScriptRun::leave() {
+    if (!node_.environment.leave) return;
+    log_warning("Script {} is still running: its writes are discarded", terms_.name);
+    if (node_.store->log_enabled() && !node_.leaves_unsaved.load()) (void)node_.store->log().sync();
+    node_.environment.leave();
+}
+
+void ScriptRun::log(int level, std::string_view text) {
+    log_of_script(level, text);
+}
+
+}  // namespace torc

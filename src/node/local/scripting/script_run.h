@@ -1,0 +1,81 @@
+// One run of a script or function: the commands that it runs for its client, and its end.
+//
+// It holds its thread. From busy-reply-threshold on the thread's other clients are served in between
+// (worker_meanwhile.cc), so that anybody can stop it.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "commands/args.h"
+#include "commands/scripts.h"
+#include "node/local/core/running_script.h"
+#include "script/script_host.h"
+
+namespace torc {
+
+class ReplyWriter;
+struct Call;
+struct ClientCore;
+struct CommandSpec;
+struct NodeCore;
+
+class ScriptRun final : public ScriptHost, public KillableScript {
+  public:
+    ScriptRun(NodeCore& node, ClientCore& client, const Terms& terms);
+
+    /// Runs `body` as `client`, whose call this is, and replies what `body` does; or refuses to.
+    static void run(ClientCore& client, Call& call, const Terms& terms,
+                    const std::function<void(ScriptHost&, ReplyWriter&)>& body);
+
+    void run_command(std::span<const std::string_view> words, int protocol, Buffer& reply) override;
+    std::optional<bool> may_run(std::span<const std::string_view> words) override;
+    const char* look_around() override;
+    void log(int level, std::string_view text) override;
+
+    // ---- any thread, while it's known to run
+    const Terms& terms() const override { return terms_; }
+    int64_t duration_ms() const override;
+    bool has_written() const override { return fate_.load(std::memory_order_relaxed) == Fate::written; }
+    bool kill() override { return settle(Fate::killed); }
+
+  private:
+    /// A kill from another thread races with the first write. Only one of them may happen.
+    enum class Fate : uint8_t { open, written, killed };
+    /// False when the other fate came first.
+    bool settle(Fate fate) {
+        Fate found = Fate::open;
+        return fate_.compare_exchange_strong(found, fate, std::memory_order_relaxed) || found == fate;
+    }
+    bool is_killed() const { return fate_.load(std::memory_order_relaxed) == Fate::killed; }
+
+    /// The whole error when its flags forbid that it runs now.
+    std::string refusal() const;
+    /// The same of one of its commands.
+    std::string refusal_of(const CommandSpec& spec, Args words);
+    bool changes_nothing() const;
+    /// On a cluster the other replicas have been asked for the keys that the script names, and for no others.
+    std::string refusal_on_cluster(const CommandSpec& spec, Args words);
+    std::string_view refusal_for_level(const CommandSpec& spec, Args words) const;
+    /// The error for a command on keys that another node coordinates. It starts the switch, if it may.
+    std::string refuse_other_slots(std::string_view why);
+    void take_keys(const CommandSpec& spec, Args words);
+    void begin_taking_long();
+    void leave();
+
+    NodeCore& node_;
+    ClientCore& client_;
+    const Terms terms_;
+    const int64_t began_ns_;
+    const bool lacks_replicas_;  // as of the start, so that min-replicas-to-write stops no script halfway
+    int64_t patience_ms_ = -1;   // -1: not looked up
+    bool runs_again_ = false;    // on one coordinator for all slots; this run is taken back
+    std::atomic<Fate> fate_{Fate::open};
+};
+
+/// redis.log
+void log_of_script(int level, std::string_view text);
+
+}  // namespace torc

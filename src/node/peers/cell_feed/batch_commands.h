@@ -1,0 +1,30 @@
+// The commands that bring a Redis replica from the previous batch of changes to this one.
+//
+// Thread rule: a thread that may block and holds no shard's lock.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/time.h"
+#include "node/local/psync/change_draft.h"
+#include "node/local/psync/replica_dialect.h"
+#include "node/peers/cell_feed/change_journal.h"
+
+namespace torc {
+
+struct BatchTerms {
+    ReplicaDialect dialect;
+    bool uses_deltas = true;  // false: each value is sent whole, whatever version a replica has
+};
+
+struct BatchCommands {
+    ChangeDraft draft;
+    int64_t large_values_ns = 0;             // spent on dumping values in pages
+    std::optional<std::string> damaged_key;  // a cell with an unreadable page. The draft is then incomplete
+};
+
+BatchCommands commands_of_batch(const ChangeBatch& batch, const BatchTerms& terms, const Clock& clock);
+
+}  // namespace torc

@@ -1,0 +1,193 @@
+#include "node/peers/cell_feed/cell_source.h"
+
+#include <algorithm>
+#include <mutex>
+#include <utility>
+
+#include "base/check.h"
+#include "base/io/log.h"
+#include "bus/worker_host.h"
+#include "engine/all_shards_locked.h"
+#include "node/local/core/node_core.h"
+#include "node/local/core/worker_core.h"
+#include "node/peers/cell_feed/batch_commands.h"
+#include "node/peers/cell_feed/replica_admission.h"
+
+namespace torc {
+namespace {
+
+/// A replica retries every second, so this covers a broken connection. After it the journal costs nothing.
+constexpr int64_t kCellStreamLingerSeconds = 10;
+/// Sending large values whole takes at most a quarter of a core.
+constexpr int64_t kRestPerLargeValues = 3;
+
+/// Waits until each shard has been free once. A long script would otherwise stall all shards that
+/// AllShardsLocked takes before the script's own.
+void wait_for_long_holders(Store& store) {
+    for (ShardId shard = 0; shard < kShards; ++shard) const std::lock_guard waited(store.shard_lock(shard));
+}
+
+}  // namespace
+
+CellSource::CellSource(NodeCore& node, const Functions& functions)
+    : node_(node), functions_(functions), journal_(node.config.live.output_replica.hard_bytes) {}
+
+Result<void> CellSource::admits_replica() const {
+    if (const auto keeps = check_keeps_all_keys(*node_.cluster); !keeps)
+        return fail(ErrorKind::refused, "ERR " + keeps.error().message);
+    // Redis keeps its data on this error, and tries again.
+    if (!is_copy_in_sync(*node_.cluster))
+        return fail(ErrorKind::busy, "NOMASTERLINK this node is catching up with the cluster");
+    return {};
+}
+
+std::string CellSource::stream_prefix() const {
+    return stream_prefix_of(node_.cluster->topology()->ring->state().cluster_id);
+}
+
+int64_t CellSource::linger_seconds(int64_t configured) const {
+    return configured == 0 ? kCellStreamLingerSeconds : std::min(configured, kCellStreamLingerSeconds);
+}
+
+// ---- the stream
+
+bool CellSource::is_on() const {
+    return node_.cluster->observer.load() != nullptr;
+}
+
+void CellSource::start(WorkerHost& host) {
+    host_ = &host;
+    journal_.reset();
+    node_.cluster->observer = &journal_;
+}
+
+void CellSource::stop() {
+    node_.cluster->observer = nullptr;
+    ++ended_streams_;
+    host_->run_blocking([this] { drop_journal(); });
+}
+
+void CellSource::drop_journal() {
+    for (ShardId shard = 0; shard < kShards; ++shard) {
+        const std::lock_guard guard(node_.store->shard_lock(shard));
+        if (is_on()) return;
+        journal_.release(journal_.take(shard));
+    }
+}
+
+Result<void> CellSource::on_timer(bool is_awaited) {
+    if (auto keeps = check_keeps_all_keys(*node_.cluster); !keeps) return keeps;
+    if (journal_.has_overflowed())
+        return fail(ErrorKind::refused,
+                    "the unsent changes exceed the hard limit of client-output-buffer-limit replica");
+    if (lost_stream_ == ended_streams_) return fail(ErrorKind::io, "some changes couldn't be sent");
+    if (!is_awaited || is_sending_ || makes_snapshot_) return {};
+    if (node_.environment.clock.monotonic_ns() < rests_until_ns_) return {};
+    is_sending_ = true;
+    host_->run_blocking([this] {
+        send_functions();
+        if (journal_.keys() != 0) send_batch();
+        is_sending_ = false;
+    });
+    return {};
+}
+
+/// After a snapshot, old and new replicas may have different libraries, so all are sent again.
+void CellSource::send_functions() {
+    const Epoch read = epoch();
+    Functions::Libraries libraries = functions_.libraries();
+    if (libraries == sent_libraries_ && libraries_sent_after_ == read.snapshots) return;
+    ChangeDraft draft;
+    draft.add(0, {"FUNCTION", "FLUSH"});
+    for (const auto& library : libraries) draft.add(0, {"FUNCTION", "LOAD", library->code});
+    if (!node_.followers.publish_if(draft, [this] { return is_on(); })) return;
+    sent_libraries_ = std::move(libraries);
+    libraries_sent_after_ = read.snapshots;
+}
+
+void CellSource::send_batch() {
+    Store& store = *node_.store;
+    std::optional<ChangeBatch> batch;
+    Epoch taken;
+    wait_for_long_holders(store);
+    {
+        // No command or merge is half done now, so the batch has each of them whole.
+        const AllShardsLocked locked(store);
+        taken = epoch();
+        if (!is_on() || makes_snapshot_ || journal_.has_overflowed()) return;
+        batch.emplace(journal_, store, *node_.cluster->snapshots);
+    }
+    // A node that has given its shards away drops their keys. Its replicas must keep them.
+    if (!check_keeps_all_keys(*node_.cluster)) {
+        lost_stream_ = taken.stream;
+        return;
+    }
+    if (!publish(*batch, taken, true)) (void)publish(*batch, taken, false);
+}
+
+bool CellSource::publish(const ChangeBatch& batch, const Epoch& taken, bool uses_deltas) {
+    const Clock& clock = node_.environment.clock;
+    const BatchTerms terms{node_.followers.dialect(), uses_deltas};
+    const BatchCommands commands = commands_of_batch(batch, terms, clock);
+    rests_until_ns_ = clock.monotonic_ns() + kRestPerLargeValues * commands.large_values_ns;
+    if (commands.damaged_key) {
+        log_warning("A changed value can't be read from the disk, so Redis replicas can't be sent it");
+        lost_stream_ = taken.stream;
+        repair(*commands.damaged_key);
+        return true;
+    }
+    const bool is_published = node_.followers.publish_if(commands.draft, [&] {
+        const Epoch now = epoch();
+        return now.stream == taken.stream && (!uses_deltas || now.snapshots == taken.snapshots);
+    });
+    return is_published || epoch().stream != taken.stream;
+}
+
+void CellSource::repair(const std::string& key) {
+    const std::lock_guard guard(node_.workers_mutex);
+    if (node_.workers.empty()) return;
+    WorkerCore* const worker = node_.workers.front();
+    worker->host.post([worker, key] {
+        if (worker->coordinator != nullptr) worker->coordinator->check_pages(key);
+    });
+}
+
+// ---- the snapshot
+
+void CellSource::begin_snapshot(RdbWriter& out, bool field_expiry) {
+    ++begun_snapshots_;
+    makes_snapshot_ = true;
+    snapshot_shard_ = 0;
+    out.begin(node_.environment.clock.wall_ms());
+    for (const auto& library : functions_.libraries()) out.add_function(library->code);
+    const CellDumpTerms terms{node_.config.text("rdbcompression") != "no", field_expiry};
+    snapshot_.emplace(*node_.store, *node_.cluster->snapshots, journal_, out, terms);
+}
+
+Snapshot::State CellSource::step_snapshot(unsigned buckets) {
+    TORC_CHECK(snapshot_.has_value());
+    CellSnapshot& snapshot = *snapshot_;
+    Result<bool> has_more = true;
+    for (; buckets != 0 && has_more && *has_more; --buckets) has_more = snapshot.step();
+    snapshot_shard_ = snapshot.shard();
+    if (!has_more) {
+        log_warning("The snapshot for Redis replicas fails: {}. If this persists, point them at another node",
+                    has_more.error().message);
+        if (!snapshot.damaged_key().empty()) repair(snapshot.damaged_key());
+        return Snapshot::State::spoiled;
+    }
+    // on_timer() has logged why the stream ended, or is about to.
+    if (!is_on() || !check_keeps_all_keys(*node_.cluster)) return Snapshot::State::spoiled;
+    return *has_more ? Snapshot::State::goes_on : Snapshot::State::done;
+}
+
+void CellSource::end_snapshot(bool /*gives_up*/) {
+    snapshot_.reset();
+    makes_snapshot_ = false;
+}
+
+double CellSource::snapshot_progress() const {
+    return static_cast<double>(snapshot_shard_.load()) / kShards;
+}
+
+}  // namespace torc

@@ -1,0 +1,79 @@
+// A cluster node's source for Redis replicas: its own copy of the keys. On a ring with one coordinator that
+// copy has every key, and repair keeps it equal to the others. So a replica of this node needs no
+// coordinator, and doesn't notice when another node fails (docs/internals/redis-replicas.md).
+//
+//   commands, merges, repair, entries --> CellStore --> ChangeJournal
+//                                                           |  each tick, with all shards locked
+//                                                           v
+//                                      ChangeBatch --> one MULTI ... EXEC in the stream
+//
+// No batch is taken while a snapshot is being made. Batches are made on the disk pool, one at a time.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "commands/functions.h"
+#include "node/local/psync/replica_source.h"
+#include "node/peers/cell_feed/cell_snapshot.h"
+#include "node/peers/cell_feed/change_journal.h"
+
+namespace torc {
+
+struct NodeCore;
+
+class CellSource final : public ReplicaSource {
+  public:
+    /// The node has its store and its ClusterCore.
+    CellSource(NodeCore& node, const Functions& functions);
+
+    Result<void> admits_replica() const override;
+    std::string stream_prefix() const override;
+    int64_t linger_seconds(int64_t configured) const override;
+
+    void start(WorkerHost& host) override;
+    void stop() override;
+    Result<void> on_timer(bool is_awaited) override;
+    uint64_t unsent_keys() const override { return journal_.keys(); }
+    uint64_t unsent_bytes() const override { return journal_.bytes(); }
+
+    void begin_snapshot(RdbWriter& out, bool field_expiry) override;
+    Snapshot::State step_snapshot(unsigned buckets) override;
+    void end_snapshot(bool gives_up) override;
+    double snapshot_progress() const override;
+
+  private:
+    /// Tells a batch whether its stream has ended, or a snapshot has begun, since it was taken.
+    struct Epoch {
+        uint64_t stream = 0, snapshots = 0;
+    };
+
+    bool is_on() const;
+    Epoch epoch() const { return {ended_streams_.load(), begun_snapshots_.load()}; }
+    void send_functions();
+    void send_batch();
+    /// Returns false if a snapshot has begun meanwhile, so that the batch must be sent without deltas.
+    bool publish(const ChangeBatch& batch, const Epoch& taken, bool uses_deltas);
+    void drop_journal();
+    void repair(const std::string& key);
+
+    NodeCore& node_;
+    const Functions& functions_;
+    ChangeJournal journal_;
+    WorkerHost* host_ = nullptr;
+    std::optional<CellSnapshot> snapshot_;
+    std::atomic<bool> makes_snapshot_{false};
+    std::atomic<ShardId> snapshot_shard_{0};
+    std::atomic<uint64_t> ended_streams_{0}, begun_snapshots_{0};
+    std::atomic<uint64_t> lost_stream_{UINT64_MAX};  // the Epoch::stream of a batch that couldn't be sent
+
+    std::atomic<bool> is_sending_{false};
+    // ---- used by the task that `is_sending_` stands for, and by on_timer() while there is none
+    int64_t rests_until_ns_ = 0;
+    Functions::Libraries sent_libraries_;
+    uint64_t libraries_sent_after_ = 0;  // as Epoch::snapshots
+};
+
+}  // namespace torc

@@ -1,0 +1,66 @@
+// torc deletions: the flushes and mass deletions that a restore can undo.
+#include <fmt/format.h>
+
+#include <charconv>
+
+#include "base/time.h"
+#include "tools/backup/moments.h"
+#include "tools/command.h"
+#include "tools/history_source.h"
+#include "tools/progress_bar.h"
+#include "tools/restore/deletion_list.h"
+#include "tools/restore/moment.h"
+
+namespace torc {
+namespace {
+
+void add_query_options(CommandLine& line, DeletionQuery& query) {
+    line.option("--since", [&query](const std::string& text) -> Result<void> {
+        const auto moment = parse_moment(text, system_clock().wall_ms());
+        if (!moment) return fail(moment.error());
+        query.since_ms = ms_of_lsn(*moment);
+        return {};
+    });
+    line.option("--min-keys", [&query](const std::string& text) -> Result<void> {
+        const char* const end = text.data() + text.size();
+        const auto parsed = std::from_chars(text.data(), end, query.least_keys);
+        if (parsed.ec == std::errc() && parsed.ptr == end && query.least_keys != 0) return {};
+        return fail(ErrorKind::invalid, "--min-keys takes a number from 1 on; see torc --help");
+    });
+}
+
+Result<void> print_deletions(const std::vector<std::string>& arguments) {
+    DeletionQuery query;
+    HistorySource source;
+    CommandLine line = torc_command_line();
+    add_query_options(line, query);
+    if (auto parsed = source.parse(line, arguments); !parsed) return parsed;
+    if (auto opened = source.open_log(); !opened) return opened;
+    const auto listed = [&] {
+        ProgressBar bar("read");
+        return list_deletions(source.directory(), source.catalog(), query,
+                              [&bar](double part) { bar.show(part); });
+    }();
+    if (!listed) return fail(listed.error());
+    for (const TimeWindow& window : restorable_windows(source.catalog()))
+        if (window.until_ms >= query.since_ms)
+            fmt::print("History from {} to {}\n", time_text(window.from_ms), time_text(window.until_ms));
+    for (const ListedDeletion& deletion : *listed)
+        fmt::print("{}  {}; the moment before: --at lsn:{}\n", time_text(deletion.at_ms),
+                   deletion.description, deletion.before);
+    if (listed->empty())
+        fmt::print("No flush, and no deletion of {} keys or more; --min-keys lowers that\n",
+                   query.least_keys);
+    return {};
+}
+
+}  // namespace
+
+int run_deletions(const std::vector<std::string>& arguments) {
+    const auto done = print_deletions(arguments);
+    if (done) return 0;
+    report_failure("deletions", done.error());
+    return done.error().kind == ErrorKind::corrupt ? kExitDamaged : kExitFailed;
+}
+
+}  // namespace torc

@@ -1,0 +1,35 @@
+// Lists the flushes and mass deletions in the logs of a backup.
+//
+// A single server logs a flush as such. A cluster deletes key by key, so its flushes show as mass deletions.
+// The log doesn't say why a key was deleted, so mass expiry and eviction show too.
+//
+// Reads all logs once, and blocks on the disk. Any thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+#include "tools/backup/catalog.h"
+
+namespace torc {
+
+struct ListedDeletion {
+    Lsn before = 0;  // the last moment before it
+    int64_t at_ms = 0;
+    std::string description;
+};
+
+struct DeletionQuery {
+    int64_t since_ms = 0;
+    uint64_t least_keys = 100;  // of a mass deletion
+};
+
+/// Returns them by time. `progress`: 0 to 1. ErrorKind::corrupt names a damaged file.
+Result<std::vector<ListedDeletion>> list_deletions(const std::string& directory, const Catalog& catalog,
+                                                   const DeletionQuery& query,
+                                                   const std::function<void(double)>& progress);
+
+}  // namespace torc

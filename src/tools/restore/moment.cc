@@ -1,0 +1,313 @@
+#include "tools/restore/moment.h"
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <chrono>
+#include <cstdlib>
+#include <ctime>
+#include <optional>
+#include <span>
+
+#include "tools/restore/time_zone.h"
+
+namespace torc {
+namespace {
+
+constexpr int64_t kSecondMs = 1000, kMinuteMs = 60 * kSecondMs, kHourMs = 60 * kMinuteMs;
+constexpr int64_t kDayMs = 24 * kHourMs;
+constexpr int64_t kLatestMs = (int64_t{1} << 47) - 1;
+
+struct TimeUnit {
+    std::string_view name;
+    int64_t ms;
+};
+constexpr TimeUnit kTimeUnits[] = {
+    {"ms", 1},         {"millisecond", 1}, {"s", kSecondMs},      {"sec", kSecondMs}, {"second", kSecondMs},
+    {"m", kMinuteMs},  {"min", kMinuteMs}, {"minute", kMinuteMs}, {"h", kHourMs},     {"hr", kHourMs},
+    {"hour", kHourMs}, {"d", kDayMs},      {"day", kDayMs},       {"w", 7 * kDayMs},  {"week", 7 * kDayMs}};
+
+constexpr std::string_view kMonthNames[] = {"january",   "february", "march",    "april",
+                                            "may",       "june",     "july",     "august",
+                                            "september", "october",  "november", "december"};
+constexpr std::string_view kWeekdayNames[] = {"sunday",   "monday", "tuesday", "wednesday",
+                                              "thursday", "friday", "saturday"};
+
+/// Text in lower case that is consumed from the left.
+class TimeReader {
+  public:
+    explicit TimeReader(std::string_view text) : rest_(text) {}
+
+    bool at_end() const { return rest_.empty(); }
+    bool take(std::string_view word) {
+        if (!rest_.starts_with(word)) return false;
+        rest_.remove_prefix(word.size());
+        return true;
+    }
+    void skip_spaces() { span_of(" ", rest_.size()); }
+    void skip_separators() { span_of(" ,", rest_.size()); }
+    std::string_view letters() { return span_of("abcdefghijklmnopqrstuvwxyz", rest_.size()); }
+    std::string_view digits(size_t most = SIZE_MAX) { return span_of("0123456789", most); }
+    /// Returns -1 unless there are at least `least` digits. `most` is below 19.
+    int64_t number(size_t least, size_t most) {
+        const std::string_view text = digits(most);
+        int64_t value = -1;
+        if (text.size() >= least) std::from_chars(text.data(), text.data() + text.size(), value);
+        return value;
+    }
+    /// Takes a decimal point or comma and its digits, if they come next.
+    int64_t thousandths() {
+        if (!take(".") && !take(",")) return 0;
+        std::string text(digits());
+        text.resize(3, '0');
+        return TimeReader(text).number(3, 3);
+    }
+
+  private:
+    std::string_view span_of(std::string_view characters, size_t most) {
+        const std::string_view span = rest_.substr(0, std::min(most, rest_.find_first_not_of(characters)));
+        rest_.remove_prefix(span.size());
+        return span;
+    }
+
+    std::string_view rest_;
+};
+
+/// Such as "1h30m ago" or "an hour and 5 minutes ago".
+std::optional<int64_t> parse_age_ms(std::string_view text) {
+    if (!text.ends_with(" ago")) return std::nullopt;
+    TimeReader reader(text.substr(0, text.size() - 4));
+    int64_t sum = 0;
+    do {
+        const int64_t count = reader.take("an ") || reader.take("a ") ? 1 : reader.number(1, 9);
+        if (reader.take(",")) return std::nullopt;  // "1,000" has two meanings
+        const int64_t fraction = reader.thousandths();
+        reader.skip_spaces();
+        const std::string_view word = reader.letters();
+        const auto* const unit = std::ranges::find_if(kTimeUnits, [&](const TimeUnit& each) {
+            return word == each.name || (each.name.size() > 1 && word == std::string(each.name) + "s");
+        });
+        if (count < 0 || unit == std::end(kTimeUnits) || sum > kLatestMs) return std::nullopt;
+        sum += count * unit->ms + fraction * unit->ms / 1000;
+        reader.skip_spaces();
+        reader.take("and ");
+    } while (!reader.at_end());
+    return sum;
+}
+
+/// Ten digits are seconds, and each further three make them milliseconds, microseconds and nanoseconds.
+std::optional<int64_t> parse_unix_ms(std::string_view text) {
+    TimeReader reader(text);
+    reader.take("@");
+    TimeReader as_ms = reader;
+    const int64_t ms = as_ms.number(13, 13);
+    if (ms >= 0 && as_ms.digits(6).size() % 3 == 0 && as_ms.at_end()) return ms;
+    const int64_t seconds = reader.number(10, 10);
+    const int64_t fraction = reader.thousandths();
+    if (seconds < 0 || !reader.at_end()) return std::nullopt;
+    return seconds * kSecondMs + fraction;
+}
+
+/// The parts of a calendar time. A number that the text lacks is -1.
+struct CalendarTime {
+    int64_t year = -1, month = -1, day = -1;
+    int64_t weekday = -1;  // 0 is Sunday
+    bool is_yesterday = false;
+    int64_t time_of_day_ms = 0;
+    std::optional<int64_t> offset_ms;
+    std::string_view zone_abbreviation;
+};
+
+/// Takes a name, or at least its first three letters. Returns its index, or -1 and takes nothing.
+int64_t take_name(TimeReader& reader, std::span<const std::string_view> names) {
+    TimeReader rest = reader;
+    const std::string_view word = rest.letters();
+    const auto name =
+        std::ranges::find_if(names, [&](std::string_view each) { return each.starts_with(word); });
+    if (word.size() < 3 || name == names.end()) return -1;
+    rest.skip_separators();
+    reader = rest;
+    return name - names.begin();
+}
+
+/// Returns -1, and takes nothing, unless four digits come next.
+int64_t take_year(TimeReader& reader) {
+    reader.skip_separators();
+    return TimeReader(reader).digits().size() == 4 ? reader.number(4, 4) : -1;
+}
+
+/// Takes "2026-03-01" or "20260301".
+bool take_iso_date(TimeReader& reader, CalendarTime& time) {
+    TimeReader date = reader;
+    const int64_t year = date.number(4, 4);
+    date.take("-");
+    const int64_t month = date.number(2, 2);
+    date.take("-");
+    const int64_t day = date.number(2, 2);
+    if (year < 0 || month < 0 || day < 0) return false;
+    reader = date;
+    time.year = year;
+    time.month = month;
+    time.day = day;
+    return true;
+}
+
+/// Takes "1 mar" or "mar 1", and the year if it follows.
+bool take_named_date(TimeReader& reader, CalendarTime& time) {
+    TimeReader date = reader;
+    int64_t day = date.number(1, 2);
+    date.skip_spaces();
+    const int64_t month = take_name(date, kMonthNames);
+    if (day < 0) day = date.number(1, 2);
+    if (month < 0 || day < 0) return false;
+    reader = date;
+    time.year = take_year(reader);
+    time.month = month + 1;
+    time.day = day;
+    return true;
+}
+
+/// Returns milliseconds since midnight. `is_compact`: colons may be left out, as after the T of ISO 8601.
+std::optional<int64_t> take_time_of_day(TimeReader& reader, bool is_compact) {
+    int64_t hour = reader.number(1, 2), minute = 0, second = 0;
+    const auto take_part = [&](int64_t& into) {
+        TimeReader part = reader;
+        if (!part.take(":") && !is_compact) return false;
+        const int64_t value = part.number(2, 2);
+        if (value < 0) return false;
+        into = value;
+        reader = part;
+        return true;
+    };
+    const bool has_minute = take_part(minute);
+    const int64_t ms = has_minute && take_part(second) ? reader.thousandths() : 0;
+    reader.skip_spaces();
+    if (const bool is_pm = reader.take("pm"); is_pm || reader.take("am")) {
+        if (hour < 1 || hour > 12) return std::nullopt;
+        hour = hour % 12 + (is_pm ? 12 : 0);
+    } else if (!has_minute) {
+        return std::nullopt;
+    }
+    if (hour < 0 || hour > 23 || minute > 59 || second > 59) return std::nullopt;
+    return hour * kHourMs + minute * kMinuteMs + second * kSecondMs + ms;
+}
+
+/// Takes an offset or an abbreviation, if one comes next. Returns false for a malformed offset.
+bool take_zone(TimeReader& reader, CalendarTime& time) {
+    const std::string_view name = reader.letters();
+    if (name == "z" || name == "utc" || name == "gmt") {
+        time.offset_ms = 0;
+    } else if (!name.empty()) {
+        time.zone_abbreviation = name;
+        return true;
+    }
+    const bool is_west = reader.take("-");
+    if (!is_west && !reader.take("+")) return true;
+    const int64_t hours = reader.number(1, 2);
+    const int64_t minutes =
+        reader.take(":") || !TimeReader(reader).digits().empty() ? reader.number(2, 2) : 0;
+    time.offset_ms = (is_west ? -1 : 1) * (hours * kHourMs + minutes * kMinuteMs);
+    return hours >= 0 && hours <= 14 && minutes >= 0 && minutes <= 59;
+}
+
+/// [weekday] [date] time [zone] [year], or a date alone.
+std::optional<CalendarTime> read_calendar_time(std::string_view text) {
+    TimeReader reader(text);
+    // A line of the server's log begins with the process id and the role.
+    if (TimeReader line = reader; !line.digits().empty() && line.take(":m ")) reader = line;
+    CalendarTime time;
+    time.weekday = take_name(reader, kWeekdayNames);
+    const bool has_date = take_iso_date(reader, time) || take_named_date(reader, time);
+    if (has_date && reader.at_end()) return time;
+    if (!has_date && time.weekday >= 0) return std::nullopt;
+    if (!has_date && !reader.take("today")) time.is_yesterday = reader.take("yesterday");
+    const bool is_compact = has_date && reader.take("t");
+    reader.skip_separators();
+    reader.take("at ");
+    const auto time_of_day_ms = take_time_of_day(reader, is_compact);
+    reader.skip_spaces();
+    if (!time_of_day_ms || !take_zone(reader, time)) return std::nullopt;
+    time.time_of_day_ms = *time_of_day_ms;
+    if (has_date && time.year < 0) time.year = take_year(reader);
+    return reader.at_end() ? std::optional(time) : std::nullopt;
+}
+
+/// Days count from 1970. Returns nothing if the date doesn't exist, or falls on another weekday.
+std::optional<int64_t> day_number(const CalendarTime& time, int64_t today) {
+    namespace chrono = std::chrono;
+    if (time.month < 0) return today - (time.is_yesterday ? 1 : 0);
+    const chrono::month_day day(chrono::month(static_cast<unsigned>(time.month)),
+                                chrono::day(static_cast<unsigned>(time.day)));
+    // The journal prints no year. Tomorrow's date comes from another zone rather than from last year.
+    const chrono::year_month_day tomorrow{chrono::sys_days(chrono::days(today + 1))};
+    chrono::year_month_day date =
+        (time.year < 0 ? tomorrow.year() : chrono::year(static_cast<int>(time.year))) / day;
+    if (time.year < 0 && date > tomorrow) date -= chrono::years(1);
+    if (!date.ok()) return std::nullopt;
+    const chrono::sys_days days(date);
+    if (time.weekday >= 0 && chrono::weekday(days).c_encoding() != time.weekday) return std::nullopt;
+    return days.time_since_epoch().count();
+}
+
+std::unexpected<Error> not_a_time(std::string_view text) {
+    return fail(
+        ErrorKind::invalid,
+        fmt::format("{:?} is not a time. Examples: 2026-03-01T14:02:00Z, \"2026-03-01 14:02\", 14:02, "
+                    "\"yesterday 14:02\", \"10 minutes ago\"",
+                    text));
+}
+
+Result<int64_t> parse_calendar_ms(std::string_view text, int64_t now_ms) {
+    const auto time = read_calendar_time(text);
+    if (!time) return not_a_time(text);
+    const auto offset_at = [fixed_ms = time->offset_ms, zone = time->zone_abbreviation](int64_t shown_ms) {
+        return fixed_ms ? Result<int64_t>(*fixed_ms) : offset_of_shown_ms(shown_ms, zone);
+    };
+    const int64_t local_ms = local_offset_ms(now_ms);
+    const auto day = day_number(*time, (now_ms + offset_at(now_ms + local_ms).value_or(local_ms)) / kDayMs);
+    if (!day) return not_a_time(text);
+    const int64_t shown_ms = *day * kDayMs + time->time_of_day_ms;
+    const auto offset_ms = offset_at(shown_ms);
+    if (!offset_ms) return fail(ErrorKind::invalid, fmt::format("{:?} {}", text, offset_ms.error().message));
+    return shown_ms - *offset_ms;
+}
+
+Result<int64_t> parse_time_ms(std::string_view text, int64_t now_ms) {
+    if (text == "now") return now_ms;
+    if (const auto age_ms = parse_age_ms(text)) return now_ms - *age_ms;
+    if (const auto ms = parse_unix_ms(text)) return *ms;
+    return parse_calendar_ms(text, now_ms);
+}
+
+}  // namespace
+
+Result<Lsn> parse_moment(std::string_view text, int64_t now_ms) {
+    std::string lower(text);
+    for (char& c : lower)
+        if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+    lower.erase(lower.find_last_not_of(' ') + 1);
+    lower.erase(0, lower.find_first_not_of(' '));
+    if (TimeReader reader(lower); reader.take("lsn:")) {
+        const int64_t lsn = reader.number(1, 18);
+        if (lsn < 0 || !reader.at_end()) return not_a_time(text);
+        return static_cast<Lsn>(lsn);
+    }
+    const auto ms = parse_time_ms(lower, now_ms);
+    if (!ms) return fail(ms.error());
+    if (*ms < 0 || *ms > kLatestMs)
+        return fail(ErrorKind::invalid, fmt::format("{:?} is out of range", text));
+    return lsn_at_end_of(*ms);
+}
+
+std::string time_text(int64_t ms) {
+    const int64_t offset = local_offset_ms(ms);
+    const int64_t minutes = std::abs(offset) / kMinuteMs;
+    const std::string zone =
+        offset == 0 ? "Z" : fmt::format("{}{:02}:{:02}", offset < 0 ? '-' : '+', minutes / 60, minutes % 60);
+    const std::time_t shown = (ms + offset) / kSecondMs;
+    return fmt::format("{:%Y-%m-%dT%H:%M:%S}.{:03}{}", fmt::gmtime(shown), ms % kSecondMs, zone);
+}
+
+}  // namespace torc

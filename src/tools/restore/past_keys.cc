@@ -1,0 +1,183 @@
+#include "tools/restore/past_keys.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "cluster/ring/cell_levels.h"
+#include "cluster/wire/cell_name.h"
+#include "cluster/wire/slots.h"
+#include "tools/restore/group_positions.h"
+#include "tools/restore/log_slice.h"
+
+namespace torc {
+
+Result<PastKeys> PastKeys::open(const RestorePlan& plan, const std::string& scratch, const ValueTerms& terms,
+                                uint64_t memory_bytes, const Progress& progress) {
+    PastKeys keys;
+    keys.ring_ = plan.ring;
+    keys.terms_ = terms;
+    keys.logs_.reserve(plan.nodes.size());
+    ShardBytes bytes{};
+    for (const PlannedNode& node : plan.nodes) {
+        const auto done = static_cast<double>(keys.logs_.size());
+        const std::string directory = fmt::format("{}/node-{}", scratch, keys.logs_.size());
+        auto log = cut_log(node.files, plan.moment, directory, memory_bytes, [&](double part) {
+            progress((done + part) / static_cast<double>(plan.nodes.size()));
+        });
+        if (!log) return fail(log.error());
+        keys.last_change_ = std::max(keys.last_change_, log->manifest.highest_lsn);
+        keys.note_damage(node.files);
+        log->weights.add_bytes_to(bytes, log->manifest);
+        keys.logs_.push_back(std::move(*log));
+    }
+    keys.parts_ = split_shards(bytes, memory_bytes);
+    const bool has_groups = keys.ring_ && has_linearizable_cells(*keys.ring_);
+    const auto opened = has_groups ? keys.choose_replicas_for_groups(plan) : keys.open_part(0);
+    if (!opened) return fail(opened.error());
+    return keys;
+}
+
+size_t PastKeys::part_of(std::string_view key) const {
+    const unsigned shard = shard_of(key_slot(key));
+    return static_cast<size_t>(std::ranges::upper_bound(parts_, shard, {}, &ShardRange::end) -
+                               parts_.begin());
+}
+
+Result<void> PastKeys::open_part(size_t part) {
+    if (part == open_part_) return {};
+    for (const auto& node : nodes_)
+        if (!node->loss().empty()) losses_.insert(node->loss());
+    nodes_.clear();
+    nodes_.reserve(logs_.size());
+    open_part_ = kNone;
+    for (const CutLog& log : logs_) {
+        const std::string directory = parts_.size() == 1 ? log.directory : log.directory + "-part";
+        if (parts_.size() > 1)
+            if (auto sliced = slice_log(log, parts_[part], directory); !sliced) return sliced;
+        auto copy = NodeCopy::open(directory, parts_[part]);
+        if (!copy) return fail(copy.error());
+        nodes_.push_back(std::move(*copy));
+    }
+    open_part_ = part;
+    return {};
+}
+
+void PastKeys::note_damage(const MomentFiles& files) {
+    const auto note = [&](const MomentFile& file) {
+        if (file.has_damage) losses_.insert(file.path + ": it was already damaged on the node");
+    };
+    std::ranges::for_each(files.base_files, note);
+    std::ranges::for_each(files.log, note, &MomentSegment::file);
+}
+
+Result<void> PastKeys::choose_replicas_for_groups(const RestorePlan& plan) {
+    std::vector<GroupPositions> positions(logs_.size());
+    for (size_t part = parts_.size(); part-- > 0;) {  // the walk then finds its first part open
+        if (auto opened = open_part(part); !opened) return opened;
+        for (size_t node = 0; node < nodes_.size(); ++node)
+            positions[node].add(load_positions(nodes_[node]->store(), plan.nodes[node].id));
+    }
+    const RingState& ring = ring_->state();
+    linearizable_from_.assign(kShards, kNone);
+    for (ShardId shard = 0; shard < kShards; ++shard) {
+        std::optional<Position> highest;
+        for (const NodeId owner : ring_->owners(shard)) {
+            const auto node = static_cast<size_t>(std::ranges::find(plan.nodes, owner, &PlannedNode::id) -
+                                                  plan.nodes.begin());
+            if (node == positions.size()) continue;
+            const auto position =
+                positions[node].of(ring.has_one_group ? kGroupOfAllShards : shard, ring.groups_since);
+            if (position <= highest) continue;
+            highest = position;
+            linearizable_from_[shard] = node;
+        }
+    }
+    if (const auto unusable = std::ranges::count(linearizable_from_, kNone); unusable != 0)
+        losses_.insert(fmt::format("{} shards have no usable copy of their linearizable keys", unusable));
+    return {};
+}
+
+std::vector<std::string> PastKeys::losses() const {
+    std::set<std::string> losses = losses_;
+    for (const auto& node : nodes_)
+        if (!node->loss().empty()) losses.insert(node->loss());
+    return {losses.begin(), losses.end()};
+}
+
+bool PastKeys::is_reported(size_t node, ShardId shard) const {
+    return reported_[node][shard] != 0 &&
+           reported_[node][shard] == nodes_[node]->store().shard_size(0, shard);
+}
+
+std::vector<KeyCopy> PastKeys::gather(size_t node, const RecordView& record) {
+    const ShardId shard = shard_of(record.slot);
+    const bool is_linearizable = ring_ && is_linearizable_cell(*ring_, record.key);
+    if (is_linearizable && linearizable_from_[shard] != node) return {};
+    std::vector<KeyCopy> copies;
+    copies.reserve(nodes_.size());
+    copies.push_back(nodes_[node]->copy_of(record));
+    if (is_linearizable) return copies;
+    for (size_t other = 0; other < nodes_.size(); ++other) {
+        if (other == node) continue;
+        auto copy = nodes_[other]->find(static_cast<DbId>(record.db), record.slot, record.key);
+        if (!copy || copy->is_damaged) continue;
+        if (other < node || record.value_damaged) return {};  // the first intact copy's node reports the key
+        ++reported_[other][shard];
+        copies.push_back(*std::move(copy));
+    }
+    return copies;
+}
+
+Result<void> PastKeys::walk_node(size_t index, const KeyFilter& filter, const Visit& visit,
+                                 const Progress& progress) {
+    NodeCopy& node = *nodes_[index];
+    PastValue plain;
+    const auto report = [&](const RecordView& record) -> Result<void> {
+        if (record.db == 0 && is_reported(index, shard_of(record.slot))) return {};
+        const DatabaseKey name =
+            record.type == ValueType::cell
+                ? split_cell_name(record.key)
+                : DatabaseKey{static_cast<DbId>(node.logical_db(static_cast<DbId>(record.db))), record.key};
+        if (!filter.takes(name.db, name.key)) return {};
+        if (!ring_ && take_plain_string(record, terms_, plain)) return visit(name.db, name.key, plain);
+        std::vector<KeyCopy> copies = gather(index, record);
+        if (copies.empty()) return {};
+        const PastValue value = past_value_of(std::move(copies), terms_);
+        if (value.state == PastValue::State::absent) return {};
+        return visit(name.db, name.key, value);
+    };
+    return node.walk(report, progress);
+}
+
+Result<void> PastKeys::walk(const KeyFilter& filter, const Visit& visit, const Progress& progress) {
+    reported_.assign(logs_.size(), Reported{});
+    const size_t steps = parts_.size() * logs_.size();
+    for (size_t step = 0; step < steps; ++step) {
+        if (auto opened = open_part(step / logs_.size()); !opened) return opened;
+        const auto show = [&](double done) {
+            progress((static_cast<double>(step) + done) / static_cast<double>(steps));
+        };
+        if (auto walked = walk_node(step % logs_.size(), filter, visit, show); !walked) return walked;
+    }
+    return {};
+}
+
+PastValue PastKeys::find(unsigned db, std::string_view key) {
+    const SlotId slot = key_slot(key);
+    const CellName cell(static_cast<DbId>(db), key);
+    const bool is_linearizable = ring_ && is_linearizable_cell(*ring_, cell.view());
+    std::vector<KeyCopy> copies;
+    TORC_CHECK(open_part_ != kNone && parts_[open_part_].contains(shard_of(slot)));
+    for (size_t index = 0; index < nodes_.size(); ++index) {
+        if (is_linearizable && linearizable_from_[shard_of(slot)] != index) continue;
+        NodeCopy* const node = nodes_[index].get();
+        auto copy =
+            ring_ ? node->find(0, slot, cell.view()) : node->find(node->store().physical_db(db), slot, key);
+        if (copy) copies.push_back(*std::move(copy));
+    }
+    return copies.empty() ? PastValue{} : past_value_of(std::move(copies), terms_);
+}
+
+}  // namespace torc

@@ -1,0 +1,34 @@
+// Restores past keys into a running server or cluster: first the functions, then the keys, and then it
+// deletes the others if it may.
+//
+// The target gets plain values by ordinary commands. Cells would lose against the tombstones of the very
+// deletion that is to be undone. A restore isn't atomic, and is safe to repeat.
+//
+// One thread; blocks on the disk and the network.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "tools/restore/key_batch.h"
+#include "tools/restore/past_keys.h"
+
+namespace torc {
+
+struct ServerRestore {
+    TargetAccess target;
+    KeyFilter filter;  // functions are restored only if it takes all keys
+    WriteRules rules;
+    std::vector<std::string> functions;
+    std::string scratch;     // a folder for working files
+    size_t queue_bytes = 0;  // see BatchSender
+};
+
+/// Fails unless the target can be reached and takes the login.
+Result<void> check_target(const TargetAccess& target);
+
+/// Deletes no keys if some of the past ones are lost with their names.
+Result<RestoreReport> restore_into_server(PastKeys& keys, const ServerRestore& restore,
+                                          const PastKeys::Progress& progress);
+
+}  // namespace torc

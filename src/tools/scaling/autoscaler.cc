@@ -1,0 +1,189 @@
+#include "tools/scaling/autoscaler.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <sstream>
+
+namespace torc {
+namespace {
+
+using Act = Advice::Act;
+using Role = ScalingNode::Role;
+
+Advice wait(std::string why) {
+    return {Act::wait, "", std::move(why)};
+}
+
+/// Why the cluster is to be left alone; empty when all is well.
+std::string why_not_well(const ClusterFacts& facts) {
+    for (const ScalingNode& node : facts.nodes)
+        if (node.role != Role::outside && !node.alive)
+            return fmt::format("{} is not responding: waiting until it returns or is replaced", node.address);
+    if (facts.moving) return "a ring change is in progress";
+    for (const ScalingNode& node : facts.nodes)
+        if (node.role != Role::outside && !node.settled)
+            return fmt::format("{} is catching up with the other replicas", node.address);
+    return "";
+}
+
+struct Means {
+    double load = 0, memory = 0, disk = 0;
+};
+
+Means means_of(const ClusterFacts& facts, double nodes) {
+    Means sum;
+    for (const ScalingNode& node : facts.nodes) {
+        if (node.role == Role::outside) continue;
+        sum.load += node.load / nodes;
+        sum.memory += node.memory / nodes;
+        sum.disk += node.disk / nodes;
+    }
+    return sum;
+}
+
+unsigned members_of(const ClusterFacts& facts) {
+    return static_cast<unsigned>(std::ranges::count_if(
+        facts.nodes, [](const ScalingNode& node) { return node.role != Role::outside; }));
+}
+
+/// What is above this part of its threshold; empty: nothing is.
+std::string above(const Means& means, const ScalingRules& rules, double part) {
+    if (rules.load != 0 && means.load > rules.load * part)
+        return fmt::format("{:.0f} commands per second per node", means.load);
+    if (rules.memory != 0 && means.memory > rules.memory * part)
+        return fmt::format("{:.0f} % of the memory in use", means.memory * 100);
+    if (rules.disk != 0 && means.disk > rules.disk * part)
+        return fmt::format("{:.0f} % of the disk in use", means.disk * 100);
+    return "";
+}
+
+/// By text, but numbers by their value: torc-10 comes behind torc-9. Orchestrators end the last one first.
+bool comes_before(const std::string& a, const std::string& b) {
+    const auto is_digit = [](char letter) { return letter >= '0' && letter <= '9'; };
+    for (size_t i = 0, j = 0; i < a.size() && j < b.size();) {
+        if (!is_digit(a[i]) || !is_digit(b[j])) {
+            if (a[i] != b[j]) return a[i] < b[j];
+            ++i, ++j;
+            continue;
+        }
+        uint64_t left = 0, right = 0;
+        i = static_cast<size_t>(std::from_chars(a.data() + i, a.data() + a.size(), left).ptr - a.data());
+        j = static_cast<size_t>(std::from_chars(b.data() + j, b.data() + b.size(), right).ptr - b.data());
+        if (left != right) return left < right;
+    }
+    return a.size() < b.size();
+}
+
+}  // namespace
+
+std::string ScalingNote::text() const {
+    return fmt::format("{} {} {} {}", grows ? "grow" : "shrink", node.empty() ? "-" : node, members,
+                       since_ms);
+}
+
+std::optional<ScalingNote> ScalingNote::parse(const std::string& text) {
+    std::istringstream words(text);
+    std::string kind;
+    ScalingNote note;
+    if (!(words >> kind >> note.node >> note.members >> note.since_ms) ||
+        (kind != "grow" && kind != "shrink"))
+        return std::nullopt;
+    note.grows = kind == "grow";
+    if (note.grows) note.node.clear();
+    return note;
+}
+
+Advice Autoscaler::look(const std::optional<ClusterFacts>& facts, bool command_runs, int64_t now_ms) {
+    if (!facts) {
+        forget_history();
+        return wait("the cluster's state is unknown");
+    }
+    if (facts->note) {
+        forget_history();
+        return go_on(*facts, *facts->note, command_runs, now_ms);
+    }
+    if (std::string why = why_not_well(*facts); !why.empty()) {
+        forget_history();
+        return wait(std::move(why));
+    }
+    if (command_runs) return wait("the previous command is still running");
+    return begin(*facts, now_ms);
+}
+
+Advice Autoscaler::go_on(const ClusterFacts& facts, const ScalingNote& note, bool command_runs,
+                         int64_t now_ms) {
+    if (!note.grows) return go_on_shrinking(facts, note, command_runs, now_ms);
+    const std::string trouble = why_not_well(facts);
+    if (members_of(facts) > note.members)
+        return trouble.empty() ? Advice{Act::finish, "", "the new node has its data"} : wait(trouble);
+    if (command_runs) return wait("a machine is being started");
+    // A command that failed has started none; else it gets its time.
+    const bool failed = now_ms < not_before_ms_;
+    if (!failed && now_ms - note.since_ms < rules_.appear_within_ms)
+        return wait("waiting for the new machine to join");
+    if (!failed) not_before_ms_ = now_ms + rules_.retry_after_ms;
+    return {Act::finish, "",
+            failed ? "the start command failed" : "the machine that was started hasn't joined"};
+}
+
+Advice Autoscaler::go_on_shrinking(const ClusterFacts& facts, const ScalingNote& note, bool command_runs,
+                                   int64_t now_ms) {
+    const auto node = std::ranges::find(facts.nodes, note.node, &ScalingNode::id);
+    if (node == facts.nodes.end()) return {Act::finish, "", "the node is gone"};
+    switch (node->role) {
+        case Role::member:
+        case Role::joining:
+            // Asked for again after a restart of the node, which forgets it; not when something has happened
+            // since.
+            if (std::string why = why_not_well(facts); !why.empty()) {
+                if (facts.moving) return wait(std::move(why));
+                return {Act::finish, "", "postponed: " + why};
+            }
+            return {Act::drain, node->id, "the other nodes can carry the load"};
+        case Role::leaving:
+            return wait(fmt::format("{} is handing over its data", node->address));
+        case Role::outside:
+            break;
+    }
+    if (!node->alive) return {Act::forget, node->id, fmt::format("{} has stopped", node->address)};
+    if (node->hints != 0) return wait(fmt::format("{} is delivering its remaining hints", node->address));
+    if (command_runs) return wait(fmt::format("the machine of {} is being stopped", node->address));
+    if (now_ms < not_before_ms_) return wait("the stop command failed and will be retried");
+    not_before_ms_ = now_ms + rules_.retry_after_ms;
+    return {Act::end_machine, node->id, fmt::format("{} has left the ring", node->address)};
+}
+
+Advice Autoscaler::begin(const ClusterFacts& facts, int64_t now_ms) {
+    const unsigned members = members_of(facts);
+    const std::string busy = above(means_of(facts, members), rules_, 1);
+    const unsigned least = std::max({rules_.least_nodes, facts.replicas, 1U});
+    const bool is_calm =
+        members > least && above(means_of(facts, members - 1.0), rules_, rules_.calm).empty();
+    if (busy.empty()) busy_since_ms_ = -1;
+    if (!is_calm) calm_since_ms_ = -1;
+    if (!busy.empty()) {
+        if (busy_since_ms_ < 0) busy_since_ms_ = now_ms;
+        if (members >= rules_.most_nodes)
+            return wait("load is high, but no more nodes are allowed (max-nodes)");
+        if (now_ms - busy_since_ms_ < rules_.grow_after_ms)
+            return wait("load is high: a node will be added if it stays high");
+        if (now_ms < not_before_ms_) return wait("load is high, but the last attempt failed: retrying later");
+        return {Act::start_machine, "", busy};
+    }
+    if (!is_calm) return wait("all is well");
+    if (calm_since_ms_ < 0) calm_since_ms_ = now_ms;
+    if (now_ms - calm_since_ms_ < rules_.shrink_after_ms)
+        return wait("load is low: a node will be removed if it stays low");
+    if (now_ms < not_before_ms_) return wait("load is low, but the last attempt failed: retrying later");
+    const ScalingNode* last = nullptr;
+    for (const ScalingNode& node : facts.nodes)
+        if (node.role == Role::member && !node.stays &&
+            (last == nullptr || comes_before(last->address, node.address)))
+            last = &node;
+    if (last == nullptr) return wait("load is low, but none of the remaining nodes may be removed");
+    return {Act::drain, last->id, fmt::format("load is low for {} nodes", members)};
+}
+
+}  // namespace torc

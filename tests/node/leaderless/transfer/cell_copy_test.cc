@@ -1,0 +1,247 @@
+#include "node/leaderless/transfer/cell_copy.h"
+
+#include <gmock/gmock.h>
+
+#include <map>
+
+#include "tests/node/cell_recount.h"
+#include "tests/node/cluster_fixture.h"
+
+namespace torc {
+namespace {
+namespace cell_copy_test {
+
+class Copies : public ClusterFixture {
+  protected:
+    void begin(int cold_keys = 0) {
+        start_cluster({}, {}, 1);
+        copy_ = std::make_unique<CellCopy>(workers[0]->core(), coordinator().peers(), coordinator().reconciler());
+        Connection& client = connect();
+        if (cold_keys == 0) return;
+        const uint64_t limit = node->core().store->used_bytes() + 64 * 1024;
+        ASSERT_TRUE(config->set({{"maxmemory", std::to_string(limit)}}));
+        for (int i = 0; i < cold_keys; ++i)
+            client("SET {t}" + std::to_string(i) + " " + std::string(1000, 'v'));
+        for (int i = 0; i < cold_keys && cold_.empty(); ++i)
+            if (state("{t}" + std::to_string(i)) == Lookup::State::cold) cold_ = "{t}" + std::to_string(i);
+        ASSERT_NE(cold_, "");
+    }
+    void TearDown() override { copy_ = nullptr; }
+    Lookup::State state(std::string_view key) {
+        Store& store = *node->core().store;
+        return store.lookup(0, make_key_ref(key, store.hash_seed())).state;
+    }
+    /// On the worker's thread, in a turn.
+    template <class Do>
+    auto turn_with(Do what) {
+        workers[0]->begin_turn();
+        const auto result = what();
+        workers[0]->end_turn();
+        return result;
+    }
+    /// Each has the disk asked at once, as an exchange does.
+    ExchangeCopy::Read read(std::string_view key, std::string& cell) {
+        return turn_with([&] {
+            const ExchangeCopy::Read read = copy_->read(key, cell);
+            copy_->fetch({});
+            return read;
+        });
+    }
+    bool merge(std::string_view key, std::string_view cell) {
+        return turn_with([&] {
+            const bool merged = copy_->merge(key, cell);
+            copy_->fetch({});
+            return merged;
+        });
+    }
+    bool walk(SlotId slot, std::map<std::string, uint64_t>& found) {
+        return turn_with([&] {
+            found.clear();
+            const bool all =
+                copy_->walk(slot, [&](std::string_view key, uint64_t digest) { found.emplace(key, digest); });
+            copy_->fetch({});
+            return all;
+        });
+    }
+
+    std::unique_ptr<CellCopy> copy_;
+    std::string cold_;
+};
+
+TEST_F(Copies, WhatIsJoinedMakesRoomForItself) {
+    begin(200);
+    const uint64_t before = node->core().store->used_bytes();
+    const std::string theirs = cell_of(std::string(10'000, 'v'), 99, stamp_now());
+    for (int i = 0; i < 200; ++i) ASSERT_TRUE(merge("{t}new" + std::to_string(i), theirs));
+    EXPECT_LT(node->core().store->used_bytes(), before + 500'000);
+}
+
+TEST_F(Copies, ReadsAndJoinsWhatIsInMemory) {
+    begin();
+    std::string cell;
+    EXPECT_EQ(read("k", cell), ExchangeCopy::Read::absent);
+    const std::string theirs = cell_of("v", 99, stamp_now());
+    EXPECT_TRUE(merge("k", theirs));
+    EXPECT_TRUE(merge("k", theirs));
+    EXPECT_EQ(read("k", cell), ExchangeCopy::Read::found);
+    std::string sent;
+    append_replicated(sent, theirs);
+    EXPECT_EQ(cell, sent);
+    EXPECT_TRUE(merge("k", "nonsense"));  // dropped
+    EXPECT_TRUE(merge("x", cell_of("v", 99, stamp_now(2 * StampClock::kAcceptAheadMs))));
+    EXPECT_EQ(read("x", cell), ExchangeCopy::Read::absent);
+    std::vector<KeyDigest> keys;
+    EXPECT_TRUE(copy_->list(key_slot("k"), leaf_of_key("k"), keys));
+    EXPECT_EQ(keys, (std::vector<KeyDigest>{{"k", CellView::parse(theirs)->digest()}}));
+    EXPECT_TRUE(copy_->list(key_slot("k"), (leaf_of_key("k") + 1) % kLeavesPerSlot, keys));
+    EXPECT_TRUE(keys.empty());
+    expect_recount(*node->core().store, core());
+}
+
+TEST_F(Copies, ALockedShardIsForLater) {
+    begin();
+    ShardLock& lock = node->core().store->shard_lock(shard_of_key("k"));
+    ASSERT_TRUE(lock.try_lock());
+    std::string cell;
+    std::map<std::string, uint64_t> found;
+    const std::string theirs = cell_of("v", 99, stamp_now());
+    EXPECT_EQ(read("k", cell), ExchangeCopy::Read::later);
+    EXPECT_FALSE(merge("k", theirs));
+    EXPECT_FALSE(walk(key_slot("k"), found));
+    EXPECT_FALSE(copy_->merge("{k}2", theirs));
+    lock.unlock();
+    EXPECT_TRUE(merge("k", theirs));
+    EXPECT_TRUE(walk(key_slot("k"), found));
+    EXPECT_EQ(found.size(), 1u);
+}
+
+TEST_F(Copies, KeysOnDiskAreReadByTheNextCall) {
+    begin(200);
+    std::string cell;
+    EXPECT_EQ(read(cold_, cell), ExchangeCopy::Read::later);
+    EXPECT_EQ(read(cold_, cell), ExchangeCopy::Read::later);  // still being read
+    run_blocking(0);
+    EXPECT_EQ(read(cold_, cell), ExchangeCopy::Read::found);
+    EXPECT_EQ(state(cold_), Lookup::State::cold);
+    std::map<std::string, uint64_t> found;
+    int tries = 0;
+    for (; !walk(key_slot("{t}"), found); ++tries) run_blocking(0);
+    EXPECT_EQ(tries, 1);
+    EXPECT_EQ(found.size(), 200u);
+    const std::string theirs = cell_of("theirs", 99, stamp_now(100));
+    EXPECT_TRUE(merge(cold_, theirs));
+    EXPECT_EQ(state(cold_), Lookup::State::resident);
+    expect_recount(*node->core().store, core());
+}
+
+// One slot after the other, each would cost a tick of all who walk.
+TEST_F(Copies, WhatIsWantedWhileTheDiskIsBeingReadIsReadNext) {
+    begin(200);
+    Connection& client = connect();
+    for (int i = 0; i < 100; ++i) client("SET {u}" + std::to_string(i) + " " + std::string(1000, 'v'));
+    std::map<std::string, uint64_t> found;
+    EXPECT_FALSE(walk(key_slot("{t}"), found));
+    EXPECT_FALSE(walk(key_slot("{u}"), found));
+    run_blocking(0);
+    EXPECT_TRUE(walk(key_slot("{t}"), found));
+    EXPECT_EQ(found.size(), 200u);
+    run_blocking(0);
+    EXPECT_TRUE(walk(key_slot("{u}"), found));
+    EXPECT_EQ(found.size(), 100u);
+}
+
+// Who was told "later" comes back after a tick or three; the ticks between may not undo what was read for
+// him.
+TEST_F(Copies, WhatWasReadIsThereForWhoComesBackAndNotForEver) {
+    begin(100);
+    std::string cell;
+    int64_t now_ms = 100'000;
+    const auto tick = [&](int64_t ms) { copy_->age_cold(now_ms += ms); };
+    tick(0);
+    EXPECT_EQ(read(cold_, cell), ExchangeCopy::Read::later);
+    run_blocking(0);
+    for (int i = 0; i < 5; ++i) tick(100);
+    EXPECT_EQ(read(cold_, cell), ExchangeCopy::Read::found);
+    EXPECT_EQ(read(cold_, cell), ExchangeCopy::Read::later);  // it has been used
+    run_blocking(0);
+    tick(100);
+    const uint64_t used = node->core().store->used_bytes();
+    for (int i = 0; i < 60; ++i) tick(100);
+    EXPECT_LT(node->core().store->used_bytes(), used);
+    EXPECT_EQ(read(cold_, cell), ExchangeCopy::Read::later);
+    run_blocking(0);
+}
+
+// The whole point: ten times the memory may lie on the disk.
+TEST_F(Copies, WhatIsReadAheadKeepsToItsBound) {
+    begin(4000);
+    std::vector<std::string> names;
+    for (int i = 0; i < 4000; ++i)
+        if (state("{t}" + std::to_string(i)) == Lookup::State::cold)
+            names.push_back("{t}" + std::to_string(i));
+    ASSERT_GT(names.size(), 3000u);
+    const std::vector<std::string_view> keys(names.begin(), names.end());
+    const uint64_t before = node->core().store->used_bytes();
+    constexpr uint64_t kOneRecord = 2048;  // the last one may not fit
+    int64_t now_ms = 100'000;
+    for (int i = 0; i < 10; ++i) {
+        turn_with([&] { return copy_->fetch(keys), copy_->age_cold(now_ms += 100), true; });
+        run_blocking(0);
+        EXPECT_LT(node->core().store->used_bytes(), before + (1 << 20) + kOneRecord);
+    }
+    // Who can't go on without one gets it all the same.
+    std::string cell;
+    size_t found = 0;
+    for (const std::string& name : names) {
+        if (read(name, cell) != ExchangeCopy::Read::found) {
+            for (int i = 0; i < 2; ++i) turn_with([&] { return copy_->fetch({}), true; }), run_blocking(0);
+            EXPECT_EQ(read(name, cell), ExchangeCopy::Read::found);
+        }
+        ++found;
+        if (found == 1500) break;
+    }
+}
+
+TEST_F(Copies, AReadThatFailsIsTriedAgainAndIsNotTakenForNothing) {
+    begin(100);
+    std::string cell;
+    disk->fail_read_at(disk->read_operations() + 1, ErrorKind::io, true);
+    const std::string theirs = cell_of("theirs", 99, stamp_now(100));
+    for (int i = 0; i < 3; ++i) {
+        EXPECT_FALSE(merge(cold_, theirs));
+        run_blocking(0);
+        EXPECT_EQ(read(cold_, cell), ExchangeCopy::Read::later);
+        run_blocking(0);
+    }
+    disk->clear_faults();
+    EXPECT_FALSE(merge(cold_, theirs));
+    run_blocking(0);
+    EXPECT_TRUE(merge(cold_, theirs));
+    expect_recount(*node->core().store, core());
+    EXPECT_EQ(connect()("GET " + cold_).substr(0, 1), "$");
+}
+
+TEST_F(Copies, MayDieWhileTheDiskIsBeingRead) {
+    begin(100);
+    std::string cell;
+    EXPECT_EQ(read(cold_, cell), ExchangeCopy::Read::later);
+    copy_ = nullptr;
+    run_blocking(0);
+}
+
+TEST_F(Copies, WhileTheLogFailsNothingIsJoined) {
+    begin();
+    disk->fail_at(disk->operations() + 1, ErrorKind::no_space, true);
+    connect()("SET k v");
+    ASSERT_TRUE(node->core().log_is_failing());
+    const std::string theirs = cell_of("v", 99, stamp_now());
+    EXPECT_FALSE(merge("k2", theirs));
+    disk->clear_faults();
+    node->sync_step();
+    settle();
+    EXPECT_TRUE(merge("k2", theirs));
+}
+
+}  // namespace cell_copy_test
+}  // namespace
+}  // namespace torc

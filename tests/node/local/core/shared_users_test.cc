@@ -1,0 +1,123 @@
+#include "node/local/core/shared_users.h"
+
+#include <gmock/gmock.h>
+
+#include "commands/acl/user_table.h"
+#include "commands/node_view.h"
+#include "node/local/clients/client_registry.h"
+#include "tests/node/cluster_fixture.h"
+
+namespace torc {
+namespace {
+
+using testing::IsEmpty;
+using testing::Not;
+
+/// A node's users, and its book.
+struct Place {
+    Place(Clients& clients, Disk& disk, const Clock& clock, std::string directory)
+        : book(users, clients, disk, clock, std::move(directory)) {
+        EXPECT_TRUE(book.open());
+    }
+    void set(std::string_view name, const std::vector<std::string>& words) {
+        EXPECT_FALSE(users.set(name, words));
+    }
+    std::string rules(std::string_view name) const {
+        const auto found = users.find(name);
+        return found == nullptr ? "none" : found->describe();
+    }
+
+    UserTable users;
+    SharedUsers book;
+};
+
+class SharedUsersTest : public ClusterFixture {
+  protected:
+    void SetUp() override {
+        start_node();
+        for (const char* name : {"a", "b", "c"}) places.push_back(place(name));
+    }
+    std::unique_ptr<Place> place(const std::string& name) {
+        EXPECT_TRUE(disk->make_directory(name));
+        return std::make_unique<Place>(node->view().clients(), *disk, clock, name);
+    }
+    /// Until nobody has anything to say.
+    void talk(Place& one, Place& other) {
+        std::string word = one.book.news(true);
+        for (Place* listener = &other; !word.empty(); listener = listener == &other ? &one : &other)
+            word = listener->book.merge(word);
+    }
+
+    std::vector<std::unique_ptr<Place>> places;
+};
+
+TEST_F(SharedUsersTest, AChangeReachesAllAndTheLatestWins) {
+    Place &a = *places[0], &b = *places[1];
+    a.set("ann", {"on", ">secret", "~app:*", "+get"});
+    const std::string news = a.book.news(false);
+    EXPECT_THAT(news, Not(IsEmpty()));
+    EXPECT_EQ(b.book.merge(news), "") << "nothing to add";
+    EXPECT_EQ(b.rules("ann"), a.rules("ann"));
+    EXPECT_EQ(a.book.news(false), "") << "said once";
+
+    clock.advance_ms(1);
+    b.set("ann", {"+set"});
+    talk(b, a);
+    EXPECT_EQ(a.rules("ann"), b.rules("ann"));
+    EXPECT_NE(a.rules("ann").find("+set"), std::string::npos);
+}
+
+TEST_F(SharedUsersTest, WhoWasAwayHearsOfItAlsoOfARemoval) {
+    Place &a = *places[0], &b = *places[1], &c = *places[2];
+    a.set("ann", {"on", "nopass"});
+    talk(a, b), talk(a, c);
+    clock.advance_ms(1);
+    EXPECT_TRUE(a.users.remove("ann"));
+    b.set("ben", {"on"});
+    talk(a, b);
+    EXPECT_EQ(b.rules("ann"), "none");
+    talk(c, b);  // c greets with an old book
+    EXPECT_EQ(c.rules("ann"), "none");
+    EXPECT_EQ(c.rules("ben"), a.rules("ben"));
+}
+
+TEST_F(SharedUsersTest, WhatTheConfigurationSaysIsEachNodesOwn) {
+    Place &a = *places[0], &b = *places[1];
+    a.users.set_default_password("secret");
+    talk(a, b);
+    EXPECT_TRUE(b.users.find(kDefaultUser)->needs_no_password());
+}
+
+TEST_F(SharedUsersTest, TheBookOutlivesTheProcess) {
+    Place& a = *places[0];
+    EXPECT_FALSE(a.book.begin_store());
+    a.set("ann", {"on", "~x*"});
+    (void)a.book.news(false);
+    EXPECT_TRUE(a.book.begin_store());
+    EXPECT_FALSE(a.book.begin_store()) << "one at a time";
+    a.book.store();
+    EXPECT_FALSE(a.book.begin_store());
+    EXPECT_EQ(place("a")->rules("ann"), a.rules("ann"));
+}
+
+TEST_F(SharedUsersTest, GarbageChangesNothing) {
+    Place &a = *places[0], &b = *places[1];
+    a.set("ann", {"on"});
+    const std::string news = a.book.news(false);
+    for (size_t size = 0; size < news.size(); ++size) (void)b.book.merge(news.substr(0, size));
+    EXPECT_EQ(b.rules("ann"), "none");
+}
+
+TEST_F(SharedUsersTest, NodesTellEachOtherWithoutWaitingForATick) {
+    stop_cluster();
+    start_cluster({kB});
+    (void)all_sent_to(kB);
+    connect()("ACL SETUSER ann on nopass ~* +@all");
+    auto sent = all_sent_to(kB);
+    std::erase_if(sent, [](const Sent& one) { return one.kind != BusKind::users; });
+    ASSERT_EQ(sent.size(), 1u);
+    EXPECT_NE(sent[0].body.find("ann"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace torc

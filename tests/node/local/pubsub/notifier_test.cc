@@ -1,0 +1,71 @@
+#include "node/local/pubsub/notifier.h"
+
+#include "tests/node/node_fixture.h"
+
+namespace torc {
+namespace {
+
+using Notifications = NodeFixture;
+
+std::string event_message(std::string_view pattern, std::string_view channel, std::string_view text) {
+    std::string message = "*4\r\n$8\r\npmessage\r\n";
+    for (const std::string_view word : {pattern, channel, text})
+        message += "$" + std::to_string(word.size()) + "\r\n" + std::string(word) + "\r\n";
+    return message;
+}
+
+TEST_F(Notifications, AnEventLeavesWhenTheLogHasWhatItTells) {
+    start({"--appendfsync", "always", "--notify-keyspace-events", "E$"}, 2);
+    Connection& writer = connect(0);
+    Connection& listener = connect(1);
+    listener("PSUBSCRIBE __key*");
+    node->sync_step();
+    settle();
+    listener.take();
+    EXPECT_EQ(writer("SET k v"), "");
+    EXPECT_EQ(listener.take(), "");
+    node->sync_step();
+    settle();
+    EXPECT_EQ(listener.take(), event_message("__key*", "__keyevent@0__:set", "k"));
+}
+
+TEST_F(Notifications, AKeyThatExpiresByItselfIsTold) {
+    start({"--notify-keyspace-events", "Kx"});
+    Connection& listener = connect();
+    listener("PSUBSCRIBE __key*");
+    ASSERT_EQ(connect()("SET k v PX 5"), "+OK\r\n");
+    pass_ms(5000);
+    EXPECT_EQ(listener.take(), event_message("__key*", "__keyspace@0__:k", "expired"));
+}
+
+TEST_F(Notifications, XdelexAndXackdelRaiseXdelOnlyIfAnEntryWasRemoved) {
+    start({"--notify-keyspace-events", "Kt"});
+    Connection& writer = connect();
+    for (const char* command : {"XADD s 1 a b", "XADD s 2 a b", "XADD s 3 a b", "XGROUP CREATE s g 0",
+                                "XGROUP CREATE s other 0", "XREADGROUP GROUP g c STREAMS s >"})
+        writer(command);
+    Connection& listener = connect();
+    listener("PSUBSCRIBE __key*");
+    const auto events_of = [&](const char* command) {
+        writer(command);
+        settle();
+        return listener.take();
+    };
+    const std::string xdel = event_message("__key*", "__keyspace@0__:s", "xdel");
+    EXPECT_EQ(events_of("XDELEX s IDS 1 1"), xdel);
+    EXPECT_EQ(events_of("XDELEX s IDS 1 9"), "");
+    EXPECT_EQ(events_of("XACKDEL s g ACKED IDS 1 2"), "");
+    EXPECT_EQ(events_of("XACKDEL s g IDS 1 3"), xdel);
+}
+
+TEST_F(Notifications, NothingIsNotedWhenNobodyWantsIt) {
+    start({"--notify-keyspace-events", "$g"});  // neither K nor E
+    EXPECT_EQ(node->core().news_wishes.load(), 0);
+    connect()("CONFIG SET notify-keyspace-events KA");
+    EXPECT_EQ(node->core().news_wishes.load(), KeyNews::kEvents);
+    connect()("CONFIG SET notify-keyspace-events \"\"");
+    EXPECT_EQ(node->core().news_wishes.load(), 0);
+}
+
+}  // namespace
+}  // namespace torc

@@ -1,0 +1,48 @@
+#include "tools/restore/deletion_bursts.h"
+
+#include <gtest/gtest.h>
+
+#include "tools/restore/moment.h"
+
+namespace torc {
+namespace {
+
+class Bursts : public testing::Test {
+  protected:
+    static constexpr int64_t kBeginMs = 1'700'000'000'000, kSpanMs = 120'000;
+
+    static Lsn at(int64_t ms) { return lsn_at_end_of(kBeginMs + ms - 1) + 1; }
+    void erase(int64_t ms, unsigned keys, bool counts = true) {
+        for (unsigned i = 0; i < keys; ++i) bursts_.add(at(ms) + i, 3, "key", counts);
+    }
+    std::vector<DeletionBurst> found() const { return bursts_.find(100, kBeginMs, kBeginMs + kSpanMs); }
+
+    DeletionBursts bursts_;
+};
+
+TEST_F(Bursts, BeginWithTheirFirstDeletionOnAnyReplica) {
+    erase(5099, 1, false);
+    erase(5100, 300);
+    erase(5900, 300);
+    erase(9000, 99);
+    erase(20'000, 100);
+    const auto bursts = found();
+    ASSERT_EQ(bursts.size(), 2U);
+    EXPECT_EQ(bursts[0].first, at(5099));
+    EXPECT_EQ(bursts[0].keys, 600U);
+    EXPECT_EQ(bursts[0].last_ms, kBeginMs + 5900);
+    EXPECT_EQ(bursts[1].first, at(20'000));
+}
+
+TEST_F(Bursts, StandOutFromSteadyDeletions) {
+    for (int64_t ms = 0; ms < kSpanMs; ms += 50) erase(ms, 10);
+    EXPECT_TRUE(found().empty());
+    erase(90'010, 1000);
+    const auto bursts = found();
+    ASSERT_EQ(bursts.size(), 1U);
+    EXPECT_LE(bursts[0].first, at(90'010));
+    EXPECT_GE(bursts[0].first, at(89'810));
+}
+
+}  // namespace
+}  // namespace torc

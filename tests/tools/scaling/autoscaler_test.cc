@@ -1,0 +1,266 @@
+#include "tools/scaling/autoscaler.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+namespace torc {
+namespace {
+
+using Act = Advice::Act;
+using Role = ScalingNode::Role;
+
+constexpr int64_t kSecond = 1000, kRound = 5 * kSecond;
+
+ScalingRules some_rules() {
+    ScalingRules rules;
+    rules.load = 10'000;
+    rules.memory = 0.8;
+    rules.most_nodes = 5;
+    return rules;
+}
+
+/// A cluster that does what it's told, or what the test says instead. Nodes share load and memory evenly.
+class Story {
+  public:
+    explicit Story(unsigned nodes, ScalingRules rules = some_rules()) : rules_(rules), scaler_(rules) {
+        for (unsigned i = 0; i < nodes; ++i) add();
+    }
+
+    void add() {
+        ScalingNode node;
+        node.id = fmt::format("id{}", ++named_);
+        node.address = fmt::format("torc-{}", named_);
+        facts.nodes.push_back(node);
+    }
+    unsigned members() const {
+        return static_cast<unsigned>(std::ranges::count(facts.nodes, Role::member, &ScalingNode::role));
+    }
+    /// What was done in this time, a letter each: S start, D drain, E end, F forget, N the note goes.
+    std::string pass(int64_t seconds) {
+        std::string done;
+        for (const int64_t end = now_ms + seconds * kSecond; now_ms < end; now_ms += kRound) {
+            for (ScalingNode& node : facts.nodes) {
+                node.load = total_load / members();
+                node.memory = total_memory / members();
+            }
+            last = scaler_.look(known ? std::optional(facts) : std::nullopt, command_runs, now_ms);
+            done += carry_out();
+        }
+        return done;
+    }
+    void restart() { scaler_ = Autoscaler(rules_); }
+    ScalingNode& node(const std::string& id) { return *std::ranges::find(facts.nodes, id, &ScalingNode::id); }
+
+    ClusterFacts facts;
+    double total_load = 0, total_memory = 0;
+    bool known = true, command_runs = false;
+    bool machines_appear = true, command_fails = false;
+    int64_t now_ms = 1'700'000'000'000;
+    Advice last;
+
+  private:
+    std::string carry_out() {
+        switch (last.act) {
+            case Act::wait:
+                return "";
+            case Act::start_machine:
+                facts.note = ScalingNote{true, "", members(), now_ms};
+                if (command_fails) scaler_.command_failed(now_ms);
+                if (machines_appear && !command_fails) add();
+                return "S";
+            case Act::drain:
+                facts.note = ScalingNote{false, last.node, members(), now_ms};
+                node(last.node).role = Role::outside;
+                return "D";
+            case Act::end_machine:
+                if (command_fails) return scaler_.command_failed(now_ms), "e";
+                node(last.node).alive = false;
+                return "E";
+            case Act::forget:
+                std::erase_if(facts.nodes, [&](const ScalingNode& one) { return one.id == last.node; });
+                return "F";
+            case Act::finish:
+                facts.note.reset();
+                return "N";
+        }
+        return "?";
+    }
+
+    ScalingRules rules_;
+    Autoscaler scaler_;
+    unsigned named_ = 0;
+};
+
+TEST(Autoscaler, ThreeBecomeFiveAndThreeAgain) {
+    Story story(3);
+    story.total_load = 45'000;
+    EXPECT_EQ(story.pass(115), "");
+    EXPECT_EQ(story.pass(600), "SNSN");
+    EXPECT_EQ(story.members(), 5u);
+    story.total_load = 1'000;
+    EXPECT_EQ(story.pass(1700), "");
+    EXPECT_EQ(story.pass(2 * 3600), "DEFNDEFN");
+    EXPECT_EQ(story.members(), 3u);
+}
+
+TEST(Autoscaler, AShortPeakStartsNothing) {
+    Story story(3);
+    for (int i = 0; i < 20; ++i) {
+        story.total_load = 60'000;
+        EXPECT_EQ(story.pass(110), "");
+        story.total_load = 20'000;
+        EXPECT_EQ(story.pass(5), "");
+    }
+}
+
+TEST(Autoscaler, BetweenTheThresholdsNothingMoves) {
+    // Four would be calm at 13,000; what three carry without growing isn't little for three.
+    Story story(4);
+    story.total_load = 29'000;
+    EXPECT_EQ(story.pass(6 * 3600), "");
+    story.total_load = 17'000;
+    EXPECT_EQ(story.pass(6 * 3600), "DEFN");
+    story.total_load = 29'000;
+    EXPECT_EQ(story.pass(6 * 3600), "");
+}
+
+TEST(Autoscaler, AFailedNodeIsNoReasonForAnything) {
+    Story story(4);
+    story.node("id2").alive = false;
+    EXPECT_EQ(story.pass(6 * 3600), "") << "little load, and still one is missing";
+    story.total_load = 90'000;
+    EXPECT_EQ(story.pass(6 * 3600), "");
+    EXPECT_NE(story.last.why.find("torc-2 is not responding"), std::string::npos);
+    // Back again, it takes the whole time anew.
+    story.node("id2").alive = true;
+    EXPECT_EQ(story.pass(115), "");
+    EXPECT_EQ(story.pass(60), "SN");
+}
+
+TEST(Autoscaler, NothingWhileDataMoveOrCopiesAreCompared) {
+    Story story(3);
+    story.total_load = 90'000;
+    story.facts.moving = true;
+    EXPECT_EQ(story.pass(3600), "");
+    story.facts.moving = false;
+    story.node("id1").settled = false;
+    EXPECT_EQ(story.pass(3600), "");
+    story.node("id1").settled = true;
+    story.known = false;
+    EXPECT_EQ(story.pass(3600), "");
+}
+
+TEST(Autoscaler, ANodeThatFailsDuringGrowthIsWaitedFor) {
+    Story story(3);
+    story.total_load = 45'000;
+    EXPECT_EQ(story.pass(125), "S");
+    story.node("id1").alive = false;
+    EXPECT_EQ(story.pass(3600), "");
+    story.node("id1").alive = true;
+    EXPECT_EQ(story.pass(5), "N");
+}
+
+TEST(Autoscaler, AMachineThatNeverAppearsIsGivenUpAndTriedAgainLater) {
+    Story story(3);
+    story.total_load = 90'000;
+    story.machines_appear = false;
+    EXPECT_EQ(story.pass(130), "S");
+    EXPECT_EQ(story.pass(590), "");
+    EXPECT_EQ(story.pass(10), "N");
+    EXPECT_EQ(story.pass(285), "");
+    EXPECT_EQ(story.pass(10), "S");
+}
+
+TEST(Autoscaler, ACommandThatFailsIsTriedAgainLater) {
+    Story story(3);
+    story.total_load = 90'000;
+    story.command_fails = true;
+    EXPECT_EQ(story.pass(130), "SN");
+    EXPECT_EQ(story.pass(280), "");
+    EXPECT_EQ(story.pass(20), "SN");
+
+    Story shrinking(4);
+    shrinking.command_fails = true;
+    EXPECT_EQ(shrinking.pass(1830), "De");
+    EXPECT_EQ(shrinking.pass(270), "");
+    shrinking.command_fails = false;
+    EXPECT_EQ(shrinking.pass(60), "EFN");
+}
+
+TEST(Autoscaler, WhileACommandHangsNoOtherRuns) {
+    Story story(3);
+    story.total_load = 90'000;
+    story.machines_appear = false;
+    EXPECT_EQ(story.pass(125), "S");
+    story.command_runs = true;
+    EXPECT_EQ(story.pass(3600), "");
+}
+
+TEST(Autoscaler, ARestartGoesOnWithTheNotedStep) {
+    Story story(3);
+    story.total_load = 90'000;
+    story.machines_appear = false;
+    EXPECT_EQ(story.pass(125), "S");
+    story.restart();
+    EXPECT_EQ(story.pass(500), "") << "no second machine for the same load";
+    story.add();
+    EXPECT_EQ(story.pass(5), "N");
+
+    Story shrinking(4);
+    shrinking.facts.note = ScalingNote{false, "id4", 4, shrinking.now_ms};
+    shrinking.node("id4").role = Role::outside;
+    shrinking.node("id4").hints = 7;
+    EXPECT_EQ(shrinking.pass(600), "") << "what it still has isn't with the others yet";
+    shrinking.restart();
+    shrinking.node("id4").hints = 0;
+    EXPECT_EQ(shrinking.pass(20), "EFN");
+}
+
+TEST(Autoscaler, ANodeThatFailsBeforeADrainBeginsEndsTheStep) {
+    Story story(5);
+    story.facts.note = ScalingNote{false, "id5", 5, story.now_ms};
+    story.node("id2").alive = false;
+    EXPECT_EQ(story.pass(5), "N");
+    EXPECT_EQ(story.pass(6 * 3600), "");
+    EXPECT_EQ(story.members(), 5u);
+}
+
+TEST(Autoscaler, NeverFewerThanAskedForOrThanCopies) {
+    Story copies(3);
+    EXPECT_EQ(copies.pass(6 * 3600), "");
+    ScalingRules rules = some_rules();
+    rules.least_nodes = 4;
+    Story asked(5, rules);
+    EXPECT_EQ(asked.pass(6 * 3600), "DEFN");
+    Story most(5);
+    most.total_load = 900'000;
+    EXPECT_EQ(most.pass(6 * 3600), "");
+}
+
+TEST(Autoscaler, TheLastByNumberLeavesFirst) {
+    Story story(11);
+    story.pass(1830);
+    EXPECT_EQ(story.members(), 10u);
+    EXPECT_EQ(std::ranges::count(story.facts.nodes, "torc-11", &ScalingNode::address), 0);
+}
+
+TEST(Autoscaler, WhoIsToStayStays) {
+    Story story(5);
+    for (const char* id : {"id1", "id2", "id3", "id5"}) story.node(id).stays = true;
+    EXPECT_EQ(story.pass(6 * 3600), "DEFN");
+    EXPECT_EQ(std::ranges::count(story.facts.nodes, "id4", &ScalingNode::id), 0);
+}
+
+TEST(Autoscaler, NotesAreText) {
+    const ScalingNote note{false, "abc", 4, 17};
+    const auto read = ScalingNote::parse(note.text());
+    ASSERT_TRUE(read);
+    EXPECT_EQ(read->text(), note.text());
+    EXPECT_FALSE(ScalingNote::parse("what somebody else wrote there"));
+    EXPECT_FALSE(ScalingNote::parse(""));
+}
+
+}  // namespace
+}  // namespace torc

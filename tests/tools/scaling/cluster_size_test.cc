@@ -1,0 +1,99 @@
+#include "tools/scaling/cluster_size.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+namespace torc {
+namespace {
+
+constexpr double kGb = 1e9;
+
+/// A hundred million keys of a hundred bytes.
+DataSize some_data() {
+    return {.keys = 1e8,
+            .records = 1e8,
+            .record_bytes = 16 * kGb,
+            .index_bytes = 1.3 * kGb,
+            .log_bytes = 17.6 * kGb,
+            .value_bytes = 11 * kGb,
+            .process_bytes = 2e7,
+            .table_bytes = 6 * kGb,
+            .table_index_bytes = 0.15 * kGb};
+}
+
+double figure(const ClusterSize& size, const std::string& name) {
+    const auto found = std::ranges::find(size.figures, name, &Figure::name);
+    return found == size.figures.end() ? -1 : found->value;
+}
+
+TEST(ClusterSize, WithThreeNodesEachHasAll) {
+    const ClusterSize size = size_cluster(some_data(), {});
+    EXPECT_EQ(size.nodes, 3u);
+    EXPECT_DOUBLE_EQ(figure(size, "memory_per_node"), memory_of(some_data()));
+    EXPECT_GT(figure(size, "disk_per_node"), 2 * some_data().log_bytes);
+    for (const Figure& one : size.figures) EXPECT_FALSE(one.reason.empty()) << one.name;
+}
+
+TEST(ClusterSize, SmallerMachinesAreMore) {
+    Demand demand;
+    demand.node_memory = 8 * kGb;
+    const ClusterSize size = size_cluster(some_data(), demand);
+    EXPECT_GT(size.nodes, 6u);
+    EXPECT_LE(figure(size, "memory_per_node"), 8 * kGb);
+    // One fewer wouldn't hold three copies with one of them down.
+    EXPECT_GT(memory_of(some_data()) * 3 / (size.nodes - 2), 7.5 * kGb);
+}
+
+TEST(ClusterSize, LoadAsksForNodesToo) {
+    Demand demand;
+    demand.reads = 100'000;
+    demand.writes = 20'000;
+    const ClusterSize size = size_cluster(some_data(), demand);
+    EXPECT_EQ(size.nodes, 7u);  // (2 * 100,000 + 3 * 20,000) / 50,000, and one
+    EXPECT_LE(figure(size, "commands_per_node"), demand.node_rate);
+    demand.reads *= 2;
+    EXPECT_GT(size_cluster(some_data(), demand).nodes, size.nodes);
+}
+
+TEST(ClusterSize, GrowthAndValuesOnDisk) {
+    Demand demand;
+    const double now = figure(size_cluster(some_data(), demand), "memory_per_node");
+    demand.growth = 1;
+    EXPECT_NEAR(figure(size_cluster(some_data(), demand), "memory_per_node"), 2 * now, 1e8);
+    demand.in_memory = 0;
+    EXPECT_LT(figure(size_cluster(some_data(), demand), "memory_per_node"), 0.2 * now);
+}
+
+TEST(ClusterSize, ColdKeysAreInTables) {
+    Demand demand;
+    demand.writes = 1000;
+    const ClusterSize hot = size_cluster(some_data(), demand);
+    demand.in_memory = 0;
+    const ClusterSize cold = size_cluster(some_data(), demand);
+    EXPECT_LT(figure(cold, "memory_per_node"), some_data().index_bytes / 2);
+    EXPECT_GT(figure(cold, "memory_per_node"), some_data().table_index_bytes);
+    EXPECT_NEAR(disk_of(some_data(), 0), 6.15 * kGb, 0.01 * kGb);
+    EXPECT_LT(figure(cold, "disk_per_node"), figure(hot, "disk_per_node") / 2);
+    EXPECT_GT(figure(cold, "disk_writes_per_node"), figure(hot, "disk_writes_per_node"));
+}
+
+TEST(ClusterSize, OneServerAlone) {
+    Demand demand;
+    demand.cluster = false;
+    demand.replicas = 1;
+    EXPECT_EQ(size_cluster(some_data(), demand).nodes, 1u);
+    demand.node_memory = kGb;
+    const ClusterSize none = size_cluster(some_data(), demand);
+    EXPECT_EQ(none.nodes, 0u);
+    ASSERT_EQ(none.figures.size(), 1u);
+}
+
+TEST(ClusterSize, NoDataNeedHardlyAnything) {
+    const ClusterSize size = size_cluster({}, {});
+    EXPECT_EQ(size.nodes, 3u);
+    EXPECT_EQ(figure(size, "network_per_node"), 0);
+}
+
+}  // namespace
+}  // namespace torc
