@@ -14,7 +14,7 @@ import time
 from measured_cluster import measured_cluster
 from report import bytes_of, count, milli, plain_seconds
 
-# A cell is the value with its dot and lengths (docs/internals/disk-formats.md); the key comes on top.
+# A cell is the value with its dot and lengths (docs/internals/cell-formats.md); the key comes on top.
 KEY_BYTES, CELL_BYTES = 16, 25
 
 

@@ -25,7 +25,7 @@
 // A value is a string or has a module type (JSON, Bloom filter). Racing Bloom filters are never dropped, and
 // show as their concatenation, which is a filter with the items of all (types/bloom/bloom_filter.h).
 //
-// Bytes: docs/internals/disk-formats.md, "cells". Byte 0 is the form and flags. The usual cell, one value of
+// Bytes: docs/internals/cell-formats.md. Byte 0 is the form and flags. The usual cell, one value of
 // one writer whose dot is the whole context, is a fixed prefix of 25 bytes before the value (33 with an
 // expiry, 41 after EXPIRE). One flag is local to the node: `own`, "the context's entry of my actor may be
 // continued": set by own writes, kept by merges into an existing copy, cleared in what is sent and by what is

@@ -8,7 +8,7 @@
 // several writers have incremented have their parts there (element_total.h). Elements of a list have places
 // instead of names: pushes that race stay both, in the same order everywhere.
 //
-// Bytes ("Cells" in docs/internals/disk-formats.md):
+// Bytes (docs/internals/cell-formats.md):
 //
 //   [type 1][sum of the elements 8][writers, each the latest of its dots here][elements in the record][bytes
 //   of their dots] [dots][elements beside it][bytes of these][elements beside it][record]

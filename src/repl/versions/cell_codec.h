@@ -1,4 +1,4 @@
-// The two forms of a cell's bytes (docs/internals/disk-formats.md, "Cells") and what they decode to. Every
+// The two forms of a cell's bytes (docs/internals/cell-formats.md) and what they decode to. Every
 // cell has exactly one encoding apart from the local flag, so that equal cells have equal bytes and equal
 // digests; what is valid but encoded otherwise is refused.
 //

@@ -3,7 +3,7 @@
 // add up to less than twice that of the first.
 //
 // The header that encodes a shape is the first chunk of BF.SCANDUMP, in the format of Redis
-// (docs/internals/disk-formats.md, "Bloom filters"). Pure functions; thread-safe.
+// (docs/internals/value-formats.md, "Bloom filters"). Pure functions; thread-safe.
 #pragma once
 
 #include <cstddef>

@@ -29,7 +29,7 @@ class PageSet {
     virtual ~PageSet() = default;
 
     /// Names these pages in the record of their key, where the engine finds it
-    /// (docs/internals/disk-formats.md, Pages).
+    /// (docs/internals/value-formats.md, Pages).
     virtual uint64_t collection() const = 0;
     /// Valid until this page changes.
     virtual std::string_view read(PageNumber page) = 0;
