@@ -18,7 +18,7 @@ from guide_test import PASSWORD, ROOT, Servers, Terminal
 from sentinel_harness import ask
 
 SERVER = None
-HEADING = "## From a Redis that Sentinel watches"
+HEADING = "## From a running Redis"
 SENTINEL_INFO_PERIOD_SECONDS = 10
 
 
