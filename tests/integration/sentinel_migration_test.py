@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Follows the migration guide's section on Sentinel against a redis-sentinel that has found the Torc node.
+"""Follows the migration guide's cutover against a redis-sentinel that has found the Torc node.
 
     sentinel_migration_test.py TORC_SERVER
 
