@@ -25,7 +25,7 @@ enum class FaultClass : uint8_t {
     join,
     drain,
     replacement,
-    // Only in some configurations, or once at most:
+    // These strike only in some configurations, or at most once:
     power_loss_of_many,
     datacenter_cut,
     old_copy,
@@ -41,7 +41,7 @@ inline constexpr auto kFaultNames = std::to_array<std::string_view>(
      "old copy",   "flipped bit", "planned stop", "long outage"});
 static_assert(kFaultNames.size() == static_cast<size_t>(FaultClass::long_outage) + 1);
 
-/// The first so many strike at least once per seed on average.
+/// This many classes, counted from the first, strike at least once per seed on average.
 inline constexpr auto kCommonFaults = static_cast<size_t>(FaultClass::power_loss_of_many);
 
 using FaultCounts = std::array<uint64_t, kFaultNames.size()>;

@@ -76,7 +76,7 @@ class Race {
                     from, to, static_cast<int64_t>(cluster_.rng.below(static_cast<uint64_t>(most_us) + 1)));
     }
 
-    /// On new connections, so that nobody waits for an earlier reply.
+    /// Uses new connections, so that no client waits for an earlier reply.
     void compete() {
         const unsigned lock = locks_++;
         const std::string commands =

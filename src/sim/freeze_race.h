@@ -16,7 +16,7 @@ struct FreezeRace {
     bool unnoticed = false;  // see SimCluster::thaw()
     /// The second owner is frozen as well, for so long, and thawed together with the first. 0: it isn't.
     int64_t second_freeze_us = 0;
-    /// Each link between two machines is slower by up to so much, so that news spreads unevenly.
+    /// Each link between two machines is slower by up to this much, so that gossip spreads unevenly.
     int64_t most_delay_us = 0;
 };
 

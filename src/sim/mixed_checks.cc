@@ -47,7 +47,7 @@ std::vector<unsigned> running(SimCluster& cluster) {
     return machines;
 }
 
-/// What one machine shows of a key.
+/// Describes one machine's copy of a key.
 class OwnCopy {
   public:
     OwnCopy(SimCluster& cluster, unsigned machine, const std::string& key)
@@ -88,7 +88,7 @@ class OwnCopy {
     const unsigned machine_;
 };
 
-/// Empty when all copies are right.
+/// Returns "" when all copies are right.
 std::string fault_of(SimCluster& cluster, const std::string& key) {
     std::vector<std::string> first;
     for (const unsigned machine : running(cluster)) {
@@ -109,7 +109,7 @@ std::vector<std::string> check_mixed_keys(SimCluster& cluster) {
     std::vector<std::string> wrong;
     for (const std::string_view key : kMixedKeys) {
         std::string fault = fault_of(cluster, std::string(key));
-        // It may have expired, or been evicted, between two reads.
+        // The key may have expired, or been evicted, between two reads.
         for (int again = 0; again < 3 && !fault.empty(); ++again) {
             cluster.run_for(kOneSecondUs);
             fault = fault_of(cluster, std::string(key));

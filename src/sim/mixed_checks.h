@@ -1,5 +1,5 @@
-// What must hold after healing, whatever the commands of mixed_commands.h were and however they raced. Both
-// checks let the timeline run on, and return what is wrong, one line each.
+// Checks that must pass after healing, however the commands of mixed_commands.h raced. Simulated time
+// passes in both. They return one line for each problem.
 //
 // Thread rule: the simulator's.
 #pragma once
@@ -11,8 +11,8 @@
 
 namespace torc {
 
-/// Each machine's own copy shows the same type, expiry and elements, and as many as it says it has. Equal
-/// hash trees don't tell that: of a value in pages they know the head alone.
+/// Checks that all copies have the same type, expiry and elements, and that their counts are right. Equal
+/// Merkle trees don't prove that, because they cover only the head of a paged value.
 std::vector<std::string> check_mixed_keys(SimCluster& cluster);
 
 /// Deletes these keys and the mixed ones, which must be all that ever had pages. No page may be left, but

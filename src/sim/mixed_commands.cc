@@ -10,7 +10,7 @@
 namespace torc {
 namespace {
 
-// Single capitals are drawn by fill(). What follows `+` is repeated.
+// fill() replaces each single capital by a random argument. The words after `+` are repeated.
 using Patterns = std::span<const std::string_view>;
 
 constexpr std::string_view kOfAnyType[] = {
@@ -74,7 +74,7 @@ struct Family {
 constexpr Family kFamilies[] = {{"list", kOfLists},      {"hash", kOfHashes},    {"set", kOfSets},
                                 {"zset", kOfSortedSets}, {"stream", kOfStreams}, {"string", kOfStrings}};
 
-/// Its arguments are commands, each behind the number of its words.
+/// The script's arguments are commands, each behind the number of its words.
 constexpr std::string_view kSeveralCommands =
     "local at = 1 while ARGV[at] do "
     "local last = at + ARGV[at] redis.pcall(unpack(ARGV, at + 1, last)) at = last + 1 end";
@@ -92,7 +92,7 @@ std::string MixedCommands::fill(std::string_view word) {
             return std::string(key());
         case 'O':  // the other key of its slot
             return std::string(kMixedKeys[key_ ^ 1]);
-        case 'X':  // one of another slot
+        case 'X':  // a key of another slot
             return std::string(kMixedKeys[key_ ^ 2]);
         case 'E':
             return fmt::format("e{}", rng_.below(80));
@@ -148,7 +148,7 @@ std::vector<std::string> MixedCommands::next() {
     if (is_type_wrong_) return {"TORC.WITH", "R", "one", "TYPE", fill("K")};
     key_ = rng_.below(kMixedKeys.size());
     std::vector<std::string> words = rng_.one_in(8) ? draw_script() : draw();
-    // So that the smaller side of a partition writes too.
+    // This lets the smaller side of a partition write too.
     if (rng_.one_in(2)) words.insert(words.begin(), {"TORC.WITH", "R", "one", "W", "one"});
     return words;
 }

@@ -16,10 +16,10 @@
 
 namespace torc {
 
-/// Those of one slot stand together.
+/// Keys of the same slot are adjacent.
 inline constexpr std::array<std::string_view, 4> kMixedKeys = {"w:{a}0", "w:{a}1", "w:{b}0", "w:{b}1"};
 
-/// One client's.
+/// Generates the commands of one client.
 class MixedCommands {
   public:
     /// `spans_slots`: some commands need one coordinator for all slots.
@@ -40,7 +40,7 @@ class MixedCommands {
     bool spans_slots_;
     size_t key_ = 0;
     bool is_type_wrong_ = false;
-    std::array<size_t, kMixedKeys.size()> families_{};  // of commands, for each key
+    std::array<size_t, kMixedKeys.size()> families_{};  // the family of commands for each key
 };
 
 }  // namespace torc

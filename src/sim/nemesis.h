@@ -29,11 +29,11 @@ class Nemesis {
         bool always_sync = false;  // a loss of power loses nothing
         bool only_deaths = false;  // one process at a time dies and comes back; a calm all the same
         bool old_copies = true;    // directories may be restored
-        bool more = false;         // the faults of nemesis_more.cc too, and faults of one kind overlap
+        bool more = false;         // the faults of step_more() too, and faults of one kind overlap
         unsigned datacenters = 1;  // with two there's no calm: each has its own coordinators
         bool guests = false;       // some pauses go by unnoticed
         bool changes_coordinators = false;  // from one to all, and back
-        bool early_reaping = false;         // the faults of nemesis_reaping.cc too
+        bool early_reaping = false;         // the faults of step_reaping() too
         int64_t pace = 1;                   // divides the length of faults and the time between them
     };
     /// `calm` is kept at the number of the current period without faults, or at 0 during faults.
@@ -76,7 +76,7 @@ class Nemesis {
     void copy_directory();
     void restore_directory();
 
-    // ---- nemesis_more.cc
+    // ---- faults of disks and of many machines
     void step_more();
     void lose_power_of_many();
     void short_pauses();
@@ -90,7 +90,7 @@ class Nemesis {
     void cut_between_datacenters();
     void end_disk_fault(unsigned machine);
 
-    // ---- nemesis_reaping.cc
+    // ---- faults that test the purge of tombstones
     bool step_reaping();
     void replace_who_is_behind();
     void hand_disk_on(unsigned machine);
@@ -98,7 +98,7 @@ class Nemesis {
     bool long_outage();
     void set_tombstone_limit(const std::string& bytes);
 
-    // ---- nemesis_finale.cc
+    // ---- the finale
     enum class Stage : uint8_t { chance, healing, moves, storm };
     void begin_finale();
     void begin_moves();

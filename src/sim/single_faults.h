@@ -40,8 +40,8 @@ class SingleFaults {
     SimCluster& cluster_;
     Rng rng_;
     std::optional<Strike> current_;
-    std::function<void()> end_;         // of the current fault; empty once it has ended
-    int64_t next_us_ = 0;               // of the next beginning or end
+    std::function<void()> end_;         // ends the current fault; empty once it has ended
+    int64_t next_us_ = 0;               // when a fault next begins or ends
     std::vector<unsigned> to_restart_;  // the rest of a rolling restart
     FaultCounts counts_{};
 };

@@ -26,7 +26,7 @@ struct TrialOptions {
     bool plain = false;  // without the later faults and keys (docs/internals/simulator.md)
     bool early_reaping = false;  // whatever the seed
     bool sharded = false;        // whatever the seed; only for sim/linearizable_trial.h
-    bool finale = true;  // sim/nemesis_finale.cc; never with `plain`
+    bool finale = true;  // see Nemesis::step_finale(); never with `plain`
 };
 
 struct TrialReport {

@@ -2,7 +2,7 @@
 //
 // Faults begin and end at ticks. Half of the requests are sent just before a tick, so that most faults find
 // requests in flight although the load is light. Every second client is impatient: it gives up after a short
-// wait and connects anew, even to a frozen node. Half of those only read, and change nodes often. They keep
+// wait and reconnects, even to a frozen node. Half of those only read, and change nodes often. They keep
 // asking a leader that has been deposed.
 #pragma once
 
@@ -29,7 +29,7 @@ class VerifyingClients {
     static constexpr std::string_view kConnectionLost = "connection lost", kGaveUp = "gave up early",
                                       kTimeout = "timeout";
 
-    /// Is told of each operation when it ends. The operation's node is the index of a machine.
+    /// Is called for each operation when it ends. The operation's node is the index of a machine.
     using Listener = std::function<void(const verify::RecordedOperation&)>;
 
     VerifyingClients(SimCluster& cluster, verify::KeyRotation& rotation, uint64_t seed, Listener listener);
