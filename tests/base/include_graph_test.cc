@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cctype>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -231,6 +232,30 @@ TEST(HouseRules, FilesStayShortAndCarryNoReminders) {
             }
         }
     }
+}
+
+/// "Log" for the line `Result<void> Log::flush() {`, and for the definitions of Log's nested classes; else "".
+std::string class_of_definition(const std::string& line) {
+    const size_t open = line.find('(');
+    if (open == std::string::npos || std::isalpha(static_cast<unsigned char>(line[0])) == 0) return "";
+    const size_t begin = line.find_last_of(" &*", open) + 1, end = line.find("::", begin);
+    const bool is_member = end < open && line.find('=') > end && std::isupper(static_cast<unsigned char>(line[begin])) != 0;
+    return is_member ? line.substr(begin, end - begin) : "";
+}
+
+/// A class that outgrows its file gives up a job, with the state for it.
+TEST(HouseRules, AClassHasOneSource) {
+    const std::set<std::string> exceptions = {};  // This list may only get shorter.
+    std::map<std::string, std::set<std::string>> sources;
+    for (const SourceFile& file : source_files("src")) {
+        if (!file.path.ends_with(".cc")) continue;
+        for (const std::string& line : file.lines) {
+            if (const std::string name = class_of_definition(line); !name.empty()) sources[name].insert(file.path);
+        }
+    }
+    ASSERT_TRUE(sources.contains("Store"));
+    for (const auto& [name, paths] : sources)
+        EXPECT_EQ(paths.size() > 1, exceptions.contains(name)) << name << " is in " << testing::PrintToString(paths);
 }
 
 TEST(HouseRules, EveryHeaderIsGuarded) {
