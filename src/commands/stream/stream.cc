@@ -29,7 +29,8 @@ struct Trim {
     bool roughly = false;
     int64_t length = 0;
     StreamId lowest;
-    int64_t most = 0;  // LIMIT; 0: none
+    int64_t limit = 0;  // 0 means no limit
+    bool names_limit = false;
     References references = References::keep;
     bool names_references = false;
 };
@@ -75,10 +76,18 @@ Parsed parse_limit(Call& call, size_t& i, Trim& trim) {
         call.reply.error(!most ? errors::kNotInteger : "ERR The LIMIT argument must be >= 0.");
         return Parsed::failed;
     }
-    trim.most = *most;
-    if (trim.roughly || *most == 0) return Parsed::option;
-    call.reply.error("ERR syntax error, LIMIT cannot be used without the special ~ option");
-    return Parsed::failed;
+    trim.limit = *most;
+    trim.names_limit = true;
+    return Parsed::option;
+}
+
+/// Checks LIMIT against the other options, which may follow it. Returns false after replying with an error.
+bool check_limit(Call& call, const Trim& trim) {
+    if (!trim.names_limit || trim.roughly) return true;
+    call.reply.error(trim.limit != 0 && trim.by == Trim::By::nothing
+                         ? "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"
+                         : "ERR syntax error, LIMIT cannot be used without the special ~ option");
+    return false;
 }
 
 /// The oldest go first; with ACKED those that a group still wants are passed by.
@@ -124,11 +133,11 @@ int64_t apply_trim(Call& call, StreamValue& stream, const Trim& trim) {
     }
     if (trim.references != References::keep) {
         // Redis trims exactly then, even with `~`, but LIMIT still counts whole nodes.
-        if (trim.most != 0 && trim.most < size)
-            count = std::min(count, trim.most - trim.most % kEntriesPerNode);
+        if (trim.limit != 0 && trim.limit < size)
+            count = std::min(count, trim.limit - trim.limit % kEntriesPerNode);
         return trim_with_references(call, stream, trim, count);
     }
-    if (trim.most != 0) count = std::min(count, trim.most);
+    if (trim.limit != 0) count = std::min(count, trim.limit);
     // redis-server removes whole nodes then.
     if (trim.roughly && count != size) count -= count % kEntriesPerNode;
     stream.erase_oldest(static_cast<size_t>(count));
@@ -235,6 +244,7 @@ void xadd(Call& call) {
         return call.reply.error(kBadStreamId);
     if (!lacks_id && idempotency.is_given() && !idempotency.is_replayed && id_word != "*")
         return call.reply.error("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs");
+    if (!check_limit(call, trim)) return;
     if (words < 2 || words % 2 != 0)
         return call.reply.error("ERR wrong number of arguments for 'xadd' command");
 
@@ -255,8 +265,9 @@ void xtrim(Call& call) {
         if (parsed == Parsed::failed) return;
         if (parsed == Parsed::other) return call.reply.error(errors::kSyntax);
     }
-    if (trim.by == Trim::By::nothing)
-        return call.reply.error("ERR syntax error, XTRIM must be called with MAXLEN or MINID");
+    if (trim.by == Trim::By::nothing && trim.limit == 0)
+        return call.reply.error("ERR syntax error, XTRIM must be called with a trimming strategy");
+    if (!check_limit(call, trim)) return;
     auto found = find_stream_to_change(call, call.args[1]);
     if (!found) return;
     const int64_t removed = apply_trim(call, found->stream, trim);
