@@ -222,11 +222,14 @@ bool read_pending(PayloadReader& in, Pending& pending) {
 
 using NameList = std::forward_list<std::string>;
 
-bool read_owned(PayloadReader& in, uint64_t count, uint32_t consumer, Pending& pending) {
-    for (; count > 0 && !in.failed(); --count) {
+/// The delivery times of released entries record their order (commands/stream/released_entries.h).
+bool read_owned(PayloadReader& in, uint64_t count, uint32_t consumer, Pending& pending,
+                bool are_released = false) {
+    for (uint64_t i = 0; i < count && !in.failed(); ++i) {
         const auto entry = pending.find(read_raw_id(in));
         if (entry == pending.end() || entry->second.consumer != kNobody) return false;
         entry->second.consumer = consumer;
+        if (are_released) entry->second.delivered_ms = static_cast<int64_t>(i);
     }
     return !in.failed();
 }
@@ -245,7 +248,7 @@ bool read_consumers(PayloadReader& in, PayloadType type, Pending& pending, Strea
         if (!read_owned(in, in.length(), consumer.number, pending)) return false;
     }
     const uint64_t given_back = type >= PayloadType::stream_of_8_8 ? in.length() : 0;
-    if (given_back != 0 && !read_owned(in, given_back, group.consumer("").consumer.number, pending))
+    if (given_back != 0 && !read_owned(in, given_back, group.consumer("").consumer.number, pending, true))
         return false;
     const auto is_nobodys = [](const auto& one) { return one.second.consumer == kNobody; };
     if (in.failed() || std::ranges::any_of(pending, is_nobodys)) return false;

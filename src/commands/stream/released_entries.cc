@@ -58,6 +58,13 @@ std::string parse_release(Args args, Release& release) {
     return release.ids.empty() ? "ERR syntax error, expected IDS keyword" : "";
 }
 
+/// Returns a delivery time that puts an entry behind all released ones.
+int64_t next_release_ms(StreamGroup& group) {
+    group.index_by_time();
+    const auto last = group.last_delivered_before(kReleasedEndMs);
+    return last ? std::max<int64_t>(last->delivered_ms + 1, 0) : 0;
+}
+
 // XNACK key group SILENT | FAIL | FATAL IDS count id... [RETRYCOUNT count] [FORCE]
 void xnack(Call& call) {
     auto found = find_group(call, call.args[1], call.args[2], Keyspace::kUsed);
@@ -74,12 +81,14 @@ void xnack(Call& call) {
     }
     StreamGroup& group = found->group;
     const StreamNotes notes(call, call.args[1]);
-    int64_t released = 0;
+    int64_t released = 0, first_ms = 0;
     for (const StreamId id : ids) {
         const auto before = group.pending().find(id);
         const bool exists = found->found.stream.contains(id);
         if (!before && !(release.force && exists)) continue;
-        const PendingEntry entry{id, 0, release.deliveries_after(before ? before->deliveries : 0),
+        if (released == 0) first_ms = next_release_ms(group);
+        const PendingEntry entry{id, std::min(first_ms + released, kReleasedEndMs - 1),
+                                 release.deliveries_after(before ? before->deliveries : 0),
                                  group.consumer("").consumer.number};
         group.give(entry);
         exists ? notes.given(group.name(), "", entry) : notes.state(pending_state(group.name(), "", entry));

@@ -1,7 +1,8 @@
 // Pending entries that XNACK has released: they have no owner, and any consumer may claim them at once.
 //
-// Such an entry is stored as pending for the consumer without a name, delivered at time 0. That is also a
-// form that Redis 7.0 can hold. The consumer is hidden, unless a client has used that name itself.
+// Such an entry is stored as pending for the consumer without a name. Its delivery time is a small number
+// that rises with each release, so entries are claimed in the order of their release. Redis 7.0 can hold that
+// form too. The consumer is hidden, unless a client has used the empty name itself.
 #pragma once
 
 #include <algorithm>
@@ -13,8 +14,15 @@
 
 namespace torc {
 
+/// The delivery times of released entries lie below this one, which is in 1987.
+inline constexpr int64_t kReleasedEndMs = int64_t{1} << 39;
+
 inline bool is_released(const StreamGroup& group, const PendingEntry& entry) {
-    return entry.delivered_ms == 0 && group.consumer_name(entry.consumer).empty();
+    return entry.delivered_ms < kReleasedEndMs && group.consumer_name(entry.consumer).empty();
+}
+
+inline int64_t shown_delivery_ms(const StreamGroup& group, const PendingEntry& entry) {
+    return is_released(group, entry) ? 0 : entry.delivered_ms;
 }
 
 inline bool is_idle_for(const StreamGroup& group, const PendingEntry& entry, int64_t idle_ms,

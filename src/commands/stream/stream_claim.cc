@@ -190,7 +190,8 @@ void xclaim(Call& call) {
     }
     call.reply.end_deferred_array(mark, claimed);
     // In this form a replica is told of XNACK, whose consumer has to stay hidden.
-    if (!call.args[3].empty() || options->delivered_ms != 0) consumer.finish(claimed != 0);
+    if (!call.args[3].empty() || options->delivered_ms.value_or(kReleasedEndMs) >= kReleasedEndMs)
+        consumer.finish(claimed != 0);
     // An entry that is dated back, or made pending, may be due for a reader that waits with CLAIM.
     const bool may_be_due = options->delivered_ms || options->force;
     found->store(call, call.args[1],

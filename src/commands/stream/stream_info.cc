@@ -76,7 +76,7 @@ void reply_pending(Call& call, const StreamGroup& group, const StreamConsumer* c
         call.reply.array(consumer != nullptr ? 3 : 4);
         call.reply.bulk(entry.id.text());
         if (consumer == nullptr) call.reply.bulk(group.consumer_name(entry.consumer));
-        call.reply.integer(entry.delivered_ms);
+        call.reply.integer(shown_delivery_ms(group, entry));
         call.reply.integer(static_cast<int64_t>(entry.deliveries));
         return true;
     };

@@ -188,17 +188,25 @@ void reply_delivery(Call& call, const StreamCursor& entry, int64_t idle_ms, uint
     call.reply.integer(static_cast<int64_t>(deliveries));
 }
 
-/// Pending entries that have waited for so long, the longest first. Those that the stream no longer has stay
-/// with their consumers, as in Redis.
+/// Returns the released entries, and then those that have been idle long enough, the oldest first. Entries
+/// that the stream no longer has stay with their consumers, as in Redis.
 std::vector<PendingEntry> find_idle(Call& call, const StreamValue& stream, StreamGroup& group,
                                     const ReadRequest& request) {
     std::vector<PendingEntry> idle;
+    const auto is_full = [&] { return request.most != 0 && std::cmp_equal(idle.size(), request.most); };
     group.index_by_time();
+    if (group.find_consumer("").value_or(StreamConsumer{}).pending != 0)
+        group.walk_by_time([&](PendingEntry entry) {
+            if (!is_released(group, entry)) return entry.delivered_ms < kReleasedEndMs;
+            entry.delivered_ms = 0;
+            if (stream.contains(entry.id)) idle.push_back(entry);
+            return !is_full();
+        });
     group.walk_by_time([&](const PendingEntry& entry) {
-        if (group.is_late(entry)) return true;
-        if (!is_idle_for(group, entry, *request.claim_idle_ms, call.now_ms)) return false;
-        if (stream.contains(entry.id)) idle.push_back(entry);
-        return request.most == 0 || std::cmp_less(idle.size(), request.most);
+        if (is_full() || call.now_ms - entry.delivered_ms < *request.claim_idle_ms) return false;
+        if (!group.is_late(entry) && !is_released(group, entry) && stream.contains(entry.id))
+            idle.push_back(entry);
+        return true;
     });
     return idle;
 }

@@ -144,6 +144,18 @@ std::optional<std::string_view> SortedPages::last_key() const {
     return last_slot(pages_.set->read(page)).key;
 }
 
+std::optional<std::string_view> SortedPages::last_key_below(Node node, std::string_view end) const {
+    using namespace sorted_pages_cc;
+    const std::vector<Slot> slots = slots_of(pages_.set->read(node.page));
+    for (size_t i = slots.size(); i-- != 0;) {
+        const bool is_first_child = node.height != 0 && i == 0;
+        if (!is_first_child && !is_less(slots[i].key, end)) continue;
+        if (node.height == 0) return slots[i].key;
+        if (const auto key = last_key_below({slots[i].child(), node.height - 1}, end)) return key;
+    }
+    return std::nullopt;
+}
+
 void SortedPages::read_all() const {
     walk({}, [](std::string_view, std::string_view) { return true; });
 }

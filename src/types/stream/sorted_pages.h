@@ -36,6 +36,10 @@ class SortedPages {
 
     std::optional<std::string_view> find(std::string_view key) const;
     std::optional<std::string_view> last_key() const;
+    /// Returns the highest key that is less than `end`.
+    std::optional<std::string_view> last_key_before(std::string_view end) const {
+        return root_.page == PageNumbers::kNone ? std::nullopt : last_key_below(root_, end);
+    }
     /// Calls look(key, value) for the keys from `from` on, until it returns false. It must not change the
     /// map.
     using Look = std::function<bool(std::string_view, std::string_view)>;
@@ -64,6 +68,7 @@ class SortedPages {
     };
 
     PageNumber leaf_of(std::string_view key) const;
+    std::optional<std::string_view> last_key_below(Node node, std::string_view end) const;
     bool walk_below(Node node, std::string_view from, const Look& look) const;
     std::optional<Sibling> put_below(Node node, std::string_view key, std::string_view value);
     std::optional<Sibling> insert(Node node, size_t offset, std::string_view key, std::string_view value);

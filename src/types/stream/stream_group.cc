@@ -231,6 +231,18 @@ void StreamGroup::walk_by_time(const PendingLook& look) const {
     });
 }
 
+std::optional<PendingEntry> StreamGroup::last_delivered_before(int64_t end_ms) const {
+    using namespace stream_group_cc;
+    if (by_time_) {
+        const auto key = by_time_->last_key_before(time_key({.id = {}, .delivered_ms = end_ms}));
+        return key ? pending_.find(read_entry_name(key->data() + kTimeBytes)) : std::nullopt;
+    }
+    std::optional<PendingEntry> last;
+    for (const PendingEntry& entry : sorted_by_time(pending_))
+        if (entry.delivered_ms < end_ms) last = entry;
+    return last;
+}
+
 void StreamGroup::give(const PendingEntry& entry) {
     const auto before = pending_.put(entry);
     const auto count = [&](auto& all) {

@@ -88,7 +88,9 @@ class StreamGroup {
     /// Calls look() for all entries by delivery time and then id, until it returns false. Without an index it
     /// sorts them all first.
     void walk_by_time(const PendingLook& look) const;
-    /// A paged group keeps an index for that from now on. Only XREADGROUP with CLAIM needs it.
+    /// Returns the entry that walk_by_time() visits last among those delivered before `end_ms`.
+    std::optional<PendingEntry> last_delivered_before(int64_t end_ms) const;
+    /// Makes a paged group keep an index by delivery time. Only XNACK and XREADGROUP with CLAIM need it.
     void index_by_time();
     /// `entry.consumer` exists. The entry is taken from the consumer that had it.
     void give(const PendingEntry& entry);

@@ -74,6 +74,15 @@ TEST_F(ReleasedEntries, HaveNoOwnerAndCanBeClaimedAtOnce) {
     EXPECT_EQ(run("XCLAIM s g d 9000000000000000 1-0 2-0 JUSTID"), "*1\r\n" + bulk("1-0"));
 }
 
+TEST_F(ReleasedEntries, AreClaimedFirstAndInTheOrderOfRelease) {
+    run("XADD s 3 a 1");
+    run("XNACK s g FAIL IDS 2 1 2");
+    run("XNACK s g FAIL IDS 1 1");
+    run("XCLAIM s g c 0 3 TIME 0 FORCE");
+    for (const char* const id : {"2-0", "1-0", "3-0"})
+        EXPECT_TRUE(run("XREADGROUP GROUP g d COUNT 1 CLAIM 5000 STREAMS s >").contains(bulk(id))) << id;
+}
+
 TEST_F(ReleasedEntries, AFatalCountStaysAtItsHighest) {
     run("XNACK s g FATAL IDS 1 1-0");
     run("XCLAIM s g d 0 1-0");
