@@ -105,7 +105,7 @@ void pfmerge(Call& call) {
     hll::Registers registers{};
     bool dense = false;
     for (size_t i = 1; i < call.args.size(); ++i) {
-        const auto value = find_hyperloglog(call, call.args[i], Keyspace::kUsed);
+        const auto value = find_hyperloglog(call, call.args[i], Keyspace::kCounted | Keyspace::kUsed);
         if (!value) return;
         if (!value->exists) continue;
         if (!hll::merge(registers, value->bytes)) return call.reply.error(kBroken);

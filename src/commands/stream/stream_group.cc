@@ -178,7 +178,7 @@ void help(Call& call) {
 }
 
 void xack(Call& call) {
-    auto found = find_stream_to_change(call, call.args[1]);
+    auto found = find_stream(call, call.args[1]);
     if (!found) return;
     auto group = found->stream.groups().find(call.args[2]);
     if (!group) return call.reply.integer(0);

@@ -95,7 +95,8 @@ std::optional<std::vector<StreamId>> places(Call& call, const ReadRequest& reque
     };
     for (size_t i = 0; i < request.keys; ++i) {
         const std::string_view word = request.id(call, i);
-        const auto found = find_stream(call, request.key(call, i), Keyspace::kNoTrace);
+        // Redis counts this lookup as a hit or miss, and the one for reading again.
+        const auto found = find_stream(call, request.key(call, i), Keyspace::kCounted);
         if (!found) return std::nullopt;
         if (request.of_group && (!found->exists || !found->stream.groups().contains(request.group)))
             return refuse(

@@ -51,7 +51,7 @@ double aggregated(Aggregate how, double a, double b) {
 }
 
 /// The sources behind args[at] = numkeys. Null: the error has been replied.
-std::optional<std::vector<ScoredSource>> find_sources(Call& call, size_t at, bool stores) {
+std::optional<std::vector<ScoredSource>> find_sources(Call& call, size_t at) {
     const auto refuse = [&call](std::string_view error) {
         call.reply.error(error);
         return std::nullopt;
@@ -64,8 +64,7 @@ std::optional<std::vector<ScoredSource>> find_sources(Call& call, size_t at, boo
     std::vector<ScoredSource> sources;
     sources.reserve(static_cast<size_t>(*number));
     for (const std::string_view key : call.args.subspan(at + 1, static_cast<size_t>(*number))) {
-        auto source =
-            ScoredSource::find(call, key, stores ? Keyspace::kUsed : Keyspace::kCounted | Keyspace::kUsed);
+        auto source = ScoredSource::find(call, key, Keyspace::kCounted | Keyspace::kUsed);
         if (!source) return std::nullopt;
         sources.push_back(std::move(*source));
     }
@@ -217,7 +216,7 @@ void reply_elements(Call& call, std::vector<ZsetElement>& elements, bool with_sc
 
 void combine(Call& call, const AlgebraForm& form) {
     const size_t numkeys_at = form.stores ? 2 : 1;
-    auto sources = find_sources(call, numkeys_at, form.stores);
+    auto sources = find_sources(call, numkeys_at);
     if (!sources) return;
     const auto options = algebra_options(call, numkeys_at + 1 + sources->size(), form, *sources);
     if (!options) return;
