@@ -204,9 +204,16 @@ struct EventRule {
 
     char kind;  // the events' letter in notify-keyspace-events
     OnRemoval on_removal;
+    bool overwrites = false;
     std::string_view name;
     EventFn emit = nullptr;
 };
+
+/// Completes the rule of a command that replaces whole values, which "overwritten" and "type_changed" report.
+constexpr EventRule overwriting(EventRule rule) {
+    rule.overwrites = true;
+    return rule;
+}
 
 struct CommandSpec {
     std::string_view name;  // lower case; a subcommand's own word only

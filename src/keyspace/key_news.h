@@ -38,8 +38,9 @@ struct KeyNews {
     bool is_followed() const { return (wishes->load(std::memory_order_relaxed) & kFollowed) != 0; }
     bool names_fields() const { return (wishes->load(std::memory_order_relaxed) & kFields) != 0; }
     bool wishes_past() const { return (wishes->load(std::memory_order_relaxed) & kPast) != 0; }
-    void note(KeyChange::What what, DbId db, std::string_view key) {
-        if (__builtin_expect(any_wish(), 0)) changes.push_back({what, db, std::string(key)});
+    void note(KeyChange::What what, DbId db, std::string_view key, bool changes_type = false) {
+        if (__builtin_expect(any_wish(), 0))
+            changes.push_back({what, db, std::string(key), {}, {}, changes_type});
     }
     void note_miss(DbId db, std::string_view key) {
         if (__builtin_expect((wishes->load(std::memory_order_relaxed) & kMisses) != 0, 0))

@@ -10,6 +10,8 @@
 #include "keyspace/expired_as.h"
 #include "keyspace/key_refused.h"
 #include "keyspace/load_in_place.h"
+#include "keyspace/stored_pages.h"
+#include "repl/paged/paged_cell.h"
 #include "types/hash/hash_value.h"
 #include "types/large_string.h"
 
@@ -154,7 +156,11 @@ void StoreKeyspace::put(std::string_view key, ValueType type, std::string_view b
         keep_past(at);
         const bool expired = old != nullptr && old->has_expiry() && old->expire_at_ms() <= run_.expiry_now_ms();
         if (expired) note_expired(key, old->type(), old->value(), old->expire_at_ms());
-        note(old == nullptr || expired ? KeyChange::What::added : KeyChange::What::changed, key);
+        const auto shown_type = [](ValueType stored) { return stored == kLargeString ? ValueType::string : stored; };
+        if (old == nullptr || expired)
+            note(KeyChange::What::added, key);
+        else
+            note(KeyChange::What::changed, key, shown_type(old->type()) != shown_type(type));
     }
     const bool ends_stream = old != nullptr && old->type() == ValueType::stream;
     if (!run_.pages.has_changes() || old == nullptr || !put_head(at, *old, type, bytes, expire_at_ms))
@@ -240,7 +246,16 @@ bool StoreKeyspace::erase(std::string_view key) {
 void StoreKeyspace::note_expired(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) {
     if (!run_.news.any_wish()) return;
     const DatabaseKey named = shown(key);
-    run_.news.changes.push_back(expired_as(named.db, named.key, type, bytes, expire_at_ms));
+    KeyChange change = expired_as(named.db, named.key, type, bytes, expire_at_ms);
+    if (const auto owner = pages_of_expired_fields(change, bytes); owner && run_.news.names_fields()) {
+        const SlotId slot = ref(key).slot;
+        const PagePlace home = run_.store.home_of_pages({physical_, slot}, owner->collection);
+        if (home.slot != slot) run_.locks.widen(shard_of(home.slot));
+        StoredPages stored(run_.store, home.slot, owner->collection, nullptr, home.db);
+        CellPages of_cell(stored);
+        add_expired_fields(change, bytes, run_.cells != nullptr ? of_cell.elements : of_cell.all);
+    }
+    run_.news.changes.push_back(std::move(change));
 }
 
 void StoreKeyspace::add_event(std::string_view key, std::string_view event) {

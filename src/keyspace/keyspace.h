@@ -229,10 +229,10 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     }
     bool holds(DbId physical, std::string_view key) const;
     void changed(const KeyRef& key);
-    void note(KeyChange::What what, std::string_view key) {
+    void note(KeyChange::What what, std::string_view key, bool changes_type = false) {
         if (__builtin_expect(!run_.news.any_wish(), 1)) return;
         const DatabaseKey noted = shown(key);
-        run_.news.note(what, noted.db, noted.key);
+        run_.news.note(what, noted.db, noted.key, changes_type);
     }
     /// Call this before the expired value is removed.
     void note_expired(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms);

@@ -133,6 +133,12 @@ class FieldTtl(unittest.TestCase):
                                         ("HPEXPIRE h 5 FIELDS 1 bb", [b"hexpire|2:bb", b"hexpired|2:bb"])):
                     node.call(*command.split())
                     self.assertEqual([listener.read()[2] for _ in events], events)
+                names = [b"f%04d" % number for number in range(1500)]
+                node.call("HSET", "paged", *(word for name in names for word in (name, "v" * 100)))
+                node.call("RENAME", "paged", "h")
+                node.call("HPEXPIRE", "h", 5, "FIELDS", len(names), *names)
+                for event, fields in ((b"hexpire|", names), (b"hexpired|", names[:1000]), (b"hexpired|", names[1000:])):
+                    self.assertEqual(listener.read()[2], event + b",".join(b"5:" + name for name in fields))
 
     def test_a_leaderless_cluster_removes_expired_fields(self):
         self.check_removal()

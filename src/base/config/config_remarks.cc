@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "base/config/directive.h"
-#include "base/config/directive_value.h"
 
 namespace torc {
 
@@ -22,9 +21,9 @@ std::vector<std::string> config_remarks(const Config& config) {
                   "sloppy-quorum "
                   "decide how many copies a write needs"
                 : "min-replicas-to-write is NOT enforced until the first replica has connected");
-    if (config.text("notify-keyspace-events").find_first_of(kUnpublishedEventClasses) != std::string::npos)
-        remarks.push_back(fmt::format("Keyspace events of the classes {} are never published",
-                                      fmt::join(kUnpublishedEventClasses, ", ")));
+    if (config.text("notify-keyspace-events").contains('a'))
+        remarks.emplace_back(
+            "Keyspace events of the class a are never published: Torc has no array commands");
     return remarks;
 }
 

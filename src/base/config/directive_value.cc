@@ -184,7 +184,7 @@ Result<std::string> accept_output_limits(Words words, std::string_view current) 
 Result<std::string> accept_keyspace_events(std::string_view letters) {
     constexpr std::string_view kClasses = "g$lshzxetdn";
     constexpr std::string_view kInAll = "g$lshzxetd";
-    const std::string others = fmt::format("KEm{}STIV", kUnpublishedEventClasses);
+    constexpr std::string_view others = "KEmaocSTIV";
     std::string given;
     for (const char c : letters) {
         if (c == 'A')

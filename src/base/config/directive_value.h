@@ -12,9 +12,6 @@
 
 namespace torc {
 
-/// Letters of notify-keyspace-events that Redis 8 has added: accepted, to no effect.
-inline constexpr std::string_view kUnpublishedEventClasses = "aoc";
-
 /// The value that `words` give the directive whose value was `current`. `again`: the directive stood in this
 /// source before, so that the kinds whose lines add up (save) keep what is there.
 Result<std::string> accept_value(const Directive& directive, std::span<const std::string> words,

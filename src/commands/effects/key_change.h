@@ -27,6 +27,7 @@ struct KeyChange {
     std::string key;
     std::string_view event = {};           // only for `named`
     std::vector<std::string> fields = {};  // of a hash, if a listener wants their names
+    bool changes_type = false;             // only for `changed`
 };
 
 /// One keyspace event, as listeners get it.

@@ -11,6 +11,17 @@ void KeyEvents::add(char kind, const KeyChange& change, std::string_view name) c
     if (kind == 'h') out_.back().fields = change.fields;
 }
 
+/// Like Redis, this spreads the fields of a large hash over several events.
+void KeyEvents::emit_expired_fields(const KeyChange& change) const {
+    constexpr size_t kMaxFields = 1000;
+    const KeyEvent event{'h', change.db, "hexpired", change.key};
+    out_.push_back(event);
+    for (const std::string& field : change.fields) {
+        if (out_.back().fields.size() == kMaxFields) out_.push_back(event);
+        out_.back().fields.push_back(field);
+    }
+}
+
 bool KeyEvents::emit_common(const KeyChange& change) const {
     using enum KeyChange::What;
     switch (change.what) {
@@ -21,7 +32,7 @@ bool KeyEvents::emit_common(const KeyChange& change) const {
             add('x', change, "expired");
             return true;
         case last_field_expired:
-            add('h', change, "hexpired");
+            emit_expired_fields(change);
             add('g', change, "del");
             return true;
         case evicted:
@@ -40,8 +51,15 @@ bool KeyEvents::emit_common(const KeyChange& change) const {
     return false;
 }
 
+void KeyEvents::emit_overwrite(const KeyChange& change) const {
+    if (change.what != KeyChange::What::changed) return;
+    add('o', change, "overwritten");
+    if (change.changes_type) add('c', change, "type_changed");
+}
+
 void KeyEvents::emit_one(const KeyChange& change, std::string_view name) const {
     if (change.what == KeyChange::What::added) add('n', change, "new");
+    if (rule_.overwrites) emit_overwrite(change);
     const bool removed = change.what == KeyChange::What::removed;
     if (!name.empty() && (!removed || rule_.on_removal == kThenDel)) add(rule_.kind, change, name);
     if (removed) add('g', change, "del");
@@ -65,10 +83,11 @@ void KeyEvents::emit_move(std::string_view from_name, std::string_view to_name) 
     const KeyChange *from = nullptr, *to = nullptr;
     for (const KeyChange& change : changes_)
         if (!emit_common(change)) (change.what == KeyChange::What::removed ? from : to) = &change;
-    if (to == nullptr) return;
-    add('n', *to, "new");
+    if (to != nullptr) add('n', *to, "new");
     if (from != nullptr) add('g', *from, from_name);
+    if (to == nullptr) return;
     add('g', *to, to_name);
+    emit_overwrite(*to);
 }
 
 void KeyEvents::emit_for_last(char kind, std::string_view name) const {

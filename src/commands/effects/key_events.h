@@ -34,17 +34,20 @@ class KeyEvents {
     void emit_each(std::string_view name) const;
     /// Emits a name of its own for each of these keys, in this order rather than that of the changes.
     void emit_in_order(std::initializer_list<KeyAndName> keys) const;
-    /// Emits the events of a value that has got another name or database.
+    /// Emits the events of a value that comes from another key, database or server.
     void emit_move(std::string_view from_name, std::string_view to_name) const;
     /// Emits one more event for the key that changed last, unless that key was removed.
     void emit_for_last(char kind, std::string_view name) const;
     /// Emits the event of a change that is named alike for all commands, such as a miss or an expiry.
     /// Returns false, having emitted nothing, if the command has added, changed or removed the key.
     bool emit_common(const KeyChange& change) const;
+    /// Emits "overwritten" if the key had a value, and "type_changed" if that had another type.
+    void emit_overwrite(const KeyChange& change) const;
     /// Emits exactly one event. An event of the hash class names the fields of the change.
     void add(char kind, const KeyChange& change, std::string_view name) const;
 
   private:
+    void emit_expired_fields(const KeyChange& change) const;
     void emit_one(const KeyChange& change, std::string_view name) const;
 
     const EventRule& rule_;

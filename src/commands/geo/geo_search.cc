@@ -352,14 +352,14 @@ constexpr uint64_t kWriteSlow = kCatWrite | kCatGeo | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
     on_write({"georadius", -6, kStores | kMovableKeys, kWriteSlow, kByPoint, georadius},
-             {'z', "georadiusstore"}, replicate_values),
+             overwriting({'z', "georadiusstore"}), replicate_values),
     {"georadius_ro", -6, kReadonly, kReadSlow, kReads, georadius_ro},
     on_write({"georadiusbymember", -5, kStores | kMovableKeys, kWriteSlow, kByMember, georadiusbymember},
-             {'z', "georadiusstore"}, replicate_values),
+             overwriting({'z', "georadiusstore"}), replicate_values),
     {"georadiusbymember_ro", -5, kReadonly, kReadSlow, kReads, georadiusbymember_ro},
     {"geosearch", -7, kReadonly, kReadSlow, kReads, geosearch},
     on_write({"geosearchstore", -8, kStores, kWriteSlow, kTargetAndSource, geosearchstore},
-             {'z', "geosearchstore"}, replicate_values),
+             overwriting({'z', "geosearchstore"}), replicate_values),
 };
 
 }  // namespace geo_search_cc

@@ -7,6 +7,7 @@
 #include "base/config/config.h"
 #include "commands/call.h"
 #include "commands/collection_limit.h"
+#include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
 #include "commands/families.h"
@@ -102,6 +103,10 @@ void restore(Call& call) {
     call.reply.ok();
 }
 
+void restore_events(const KeyEvents& events) {
+    events.emit_move("del", "restore");
+}
+
 constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr KeySpec kOverwrites[] = {{.flags = kKeyOW | kKeyUpdate}};
 
@@ -109,10 +114,10 @@ constexpr CommandSpec kCommands[] = {
     {"dump", 2, kReadonly, kCatKeyspace | kCatRead | kCatSlow, kReads, dump},
     on_write({"restore", -4, kWrite | kDenyOom | kTakesPayload,
               kCatKeyspace | kCatWrite | kCatSlow | kCatDangerous, kOverwrites, restore},
-             {'g', "restore"}, replicate_values),
+             {'g', restore_events}, replicate_values),
     on_write({"restore-asking", -4, kWrite | kDenyOom | kAsking | kTakesPayload,
               kCatKeyspace | kCatWrite | kCatSlow | kCatDangerous, kOverwrites, restore},
-             {'g', "restore"}, replicate_values),
+             {'g', restore_events}, replicate_values),
 };
 
 }  // namespace dump_restore_cc

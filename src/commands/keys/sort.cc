@@ -322,7 +322,7 @@ constexpr CommandSpec kCommands[] = {
                                {},
                                keys_of_sort},
                               pattern_of_sort),
-             {'l', "sortstore"}, replicate_values),
+             overwriting({'l', "sortstore"}), replicate_values),
     with_key_pattern({"sort_ro",
                       -2,
                       kReadonly | kMovableKeys | kRunsCommands,

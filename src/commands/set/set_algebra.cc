@@ -175,15 +175,15 @@ constexpr uint64_t kWriteSlow = kCatWrite | kCatSet | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
     {"sdiff", -2, kReadonly, kReadSlow, kReadsMany, sdiff},
-    on_write({"sdiffstore", -3, kWrite | kDenyOom, kWriteSlow, kStores, sdiffstore}, {'s', "sdiffstore"},
-             replicate_values),
+    on_write({"sdiffstore", -3, kWrite | kDenyOom, kWriteSlow, kStores, sdiffstore},
+             overwriting({'s', "sdiffstore"}), replicate_values),
     {"sinter", -2, kReadonly, kReadSlow, kReadsMany, sinter},
     {"sintercard", -3, kReadonly | kMovableKeys, kReadSlow, kReadsNumbered, sintercard},
     on_write({"sinterstore", -3, kWrite | kDenyOom, kWriteSlow, kStoresCommon, sinterstore},
-             {'s', "sinterstore"}, replicate_values),
+             overwriting({'s', "sinterstore"}), replicate_values),
     {"sunion", -2, kReadonly, kReadSlow, kReadsMany, sunion},
-    on_write({"sunionstore", -3, kWrite | kDenyOom, kWriteSlow, kStores, sunionstore}, {'s', "sunionstore"},
-             replicate_values),
+    on_write({"sunionstore", -3, kWrite | kDenyOom, kWriteSlow, kStores, sunionstore},
+             overwriting({'s', "sunionstore"}), replicate_values),
 };
 
 }  // namespace set_algebra_cc

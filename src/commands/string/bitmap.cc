@@ -319,8 +319,8 @@ constexpr uint64_t kWriteSlow = kCatWrite | kCatBitmap | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
     {"bitcount", -2, kReadonly, kReadSlow, kReads, bitcount},
-    on_write({"bitop", -4, kWrite | kDenyOom, kWriteSlow, kTargetAndSources, bitop}, {'$', "set"},
-             replicate_values),
+    on_write({"bitop", -4, kWrite | kDenyOom, kWriteSlow, kTargetAndSources, bitop},
+             overwriting({'$', "set"}), replicate_values),
     {"bitpos", -3, kReadonly, kReadSlow, kReads, bitpos},
     {"getbit", 3, kReadonly | kFast, kCatRead | kCatBitmap | kCatFast, kReads, getbit},
     on_write({"setbit", 4, kWrite | kDenyOom, kWriteSlow, kReadsAndUpdates, setbit}, {'$', "setbit"},

@@ -106,6 +106,7 @@ void msetex_events(const KeyEvents& events) {
     for (const KeyChange& change : events.changes()) {
         if (events.emit_common(change)) continue;
         if (change.what == KeyChange::What::added) events.add('n', change, "new");
+        events.emit_overwrite(change);
         if (expires) events.add('g', change, "expire");
         events.add('$', change, "set");
     }

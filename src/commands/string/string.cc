@@ -92,7 +92,11 @@ void set(Call& call) {
         if (!options->get) call.reply.null();
         return;
     }
-    store(call, key, bytes, options->keep_ttl && old ? old->expire_at_ms : *at_ms);
+    // Redis 7.0 stores a value whose time has passed. The conditions come from Redis 8, which deletes the key.
+    if (options->condition.is_given() && *at_ms != kNoExpiry && *at_ms <= call.expiry_now_ms)
+        call.keys.erase(key);
+    else
+        store(call, key, bytes, options->keep_ttl && old ? old->expire_at_ms : *at_ms);
     if (!options->get) call.reply.ok();
 }
 
@@ -332,21 +336,21 @@ constexpr CommandSpec kCommands[] = {
     on_write({"getex", -2, kWrite | kFast, kWriteFast, kExpires, getex}, {'g', getex_events},
              replicate_expiry),
     {"getrange", 4, kReadonly, kReadSlow, kReads, getrange},
-    on_write({"getset", 3, kWrite | kDenyOom | kFast, kWriteFast, kReadsAndUpdates, getset}, {'$', "set"},
-             replicate_values),
+    on_write({"getset", 3, kWrite | kDenyOom | kFast, kWriteFast, kReadsAndUpdates, getset},
+             overwriting({'$', "set"}), replicate_values),
     on_cluster({"mget", -2, kReadonly | kFast, kReadFast, kReadsMany, mget}, Spread::by_keys,
                GatherKind::elements),
-    on_cluster(on_write({"mset", -3, kWrite | kDenyOom, kWriteSlow, kOverwritesMany, mset}, {'$', "set"},
-                        replicate_values),
+    on_cluster(on_write({"mset", -3, kWrite | kDenyOom, kWriteSlow, kOverwritesMany, mset},
+                        overwriting({'$', "set"}), replicate_values),
                Spread::by_keys, GatherKind::ok),
     on_write({"msetnx", -3, kWrite | kDenyOom, kWriteSlow, kInsertsMany, msetnx}, {'$', "set"},
              replicate_values),
-    on_write({"psetex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, psetex}, {'$', setex_events},
-             replicate_values),
-    on_write({"set", -3, kWrite | kDenyOom, kWriteSlow, kSets, set, {}, set_keys}, {'$', set_events},
-             replicate_values),
-    on_write({"setex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, setex}, {'$', setex_events},
-             replicate_values),
+    on_write({"psetex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, psetex},
+             overwriting({'$', setex_events}), replicate_values),
+    on_write({"set", -3, kWrite | kDenyOom, kWriteSlow, kSets, set, {}, set_keys},
+             overwriting({'$', set_events}), replicate_values),
+    on_write({"setex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, setex},
+             overwriting({'$', setex_events}), replicate_values),
     on_write({"setnx", 3, kWrite | kDenyOom | kFast, kWriteFast, kInserts, setnx}, {'$', "set"},
              replicate_values),
     on_write({"setrange", 4, kWrite | kDenyOom, kWriteSlow, kUpdates, setrange}, {'$', "setrange"},

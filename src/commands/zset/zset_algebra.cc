@@ -269,15 +269,15 @@ constexpr uint64_t kWriteSlow = kCatWrite | kCatSortedSet | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
     {"zdiff", -3, kReads, kReadSlow, kSources, zdiff},
-    on_write({"zdiffstore", -4, kStores, kWriteSlow, kTargetAndSources, zdiffstore}, {'z', "zdiffstore"},
-             replicate_values),
+    on_write({"zdiffstore", -4, kStores, kWriteSlow, kTargetAndSources, zdiffstore},
+             overwriting({'z', "zdiffstore"}), replicate_values),
     {"zinter", -3, kReads, kReadSlow, kSources, zinter},
     {"zintercard", -3, kReads, kReadSlow, kSources, zintercard},
-    on_write({"zinterstore", -4, kStores, kWriteSlow, kTargetAndSources, zinterstore}, {'z', "zinterstore"},
-             replicate_values),
+    on_write({"zinterstore", -4, kStores, kWriteSlow, kTargetAndSources, zinterstore},
+             overwriting({'z', "zinterstore"}), replicate_values),
     {"zunion", -3, kReads, kReadSlow, kSources, zunion},
-    on_write({"zunionstore", -4, kStores, kWriteSlow, kTargetAndSources, zunionstore}, {'z', "zunionstore"},
-             replicate_values),
+    on_write({"zunionstore", -4, kStores, kWriteSlow, kTargetAndSources, zunionstore},
+             overwriting({'z', "zunionstore"}), replicate_values),
 };
 
 }  // namespace zset_algebra_cc

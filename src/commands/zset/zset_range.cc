@@ -244,7 +244,7 @@ constexpr CommandSpec kCommands[] = {
     {"zrangebylex", -4, kReadonly, kReadSlow, kReads, zrangebylex},
     {"zrangebyscore", -4, kReadonly, kReadSlow, kReads, zrangebyscore},
     on_write({"zrangestore", -5, kWrite | kDenyOom, kWriteSlow, kTargetAndSource, zrangestore},
-             {'z', "zrangestore"}, replicate_values),
+             overwriting({'z', "zrangestore"}), replicate_values),
     on_write({"zremrangebylex", 4, kWrite, kWriteSlow, kDeletes, zremrangebylex},
              {'z', "zremrangebylex", kThenDel}, replicate_verbatim),
     on_write({"zremrangebyrank", 4, kWrite, kWriteSlow, kDeletes, zremrangebyrank},

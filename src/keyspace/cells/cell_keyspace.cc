@@ -212,17 +212,24 @@ void CellKeyspace::note_long_context(const KeyRef& key, std::string_view cell) {
         run_.long_contexts.emplace_back(key.bytes);
 }
 
+void CellKeyspace::note_expired_cell(std::string_view key, const CellView& view) {
+    std::string scratch;
+    const bool names_fields = view.type() == ValueType::hash && run_.news.any_wish();
+    note_expired(key, view.type(), names_fields ? view.value(scratch) : "", view.expire_at_ms());
+}
+
+void CellKeyspace::note_write(const KeyRef& key, const CellView& after) {
+    if (!after.exists()) return note(KeyChange::What::removed, key.bytes);
+    if (const auto before = CellView::parse(bytes_of(key)); before && before->exists()) {
+        if (!hidden(*before)) return note(KeyChange::What::changed, key.bytes, before->type() != after.type());
+        note_expired_cell(key.bytes, *before);
+    }
+    note(KeyChange::What::added, key.bytes);
+}
+
 void CellKeyspace::store(const KeyRef& key, std::string_view cell, const CellView* before,
                          std::string_view edit) {
-    if (__builtin_expect(run_.news.any_wish(), 0)) {
-        const auto shows = [this](std::string_view bytes) {
-            const auto view = CellView::parse(bytes);
-            return view && view->exists() && !hidden(*view);
-        };
-        using What = KeyChange::What;
-        const bool was_there = shows(bytes_of(key));
-        note(!shows(cell) ? What::removed : was_there ? What::changed : What::added, key.bytes);
-    }
+    if (__builtin_expect(run_.news.any_wish(), 0)) note_write(key, CellView::of_valid(cell));
     replace(key, cell, before, edit);
     changed(key);
 }
@@ -276,10 +283,10 @@ std::span<char> CellKeyspace::edit(std::string_view key) {
 std::string_view CellKeyspace::countable(const KeyRef& key) {
     const std::string_view old = bytes_of(key);
     if (old.empty() || !hidden(*CellView::parse(old))) return whole_of(key);
+    if (const CellView view = CellView::of_valid(old); view.exists()) note_expired_cell(key.bytes, view);
     write_delete(out_, old, stamp(old), true);
     replace(key, out_);
     changed(key);
-    note(KeyChange::What::expired, key.bytes);
     return bytes_of(key);
 }
 
@@ -409,9 +416,7 @@ bool CellKeyspace::expire(std::string_view key) {
     const auto view = CellView::parse(bytes);
     if (!view->exists() || !hidden(*view)) return false;
     if (view->type() == ValueType::stream) note_ready(key);
-    std::string scratch;
-    const bool names_fields = view->type() == ValueType::hash && run_.news.any_wish();
-    note_expired(key, view->type(), names_fields ? view->value(scratch) : "", view->expire_at_ms());
+    note_expired_cell(key, *view);
     write_delete(out_, bytes, stamp(bytes), true);
     replace(at, out_);
     KeyspaceCounters::add(run_.counters.expired);

@@ -159,6 +159,9 @@ class CellKeyspace final : public StoreKeyspace {
     /// Calls replace(), and says that the key has changed.
     void store(const KeyRef& key, std::string_view cell, const CellView* before = nullptr,
                std::string_view edit = {});
+    /// These two note a change for keyspace events, before the cell is replaced.
+    void note_expired_cell(std::string_view key, const CellView& view);
+    void note_write(const KeyRef& key, const CellView& after);
     bool hidden(const CellView& view) const;
     /// For a write that follows `old`, above all that was ever stamped there.
     WriteStamp stamp(std::string_view old);

@@ -51,6 +51,16 @@ ZsetElement FieldExpiries::at_rank(size_t rank) const {
     return ZsetValue(run.elements).at(rank - run.first);
 }
 
+std::vector<std::string> FieldExpiries::names(size_t max_bytes) const {
+    std::vector<std::string> found;
+    for (size_t bytes = 0; found.size() < times_.size() && bytes < max_bytes;) {
+        const ZsetValue run(times_.run_at(found.size()).elements);
+        for (size_t i = 0; i < run.size(); ++i)
+            bytes += sizeof(std::string) + found.emplace_back(run.at(i).member).size();
+    }
+    return found;
+}
+
 int64_t FieldExpiries::of(std::string_view name) const {
     return time_of(times_.score(name));
 }

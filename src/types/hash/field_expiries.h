@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/types.h"
 #include "types/common/page_share.h"
@@ -50,6 +51,8 @@ class FieldExpiries {
     size_t expired_by(int64_t now_ms) const;
     /// The name of the field that expires first. There is one.
     std::string first_name() const { return std::string(at_rank(0).member); }
+    /// Returns the names in the order of expiry, until they take about `max_bytes` of memory.
+    std::vector<std::string> names(size_t max_bytes) const;
 
     /// kNoExpiry: never. Returns what it was.
     int64_t set(std::string_view name, int64_t at_ms);

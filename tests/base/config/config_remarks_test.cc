@@ -11,9 +11,9 @@ using testing::HasSubstr;
 
 TEST(ConfigRemarks, NameWhatIsTakenOfRedis8AndDoneOtherwise) {
     Config config;
-    ASSERT_TRUE(config.load({"--maxmemory-policy", "volatile-lru"}));
+    ASSERT_TRUE(config.load({"--maxmemory-policy", "volatile-lru", "--notify-keyspace-events", "KEAoc"}));
     EXPECT_THAT(config_remarks(config), ElementsAre());
-    ASSERT_TRUE(config.set({{"maxmemory-policy", "volatile-lrm"}, {"notify-keyspace-events", "KEAoc"}}));
+    ASSERT_TRUE(config.set({{"maxmemory-policy", "volatile-lrm"}, {"notify-keyspace-events", "KEAa"}}));
     EXPECT_THAT(config_remarks(config), ElementsAre(HasSubstr("never published")));
 }
 

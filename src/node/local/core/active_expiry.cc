@@ -1,10 +1,12 @@
 #include "node/local/core/active_expiry.h"
 
+#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "keyspace/expired_as.h"
+#include "keyspace/stored_pages.h"
 #include "node/local/core/worker_core.h"
 
 namespace torc {
@@ -12,14 +14,28 @@ namespace {
 
 constexpr unsigned kKeysPerSlice = 1000;  // a millisecond or so
 
+void add_paged_fields(Store& store, DbId physical, const ExpiredKey& key, KeyChange& change) {
+    const auto owner = pages_of_expired_fields(change, key.value);
+    if (!owner) return;
+    const SlotId slot = make_key_ref(key.name, store.hash_seed()).slot;
+    const PagePlace home = store.home_of_pages({physical, slot}, owner->collection);
+    // RENAME may have left the pages in another shard. Waiting for that lock could deadlock.
+    std::unique_lock lock(store.shard_lock(shard_of(home.slot)), std::defer_lock);
+    if (shard_of(home.slot) != shard_of(slot) && !lock.try_lock()) return;
+    StoredPages pages(store, home.slot, owner->collection, nullptr, home.db);
+    add_expired_fields(change, key.value, pages);
+}
+
 /// With the key's shard locked. What has expired stays so, whether or not the log has it.
 void tell(NodeCore& node, DbId physical, const ExpiredKey& key) {
     const ShardId shard = make_key_ref(key.name, node.store->hash_seed()).shard();
     if (node.watches.any(shard)) node.watches.touch_expired(shard, node.logical_db(physical), key.name);
     if (node.news_wishes.load(std::memory_order_relaxed) == 0) return;
     node.followers.publish_removal(node.logical_db(physical), key.name);
-    node.notifier.publish(
-        expired_as(node.logical_db(physical), key.name, key.type, key.value, key.expire_at_ms));
+    KeyChange change = expired_as(node.logical_db(physical), key.name, key.type, key.value, key.expire_at_ms);
+    if ((node.news_wishes.load(std::memory_order_relaxed) & KeyNews::kFields) != 0)
+        add_paged_fields(*node.store, physical, key, change);
+    node.notifier.publish(std::move(change));
 }
 
 /// Keys that the I/O thread has to look at, by logical database.

@@ -9,8 +9,8 @@
 namespace torc {
 namespace {
 
-constexpr std::string_view kEventLetters = "KEg$lshzxetdmnSTIV";  // peers exchange these as bits
-constexpr std::string_view kUsualEvents = "g$lshzxetd";           // `A`
+constexpr std::string_view kEventLetters = "KEg$lshzxetdmnSTIVoc";  // peers exchange these as bits
+constexpr std::string_view kUsualEvents = "g$lshzxetd";             // `A`
 
 uint64_t kind_bit(char letter) {
     return uint64_t{1} << kEventLetters.find(letter);

@@ -42,7 +42,18 @@ TEST(EventNames, TakingTheLastElementIsADeletionToo) {
 TEST(EventNames, AnExpiryIsToldBehindTheValue) {
     EXPECT_EQ(events_of({"SET", "k", "v", "nx", "PX", "5"}, {{What::added, 0, "k"}}),
               (Events{"0:k new", "0:k set", "0:k expire"}));
-    EXPECT_EQ(events_of({"SET", "ex", "px"}, {{What::changed, 0, "ex"}}), (Events{"0:ex set"}));
+    EXPECT_EQ(events_of({"SET", "ex", "px"}, {{What::changed, 0, "ex"}}),
+              (Events{"0:ex overwritten", "0:ex set"}));
+}
+
+TEST(EventNames, ReplacingAValueReportsItsOverwrite) {
+    const std::vector<KeyChange> retyped = {
+        {.what = What::changed, .db = 0, .key = "d", .changes_type = true}};
+    EXPECT_EQ(events_of({"sunionstore", "d", "s"}, retyped),
+              (Events{"0:d overwritten", "0:d type_changed", "0:d sunionstore"}));
+    EXPECT_EQ(events_of({"restore", "d", "0", "payload", "replace"}, retyped),
+              (Events{"0:d new", "0:d restore", "0:d overwritten", "0:d type_changed"}));
+    EXPECT_EQ(events_of({"append", "d", "x"}, {{What::changed, 0, "d"}}), (Events{"0:d append"}));
 }
 
 TEST(EventNames, TheTargetOfAMoveComesFirst) {
