@@ -44,6 +44,9 @@ class Keyspace {
     /// What it offers besides where values may have pages (commands/large_values.h); null: nothing.
     virtual LargeValues* large_values() { return nullptr; }
 
+    /// True while changes are logged. Save points and linearizable keys keep a log despite `appendonly no`.
+    virtual bool has_log() const { return true; }
+
     /// What a look at a key may leave behind: a hit or a miss in INFO, and a use that LRU and LFU judge by.
     enum Trace : unsigned { kNoTrace = 0, kCounted = 1, kUsed = 2 };
     /// The value of a key; absent when it has none.

@@ -148,6 +148,7 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     virtual void finish();
 
     LargeValues* large_values() override { return this; }
+    bool has_log() const override { return run_.store.log_enabled(); }
     void take(std::string_view key) override;
     std::optional<Value> look(std::string_view key, unsigned traces) override;
     void put(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) override;

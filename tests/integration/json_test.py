@@ -198,9 +198,11 @@ class Bounds(SingleServerCase):
             client.call("JSON.ARRAPPEND", "full", "$.a", *map(text, elements[at:at + 1000]))
         cases = {"few": (("JSON.ARRTRIM", -10, -1), elements[-10:]), "none": (("JSON.CLEAR",), []),
                  "half": (("JSON.ARRTRIM", 20_000, 48_000), elements[20_000:48_001])}
+        client.call("CONFIG", "SET", "save", "3600 1", "appendonly", "no")  # the log stays
         for key, ((name, *arguments), _) in cases.items():
             client.call("COPY", "full", key)
             client.call(name, key, "$.a", *arguments)
+        client.call("CONFIG", "SET", "appendonly", "yes")
         self.assertEqual(client.call("JSON.DEL", "full", "$.a"), 1)
         self.assertLess(client.call("JSON.DEBUG", "MEMORY", "few"), 5000)
         self.node.kill()

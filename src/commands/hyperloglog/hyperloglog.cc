@@ -42,8 +42,7 @@ hll::CountCache& count_cache() {
 /// On a single server with a log, dense registers move into a page at their first change, so that the log
 /// gets the changed bytes and not 12 KB.
 void store_registers(Call& call, std::string_view key, const FoundString& old, std::string_view changed) {
-    if (!old.exists || !hll::is_dense(old.bytes) || call.node.cluster() != nullptr ||
-        !call.node.config().live.appendonly.load(std::memory_order_relaxed))
+    if (!old.exists || !hll::is_dense(old.bytes) || call.node.cluster() != nullptr || !call.keys.has_log())
         return store_edited(call, key, changed, old.expire_at_ms);
     const Value stored = call.keys.look(key, kInParts).value_or(Value{});
     const bool is_in_page = stored.type == kLargeString && LargeString::is_in_one_page(stored.bytes);

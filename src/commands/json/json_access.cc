@@ -27,9 +27,7 @@ uint64_t json_memory_bytes(const Call& call) {
 /// Without a log the whole document is in memory, and a removal should release that memory at once.
 uint64_t most_json_cleanup_bytes(const Call& call) {
     constexpr uint64_t kShareOfMemory = 8;
-    return call.node.config().live.appendonly.load(std::memory_order_relaxed)
-               ? json_memory_bytes(call) / kShareOfMemory
-               : UINT64_MAX;
+    return call.keys.has_log() ? json_memory_bytes(call) / kShareOfMemory : UINT64_MAX;
 }
 
 bool is_well_formed_utf8(std::string_view text) {

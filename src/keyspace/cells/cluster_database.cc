@@ -62,6 +62,10 @@ void ClusterDatabase::note_changed_field(std::string_view name) {
     cells_.note_changed_field(name);
 }
 
+bool ClusterDatabase::has_log() const {
+    return cells_.has_log();
+}
+
 bool ClusterDatabase::is_followed() const {
     return cells_.is_followed();
 }
