@@ -51,6 +51,11 @@ if(TARGET torc-server)
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --seed 1 --count 1000)
   torc_test(FULL NAME compat.newer-commands LABELS compat TIMEOUT 900
     COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/newer_commands.py $<TARGET_FILE:torc-server>)
+  foreach(level leaderless linearizable)
+    torc_test(FULL NAME compat.newer-commands-${level} LABELS compat TIMEOUT 900
+      COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/newer_commands.py $<TARGET_FILE:torc-server>
+        --cluster ${level} --count 300)
+  endforeach()
   torc_test(NAME compat.random-hardship LABELS compat TIMEOUT 600
     COMMAND redis-tests --server $<TARGET_FILE:torc-server> --random --hardship --seed 1 --count 40 --length 200)
   # Every key is in a table before each command.

@@ -33,15 +33,17 @@ CHOICES = {
     "I": "1|2|3|4|5-0|6|9",
     "J": "IDS 1 I|IDS 2 I I|IDS 3 I I I",
     "M": "KEEPREF|DELREF|ACKED",
-    "T": "(MAXLEN (|=|~) (0|1|3|5)|MINID (|=|~) I) (||||LIMIT 0|LIMIT 2|LIMIT 50)",
+    "S": "MAXLEN (|=|~) (0|1|3|5)|MINID (|=|~) I",
+    "T": "S|S|S|S LIMIT (0|2|50)|LIMIT (0|2) S",
 }
 STREAM = [*(f"XADD k {number} a 1" for number in range(1, 7)), "XGROUP CREATE k g 0",
           "XREADGROUP GROUP g ann COUNT 3 STREAMS k >"]
 # Each family has its first commands, forms of old commands that change the state, and the forms under test.
 FAMILIES = {
-    "strings": ([], ["SET K V (|E)", "DEL K", "RPUSH j a"], [
-        "SET K V (IFEQ V|IFNE V|IFDEQ D|IFDNE D) (|GET) (||KEEPTTL|E)", "DELEX K (|IFEQ V|IFNE V|IFDEQ D|IFDNE D)",
-        "DIGEST K", "MSETEX (1 K V|2 K V K V) (||NX|XX) (|KEEPTTL|E|E)",
+    "strings": ([], [
+        "SET K V (|E)", "SET K V", "DEL K", "RPUSH j a", "GETSET K V", "MSET K V K V", "SORT j ALPHA STORE k"], [
+        "SET K V (IFEQ V|IFNE V|IFDEQ D|IFDNE D) (|GET) (||KEEPTTL|P)", "DELEX K (|IFEQ V|IFNE V|IFDEQ D|IFDNE D)",
+        "DIGEST K", "MSETEX (1 K V|2 K V K V) (||NX|XX) (|KEEPTTL|E|E)", "MSETEX 1 K V P",
         "INCREX K (|BYINT N) (|LBOUND N) (|UBOUND N) (|SATURATE) (||PERSIST|P|P ENX)",
         "INCREX K BYFLOAT R (|LBOUND R) (|UBOUND R) (|SATURATE) (||PERSIST|P|P ENX)",
         "BITOP (DIFF|DIFF1|ANDOR|ONE) K K (|j|j none)"]),
@@ -63,6 +65,8 @@ FAMILIES = {
         "XADD K (|NOMKSTREAM) M (|T) 9-* a 1", "XNACK K G (SILENT|FAIL|FATAL) J (||RETRYCOUNT N) (|FORCE)",
         "XREADGROUP GROUP G eve (|COUNT 1|COUNT 2) (||NOACK) CLAIM 100000 STREAMS K (>|>|0)",
         "XREAD (|COUNT 2) STREAMS K +"]),
+    "released entries": (STREAM, ["XACK k g I", "XCLAIM k g ann 0 I"], [
+        "XNACK k g FAIL J (|FORCE)", "XNACK k g SILENT J", "XREADGROUP GROUP g eve COUNT 2 CLAIM 100000 STREAMS k >"]),
     # The last id lies in the future, so that both servers choose the same next one.
     "producers": (["XADD k 7000000000000-1 a 1"], [
         "XDEL k 7000000000000-(1|2|3)", "XTRIM k MAXLEN 1", "COPY k j REPLACE", "SET j 1"], [
@@ -70,8 +74,6 @@ FAMILIES = {
         "XCFGSET K (|IDMP-DURATION (100|500|0)) (|IDMP-MAXSIZE (1|2|100))"]),
 }
 STRAY_WORDS = ["0", "-1", "x", "99999999999999999999"]
-# For these, Torc keeps its own keymiss events and the error texts of Redis 7.0.
-OLDER_COMMANDS = "XREAD", "XREADGROUP", "ZUNIONSTORE", "ZINTERSTORE"
 # Torc shows these fields of XINFO only for streams that use the feature.
 UNUSED = {"idmp-duration": 100, "idmp-maxsize": 100, "pids-tracked": 0, "iids-tracked": 0, "iids-added": 0,
           "iids-duplicates": 0, "nacked-count": 0}
@@ -108,12 +110,12 @@ def sequence(seed, length):
 class Server:
     """One RESP3 connection, which also receives the events."""
 
-    def __init__(self, program, cleanup):
+    def __init__(self, program, cleanup, *options):
         directory = cleanup.enter_context(tempfile.TemporaryDirectory())
         path = pathlib.Path(directory, "socket")
         process = cleanup.enter_context(subprocess.Popen(
             [program, "--dir", directory, "--port", "0", "--unixsocket", path, "--save", "", "--appendonly", "no",
-             "--notify-keyspace-events", "KAnmSTIV"], stdout=subprocess.DEVNULL))
+             "--notify-keyspace-events", "KAnmocSTIV", "--hz", "100", *options], stdout=subprocess.DEVNULL))
         cleanup.callback(process.kill)
         self.socket = cleanup.enter_context(socket.socket(socket.AF_UNIX))
         while self.socket.connect_ex(str(path)) != 0:
@@ -161,10 +163,11 @@ class Server:
         reply = self.ask(" ".join(words))
         if words[0] == "XPENDING" and len(words) > 3 and isinstance(reply, list):
             reply = [[entry, owner, min(idle, 0), count] for entry, owner, idle, count in reply]
+        if str(reply).startswith("-ERR Unbalanced"):  # Torc keeps the wording of Redis 7.0
+            reply = "-ERR Unbalanced"
+        while words[0] == "MSETEX" and self.ask("DBSIZE") != len(self.ask("KEYS *")):
+            time.sleep(0.005)  # a value that was stored with a past time expires in the background
         events = self.take_events()
-        if words[0] in OLDER_COMMANDS:
-            events = [event for event in events if event[1] != "keymiss"]
-            reply = "-ERR Unbalanced" if str(reply).startswith("-ERR Unbalanced") else reply
         state = {key: self.state(key) for key in self.ask("KEYS *")}
         return {"reply": reply, "state": state, "events": events}
 
@@ -184,18 +187,13 @@ def difference(theirs, ours, where=""):
     return next(filter(None, (difference(one, other, f"{where}/{name}") for name, one, other in pairs)), None)
 
 
-def is_left_out(words, redis):
+def is_left_out(words):
     """True for the commands on which Torc differs on purpose."""
     line = " ".join(words)
     if words[0] == "SET" and "GET" in words:  # with a malformed digest Redis sends two replies
         return re.search(r"IFD(EQ|NE) (?!\w{16}\b)", line)
-    if words[0] in ("XADD", "XTRIM"):  # Torc takes LIMIT 0 without ~, and reports a misplaced LIMIT first
-        return "LIMIT" in words and not re.search(r"(MAXLEN|MINID) ~ \S+ LIMIT", line)
     if words[0] == "HSCAN":  # cursors and the order of fields are each server's own
         return words[2:4] != ["0", "MATCH"]
-    if "CLAIM" in words:  # Torc hands out released entries by id, and Redis in the order of their release
-        groups = redis.ask("XINFO STREAM k FULL")["groups"]
-        return any(group["nacked-count"] > 1 for group in groups)
     return False
 
 
@@ -205,7 +203,7 @@ def first_difference(servers, commands):
         server.ask("FLUSHALL")
         server.take_events()
     for count, words in enumerate(commands, 1):
-        if is_left_out(words, servers[0]):
+        if is_left_out(words):
             continue
         if found := difference(*(server.play(words) for server in servers)):
             return commands[:count], found
@@ -218,16 +216,27 @@ def shrink(servers, commands, description):
     return commands, description
 
 
+def cluster_options(level):
+    if level is None:
+        return []
+    with socket.create_server(("127.0.0.1", 0)) as clients, socket.create_server(("127.0.0.1", 0)) as bus:
+        return ["--bind", "127.0.0.1", "--port", str(clients.getsockname()[1]), "--io-threads", "1",
+                "--cluster-enabled", "yes", "--cluster-port", str(bus.getsockname()[1]),
+                "--cluster-linearizable", "yes" if level == "linearizable" else "no"]
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("server", help="the path of torc-server")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--count", type=int, default=1000, help="the number of sequences")
     parser.add_argument("--length", type=int, default=20, help="the number of commands in each")
+    parser.add_argument("--cluster", choices=("leaderless", "linearizable"), help="run Torc as a cluster of one")
     options = parser.parse_args()
     failed = 0
     with contextlib.ExitStack() as cleanup:
-        servers = [Server(os.environ["TORC_REDIS8_BIN"] + "/redis-server", cleanup), Server(options.server, cleanup)]
+        servers = [Server(os.environ["TORC_REDIS8_BIN"] + "/redis-server", cleanup),
+                   Server(options.server, cleanup, *cluster_options(options.cluster))]
         for seed in range(options.seed, options.seed + options.count):
             if found := first_difference(servers, sequence(seed, options.length)):
                 commands, description = shrink(servers, *found)
