@@ -175,7 +175,7 @@ class HashValue {
     void add_to_count(int by);
     void note_expiries();
 
-    // ---- in pages (hash_value_pages.cc)
+    // ---- in pages
     using Pages = HashedPages<FieldPage>;
     template <class Visit>
     void walk_pages(uint64_t from, uint64_t end, const Visit& visit) const {

@@ -1,8 +1,11 @@
-// JsonDocument: reading. json_document_changes.cc has the rest.
 #include "types/json/json_document.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "base/bytes/coding.h"
+#include "base/types.h"
+#include "types/common/page_stream.h"
 #include "types/json/json_array.h"
 #include "types/json/json_object.h"
 
@@ -151,6 +154,329 @@ bool JsonChildren::next() {
     }
     ++next_index_;
     return true;
+}
+
+// ---- changing and storing
+
+// A change makes a new item for its target. Each parent in turn takes the new item, until one keeps its
+// reference.
+
+namespace {
+namespace json_document_cc {
+
+/// The longest value that stays text inside a heap.
+constexpr size_t kMostText = 2048;
+/// Each change of a small document rewrites it. After so many, the command goes on in a heap.
+constexpr size_t kMostChangesOfText = 32;
+
+JsonItem required(std::optional<JsonItem> item) {
+    if (!item) throw_json_damaged();
+    return *item;
+}
+
+/// `part` is a view into `text`.
+std::string with_replaced(std::string_view text, std::string_view part, std::string_view replacement) {
+    std::string result;
+    result.reserve(text.size() - part.size() + replacement.size());
+    result.append(text.begin(), part.begin()).append(replacement).append(part.end(), text.end());
+    return result;
+}
+
+/// Returns true if the byte that it takes is a comma.
+bool take_separator(std::string_view& text) {
+    if (text.empty()) throw_json_damaged();
+    const bool is_comma = text[0] == ',';
+    text.remove_prefix(1);
+    return is_comma;
+}
+
+std::string_view take_item(std::string_view& text) {
+    const JsonItem item = JsonItems(text).take();
+    text.remove_prefix(item.size());
+    return item;
+}
+
+/// As JsonObject::erase() does it.
+std::string without_member(std::string_view object, std::string_view name) {
+    std::string_view erased, last;
+    for (JsonItems items(json_contents(object)); !items.empty();) {
+        const JsonItem own_name = items.take();
+        last = {own_name.begin(), items.take().end()};
+        if (own_name == name) erased = last;
+    }
+    if (erased.empty()) throw_json_damaged();
+    if (last.begin() == object.begin() + 1) return "{}";
+    const std::string_view others(object.begin(), last.begin() - 1);
+    return (erased.begin() == last.begin() ? std::string(others) : with_replaced(others, erased, last)) + '}';
+}
+
+}  // namespace json_document_cc
+}  // namespace
+
+// ---- from text into the heap and out again
+
+/// Returns the text itself if it's short, or a reference.
+std::string JsonDocument::stored(std::string_view text) {
+    if (text.size() <= json_document_cc::kMostText) return std::string(text);
+    std::string item;
+    store_next(text, item, 0);
+    return item;
+}
+
+/// Takes one value off the text. The end of a large array or object isn't searched beforehand, because that
+/// would scan its text once for each level.
+void JsonDocument::store_next(std::string_view& text, std::string& out, size_t depth) {
+    using namespace json_document_cc;
+    check_stored_json_depth(depth);
+    if (const size_t size = json_item_size(text.substr(0, kMostText)); size != 0) {
+        out += text.substr(0, size);
+        text.remove_prefix(size);
+    } else if (text.starts_with('[')) {
+        out += store_array(text, depth);
+    } else if (text.starts_with('{')) {
+        out += store_object(text, depth);
+    } else {
+        const std::string_view contents = json_contents(take_item(text));
+        std::string block, scratch;
+        append_le(block, static_cast<uint32_t>(json_unescaped(contents, scratch).size()));
+        out += json_reference(JsonKind::string, heap().add(block.append(contents)));
+    }
+}
+
+std::string JsonDocument::store_array(std::string_view& text, size_t depth) {
+    std::string items;
+    text.remove_prefix(1);
+    do {
+        if (!items.empty()) items += ',';
+        store_next(text, items, depth + 1);
+    } while (json_document_cc::take_separator(text));
+    JsonArray array(heap(), 0);
+    array.splice(0, 0, items);
+    return array.reference();
+}
+
+std::string JsonDocument::store_object(std::string_view& text, size_t depth) {
+    using namespace json_document_cc;
+    JsonObject::Builder object(heap());
+    std::string item;
+    text.remove_prefix(1);
+    do {
+        const std::string_view name = take_item(text);
+        take_separator(text);
+        item.clear();
+        store_next(text, item, depth + 1);
+        object.add(name, item);
+    } while (take_separator(text));
+    return object.finish();
+}
+
+void JsonDocument::free(JsonItem item) {
+    if (!is_json_reference(item)) return;
+    heap().discard(item);
+    free_garbage();
+}
+
+/// A command that makes the heap grow may free that much more, so that garbage can't pile up.
+void JsonDocument::free_garbage() {
+    if (!heap_ || heap_->garbage().empty()) return;
+    std::vector<std::string>& garbage = heap_->garbage();
+    const JsonBytes& bytes = heap_->bytes();
+    const PageStream stream(bytes.pages());
+    while (!garbage.empty() && cleanup_bytes_ < most_cleanup_bytes_ / 2 + 2 * bytes.appended_bytes()) {
+        const auto scope = views();
+        const auto kind = static_cast<JsonKind>(garbage.back()[0]);
+        const JsonAddress address = json_address(garbage.back());
+        garbage.pop_back();
+        const auto older = std::ssize(garbage);
+        const uint64_t changed_before = bytes.changed_bytes();
+        if (kind == JsonKind::string) heap_->free(address);
+        if (kind == JsonKind::array) JsonArray(*heap_, address).free();
+        if (kind == JsonKind::object) JsonObject(*heap_, address).free();
+        if (kind == JsonNameIndex::kGarbageKind) JsonNameIndex(*heap_, address).free();
+        cleanup_bytes_ += bytes.changed_bytes() - changed_before;
+        // The first part comes next, because pages are read ahead in that direction.
+        std::reverse(garbage.begin() + older, garbage.end());
+    }
+}
+
+// ---- the way to a change's target
+
+std::string JsonDocument::changed_text(JsonItem text, std::span<const JsonStep> location,
+                                       const Change& change) {
+    budget_.spend_on_scan(text.size());
+    JsonItem target = text;
+    for (const JsonStep& step : location) {
+        target = json_document_cc::required(child(target, step));
+        if (is_json_reference(target)) throw_json_damaged();
+    }
+    return json_document_cc::with_replaced(text, target, change(target));
+}
+
+std::string JsonDocument::changed(JsonItem item, std::span<const JsonStep> location, const Change& change) {
+    if (location.empty()) return change(item);
+    if (!is_json_reference(item)) return changed_text(item, location, change);
+    const JsonStep& step = location.front();
+    if (step.name.empty()) {
+        const JsonItem old = json_document_cc::required(element(item, step.index));
+        const std::string replacement = stored(changed(old, location.subspan(1), change));
+        JsonArray array(heap(), json_address(item));
+        if (replacement != old) array.set(step.index, replacement);
+        return array.reference();
+    }
+    JsonObject object(heap(), json_address(item));
+    const JsonMember old = object.find(step.name);
+    if (old.address == 0) throw_json_damaged();
+    const std::string replacement = stored(changed(old.item, location.subspan(1), change));
+    if (replacement != old.item) object.set_item(old, replacement);
+    return std::string(item);
+}
+
+void JsonDocument::change(std::span<const JsonStep> location, const Change& change) {
+    std::string root;
+    {
+        const auto scope = views();
+        root = changed(root_, location, change);
+    }
+    set_root(std::move(root));
+}
+
+void JsonDocument::set_root(std::string root) {
+    using namespace json_document_cc;
+    const bool is_changed_often = ++changes_ > kMostChangesOfText;
+    if (root.size() > (is_changed_often ? kMostText : kMostRootText)) {
+        may_become_text_ = root.size() <= kMostRootText;
+        if (!heap_) heap_ = std::make_unique<JsonHeap>(std::string_view(), nullptr, most_bytes_, budget_);
+        budget_.allow_for(root.size());
+        root = stored(root);
+    }
+    if (is_json_reference(root)) heap().set_root(root);
+    changed_root_ = std::move(root);
+    root_ = changed_root_;
+}
+
+// ---- changes
+
+void JsonDocument::replace(std::span<const JsonStep> location, std::string_view text) {
+    if (location.empty()) {
+        heap_.reset();
+        return set_root(std::string(text));
+    }
+    change(location, [this, text](JsonItem old) {
+        free(old);
+        return std::string(text);
+    });
+}
+
+void JsonDocument::add_member(std::span<const JsonStep> object, std::string_view name,
+                              std::string_view text) {
+    change(object, [&](JsonItem old) {
+        if (is_json_reference(old)) {
+            JsonObject(heap(), json_address(old)).add(name, stored(text));
+            return std::string(old);
+        }
+        std::string grown(old.substr(0, old.size() - 1));
+        grown.append(old.size() > 2 ? "," : "").append(name).append(":").append(text).append("}");
+        return grown;
+    });
+}
+
+void JsonDocument::erase(std::span<const JsonStep> location) {
+    const JsonStep& last = location.back();
+    const auto parent = location.first(location.size() - 1);
+    if (last.name.empty()) return splice(parent, last.index, 1, {});
+    change(parent, [this, &last](JsonItem old) {
+        if (!is_json_reference(old)) return json_document_cc::without_member(old, last.name);
+        JsonObject object(heap(), json_address(old));
+        const JsonMember member = object.find(last.name);
+        if (member.address == 0) throw_json_damaged();
+        free(member.item);
+        object.erase(member);
+        return std::string(old);
+    });
+}
+
+void JsonDocument::splice(std::span<const JsonStep> array, size_t index, size_t removed,
+                          std::string_view added) {
+    change(array, [&](JsonItem old) {
+        if (!is_json_reference(old))
+            return '[' + splice_json_run(json_contents(old), index, removed, added) + ']';
+        const PageStream stream(heap().bytes().pages());
+        std::string items;
+        for (std::string_view rest = added; !rest.empty();) {
+            store_next(rest, items, 0);
+            if (!rest.empty() && json_document_cc::take_separator(rest)) items += ',';
+        }
+        JsonArray large(heap(), json_address(old));
+        large.splice(index, removed, items);
+        return large.reference();
+    });
+    free_garbage();
+}
+
+void JsonDocument::append_string(std::span<const JsonStep> string, std::string_view contents) {
+    change(string, [&](JsonItem old) {
+        if (!is_json_reference(old)) return std::string(old.substr(0, old.size() - 1)).append(contents) + '"';
+        std::string scratch;
+        const size_t size = size_of(old) + json_unescaped(contents, scratch).size();
+        const JsonAddress block = heap().append(json_address(old), contents);
+        heap().set_field(block, 0, static_cast<uint32_t>(size));
+        return json_reference(JsonKind::string, block);
+    });
+}
+
+// ---- storing
+
+/// Takes about the item's stored size off `room_bytes`. Returns false, and reads no further, if it is larger.
+bool JsonDocument::fits(JsonItem item, uint64_t& room_bytes, size_t depth) {
+    constexpr size_t kBesideMember = 24;
+    check_stored_json_depth(depth);
+    const auto take = [&room_bytes](uint64_t bytes) {
+        room_bytes -= std::min(room_bytes, bytes);
+        return room_bytes != 0;
+    };
+    if (!is_json_reference(item)) return take(item.size());
+    if (json_kind(item) == JsonKind::string) return take(heap().length(json_address(item)));
+    const auto scope = views();
+    for (JsonChildren children(*this, item); children.next();) {
+        const size_t beside = children.name().empty() ? 1 : children.name().size() + kBesideMember;
+        if (!take(beside) || !fits(children.item(), room_bytes, depth + 1)) return false;
+    }
+    return true;
+}
+
+/// True if the document takes less than half of its heap, and is small enough to be copied at once.
+bool JsonDocument::is_worth_rebuilding() {
+    uint64_t room_bytes = std::min(most_cleanup_bytes_, stored_bytes() / 2);
+    if (heap().garbage().empty()) return stored_bytes() < heap().free_bytes() + room_bytes;
+    // The size of the garbage is unknown.
+    const PageStream stream(heap().bytes().pages());
+    return fits(root_, room_bytes);
+}
+
+void JsonDocument::rebuild() {
+    const PageStream stream(heap().bytes().pages());
+    std::string text;
+    append_text(text, root_);
+    heap_.reset();
+    changes_ = 0;
+    set_root(std::move(text));
+}
+
+void JsonDocument::finish() {
+    if (!is_json_reference(root_)) return;
+    budget_.allow_for(stored_bytes());
+    if (may_become_text_ || is_worth_rebuilding()) return rebuild();
+    heap().load_garbage();
+    free_garbage();
+    heap().store_garbage();
+}
+
+std::string JsonDocument::take_whole() {
+    if (is_json_reference(root_)) return heap().bytes().take_whole();
+    std::string whole;
+    whole.reserve(1 + root_.size());
+    whole.append(1, kJsonLayout).append(root_);
+    return whole;
 }
 
 }  // namespace torc
