@@ -6,16 +6,6 @@
 #include "base/check.h"
 #include "commands/bloom/bloom_commands.h"
 #include "commands/families.h"
-#include "commands/hash/hash_commands.h"
-#include "commands/hyperloglog/hyperloglog_commands.h"
-#include "commands/json/json_commands.h"
-#include "commands/server/hotkeys.h"
-#include "commands/set/set_commands.h"
-#include "commands/stream/idempotent_add.h"
-#include "commands/stream/released_entries.h"
-#include "commands/stream/stream_state.h"
-#include "commands/string/bounded_counter.h"
-#include "commands/zset/zset_commands.h"
 #include "resp/number.h"
 
 namespace torc {

@@ -6,7 +6,6 @@
 #include <unordered_map>
 
 #include "base/check.h"
-#include "commands/docs/collection_docs.h"
 
 namespace torc {
 namespace {

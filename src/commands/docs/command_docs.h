@@ -63,6 +63,13 @@ void reply_command_docs(ReplyWriter& reply, const CommandSpec& spec, std::string
 std::span<const CommandDoc> string_docs();
 std::span<const CommandDoc> bitmap_docs();
 std::span<const CommandDoc> list_docs();
+std::span<const CommandDoc> bloom_docs();
+std::span<const CommandDoc> json_docs();
+std::span<const CommandDoc> hash_docs();
+std::span<const CommandDoc> set_docs();
+std::span<const CommandDoc> zset_docs();
+std::span<const CommandDoc> geo_docs();
+std::span<const CommandDoc> hyperloglog_docs();
 std::span<const CommandDoc> stream_docs();
 std::span<const CommandDoc> generic_docs();
 std::span<const CommandDoc> connection_docs();

@@ -1,5 +1,5 @@
 // What COMMAND DOCS tells about the commands on sets. The arguments' notation: command_docs.h.
-#include "commands/docs/collection_docs.h"
+#include "commands/docs/command_docs.h"
 
 namespace torc {
 namespace {

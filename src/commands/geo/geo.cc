@@ -5,10 +5,10 @@
 
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/geo/geo_arguments.h"
 #include "commands/zset/stored_zset.h"
 #include "commands/zset/zset_add.h"
-#include "commands/zset/zset_commands.h"
 
 namespace torc {
 namespace {

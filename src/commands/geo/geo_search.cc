@@ -11,9 +11,9 @@
 
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/geo/geo_arguments.h"
 #include "commands/zset/stored_zset.h"
-#include "commands/zset/zset_commands.h"
 #include "resp/number.h"
 #include "types/common/page_stream.h"
 #include "types/zset/geo_polygon.h"

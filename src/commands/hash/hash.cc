@@ -8,8 +8,8 @@
 #include "commands/effects/replica_feed.h"
 #include "commands/entry_limit.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/hash/hash_access.h"
-#include "commands/hash/hash_commands.h"
 #include "commands/hash/hash_replication.h"
 #include "resp/number.h"
 

@@ -2,14 +2,16 @@
 // (HGETEX, HSETEX). HGETDEL is here since it takes its fields in the same way.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <limits>
+#include <string_view>
 
+#include "commands/call.h"
 #include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
-#include "commands/hash/fields_clause.h"
+#include "commands/families.h"
 #include "commands/hash/hash_access.h"
-#include "commands/hash/hash_commands.h"
 #include "commands/hash/hash_replication.h"
 #include "commands/keys/expiry_argument.h"
 #include "resp/number.h"
@@ -17,6 +19,25 @@
 namespace torc {
 namespace {
 namespace hash_expiry_cc {
+
+/// Finds `FIELDS count field [field ...]` among the options. `step` is 2 where each field has a value,
+/// else 1. A clause whose count is missing or too high reaches to the end of the arguments.
+FieldPlaces find_fields(Args args, size_t step) {
+    size_t keyword = 2;
+    while (keyword < args.size() && !word_is(args[keyword], "fields")) ++keyword;
+    const size_t first = std::min(keyword + 2, args.size());
+    const auto count = first < args.size() ? parse_integer(args[first - 1]) : std::nullopt;
+    const bool fits = count && *count > 0 && static_cast<uint64_t>(*count) <= (args.size() - first) / step;
+    return {
+        .first = first, .step = step, .end = fits ? first + static_cast<size_t>(*count) * step : args.size()};
+}
+
+/// True if a word behind the key and outside the fields passes the test.
+bool has_option(Args args, size_t step, const auto& test) {
+    const FieldPlaces fields = find_fields(args, step);
+    return std::ranges::any_of(args.first(fields.first).subspan(2), test) ||
+           std::ranges::any_of(args.subspan(fields.end), test);
+}
 
 constexpr int64_t kLatestExpiryMs = (1LL << 46) - 1;  // as in Redis: some 2,200 years after 1970
 

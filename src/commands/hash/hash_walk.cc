@@ -1,8 +1,8 @@
 // Hashes: fields by chance (HRANDFIELD) and in steps (HSCAN).
 #include "base/random/thread_rng.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/hash/hash_access.h"
-#include "commands/hash/hash_commands.h"
 #include "commands/keys/collection_scan.h"
 #include "commands/random_count.h"
 

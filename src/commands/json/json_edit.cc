@@ -9,8 +9,8 @@
 #include <functional>
 #include <vector>
 
+#include "commands/families.h"
 #include "commands/json/json_access.h"
-#include "commands/json/json_commands.h"
 #include "commands/json/json_reply.h"
 #include "types/json/json_matches.h"
 #include "types/json/json_number.h"

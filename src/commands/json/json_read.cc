@@ -7,9 +7,9 @@
 #include <unordered_set>
 #include <vector>
 
+#include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/json/json_access.h"
-#include "commands/json/json_commands.h"
 #include "commands/json/json_reply.h"
 #include "commands/large_values.h"
 #include "types/json/json_select.h"

@@ -6,8 +6,8 @@
 
 #include "commands/effects/key_events.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/json/json_access.h"
-#include "commands/json/json_commands.h"
 #include "rdb/json_payload.h"
 #include "types/json/json_matches.h"
 #include "types/json/json_merge.h"

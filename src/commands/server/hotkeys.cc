@@ -1,4 +1,3 @@
-#include "commands/server/hotkeys.h"
 
 #include <fmt/format.h>
 
@@ -10,6 +9,7 @@
 #include "commands/call.h"
 #include "commands/cluster/cluster_map.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/node_view.h"
 #include "commands/slot_argument.h"

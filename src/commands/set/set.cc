@@ -1,9 +1,9 @@
 // Sets: members added, removed, looked for and walked. Chance is in set_random.cc, algebra in set_algebra.cc.
 #include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"
+#include "commands/families.h"
 #include "commands/keys/collection_scan.h"
 #include "commands/set/set_access.h"
-#include "commands/set/set_commands.h"
 
 namespace torc {
 namespace {

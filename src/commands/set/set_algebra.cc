@@ -4,8 +4,8 @@
 
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/set/set_access.h"
-#include "commands/set/set_commands.h"
 #include "types/common/page_stream.h"
 
 namespace torc {

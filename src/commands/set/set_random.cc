@@ -5,9 +5,9 @@
 #include "base/random/thread_rng.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/random_count.h"
 #include "commands/set/set_access.h"
-#include "commands/set/set_commands.h"
 
 namespace torc {
 namespace {

@@ -9,6 +9,7 @@
 #include "base/config/config.h"
 #include "base/hashing/hash.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/node_view.h"
 #include "commands/stream/group_replication.h"
 #include "commands/stream/stream_argument.h"

@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 
@@ -30,7 +29,5 @@ size_t idempotency_option_words(Args args, size_t at);
 bool take_idempotency_option(Call& call, size_t at, IdempotencyOption& option);
 
 StreamProducers producers_of(Call& call, StreamValue& stream);
-
-std::span<const CommandSpec> stream_producer_commands();
 
 }  // namespace torc

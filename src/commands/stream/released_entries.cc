@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/stream/group_access.h"
 #include "resp/number.h"
 

@@ -7,9 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <span>
 
-#include "commands/command.h"
 #include "types/stream/stream_group.h"
 
 namespace torc {
@@ -38,7 +36,5 @@ inline size_t shown_consumer_count(const StreamGroup& group) {
     const auto nameless = group.find_consumer("");
     return group.consumer_count() - (nameless && is_hidden_consumer(*nameless) ? 1 : 0);
 }
-
-std::span<const CommandSpec> stream_release_commands();
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 #include "base/bytes/coding.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/stream/group_access.h"
 #include "commands/stream/idempotent_add.h"
 #include "resp/number.h"

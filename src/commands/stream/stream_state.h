@@ -2,12 +2,10 @@
 // replicas. The functions here make its arguments after the key.
 #pragma once
 
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "commands/command.h"
 #include "types/stream/stream_producers.h"
 
 namespace torc {
@@ -23,7 +21,5 @@ StreamState pending_state(std::string_view group, std::string_view consumer, con
 StreamState max_deleted_state(StreamId id);
 /// PRODUCERS duration max-size added duplicates [producer message-hash id ...]
 StreamState producers_state(const ProducerRecord& change);
-
-std::span<const CommandSpec> stream_state_commands();
 
 }  // namespace torc

@@ -1,5 +1,4 @@
 // INCREX, of Redis 8.8: an increment with bounds and an expiry.
-#include "commands/string/bounded_counter.h"
 
 #include <fmt/format.h>
 
@@ -12,6 +11,7 @@
 
 #include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"
+#include "commands/families.h"
 #include "commands/keys/expiry_argument.h"
 
 namespace torc {

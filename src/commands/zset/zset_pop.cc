@@ -6,8 +6,8 @@
 #include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/zset/stored_zset.h"
-#include "commands/zset/zset_commands.h"
 #include "resp/number.h"
 
 namespace torc {

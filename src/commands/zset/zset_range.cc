@@ -1,19 +1,97 @@
 // Sorted sets by ranges of rank, score or member: reading, counting, storing and removing them.
 #include <algorithm>
+#include <cmath>
+#include <cstddef>
+#include <cstdlib>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
-#include "commands/zset/range_bounds.h"
+#include "commands/families.h"
 #include "commands/zset/stored_zset.h"
-#include "commands/zset/zset_commands.h"
 #include "resp/number.h"
 #include "types/common/page_stream.h"
+#include "types/zset/zset_value.h"
 
 namespace torc {
 namespace {
 namespace zset_range_cc {
+
+/// Ranks [first, end).
+struct RankRange {
+    size_t first = 0, end = 0;
+    size_t size() const { return end - first; }
+};
+
+/// `0 -1`: from one rank to another, both included; negative ones count from the end.
+RankRange ranks_between(int64_t first, int64_t last, size_t size) {
+    const auto count = static_cast<int64_t>(size);
+    if (first < 0) first = std::max<int64_t>(first + count, 0);
+    if (last < 0) last += count;
+    last = std::min(last, count - 1);
+    if (first > last) return {};
+    return {static_cast<size_t>(first), static_cast<size_t>(last) + 1};
+}
+
+struct ScoreBound {
+    double score = 0;
+    bool excluded = false;
+};
+
+/// `1.5`, `(1.5`, `-inf`. As Redis reads it, blanks in front and nothing at all (0) are fine.
+std::optional<ScoreBound> parse_score_bound(std::string_view word) {
+    ScoreBound bound;
+    if (word.starts_with('(')) {
+        bound.excluded = true;
+        word.remove_prefix(1);
+    }
+    constexpr size_t kExactDigits = 15;
+    if (const auto integer = word.size() <= kExactDigits ? parse_integer(word) : std::nullopt) {
+        bound.score = static_cast<double>(*integer);
+        return bound;
+    }
+    const std::string text(word);
+    char* end = nullptr;
+    bound.score = std::strtod(text.c_str(), &end);
+    if (*end != '\0' || std::isnan(bound.score)) return std::nullopt;
+    return bound;
+}
+
+RankRange ranks_between(const ScoreBound& low, const ScoreBound& high, const ZsetValue& value) {
+    const size_t first = low.excluded ? value.up_to(low.score) : value.below(low.score);
+    const size_t end = high.excluded ? value.below(high.score) : value.up_to(high.score);
+    return {first, std::max(first, end)};
+}
+
+struct LexBound {
+    enum class Kind : unsigned char { lowest, member, highest } kind = Kind::member;
+    std::string_view member;
+    bool excluded = false;
+};
+
+/// `[member`, `(member`, `-`, `+`.
+std::optional<LexBound> parse_lex_bound(std::string_view word) {
+    if (word == "-") return LexBound{LexBound::Kind::lowest, {}, false};
+    if (word == "+") return LexBound{LexBound::Kind::highest, {}, false};
+    if (!word.starts_with('[') && !word.starts_with('(')) return std::nullopt;
+    return LexBound{LexBound::Kind::member, word.substr(1), word[0] == '('};
+}
+
+RankRange ranks_between(const LexBound& low, const LexBound& high, const ZsetValue& value) {
+    const auto rank = [&value](const LexBound& bound, bool behind_member) {
+        if (bound.kind == LexBound::Kind::lowest) return size_t{0};
+        if (bound.kind == LexBound::Kind::highest) return value.size();
+        return behind_member ? value.up_to(bound.member) : value.below(bound.member);
+    };
+    const size_t first = rank(low, low.excluded);
+    return {first, std::max(first, rank(high, !high.excluded))};
+}
+
+constexpr std::string_view kBadScoreBound = "ERR min or max is not a float";
+constexpr std::string_view kBadLexBound = "ERR min or max not valid string range item";
 
 enum class By : uint8_t { rank, score, lex };
 

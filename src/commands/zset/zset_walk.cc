@@ -1,10 +1,10 @@
 // Sorted sets: members by chance (ZRANDMEMBER) and in steps (ZSCAN).
 #include "base/random/thread_rng.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/keys/collection_scan.h"
 #include "commands/random_count.h"
 #include "commands/zset/stored_zset.h"
-#include "commands/zset/zset_commands.h"
 
 namespace torc {
 namespace {
