@@ -14,22 +14,32 @@
 
 namespace torc {
 
+// The keys of the commands that pop from lists and sorted sets.
+inline constexpr KeySpec kPops[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete}};
+inline constexpr KeySpec kPopsOneOf[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete,
+                                          .find = KeySpec::Find::keynum,
+                                          .keynum_index = 0,
+                                          .keynum_first = 1}};
+inline constexpr KeySpec kPopsOneOfLater[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete,
+                                               .begin_index = 2,
+                                               .find = KeySpec::Find::keynum,
+                                               .keynum_index = 0,
+                                               .keynum_first = 1}};
+inline constexpr KeySpec kPopsAllButLast[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete, .last_key = -2}};
+
+/// A blocking command waits only if its attempt to pop has written no reply.
+enum class PopResult : uint8_t { replied, nothing_there };
+
 /// When a wait ends (wall clock); 0 for "never". The word is in seconds and may have a fraction. Null when it
 /// makes no sense: the error has been replied.
 inline std::optional<int64_t> seconds_deadline(Call& call, std::string_view word) {
     const auto seconds = parse_long_double(word);
-    if (!seconds || std::isnan(*seconds)) {
-        call.reply.error("ERR timeout is not a float or out of range");
-        return std::nullopt;
-    }
+    if (!seconds || std::isnan(*seconds)) return call.refuse("ERR timeout is not a float or out of range");
     const long double ms = std::ceil(*seconds * 1000);
-    if (ms > static_cast<long double>(std::numeric_limits<int64_t>::max() - call.now_ms)) {
-        call.reply.error("ERR timeout is out of range");
-        return std::nullopt;
-    }
+    if (ms > static_cast<long double>(std::numeric_limits<int64_t>::max() - call.now_ms))
+        return call.refuse("ERR timeout is out of range");
     if (ms < 0) {
-        call.reply.error("ERR timeout is negative");
-        return std::nullopt;
+        return call.refuse("ERR timeout is negative");
     }
     return ms == 0 ? 0 : static_cast<int64_t>(ms) + call.now_ms;
 }

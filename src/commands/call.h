@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <string_view>
 
 #include "commands/args.h"
 #include "commands/client_state.h"
@@ -30,6 +32,12 @@ struct Call {
     /// What had to go by this time has expired. 0 for what a followed server sends: that says itself what's gone.
     int64_t expiry_now_ms = now_ms;
     int64_t max_entry_bytes = 512LL << 20;  // max-entry-size: commands/entry_limit.h
+
+    /// Replies with the error, for a function that then returns an empty optional.
+    std::nullopt_t refuse(std::string_view error) const {
+        reply.error(error);
+        return std::nullopt;
+    }
 };
 
 }  // namespace torc

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "commands/call.h"
+#include "commands/errors.h"
 #include "resp/number.h"
 #include "types/random_places.h"
 
@@ -19,13 +20,24 @@ namespace torc {
 inline std::optional<int64_t> random_count_argument(Call& call, std::string_view word) {
     const auto count = parse_integer(word);
     if (!count)
-        call.reply.error("ERR value is not an integer or out of range");
+        call.reply.error(errors::kNotInteger);
     else if (*count == std::numeric_limits<int64_t>::min())
         call.reply.error(
             "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
     else
         return count;
     return std::nullopt;
+}
+
+/// Parses `count [WITHVALUES]` of HRANDFIELD or `count [WITHSCORES]` of ZRANDMEMBER. Returns nothing after
+/// replying with an error.
+inline std::optional<int64_t> random_count_with_option(Call& call, std::string_view option) {
+    const auto count = random_count_argument(call, call.args[2]);
+    if (!count || call.args.size() == 3) return count;
+    if (call.args.size() > 4 || !word_is(call.args[3], option)) return call.refuse(errors::kSyntax);
+    constexpr int64_t kMaxPairs = std::numeric_limits<int64_t>::max() / 2;
+    if (*count > kMaxPairs || *count < -kMaxPairs) return call.refuse("ERR value is out of range");
+    return count;
 }
 
 /// Calls visit(places) until all that `count` asks for were chosen; for repeated ones in parts of bounded

@@ -14,8 +14,7 @@ namespace torc {
 inline std::optional<SlotId> slot_argument(Call& call, std::string_view word) {
     const auto slot = parse_integer(word);
     if (slot && *slot >= 0 && *slot < static_cast<int64_t>(kSlots)) return static_cast<SlotId>(*slot);
-    call.reply.error("ERR Invalid or out of range slot");
-    return std::nullopt;
+    return call.refuse("ERR Invalid or out of range slot");
 }
 
 }  // namespace torc

@@ -192,10 +192,7 @@ std::optional<ClientFilter> ClientFilter::parse(Call& call, Use use) {
             test = kind->parse({call, name, rest.front()});
             rest = rest.subspan(1);
         }
-        if (!test) {
-            call.reply.error(test.error());
-            return std::nullopt;
-        }
+        if (!test) return call.refuse(test.error());
         filter.tests_[name] = is_negated ? Test(std::not_fn(std::move(*test))) : std::move(*test);
     }
     return filter;

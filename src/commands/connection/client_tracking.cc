@@ -32,20 +32,16 @@ bool is_connected(Call& call, uint64_t id) {
 /// Null, as in the functions below, with the error replied.
 std::optional<TrackingOptions> tracking_options(Call& call) {
     TrackingOptions options;
-    const auto refuse = [&](std::string_view why) {
-        call.reply.error(why);
-        return std::nullopt;
-    };
     for (size_t i = 3; i < call.args.size(); ++i) {
         const std::string_view word = call.args[i];
         const bool has_more = i + 1 < call.args.size();
         if (word_is(word, "redirect") && has_more) {
             if (options.redirect != 0)
-                return refuse("ERR A client can only redirect to a single other client");
+                return call.refuse("ERR A client can only redirect to a single other client");
             const auto id = parse_integer(call.args[++i]);
-            if (!id) return refuse(errors::kNotInteger);
+            if (!id) return call.refuse(errors::kNotInteger);
             if (!is_connected(call, static_cast<uint64_t>(*id)))
-                return refuse("ERR The client ID you want redirect to does not exist");
+                return call.refuse("ERR The client ID you want redirect to does not exist");
             options.redirect = static_cast<uint64_t>(*id);
         } else if (word_is(word, "bcast")) {
             options.broadcasts = true;
@@ -58,7 +54,7 @@ std::optional<TrackingOptions> tracking_options(Call& call) {
         } else if (word_is(word, "prefix") && has_more) {
             options.prefixes.emplace_back(call.args[++i]);
         } else {
-            return refuse(errors::kSyntax);
+            return call.refuse(errors::kSyntax);
         }
     }
     return options;

@@ -13,14 +13,10 @@ namespace torc {
 std::optional<geo::Point> point_argument(Call& call, size_t at) {
     const auto longitude = parse_score(call.args[at]);
     const auto latitude = longitude ? parse_score(call.args[at + 1]) : std::nullopt;
-    if (!latitude) {
-        call.reply.error(errors::kNotFloat);
-        return std::nullopt;
-    }
+    if (!latitude) return call.refuse(errors::kNotFloat);
     if (std::abs(*longitude) <= geo::kMaxLongitude && std::abs(*latitude) <= geo::kMaxLatitude)
         return geo::Point{*longitude, *latitude};
-    call.reply.error(fmt::format("ERR invalid longitude,latitude pair {:f},{:f}", *longitude, *latitude));
-    return std::nullopt;
+    return call.refuse(fmt::format("ERR invalid longitude,latitude pair {:f},{:f}", *longitude, *latitude));
 }
 
 std::optional<double> unit_argument(Call& call, std::string_view word) {
@@ -28,16 +24,14 @@ std::optional<double> unit_argument(Call& call, std::string_view word) {
     if (word_is(word, "km")) return 1000;
     if (word_is(word, "ft")) return 0.3048;
     if (word_is(word, "mi")) return 1609.34;
-    call.reply.error("ERR unsupported unit provided. please use M, KM, FT, MI");
-    return std::nullopt;
+    return call.refuse("ERR unsupported unit provided. please use M, KM, FT, MI");
 }
 
 std::optional<double> length_argument(Call& call, std::string_view word, std::string_view not_a_number,
                                       std::string_view negative) {
     const auto length = parse_score(word);
     if (length && *length >= 0) return length;
-    call.reply.error(length ? negative : not_a_number);
-    return std::nullopt;
+    return call.refuse(length ? negative : not_a_number);
 }
 
 std::optional<geo::Point> point_of_member(const ZsetValue& places, std::string_view member) {

@@ -22,10 +22,7 @@ void note_dropped_fields(Call& call, std::string_view key, const HashValue& hash
 std::optional<FoundHash> find_hash(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, traces);
     if (!value) return std::make_optional<FoundHash>(Value{}, call.expiry_now_ms, nullptr);
-    if (value->type != ValueType::hash) {
-        call.reply.error(errors::kWrongType);
-        return std::nullopt;
-    }
+    if (value->type != ValueType::hash) return call.refuse(errors::kWrongType);
     return std::make_optional<FoundHash>(*value, call.expiry_now_ms,
                                          named_pages(call.keys, key, value->bytes));
 }

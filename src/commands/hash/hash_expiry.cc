@@ -47,31 +47,23 @@ constexpr int64_t kNoField = -2, kNoTtl = -1, kConditionNotMet = 0, kDone = 1, k
 std::optional<int64_t> field_expiry_time(Call& call, std::string_view word, ExpiryUnit unit) {
     const auto number = integer_argument(call, word);
     if (!number) return std::nullopt;
-    if (*number < 0) {
-        call.reply.error("ERR invalid expire time, must be >= 0");
-        return std::nullopt;
-    }
+    if (*number < 0) return call.refuse("ERR invalid expire time, must be >= 0");
     const bool in_seconds = unit == ExpiryUnit::seconds || unit == ExpiryUnit::at_seconds;
     const int64_t base_ms = is_absolute(unit) ? 0 : call.now_ms;
     const int64_t unit_ms = in_seconds ? 1000 : 1;
     if (*number <= (kLatestExpiryMs - base_ms) / unit_ms) return *number * unit_ms + base_ms;
-    call.reply.error(fmt::format("ERR invalid expire time in '{}' command", call.spec.name));
-    return std::nullopt;
+    return call.refuse(fmt::format("ERR invalid expire time in '{}' command", call.spec.name));
 }
 
 /// The names behind `FIELDS <count>`, which begins at args[at]. Null, with the error replied.
 std::optional<Args> field_names(Call& call, size_t at) {
-    const auto refuse = [&](std::string_view error) {
-        call.reply.error(error);
-        return std::nullopt;
-    };
     if (at >= call.args.size() || !word_is(call.args[at], "fields"))
-        return refuse("ERR Mandatory argument FIELDS is missing or not at the right position");
+        return call.refuse("ERR Mandatory argument FIELDS is missing or not at the right position");
     const auto count = at + 1 < call.args.size() ? parse_integer(call.args[at + 1]) : std::nullopt;
-    if (!count || *count < 1) return refuse("ERR Number of fields must be a positive integer");
+    if (!count || *count < 1) return call.refuse("ERR Number of fields must be a positive integer");
     const Args names = call.args.subspan(at + 2);
     if (static_cast<uint64_t>(*count) != names.size())
-        return refuse("ERR The `numfields` parameter must match the number of arguments");
+        return call.refuse("ERR The `numfields` parameter must match the number of arguments");
     return names;
 }
 

@@ -1,6 +1,5 @@
 // Hashes: fields by chance (HRANDFIELD) and in steps (HSCAN).
 #include "base/random/thread_rng.h"
-#include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/hash/hash_access.h"
 #include "commands/keys/collection_scan.h"
@@ -21,15 +20,9 @@ void reply_one_field(Call& call) {
 
 void hrandfield(Call& call) {
     if (call.args.size() == 2) return reply_one_field(call);
-    const auto count = random_count_argument(call, call.args[2]);
+    const auto count = random_count_with_option(call, "withvalues");
     if (!count) return;
     const bool with_values = call.args.size() == 4;
-    if (call.args.size() > 4 || (with_values && !word_is(call.args[3], "withvalues")))
-        return call.reply.error(errors::kSyntax);
-    constexpr int64_t kMostPairs = std::numeric_limits<int64_t>::max() / 2;
-    if (with_values && (*count > kMostPairs || *count < -kMostPairs))
-        return call.reply.error("ERR value is out of range");
-
     const auto found = find_hash(call, call.args[1]);
     if (!found) return;
     const uint64_t size = found->fields.size();

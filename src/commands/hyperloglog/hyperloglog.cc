@@ -25,8 +25,7 @@ constexpr std::string_view kBroken = "INVALIDOBJ Corrupted HLL object detected";
 std::optional<FoundString> find_hyperloglog(Call& call, std::string_view key, unsigned traces) {
     const auto value = look_at_string(call, key, traces);
     if (!value || !value->exists || hll::is_hyperloglog(value->bytes)) return value;
-    call.reply.error("WRONGTYPE Key is not a valid HyperLogLog string value.");
-    return std::nullopt;
+    return call.refuse("WRONGTYPE Key is not a valid HyperLogLog string value.");
 }
 
 size_t sparse_max_bytes(Call& call) {

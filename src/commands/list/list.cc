@@ -177,29 +177,25 @@ struct Search {
 
 std::optional<Search> search_arguments(Call& call) {
     Search search;
-    const auto refuse = [&](std::string_view why) {
-        call.reply.error(why);
-        return std::nullopt;
-    };
     for (size_t i = 3; i < call.args.size(); i += 2) {
-        if (i + 1 == call.args.size()) return refuse(errors::kSyntax);
+        if (i + 1 == call.args.size()) return call.refuse(errors::kSyntax);
         const bool rank = word_is(call.args[i], "rank"), count = word_is(call.args[i], "count");
-        if (!rank && !count && !word_is(call.args[i], "maxlen")) return refuse(errors::kSyntax);
+        if (!rank && !count && !word_is(call.args[i], "maxlen")) return call.refuse(errors::kSyntax);
         const auto value = parse_integer(call.args[i + 1]);
         if (rank) {
-            if (!value) return refuse(errors::kNotInteger);
+            if (!value) return call.refuse(errors::kNotInteger);
             if (*value == std::numeric_limits<int64_t>::min())
-                return refuse(
+                return call.refuse(
                     "ERR value is out of range, value must between -9223372036854775807 and "
                     "9223372036854775807");
             if (*value == 0)
-                return refuse(
+                return call.refuse(
                     "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or "
                     "use "
                     "negative to start from the end of the list");
             search.rank = *value;
         } else if (!value || *value < 0) {
-            return refuse(count ? "ERR COUNT can't be negative" : "ERR MAXLEN can't be negative");
+            return call.refuse(count ? "ERR COUNT can't be negative" : "ERR MAXLEN can't be negative");
         } else if (count) {
             search.many = true;
             search.most = *value;

@@ -46,10 +46,7 @@ bool exceeds(const ListValue& list, const PackLimits& limits) {
 std::optional<FoundList> look_at_list(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, traces);
     if (!value) return FoundList{};
-    if (value->type != ValueType::list) {
-        call.reply.error(errors::kWrongType);
-        return std::nullopt;
-    }
+    if (value->type != ValueType::list) return call.refuse(errors::kWrongType);
     return std::optional<FoundList>(std::in_place, value->bytes, named_pages(call.keys, key, value->bytes),
                                     value->expire_at_ms);
 }

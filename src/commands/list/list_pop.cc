@@ -55,9 +55,6 @@ void rpop(Call& call) {
     pop(call, ListEnd::right);
 }
 
-/// Who waits for elements must know whether a reply has been written.
-enum class Tried : uint8_t { replied, nothing_there };
-
 /// BLPOP key [key ...] timeout
 void pop_or_wait(Call& call, ListEnd end) {
     const auto deadline_ms = seconds_deadline(call, call.args.back());
@@ -82,10 +79,10 @@ void brpop(Call& call) {
 }
 
 /// `args`: numkeys key [key ...] LEFT|RIGHT [COUNT count]
-Tried pop_from_first(Call& call, Args args) {
+PopResult pop_from_first(Call& call, Args args) {
     const auto refuse = [&](std::string_view why) {
         call.reply.error(why);
-        return Tried::replied;
+        return PopResult::replied;
     };
     const auto keys = parse_integer(args[0]);
     if (!keys || *keys <= 0) return refuse("ERR numkeys should be greater than 0");
@@ -102,7 +99,7 @@ Tried pop_from_first(Call& call, Args args) {
     }
     for (const std::string_view key : args.subspan(1, static_cast<size_t>(*keys))) {
         auto found = find_list_to_change(call, key);
-        if (!found) return Tried::replied;
+        if (!found) return PopResult::replied;
         if (!found->exists) continue;
         const size_t taken = std::min(static_cast<size_t>(count), found->list.size());
         call.reply.array(2);
@@ -110,18 +107,18 @@ Tried pop_from_first(Call& call, Args args) {
         call.reply.array(taken);
         reply_and_pop(call, found->list, *end, taken);
         store_list(call, key, *found, false);
-        return Tried::replied;
+        return PopResult::replied;
     }
-    return Tried::nothing_there;
+    return PopResult::nothing_there;
 }
 
 void lmpop(Call& call) {
-    if (pop_from_first(call, call.args.subspan(1)) == Tried::nothing_there) call.reply.null_array();
+    if (pop_from_first(call, call.args.subspan(1)) == PopResult::nothing_there) call.reply.null_array();
 }
 
 void blmpop(Call& call) {
     const auto deadline_ms = seconds_deadline(call, call.args[1]);
-    if (deadline_ms && pop_from_first(call, call.args.subspan(2)) == Tried::nothing_there)
+    if (deadline_ms && pop_from_first(call, call.args.subspan(2)) == PopResult::nothing_there)
         wait_for_elements(call, *deadline_ms, &ReplyWriter::null_array);
 }
 
@@ -129,11 +126,11 @@ void push(ListValue& list, ListEnd end, std::string_view element) {
     end == ListEnd::left ? list.push_front(element) : list.push_back(element);
 }
 
-Tried move(Call& call, ListEnd from, ListEnd to) {
+PopResult move(Call& call, ListEnd from, ListEnd to) {
     const std::string_view source_key = call.args[1], target_key = call.args[2];
     auto source = find_list_to_change(call, source_key);
-    if (!source) return Tried::replied;
-    if (!source->exists) return Tried::nothing_there;
+    if (!source) return PopResult::replied;
+    if (!source->exists) return PopResult::nothing_there;
     const size_t index = from == ListEnd::left ? 0 : source->list.size() - 1;
     const std::string element(source->list.at(index));
     if (source_key == target_key) {
@@ -141,31 +138,31 @@ Tried move(Call& call, ListEnd from, ListEnd to) {
         push(source->list, to, element);
         store_list(call, source_key, *source, true);
         call.reply.bulk(element);
-        return Tried::replied;
+        return PopResult::replied;
     }
     auto target = find_list_to_change(call, target_key);
-    if (!target) return Tried::replied;
+    if (!target) return PopResult::replied;
     source->list.erase(index);
     push(target->list, to, element);
     store_list(call, source_key, *source, false);
     store_list(call, target_key, *target, true);
     call.reply.bulk(element);
-    return Tried::replied;
+    return PopResult::replied;
 }
 
 void lmove(Call& call) {
     const auto from = list_end(call.args[3]), to = list_end(call.args[4]);
     if (!from || !to) return call.reply.error(errors::kSyntax);
-    if (move(call, *from, *to) == Tried::nothing_there) call.reply.null();
+    if (move(call, *from, *to) == PopResult::nothing_there) call.reply.null();
 }
 
 void rpoplpush(Call& call) {
-    if (move(call, ListEnd::right, ListEnd::left) == Tried::nothing_there) call.reply.null();
+    if (move(call, ListEnd::right, ListEnd::left) == PopResult::nothing_there) call.reply.null();
 }
 
 void move_or_wait(Call& call, ListEnd from, ListEnd to, std::string_view timeout) {
     const auto deadline_ms = seconds_deadline(call, timeout);
-    if (deadline_ms && move(call, from, to) == Tried::nothing_there)
+    if (deadline_ms && move(call, from, to) == PopResult::nothing_there)
         wait_for_elements(call, *deadline_ms, &ReplyWriter::null);
 }
 
@@ -212,17 +209,6 @@ void replicate_blmpop(ReplicaFeed& feed) {
     feed.send_with_rest({"LMPOP"}, 2);
 }
 
-constexpr KeySpec kPops[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete}};
-constexpr KeySpec kPopsMany[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete,
-                                  .find = KeySpec::Find::keynum,
-                                  .keynum_index = 0,
-                                  .keynum_first = 1}};
-constexpr KeySpec kPopsManyLater[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete,
-                                       .begin_index = 2,
-                                       .find = KeySpec::Find::keynum,
-                                       .keynum_index = 0,
-                                       .keynum_first = 1}};
-constexpr KeySpec kPopsAllButLast[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete, .last_key = -2}};
 constexpr KeySpec kMoves[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete},
                               {.flags = kKeyRW | kKeyInsert, .begin_index = 2}};
 constexpr uint64_t kWriteSlow = kCatWrite | kCatList | kCatSlow;
@@ -233,7 +219,7 @@ constexpr uint64_t kWaits = kWriteSlow | kCatBlocking;
 constexpr CommandSpec kCommands[] = {
     on_write({"blmove", 6, kWrite | kDenyOom | kBlocking, kWaits, kMoves, blmove},
              {'l', lmove_events, kThenDel}, replicate_blmove),
-    on_write({"blmpop", -5, kWrite | kBlocking | kMovableKeys, kWaits, kPopsManyLater, blmpop},
+    on_write({"blmpop", -5, kWrite | kBlocking | kMovableKeys, kWaits, kPopsOneOfLater, blmpop},
              {'l', blmpop_events, kThenDel}, replicate_blmpop),
     on_write({"blpop", -3, kWrite | kBlocking, kWaits, kPopsAllButLast, blpop}, {'l', "lpop", kThenDel},
              replicate_blpop),
@@ -243,7 +229,7 @@ constexpr CommandSpec kCommands[] = {
              {'l', rpoplpush_events, kThenDel}, replicate_brpoplpush),
     on_write({"lmove", 5, kWrite | kDenyOom, kWriteSlow, kMoves, lmove}, {'l', lmove_events, kThenDel},
              replicate_verbatim),
-    on_write({"lmpop", -4, kWrite | kMovableKeys, kWriteSlow, kPopsMany, lmpop},
+    on_write({"lmpop", -4, kWrite | kMovableKeys, kWriteSlow, kPopsOneOf, lmpop},
              {'l', lmpop_events, kThenDel}, replicate_verbatim),
     on_write({"lpop", -2, kWrite | kFast, kWriteFast, kPops, lpop}, {'l', "lpop", kThenDel},
              replicate_verbatim),

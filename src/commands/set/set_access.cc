@@ -11,10 +11,7 @@ namespace torc {
 std::optional<FoundSet> find_set(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, traces);
     if (!value) return FoundSet{};
-    if (value->type != ValueType::set) {
-        call.reply.error(errors::kWrongType);
-        return std::nullopt;
-    }
+    if (value->type != ValueType::set) return call.refuse(errors::kWrongType);
     return std::make_optional<FoundSet>(*value, named_pages(call.keys, key, value->bytes));
 }
 

@@ -11,10 +11,7 @@ std::optional<FoundGroup> find_group(Call& call, std::string_view key, std::stri
     auto stream = find_stream(call, key, traces);
     if (!stream) return std::nullopt;
     auto group = stream->stream.groups().find(name);
-    if (!group) {
-        call.reply.error(fmt::format("NOGROUP No such key '{}' or consumer group '{}'", key, name));
-        return std::nullopt;
-    }
+    if (!group) return call.refuse(fmt::format("NOGROUP No such key '{}' or consumer group '{}'", key, name));
     return FoundGroup{std::move(*stream), std::move(*group)};
 }
 

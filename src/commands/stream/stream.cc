@@ -151,29 +151,26 @@ constexpr std::string_view kTooSmall =
 
 /// The id that `*`, `5-*` or `5-3` means now. Null, with the error replied.
 std::optional<StreamId> new_id(Call& call, std::string_view word, StreamId last) {
-    const auto refuse = [&](std::string_view why) {
-        call.reply.error(why);
-        return std::nullopt;
-    };
     const auto next = last.next_of(call.least_sequence);
     if (word == "*") {
         const StreamId now{static_cast<uint64_t>(call.now_ms), call.least_sequence};
         if (now > last) return now;
         return next ? next
-                    : refuse("ERR The stream has exhausted the last possible ID, unable to add more items");
+                    : call.refuse(
+                          "ERR The stream has exhausted the last possible ID, unable to add more items");
     }
     if (word.ends_with("-*")) {
         const auto id = stream_id_argument(call, word.substr(0, word.size() - 2));
         if (!id) return std::nullopt;
         if (id->ms > last.ms)
             return StreamId{id->ms, std::max<uint64_t>(id->ms == 0 ? 1 : 0, call.least_sequence)};
-        if (id->ms < last.ms || !next || next->ms != id->ms) return refuse(kTooSmall);
+        if (id->ms < last.ms || !next || next->ms != id->ms) return call.refuse(kTooSmall);
         return next;
     }
     const auto id = stream_id_argument(call, word);
     if (!id) return std::nullopt;
-    if (*id == StreamId{}) return refuse("ERR The ID specified in XADD must be greater than 0-0");
-    if (*id <= last) return refuse(kTooSmall);
+    if (*id == StreamId{}) return call.refuse("ERR The ID specified in XADD must be greater than 0-0");
+    if (*id <= last) return call.refuse(kTooSmall);
     return id;
 }
 

@@ -22,10 +22,7 @@ std::optional<uint64_t> parse_part(std::string_view digits) {
 std::optional<FoundStream> find_stream(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, traces);
     if (!value) return FoundStream{};
-    if (value->type != ValueType::stream) {
-        call.reply.error(errors::kWrongType);
-        return std::nullopt;
-    }
+    if (value->type != ValueType::stream) return call.refuse(errors::kWrongType);
     return FoundStream{StreamValue(value->bytes, named_pages(call.keys, key, value->bytes)), true,
                        value->expire_at_ms};
 }
@@ -33,8 +30,7 @@ std::optional<FoundStream> find_stream(Call& call, std::string_view key, unsigne
 std::optional<FoundStream> find_existing_stream(Call& call) {
     auto found = find_stream_to_change(call, call.args[1]);
     if (!found || found->exists) return found;
-    call.reply.error(errors::kNoSuchKey);
-    return std::nullopt;
+    return call.refuse(errors::kNoSuchKey);
 }
 
 void store_stream(Call& call, std::string_view key, FoundStream& found, BlockedReaders readers) {

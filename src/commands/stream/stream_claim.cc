@@ -106,10 +106,6 @@ struct ClaimOptions {
 /// Behind the ids, from `i` on. Null, with the error replied.
 std::optional<ClaimOptions> claim_options(Call& call, size_t i) {
     ClaimOptions options;
-    const auto refuse = [&](std::string_view why) {
-        call.reply.error(why);
-        return std::nullopt;
-    };
     for (; i < call.args.size(); ++i) {
         const std::string_view word = call.args[i];
         const bool has_value = i + 1 < call.args.size();
@@ -119,20 +115,20 @@ std::optional<ClaimOptions> claim_options(Call& call, size_t i) {
             options.only_ids = true;
         } else if (word_is(word, "idle") && has_value) {
             const auto idle = parse_integer(call.args[++i]);
-            if (!idle) return refuse("ERR Invalid IDLE option argument for XCLAIM");
+            if (!idle) return call.refuse("ERR Invalid IDLE option argument for XCLAIM");
             options.delivered_ms = call.now_ms - std::max<int64_t>(*idle, 0);
         } else if (word_is(word, "time") && has_value) {
             options.delivered_ms = parse_integer(call.args[++i]);
-            if (!options.delivered_ms) return refuse("ERR Invalid TIME option argument for XCLAIM");
+            if (!options.delivered_ms) return call.refuse("ERR Invalid TIME option argument for XCLAIM");
         } else if (word_is(word, "retrycount") && has_value) {
             options.deliveries = parse_integer(call.args[++i]);
             if (!options.deliveries || *options.deliveries < 0)
-                return refuse("ERR Invalid RETRYCOUNT option argument for XCLAIM");
+                return call.refuse("ERR Invalid RETRYCOUNT option argument for XCLAIM");
         } else if (word_is(word, "lastid") && has_value) {
             options.last_id = stream_id_argument(call, call.args[++i]);
             if (!options.last_id) return std::nullopt;
         } else {
-            return refuse(fmt::format("ERR Unrecognized XCLAIM option '{}'", word));
+            return call.refuse(fmt::format("ERR Unrecognized XCLAIM option '{}'", word));
         }
     }
     // A time to come would never be idle.

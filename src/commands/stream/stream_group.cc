@@ -32,17 +32,14 @@ std::optional<GroupOptions> group_options(Call& call, bool creates) {
             options.make_stream = true;
         } else if (word_is(call.args[i], "entriesread") && i + 1 < call.args.size()) {
             const auto count = parse_integer(call.args[++i]);
-            if (!count || *count < StreamGroup::kUnknown) {
-                call.reply.error(count ? "ERR value for ENTRIESREAD must be positive or -1"
-                                       : errors::kNotInteger);
-                return std::nullopt;
-            }
+            if (!count || *count < StreamGroup::kUnknown)
+                return call.refuse(count ? "ERR value for ENTRIESREAD must be positive or -1"
+                                         : errors::kNotInteger);
             options.entries_read = *count;
         } else {
-            call.reply.error(
+            return call.refuse(
                 fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'. Try XGROUP HELP.",
                             call.args[1]));
-            return std::nullopt;
         }
     }
     return options;
@@ -76,16 +73,11 @@ void create(Call& call) {
 std::optional<FoundGroup> group_argument(Call& call) {
     auto found = find_stream_to_change(call, call.args[2]);
     if (!found) return std::nullopt;
-    if (!found->exists) {
-        call.reply.error(kNeedsKey);
-        return std::nullopt;
-    }
+    if (!found->exists) return call.refuse(kNeedsKey);
     auto group = found->stream.groups().find(call.args[3]);
-    if (!group) {
-        call.reply.error(
+    if (!group)
+        return call.refuse(
             fmt::format("NOGROUP No such consumer group '{}' for key name '{}'", call.args[3], call.args[2]));
-        return std::nullopt;
-    }
     return FoundGroup{std::move(*found), std::move(*group)};
 }
 

@@ -6,6 +6,7 @@
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
+#include "commands/server/reply_field.h"
 #include "commands/stream/group_access.h"
 #include "commands/stream/released_entries.h"
 #include "commands/stream/stream_progress.h"
@@ -19,26 +20,17 @@ namespace stream_info_cc {
 /// Entries in one node of redis-server's tree, which clients may look at to guess memory.
 constexpr size_t kEntriesPerNode = 100;
 
-void field(Call& call, std::string_view name, int64_t value) {
-    call.reply.bulk(name);
-    call.reply.integer(value);
-}
-void field(Call& call, std::string_view name, std::string_view value) {
-    call.reply.bulk(name);
-    call.reply.bulk(value);
-}
-
 void reply_entry_or_null(Call& call, const StreamCursor& cursor) {
     cursor.at_end() ? call.reply.null() : reply_entry(call, cursor);
 }
 
 void reply_producers(Call& call, const ProducerFigures& figures) {
-    field(call, "idmp-duration", figures.settings.duration_s);
-    field(call, "idmp-maxsize", figures.settings.most_messages);
-    field(call, "pids-tracked", figures.producers);
-    field(call, "iids-tracked", figures.messages);
-    field(call, "iids-added", figures.added);
-    field(call, "iids-duplicates", figures.duplicates);
+    reply_field(call.reply, "idmp-duration", figures.settings.duration_s);
+    reply_field(call.reply, "idmp-maxsize", figures.settings.most_messages);
+    reply_field(call.reply, "pids-tracked", figures.producers);
+    reply_field(call.reply, "iids-tracked", figures.messages);
+    reply_field(call.reply, "iids-added", figures.added);
+    reply_field(call.reply, "iids-duplicates", figures.duplicates);
 }
 
 /// Begins the map of XINFO STREAM with the fields that both forms have. Only a stream with idempotent
@@ -47,14 +39,14 @@ void reply_head(Call& call, const StreamValue& stream, size_t further_fields) {
     const auto producers = producer_figures(stream.groups(), call.now_ms);
     call.reply.map(7 + (producers ? 6 : 0) + further_fields);
     const auto nodes = static_cast<int64_t>((stream.size() + kEntriesPerNode - 1) / kEntriesPerNode);
-    field(call, "length", static_cast<int64_t>(stream.size()));
-    field(call, "radix-tree-keys", nodes);
-    field(call, "radix-tree-nodes", nodes + 1);
-    field(call, "last-generated-id", stream.last_id().text());
-    field(call, "max-deleted-entry-id", stream.highest_deleted_id().text());
-    field(call, "entries-added", static_cast<int64_t>(stream.entries_added()));
+    reply_field(call.reply, "length", static_cast<int64_t>(stream.size()));
+    reply_field(call.reply, "radix-tree-keys", nodes);
+    reply_field(call.reply, "radix-tree-nodes", nodes + 1);
+    reply_field(call.reply, "last-generated-id", stream.last_id().text());
+    reply_field(call.reply, "max-deleted-entry-id", stream.highest_deleted_id().text());
+    reply_field(call.reply, "entries-added", static_cast<int64_t>(stream.entries_added()));
     const StreamCursor first = stream.first();
-    field(call, "recorded-first-entry-id", (first.at_end() ? StreamId{} : first.id()).text());
+    reply_field(call.reply, "recorded-first-entry-id", (first.at_end() ? StreamId{} : first.id()).text());
     if (producers) reply_producers(call, *producers);
 }
 
@@ -101,11 +93,11 @@ std::optional<int64_t> count_released(const StreamGroup& group) {
 void reply_full_group(Call& call, const StreamGroup& group, const StreamValue& stream, size_t most) {
     const auto released = count_released(group);
     call.reply.map(released ? 8 : 7);
-    field(call, "name", group.name());
-    field(call, "last-delivered-id", group.last_id.text());
+    reply_field(call.reply, "name", group.name());
+    reply_field(call.reply, "last-delivered-id", group.last_id.text());
     reply_progress(call, group, stream);
-    field(call, "pel-count", static_cast<int64_t>(group.pending().size()));
-    if (released) field(call, "nacked-count", *released);
+    reply_field(call.reply, "pel-count", static_cast<int64_t>(group.pending().size()));
+    if (released) reply_field(call.reply, "nacked-count", *released);
     call.reply.bulk("pending");
     reply_pending(call, group, nullptr, most);
     call.reply.bulk("consumers");
@@ -113,10 +105,10 @@ void reply_full_group(Call& call, const StreamGroup& group, const StreamValue& s
     group.walk_consumers([&](const StreamConsumer& consumer) {
         if (is_hidden_consumer(consumer)) return;
         call.reply.map(5);
-        field(call, "name", consumer.name);
-        field(call, "seen-time", consumer.seen_ms);
-        field(call, "active-time", consumer.active_ms);
-        field(call, "pel-count", int64_t{consumer.pending});
+        reply_field(call.reply, "name", consumer.name);
+        reply_field(call.reply, "seen-time", consumer.seen_ms);
+        reply_field(call.reply, "active-time", consumer.active_ms);
+        reply_field(call.reply, "pel-count", int64_t{consumer.pending});
         call.reply.bulk("pending");
         reply_pending(call, group, &consumer, most);
     });
@@ -154,7 +146,7 @@ void stream(Call& call) {
     if (!found->exists) return call.reply.error(errors::kNoSuchKey);
     if (full) return reply_full(call, found->stream, most);
     reply_head(call, found->stream, 3);
-    field(call, "groups", static_cast<int64_t>(client_group_count(found->stream.groups())));
+    reply_field(call.reply, "groups", static_cast<int64_t>(client_group_count(found->stream.groups())));
     call.reply.bulk("first-entry");
     reply_entry_or_null(call, found->stream.first());
     call.reply.bulk("last-entry");
@@ -168,10 +160,10 @@ void groups(Call& call) {
     call.reply.array(client_group_count(found->stream.groups()));
     for (const StreamGroup& group : client_groups(found->stream.groups())) {
         call.reply.map(6);
-        field(call, "name", group.name());
-        field(call, "consumers", static_cast<int64_t>(shown_consumer_count(group)));
-        field(call, "pending", static_cast<int64_t>(group.pending().size()));
-        field(call, "last-delivered-id", group.last_id.text());
+        reply_field(call.reply, "name", group.name());
+        reply_field(call.reply, "consumers", static_cast<int64_t>(shown_consumer_count(group)));
+        reply_field(call.reply, "pending", static_cast<int64_t>(group.pending().size()));
+        reply_field(call.reply, "last-delivered-id", group.last_id.text());
         reply_progress(call, group, found->stream);
     }
 }
@@ -188,11 +180,11 @@ void consumers(Call& call) {
     group->walk_consumers([&](const StreamConsumer& consumer) {
         if (is_hidden_consumer(consumer)) return;
         call.reply.map(4);
-        field(call, "name", consumer.name);
-        field(call, "pending", int64_t{consumer.pending});
-        field(call, "idle", std::max<int64_t>(0, call.now_ms - consumer.seen_ms));
-        field(call, "inactive",
-              consumer.active_ms < 0 ? -1 : std::max<int64_t>(0, call.now_ms - consumer.active_ms));
+        reply_field(call.reply, "name", consumer.name);
+        reply_field(call.reply, "pending", int64_t{consumer.pending});
+        reply_field(call.reply, "idle", std::max<int64_t>(0, call.now_ms - consumer.seen_ms));
+        reply_field(call.reply, "inactive",
+                    consumer.active_ms < 0 ? -1 : std::max<int64_t>(0, call.now_ms - consumer.active_ms));
     });
 }
 

@@ -38,10 +38,6 @@ struct ReadRequest {
 std::optional<ReadRequest> read_request(Call& call, bool of_group) {
     ReadRequest request;
     request.of_group = of_group;
-    const auto refuse = [&](std::string_view why) {
-        call.reply.error(why);
-        return std::nullopt;
-    };
     for (size_t i = 1; i < call.args.size(); ++i) {
         const size_t left = call.args.size() - i - 1;
         const std::string_view word = call.args[i];
@@ -50,27 +46,29 @@ std::optional<ReadRequest> read_request(Call& call, bool of_group) {
             if (!request.deadline_ms) return std::nullopt;
         } else if (word_is(word, "count") && left >= 1) {
             const auto most = parse_integer(call.args[++i]);
-            if (!most) return refuse(errors::kNotInteger);
+            if (!most) return call.refuse(errors::kNotInteger);
             request.most = std::max<int64_t>(0, *most);
         } else if (word_is(word, "group") && left >= 2) {
             if (!of_group)
-                return refuse(
+                return call.refuse(
                     "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.");
             request.group_at = ++i;
             request.group = call.args[i];
             request.consumer = call.args[++i];
         } else if (of_group && word_is(word, "claim") && left >= 1) {
             request.claim_idle_ms = parse_integer(call.args[++i]);
-            if (!request.claim_idle_ms) return refuse("ERR min-idle-time is not an integer or out of range");
-            if (*request.claim_idle_ms < 0) return refuse("ERR min-idle-time must be a positive integer");
+            if (!request.claim_idle_ms)
+                return call.refuse("ERR min-idle-time is not an integer or out of range");
+            if (*request.claim_idle_ms < 0)
+                return call.refuse("ERR min-idle-time must be a positive integer");
         } else if (word_is(word, "noack")) {
             if (!of_group)
-                return refuse(
+                return call.refuse(
                     "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.");
             request.no_ack = true;
         } else if (word_is(word, "streams") && left >= 1) {
             if (left % 2 != 0)
-                return refuse(
+                return call.refuse(
                     fmt::format("ERR Unbalanced {} list of streams: for each stream key an ID or '{}' must "
                                 "be specified.",
                                 of_group ? "XREADGROUP" : "XREAD", of_group ? '>' : '$'));
@@ -78,33 +76,29 @@ std::optional<ReadRequest> read_request(Call& call, bool of_group) {
             request.keys = left / 2;
             break;
         } else {
-            return refuse(errors::kSyntax);
+            return call.refuse(errors::kSyntax);
         }
     }
-    if (request.keys == 0) return refuse(errors::kSyntax);
-    if (of_group && request.group_at == 0) return refuse("ERR Missing GROUP option for XREADGROUP");
+    if (request.keys == 0) return call.refuse(errors::kSyntax);
+    if (of_group && request.group_at == 0) return call.refuse("ERR Missing GROUP option for XREADGROUP");
     return request;
 }
 
 /// Where the reading of each stream begins; null, with the error replied.
 std::optional<std::vector<StreamId>> places(Call& call, const ReadRequest& request) {
     std::vector<StreamId> ids;
-    const auto refuse = [&](std::string_view why) {
-        call.reply.error(why);
-        return std::nullopt;
-    };
     for (size_t i = 0; i < request.keys; ++i) {
         const std::string_view word = request.id(call, i);
         // Redis counts this lookup as a hit or miss, and the one for reading again.
         const auto found = find_stream(call, request.key(call, i), Keyspace::kCounted);
         if (!found) return std::nullopt;
         if (request.of_group && (!found->exists || !found->stream.groups().contains(request.group)))
-            return refuse(
+            return call.refuse(
                 fmt::format("NOGROUP No such key '{}' or consumer group '{}' in XREADGROUP with GROUP option",
                             request.key(call, i), request.group));
         if (word == "$") {
             if (request.of_group)
-                return refuse(
+                return call.refuse(
                     "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
                     "of this "
                     "consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would "
@@ -117,7 +111,7 @@ std::optional<std::vector<StreamId>> places(Call& call, const ReadRequest& reque
                                              : stream.last().id().previous().value_or(StreamId{}));
         } else if (word == ">") {
             if (!request.of_group)
-                return refuse(
+                return call.refuse(
                     "ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> "
                     "<consumer> "
                     "option.");

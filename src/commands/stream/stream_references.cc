@@ -84,8 +84,7 @@ void reply_outcomes(Call& call, const std::vector<int64_t>& outcomes) {
 std::optional<Removal> removal_arguments(Call& call, size_t first, bool exists) {
     Removal removal;
     if (const std::string_view error = parse_removal(call.args.subspan(first), removal); !error.empty()) {
-        call.reply.error(error);
-        return std::nullopt;
+        return call.refuse(error);
     }
     if (!exists) {
         reply_outcomes(call, std::vector<int64_t>(removal.words.size(), kNotThere));

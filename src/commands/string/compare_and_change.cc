@@ -70,8 +70,7 @@ std::optional<ManyOptions> many_options(Call& call, size_t from) {
         } else if (word_is(word, "keepttl") && !options.expiry.is_given()) {
             options.keep_ttl = true;
         } else if (options.keep_ttl || !options.expiry.take(call.args, i)) {
-            call.reply.error(errors::kSyntax);
-            return std::nullopt;
+            return call.refuse(errors::kSyntax);
         }
     }
     return options;

@@ -12,10 +12,7 @@ namespace torc {
 std::optional<FoundZset> find_zset(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, traces);
     if (!value) return FoundZset{};
-    if (value->type != ValueType::zset) {
-        call.reply.error(errors::kWrongType);
-        return std::nullopt;
-    }
+    if (value->type != ValueType::zset) return call.refuse(errors::kWrongType);
     return std::optional<FoundZset>(std::in_place, value->bytes, named_pages(call.keys, key, value->bytes),
                                     value->expire_at_ms);
 }

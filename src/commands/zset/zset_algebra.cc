@@ -39,8 +39,7 @@ class ScoredSource {
         } else if (value->type == ValueType::set) {
             source.set_ = std::make_unique<SetValue>(value->bytes, pages);
         } else {
-            call.reply.error(errors::kWrongType);
-            return std::nullopt;
+            return call.refuse(errors::kWrongType);
         }
         return source;
     }
@@ -128,15 +127,12 @@ double aggregated(Aggregate how, double a, double b) {
 
 /// The sources behind args[at] = numkeys. Null: the error has been replied.
 std::optional<std::vector<ScoredSource>> find_sources(Call& call, size_t at) {
-    const auto refuse = [&call](std::string_view error) {
-        call.reply.error(error);
-        return std::nullopt;
-    };
     const auto number = parse_integer(call.args[at]);
-    if (!number) return refuse(errors::kNotInteger);
+    if (!number) return call.refuse(errors::kNotInteger);
     if (*number < 1)
-        return refuse(fmt::format("ERR at least 1 input key is needed for '{}' command", call.spec.name));
-    if (static_cast<uint64_t>(*number) > call.args.size() - at - 1) return refuse(errors::kSyntax);
+        return call.refuse(
+            fmt::format("ERR at least 1 input key is needed for '{}' command", call.spec.name));
+    if (static_cast<uint64_t>(*number) > call.args.size() - at - 1) return call.refuse(errors::kSyntax);
     std::vector<ScoredSource> sources;
     sources.reserve(static_cast<size_t>(*number));
     for (const std::string_view key : call.args.subspan(at + 1, static_cast<size_t>(*number))) {
@@ -151,10 +147,6 @@ std::optional<std::vector<ScoredSource>> find_sources(Call& call, size_t at) {
 std::optional<AlgebraOptions> algebra_options(Call& call, size_t at, const AlgebraForm& form,
                                               std::vector<ScoredSource>& sources) {
     AlgebraOptions options;
-    const auto refuse = [&call](std::string_view error) {
-        call.reply.error(error);
-        return std::nullopt;
-    };
     const bool combines = form.operation != Operation::diff && !form.counts;
     while (at < call.args.size()) {
         const std::string_view word = call.args[at];
@@ -162,7 +154,7 @@ std::optional<AlgebraOptions> algebra_options(Call& call, size_t at, const Algeb
         if (combines && behind >= sources.size() && word_is(word, "weights")) {
             for (ScoredSource& source : sources) {
                 const auto weight = parse_score(call.args[++at]);
-                if (!weight) return refuse("ERR weight value is not a float");
+                if (!weight) return call.refuse("ERR weight value is not a float");
                 source.weight = *weight;
             }
         } else if (combines && behind >= 1 && word_is(word, "aggregate")) {
@@ -176,15 +168,15 @@ std::optional<AlgebraOptions> algebra_options(Call& call, size_t at, const Algeb
             else if (word_is(how, "count"))
                 options.aggregate = Aggregate::count;
             else
-                return refuse(errors::kSyntax);
+                return call.refuse(errors::kSyntax);
         } else if (!form.stores && !form.counts && word_is(word, "withscores")) {
             options.with_scores = true;
         } else if (form.counts && behind >= 1 && word_is(word, "limit")) {
             const auto limit = parse_integer(call.args[++at]);
-            if (!limit || *limit < 0) return refuse("ERR LIMIT can't be negative");
+            if (!limit || *limit < 0) return call.refuse("ERR LIMIT can't be negative");
             options.limit = static_cast<uint64_t>(*limit);
         } else {
-            return refuse(errors::kSyntax);
+            return call.refuse(errors::kSyntax);
         }
         ++at;
     }

@@ -100,55 +100,48 @@ void bzpopmax(Call& call) {
 
 /// `numkeys key [key ...] MIN|MAX [COUNT count]` from args[at] on. Null: the error has been replied.
 std::optional<PopArguments> pop_arguments(Call& call, size_t at) {
-    const auto refuse = [&call](std::string_view error) {
-        call.reply.error(error);
-        return std::nullopt;
-    };
     const auto number = parse_integer(call.args[at]);
-    if (!number || *number <= 0) return refuse("ERR numkeys should be greater than 0");
+    if (!number || *number <= 0) return call.refuse("ERR numkeys should be greater than 0");
     const size_t words = call.args.size() - at - 1;
-    if (static_cast<uint64_t>(*number) >= words) return refuse(errors::kSyntax);
+    if (static_cast<uint64_t>(*number) >= words) return call.refuse(errors::kSyntax);
     const auto keys = static_cast<size_t>(*number);
     PopArguments read{.keys = call.args.subspan(at + 1, keys)};
     const Args rest = call.args.subspan(at + 1 + keys);
     if (word_is(rest[0], "max"))
         read.highest = true;
     else if (!word_is(rest[0], "min"))
-        return refuse(errors::kSyntax);
+        return call.refuse(errors::kSyntax);
     if (rest.size() == 1) return read;
-    if (rest.size() < 3 || !word_is(rest[1], "count")) return refuse(errors::kSyntax);
+    if (rest.size() < 3 || !word_is(rest[1], "count")) return call.refuse(errors::kSyntax);
     const auto count = parse_integer(rest[2]);
-    if (!count || *count <= 0) return refuse("ERR count should be greater than 0");
-    if (rest.size() != 3) return refuse(errors::kSyntax);
+    if (!count || *count <= 0) return call.refuse("ERR count should be greater than 0");
+    if (rest.size() != 3) return call.refuse(errors::kSyntax);
     read.count = *count;
     return read;
 }
 
-/// Who waits for elements must know whether a reply has been written.
-enum class Tried : uint8_t { replied, nothing_there };
-
-Tried pop_from_first(Call& call, size_t at) {
+PopResult pop_from_first(Call& call, size_t at) {
     const auto wanted = pop_arguments(call, at);
-    if (!wanted) return Tried::replied;
+    if (!wanted) return PopResult::replied;
     for (const std::string_view key : wanted->keys) {
         auto found = find_zset_to_change(call, key);
-        if (!found) return Tried::replied;
+        if (!found) return PopResult::replied;
         if (!found->exists) continue;
         call.reply.array(2);
         call.reply.bulk(key);
         pop(call, key, *found, wanted->highest, wanted->count, true);
-        return Tried::replied;
+        return PopResult::replied;
     }
-    return Tried::nothing_there;
+    return PopResult::nothing_there;
 }
 
 void zmpop(Call& call) {
-    if (pop_from_first(call, 1) == Tried::nothing_there) call.reply.null_array();
+    if (pop_from_first(call, 1) == PopResult::nothing_there) call.reply.null_array();
 }
 
 void bzmpop(Call& call) {
     const auto deadline_ms = seconds_deadline(call, call.args[1]);
-    if (deadline_ms && pop_from_first(call, 2) == Tried::nothing_there)
+    if (deadline_ms && pop_from_first(call, 2) == PopResult::nothing_there)
         wait_for_elements(call, *deadline_ms, &ReplyWriter::null_array);
 }
 
@@ -170,17 +163,6 @@ void replicate_bzmpop(ReplicaFeed& feed) {
     feed.send_with_rest({"ZMPOP"}, 2);
 }
 
-constexpr KeySpec kPops[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete}};
-constexpr KeySpec kPopsOneOf[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete,
-                                   .find = KeySpec::Find::keynum,
-                                   .keynum_index = 0,
-                                   .keynum_first = 1}};
-constexpr KeySpec kPopsOneOfLater[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete,
-                                        .begin_index = 2,
-                                        .find = KeySpec::Find::keynum,
-                                        .keynum_index = 0,
-                                        .keynum_first = 1}};
-constexpr KeySpec kPopsAllButLast[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete, .last_key = -2}};
 constexpr uint64_t kWriteFast = kCatWrite | kCatSortedSet | kCatFast;
 constexpr uint64_t kWaits = kCatWrite | kCatSortedSet | kCatBlocking;
 

@@ -112,10 +112,6 @@ struct RangeOptions {
 /// Null when they are malformed: the error has been replied.
 std::optional<RangeOptions> range_options(Call& call, size_t at, const RangeForm& form, bool stores) {
     RangeOptions options{.by = form.by.value_or(By::rank), .backwards = form.backwards.value_or(false)};
-    const auto refuse = [&call](std::string_view error) {
-        call.reply.error(error);
-        return std::nullopt;
-    };
     for (; at < call.args.size(); ++at) {
         const std::string_view word = call.args[at];
         if (!stores && word_is(word, "withscores")) {
@@ -123,7 +119,7 @@ std::optional<RangeOptions> range_options(Call& call, size_t at, const RangeForm
         } else if (word_is(word, "limit") && at + 2 < call.args.size()) {
             const auto offset = parse_integer(call.args[at + 1]);
             const auto limit = parse_integer(call.args[at + 2]);
-            if (!offset || !limit) return refuse(errors::kNotInteger);
+            if (!offset || !limit) return call.refuse(errors::kNotInteger);
             options.limited = true;
             options.offset = *offset;
             options.limit = *limit;
@@ -135,14 +131,14 @@ std::optional<RangeOptions> range_options(Call& call, size_t at, const RangeForm
         } else if (!form.by && word_is(word, "byscore")) {
             options.by = By::score;
         } else {
-            return refuse(errors::kSyntax);
+            return call.refuse(errors::kSyntax);
         }
     }
     if (options.limited && options.limit != -1 && options.by == By::rank)
-        return refuse(
+        return call.refuse(
             "ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX");
     if (options.with_scores && options.by == By::lex)
-        return refuse("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
+        return call.refuse("ERR syntax error, WITHSCORES not supported in combination with BYLEX");
     return options;
 }
 

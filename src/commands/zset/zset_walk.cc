@@ -1,6 +1,5 @@
 // Sorted sets: members by chance (ZRANDMEMBER) and in steps (ZSCAN).
 #include "base/random/thread_rng.h"
-#include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/keys/collection_scan.h"
 #include "commands/random_count.h"
@@ -21,15 +20,9 @@ void reply_one_member(Call& call) {
 
 void zrandmember(Call& call) {
     if (call.args.size() == 2) return reply_one_member(call);
-    const auto count = random_count_argument(call, call.args[2]);
+    const auto count = random_count_with_option(call, "withscores");
     if (!count) return;
     const bool with_scores = call.args.size() == 4;
-    if (call.args.size() > 4 || (with_scores && !word_is(call.args[3], "withscores")))
-        return call.reply.error(errors::kSyntax);
-    constexpr int64_t kMostPairs = std::numeric_limits<int64_t>::max() / 2;
-    if (with_scores && (*count > kMostPairs || *count < -kMostPairs))
-        return call.reply.error("ERR value is out of range");
-
     const auto found = find_zset(call, call.args[1]);
     if (!found) return;
     const ZsetValue& value = found->value;
