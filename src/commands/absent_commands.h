@@ -1,6 +1,6 @@
-// What redis-server (up to 8.8) has and Torc hasn't. A configuration may rename these or name them in a
-// user's rules, to no effect. Any other unknown name stays an error: a misspelt `-flushal` would leave
-// FLUSHALL allowed.
+// The commands of Redis (up to 8.8) that Torc lacks. A configuration may rename them or use them in ACL
+// rules, to no effect. Any other unknown name is an error: a misspelt `-flushal` would leave FLUSHALL
+// allowed.
 #pragma once
 
 #include <string_view>

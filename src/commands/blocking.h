@@ -1,6 +1,6 @@
-// What commands that wait for elements have in common. Such a command tries; when there's nothing it says so
-// by wait_for_elements() and writes no reply. The node then runs it again, from its beginning, whenever one
-// of its keys may have got some: in the order in which the waiting connections came.
+// Shared code of the blocking commands. If such a command finds no element, it calls wait_for_elements() and
+// writes no reply. The node runs it again from the start whenever one of its keys may have elements, in the
+// order in which the clients blocked.
 #pragma once
 
 #include <cmath>
@@ -30,21 +30,19 @@ inline constexpr KeySpec kPopsAllButLast[] = {{.flags = kKeyRW | kKeyAccess | kK
 /// A blocking command waits only if its attempt to pop has written no reply.
 enum class PopResult : uint8_t { replied, nothing_there };
 
-/// When a wait ends (wall clock); 0 for "never". The word is in seconds and may have a fraction. Null when it
-/// makes no sense: the error has been replied.
+/// Turns a timeout in seconds, which may have a fraction, into a wall-clock deadline; 0 means never. Returns
+/// nothing after replying with an error.
 inline std::optional<int64_t> seconds_deadline(Call& call, std::string_view word) {
     const auto seconds = parse_long_double(word);
     if (!seconds || std::isnan(*seconds)) return call.refuse("ERR timeout is not a float or out of range");
     const long double ms = std::ceil(*seconds * 1000);
     if (ms > static_cast<long double>(std::numeric_limits<int64_t>::max() - call.now_ms))
         return call.refuse("ERR timeout is out of range");
-    if (ms < 0) {
-        return call.refuse("ERR timeout is negative");
-    }
+    if (ms < 0) return call.refuse("ERR timeout is negative");
     return ms == 0 ? 0 : static_cast<int64_t>(ms) + call.now_ms;
 }
 
-/// Null when the wait was in vain. Nobody waits in a transaction: `at_once` replies there.
+/// Blocks the client; a timeout replies with a null array. In a transaction `at_once` replies instead.
 inline void wait_for_elements(Call& call, int64_t deadline_ms, void (ReplyWriter::*at_once)()) {
     if (call.client.in_multi) return (call.reply.*at_once)();
     call.client.block = {.kind = Block::Kind::elements,
@@ -52,8 +50,7 @@ inline void wait_for_elements(Call& call, int64_t deadline_ms, void (ReplyWriter
                          .finish = [](Call& ended, bool) { ended.reply.null_array(); }};
 }
 
-/// Of a wait for elements that time alone may end: when the command is to be run again (wall clock). 0 for
-/// all others.
+/// The wall-clock time at which the command must run again even if no key changes, or 0.
 inline int64_t& again_ms(Block& block) {
     return block.arguments[0];
 }

@@ -1,7 +1,7 @@
-// Who listens to which channels, and bringing them messages. A pattern is a glob over channels; shard
-// channels have names of their own.
+// Subscriptions and the delivery of messages. A pattern is a glob over channels. Shard channels have a
+// namespace of their own.
 //
-// Any thread, where a connection is passed its own.
+// Thread-safe, but a function that takes a connection must run on that connection's thread.
 #pragma once
 
 #include <cstddef>
@@ -21,19 +21,17 @@ class Channels {
   public:
     virtual ~Channels() = default;
 
-    /// From now on the connection gets what is published there; until leave(), or its end. Once for each
-    /// name.
+    /// Subscribes the connection until leave() or its end. It must not be subscribed to `name` yet.
     virtual void listen(ClientState& client, ChannelKind kind, std::string_view name) = 0;
     virtual void leave(ClientState& client, ChannelKind kind, std::string_view name) = 0;
 
-    /// Returns how many connections get it; one that listens in several ways gets it as often. `kind`: no
-    /// pattern.
+    /// Returns the number of deliveries, one for each matching subscription. `kind` must not be a pattern.
     virtual size_t publish(ChannelKind kind, std::string_view channel, std::string_view message) = 0;
 
-    /// What has been sent to this connection and hasn't left: in front of its next reply. Its own thread.
+    /// Takes the connection's undelivered messages, so that they can precede its next reply.
     virtual std::string take_own(ClientState& client) = 0;
 
-    /// Names that somebody listens to and that match the glob pattern; an empty one matches all.
+    /// Returns the subscribed names that match the glob pattern. An empty pattern matches all.
     virtual std::vector<std::string> names(ChannelKind kind, std::string_view matching) const = 0;
     virtual size_t listeners(ChannelKind kind, std::string_view name) const = 0;
 };

@@ -1,4 +1,4 @@
-// How large a collection may become. To be asked before the first change of a key.
+// The size limit of a collection. A command checks it before its first change.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@
 
 namespace torc {
 
-/// False, with the error replied, when a value of so many bytes is more than a key may hold.
+/// Checks that a key may hold so many bytes. Returns false after replying with an error.
 inline bool collection_fits(Call& call, uint64_t bytes) {
     if (__builtin_expect(bytes <= static_cast<uint64_t>(call.max_collection_bytes), 1)) return true;
     call.reply.error("ERR value exceeds maximum allowed size (proto-max-bulk-len)");

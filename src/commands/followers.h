@@ -1,5 +1,5 @@
-// Servers that follow this one as redis-server replicas do, and tools that read its data or its changes that
-// way. Implemented by node/. Any thread.
+// The Redis replicas of this node, including tools that use the replication protocol. Implemented by node/.
+// Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -17,19 +17,19 @@ class Followers {
   public:
     virtual ~Followers() = default;
 
-    /// What a server says of itself before it follows (REPLCONF).
+    /// The options that a replica announces with REPLCONF.
     struct Introduction {
         int64_t port = 0;
         std::string address;             // empty: the connection's
         bool knows_continue_id = false;  // +CONTINUE may name the stream (capa psync2)
-        bool only_data = false;          // the connection ends behind it
+        bool only_data = false;          // close the connection after the snapshot
         bool only_functions = false;     // likewise, and without keys
-        bool field_expiry = false;       // hashes whose fields expire may come as such
+        bool field_expiry = false;       // it accepts hashes with expiring fields
     };
     virtual void introduce(ClientState& client, const Introduction& itself) = 0;
     virtual Introduction introduction(const ClientState& client) const = 0;
 
-    /// PSYNC: the stream and the offset that it has got to; SYNC: neither. All shards are locked.
+    /// Attaches a replica. PSYNC passes its replication id and offset, SYNC neither. All shards are locked.
     virtual void follow(Call& call, std::string_view stream, int64_t offset) = 0;
     /// REPLCONF ACK offset [FACK synced_offset]: how much it has applied, and has on its disk (0: nothing).
     virtual void acknowledge(ClientState& client, uint64_t offset, uint64_t synced_offset) = 0;
@@ -39,7 +39,7 @@ class Followers {
         int64_t port = 0;
         std::string_view state;   // as INFO has it
         uint64_t offset = 0;      // acknowledged
-        int64_t lag_seconds = 0;  // since it last said so
+        int64_t lag_seconds = 0;  // since its last acknowledgement
     };
     struct Facts {
         std::vector<Fact> followers;

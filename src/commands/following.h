@@ -1,4 +1,4 @@
-// Whom this node follows (REPLICAOF), as commands ask and tell. Any thread.
+// The state of REPLICAOF, as commands see it. Thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -7,19 +7,19 @@
 namespace torc {
 
 struct FollowFacts {
-    /// As ROLE names them.
+    /// The names are those of ROLE.
     enum class Stage : uint8_t { connect, connecting, handshake, sync, connected };
 
-    std::string host;  // empty: nobody is followed
+    std::string host;  // empty unless the node is a replica
     int port = 0;
     Stage stage = Stage::connect;
-    std::string history;        // the source's replication id; empty: not known
-    int64_t offset = 0;         // in it: all before has been applied
+    std::string history;        // the primary's replication id; empty if unknown
+    int64_t offset = 0;         // the stream is applied up to here
     int64_t heard_ms = 0;       // wall clock; 0: never
-    int64_t down_since_ms = 0;  // likewise, while the stage isn't `connected`; 0: always
+    int64_t down_since_ms = 0;  // wall clock; 0 if it was never connected
     int64_t snapshot_bytes = 0,
             snapshot_read_bytes = 0;  // of a full synchronisation; 0: the source hasn't said
-    /// What the source sent and this node refused: commands that it doesn't have.
+    /// The number of the primary's commands that this node doesn't have and has refused.
     uint64_t refused = 0;
 
     bool follows() const { return !host.empty(); }
@@ -29,10 +29,9 @@ class Following {
   public:
     virtual ~Following() = default;
 
-    /// From now on clients' writes are refused, and the node's data becomes that of the server. False: it's
-    /// followed already.
+    /// Makes this node a read-only replica of the server. Returns false if it already is one.
     virtual bool follow(const std::string& host, int port) = 0;
-    /// With all shards locked: nothing that the source has sent runs after it.
+    /// All shards must be locked, so that no command of the primary runs afterwards.
     virtual void stop_following() = 0;
     virtual FollowFacts facts() const = 0;
 };

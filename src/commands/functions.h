@@ -1,5 +1,5 @@
-// Libraries of functions that clients load, and calling those. Any thread. What isn't const has kRunsCommands
-// in its command's row: one at a time, and never while a function runs.
+// Loads function libraries and calls their functions. A command that uses a non-const method must have
+// kRunsCommands, so that those run one at a time. The const methods are thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -30,7 +30,7 @@ class Functions {
         std::vector<Function> functions;
     };
     using Libraries = std::vector<std::shared_ptr<const Library>>;
-    /// By name.
+    /// Returns the libraries, sorted by name.
     virtual Libraries libraries() const = 0;
 
     virtual bool knows(std::string_view function) const = 0;
@@ -44,7 +44,7 @@ class Functions {
     virtual void call(Call& call, const Request& request) = 0;
 
     // ---- changes: on disk when they return. An error's message is the whole reply, and nothing has changed.
-    /// The library's name.
+    /// Returns the library's name.
     virtual Result<std::string> load(std::string_view code, bool replace) = 0;
     virtual Result<void> remove(std::string_view library) = 0;
     virtual Result<void> remove_all() = 0;

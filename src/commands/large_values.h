@@ -1,5 +1,4 @@
-// What a keyspace offers where a value may be larger than one record should be: its pages, and passing all of
-// them on when a value gets another name. Beside commands/keyspace.h, for the few who need it.
+// The part of a keyspace that deals with paged values: opening their pages, and moving or copying them.
 #pragma once
 
 #include <optional>
@@ -15,12 +14,12 @@ class LargeValues {
   public:
     virtual ~LargeValues() = default;
 
-    /// The pages that the key's record names; new ones when it names none: then the value to be put names
-    /// them. Null where every value is one record. Valid until the command ends.
+    /// Returns the pages that `record` names, or else new ones, which the stored value must then name.
+    /// Returns null if the value has to stay one record. The pages are valid until the command ends.
     virtual PageSet* pages(std::string_view key, std::string_view record) = 0;
-    /// Gives the value another name, in the place of what's there, with its expiry. The key exists.
+    /// Renames an existing key with its expiry, and replaces any value of `to`.
     virtual void rename(std::string_view from, std::string_view to) = 0;
-    /// The same, keeping it; `target`: a database of the same node.
+    /// Copies an existing key with its expiry to `target`, a database of the same node.
     virtual void copy(std::string_view from, Keyspace& target, std::string_view to) = 0;
     /// Moves the key to another database, in which it doesn't exist. Returns false, with nothing done, if the
     /// caller has to copy it.
@@ -35,7 +34,7 @@ inline PageSet* pages_of_value(Keyspace& keys, std::string_view key, std::string
     return large == nullptr ? nullptr : large->pages(key, record);
 }
 
-/// For who only reads: null when the record doesn't name any.
+/// Returns the pages that the record names, or null. It never creates any.
 inline PageSet* named_pages(Keyspace& keys, std::string_view key, std::string_view record) {
     return names_pages(record) ? pages_of_value(keys, key, record) : nullptr;
 }

@@ -1,5 +1,5 @@
-// The count of HRANDFIELD and SRANDMEMBER: positive asks for different elements, negative for draws that may
-// repeat.
+// The count of HRANDFIELD, SRANDMEMBER and ZRANDMEMBER. A positive one asks for distinct elements, and a
+// negative one allows repeats.
 #pragma once
 
 #include <algorithm>
@@ -16,7 +16,7 @@
 
 namespace torc {
 
-/// Null when the word is no such count: the error has been replied.
+/// Returns nothing after replying with an error.
 inline std::optional<int64_t> random_count_argument(Call& call, std::string_view word) {
     const auto count = parse_integer(word);
     if (!count)
@@ -40,8 +40,8 @@ inline std::optional<int64_t> random_count_with_option(Call& call, std::string_v
     return count;
 }
 
-/// Calls visit(places) until all that `count` asks for were chosen; for repeated ones in parts of bounded
-/// size, and no longer than `reply` has room. Each place makes at least one string of the reply.
+/// Calls visit(positions) until `count` elements are chosen. A negative count is served in bounded batches
+/// while `reply` has room. Each position must add at least one string to the reply.
 template <class Visit>
 void choose_places(ReplyWriter& reply, Rng& rng, uint64_t size, int64_t count, const Visit& visit) {
     if (count >= 0) return visit(distinct_places(rng, size, std::min(static_cast<uint64_t>(count), size)));

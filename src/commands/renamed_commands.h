@@ -1,5 +1,5 @@
-// What clients call commands: `rename-command` gives one another name, or none. Peers and the server itself
-// go by the usual names. Made at the start; then any thread reads.
+// The names that `rename-command` gives to commands. They apply only to clients: peers and the server use the
+// original names. Immutable after the start.
 #pragma once
 
 #include <string>
@@ -16,15 +16,15 @@ namespace torc {
 
 class RenamedCommands {
   public:
-    /// A line for each: the command and its new name; without one it's gone.
+    /// Each line has a command and its new name. A command without a new name is disabled.
     static Result<RenamedCommands> parse(std::string_view lines);
 
     bool any() const { return !hidden_.empty(); }
-    /// `usual`: what the name would mean else; null: nothing.
+    /// Returns the command that a client means by `name`, or null. `usual` is the one that originally had it.
     const CommandSpec* meaning(std::string_view name, const CommandSpec* usual) const;
     /// Has it no name at all?
     bool is_removed(const CommandSpec& command) const;
-    /// A command as other nodes of a cluster know it. `words` keeps what differs.
+    /// Restores the command's original name for other nodes. The result may point into `words`.
     Args usual_words(const CommandSpec& command, Args args, std::vector<std::string_view>& words) const;
 
   private:

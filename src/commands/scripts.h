@@ -1,4 +1,4 @@
-// Scripts that clients bring, and running them. Any thread, where a call passes its own connection.
+// Caches and runs scripts. Thread-safe, but a Call must be passed on its connection's thread.
 #pragma once
 
 #include <optional>
@@ -25,7 +25,7 @@ class Scripts {
     /// Runs a script and replies. The command's row has kRunsCommands.
     virtual void run(Call& call, const Request& request) = 0;
 
-    /// Keeps a script; replies its name, or why it can't be compiled.
+    /// Caches a script, and replies with its SHA-1 or the compiler's error.
     virtual void load(Call& call, std::string_view source) = 0;
     virtual bool exists(std::string_view name) const = 0;
     virtual std::optional<std::string> source(std::string_view name) const = 0;
@@ -43,11 +43,11 @@ class Scripts {
     virtual std::optional<Running> running() const = 0;
 
     enum class Kill : uint8_t { done, nothing_runs, has_written, other_kind };
-    /// Ends what runs, if it's of this kind and has changed nothing.
+    /// Stops the running script if it is of this kind and hasn't written.
     virtual Kill kill(Kind kind) = 0;
 };
 
-/// What clients are told who can't go on because such a one takes long.
+/// Returns the BUSY error for clients that a long script or function holds up.
 constexpr std::string_view busy_error(Scripts::Kind running) {
     return running == Scripts::Kind::script
                ? "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."

@@ -10,20 +10,20 @@ namespace torc {
 
 struct ClientState;
 
-/// One connection's choice. Its own thread writes; others read what's atomic.
+/// The tracking options of one connection. Its own thread writes them, and others read only the atomic ones.
 struct TrackingChoice {
     enum class Caching : uint8_t { unsaid, yes, no };  // CLIENT CACHING, for the next command
 
     std::atomic<bool> on{false};
     std::atomic<bool> broadcasts{false};  // BCAST: all keys with one of the prefixes, read or not
-    std::atomic<bool> is_broken{false};   // who the messages were to go to isn't there any more
+    std::atomic<bool> is_broken{false};   // the target of REDIRECT has disconnected
     std::atomic<uint64_t> redirect{0};    // another connection's id; 0: they come to this one
     std::atomic<uint64_t> period{0};      // rises when tracking ends: earlier reads are no longer reported
     bool opts_in = false, opts_out = false, no_loop = false;
     Caching caching = Caching::unsaid;
     std::vector<std::string> prefixes;
 
-    /// Does it cache what the running command reads?
+    /// True if the client caches the keys that the running command reads.
     bool keeps_reads() const {
         if (!on.load(std::memory_order_relaxed) || broadcasts.load(std::memory_order_relaxed)) return false;
         return opts_in ? caching == Caching::yes : !opts_out || caching != Caching::no;
@@ -34,7 +34,7 @@ class Tracking {
   public:
     virtual ~Tracking() = default;
 
-    /// The connection's choice holds from now on. Its own thread, as the next.
+    /// Starts tracking with the connection's options. This and the next function run on its own thread.
     virtual void begin(ClientState& client) = 0;
     virtual void end(ClientState& client) = 0;
 };

@@ -1,5 +1,5 @@
-// What happens to keys, kept until the log has it, for those who want to be told: who listens to keyspace
-// events, and clients that cache what they have read. While nobody does, noting costs one look at a number.
+// Collects a command's changes to keys until they are logged, for keyspace events, client-side caching and
+// Redis replicas. While none of those is in use, noting a change costs one load.
 #pragma once
 
 #include <algorithm>
@@ -14,23 +14,23 @@
 
 namespace torc {
 
-/// Of one thread.
+/// Each I/O thread has its own.
 struct KeyNews {
     enum Wish : unsigned {
         kEvents = 1,
         kMisses = 2,
         kChanges = 4,
         kPast = 8,       // PastValues is told before a key changes
-        kFollowed = 16,  // servers follow this one
+        kFollowed = 16,  // Redis replicas are attached
         kFields = 32     // events name the fields of hashes
     };
     static inline const std::atomic<unsigned> kNoWishes{0};
 
     const std::atomic<unsigned>* wishes = &kNoWishes;
     std::vector<KeyChange> changes;
-    size_t settled = 0;  // so many of `changes` have their events, and can't be taken back
+    size_t settled = 0;  // the number of `changes` that have their events and are final
     std::vector<KeyEvent> events;
-    std::vector<std::string> dropped_fields;             // of the running command's hash, for followers
+    std::vector<std::string> dropped_fields;             // of the running command's hash, for replicas
     std::vector<std::string> changed_fields;             // of that hash, until attach_fields()
     std::vector<std::vector<std::string>> for_replicas;  // commands that the running one has noted
 
@@ -61,7 +61,7 @@ struct KeyNews {
             changes.back().fields.swap(changed_fields);
         changed_fields.clear();
     }
-    /// The command runs anew, or has failed in the middle. What expired on the way stays so.
+    /// Drops the changes of a command that has failed or will run again. Expiries stay.
     void take_back() {
         const auto first = changes.begin() + static_cast<ptrdiff_t>(settled);
         changes.erase(std::remove_if(first, changes.end(),

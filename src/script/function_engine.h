@@ -20,10 +20,10 @@ class FunctionEngine {
   public:
     explicit FunctionEngine(size_t most_bytes);
 
-    /// The code's first line, which isn't Lua, is to be empty. An error's message is a whole reply. `host` is
-    /// asked for nothing but whether it takes too long, and for the log.
+    /// The shebang line must have been blanked. An error's message is a whole reply. `host` is used only for
+    /// the timeout and for logging.
     Result<std::vector<RegisteredFunction>> load(std::string_view code, ScriptHost& host);
-    /// These can't be called any more.
+    /// Releases the functions, which can't be called afterwards.
     void forget(const std::vector<RegisteredFunction>& functions);
 
     /// Writes exactly one reply.

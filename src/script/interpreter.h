@@ -1,4 +1,4 @@
-// Runs scripts: each is known by the SHA-1 of its source, and leaves nothing to the next.
+// Runs scripts, which are named by the SHA-1 of their source and share no state.
 //
 // One thread at a time. Memory has a limit for all that its scripts hold; beyond it they fail.
 #pragma once
@@ -18,7 +18,7 @@ class Interpreter {
   public:
     explicit Interpreter(size_t most_bytes);
 
-    /// `name`: sha1_hex of the source. The reason, as Redis words it, when it can't be compiled.
+    /// Compiles a script under its SHA-1. On failure it returns the error in Redis' wording.
     std::optional<std::string> load(std::string_view name, std::string_view source);
     bool knows(std::string_view name) const { return functions_.contains(name); }
     void forget(std::string_view name);

@@ -10,7 +10,7 @@
 namespace torc {
 namespace {
 
-/// The library's own function, which guard() has put behind this one.
+/// Calls the original library function that guard() has wrapped.
 int call_guarded(lua_State* lua) {
     return lua_tocfunction(lua, lua_upvalueindex(2))(lua);
 }
@@ -24,7 +24,7 @@ int checked_unpack(lua_State* lua) {
     return call_guarded(lua);
 }
 
-/// The lowest number of digits has no opposite. There are never more than eight.
+/// Negating the lowest digit count would overflow. There are never more than eight digits.
 int checked_tohex(lua_State* lua) {
     if (lua_isnumber(lua, 2) != 0) {
         lua_pushnumber(lua, std::fmax(-8.0, std::fmin(lua_tonumber(lua, 2), 8.0)));
@@ -48,7 +48,7 @@ int checked_find(lua_State* lua) {
     return is_plain ? call_guarded(lua) : checked_match(lua);
 }
 
-/// It asks no metatable, and would leave something in a sealed table for other clients' scripts.
+/// table.insert ignores metatables, so it could leave data in a sealed table for other clients' scripts.
 int checked_insert(lua_State* lua) {
     if (is_sealed(lua, 1)) return raise_error(lua, "ERR Attempt to modify a readonly table");
     return call_guarded(lua);

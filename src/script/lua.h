@@ -40,7 +40,7 @@ class RegistryPlace {
     }
 };
 
-/// Towards zero; what no integer can hold becomes the lowest one, as scripts know it from redis-server.
+/// Rounds towards zero. As in Redis, a number out of range becomes the lowest integer.
 inline int64_t integer_of(double number) {
     constexpr double kEnd = 9223372036854775808.0;  // 2^63
     return number >= -kEnd && number < kEnd ? static_cast<int64_t>(number)

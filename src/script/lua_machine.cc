@@ -21,7 +21,7 @@ constexpr int kCollectionStepKb = 50;
 /// maxmemory.
 constexpr size_t kToleratedGarbageBytes = 2 << 20;
 
-/// The text behind `name`, without asking a metatable; empty when there's none.
+/// Returns a string field without consulting metatables, or an empty view.
 std::string_view raw_field(lua_State* lua, int table, const char* name) {
     lua_pushstring(lua, name);
     lua_rawget(lua, table);
@@ -30,8 +30,8 @@ std::string_view raw_field(lua_State* lua, int table, const char* name) {
     return text;
 }
 
-/// What went wrong, with the place in the script: {err=..., place=...}. The error may be any value, so a
-/// table is asked without its metatable, and isn't changed.
+/// Turns an error into {err=..., place=...}. The error may be any value, so a table is read raw and left
+/// unchanged.
 int describe_error(lua_State* lua) {
     lua_settop(lua, 1);
     lua_createtable(lua, 0, 2);
@@ -80,7 +80,7 @@ LuaMachine::~LuaMachine() {
 }
 
 std::optional<std::string> LuaMachine::compile(std::string_view source, const char* chunk) {
-    // Compiled chunks aren't verified by Lua: the parser is to find the byte that they begin with.
+    // Lua doesn't verify bytecode, so the source is made to reach the parser, which rejects it.
     const std::string guarded =
         source.starts_with(LUA_SIGNATURE[0]) ? " " + std::string(source) : std::string();
     if (!guarded.empty()) source = guarded;
@@ -137,7 +137,7 @@ void LuaMachine::tidy(bool failed) {
         lua_gc(lua_, LUA_GCSETSTEPMUL, LUAI_GCMUL);
         lua_gc(lua_, LUA_GCRESTART, 0);
     }
-    // What a script has left takes room from the next one.
+    // A failed script's garbage would count against the next script.
     if (failed && used_bytes() > memory_.limit_bytes() / 2)
         collect_garbage();
     else if (++calls_ % kCallsBetweenCollections == 0)

@@ -1,5 +1,5 @@
-// One Lua 5.1 in its sandbox, with a bound on its memory: what scripts (interpreter.h) and functions
-// (function_engine.h) have in common. One thread at a time.
+// A sandboxed Lua 5.1 state with a memory limit, for scripts (interpreter.h) and functions
+// (function_engine.h). One thread at a time.
 #pragma once
 
 #include <cstddef>
@@ -25,11 +25,10 @@ class LuaMachine {
 
     lua_State* lua() { return lua_; }
     ScriptState& state() { return state_; }
-    /// Any thread.
+    /// Thread-safe.
     size_t used_bytes() const { return memory_.used_bytes(); }
 
-    /// Leaves the source's function on the stack; or the reason, as Redis words it, when it can't be
-    /// compiled.
+    /// Pushes the compiled function. On failure it returns the error in Redis' wording.
     std::optional<std::string> compile(std::string_view source, const char* chunk);
     void push_words(std::span<const std::string_view> words);
 
@@ -40,7 +39,7 @@ class LuaMachine {
     /// Calls the function that lies below its arguments, which are taken from the stack. A result is left
     /// there.
     std::optional<Failure> call(int arguments, int results, ScriptHost& host);
-    /// The same, and exactly one reply: what it returned, or the error with `name` and place.
+    /// As call(), and writes exactly one reply: the result, or the error with `name` and its location.
     void run(std::string_view name, int arguments, ScriptHost& host, ReplyWriter& reply);
 
     /// True if memory has grown far beyond what the last collect_garbage() left. Lua collects only while it

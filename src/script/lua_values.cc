@@ -109,7 +109,7 @@ class ValueWriter {
     /// The error with which the host has stopped the writer; null if it hasn't.
     const char* stop_reason() const { return stop_reason_; }
 
-    /// The top of the stack, which is popped.
+    /// Pops the top value and writes it.
     void write() {
         count_steps(1);
         if (lua_checkstack(lua_, 8) == 0) {
@@ -157,7 +157,7 @@ class ValueWriter {
         else
             value ? reply_.integer(1) : reply_.null();
     }
-    /// The text on top. A line's end in it would end the reply, and the rest be taken for the next.
+    /// Returns the top string without line breaks, which would end the reply early.
     std::string one_line() {
         std::string text(string_at(lua_, -1));
         std::ranges::replace_if(text, [](char c) { return c == '\r' || c == '\n'; }, ' ');
@@ -204,7 +204,7 @@ class ValueWriter {
         lua_pop(lua_, 1);
         if (may_insert_header(mark)) reply_.end_deferred_array(mark, count);
     }
-    /// Of the table on top, which is popped.
+    /// Pops a table and writes its keys, or its keys and values.
     void write_pairs(bool with_values) {
         const size_t mark = reply_.begin_deferred();
         size_t count = 0;

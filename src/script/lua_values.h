@@ -1,4 +1,4 @@
-// Replies as scripts see them, and what scripts return as replies: Redis' rules for both ways.
+// Converts between replies and Lua values by Redis' rules.
 //
 //   RESP -> Lua   integer: number, bulk: string, null: false (nil in RESP3), array: table, status: {ok=...},
 //   error:
@@ -16,7 +16,7 @@
 
 namespace torc {
 
-/// Pushes the one reply that the bytes are. They are a node's own: well-formed.
+/// Pushes the value of one reply, which must be well-formed.
 void push_reply(lua_State* lua, std::string_view bytes);
 
 /// Replies what is on top of the stack, and pops it. `resp3`: the script has asked for the types of RESP3.

@@ -139,7 +139,7 @@ int pack(lua_State* lua) {
     return 1;
 }
 
-/// Takes values off the front of bytes that may be anybody's.
+/// Decodes values from untrusted bytes.
 class Unpacker {
   public:
     Unpacker(lua_State* lua, const char* bytes, size_t size) : lua_(lua), at_(bytes), left_(size) {}
@@ -243,8 +243,8 @@ class Unpacker {
     size_t left_;
 };
 
-/// At most `most` values from `offset` on (0: all). With a limit, the offset to go on with comes first; -1:
-/// all are read.
+/// Decodes up to `most` values from `offset` on, or all for 0. With a limit, the first result is the next
+/// offset, or -1 at the end.
 int unpack_from(lua_State* lua, size_t most, lua_Integer offset) {
     size_t size = 0;
     const char* const bytes = luaL_checklstring(lua, 1, &size);

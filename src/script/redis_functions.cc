@@ -1,4 +1,4 @@
-// The `redis` table: how scripts run commands, and what else Redis gives them.
+// The `redis` table, through which scripts run commands.
 #include <fmt/format.h>
 
 #include <boost/container/small_vector.hpp>
@@ -158,7 +158,7 @@ int log_text(lua_State* lua) {
         return raise_error(lua, "ERR First argument must be a number (log level).");
     const auto level = static_cast<int>(lua_tointeger(lua, 1));
     if (level < 0 || level > 3) return raise_error(lua, "ERR Invalid debug level.");
-    // What is no text is left out.
+    // Arguments that aren't text are skipped.
     ScriptBuffer text(lua);
     for (int i = 2; i <= count; ++i) {
         if (lua_isstring(lua, i) == 0) continue;
@@ -178,7 +178,7 @@ int set_protocol(lua_State* lua) {
     return 0;
 }
 
-/// What a script changes is always logged as its effects, and all of it.
+/// Torc always logs all effects of a script.
 int replicate_commands(lua_State* lua) {
     lua_pushboolean(lua, 1);
     return 1;
@@ -207,7 +207,7 @@ constexpr luaL_Reg kFunctions[] = {
     {"sha1hex", sha1_of_text},     {"setresp", set_protocol},
     {"set_repl", set_replication}, {"acl_check_cmd", acl_check_command},
 };
-/// Of scripts only.
+/// Function libraries don't get these.
 constexpr luaL_Reg kScriptFunctions[] = {
     {"replicate_commands", replicate_commands},
     {"breakpoint", breakpoint},

@@ -38,7 +38,7 @@ uint32_t read_flags(lua_State* lua, int list) {
     return flags;
 }
 
-/// The value on top is what the table says for `field`; it stays on the stack when it's wanted later.
+/// Handles the value of `field`, which is on top of the stack. It stays there if it is needed later.
 void take_field(lua_State* lua, std::string_view field, Given& given) {
     const int value = lua_gettop(lua);
     const auto want_text = [&](const char* otherwise) {

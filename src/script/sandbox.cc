@@ -26,7 +26,7 @@ int refuse_unknown(lua_State* lua) {
     return luaL_error(lua, "Script attempted to access nonexistent global variable '%s'", name);
 }
 
-/// Whoever asks the table on top for what isn't there is told so.
+/// Makes reading a missing field of the top table an error.
 void refuse_unknown_fields(lua_State* lua) {
     lua_createtable(lua, 0, 1);
     lua_pushcfunction(lua, refuse_unknown);
@@ -34,7 +34,7 @@ void refuse_unknown_fields(lua_State* lua) {
     lua_setmetatable(lua, -2);
 }
 
-/// Puts an empty table in the place of the one on top, which shows it and refuses changes.
+/// Replaces the top table with a read-only proxy.
 void seal(lua_State* lua) {
     lua_newtable(lua);
     lua_createtable(lua, 0, 3);
@@ -48,7 +48,7 @@ void seal(lua_State* lua) {
     lua_remove(lua, -2);
 }
 
-/// What is sealed shows what it has all the same: the value at `index` becomes the table behind it.
+/// Replaces a read-only proxy at `index` with its table.
 void look_behind(lua_State* lua, int index) {
     if (!is_sealed(lua, index)) return;
     lua_getmetatable(lua, index);
@@ -124,7 +124,7 @@ int load_string(lua_State* lua) {
     return compile(lua, bytes, size, luaL_optstring(lua, 2, bytes));
 }
 
-/// load(function): the pieces that it gives, until an empty one.
+/// Implements load(function), which concatenates the function's results up to an empty one.
 int load_pieces(lua_State* lua) {
     luaL_checktype(lua, 1, LUA_TFUNCTION);
     const char* const name = luaL_optstring(lua, 2, "=(load)");
@@ -144,7 +144,7 @@ int load_pieces(lua_State* lua) {
     return compile(lua, bytes, size, name);
 }
 
-/// As Lua's own; but who catches the error of a command gets its text.
+/// As Lua's pcall, but the error of a command is returned as a string.
 int protected_call(lua_State* lua) {
     luaL_checkany(lua, 1);
     const bool failed = lua_pcall(lua, lua_gettop(lua) - 1, LUA_MULTRET, 0) != 0;
@@ -157,7 +157,7 @@ int protected_call(lua_State* lua) {
     return lua_gettop(lua);
 }
 
-/// As Lua's own, from the interpreter's own state.
+/// As Lua's math.random, with a generator for each interpreter.
 int random_number(lua_State* lua) {
     constexpr double kMost = 2147483647;
     const double part = static_cast<double>(nrand48(state_of(lua).random) % 2147483647) / kMost;
@@ -238,7 +238,7 @@ void restrict_globals(lua_State* lua) {
     lua_register(lua, "pcall", protected_call);
     lua_register(lua, "loadstring", load_string);
     lua_register(lua, "load", load_pieces);
-    // ("x"):rep(3) finds the library by this; nobody else may.
+    // ("x"):rep(3) needs the metatable of strings, but scripts must not reach it.
     lua_pushliteral(lua, "");
     lua_getmetatable(lua, -1);
     lua_pushboolean(lua, 0);
@@ -246,7 +246,7 @@ void restrict_globals(lua_State* lua) {
     lua_pop(lua, 2);
 }
 
-/// `redis` alone; the rest is missing, and what is asked of it as well.
+/// A loading library sees only `redis`. Reading any other global is an error.
 void make_library_globals(lua_State* lua, ScriptState& state) {
     lua_createtable(lua, 0, 1);
     push_loading_table(lua, state);
@@ -257,7 +257,7 @@ void make_library_globals(lua_State* lua, ScriptState& state) {
     library_globals.set(lua);
 }
 
-/// The table that shows itself as the globals shows this one instead.
+/// Points the proxy of the globals at another table.
 void show_globals(lua_State* lua, RegistryPlace& which) {
     lua_getmetatable(lua, LUA_GLOBALSINDEX);
     which.push(lua);

@@ -1,4 +1,4 @@
-// What scripts find in their world, and keeping it as it is.
+// Builds the environment of scripts, and makes it read-only.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@ namespace torc {
 
 enum class ScriptKind : uint8_t { script, function };
 
-/// What redis.register_function was told.
+/// The arguments of redis.register_function.
 struct RegisteredFunction {
     std::string name;
     std::optional<std::string> description;
@@ -21,7 +21,7 @@ struct RegisteredFunction {
     int callback = 0;    // in Lua's registry
 };
 
-/// What functions of the `redis` table know of the script that runs.
+/// The state of the running script, for the functions of the `redis` table.
 struct ScriptState {
     ScriptHost* host = nullptr;
     int protocol = 2;                                        // redis.setresp
@@ -33,9 +33,9 @@ struct ScriptState {
 /// Ends the function with an error, as redis.call does with those of commands.
 int raise_error(lua_State* lua, const char* text);
 
-/// Of a C function that was made with set_function().
+/// Call this only from a C function that set_function() has registered.
 ScriptState& state_of(lua_State* lua);
-/// Into the table on top of the stack.
+/// Adds a function to the table on top of the stack.
 void set_function(lua_State* lua, const char* name, lua_CFunction function, ScriptState& state);
 
 /// Opens the libraries and seals everything. `state` outlives the interpreter.
@@ -53,14 +53,14 @@ bool compile_source(lua_State* lua, std::string_view source, const char* chunk_n
 /// Pushes the writable table behind the read-only globals, which holds KEYS and ARGV.
 void push_real_globals(lua_State* lua);
 
-/// While a library of functions loads, all it finds is a `redis` table of its own.
+/// Switches to the globals of a loading library, which has only a `redis` table of its own.
 void enter_library_globals(lua_State* lua);
 void leave_library_globals(lua_State* lua);
 
 /// Push the `redis` table (redis_functions.cc), and the one that libraries load with (register_function.cc).
 void push_redis_table(lua_State* lua, ScriptState& state, ScriptKind kind);
 void push_loading_table(lua_State* lua, ScriptState& state);
-/// What both of them have.
+/// Adds the members that both `redis` tables have.
 void add_redis_basics(lua_State* lua, ScriptState& state);
 /// cmsgpack and struct.
 void push_message_pack(lua_State* lua);

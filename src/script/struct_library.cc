@@ -212,7 +212,7 @@ int unpack_struct(lua_State* lua) {
     return lua_gettop(lua) - 2;
 }
 
-/// struct.size(format): of one without strings.
+/// struct.size(format), for a format without strings.
 int size(lua_State* lua) {
     Format format(lua, luaL_checkstring(lua, 1));
     size_t offset = 0;

@@ -31,7 +31,7 @@ void LoadHistory::note(int64_t now_ms, const Figures& figures, const CommandStat
     samples_.push_back(sample);
 }
 
-/// Of the calls since the last sample.
+/// Adds the latencies of the calls since the last sample.
 void LoadHistory::add_latencies(LoadSample& sample, const CommandStatsView& commands) {
     const auto now = std::make_unique<Buckets>();
     for (const CommandLatency& latency : commands.latencies({}))

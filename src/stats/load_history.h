@@ -1,5 +1,4 @@
-// How busy this node was in the last hour: a sample every half a minute, of what INFO counts, so that whoever
-// looks at it sees more than the moment.
+// The node's load over the last hour, sampled from INFO's counters every 30 seconds.
 //
 // Thread rule: one thread notes, any reads.
 #pragma once
@@ -22,17 +21,16 @@ class LoadHistory final : public LoadHistoryView {
     static constexpr int64_t kFirstMs = 2'000;  // a node that has just started has something to show soon
 
     struct Figures {
-        uint64_t commands = 0;  // so far, in all; less than before when somebody has reset the count
+        uint64_t commands = 0;  // a running total, which CONFIG RESETSTAT lowers
         uint64_t memory_bytes = 0;
         uint64_t log_bytes = 0;
     };
 
-    /// Is it time for the next sample?
     bool is_due(int64_t now_ms) const {
         return last_ms_ == 0 || now_ms < last_ms_ ||
                now_ms - last_ms_ >= (samples_.empty() ? kFirstMs : kEveryMs);
     }
-    /// The first call only remembers what there was.
+    /// The first call only records a baseline.
     void note(int64_t now_ms, const Figures& figures, const CommandStatsView& commands);
 
     std::vector<LoadSample> samples() const override;

@@ -1,5 +1,5 @@
-// A collection as a plain run of elements, whatever its type: for who compares two of them or puts one
-// together, as replicas do. Commands use the types' own faces.
+// A collection of any type as a flat sequence of elements, which replicas compare and merge. Commands use the
+// types' own classes.
 //
 //            name             value                      number
 //   list                      element
@@ -34,7 +34,7 @@ class Elements {
   public:
     static constexpr std::string_view kCounters = "c", kGroups = "g";
 
-    /// `record` must outlive it. Expired fields are elements as well. `pages`: when the record names some.
+    /// `record` must outlive it. Expired fields are elements as well. A paged record needs `pages`.
     Elements(ValueType type, std::string_view record, PageSet* pages = nullptr);
 
     std::span<const Element> all() const { return all_; }
@@ -44,28 +44,28 @@ class Elements {
   private:
     void read_stream(std::string_view record, PageSet* pages);
     void add(std::string_view name, std::string_view value = {}, uint64_t number = 0);
-    /// So many bytes that live as long as this.
+    /// Allocates bytes that live as long as this object.
     char* room(size_t bytes);
     std::string_view keep(std::string_view text);
 
     std::vector<Element> all_;
-    std::forward_list<std::string> own_;  // what stands in the record in another way
-    size_t room_left_ = 0;                // of the first of these
+    std::forward_list<std::string> own_;  // decoded bytes
+    size_t room_left_ = 0;                // in the first of own_
 };
 
-/// Of a stream's element; null when it is no entry.
+/// Returns the id of a stream's element, or nothing if it is not an entry.
 std::optional<StreamId> entry_id(const Element& element);
 /// The value of the element kCounters.
 std::string counters_of(const StreamValue& stream);
-/// False, and nothing changed, when it's no such value.
+/// Returns false, with nothing changed, if `counters` is malformed.
 bool set_counters(StreamValue& stream, std::string_view counters);
-/// Of racing writers one has told the counters: entries of the others may go beyond.
+/// Raises the counters to cover all entries. After concurrent writes they come from only one writer.
 void raise_counters(StreamValue& stream);
 
 /// The record of these elements, each name once. `outgrown`: redis-server would have left its compact
 /// encoding.
 std::string record_of_elements(ValueType type, std::span<const Element> elements, bool outgrown);
-/// The record that names these pages, which are new, with the elements of `record` in them.
+/// Moves the elements of `record` into new pages, and returns the record that names them.
 std::string record_in_pages(ValueType type, std::string_view record, PageSet& pages);
 bool has_outgrown(ValueType type, std::string_view record);
 

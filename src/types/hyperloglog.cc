@@ -34,7 +34,7 @@ struct Run {
     size_t bytes;
 };
 
-/// Null at a half run. `at` is before the end.
+/// Returns nothing for a truncated run. `at` must be before the end.
 std::optional<Run> run_at(std::string_view hll, size_t at) {
     const auto byte = static_cast<unsigned char>(hll[at]);
     if ((byte & 0x80) != 0) return Run{size_t{byte & 3u} + 1, static_cast<uint8_t>((byte >> 2 & 31) + 1), 1};

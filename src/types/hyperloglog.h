@@ -27,13 +27,13 @@ namespace torc::hll {
 inline constexpr size_t kRegisters = 16384;
 using Registers = std::array<uint8_t, kRegisters>;
 
-/// Does it look like one? Sparse registers may still turn out to be broken.
+/// Checks only the outline: sparse registers may still be corrupt.
 bool is_hyperloglog(std::string_view bytes);
 /// All registers are 0.
 std::string empty();
 bool is_dense(std::string_view hll);
 
-/// Of which register an element wants to be sure that it's at least `value`.
+/// The register that an element chooses, and the value to which it raises it.
 struct Mark {
     size_t index;
     uint8_t value;

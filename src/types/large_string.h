@@ -4,8 +4,8 @@
 //
 //   record   [layout 1][collection 8][pages 4][length 8]
 //
-// Such a string becomes one by APPEND, SETRANGE, SETBIT or BITFIELD; what is SET is one record, whatever its
-// size. Strings never shrink but by being replaced.
+// APPEND, SETRANGE, SETBIT and BITFIELD create such strings. SET stores one record of any size. A string
+// shrinks only by being replaced.
 //
 // With bit 1 of the layout, page 0 holds the whole string, which is read without a copy and keeps its length.
 // A change of its expiry, or of a few registers of a HyperLogLog, then logs little.
@@ -24,9 +24,9 @@
 
 namespace torc {
 
-/// The type of such a key's record. For all who don't ask for parts it's a string (Keyspace::look).
+/// The record type of such a string. Keyspace::look() reports a plain string unless it gets kInParts.
 inline constexpr auto kLargeString = static_cast<ValueType>(7);
-/// Beside Keyspace::Trace: shows such a string as its record, without reading the pages.
+/// A flag beside Keyspace::Trace: look() returns the string's record without reading its pages.
 inline constexpr unsigned kInParts = 1U << 16;
 
 class LargeString {
@@ -43,15 +43,13 @@ class LargeString {
     static void update_one_page(PageSet& pages, std::string_view bytes);
     static bool is_in_one_page(std::string_view record) { return record[0] == kOnePageLayout; }
 
-    /// An empty one.
     explicit LargeString(PageSet& pages, size_t page_bytes = kPageBytes)
         : pages_(&pages), page_bytes_(page_bytes) {}
     /// An empty one whose record names a module type (base/types.h), if `type` is one.
     static LargeString of_type(PageSet& pages, ValueType type);
-    /// As its record says.
     LargeString(PageSet& pages, std::string_view record, size_t page_bytes = kPageBytes);
 
-    /// What the key's record has to hold now.
+    /// Returns the bytes to store under the key.
     std::string record() const;
     uint64_t size() const { return size_; }
     PageSet* pages() const { return pages_; }
@@ -71,7 +69,7 @@ class LargeString {
         }
     }
     std::string copy(uint64_t first, uint64_t end) const;
-    /// Puts bytes at a place, which may be behind the end: zeros come between. Not for a string in one page.
+    /// Writes bytes at an offset, and fills any gap with zeros. The string must not be one in a single page.
     void write(uint64_t at, std::string_view bytes);
 
   private:

@@ -1,6 +1,5 @@
-// Numbers members in the order they come, and finds them again: for commands that look up many members at
-// once, or put many together. Open addressing with linear probing; at most half full. Holds views: whose
-// bytes they are must outlive it. Up to 2^31 members.
+// Numbers members in insertion order, for commands that look up or combine many. It uses linear probing and
+// is at most half full. The members' bytes must outlive it. It holds up to 2^31 members.
 #pragma once
 
 #include <bit>

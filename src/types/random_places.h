@@ -1,4 +1,4 @@
-// Fair choices among the elements of a collection, as places to ask a face for.
+// Chooses uniformly random positions in a collection.
 #pragma once
 
 #include <cstdint>
@@ -8,10 +8,10 @@
 
 namespace torc {
 
-/// Each place below `size` is as likely as any other, and may come again. size > 0.
+/// Draws positions below `size` with replacement. `size` must not be 0.
 std::vector<uint64_t> random_places(Rng& rng, uint64_t size, uint64_t count);
 
-/// Different ones, ascending: each set of `count` is as likely as any other. count <= size.
+/// Draws positions without replacement, and sorts them. `count` must not exceed `size`.
 std::vector<uint64_t> distinct_places(Rng& rng, uint64_t size, uint64_t count);
 
 }  // namespace torc

@@ -19,10 +19,10 @@ namespace {
 
 constexpr unsigned kPagedBit = 1;
 
-/// Names of elements, to see whether one comes twice.
+/// Detects duplicate element names.
 class Names {
   public:
-    /// `count` is only what the record says.
+    /// `count` is untrusted.
     Names(uint64_t count, size_t bytes) { seen_.reserve(std::min<uint64_t>(count, bytes)); }
     bool add(std::string_view name) { return seen_.insert(name).second; }
     size_t size() const { return seen_.size(); }
@@ -107,8 +107,7 @@ bool is_sound_zset(std::string_view record) {
     return start == members.size();
 }
 
-/// An element with its length on both sides, or a number (types/list/packed_list.h): that gives nothing, for
-/// it's read as its digits and not as these bytes.
+/// Skips one element (types/list/packed_list.h), and returns its text. A number has none.
 std::string_view take_packed(ByteReader& in) {
     constexpr uint8_t kLong = 254, kNumber = 255;
     constexpr std::array<uint64_t, 4> kNumberBytes = {3, 4, 5, 8};
@@ -142,7 +141,7 @@ bool is_sound_list(std::string_view record, const Check& is_sound_element) {
     return in.ok() && (layout & ~2u) == 0 && found == count;
 }
 
-/// How many names each set has; nothing when malformed.
+/// Returns the size of each set of names, or nothing if they are malformed.
 std::optional<std::vector<uint64_t>> sets_of_names(std::string_view bytes) {
     std::vector<uint64_t> sets;
     for (ByteReader in(bytes); !in.at_end();) {
@@ -160,8 +159,8 @@ ReadId take_id(ByteReader& in) {
     return {ms, in.fixed<uint64_t>()};
 }
 
-/// Of one group, as types/stream/stream_groups.h and pending_entries.h have it. Consumers are in order and
-/// have as much pending as they say, none of it before their oldest.
+/// Checks one group (types/stream/stream_group.h): its consumers must be sorted, and their counts and oldest
+/// ids must fit the pending entries.
 bool is_sound_group(ByteReader in) {
     struct Consumer {
         uint32_t pending = 0;

@@ -1,6 +1,5 @@
-// Whether the record of a collection may be read by its type's face, which trusts it: for records that come
-// from somewhere else than this process or a checksummed log. Looks at every length, count and order that
-// reading relies on.
+// Validates a collection's record that comes from neither this process nor a checksummed log. The types'
+// classes trust their bytes, so this checks every length, count and order that they rely on.
 //
 // Records in pages are refused. Pure; thread-safe.
 #pragma once
@@ -12,7 +11,7 @@
 namespace torc {
 
 bool is_sound_record(ValueType type, std::string_view record);
-/// Are these bytes exactly one element of a list, a set of strings, or a hash whose fields don't expire?
+/// True for exactly one element of a list, a set of strings, or a hash without expiring fields.
 bool is_sound_entry(ValueType type, std::string_view entry);
 
 }  // namespace torc

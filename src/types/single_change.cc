@@ -50,7 +50,7 @@ struct Entry {
     return {{at, name}, static_cast<size_t>(at - begin) + name + value};
 }
 
-/// Cuts off the entries that both begin with, and counts them. `count`: of `before`.
+/// Removes the common first entries from both, and returns their number. `before` has `count` entries.
 size_t skip_common(ValueType type, size_t count, std::string_view& before, std::string_view& after) {
     size_t offset = before.size();
     if (!after.starts_with(before)) {

@@ -1,6 +1,5 @@
-// What most commands do to a collection in one record: one element comes, goes, or takes the place of
-// another. It's found by comparing the records, without taking them apart. Its description lets another node
-// repeat it on its own copy of the record:
+// Most commands add, remove or replace one element of a record. This class finds such a change by comparing
+// the records without decoding them. Its description lets another node repeat the change on its own copy:
 //
 //   [1: an element goes, plus 2: one comes][varint: index of the one that goes][varint: of the one that
 //   comes] [the element that comes: its entry in the record, or of a sorted set its score 8 and its member]
@@ -32,7 +31,8 @@ class SingleChange {
     SingleChange(const SingleChange&) = delete;
     SingleChange& operator=(const SingleChange&) = delete;
 
-    /// False when nothing or more has changed; also for streams, and for hashes whose fields expire.
+    /// False unless exactly one element has changed. Also false for streams and for hashes with expiring
+    /// fields.
     bool is_found() const { return gone || come; }
 
     /// False for sets of integers, whose members have no entries.

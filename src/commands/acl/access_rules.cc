@@ -20,16 +20,16 @@ namespace {
 constexpr std::string_view kUnknown = "Unknown command or category name in ACL";
 constexpr std::string_view kSyntax = "Syntax error";
 
-/// Every row that can run, subcommands with their containers, by number.
+/// Numbers all commands and subcommands.
 struct Commands {
     struct Entry {
         const CommandSpec* spec;
-        const CommandSpec* container;  // null: it has none
-        size_t only_key;               // among the words; 0: it may have none or several
+        const CommandSpec* container;  // null for a top-level command
+        size_t only_key;               // the key's position; 0 unless it always has exactly one
     };
     std::vector<Entry> all;
 
-    /// Null: a row that no user is asked about.
+    /// Returns null for a command that ACLs don't cover.
     const Entry* find(const CommandSpec& spec) const {
         for (size_t at = place_of(spec);; at = (at + 1) % kPlaces) {
             if (places_[at] == 0) return nullptr;
@@ -65,7 +65,7 @@ struct Commands {
     }
 
   private:
-    /// Each command of a user with rules is looked up here by its address.
+    /// The size of the hash table that finds a command by its address.
     static constexpr size_t kPlaces = 2048;
     static size_t place_of(const CommandSpec& spec) {
         return reinterpret_cast<uintptr_t>(&spec) / alignof(CommandSpec) * 0x9e3779b97f4a7c15 >> 53;
@@ -104,7 +104,7 @@ void AccessSelector::allow_all(bool allow) {
     command_rules_.clear();
 }
 
-/// What names the same command, or one of its subcommands, says nothing any more.
+/// Drops earlier rules for the same command or its subcommands.
 void AccessSelector::note_rule(std::string rule, bool allow) {
     std::erase_if(command_rules_, [&](const std::string& old) {
         const std::string_view name = std::string_view(old).substr(1);
@@ -261,7 +261,7 @@ bool AccessSelector::allows_key(std::string_view key, uint32_t flags) const {
 }
 
 bool AccessSelector::allows_channel(std::string_view channel, bool is_pattern) const {
-    // Whoever listens by a pattern needs leave for just that one.
+    // A subscription by pattern needs permission for exactly that pattern.
     return all_channels_ || std::ranges::any_of(channels_, [&](const std::string& pattern) {
                return is_pattern ? pattern == channel : glob_matches(pattern, channel);
            });
@@ -275,14 +275,14 @@ AccessSelector::Refusal AccessSelector::check_keys(const CommandSpec& spec, Args
         const std::string_view key = args[static_cast<size_t>(position.index)];
         if (!allows_key(key, position.flags)) return {Denial::Reason::key, key};
     }
-    // Which keys such a pattern names isn't known beforehand: it's for who may read all.
+    // The keys that a pattern names aren't known in advance, so the user must be allowed to read all keys.
     const std::string_view pattern = spec.key_pattern != nullptr ? spec.key_pattern(args) : "";
     const auto reads_all = [](const KeyPattern& one) { return one.read && one.pattern == "*"; };
     if (!pattern.empty() && std::ranges::none_of(keys_, reads_all)) return {Denial::Reason::key, pattern};
     return {};
 }
 
-/// Each command of a user with rules comes here.
+/// This is on the hot path of every restricted user.
 AccessSelector::Refusal AccessSelector::check(const CommandSpec& spec, std::string_view full_name,
                                               Args args) const {
     const Commands& commands = Commands::instance();
@@ -291,7 +291,7 @@ AccessSelector::Refusal AccessSelector::check(const CommandSpec& spec, std::stri
         return {Denial::Reason::command, full_name};
     const size_t only_key = found->only_key;
     if (all_keys_) {
-        // None of them matters.
+        // No key needs to be checked.
     } else if (only_key == 0 || only_key >= args.size()) {
         if (const Refusal refusal = check_keys(spec, args); refusal.reason != Denial::Reason::none)
             return refusal;
@@ -400,7 +400,7 @@ std::optional<std::string> AccessRules::apply_all(const std::vector<std::string>
     AccessRules changed = *this;
     for (size_t i = 0; i < words.size(); ++i) {
         std::string word = words[i];
-        // A selector's words may have come apart.
+        // A selector may be split over several words.
         while (word.starts_with('(') && !word.ends_with(')')) {
             if (++i == words.size())
                 return fmt::format("ERR Unmatched parenthesis in acl selector starting at '{}'.", word);

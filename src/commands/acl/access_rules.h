@@ -1,4 +1,4 @@
-// What a user may do: Redis' ACL rules, applied word by word. A value; whoever shares one makes it const.
+// A user's permissions, built from Redis' ACL rules word by word. Shared copies must be const.
 //
 // A user has passwords and selectors. A command may run when one selector allows all of it: the command, its
 // keys and its channels. The first selector is the one that rules outside of parentheses change.
@@ -16,11 +16,11 @@
 
 namespace torc {
 
-/// What sets rules and names apart in a file of users, where nothing is quoted: so none may have these in it.
+/// The separators in an ACL file. It has no quoting, so names and rules must not contain them.
 inline constexpr std::string_view kBetweenRules{" \t\r\n\v\f\0", 7};
 std::vector<std::string> split_rules(std::string_view line);
 
-/// Why a command is refused, from what says least to what says most.
+/// The reason for refusing a command. Reasons are ordered from the least to the most specific.
 struct Denial {
     enum class Reason : uint8_t { none, command, key, channel };
     Reason reason = Reason::none;
@@ -32,7 +32,7 @@ struct Denial {
 /// Commands, keys and channels that belong together.
 class AccessSelector {
   public:
-    /// One rule; the reason when it makes no sense, and then nothing has changed.
+    /// Applies one rule. If it is invalid, returns the reason and changes nothing.
     std::optional<std::string> apply(std::string_view rule);
 
     /// As a Denial, whose object views the arguments.
@@ -57,7 +57,7 @@ class AccessSelector {
     struct KeyPattern {
         bool read, write;
         std::string pattern;
-        /// `user:*` is compared by its first bytes, so many; kGlob: by the rules of globs.
+        /// A pattern such as `user:*` is matched by a prefix of this length. kGlob asks for glob matching.
         static constexpr size_t kGlob = ~size_t{0};
         size_t prefix = kGlob;
     };
@@ -76,19 +76,19 @@ class AccessSelector {
     std::vector<bool> commands_;  // by command_number()
     /// +select|0: commands that are allowed with these first arguments only.
     std::map<size_t, std::vector<std::string>> first_arguments_;
-    std::vector<std::string> command_rules_;  // "+get": as they were given, without what later ones undid
+    std::vector<std::string> command_rules_;  // as given, except overridden ones
 };
 
 class AccessRules {
   public:
     /// Nothing is allowed, and the user is off.
     AccessRules() : selectors_(1) {}
-    /// Of `default`, who may do everything without a password.
+    /// Returns the initial rules of `default`, which allow everything without a password.
     static AccessRules unrestricted();
 
-    /// One word of ACL SETUSER.
+    /// Applies one word of ACL SETUSER.
     std::optional<std::string> apply(std::string_view word);
-    /// All of them, or the error that ACL SETUSER replies and nothing.
+    /// Applies all words, or returns the error of ACL SETUSER and changes nothing.
     std::optional<std::string> apply_all(const std::vector<std::string>& words);
 
     bool is_on() const { return on_; }
@@ -98,7 +98,7 @@ class AccessRules {
     const std::vector<AccessSelector>& selectors() const { return selectors_; }
 
     bool allows(const CommandSpec& spec, Args args) const;
-    /// The same for who wants to know why not.
+    /// Checks a command, and returns the reason if it is refused.
     Denial check(const CommandSpec& spec, std::string_view full_name, Args args) const;
     /// Whether the key patterns of some selector allow reading this key.
     bool may_read(std::string_view key) const;
@@ -114,7 +114,7 @@ class AccessRules {
     std::vector<AccessSelector> selectors_;
 };
 
-/// "config|get"; the container's name alone for a row without one.
+/// Returns a name such as "get" or "config|get".
 std::string full_command_name(const CommandSpec& spec);
 
 }  // namespace torc

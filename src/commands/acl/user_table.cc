@@ -15,16 +15,16 @@
 namespace torc {
 namespace {
 
-/// Redis counts what repeats within a minute as one entry.
+/// Redis merges equal refusals within a minute into one entry.
 constexpr int64_t kSameRefusalMs = 60'000;
 
-/// As requirepass does: the only one; none when it's empty.
+/// Replaces all passwords, as requirepass does. An empty one means that none is needed.
 void give_password(AccessRules& rules, std::string_view password) {
     rules.apply("resetpass");
     rules.apply(password.empty() ? "nopass" : fmt::format(">{}", password));
 }
 
-/// With what a user begins anew: `acl-pubsub-default allchannels`.
+/// The first rule of a new or reset user under `acl-pubsub-default allchannels`.
 constexpr std::string_view kAllChannels = "allchannels";
 
 }  // namespace
@@ -163,7 +163,7 @@ Denial UserTable::check(ClientState& client, const CommandSpec& spec, Args args)
     if (client.access != nullptr && client.access->allows(spec, args)) return {};
     Denial denial{Denial::Reason::command, {}};  // the user is gone
     if (client.access != nullptr) denial = client.access->check(spec, spec.name, args);
-    // Its whole name is made for those alone who are refused.
+    // The full name is built only when the command is refused.
     if (denial.reason == Denial::Reason::command) denial.object = full_command_name(spec);
     return denial;
 }

@@ -1,5 +1,5 @@
-// The users of this node, and what each may do. Any thread: a mutex guards the table; a connection looks at
-// its user's rules without one, and at the table again only after a change.
+// The users of this node and their permissions. Thread-safe: a mutex guards the table. A connection reads its
+// user's rules without it, and returns to the table only after a change.
 #pragma once
 
 #include <atomic>
@@ -23,7 +23,7 @@ class Config;
 struct ClientState;
 
 inline constexpr std::string_view kDefaultUser = "default";
-/// Of commands that peers send, which have been permitted where they came in. No user can have this name.
+/// The user of forwarded commands, which the sending node has checked. No real user can have this name.
 inline constexpr std::string_view kPeerUser{"\0", 1};
 
 /// One line of ACL LOG.
@@ -41,46 +41,45 @@ class UserTable {
     /// Null when there's no such user.
     Rules find(std::string_view name) const;
     std::vector<std::pair<std::string, Rules>> all() const;
-    /// Makes or changes a user. The whole error, and nothing has changed.
+    /// Creates or changes a user. On failure it returns an error reply and changes nothing.
     std::optional<std::string> set(std::string_view name, const std::vector<std::string>& words);
     bool remove(std::string_view name);
-    /// The names of whom the above and load() have changed or removed since the last call.
+    /// Returns the users that local commands or load() have changed or removed since the last call.
     std::set<std::string> take_changed();
-    /// What a peer says of a user, in the words of a configuration file; none: there's no such user. The
-    /// whole error, and nothing has changed.
+    /// Applies a peer's version of a user, given as rules; without `words` it removes the user. On failure it
+    /// returns an error reply and changes nothing.
     std::optional<std::string> adopt(std::string_view name, const std::optional<std::string>& words);
-    /// `acl-pubsub-default`: may who is made from now on, or reset, listen to all channels?
+    /// Sets `acl-pubsub-default`: whether new and reset users may use all channels.
     void let_new_users_hear_all(bool all) { new_users_hear_all_ = all; }
-    /// `requirepass`: the one password of `default`; empty: none is asked for.
+    /// Sets `requirepass`, the only password of `default`. If it is empty, none is needed.
     void set_default_password(std::string_view password);
 
-    /// A new connection is `default`'s when that needs no password.
+    /// Logs a new connection in as `default` if that user needs no password.
     void greet(ClientState& client) const;
     /// False when the name or the password is wrong, or the user is off.
     bool login(ClientState& client, std::string_view name, std::string_view password) const;
     /// For a client that has proved its name in another way. False when there's no such user, or it is off.
     bool login_without_password(ClientState& client, std::string_view name) const;
 
-    /// May this connection's user run it? One comparison for who may do everything.
+    /// Checks a command against the connection's user. For an unrestricted user this costs one comparison.
     Denial check(ClientState& client, const CommandSpec& spec, Args args) const;
-    /// May it go on listening to all that it does? Its own thread.
+    /// True if all subscriptions of the client are still allowed. Call it on the client's thread.
     bool may_listen(ClientState& client) const;
-    /// Another number after each change of a user.
+    /// Changes whenever a user changes.
     uint64_t generation() const { return generation_.load(); }
 
     // ---- the file of users (aclfile)
     /// All lines are read, or none.
     Result<void> load(const std::string& path);
     Result<void> save(const std::string& path) const;
-    /// For a configuration without one: a line for each user, but for a `default` that is as requirepass
-    /// makes it.
+    /// Returns a configuration line for each user. It omits `default` if requirepass alone describes it.
     std::string lines(std::string_view requirepass) const;
 
     // ---- what was refused
     void note(RefusedAccess refused, size_t most);
     std::vector<RefusedAccess> refusals(size_t most) const;
     void forget_refusals();
-    /// How many there were for this reason, also those that ACL LOG has forgotten.
+    /// Counts the refusals for this reason, including those that ACL LOG has dropped.
     uint64_t refusal_count(const std::string& reason) const;
     void reset_refusal_counts();
 
@@ -101,13 +100,13 @@ class UserTable {
     std::map<std::string, uint64_t> refusal_counts_;
 };
 
-/// `aclfile`, which is relative to `dir` as in Redis; empty: there's none.
+/// Returns the path of `aclfile`, which is relative to `dir` as in Redis, or an empty string.
 std::string users_file(const Config& config);
 
-/// Of a user who has been removed.
+/// Closes the connections of a removed user.
 void close_connections_of(Clients& clients, std::string_view user, uint64_t but_id = 0);
 
-/// As clients read it: "NOPERM ...".
+/// Returns the NOPERM error for the client.
 std::string denial_text(const Denial& denial, std::string_view user);
 
 }  // namespace torc

@@ -29,7 +29,7 @@ bool is_connected(Call& call, uint64_t id) {
     return found;
 }
 
-/// Null, as in the functions below, with the error replied.
+/// Returns nothing after replying with an error.
 std::optional<TrackingOptions> tracking_options(Call& call) {
     TrackingOptions options;
     for (size_t i = 3; i < call.args.size(); ++i) {
@@ -60,7 +60,7 @@ std::optional<TrackingOptions> tracking_options(Call& call) {
     return options;
 }
 
-/// Why the options don't go together, or not with what the connection does already; empty: they do.
+/// Returns the error if the options contradict each other or the current mode, else an empty string.
 std::string conflict(const TrackingOptions& wanted, const TrackingChoice& now) {
     const bool is_on = now.on;
     if (!wanted.broadcasts && !wanted.prefixes.empty())

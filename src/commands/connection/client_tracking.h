@@ -1,4 +1,4 @@
-// CLIENT TRACKING and its kin. Their rows are in client.cc.
+// The subcommands of CLIENT for client-side caching. Their rows are in client.cc.
 #pragma once
 
 namespace torc {

@@ -1,4 +1,4 @@
-// Publishing and listening. Each word of a SUBSCRIBE gets a reply of its own, which is a push in RESP3.
+// Publishing and subscribing. Each channel of a SUBSCRIBE gets its own reply, which is a push in RESP3.
 #include <string>
 #include <vector>
 
@@ -95,8 +95,8 @@ void publish_to(Call& call, ChannelKind kind) {
             return call.reply.integer(static_cast<int64_t>(*receivers));
     const size_t receivers = call.node.channels().publish(kind, call.args[1], call.args[2]);
     if (cluster != nullptr) cluster->publish(call.client, kind, call.args[1], call.args[2]);
-    // Who listens to what it publishes reads the message first, as from redis-server. Within EXEC or a script
-    // it would be taken for the reply.
+    // As in Redis, a publisher gets its own message before the reply. Within EXEC or a script the message
+    // would be taken for the reply.
     if (is_listening(call.client) && !call.client.in_multi)
         call.reply.raw(call.node.channels().take_own(call.client));
     call.reply.integer(static_cast<int64_t>(receivers));

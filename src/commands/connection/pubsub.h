@@ -1,11 +1,11 @@
-// What other commands about connections need of pub/sub.
+// The part of pub/sub that RESET needs.
 #pragma once
 
 namespace torc {
 
 struct Call;
 
-/// As UNSUBSCRIBE and its kin without names do, with no reply (RESET).
+/// Ends all subscriptions of the client, without a reply.
 void leave_all_channels(Call& call);
 
 }  // namespace torc

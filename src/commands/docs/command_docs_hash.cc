@@ -1,4 +1,4 @@
-// What COMMAND DOCS tells about the commands on hashes. The arguments' notation: command_docs.h.
+// COMMAND DOCS for hashes. command_docs.h explains the notation.
 #include "commands/docs/command_docs.h"
 
 namespace torc {

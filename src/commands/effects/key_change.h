@@ -14,16 +14,16 @@ struct KeyChange {
     enum class What : uint8_t {
         missed,  // a read found nothing
         expired,
-        last_field_expired,  // and the hash with it
+        last_field_expired,  // which removes the hash
         evicted,
-        added,  // put where nothing was
+        added,  // the key is new
         changed,
         removed,
-        flushed,  // any key may have gone, or be another: `key` is empty
+        flushed,  // any key may have changed; `key` is empty
         named,    // the command has added an event itself (Keyspace::add_event)
     };
     What what;
-    DbId db;  // as SELECT counts
+    DbId db;  // the logical database
     std::string key;
     std::string_view event = {};           // only for `named`
     std::vector<std::string> fields = {};  // of a hash, if a listener wants their names

@@ -1,4 +1,4 @@
-// Coordinates, distances and their replies, which all commands on places share.
+// The arguments and replies that all geo commands share. Parsers return nothing after replying with an error.
 #pragma once
 
 #include <optional>
@@ -10,7 +10,7 @@
 
 namespace torc {
 
-/// args[at] and the next one. Null, as in the other functions: the error has been replied.
+/// Parses the longitude at args[at] and the latitude after it.
 std::optional<geo::Point> point_argument(Call& call, size_t at);
 /// Meters in one `m`, `km`, `ft` or `mi`.
 std::optional<double> unit_argument(Call& call, std::string_view word);

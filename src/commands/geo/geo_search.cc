@@ -24,7 +24,7 @@ namespace geo_search_cc {
 
 enum class Order : uint8_t { none, nearest_first, farthest_first };
 
-/// What a command of the family asks, as far as it has been read.
+/// The parsed arguments of a search.
 struct Search {
     geo::Area area;
     double unit_m = 1;
@@ -49,7 +49,7 @@ struct Match {
     std::unique_ptr<const std::string> copy;  // of the member, if its page may be unloaded
 };
 
-/// Reads the words of one call; each function is false when it has replied an error.
+/// Parses the arguments of one search. Its functions return false after replying with an error.
 class SearchReader {
   public:
     SearchReader(Call& call, const FoundZset& places) : call_(call), places_(places) {}
@@ -112,8 +112,7 @@ class SearchReader {
         return search.has_center = search.has_shape = true;
     }
 
-    /// What all forms share: WITH..., COUNT, ANY, ASC, DESC. Null when the word at `at`, which moves on, is
-    /// none of them.
+    /// Parses WITH..., COUNT, ANY, ASC or DESC and advances `at`. Returns nothing for another word.
     std::optional<bool> common_option(size_t& at) {
         const std::string_view word = call_.args[at];
         if (word_is(word, "withdist")) return search.with_distance = true;
@@ -157,7 +156,7 @@ std::optional<double> distance_inside_m(const Search& search, const geo::Point& 
 }
 
 void put_in_order(std::vector<Match>& matches, const Search& search) {
-    // The nearest ones, unless any will do.
+    // COUNT without ANY selects the nearest matches.
     const bool nearest = search.order == Order::nearest_first ||
                          (search.order == Order::none && search.count != 0 && !search.any);
     if (nearest)
@@ -242,7 +241,7 @@ void search_radius(Call& call, bool by_member, bool may_store) {
     Search& search = reader.search;
     size_t at = by_member ? 3 : 4;
     if (by_member ? !reader.member(call.args[2]) : !reader.center(2)) return;
-    // Without places around a member redis-server doesn't look at the radius.
+    // Redis ignores the radius around a member if the key is missing.
     if ((!by_member || places->exists) && !reader.circle(at)) return;
     for (at += 2; at < call.args.size(); ++at) {
         if (const auto fine = reader.common_option(at)) {
@@ -274,8 +273,8 @@ void georadiusbymember_ro(Call& call) {
     search_radius(call, true, false);
 }
 
-/// One of FROMMEMBER, FROMLONLAT, BYRADIUS, BYBOX and BYPOLYGON; null when the word at `at`, which moves on,
-/// is none of them here.
+/// Parses FROMMEMBER, FROMLONLAT, BYRADIUS, BYBOX or BYPOLYGON and advances `at`. Returns nothing for another
+/// word.
 std::optional<bool> place_option(Call& call, SearchReader& reader, size_t& at) {
     const std::string_view word = call.args[at];
     const size_t first = at + 1;
@@ -337,7 +336,7 @@ constexpr KeySpec kTargetAndSource[] = {
     {.flags = kKeyOW | kKeyUpdate},
     {.flags = kKeyRO | kKeyAccess, .begin_index = 2},
 };
-/// With STORE and STOREDIST from args[index] on.
+/// Describes the key after STORE or STOREDIST, which is searched from args[index] on.
 constexpr KeySpec target_behind(std::string_view keyword, int index) {
     return {.flags = kKeyOW | kKeyUpdate,
             .begin = KeySpec::Begin::keyword,

@@ -1,5 +1,4 @@
-// Hashes: fields read, written and counted. Chance and walks are in hash_walk.cc, expiry of fields in
-// hash_expiry.cc.
+// The basic hash commands. HRANDFIELD and HSCAN are in hash_walk.cc, and field expiry in hash_expiry.cc.
 #include <fmt/format.h>
 
 #include <cmath>

@@ -1,4 +1,4 @@
-// How commands get at a key that must hold a hash, and put it back.
+// Finds and stores hashes for commands.
 #pragma once
 
 #include <optional>
@@ -10,7 +10,7 @@
 
 namespace torc {
 
-/// A hash with its key's expiry. No key at all: an empty one.
+/// A hash with its key's expiry. A missing key gives an empty hash.
 struct FoundHash {
     /// Lets std::optional construct it in place: moving a hash costs as much as searching it.
     FoundHash(const Value& value, int64_t now_ms, PageSet* pages)
@@ -20,7 +20,7 @@ struct FoundHash {
     int64_t expire_at_ms;
 };
 
-/// `traces`: see Keyspace::look. Null when the key holds another type: the error has been replied.
+/// Returns nothing after replying with WRONGTYPE. Keyspace::look() explains `traces`.
 std::optional<FoundHash> find_hash(Call& call, std::string_view key,
                                    unsigned traces = Keyspace::kCounted | Keyspace::kUsed);
 inline std::optional<FoundHash> find_hash_to_change(Call& call, std::string_view key) {
@@ -30,7 +30,7 @@ inline std::optional<FoundHash> find_hash_to_change(Call& call, std::string_view
 /// For the row of a command whose first argument after the key is a field's name.
 bool prefetch_field(const Lookahead& ahead);
 
-/// Puts a field into the hash, which then tells its encoding as redis-server would. True when it's new.
+/// Sets a field and updates the encoding as Redis would. Returns true if the field is new.
 bool put_field(Call& call, HashValue& hash, std::string_view name, std::string_view value,
                int64_t expire_at_ms = kNoExpiry);
 
@@ -41,15 +41,14 @@ inline bool set_field(Call& call, HashValue& hash, std::string_view name, std::s
     return put_field(call, hash, name, value, expire_at_ms);
 }
 
-/// Makes the changed hash the key's value; without fields the key goes. False, with the error replied and
-/// nothing changed, when it has grown too large. `incremented`: see Keyspace::put_incremented.
+/// Stores the hash, or deletes the key if it is empty. If it is too large, this replies with an error,
+/// changes nothing and returns false. Keyspace::put_incremented() explains `incremented`.
 bool store_hash(Call& call, std::string_view key, HashValue& hash, int64_t expire_at_ms,
                 std::optional<std::string_view> incremented = {});
 inline bool store_hash(Call& call, std::string_view key, FoundHash& found) {
     return store_hash(call, key, found.fields, found.expire_at_ms);
 }
-/// For a command that has replied while it changed the hash: an error takes the place of what was written
-/// since `mark`.
+/// Stores the hash of a command that has already replied. An error replaces the reply from `mark` on.
 void store_hash_after_reply(Call& call, std::string_view key, FoundHash& found, size_t mark);
 
 }  // namespace torc

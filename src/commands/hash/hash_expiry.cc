@@ -1,5 +1,4 @@
-// Fields of hashes that expire by themselves: set, asked, taken away, and the commands that do it on the way
-// (HGETEX, HSETEX). HGETDEL is here since it takes its fields in the same way.
+// The commands for the expiry of hash fields. HGETDEL is here because it has the same FIELDS clause.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -43,7 +42,7 @@ constexpr int64_t kLatestExpiryMs = (1LL << 46) - 1;  // as in Redis: some 2,200
 
 constexpr int64_t kNoField = -2, kNoTtl = -1, kConditionNotMet = 0, kDone = 1, kDeleted = 2;
 
-/// The absolute time that an argument of this unit means. Null, with the error replied.
+/// Converts an argument to an absolute time. Returns nothing after replying with an error.
 std::optional<int64_t> field_expiry_time(Call& call, std::string_view word, ExpiryUnit unit) {
     const auto number = integer_argument(call, word);
     if (!number) return std::nullopt;
@@ -55,7 +54,7 @@ std::optional<int64_t> field_expiry_time(Call& call, std::string_view word, Expi
     return call.refuse(fmt::format("ERR invalid expire time in '{}' command", call.spec.name));
 }
 
-/// The names behind `FIELDS <count>`, which begins at args[at]. Null, with the error replied.
+/// Parses `FIELDS count field...` at args[at]. Returns nothing after replying with an error.
 std::optional<Args> field_names(Call& call, size_t at) {
     if (at >= call.args.size() || !word_is(call.args[at], "fields"))
         return call.refuse("ERR Mandatory argument FIELDS is missing or not at the right position");
@@ -117,7 +116,7 @@ bool allowed(Condition condition, int64_t present, int64_t wanted) {
     return false;
 }
 
-/// A time that has come deletes the field.
+/// A past time deletes the field.
 int64_t expire_field(Call& call, HashValue& hash, std::string_view name, int64_t at_ms) {
     if (at_ms > call.expiry_now_ms) {
         hash.set_expiry(name, at_ms);
@@ -194,7 +193,7 @@ void hpexpireat(Call& call) {
     expire_fields(call, ExpiryUnit::at_milliseconds);
 }
 
-/// Replies for each field what `tell` makes of the time at which it expires.
+/// Replies with tell(expiry time) for each field.
 template <class Tell>
 void tell_expiries(Call& call, const Tell& tell) {
     auto found = find_hash(call, call.args[1]);
@@ -339,7 +338,7 @@ void hsetex(Call& call) {
         if (options.keep_ttl)
             if (const auto field = hash.find(pairs[i])) at_ms = field->expire_at_ms;
         set_field(call, hash, pairs[i], pairs[i + 1], at_ms);
-        // A time that has come deletes the field.
+        // A past time deletes the field.
         if (at_ms != kNoExpiry && at_ms <= call.expiry_now_ms) hash.erase(pairs[i]);
     }
     // A hash that is created and emptied at once leaves no change to name events after.

@@ -1,4 +1,4 @@
-// Hashes: fields by chance (HRANDFIELD) and in steps (HSCAN).
+// HRANDFIELD and HSCAN.
 #include "base/random/thread_rng.h"
 #include "commands/families.h"
 #include "commands/hash/hash_access.h"
@@ -53,7 +53,7 @@ void hscan(Call& call) {
             if (!options.without_values) batch.add(field.value);
         };
         if (hash.outgrown()) return hash.scan(*cursor, static_cast<uint64_t>(options.count), add);
-        hash.walk(add);  // as redis-server: small ones at once, whatever cursor and count
+        hash.walk(add);  // Redis returns a small one whole
         return uint64_t{0};
     });
 }

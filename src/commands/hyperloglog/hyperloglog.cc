@@ -21,7 +21,7 @@ namespace hyperloglog_cc {
 
 constexpr std::string_view kBroken = "INVALIDOBJ Corrupted HLL object detected";
 
-/// Null when the key holds something else: the error has been replied.
+/// Returns nothing after replying with WRONGTYPE.
 std::optional<FoundString> find_hyperloglog(Call& call, std::string_view key, unsigned traces) {
     const auto value = look_at_string(call, key, traces);
     if (!value || !value->exists || hll::is_hyperloglog(value->bytes)) return value;
@@ -66,7 +66,7 @@ void pfadd(Call& call) {
     const std::string_view key = call.args[1];
     const auto value = find_hyperloglog(call, key, Keyspace::kUsed);
     if (!value) return;
-    // Most elements change nothing: only then is there a copy.
+    // Most elements change no register, so the value is copied only at the first change.
     std::string changed = value->exists ? std::string() : hll::empty();
     size_t max_bytes = 0;
     for (const std::string_view element : call.args.subspan(2)) {
@@ -116,7 +116,7 @@ void pfmerge(Call& call) {
     call.reply.ok();
 }
 
-/// Fills one both ways until it's dense, and compares what they say.
+/// Fills a HyperLogLog in two ways until it is dense, and compares the results.
 void pfselftest(Call& call) {
     constexpr int kElements = 20000;
     constexpr double kMostError = 0.05;  // six standard errors

@@ -1,4 +1,4 @@
-// Lists: looking at them and changing one. Taking elements off and moving them is in list_pop.cc.
+// The commands that read or change one list. Pops and moves are in list_pop.cc.
 #include <algorithm>
 #include <limits>
 #include <utility>
@@ -49,7 +49,7 @@ void llen(Call& call) {
         call.reply.integer(static_cast<int64_t>(found->list.size()));
 }
 
-/// The index that a word means, counted from the end when it's negative; absent outside of the list.
+/// Resolves an index, which counts from the end if it is negative. Returns nothing if it is out of range.
 std::optional<size_t> index_in(const ListValue& list, int64_t index) {
     const auto size = static_cast<int64_t>(list.size());
     if (index < 0) index += size;
@@ -148,7 +148,7 @@ void ltrim(Call& call) {
         list.erase(0, range->first);
         store_list(call, call.args[1], range->found, false);
     } else if (range->found.exists) {
-        call.keys.add_event(call.args[1], "ltrim");  // as from redis-server, though nothing has changed
+        call.keys.add_event(call.args[1], "ltrim");  // Redis sends it even without a change
     }
     call.reply.ok();
 }

@@ -24,7 +24,7 @@ PackLimits pack_limits(int64_t setting) {
     return {size_t{4096} << (step - 1), 0};
 }
 
-/// What has left its pages doesn't go back to them with the next push.
+/// The margin keeps a list that has left its pages from returning with the next push.
 constexpr size_t kFewBytes = ListValue::kMostInRecord - 64;
 
 bool exceeds(const ListValue& list, const PackLimits& limits) {
@@ -36,7 +36,7 @@ bool exceeds(const ListValue& list, const PackLimits& limits) {
                (bytes + list.size() > limits.bytes || list.listpack_bytes() > limits.bytes);
     // Other elements take at most 3 bytes more there than here, where they then have 7 or more.
     if (kListpackFrame + bytes + 3 * std::min(list.size(), bytes / 7) <= limits.bytes) return false;
-    // And none less than a third.
+    // A listpack takes at least a third of these bytes.
     if (bytes > 3 * limits.bytes) return true;
     return list.listpack_bytes() > limits.bytes;
 }
@@ -75,7 +75,7 @@ bool is_quicklist(Call& call, std::string_view key, std::string_view record) {
     PageSet* const pages = named_pages(call.keys, key, record);
     const ListValue list(record, pages);
     if (pages == nullptr || pages->journal == nullptr) return list.is_large();
-    // A cluster has small lists in pages, too, and nobody keeps their mark.
+    // A cluster pages small lists too, and doesn't keep their encoding flag.
     PackLimits limits =
         pack_limits(call.node.config().live.list_listpack_size.load(std::memory_order_relaxed));
     if (list.is_large()) limits = {limits.bytes / 2, limits.elements / 2};

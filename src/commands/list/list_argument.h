@@ -1,4 +1,4 @@
-// Looks at keys that must hold lists, and puts them back; with the replies that all list commands share.
+// Finds and stores lists for commands.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace torc {
 
-/// A list, or no key at all: then it's empty.
+/// A missing key gives an empty list.
 struct FoundList {
     FoundList() = default;
     FoundList(std::string_view record, PageSet* pages, int64_t expiry_ms)
@@ -21,25 +21,23 @@ struct FoundList {
     int64_t expire_at_ms = kNoExpiry;
 };
 
-/// Null when the key holds another type: the error has been replied. `traces`: see Keyspace::look.
+/// Returns nothing after replying with WRONGTYPE. Keyspace::look() explains `traces`.
 std::optional<FoundList> look_at_list(Call& call, std::string_view key, unsigned traces);
-/// For a command that reads the list,
 inline std::optional<FoundList> find_list(Call& call, std::string_view key) {
     return look_at_list(call, key, Keyspace::kCounted | Keyspace::kUsed);
 }
-/// and for one that changes it.
 inline std::optional<FoundList> find_list_to_change(Call& call, std::string_view key) {
     return look_at_list(call, key, Keyspace::kUsed);
 }
 
-/// After a change: an empty list is no key. `grown`: redis-server looks at its limits differently then.
+/// Stores the list, or deletes the key if it is empty. As in Redis, the limits of the encoding depend on
+/// `grown`.
 void store_list(Call& call, std::string_view key, FoundList& found, bool grown);
 
 enum class ListEnd : uint8_t { left, right };
-/// LEFT or RIGHT.
 std::optional<ListEnd> list_end(std::string_view word);
 
-/// Would redis-server have left its compact encoding?
+/// True if Redis would have left its compact encoding.
 bool is_quicklist(Call& call, std::string_view key, std::string_view record);
 
 }  // namespace torc

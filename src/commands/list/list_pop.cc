@@ -1,4 +1,4 @@
-// Taking elements off lists, and moving them to another; at once, or as soon as there are any.
+// The commands that pop list elements or move them to another list, with their blocking forms.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Running scripts that clients bring. A script holds what it has touched until it ends, so it's atomic.
+// EVAL and its variants. A script keeps its locks until it ends, so it is atomic.
 #include "commands/call.h"
 #include "commands/families.h"
 #include "commands/node_view.h"

@@ -1,4 +1,4 @@
-// FUNCTION: the libraries that are loaded; and FCALL, which runs what they have.
+// FUNCTION and FCALL.
 #include <algorithm>
 
 #include "base/config/config.h"

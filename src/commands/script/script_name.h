@@ -1,5 +1,5 @@
-// The name of a script: the SHA-1 of its source, in hex. Clients send the same few scripts over and over,
-// whole; what a thread has named lately it looks up, for a tenth of what the digest costs.
+// The name of a script is the SHA-1 of its source, in hex. Clients resend the same few scripts, so each
+// thread caches recent names. A lookup costs a tenth of the digest.
 #pragma once
 
 #include <string>

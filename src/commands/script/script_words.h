@@ -1,4 +1,4 @@
-// What EVAL, FCALL, SCRIPT and FUNCTION have in common.
+// Shared code of EVAL, FCALL, SCRIPT and FUNCTION.
 #pragma once
 
 #include "commands/args.h"
@@ -9,8 +9,8 @@
 
 namespace torc {
 
-/// Of `EVAL script numkeys [key ...] [argument ...]`. False, with the error replied, when they make no sense.
-/// `no_number`: what to say when numkeys is none.
+/// Splits `EVAL script numkeys [key ...] [argument ...]`. Returns false after replying with an error.
+/// `no_number` is the error for a malformed numkeys.
 bool split_words(Call& call, Args& keys, Args& arguments, std::string_view no_number = errors::kNotInteger);
 
 bool is_flush_mode(std::string_view word);

@@ -1,4 +1,4 @@
-// SCRIPT: the scripts that are kept.
+// SCRIPT, which manages the script cache.
 #include "commands/call.h"
 #include "commands/errors.h"
 #include "commands/families.h"

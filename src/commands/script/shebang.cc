@@ -13,7 +13,7 @@ namespace torc {
 namespace {
 
 struct FirstLine {
-    std::vector<std::string> words;  // "#!lua" first; none: it can't be read
+    std::vector<std::string> words;  // "#!lua" first; empty if the line is malformed
     std::string_view rest;
 };
 

@@ -1,5 +1,4 @@
-// What a redis-server that follows this node asks for, and tools that read its data or its changes as
-// replicas do (commands/followers.h).
+// The commands of the Redis replication protocol (commands/followers.h).
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -19,7 +18,7 @@ namespace replication_cc {
 
 constexpr std::string_view kNoReplicas = "ERR this server can have no Redis replicas";
 
-/// False: the error has been replied.
+/// Returns false after replying with an error.
 bool introduce(Call& call, std::string_view option, std::string_view value, Followers::Introduction& itself) {
     const auto number = parse_integer(value);
     if (word_is(option, "listening-port")) {

@@ -1,4 +1,4 @@
-// Sets: members added, removed, looked for and walked. Chance is in set_random.cc, algebra in set_algebra.cc.
+// The basic set commands. SPOP and SRANDMEMBER are in set_random.cc, and set algebra in set_algebra.cc.
 #include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/families.h"
@@ -70,7 +70,7 @@ void smove(Call& call) {
     const SetLimits limits = set_limits(call);
     if (!target->exists) target->members.expect(member, 1, limits);
     const bool grows = target->members.add(member, limits);
-    // What may be refused comes first.
+    // The target is stored first, since only that can fail.
     if (grows && !store_set(call, to, *target)) return;
     store_set(call, from, *source);
     call.reply.integer(1);
@@ -87,7 +87,7 @@ void sscan(Call& call) {
             if (options.matches(member)) batch.add(member);
         };
         if (set.outgrown()) return set.scan(*cursor, static_cast<uint64_t>(options.count), add);
-        set.walk(add);  // as redis-server: small ones at once, whatever cursor and count
+        set.walk(add);  // Redis returns a small one whole
         return uint64_t{0};
     });
 }

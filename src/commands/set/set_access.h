@@ -1,4 +1,4 @@
-// How commands get at a key that must hold a set, and put it back.
+// Finds and stores sets for commands.
 #pragma once
 
 #include <optional>
@@ -10,7 +10,7 @@
 
 namespace torc {
 
-/// A set with its key's expiry. No key at all: an empty one.
+/// A set with its key's expiry. A missing key gives an empty set.
 struct FoundSet {
     FoundSet() = default;
     /// Lets std::optional construct it in place: moving a set costs as much as searching it.
@@ -22,7 +22,7 @@ struct FoundSet {
     bool exists = false;
 };
 
-/// `traces`: see Keyspace::look. Null when the key holds another type: the error has been replied.
+/// Returns nothing after replying with WRONGTYPE. Keyspace::look() explains `traces`.
 std::optional<FoundSet> find_set(Call& call, std::string_view key,
                                  unsigned traces = Keyspace::kCounted | Keyspace::kUsed);
 inline std::optional<FoundSet> find_set_to_change(Call& call, std::string_view key) {
@@ -32,11 +32,11 @@ inline std::optional<FoundSet> find_set_to_change(Call& call, std::string_view k
 /// For the row of a command whose first argument after the key is a member.
 bool prefetch_member(const Lookahead& ahead);
 
-/// As the configuration has them now.
+/// Returns the configured limits of the compact encodings.
 SetLimits set_limits(Call& call);
 
-/// Makes the changed set the key's value; without members the key goes. False, with the error replied and
-/// nothing changed, when it has grown too large.
+/// Stores the set, or deletes the key if it is empty. If it is too large, this replies with an error, changes
+/// nothing and returns false.
 bool store_set(Call& call, std::string_view key, SetValue& set, int64_t expire_at_ms);
 inline bool store_set(Call& call, std::string_view key, FoundSet& found) {
     return store_set(call, key, found.members, found.expire_at_ms);

@@ -1,4 +1,4 @@
-// Sets: what several have in common, together, or one alone; told or stored.
+// Intersections, unions and differences of sets.
 #include <algorithm>
 #include <vector>
 
@@ -12,7 +12,7 @@ namespace torc {
 namespace {
 namespace set_algebra_cc {
 
-/// Null when one of the keys holds another type: the error has been replied.
+/// Returns nothing after replying with an error.
 std::optional<std::vector<FoundSet>> find_sets(Call& call, Args keys) {
     std::vector<FoundSet> sets;
     sets.reserve(keys.size());
@@ -27,8 +27,8 @@ std::optional<std::vector<FoundSet>> find_sets(Call& call, Args keys) {
 /// Whether the command keeps the members that it is shown, in its reply or in a new set.
 enum class Members : uint8_t { counted, kept };
 
-/// Walks the smallest set and asks the others, the next smallest first; until on_member returns false. The
-/// sets come back in that order.
+/// Sorts the sets by size, and looks each member of the smallest up in the others, until on_member returns
+/// false.
 template <class OnMember>
 void intersect(std::vector<FoundSet>& sets, Members members, const OnMember& on_member) {
     std::stable_sort(sets.begin(), sets.end(), [](const FoundSet& a, const FoundSet& b) {
@@ -61,7 +61,7 @@ void subtract(std::vector<FoundSet>& sets, const OnMember& on_member) {
 SetValue unite(std::vector<FoundSet>& sets, const SetLimits& limits) {
     const auto largest = std::ranges::max_element(
         sets, [](const FoundSet& a, const FoundSet& b) { return a.members.size() < b.members.size(); });
-    // Too large for a compact encoding by itself, it needn't be built member by member, unless it's in pages.
+    // An unpaged set that is too large for a compact encoding needn't be rebuilt member by member.
     const bool is_large = largest->members.size() > std::max(limits.intset_entries, limits.listpack_entries);
     const bool begins_with_it = is_large && !largest->members.is_paged();
     SetValue all(begins_with_it ? largest->members.bytes() : std::string_view());

@@ -1,4 +1,4 @@
-// Sets: members by chance, shown (SRANDMEMBER) or taken (SPOP).
+// SRANDMEMBER and SPOP.
 #include <string>
 #include <vector>
 
@@ -32,7 +32,7 @@ void srandmember(Call& call) {
     });
 }
 
-/// A set that keeps little of what it had gets the encoding of a new one, as in redis-server.
+/// As in Redis, a set that has lost most of its members gets the encoding of a new one.
 void renew_encoding(Call& call, SetValue& set) {
     const SetLimits limits = set_limits(call);
     SetValue renewed;
@@ -54,12 +54,12 @@ void spop(Call& call) {
     if (size == 0 && one) return call.reply.null();
     if (size == 0 || *count == 0) return call.reply.set(0);
 
-    constexpr uint64_t kFewLeft = 5;  // left, of as many taken
+    constexpr uint64_t kFewLeft = 5;  // popped members per remaining one
     const uint64_t taken = std::min(static_cast<uint64_t>(*count), size);
     Rng& rng = thread_rng();
     const std::vector<uint64_t> places = distinct_places(rng, size, taken);
     if (!one) call.reply.set(taken);
-    std::vector<std::string> members;  // of one in pages, where looking for them again costs more
+    std::vector<std::string> members;  // kept for a paged set, where a second search is costly
     found->members.walk_places(places, [&](std::string_view member) {
         call.reply.bulk(member);
         if (found->members.is_paged() && taken != size) members.emplace_back(member);

@@ -13,14 +13,14 @@ struct FoundGroup {
     FoundStream found;
     StreamGroup group;
 
-    /// Puts everything back under the key.
+    /// Stores the group in its stream, and the stream under the key.
     void store(Call& call, std::string_view key, BlockedReaders readers) {
         found.stream.groups().put(group);
         store_stream(call, key, found, readers);
     }
 };
 
-/// Null, with the error replied: another type, or no such key or group.
+/// Returns nothing after replying with WRONGTYPE or NOGROUP.
 std::optional<FoundGroup> find_group(Call& call, std::string_view key, std::string_view name,
                                      unsigned traces = Keyspace::kCounted | Keyspace::kUsed);
 

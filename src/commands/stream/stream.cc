@@ -1,5 +1,5 @@
-// Streams: adding entries, looking at them by id, and removing them. Reading as they come is in
-// stream_read.cc, consumer groups are in stream_group.cc and stream_claim.cc.
+// The commands that add, list and remove stream entries. XREAD is in stream_read.cc, and consumer groups are
+// in stream_group.cc and stream_claim.cc.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -21,7 +21,7 @@ namespace stream_cc {
 
 // ---- trimming
 
-/// redis-server removes whole nodes when a client says `~`, of so many entries (stream-node-max-entries).
+/// With `~`, Redis trims whole nodes of this size (stream-node-max-entries).
 constexpr int64_t kEntriesPerNode = 100;
 
 struct Trim {
@@ -37,7 +37,7 @@ struct Trim {
 
 enum class Parsed : uint8_t { option, other, failed };
 
-/// One option of XADD or XTRIM at `i`, which moves to its last word.
+/// Parses the option of XADD or XTRIM at `i`, and advances `i` to its last word.
 Parsed parse_trim(Call& call, size_t& i, Trim& trim) {
     const auto refuse = [&](std::string_view why) {
         call.reply.error(why);
@@ -90,7 +90,7 @@ bool check_limit(Call& call, const Trim& trim) {
     return false;
 }
 
-/// The oldest go first; with ACKED those that a group still wants are passed by.
+/// Removes the oldest entries. ACKED skips those that a group still needs.
 int64_t trim_with_references(Call& call, StreamValue& stream, const Trim& trim, int64_t most) {
     if (most == 0) return 0;
     const StreamNotes notes(call, call.args[1]);
@@ -122,7 +122,7 @@ int64_t trim_with_references(Call& call, StreamValue& stream, const Trim& trim, 
     return static_cast<int64_t>(ids.size());
 }
 
-/// How many entries went.
+/// Returns the number of removed entries.
 int64_t apply_trim(Call& call, StreamValue& stream, const Trim& trim) {
     const auto size = static_cast<int64_t>(stream.size());
     int64_t count = 0;
@@ -149,7 +149,7 @@ int64_t apply_trim(Call& call, StreamValue& stream, const Trim& trim) {
 constexpr std::string_view kTooSmall =
     "ERR The ID specified in XADD is equal or smaller than the target stream top item";
 
-/// The id that `*`, `5-*` or `5-3` means now. Null, with the error replied.
+/// Resolves `*`, `5-*` or `5-3` to the new entry's id. Returns nothing after replying with an error.
 std::optional<StreamId> new_id(Call& call, std::string_view word, StreamId last) {
     const auto next = last.next_of(call.least_sequence);
     if (word == "*") {

@@ -1,4 +1,4 @@
-// Looks at keys that must hold streams, and reads ids as clients write them.
+// Finds and stores streams for commands, and parses their ids.
 #pragma once
 
 #include <cstdint>
@@ -13,14 +13,14 @@ namespace torc {
 
 inline constexpr std::string_view kBadStreamId = "ERR Invalid stream ID specified as stream command argument";
 
-/// A stream, or no key at all: then it's empty.
+/// A missing key gives an empty stream.
 struct FoundStream {
     StreamValue stream{};
     bool exists = false;
     int64_t expire_at_ms = kNoExpiry;
 };
 
-/// Null when the key holds another type: the error has been replied.
+/// Returns nothing after replying with WRONGTYPE.
 std::optional<FoundStream> find_stream(Call& call, std::string_view key,
                                        unsigned traces = Keyspace::kCounted | Keyspace::kUsed);
 inline std::optional<FoundStream> find_stream_to_change(Call& call, std::string_view key) {
@@ -31,13 +31,13 @@ std::optional<FoundStream> find_existing_stream(Call& call);
 
 /// Whether a change may give blocked readers something. Only then are they run, since there may be thousands.
 enum class BlockedReaders : uint8_t { keep_waiting, may_be_served };
-/// A stream without entries is a key all the same.
+/// An empty stream keeps its key.
 void store_stream(Call& call, std::string_view key, FoundStream& found,
                   BlockedReaders readers = BlockedReaders::may_be_served);
 
-/// `5-3`, or `5` with this sequence number. Absent when it's neither.
+/// Parses `5-3`, or `5` with `sequence` as its second part. Returns nothing for another word.
 std::optional<StreamId> parse_stream_id(std::string_view word, uint64_t sequence = 0);
-/// The same for an argument: null, with the error replied.
+/// Parses an id. Returns nothing after replying with an error.
 std::optional<StreamId> stream_id_argument(Call& call, std::string_view word, uint64_t sequence = 0);
 
 /// START and END of a range: `-`, `+`, an id, or `(` and an id that is left out.
@@ -50,7 +50,7 @@ std::optional<StreamRange> stream_range_argument(Call& call, std::string_view fi
 void reply_id(Call& call, StreamId id);
 /// [id, [name, value, ...]]
 void reply_entry(Call& call, const StreamCursor& entry);
-/// The same without the array around it.
+/// Writes the id and the fields without an enclosing array.
 void reply_entry_parts(Call& call, const StreamCursor& entry);
 
 }  // namespace torc

@@ -1,4 +1,4 @@
-// Entries that were given to a consumer and not acknowledged: looking at them, and giving them to another.
+// XPENDING, XCLAIM and XAUTOCLAIM, which list and reassign pending entries.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -103,7 +103,7 @@ struct ClaimOptions {
     std::optional<StreamId> last_id;
 };
 
-/// Behind the ids, from `i` on. Null, with the error replied.
+/// Parses the options from args[i] on. Returns nothing after replying with an error.
 std::optional<ClaimOptions> claim_options(Call& call, size_t i) {
     ClaimOptions options;
     for (; i < call.args.size(); ++i) {
@@ -131,7 +131,7 @@ std::optional<ClaimOptions> claim_options(Call& call, size_t i) {
             return call.refuse(fmt::format("ERR Unrecognized XCLAIM option '{}'", word));
         }
     }
-    // A time to come would never be idle.
+    // An entry with a future time would not become idle.
     if (options.delivered_ms && (*options.delivered_ms < 0 || *options.delivered_ms > call.now_ms))
         options.delivered_ms = call.now_ms;
     return options;

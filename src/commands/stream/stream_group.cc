@@ -1,4 +1,4 @@
-// Consumer groups: making and changing them, and acknowledging what they were given.
+// XGROUP and XACK.
 #include <fmt/format.h>
 
 #include "commands/effects/replica_feed.h"
@@ -69,7 +69,7 @@ void create(Call& call) {
     call.reply.ok();
 }
 
-/// For subcommands on a group that is there. Null, with the error replied.
+/// Finds the group of an XGROUP subcommand. Returns nothing after replying with an error.
 std::optional<FoundGroup> group_argument(Call& call) {
     auto found = find_stream_to_change(call, call.args[2]);
     if (!found) return std::nullopt;

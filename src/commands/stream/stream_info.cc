@@ -1,4 +1,4 @@
-// XINFO: what a stream, its groups and their consumers look like.
+// XINFO.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -58,7 +58,7 @@ void reply_progress(Call& call, const StreamGroup& group, const StreamValue& str
     behind ? call.reply.integer(*behind) : call.reply.null();
 }
 
-/// Of the group, or of one consumer; `most` 0: all.
+/// Lists up to `most` pending entries of the consumer, or of the group if that is null. 0 means all.
 void reply_pending(Call& call, const StreamGroup& group, const StreamConsumer* consumer, size_t most) {
     const size_t mark = call.reply.begin_deferred();
     size_t count = 0;

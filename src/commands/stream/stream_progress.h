@@ -1,6 +1,5 @@
-// How far a consumer group has come, counted in entries since the stream began: what XINFO tells as
-// entries-read and lag. Deleted entries make holes that nobody can count; where there may be some behind the
-// group's place, it's unknown.
+// Computes entries-read and lag of a consumer group. Deleted entries can't be counted, so the figures are
+// unknown if there may be any after the group's position.
 #pragma once
 
 #include <cstdint>
@@ -11,13 +10,13 @@
 
 namespace torc {
 
-/// Might an entry after this id have been deleted?
+/// True if an entry after this id may have been deleted.
 inline bool may_have_holes_after(const StreamValue& stream, StreamId id) {
     const StreamId deleted = stream.highest_deleted_id();
     return stream.size() != 0 && deleted != StreamId{} && id <= deleted;
 }
 
-/// How many entries were added up to and with this id; absent when that can't be known.
+/// Returns the number of entries added up to and including this id, if it is known.
 inline std::optional<int64_t> entries_up_to(const StreamValue& stream, StreamId id) {
     const auto added = static_cast<int64_t>(stream.entries_added());
     const auto size = static_cast<int64_t>(stream.size());
@@ -37,7 +36,7 @@ inline bool has_missed_entries(const StreamGroup& group, const StreamValue& stre
     return group.entries_read < removed && (stream.size() == 0 || group.last_id < stream.first().id());
 }
 
-/// The group has been given this entry, the next one for it.
+/// Advances the group past its next entry.
 inline void advance(StreamGroup& group, const StreamValue& stream, StreamId id) {
     if (group.entries_read != StreamGroup::kUnknown && !may_have_holes_after(stream, group.last_id) &&
         !has_missed_entries(group, stream))
@@ -47,7 +46,7 @@ inline void advance(StreamGroup& group, const StreamValue& stream, StreamId id) 
     group.last_id = id;
 }
 
-/// Entries that the group is still to be given.
+/// Returns the number of entries that the group hasn't read, if it is known.
 inline std::optional<int64_t> lag(const StreamGroup& group, const StreamValue& stream) {
     const auto added = static_cast<int64_t>(stream.entries_added());
     if (stream.size() == 0) return 0;

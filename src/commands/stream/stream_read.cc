@@ -1,4 +1,4 @@
-// XREAD and XREADGROUP: entries behind a place, of several streams, at once or as they come.
+// XREAD and XREADGROUP.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -22,19 +22,19 @@ namespace stream_read_cc {
 struct ReadRequest {
     bool of_group = false;
     std::string_view group, consumer;
-    size_t group_at = 0;  // of the arguments
+    size_t group_at = 0;  // an index into the arguments
     int64_t most = 0;     // 0: all
     std::optional<int64_t> deadline_ms;
     bool no_ack = false;
-    std::optional<int64_t> claim_idle_ms;  // pending entries of others that have waited so long, too
-    size_t keys_at = 0;                    // of the arguments
+    std::optional<int64_t> claim_idle_ms;  // the minimum idle time of CLAIM
+    size_t keys_at = 0;                    // an index into the arguments
     size_t keys = 0;
 
     std::string_view key(Call& call, size_t i) const { return call.args[keys_at + i]; }
     std::string_view id(Call& call, size_t i) const { return call.args[keys_at + keys + i]; }
 };
 
-/// Null, with the error replied.
+/// Returns nothing after replying with an error.
 std::optional<ReadRequest> read_request(Call& call, bool of_group) {
     ReadRequest request;
     request.of_group = of_group;
@@ -84,7 +84,7 @@ std::optional<ReadRequest> read_request(Call& call, bool of_group) {
     return request;
 }
 
-/// Where the reading of each stream begins; null, with the error replied.
+/// Returns the id after which each stream is read, or nothing after replying with an error.
 std::optional<std::vector<StreamId>> places(Call& call, const ReadRequest& request) {
     std::vector<StreamId> ids;
     for (size_t i = 0; i < request.keys; ++i) {
@@ -130,7 +130,7 @@ void begin_stream(Call& call, std::string_view key) {
     call.reply.bulk(key);
 }
 
-/// Entries behind `after`. False: there are none, and nothing was replied.
+/// Replies with the entries after `after`. If there are none, it returns false without a reply.
 bool read_after(Call& call, std::string_view key, const StreamValue& stream, StreamId after, int64_t most) {
     const auto from = after.next();
     StreamCursor cursor = from ? stream.from(*from) : StreamCursor();
@@ -145,7 +145,7 @@ bool read_after(Call& call, std::string_view key, const StreamValue& stream, Str
     return true;
 }
 
-/// What the consumer was given and hasn't acknowledged, behind `after`.
+/// Replies with the consumer's pending entries after `after`.
 void read_history(Call& call, std::string_view key, FoundStream& found, const ReadRequest& request,
                   StreamId after) {
     StreamGroup group = *found.stream.groups().find(request.group);
@@ -175,7 +175,7 @@ void read_history(Call& call, std::string_view key, FoundStream& found, const Re
     store_stream(call, key, found, BlockedReaders::keep_waiting);
 }
 
-/// With CLAIM each entry tells how long it had been pending, and how often it was given to somebody.
+/// With CLAIM, each entry comes with its idle time and its delivery count.
 void reply_delivery(Call& call, const StreamCursor& entry, int64_t idle_ms, uint64_t deliveries) {
     call.reply.array(4);
     reply_entry_parts(call, entry);
@@ -214,7 +214,7 @@ void claim(Call& call, const StreamValue& stream, ActingConsumer& reader,
     }
 }
 
-/// Those that haven't been deleted since, at most `most`.
+/// Takes up to `most` late entries, and drops those that have been deleted.
 std::vector<StreamId> take_late(const StreamValue& stream, StreamGroup& group, size_t most) {
     std::vector<StreamId> late;
     for (std::vector<StreamId> some; !(some = group.take_late(most - late.size())).empty();)
@@ -223,11 +223,11 @@ std::vector<StreamId> take_late(const StreamValue& stream, StreamGroup& group, s
     return late;
 }
 
-/// What nobody of the group has been given yet. False: nothing, and nothing was replied.
+/// Delivers new and claimed entries. If there are none, it returns false without a reply.
 bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRequest& request) {
     StreamGroup group = *found.stream.groups().find(request.group);
     const auto from = group.last_id.next();
-    // What it has read, less what was trimmed.
+    // The entries read, less those trimmed, give the probable index.
     const uint64_t read =
         static_cast<uint64_t>(group.entries_read) + found.stream.size() - found.stream.entries_added();
     StreamCursor cursor = from ? found.stream.from_near(*from, read) : StreamCursor();
@@ -262,7 +262,7 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
     return any;
 }
 
-/// When the first of the pending entries will have waited long enough for CLAIM.
+/// Returns the time at which the first pending entry becomes idle enough for CLAIM.
 int64_t first_claim_ms(Call& call, const ReadRequest& request) {
     int64_t oldest_ms = std::numeric_limits<int64_t>::max() - *request.claim_idle_ms;
     for (size_t i = 0; i < request.keys; ++i) {
@@ -276,7 +276,7 @@ int64_t first_claim_ms(Call& call, const ReadRequest& request) {
     return oldest_ms + *request.claim_idle_ms;
 }
 
-/// So that entries which come while it waits are behind the place where it began.
+/// Blocks the client. XREAD's `$` becomes a fixed id, so that the next run sees the entries added meanwhile.
 void wait_from(Call& call, const ReadRequest& request, const std::vector<StreamId>& ids) {
     const int64_t claim_ms = request.claim_idle_ms ? first_claim_ms(call, request) : 0;
     wait_for_elements(call, *request.deadline_ms, &ReplyWriter::null_array);

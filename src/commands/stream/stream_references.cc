@@ -1,4 +1,4 @@
-// XDELEX and XACKDEL: removing entries with a say in what consumer groups still know of them.
+// XDELEX and XACKDEL.
 #include "commands/stream/stream_references.h"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// What happens to consumer groups' references to entries that are removed (Redis 8.2).
+// The options of Redis 8.2 for the references that consumer groups have to removed entries.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@ namespace torc {
 
 enum class References : uint8_t {
     keep,    // KEEPREF: the groups still have it pending
-    remove,  // DELREF: no group has
+    remove,  // DELREF: the groups drop it too
     respect  // ACKED: only what every group has read and acknowledged is removed
 };
 

@@ -58,7 +58,7 @@ struct ManyOptions {
     ExpiryOption expiry;
 };
 
-/// Null, with the error replied.
+/// Returns nothing after replying with an error.
 std::optional<ManyOptions> many_options(Call& call, size_t from) {
     ManyOptions options;
     for (size_t i = from; i < call.args.size(); ++i) {

@@ -30,8 +30,8 @@ inline void store_in_parts(Call& call, std::string_view key, const StringInParts
     call.keys.put(key, kLargeString, string.text.record(), string.expire_at_ms);
 }
 
-/// Changes bytes of a string that was one record so far. False, with nothing done, when it had better stay
-/// one.
+/// Moves a string into pages and writes to it. Returns false, with nothing done, if it should stay one
+/// record.
 inline bool write_in_parts(Call& call, std::string_view key, std::string_view old, int64_t expire_at_ms,
                            uint64_t at, std::string_view bytes) {
     if (old.size() <= LargeString::kMostInRecord && at + bytes.size() <= LargeString::kMostInRecord)

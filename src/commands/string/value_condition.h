@@ -1,4 +1,4 @@
-// IFEQ, IFNE, IFDEQ and IFDNE of Redis 8.4: a change that depends on what the key holds.
+// The conditions IFEQ, IFNE, IFDEQ and IFDNE of Redis 8.4.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 namespace torc {
 
-/// XXH3 as 16 hexadecimal digits, which DIGEST tells.
+/// Returns the reply of DIGEST: XXH3 as 16 hexadecimal digits.
 std::string value_digest(std::string_view bytes);
 
 class ValueCondition {
@@ -18,9 +18,9 @@ class ValueCondition {
     /// False when the word is none of the four.
     bool take(std::string_view word, std::string_view operand);
     bool is_given() const { return kind_ != Kind::none; }
-    /// False, with the error replied, when the operand is no digest although it should be.
+    /// Checks the form of a digest. Returns false after replying with an error.
     bool is_valid(Call& call) const;
-    /// Of a string; absent: there's no such key, which differs from everything.
+    /// `current` is absent for a missing key, which equals no operand.
     bool holds(std::optional<std::string_view> current) const;
 
   private:

@@ -1,4 +1,4 @@
-// Looks at keys that must hold sorted sets, and stores them, with the replies that all their commands share.
+// Finds and stores sorted sets for commands.
 #pragma once
 
 #include <cstdint>
@@ -21,17 +21,16 @@ struct FoundZset {
     bool exists = false;
 };
 
-/// Null when the key holds another type: the error has been replied.
+/// Returns nothing after replying with WRONGTYPE.
 std::optional<FoundZset> find_zset(Call& call, std::string_view key,
                                    unsigned traces = Keyspace::kCounted | Keyspace::kUsed);
-/// For commands that change it: their look is no hit or miss.
+/// This lookup counts as neither a hit nor a miss.
 inline std::optional<FoundZset> find_zset_to_change(Call& call, std::string_view key) {
     return find_zset(call, key, Keyspace::kUsed);
 }
 
-/// Puts the changed value back, or deletes the key when nothing is left. False when it has become too large
-/// to keep: the error has been replied, and the key is as it was. `incremented`: see
-/// Keyspace::put_incremented.
+/// Stores the set, or deletes the key if it is empty. If it is too large, this replies with an error, changes
+/// nothing and returns false. Keyspace::put_incremented() explains `incremented`.
 bool store_zset(Call& call, std::string_view key, ZsetValue& value, int64_t expire_at_ms,
                 std::optional<std::string_view> incremented = {});
 

@@ -25,7 +25,7 @@ struct AddCounts {
     int64_t added = 0, updated = 0;
 };
 
-/// What a pair of ZADD makes of a member's present score; null when the member stays as it is.
+/// Returns the score that ZADD gives a member, or nothing if the member stays as it is.
 std::optional<double> new_score(const AddOptions& options, const std::optional<double>& present,
                                 double score) {
     if (!present) return options.only_present ? std::nullopt : std::optional(score);
@@ -104,7 +104,7 @@ void increment(Call& call, const AddOptions& options, const ZsetElement& by, Fou
 
 using Pairs = boost::container::small_vector<ZsetElement, 4>;
 
-/// The pairs of score and member from args[first] on; false when the error has been replied.
+/// Parses the scores and members from args[first] on. Returns false after replying with an error.
 bool read_pairs(Call& call, size_t first, Pairs& pairs) {
     pairs.reserve((call.args.size() - first) / 2);
     for (size_t i = first; i < call.args.size(); i += 2) {

@@ -1,4 +1,4 @@
-// What ZADD does, for commands that make scores of something else.
+// The core of ZADD, which GEOADD uses too.
 #pragma once
 
 #include <span>

@@ -28,7 +28,7 @@ class ScoredSource {
   public:
     double weight = 1;
 
-    /// Null when the key holds another type: the error has been replied.
+    /// Returns nothing after replying with WRONGTYPE.
     static std::optional<ScoredSource> find(Call& call, std::string_view key) {
         ScoredSource source;
         const auto value = call.keys.find(key);
@@ -55,7 +55,7 @@ class ScoredSource {
         if (!set_) return zset_.walk_while(0, zset_.size(), false, visit);
         if (stream.is_on())
             return set_->walk_while([&](std::string_view member) { return visit(member, 1); });
-        // A set shows its members for a moment only: integers are printed as they are visited.
+        // A set's members are copied, since it formats integers into a temporary buffer.
         if (members_.empty()) set_->walk([this](std::string_view member) { members_.emplace_back(member); });
         for (const std::string& member : members_)
             if (!visit(member, 1)) return;
@@ -65,7 +65,7 @@ class ScoredSource {
     void expect_lookups(size_t count) {
         constexpr size_t kSmall = 512;
         constexpr size_t kFew = 256;
-        constexpr size_t kManyInPages = 8;  // of so many elements one
+        constexpr size_t kManyInPages = 8;  // elements per lookup
         if (set_ || zset_.size() <= kSmall || count <= kFew) return;
         if (zset_.is_paged() && count < zset_.size() / kManyInPages) return;
         numbers_.emplace(zset_.size());
@@ -88,8 +88,8 @@ class ScoredSource {
 
     ZsetValue zset_;
     std::unique_ptr<SetValue> set_;
-    std::vector<std::string> members_;      // of the set, once they were asked for
-    std::optional<MemberNumbers> numbers_;  // when many will be looked up, with
+    std::vector<std::string> members_;      // copied from set_ on demand
+    std::optional<MemberNumbers> numbers_;  // indexes into scores_, for many lookups
     std::vector<double> scores_;
 };
 
@@ -104,7 +104,7 @@ struct AlgebraOptions {
     uint64_t limit = 0;  // of ZINTERCARD; 0: none
 };
 
-/// What a command of the family does beside its operation.
+/// Distinguishes the variants of an operation, such as ZINTER, ZINTERSTORE and ZINTERCARD.
 struct AlgebraForm {
     Operation operation;
     bool stores = false;
@@ -122,10 +122,10 @@ double aggregated(Aggregate how, double a, double b) {
     if (how == Aggregate::min) return std::min(a, b);
     if (how == Aggregate::max) return std::max(a, b);
     const double sum = a + b;
-    return std::isnan(sum) ? 0 : sum;  // of two infinities
+    return std::isnan(sum) ? 0 : sum;  // opposite infinities give NaN
 }
 
-/// The sources behind args[at] = numkeys. Null: the error has been replied.
+/// Finds the keys that follow numkeys at args[at]. Returns nothing after replying with an error.
 std::optional<std::vector<ScoredSource>> find_sources(Call& call, size_t at) {
     const auto number = parse_integer(call.args[at]);
     if (!number) return call.refuse(errors::kNotInteger);
@@ -143,7 +143,7 @@ std::optional<std::vector<ScoredSource>> find_sources(Call& call, size_t at) {
     return sources;
 }
 
-/// Reads what stands behind the keys; the weights go to the sources. Null: the error has been replied.
+/// Parses the options, and stores the weights in the sources. Returns nothing after replying with an error.
 std::optional<AlgebraOptions> algebra_options(Call& call, size_t at, const AlgebraForm& form,
                                               std::vector<ScoredSource>& sources) {
     AlgebraOptions options;
@@ -211,7 +211,7 @@ void intersect(std::vector<ScoredSource>& sources, const AlgebraOptions& options
                const Found& found) {
     const Aggregate aggregate = options.aggregate;
     ScoredSource& smallest = sources[0];
-    // A limit is often reached long before getting ready for all look-ups has paid.
+    // A limit is often reached before an index would pay off.
     const uint64_t unprepared = options.limit != 0 ? kTriedForLimit : 0;
     uint64_t tried = 0;
     smallest.walk(stream, [&](std::string_view member, double first_score) {

@@ -1,4 +1,4 @@
-// Taking elements off the ends of sorted sets, at once or as soon as there are any.
+// The commands that pop from sorted sets, with their blocking forms.
 #include <algorithm>
 #include <optional>
 
@@ -14,7 +14,6 @@ namespace torc {
 namespace {
 namespace zset_pop_cc {
 
-/// The ranks at one end.
 struct PoppedRanks {
     size_t first = 0, end = 0;
 };
@@ -24,7 +23,7 @@ PoppedRanks ranks_at_end(const ZsetValue& value, bool highest, int64_t count) {
     return highest ? PoppedRanks{value.size() - popped, value.size()} : PoppedRanks{0, popped};
 }
 
-/// Replies the elements, each a pair of its own or all in a row, and removes them.
+/// Removes the elements, and replies with them in pairs or as a flat array.
 void pop(Call& call, std::string_view key, FoundZset& found, bool highest, int64_t count, bool in_pairs) {
     const PoppedRanks ranks = ranks_at_end(found.value, highest, count);
     const size_t popped = ranks.end - ranks.first;
@@ -98,7 +97,8 @@ void bzpopmax(Call& call) {
     pop_or_wait(call, true);
 }
 
-/// `numkeys key [key ...] MIN|MAX [COUNT count]` from args[at] on. Null: the error has been replied.
+/// Parses `numkeys key [key ...] MIN|MAX [COUNT count]` at args[at]. Returns nothing after replying with an
+/// error.
 std::optional<PopArguments> pop_arguments(Call& call, size_t at) {
     const auto number = parse_integer(call.args[at]);
     if (!number || *number <= 0) return call.refuse("ERR numkeys should be greater than 0");

@@ -41,7 +41,7 @@ struct ScoreBound {
     bool excluded = false;
 };
 
-/// `1.5`, `(1.5`, `-inf`. As Redis reads it, blanks in front and nothing at all (0) are fine.
+/// Parses `1.5`, `(1.5` or `-inf`. Like Redis, it accepts leading blanks, and an empty word as 0.
 std::optional<ScoreBound> parse_score_bound(std::string_view word) {
     ScoreBound bound;
     if (word.starts_with('(')) {
@@ -95,7 +95,7 @@ constexpr std::string_view kBadLexBound = "ERR min or max not valid string range
 
 enum class By : uint8_t { rank, score, lex };
 
-/// What a command's name says already; ZRANGE and ZRANGESTORE take it from their options.
+/// The options that a command's name implies. ZRANGE and ZRANGESTORE take them as arguments.
 struct RangeForm {
     std::optional<By> by;
     std::optional<bool> backwards;
@@ -156,7 +156,7 @@ struct Range {
     }
 };
 
-/// Null when an end is malformed: the error has been replied.
+/// Returns nothing after replying with an error.
 std::optional<Range> parse_range(Call& call, By by, std::string_view low, std::string_view high) {
     Range range;
     range.by = by;

@@ -1,4 +1,4 @@
-// Sorted sets: members by chance (ZRANDMEMBER) and in steps (ZSCAN).
+// ZRANDMEMBER and ZSCAN.
 #include "base/random/thread_rng.h"
 #include "commands/families.h"
 #include "commands/keys/collection_scan.h"
@@ -60,7 +60,7 @@ void zscan(Call& call) {
                         };
                         if (value.outgrown())
                             return value.scan(*cursor, static_cast<uint64_t>(options.count), add);
-                        value.walk(0, value.size(), false, add);  // as redis-server: small ones at once
+                        value.walk(0, value.size(), false, add);  // Redis returns a small one whole
                         return uint64_t{0};
                     });
 }

@@ -144,7 +144,7 @@ void CountedTree::insert_after(const Place& place, const Child& leaf) {
     insert(place.path, place.path.empty() ? 1 : place.path.back().index + 1, leaf);
 }
 
-/// As a child of the path's last node, at `index` (beyond the end: last).
+/// Inserts a child into the path's last node at `index`, or last if that is beyond the end.
 void CountedTree::insert(Place::Path path, uint32_t index, Child child) {
     const uint64_t added = child.count;
     while (!path.empty()) {
@@ -157,7 +157,7 @@ void CountedTree::insert(Place::Path path, uint32_t index, Child child) {
             add_to_counts(path, static_cast<int64_t>(added));
             return;
         }
-        // Where the sequence grows at its ends nodes stay full.
+        // A split at either end leaves a full node, which suits pushes.
         const size_t kept = index == children ? children : index == 0 ? 1 : (children + 1) / 2;
         const PageNumber next = numbers_.take(pages_);
         std::string& left = pages_.edit(page);
@@ -209,7 +209,7 @@ void CountedTree::erase(const Place& place) {
     }
 }
 
-/// Puts a node that has become small together with its neighbour, and looks at their parent then.
+/// Merges a small node with its neighbour, and then checks their parent.
 void CountedTree::join_small(const Place::Path& path, size_t level) {
     for (; level > 0; --level) {
         const size_t children = children_of(pages_.read(path[level].page));

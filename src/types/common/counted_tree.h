@@ -4,10 +4,9 @@
 //
 //   inner page   [page 4][elements 8][low 8]...     of each child, in order
 //
-// What the leaves hold is their owner's affair. Who keeps them in an order by numbers gives each leaf its
-// `low`, a double that no element in it or behind it is below and none before it is above: so find_last()
-// seldom has to look into leaves. Of the first child of a page it means nothing. Indexes are of elements and
-// must be in range.
+// The owner defines the leaves' contents. If it sorts them by a number, it gives each leaf a separator `low`:
+// no earlier element is above it, and no other is below. So find_last() seldom reads a leaf. The separator of
+// a page's first child is unused. Indexes count elements and must be in range.
 #pragma once
 
 #include <array>
@@ -33,7 +32,7 @@ class CountedTree {
         uint64_t count = 0;
         double low = 0;
     };
-    /// Where a leaf hangs; valid until the tree changes.
+    /// The position of a leaf. Valid until the tree changes.
     struct Place {
         Child leaf;
         uint64_t skipped = 0;  // elements of the tree before the leaf
@@ -41,10 +40,10 @@ class CountedTree {
             PageNumber page;
             uint32_t index;
         };
-        /// From the top. A vector without an allocation: no tree is ever so high.
+        /// The path from the root. Its fixed capacity exceeds the height of any tree.
         class Path {
           public:
-            Path() {}  // the steps are written when they come
+            Path() {}  // leaves the steps uninitialized
             bool empty() const { return size_ == 0; }
             size_t size() const { return size_; }
             const Step* begin() const { return steps_.data(); }
@@ -63,7 +62,7 @@ class CountedTree {
         };
         Path path;
     };
-    /// What the owner keeps of it. height 0: the top is a leaf itself (or there's none).
+    /// The root, which the owner stores. At height 0 it is a leaf, or the tree is empty.
     struct Top {
         Child child;
         uint8_t height = 0;
@@ -77,15 +76,15 @@ class CountedTree {
     bool empty() const { return top_.child.page == PageNumbers::kNone; }
 
     Place find(uint64_t index) const;
-    /// The last leaf that begins before something is reached; else the first one. begins_before(child, height
-    /// of the tree below it) is true for the first children of a page and false for the others.
+    /// Returns the last leaf for which begins_before(child, height of its subtree) holds, or else the first
+    /// leaf. The predicate must hold for a prefix of each page's children.
     template <class BeginsBefore>
     Place find_last(const BeginsBefore& begins_before) const {
         Place place = find_last_leaf(begins_before);
         place.skipped = elements_before(place);
         return place;
     }
-    /// The same, but for `skipped`, which needs a look at each child before.
+    /// As find_last(), but doesn't compute `skipped`, which needs the counts of all earlier children.
     template <class BeginsBefore>
     Place find_last_leaf(const BeginsBefore& begins_before) const {
         return descend([&](std::string_view node, unsigned below) {
@@ -114,7 +113,7 @@ class CountedTree {
         while (height-- > 0) page = child_at(pages_.read(page), 0).page;
         return page;
     }
-    /// Leaves behind the place under the same parent, until they hold `elements`: what a walk reads next.
+    /// Returns the next leaves under the same parent until they hold `elements`, for reading ahead.
     std::vector<PageNumber> following(const Place& place, uint64_t elements) const;
     void set_count(const Place& place, uint64_t count);
     /// Puts another leaf at the place, with the same `low`. The place stays good for insert_after().
@@ -125,7 +124,7 @@ class CountedTree {
     void push_back(const Child& leaf);
     /// Puts a leaf behind the one at the place.
     void insert_after(const Place& place, const Child& leaf);
-    /// Takes a leaf out; its page is the caller's to give back.
+    /// Removes a leaf. The caller frees its page.
     void erase(const Place& place);
 
   private:

@@ -10,7 +10,7 @@
 
 namespace torc {
 
-/// For look-ups within this process: nobody can foretell which elements collide.
+/// A hash for lookups within this process. Clients can't predict its collisions.
 inline uint64_t lookup_hash(std::string_view element) {
     static const uint64_t seed = [] {
         uint64_t drawn = 0;
@@ -20,15 +20,14 @@ inline uint64_t lookup_hash(std::string_view element) {
     return hash64(element, seed);
 }
 
-/// Places of elements in the order in which HSCAN and SSCAN walk: the same on every server and for ever,
-/// since a client may hold a cursor over a restart. A cursor is the first place that is still to come.
+/// The positions in the order of HSCAN and SSCAN. That order never changes, since a client may keep a cursor
+/// over a restart. A cursor is the first position not yet visited.
 inline constexpr uint64_t kScanPlaces = 1ULL << 48;
 inline uint64_t scan_place(std::string_view element) {
     return hash64(element, 0) >> 16;
 }
 
-/// The part of the order that holds `count` of `size` elements on average, and where the walk goes on; 0: at
-/// its end.
+/// A range of positions that holds `count` of `size` elements on average. `next` is 0 after the last range.
 struct ScanStep {
     uint64_t from = 0;
     uint64_t next = 0;

@@ -1,5 +1,5 @@
-// Finds the elements of a large collection by their hash while one command looks for many of them. Made when
-// the command has looked often enough, forgotten with it.
+// A temporary hash index over a large record, for a command that looks up many elements. It is built after
+// enough lookups, and dropped with the command.
 #pragma once
 
 #include <bit>
@@ -11,7 +11,7 @@ namespace torc {
 
 class ElementIndex {
   public:
-    /// A look-up walks the elements instead, as long as that is cheap. Counts itself.
+    /// Counts a lookup, and returns true once an index is cheaper than linear searches.
     bool worth_it(size_t value_bytes) {
         constexpr size_t kLarge = 4096;
         constexpr size_t kLookups = 8;
@@ -31,7 +31,7 @@ class ElementIndex {
         if (used_ * 2 >= slots_.size()) grow();
         place(hash, offset);
     }
-    /// The offset at which `matches(offset)` says yes, or 0.
+    /// Returns the offset for which `matches(offset)` holds, or 0.
     template <class Matches>
     size_t find(uint64_t hash, const Matches& matches) const {
         const size_t mask = slots_.size() - 1;

@@ -1,8 +1,8 @@
-// Is told of each change in a collection that is in pages: there the value before and after a command can't
-// be compared, as records are. Replicas learn from it what a write has done.
+// Receives each change to a paged collection, for replication. Unlike records, pages can't be compared before
+// and after a command.
 //
-// A collection whose pages have a journal (PageSet::journal) doesn't leave them by itself. A stream's
-// counters are not told.
+// A collection with a journal (PageSet::journal) never leaves its pages by itself. Changes to a stream's
+// counters are not reported.
 //
 // Views live until the call returns. On the command's thread.
 #pragma once
@@ -22,11 +22,11 @@ class ElementJournal {
     virtual ~ElementJournal() = default;
 
     // ---- hashes, sets and sorted sets
-    /// `before`: what had this name, expired or not.
+    /// `before` is the replaced element, even if it has expired.
     virtual void put(const Element& element, const std::optional<Element>& before) = 0;
     /// A hash's field keeps its value and gets another expiry, which is its number.
     virtual void set_expiry(const Element& field) = 0;
-    /// Of an element that was there.
+    /// The element existed.
     virtual void erase(std::string_view name) = 0;
 
     // ---- lists and streams; a string "inserts" bytes over those at an offset

@@ -1,5 +1,5 @@
-// Compares one wanted element with many, most of which are others: their last bytes, where names of a series
-// differ, tell that without a call.
+// Compares one element with many. It checks the last bytes first, where numbered names differ, and so rejects
+// most without a call.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@ namespace torc {
 
 class ElementMatch {
   public:
-    /// A view of the wanted element, which has to live as long.
+    /// `wanted` must outlive this.
     explicit ElementMatch(std::string_view wanted)
         : wanted_(wanted),
           end_(wanted.size() < kEnd ? 0 : load_le<uint64_t>(wanted.data() + wanted.size() - kEnd)) {}

@@ -1,13 +1,12 @@
-// A collection whose elements are found by their names, larger than one record should be: spread over pages
-// by the hash of their names. Each page is a small collection of the same type, in the bytes that its face
-// makes; so this only decides which page an element belongs to. Pages are added one by one as the collection
-// grows (linear hashing, Litwin 1980), and page i is bucket i.
+// Spreads the elements of a large collection over pages by the hash of their names. Each page is a small
+// collection of the same type, so this class only chooses the page. Pages are added one by one as the
+// collection grows (linear hashing, Litwin 1980), and page i is bucket i.
 //
 //   record   [layout 1][collection 8][pages 4][elements 8][weight of all pages 8]
 //
-// A page weighs its bytes, but no more than two average ones: one large element would make many empty pages
-// else. That bound rises with its elements, for those that come or go in the order of a scan all meet in few
-// pages, which must go on splitting.
+// A page's weight is its size, capped at two average pages, so that one large element doesn't create many
+// empty pages. The cap rises with the page's element count: elements added in scan order meet in few pages,
+// which must keep splitting.
 //
 // The hash is that of scan_place(), taken from its highest bits on: each page has one part of the order in
 // which *SCAN walks, and walk() goes in that order, too.
@@ -46,19 +45,19 @@ namespace torc {
 template <class Bucket>
 class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
   public:
-    /// On average, when one more is made. A look-up searches its page from the start; a page takes 45 bytes
-    /// besides its own.
+    /// The average size at which a page is added. Lookups search a page linearly, and each page has 45 bytes
+    /// of overhead.
     static constexpr size_t kBytesPerPage = 350;
     static constexpr size_t kRecordBytes = 29;
 
-    /// What the key's record keeps of them.
+    /// The state that the key's record stores.
     struct State {
         PageNumber pages = 1;
         uint64_t elements = 0;
         uint64_t weight = 0;
     };
 
-    /// With one empty page.
+    /// Creates a collection with one empty page.
     explicit HashedPages(PageSet& pages, size_t bytes_per_page = kBytesPerPage)
         : pages_(pages), bytes_per_page_(bytes_per_page) {
         write(0, Bucket(std::string_view{}));
@@ -72,8 +71,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
           elements_(state.elements),
           weight_(state.weight) {}
 
-    /// What the key's record has to hold now; `flags`: what the layout byte has beside the mark of pages.
-    /// Valid until the next call.
+    /// Returns the key's record, valid until the next call. `flags` are added to its layout byte.
     std::string_view record(uint8_t flags) {
         record_[0] = static_cast<char>(flags | 1);
         store_le(record_.data() + 1, pages_.collection());
@@ -87,7 +85,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
 
     uint64_t size() const { return elements_; }
 
-    /// The page with the element of this name, if it's there at all. A view of the page.
+    /// Returns a view of the page to which this name belongs.
     Bucket find(std::string_view name) const { return find_at(scan_place(name)); }
     /// `place`: the name's scan_place(), for a caller that has it already.
     Bucket find_at(uint64_t place) const { return Bucket(read(page_of(place), place)); }
@@ -130,8 +128,8 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         return result;
     }
 
-    /// visit(Bucket&) for each page whose share begins below `end`, in the order of places, from the one with
-    /// `from`. Until it returns false.
+    /// Calls visit(Bucket&) for the pages that cover the positions [from, end), in order, until it returns
+    /// false.
     template <class Visit>
     void walk_pages(uint64_t from, uint64_t end, const Visit& visit) const {
         while (from < end) {
@@ -144,14 +142,15 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         }
     }
 
-    /// Elements by chance, one for each of the places (below size()), which only say how many and whether one
-    /// may come twice: equal places are one element, others are others. visit(Bucket&, index in it).
+    /// Calls visit(Bucket&, index) for one random element per entry of `places`, which are below size().
+    /// Equal entries get the same element, and different ones get different elements.
     template <class Visit>
     void choose(std::span<const uint64_t> places, const Visit& visit) const {
         if (places.size() >= buckets_) return visit_found(count_to(places), visit);
         choose_among(places, [](const Bucket&, uint64_t) { return true; }, visit);
     }
-    /// The same of those for which counts(Bucket&, index in it) holds: many more than there are places.
+    /// As choose(), among the elements for which counts(Bucket&, index) holds. They must far outnumber
+    /// `places`.
     template <class Counts, class Visit>
     void choose_among(std::span<const uint64_t> places, const Counts& counts, const Visit& visit) const {
         visit_found(draw(places, counts), visit);
@@ -185,13 +184,13 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         }
     }
 
-    /// Draws an element that may be there, each with the same chance: a page by its share of the order, and
-    /// as many indexes as it has elements, but for one page in very many.
+    /// Samples elements uniformly by rejection. It draws a page by its share of the order, and an index below
+    /// a bound that hardly any page exceeds.
     class Draw {
       public:
         explicit Draw(const HashedPages& pages) : pages_(pages), half_(std::bit_floor(pages.buckets_)) {
-            // In a page that wasn't split yet; in others half of it. Five standard deviations above the mean
-            // or more.
+            // The mean of an unsplit page; a split one has half. The bound is at least five standard
+            // deviations above it.
             const uint64_t expected = pages.elements_ / half_;
             const double above = 7 * std::sqrt(static_cast<double>(expected)) + 16;
             most_ = (expected + static_cast<uint64_t>(above)) & ~uint64_t{1};
@@ -209,7 +208,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         uint64_t most_;
     };
 
-    /// Few of many: again and again until there's such an element.
+    /// Chooses few elements of many, by drawing until each draw hits one.
     template <class Counts>
     std::vector<Found> draw(std::span<const uint64_t> places, const Counts& counts) const {
         Rng rng(pages_.luck());
@@ -252,7 +251,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
         return found;
     }
 
-    /// Many: the place counts the elements of all pages.
+    /// Chooses many elements, by treating each place as an index over all pages.
     std::vector<Found> count_to(std::span<const uint64_t> places) const {
         std::vector<uint64_t> ends;
         uint64_t sum = 0;
@@ -381,7 +380,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     uint64_t elements_ = 0;
     uint64_t weight_ = 0;
     mutable uint64_t last_place_ = 0;  // asked for
-    mutable unsigned nearby_ = 0;      // so many, one after the other, each near the one before
+    mutable unsigned nearby_ = 0;      // consecutive reads of nearby positions
     std::array<char, kRecordBytes> record_;
 };
 

@@ -1,10 +1,9 @@
 // The pages of one collection, as containers see them: numbered runs of bytes that may grow, shrink, come and
 // go. Implemented by keyspace/page_overlay.h over the engine; tests use a map.
 //
-// Changes stand apart from the data until the command ends. Any call may find out that a page is only on disk
-// and leave by an exception, which the dispatcher alone catches: nothing has happened then, and the command
-// runs anew with the page at hand. So containers need no care, but they must hold nothing of their own beyond
-// the call.
+// Changes stay private until the command ends. Any call may throw because a page is only on disk. The
+// dispatcher catches that, drops the changes, fetches the page and runs the command again. So containers need
+// no error handling, but must keep no state beyond the command.
 #pragma once
 
 #include <cstddef>
@@ -35,12 +34,11 @@ class PageSet {
     virtual std::string_view read(PageNumber page) = 0;
     /// The bytes of an existing page, to be changed. Valid until the page is made or edited again.
     virtual std::string& edit(PageNumber page) = 0;
-    /// As edit(), of a page that is new or whose old bytes don't matter: it's empty.
+    /// As edit(), but the page starts empty. It needn't exist.
     virtual std::string& make(PageNumber page) = 0;
     virtual void write(PageNumber page, std::string_view bytes) { make(page) = bytes; }
-    /// Puts `added` bytes, which the caller then fills, in the place of the `removed` ones at `offset` of an
-    /// existing page; when they are as many, those are still there. Costs less than edit() where little of a
-    /// page changes.
+    /// Replaces `removed` bytes at `offset` of an existing page with `added` bytes, which the caller fills.
+    /// If the counts are equal, the old bytes remain. It is cheaper than edit() for small changes.
     virtual char* splice(PageNumber page, size_t offset, size_t removed, size_t added) {
         std::string& bytes = edit(page);
         if (added != removed) bytes.replace(offset, removed, added, '\0');
@@ -55,12 +53,12 @@ class PageSet {
     }
     virtual void erase(PageNumber page) = 0;
 
-    /// A random number, the same for each of its runs when the command has to run anew: else it would want
-    /// other pages each time.
+    /// Returns a random seed that stays the same when the command runs again, so that it needs the same
+    /// pages.
     virtual uint64_t luck() = 0;
-    /// Whether read() would give it at once.
+    /// True if read() needn't fetch the page.
     virtual bool is_at_hand(PageNumber page) = 0;
-    /// To be fetched together with the page that was missed, by who has just seen the exception pass.
+    /// Adds a page to the fetch of one that was missed.
     virtual void fetch_too(PageNumber page) = 0;
     /// A hint that the page will be read soon. It never throws or reads from disk, and the page needn't
     /// exist.
@@ -76,7 +74,7 @@ class PageSet {
     /// all views of pages end here.
     virtual void pass() {}
 
-    /// Who wants to know how the collection in these pages changes; null: nobody.
+    /// Receives the collection's changes. May be null.
     ElementJournal* journal = nullptr;
 };
 

@@ -1,4 +1,4 @@
-// One of two containers in the pages of one collection: each has every other number.
+// Lets two containers share the pages of one collection, by giving each every second number.
 #pragma once
 
 #include "types/common/page_set.h"
@@ -7,7 +7,7 @@ namespace torc {
 
 class PageShare final : public PageSet {
   public:
-    /// Its pages below `kept` have their own numbers, the next one has `first`.
+    /// Pages below `kept` keep their numbers. The next page maps to `first`.
     PageShare(PageSet& all, PageNumber first, PageNumber kept = 0) : all_(all), first_(first), kept_(kept) {}
 
     uint64_t collection() const override { return all_.collection(); }

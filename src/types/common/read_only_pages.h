@@ -1,4 +1,4 @@
-// For who gives containers pages that are only looked at: read() is all that is left to be written.
+// The base of read-only page sets, which implement only read().
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// For a class of which each command makes one and forgets it: `new` takes the memory that the thread's last
-// one left. As a base: class Face : ReusedMemory<Face>. Nothing may be derived from Face.
+// A base for a class that each command creates and destroys: `new` reuses the memory of the thread's last
+// instance. Use it as `class X : ReusedMemory<X>`, and derive nothing from X.
 #pragma once
 
 #include <cstddef>

@@ -15,7 +15,7 @@ std::optional<StreamId> StreamId::next_of(uint64_t least) const {
     const bool is_own = (sequence & kMaker) == least;
     if (least == 0 || is_own || sequence >= std::numeric_limits<uint64_t>::max() - kRound) return next();
     if (sequence < least) return StreamId{ms, least};
-    // Whoever else goes on from this id begins the same round, with a number of its own.
+    // Other nodes that continue from this id start the same round, each with its own number.
     return StreamId{ms, (sequence / kRound + 1) * kRound + least};
 }
 

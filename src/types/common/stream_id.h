@@ -20,11 +20,10 @@ struct StreamId {
     static constexpr StreamId highest() {
         return {std::numeric_limits<uint64_t>::max(), std::numeric_limits<uint64_t>::max()};
     }
-    /// Absent at the very end.
+    /// Returns nothing for the highest id.
     std::optional<StreamId> next() const;
-    /// The same for one of several makers of ids, who may not have heard of each other: no two make one id.
-    /// `least`: the sequence with which this one begins, its number (1 to 65535) in bits 32 to 47; 0 for who
-    /// makes them alone.
+    /// As next(), for nodes that generate ids concurrently and must not collide. `least` is this node's first
+    /// sequence, with its number (1 to 65535) in bits 32 to 47. It is 0 for a sole writer.
     std::optional<StreamId> next_of(uint64_t least) const;
     std::optional<StreamId> previous() const;
     std::string text() const;  // "1526919030474-55"

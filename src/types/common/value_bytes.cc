@@ -9,7 +9,7 @@
 namespace torc {
 namespace {
 
-// What a thread keeps between commands: a command changes a few collections at once, most of them small.
+// A thread keeps this many buffers, since a command changes only a few collections at once.
 constexpr size_t kKeptBuffers = 4;
 constexpr size_t kKeptCapacity = 64 << 10;
 
@@ -21,7 +21,7 @@ thread_local SpareBuffers spare_buffers;
 
 }  // namespace
 
-/// For the next value.
+/// Keeps the buffer for the thread's next value.
 void ValueBytes::keep_buffer() {
     SpareBuffers& spare = spare_buffers;
     if (buffer_->capacity() > kKeptCapacity || spare.count == kKeptBuffers) return;

@@ -1,6 +1,5 @@
-// The bytes of a collection's record while a command works on them: a view of the record until the first
-// change, then a copy in a buffer that the thread uses again and again. Those of a page change where they
-// are.
+// The bytes of a collection's record during a command. The first change copies them into a buffer that the
+// thread reuses. The bytes of a page change in place.
 //
 // Thread rule: made, changed and destroyed on one thread. A view lives until the next change.
 #pragma once
@@ -20,7 +19,7 @@ namespace torc {
 class ValueBytes {
   public:
     explicit ValueBytes(std::string_view record) : view_(record) {}
-    /// They are this page, as it was read just now.
+    /// Makes changes go to this page, from which the bytes have just been read.
     void change_in(PageSet& pages, PageNumber page) {
         pages_ = &pages;
         page_ = page;
@@ -39,8 +38,8 @@ class ValueBytes {
     const char* data() const { return view_.data(); }
     size_t size() const { return view_.size(); }
 
-    /// Puts `added` bytes, which the caller then fills, in the place of the `removed` ones at `at`. When they
-    /// are as many, those are still there.
+    /// Replaces `removed` bytes at `at` with `added` bytes, which the caller fills. If the counts are equal,
+    /// the old bytes remain.
     [[gnu::always_inline]] char* splice(size_t at, size_t removed, size_t added) {
         TORC_CHECK(at <= size() && removed <= size() - at);
         if (pages_ == nullptr) return splice_copy(at, removed, added);
@@ -55,9 +54,8 @@ class ValueBytes {
         view_ = {first, size};
         return first;
     }
-    /// Some bytes, to be changed in place.
+    /// Returns bytes to be changed in place.
     char* writable(size_t at, size_t count) { return splice(at, count, count); }
-    /// All of them.
     char* writable() { return writable(0, size()); }
 
   private:

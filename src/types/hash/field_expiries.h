@@ -1,5 +1,5 @@
-// When the fields of a hash in pages expire: a sorted set of their names, with the times as scores, in pages
-// of the same collection. So a field's expiry costs a page, and how many have expired as much as a rank.
+// The expiry times of a paged hash: a sorted set of field names scored by time, in the same collection.
+// Looking up a time costs one page, and counting the expired fields costs one rank.
 //
 // The pages that the hash had when its first field got an expiry keep their numbers; from there on fields and
 // expiries take turns. So that first expiry costs no more than any other.
@@ -25,12 +25,11 @@ namespace torc {
 
 class FieldExpiries {
   public:
-    /// Where the record has these; a hash in one record has them at the same places.
+    /// Offsets in the record. They are the same for an unpaged hash.
     static constexpr size_t kLastExpiryAt = 13, kKeyExpiryAt = 21;
 
-    /// None yet, beside so many pages of fields.
+    /// Creates an empty set for a hash that has `field_pages` pages.
     FieldExpiries(PageSet& pages, PageNumber field_pages);
-    /// As the record says.
     FieldExpiries(PageSet& pages, std::string_view record);
 
     /// The fields' part of a record, and of the pages.
@@ -42,19 +41,19 @@ class FieldExpiries {
         PageNumber pages = 0;
         uint64_t count = 0;  // expired ones too
     };
-    /// What the key's record has to hold now, with the layout of the fields' own and no expiry of the key.
-    /// Valid until the next call.
+    /// Returns the key's record, with the fields' layout byte and without a key expiry. Valid until the next
+    /// call.
     std::string_view record(const Fields& fields);
 
-    /// kNoExpiry: never.
+    /// Returns the field's expiry time, or kNoExpiry.
     int64_t of(std::string_view name) const;
     size_t expired_by(int64_t now_ms) const;
-    /// The name of the field that expires first. There is one.
+    /// Returns the field that expires first. The set must not be empty.
     std::string first_name() const { return std::string(at_rank(0).member); }
     /// Returns the names in the order of expiry, until they take about `max_bytes` of memory.
     std::vector<std::string> names(size_t max_bytes) const;
 
-    /// kNoExpiry: never. Returns what it was.
+    /// Sets a time or kNoExpiry, and returns the previous one.
     int64_t set(std::string_view name, int64_t at_ms);
 
   private:

@@ -131,7 +131,7 @@ void HashValue::make_expiring() {
     index_.clear();
 }
 
-/// One that isn't there.
+/// The field must be new.
 void HashValue::append(const HashField& field) {
     const size_t end = bytes_.size();
     char* const to = bytes_.splice(end, 0, Entry::size_of(field, expiring()));
@@ -181,7 +181,7 @@ bool HashValue::erase(std::string_view name) {
     if (paged_ != nullptr) return erase_in_pages(name);
     const size_t found = offset_of(name);
     if (found == 0 || gone(entry_at(found))) return false;
-    const bool moves = stale_;  // when the expired fields before it go
+    const bool moves = stale_;  // dropping expired fields moves this one
     begin_change();
     const size_t at = moves ? offset_of(name) : found;
     bytes_.splice(at, entry_at(at).size, 0);
@@ -246,7 +246,7 @@ std::string_view HashValue::bytes() {
 
 namespace {
 
-/// By each change: more than it can add, and little enough that no command pays for many others.
+/// Each change drops more expired fields than it can add, but few enough to stay fast.
 constexpr HashValue::DropLimit kDroppedByChange{.fields = 4, .bytes = SIZE_MAX};
 
 }  // namespace
@@ -283,7 +283,7 @@ std::optional<HashField> HashValue::with_expiry(HashField field) const {
     return field;
 }
 
-/// Of a field that is about to be put.
+/// Call this before the field is stored.
 void HashValue::tell_journal(const HashField& field) const {
     std::optional<Element> before;
     if (const auto old = paged_->find(field.name).find(field.name)) {
@@ -302,7 +302,7 @@ bool HashValue::put_in_pages(const HashField& field) {
     return has_come(set_expiry_in_pages(field.name, field.expire_at_ms)) || is_new;
 }
 
-/// Returns what it was.
+/// Returns the previous time.
 int64_t HashValue::set_expiry_in_pages(std::string_view name, int64_t at_ms) {
     if (expiries_ == nullptr) {
         if (at_ms == kNoExpiry) return kNoExpiry;
@@ -314,7 +314,7 @@ int64_t HashValue::set_expiry_in_pages(std::string_view name, int64_t at_ms) {
     return before_ms;
 }
 
-/// Changes no page when it says false: then the command doesn't store the record either.
+/// If it returns false it has changed no page, since the command then doesn't store the record.
 bool HashValue::erase_in_pages(std::string_view name) {
     if (expiries_ != nullptr && has_come(expiries_->of(name))) return false;
     if (!paged_->change(name, [&](FieldPage& page) { return page.erase(name); })) return false;

@@ -1,4 +1,4 @@
-// A hash as its key's record holds it. Small ones keep the order in which redis-server's do: as inserted.
+// A hash in its key's record. As in Redis, a small one keeps its insertion order.
 //
 //   [layout 1][fields 4]                                         and, if fields expire,
 //   [no field expires before 8][the last one does at 8, -1: never][expiry of the key itself 8]
@@ -35,22 +35,21 @@
 
 namespace torc {
 
-/// For who keeps the key: a hash all of whose fields expire goes with the last of them.
+/// A hash whose fields all expire is removed with the last of them.
 struct HashEnd {
     int64_t last_field_ms = kNoExpiry;
-    int64_t key_expire_at_ms = kNoExpiry;  // what was set for the key itself
+    int64_t key_expire_at_ms = kNoExpiry;  // the key's own expiry
 };
-/// Null when some field stays for ever.
+/// Returns nothing if some field has no expiry.
 std::optional<HashEnd> hash_end(std::string_view record_bytes);
-/// Does some field expire?
 bool has_expiring_fields(std::string_view record_bytes);
 /// The bytes of such a hash with another expiry of the key.
 std::string with_key_expiry(std::string_view record_bytes, int64_t at_ms);
 
 class HashValue {
   public:
-    /// Of no bytes: an empty hash. Fields that have expired by `now_ms` are as good as gone. `pages`: when
-    /// the record names some.
+    /// Empty bytes give an empty hash. Fields that have expired by `now_ms` are hidden. `pages` is required
+    /// if the record names any.
     explicit HashValue(std::string_view record_bytes, int64_t now_ms = 0, PageSet* pages = nullptr)
         : bytes_(record_bytes.empty() ? std::string_view(kNoFields, kPlainHeader) : record_bytes),
           now_ms_(now_ms) {
@@ -62,7 +61,7 @@ class HashValue {
     /// Hints that the field with this name will be read soon. `record_bytes` name `pages`.
     static void prefetch(std::string_view record_bytes, PageSet& pages, std::string_view name);
 
-    /// What the key's record has to hold now.
+    /// Returns the bytes to store under the key.
     std::string_view bytes();
 
     size_t size() const {
@@ -81,7 +80,7 @@ class HashValue {
         TORC_CHECK(paged_ != nullptr && expiries_ == nullptr && journal_ == nullptr);
         paged_->change(name, [&](FieldPage& page) { return page.update(name, make); });
     }
-    /// Of a field that is there.
+    /// The field must exist.
     void set_expiry(std::string_view name, int64_t at_ms);
     bool erase(std::string_view name);
     /// Removal stops as soon as it has reached either number.
@@ -94,7 +93,7 @@ class HashValue {
     /// The expired fields that these changes have cleared away.
     std::span<const std::string> dropped() const { return dropped_; }
 
-    /// visit(const HashField&) for each, in order.
+    /// Calls visit(const HashField&) for each field, in order.
     template <class Visit>
     void walk(const Visit& visit) const {
         if (paged_ != nullptr) return walk_pages(0, kScanPlaces, visit);
@@ -102,8 +101,8 @@ class HashValue {
     }
     /// The fields at these places of walk(), in the order asked for. places[i] < size().
     std::vector<HashField> fields_at(std::span<const uint64_t> places) const;
-    /// Visits about `count` fields, and returns the cursor to go on with; 0: all were seen. What is there all
-    /// along is visited by a whole round, whatever comes and goes meanwhile.
+    /// Visits about `count` fields, and returns the next cursor, or 0 at the end. A full scan visits every
+    /// field that exists throughout it.
     template <class Visit>
     uint64_t scan(uint64_t cursor, uint64_t count, const Visit& visit) const {
         const ScanStep step(cursor, count, paged_ != nullptr ? paged_->size() : size());
@@ -117,13 +116,12 @@ class HashValue {
         return step.next;
     }
 
-    /// Would redis-server have left its compact encoding? Never taken back.
+    /// True once Redis would have left its compact encoding. It never becomes false again.
     bool outgrown() const { return (layout() & kOutgrown) != 0; }
     void outgrow();
-    /// As OBJECT ENCODING tells it.
     std::string_view encoding() const;
 
-    /// From a size on at which a change costs less in pages.
+    /// True if the value is so large that changes are cheaper in pages.
     bool wants_pages() const {
         constexpr size_t kMostInRecord = 4000;
         return paged_ == nullptr && outgrown() && bytes_.size() > kMostInRecord;
@@ -191,7 +189,7 @@ class HashValue {
     }
     void open_pages(PageSet* pages, std::string_view record);
     std::string_view record_of_pages();
-    /// Of a page's field; null when it has expired.
+    /// Adds the expiry time to a page's field. Returns nothing if it has expired.
     std::optional<HashField> with_expiry(HashField field) const;
     void tell_journal(const HashField& field) const;
     bool put_in_pages(const HashField& field);
@@ -200,7 +198,7 @@ class HashValue {
     bool drop_in_pages(DropLimit limit);
     std::vector<HashField> choose_in_pages(std::span<const uint64_t> places) const;
 
-    std::unique_ptr<FieldExpiries> expiries_;  // of one in pages, from its first expiry on
+    std::unique_ptr<FieldExpiries> expiries_;  // null until a paged hash gets an expiry
     std::unique_ptr<Pages> paged_;
     ElementJournal* journal_ = nullptr;
     ValueBytes bytes_;

@@ -118,7 +118,7 @@ void SetValue::widen(unsigned code) {
 bool SetValue::add_integer(int64_t value) {
     const size_t at = lower_bound(value);
     if (at < integers() && integer_at(at) == value) return false;
-    // Those that don't go to the end of a large set move much of it: soon they are collected first.
+    // Inserting into the middle of a large set moves much of it, so repeated inserts are batched.
     if (!pending_.empty() || (at != integers() && index_.worth_it(bytes_.size()))) return add_later(value);
     if (width_code_for(value) > width_code()) widen(width_code_for(value));
     const unsigned code = width_code();
@@ -289,7 +289,7 @@ bool SetValue::erase(std::string_view member) {
 
 void SetValue::erase_places(std::span<const uint64_t> places) {
     if (paged_ != nullptr) {
-        std::vector<std::string> members;  // the same that walk_places() has shown
+        std::vector<std::string> members;  // those that walk_places() has visited
         walk_places(places, [&](std::string_view member) { members.emplace_back(member); });
         for (const std::string& member : members) erase(member);
         return;

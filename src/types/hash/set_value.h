@@ -1,5 +1,4 @@
-// A set as its key's record holds it. Small ones keep the order in which redis-server's do: integers
-// ascending, else as added.
+// A set in its key's record. As in Redis, a small one keeps integers sorted, and strings in insertion order.
 //
 //   [layout 1][integers, ascending, all of one width]
 //   [layout 1][members 4] then for each member: [length][bytes]
@@ -32,14 +31,14 @@
 
 namespace torc {
 
-/// Up to where redis-server keeps its compact encodings: set-max-intset-entries and its relatives.
+/// The limits of Redis' compact encodings, such as set-max-intset-entries.
 struct SetLimits {
     uint64_t intset_entries = 512, listpack_entries = 128, listpack_value_bytes = 64;
 };
 
 class SetValue {
   public:
-    /// Of no bytes: an empty set. `pages`: when the record names some.
+    /// Empty bytes give an empty set. `pages` is required if the record names any.
     explicit SetValue(std::string_view record_bytes = {}, PageSet* pages = nullptr)
         : bytes_(record_bytes.empty() ? std::string_view(kNoIntegers, kIntegersHeader) : record_bytes) {
         if (names_pages(record_bytes)) open_pages(pages, record_bytes);
@@ -47,7 +46,7 @@ class SetValue {
     /// Hints that this member will be looked for soon. `record_bytes` name `pages`.
     static void prefetch(std::string_view record_bytes, PageSet& pages, std::string_view member);
 
-    /// What the key's record has to hold now.
+    /// Returns the bytes to store under the key.
     std::string_view bytes() {
         if (paged_ != nullptr) return paged_->record(kOutgrown);
         settle();
@@ -58,13 +57,13 @@ class SetValue {
     bool empty() const { return size() == 0; }
     bool contains(std::string_view member);
 
-    /// Before `count` members are added, the first of which is this: redis-server chooses an encoding by
-    /// that.
+    /// Call this before adding `count` members, since Redis chooses the encoding by that count and the first
+    /// one.
     void expect(std::string_view first, size_t count, const SetLimits& limits);
     /// True when it's new.
     bool add(std::string_view member, const SetLimits& limits);
     bool erase(std::string_view member);
-    /// The members at these places of walk(), ascending.
+    /// Removes the members at these ascending positions of walk().
     void erase_places(std::span<const uint64_t> places);
 
     /// visit(std::string_view) for each, in order, until it returns false. The view lives until visit
@@ -114,16 +113,15 @@ class SetValue {
         return step.next;
     }
 
-    /// Would redis-server have left its compact encodings? Never taken back.
+    /// True once Redis would have left its compact encoding. It never becomes false again.
     bool outgrown() const { return (layout() & kOutgrown) != 0; }
     void outgrow();
-    /// As OBJECT ENCODING tells it.
     std::string_view encoding() const;
 
     bool is_paged() const { return paged_ != nullptr; }
     /// Null unless it is in pages.
     PageSet* pages() const { return paged_ == nullptr ? nullptr : &paged_->pages(); }
-    /// From a size on at which a change costs less in pages.
+    /// True if the value is so large that changes are cheaper in pages.
     bool wants_pages() const {
         constexpr size_t kMostInRecord = 4000;
         return paged_ == nullptr && outgrown() && bytes_.size() + pending_.size() * 8 > kMostInRecord;
@@ -145,7 +143,7 @@ class SetValue {
   private:
     explicit SetValue(ValueBytes&& bytes) : bytes_(std::move(bytes)) {}
 
-    /// Of one that isn't in pages, as each page is. False when a visit was.
+    /// Walks an unpaged set or one page. Returns false if `visit` has.
     template <class Visit>
     bool walk_record(const Visit& visit) {
         settle();

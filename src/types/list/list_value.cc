@@ -178,7 +178,7 @@ void ListValue::erase(size_t index, size_t count) {
 
 size_t ListValue::remove(const Removal& removal) {
     size_t most = removal.most == 0 ? size() : removal.most;
-    size_t first = 0;  // nothing before this index goes
+    size_t first = 0;  // no earlier element is removed
     if (removal.backwards) {
         size_t found = 0;
         size_t index = size();
@@ -216,7 +216,7 @@ size_t ListValue::remove_from_pages(const Removal& removal, size_t first, size_t
         for (ListCursor cursor = from(first); !cursor.at_end() && found.size() < wanted;
              cursor.next(), ++first)
             if (cursor.element() == removal.element) found.push_back(first);
-        // The last first: the others keep their indexes.
+        // Erasing backwards keeps the remaining indexes valid.
         for (size_t i = found.size(); i-- > 0;) {
             if (removal.is_streamed) {
                 paged_->pages().pass();

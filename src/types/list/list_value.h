@@ -4,9 +4,8 @@
 //   [layout 1][count 4][elements]             types/list/list_run.h
 //   types/list/paged_list.h                        when bit 0 of the layout is set
 //
-// Reading looks at the record's bytes and copies nothing but numbers; the first change copies them. Views of
-// elements stay valid as long as their cursor stands there, and until the next change. Indexes are from 0;
-// what is out of range is the caller's fault.
+// Reading copies nothing but numbers, and the first change copies the record. A view of an element is valid
+// until its cursor moves or the list changes. Indexes start at 0 and must be in range.
 #pragma once
 
 #include <cstddef>
@@ -56,7 +55,7 @@ class ListCursor {
     size_t left_ = 0;
     size_t left_at_start_ = 0;
     size_t left_here_ = 0;              // in this page
-    const PagedList* pages_ = nullptr;  // null: there's but one run of elements
+    const PagedList* pages_ = nullptr;  // null for an unpaged list
     size_t next_page_ = 0;              // index of its nearest element
     bool backwards_ = false;
     bool in_numbers_ = false;  // the present run is one of numbers
@@ -64,15 +63,15 @@ class ListCursor {
 
 class ListValue {
   public:
-    /// A larger record is worth its pages; as long as redis-server would keep it in one listpack we do, too.
+    /// A larger list moves into pages, unless Redis would keep it in one listpack.
     static constexpr size_t kMostInRecord = 4000;
 
     ListValue() = default;
-    /// `bytes` must outlive this value, or its first change. `pages`: when it names some.
+    /// `bytes` must outlive this value, or its first change. A paged record needs `pages`.
     explicit ListValue(std::string_view bytes, PageSet* pages = nullptr);
 
     size_t size() const;
-    /// What the key's record has to hold now.
+    /// Returns the bytes to store under the key.
     std::string_view bytes() const;
 
     /// Elements from this index on, towards the end or, backwards, towards the beginning.
@@ -81,7 +80,7 @@ class ListValue {
 
     void push_front(std::string_view element) { insert(0, element); }
     void push_back(std::string_view element);
-    /// So that it has this index; size(): at the end.
+    /// The new element gets this index, which may be size().
     void insert(size_t index, std::string_view element);
     void replace(size_t index, std::string_view element);
     void erase(size_t index, size_t count = 1);
@@ -109,9 +108,9 @@ class ListValue {
     bool is_paged() const { return paged_ != nullptr; }
     /// Null unless it is in pages.
     PageSet* pages() const { return paged_ == nullptr ? nullptr : &paged_->pages(); }
-    /// For who keeps more in the same pages; null: there are none.
+    /// Lets a stream allocate more of the same pages. Null for an unpaged list.
     PageNumbers* page_numbers() { return paged_ == nullptr ? nullptr : &paged_->numbers(); }
-    /// For who gives the elements a meaning, and tells the journal itself; null: there's none.
+    /// Takes over the journal, if there is one, for an owner that reports its changes itself.
     ElementJournal* take_journal() { return std::exchange(journal_, nullptr); }
     void move_to_pages(PageSet& pages);
     /// Puts everything back into one record, if it takes no more bytes than this.

@@ -1,5 +1,5 @@
-// Redis' listpack: the bytes in which it keeps and dumps small collections. Torc keeps its own; this is for
-// DUMP and RESTORE, and for telling at which size redis-server would have gone over to a larger encoding.
+// The listpack, Redis' encoding of small collections. Torc uses it only for DUMP and RESTORE, and to tell
+// when Redis would switch to a larger encoding.
 //
 //   [total bytes 4][count 2, 0xffff: unknown][element, length of the element backwards]...[0xff]
 //
@@ -19,7 +19,7 @@ namespace torc {
 
 inline constexpr size_t kListpackFrame = 7;  // bytes of an empty one
 
-/// What an element takes in a listpack.
+/// Returns an element's size in a listpack.
 size_t listpack_entry_bytes(std::string_view element);
 size_t listpack_entry_bytes(int64_t number);
 
@@ -28,7 +28,7 @@ class ListpackWriter {
   public:
     ListpackWriter() : bytes_(6, '\0') {}
     void add(std::string_view element);
-    /// Ends it; at most 4 GB.
+    /// Returns the listpack, which must be below 4 GB.
     std::string finish();
 
   private:
@@ -36,7 +36,7 @@ class ListpackWriter {
     size_t count_ = 0;
 };
 
-/// Takes a listpack apart. Bytes may be anybody's: what is malformed ends the walk with failed().
+/// Parses an untrusted listpack. Malformed bytes end the walk with failed().
 class ListpackReader {
   public:
     explicit ListpackReader(std::string_view bytes);

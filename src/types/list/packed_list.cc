@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kFewestDigits = 4, kMostDigits = 18;
 
-/// The number that this is the one way to write, and long enough to gain by it; else 0.
+/// Returns the number if the element is its canonical text and long enough to save space, else 0.
 uint64_t number_of(std::string_view element) {
     if (element.size() < kFewestDigits || element.size() > kMostDigits || element[0] == '0') return 0;
     uint64_t number = 0;
@@ -23,7 +23,7 @@ uint64_t number_of(std::string_view element) {
     return number;
 }
 
-/// Which of kNumberBytes it takes.
+/// Returns the number's index in kNumberBytes.
 unsigned width_of(uint64_t number) {
     unsigned width = 0;
     while (number >> (kNumberBytes[width] * 8 - 4) != 0) ++width;

@@ -8,7 +8,7 @@
 // A number takes 3, 4, 5 or 8 bytes, the lowest first; the upper two bits of the first and of the last byte
 // say which. The other bits are its own: at most 60, so what is longer stays text.
 //
-// How many elements there are is known to whoever keeps the bytes. Indexes and offsets must be in range.
+// The owner of the bytes stores the element count. Indexes and offsets must be in range.
 #pragma once
 
 #include <array>
@@ -22,7 +22,7 @@
 namespace torc::packed_list {
 
 inline constexpr unsigned char kLong = 254, kNumber = 255;
-inline constexpr size_t kLongHead = 5;  // and as much behind
+inline constexpr size_t kLongHead = 5;  // the tail has the same size
 inline constexpr std::array<uint8_t, 4> kNumberBytes = {3, 4, 5, 8};
 
 /// An element that is about to be written. It views the element.

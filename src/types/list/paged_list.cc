@@ -230,7 +230,7 @@ void PagedList::replace(size_t index, std::string_view element) {
         too_long = in_leaf(place.leaf, index - head_.count - place.skipped);
     }
     if (!too_long) return;
-    // Out and in again: that splits its leaf.
+    // Erasing and inserting the element splits its leaf.
     const std::string copy(element);
     erase(index, 1);
     insert(index, copy);
@@ -281,7 +281,7 @@ void PagedList::settle_ends() {
     if (tail_.count == 0 && !tree_.empty()) refill(End::tail);
 }
 
-/// A leaf that has become small goes together with the next.
+/// Merges a small leaf with the next one.
 void PagedList::join(const CountedTree::Place& place) {
     const size_t size = pages_.read(place.leaf.page).size();
     if (size > limits_.leaf_bytes / 4) return;

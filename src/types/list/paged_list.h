@@ -35,15 +35,12 @@ class PagedList final : public ReusedMemory<PagedList> {
   public:
     static constexpr size_t kRecordBytes = 46;
 
-    /// An empty one.
     explicit PagedList(PageSet& pages, const ListLimits& limits = {});
-    /// As its record says.
     PagedList(PageSet& pages, std::string_view record, const ListLimits& limits = {});
     PagedList(const PagedList&) = delete;
     PagedList& operator=(const PagedList&) = delete;
 
-    /// What the key's record has to hold now; `flags`: what the layout byte has beside the mark of pages.
-    /// Valid until the next call.
+    /// Returns the key's record, valid until the next call. `flags` are added to its layout byte.
     std::string_view record(uint8_t flags) const;
 
     size_t size() const { return head_.count + tree_.size() + tail_.count; }
@@ -56,7 +53,7 @@ class PagedList final : public ReusedMemory<PagedList> {
         size_t count = 0;
         size_t index = 0;  // of the wanted one in this leaf
     };
-    /// `ahead`: of the elements behind it so many will be read, too (when backwards: none).
+    /// `ahead` is the number of following elements that will be read too, or 0 when walking backwards.
     Run run_at(size_t index, size_t ahead = 0) const;
 
     /// A new end is a run of numbers if the leaf beside it is. This asks for one in a list that is empty.

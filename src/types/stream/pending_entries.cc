@@ -18,7 +18,7 @@ void write(char* to, const PendingEntry& entry) {
     store_le(to + 32, entry.consumer);
 }
 
-/// Never above the milliseconds, and rising as they do: beyond 2^53 a double can't have them all.
+/// Rounds the milliseconds down monotonically, since a double is inexact beyond 2^53.
 double low_of(StreamId id) {
     constexpr unsigned kExactBits = 53, kRestBits = 64 - kExactBits;
     if (id.ms >> kExactBits == 0) return static_cast<double>(id.ms);
@@ -110,7 +110,7 @@ std::optional<PendingEntry> PendingEntries::last() const {
 
 // ---- changes
 
-/// In the place of the `removed` bytes at the spot; the caller fills them.
+/// Replaces `removed` bytes at the spot with `added` bytes, which the caller fills.
 char* PendingEntries::splice(const Spot& spot, size_t removed, size_t added) {
     const size_t offset = spot.index * kEntryBytes;
     if (is_paged()) return pages_.set->splice(spot.place.leaf.page, offset, removed, added);
@@ -140,7 +140,7 @@ std::optional<PendingEntry> PendingEntries::put(const PendingEntry& entry) {
     const std::optional<PendingEntry> before = entry_of(spot, entry.id);
     if (!before) ++size_;
     if (!before && is_paged() && spot.run.size() >= kLeafBytes) {
-        // Most come at the end: leaves stay full there.
+        // Most entries are appended, so a split at the end leaves a full leaf.
         if (spot.index * kEntryBytes == spot.run.size()) {
             std::string run(kEntryBytes, '\0');
             write(run.data(), entry);
@@ -202,18 +202,18 @@ void PendingEntries::move_to_pages(StreamPages pages) {
     }
 }
 
-/// A leaf that has become small goes together with one beside it; the last one goes back into the record.
+/// Merges a small leaf with a neighbour. The only leaf moves back into the record.
 void PendingEntries::shrink(size_t leaf) {
     if (!join(leaf) && leaf != 0) join(leaf - 1);
     if (top_.height == 0) leave_pages();
 }
 
-/// With the next one.
+/// Merges the leaf with the next one.
 bool PendingEntries::join(size_t leaf) {
     CountedTree tree = this->tree();
     if (leaf + 1 >= tree.size()) return false;
     const CountedTree::Place left = tree.find(leaf), right = tree.find(leaf + 1);
-    // Ids are looked for by what the inner pages say: none may pass from one of them to another.
+    // Searches rely on the separators of inner pages, so no id may move to another parent.
     if (left.path.back().page != right.path.back().page) return false;
     PageSet& pages = *pages_.set;
     if (!pages.is_at_hand(left.leaf.page) || !pages.is_at_hand(right.leaf.page)) return false;

@@ -1,6 +1,5 @@
-// The entries that a consumer group has given out, until acknowledged, by rising id: with the group
-// when it's little, else in pages, which the stream's entries have as well. So a change costs one page,
-// however much is pending.
+// The pending entries of a consumer group, sorted by id. A few are stored with the group, and more in the
+// stream's pages. So a change costs one page, however many are pending.
 //
 //   [entries 4][in pages 1][entry]...            or, in pages:  [top page 4][leaves 4][height 1]
 //   entry: [id 16][given out at 8][times given out 8][number of the consumer 4]
@@ -48,7 +47,7 @@ class PendingEntries {
     PendingEntries(std::string_view bytes, StreamPages pages);
 
     void save(std::string& to) const;
-    /// The same with all entries in it, wherever they are.
+    /// As save(), but includes the entries that are in pages.
     void save_whole(std::string& to) const;
 
     size_t size() const { return size_; }
@@ -72,7 +71,7 @@ class PendingEntries {
         }
     }
 
-    /// Returns what had this id.
+    /// Returns the entry that it replaces.
     std::optional<PendingEntry> put(const PendingEntry& entry);
     std::optional<PendingEntry> erase(StreamId id);
     void clear();
@@ -100,9 +99,9 @@ class PendingEntries {
 
     size_t size_ = 0;
     StreamPages pages_;
-    CountedTree::Top top_;   // without a page: they're in the record,
-    std::string_view view_;  // here
-    std::string changed_;    // or, since the first change, here
+    CountedTree::Top top_;   // has no page while the entries are in the record
+    std::string_view view_;  // the entries in the record
+    std::string changed_;    // replaces view_ from the first change on
 };
 
 }  // namespace torc

@@ -104,7 +104,7 @@ class StreamGroup {
     bool is_late(const PendingEntry& entry) const {
         return entry.deliveries == 0 && consumer_name(entry.consumer) == kKeeperOfLate;
     }
-    /// The first `most` of them, which are pending no more. Their keeper goes with the last.
+    /// Removes and returns the first `most` late entries. Their consumer is removed with the last one.
     std::vector<StreamId> take_late(size_t most);
 
   private:

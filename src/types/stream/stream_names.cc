@@ -7,7 +7,7 @@
 namespace torc::stream_names {
 namespace {
 
-/// Each change of the stream writes them.
+/// The sets stay small, since each change of the stream rewrites them.
 constexpr size_t kMostSets = 32, kMostBytes = 1000;
 
 void pass_set(const char*& at) {

@@ -17,7 +17,7 @@ inline constexpr size_t kMostSizeBytes = 10;
 
 /// The number of the set that these words have, which are names and values in turn.
 std::optional<size_t> find(std::string_view sets, std::span<const std::string_view> words);
-/// Absent when there are enough of them.
+/// Returns the new set's number, or nothing if the limits are reached.
 std::optional<size_t> add(std::string& sets, std::span<const std::string_view> words);
 /// Where the set with this number begins.
 const char* begin_of(std::string_view sets, size_t number);

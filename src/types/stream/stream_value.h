@@ -53,7 +53,7 @@ class StreamCursor {
 
 class StreamValue {
   public:
-    /// `record` must outlive this value. `pages`: when it names some.
+    /// `record` must outlive this value. A paged record needs `pages`.
     explicit StreamValue(std::string_view record = {}, PageSet* pages = nullptr);
 
     /// The bytes for the key's record. Valid until the next call. Groups that were taken out must not
@@ -72,24 +72,23 @@ class StreamValue {
 
     /// The first entry with this id or a higher one; backwards: or a lower one.
     StreamCursor from(StreamId id, bool backwards = false) const;
-    /// The same for who knows how many entries are probably before it: two looks instead of a search.
+    /// As from(), with a guess of the entry's index. A right guess saves the search.
     StreamCursor from_near(StreamId id, uint64_t before) const;
     /// The number of entries with lower ids.
     size_t index_of(StreamId id) const;
-    /// The entry that has so many others before it.
     StreamCursor at(size_t index) const { return {entries_.from(index), names(), coding_}; }
     StreamCursor first() const { return at(0); }
     StreamCursor last() const { return from(StreamId::highest(), true); }
     bool contains(StreamId id) const;
 
-    /// Higher than last_id(), which it becomes.
+    /// `id` must be above last_id(), and replaces it.
     void append(StreamId id, std::span<const std::string_view> words);
-    /// Between the entries with lower and higher ids. The counters stay as they are.
+    /// `index` must keep the ids sorted. The counters don't change.
     void insert(size_t index, StreamId id, std::span<const std::string_view> words);
     bool erase(StreamId id);
     /// Removes the `count` oldest entries. (That doesn't count as deleted.)
     void erase_oldest(size_t count) { erase_run(0, count); }
-    /// The same from the entry on that has `index` others before it.
+    /// As erase_oldest(), starting at `index`.
     void erase_run(size_t index, size_t count);
 
     StreamGroups& groups() { return groups_; }
@@ -113,7 +112,7 @@ class StreamValue {
     /// Appends all entries to `list` in this coding.
     void recode(ListValue& list, const EntryCoding& coding) const;
     std::string_view names() const { return changed_names_ ? std::string_view(*changed_names_) : names_; }
-    /// 0: none has them.
+    /// Returns the number of the words' set of names, or 0 if there is none.
     size_t set_of_names(std::span<const std::string_view> words);
 
     ListValue entries_;
@@ -123,7 +122,7 @@ class StreamValue {
     uint64_t entries_added_ = 0;
     std::string_view names_;
     StreamGroups groups_;
-    std::unique_ptr<std::string> changed_names_;  // cursors look into it, also when the stream moves
+    std::unique_ptr<std::string> changed_names_;  // on the heap, so that cursors survive a move
     std::string record_;
 };
 

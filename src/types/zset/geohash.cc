@@ -24,7 +24,7 @@ struct Cell {
     int steps = 0;
 
     uint32_t last() const { return static_cast<uint32_t>((1ULL << steps) - 1); }
-    /// Beyond an edge the other one follows.
+    /// Wraps around at the edges of the map.
     Cell neighbor(int east, int north) const {
         return {(x + static_cast<uint32_t>(east)) & last(), (y + static_cast<uint32_t>(north)) & last(),
                 steps};
@@ -84,7 +84,7 @@ double latitude_distance_m(double a, double b) {
     return kEarthRadiusM * std::abs(radians(b) - radians(a));
 }
 
-/// Of a grid whose cells are about as large as the area, or larger.
+/// Returns the steps of a grid whose cells are at least about as large as the area.
 int steps_for(double range_m, double latitude) {
     if (range_m == 0) return kMostSteps;
     int steps = 1;

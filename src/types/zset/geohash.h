@@ -17,7 +17,7 @@ struct Point {
     double longitude = 0, latitude = 0;  // degrees
 };
 
-/// As a score of a sorted set; the point lies within the limits above.
+/// Returns the point's score. It must lie within the limits above.
 double score_of(const Point& point);
 /// The middle of the cell that the score means.
 Point point_of(double score);

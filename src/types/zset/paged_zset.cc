@@ -95,7 +95,7 @@ ZsetElement PagedZset::first_of(const CountedTree::Child& child, unsigned height
     return ZsetColumns(in_order_.read(order_.first_leaf(child, height))).at(0);
 }
 
-/// Where the element is, or belongs. Without the elements before it.
+/// Finds the leaf to which the element belongs, without counting the elements before it.
 PagedZset::Place PagedZset::find_leaf(const ZsetElement& element) const {
     return order_.find_by_low(element.score, [&](const CountedTree::Child& child, unsigned height) {
         return !(element < first_of(child, height));
@@ -274,7 +274,7 @@ void PagedZset::add_to_leaf(const Place& place, const Printed& element) {
     if (here == 0 || here == count) {
         if (is_long) return add_leaf(place, element, here == 0, element.score);
         if (count == 1) return add_leaf(place, element, here == 0, columns.score_at(0));
-        // Where the set grows at one of its ends leaves stay full.
+        // A split at either end leaves a full leaf, which suits sorted inserts.
         const size_t rank = order_.elements_before(place) + here;
         if (rank == 0) return add_leaf(place, element, true, columns.score_at(0));
         if (rank == order_.size()) return add_leaf(place, element, false, element.score);
@@ -347,19 +347,19 @@ void PagedZset::erase_in_leaf(const Place& place, size_t first, size_t end) {
     const size_t size = leaf.bytes().size();
     leaf.erase(first, end);
     order_.set_count(place, place.leaf.count - (end - first));
-    // Not each time: most often the next one is still too large.
+    // A merge is tried only now and then, since the next leaf is usually too large.
     const size_t left = leaf.bytes().size();
     if (left <= limits_.leaf_bytes / 4 && std::bit_width(left) < std::bit_width(size)) join_with_next(place);
 }
 
-/// If both fit into one leaf.
+/// Merges two leaves if they fit into one.
 void PagedZset::join_with_next(const Place& leaf) {
     const size_t rank = order_.elements_before(leaf);
     const Place place = order_.find(rank);
     const size_t border = place.skipped + place.leaf.count;
     if (border == order_.size()) return;
     const Place next = order_.find(border);
-    // Those of another parent are behind its `low`, and must stay there.
+    // A leaf of another parent must stay behind that parent's separator.
     if (next.path.back().page != place.path.back().page || !in_order_.is_at_hand(next.leaf.page)) return;
     const std::string_view first = in_order_.read(place.leaf.page), second = in_order_.read(next.leaf.page);
     if (first.size() + second.size() > limits_.leaf_bytes * 3 / 4) return;
@@ -377,7 +377,7 @@ void PagedZset::fill(const std::vector<ZsetElement>& elements) {
     TORC_CHECK(order_.empty());
     for (size_t next = 0; next < elements.size();) {
         const size_t first = next;
-        // With room for some more.
+        // Each leaf keeps some room for inserts.
         for (size_t bytes = 0; next < elements.size(); ++next) {
             bytes += elements[next].member.size() + kBesideMember;
             if (next != first && bytes > limits_.leaf_bytes * 2 / 3) break;

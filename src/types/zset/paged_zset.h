@@ -43,15 +43,12 @@ class PagedZset final : public ReusedMemory<PagedZset> {
   public:
     static constexpr size_t kRecordBytes = 46;
 
-    /// An empty one.
     explicit PagedZset(PageSet& pages, const ZsetLimits& limits = {});
-    /// As its record says.
     PagedZset(PageSet& pages, std::string_view record, const ZsetLimits& limits = {});
     PagedZset(const PagedZset&) = delete;
     PagedZset& operator=(const PagedZset&) = delete;
 
-    /// What the key's record has to hold now; `flags`: what the layout byte has beside the mark of pages.
-    /// Valid until the next call.
+    /// Returns the key's record, valid until the next call. `flags` are added to its layout byte.
     std::string_view record(uint8_t flags);
 
     PageSet& pages() const { return pages_; }
@@ -64,10 +61,10 @@ class PagedZset final : public ReusedMemory<PagedZset> {
         std::string_view elements;  // as ZsetColumns
         size_t first = 0;           // rank
     };
-    /// `ahead`: of the elements behind it so many will be read, too (when backwards: none).
+    /// `ahead` is the number of following elements that will be read too, or 0 when walking backwards.
     Run run_at(size_t rank, size_t ahead = 0) const;
 
-    /// As ZsetValue has them.
+    /// ZsetValue describes these functions.
     size_t below(double score) const;
     size_t up_to(double score) const;
     size_t below(std::string_view member) const;
@@ -87,9 +84,9 @@ class PagedZset final : public ReusedMemory<PagedZset> {
     bool erase(std::string_view member);
     void erase_ranks(size_t first, size_t end);
     void pop(bool highest, const ZsetValue::Popped& popped);
-    /// Into an empty one, in their order.
+    /// Fills an empty set with sorted elements.
     void fill(const std::vector<ZsetElement>& elements);
-    /// The same for each run of one command, for what is chosen by chance.
+    /// See PageSet::luck().
     uint64_t luck() const { return pages_.luck(); }
 
   private:
@@ -151,7 +148,7 @@ class PagedZset final : public ReusedMemory<PagedZset> {
     ZsetLimits limits_;
     mutable PageShare by_hash_, in_order_;
     HashedPages<Bucket> members_;
-    PageNumbers numbers_;  // of those in order
+    PageNumbers numbers_;  // for the sorted pages
     CountedTree order_;
     std::array<char, kRecordBytes> record_;
 };

@@ -1,12 +1,12 @@
-// Where the members of a sorted set's record end (zset_value.h), told as each one's length instead: so one
-// that is put in changes its own place, and not all behind it.
+// Converts the end offsets of a sorted set's members (zset_columns.h) to lengths, so that an insert changes
+// one entry and not all later ones.
 #pragma once
 
 #include <span>
 
 namespace torc {
 
-/// Of a record without pages, in place. Any bytes may be given: where they have no such table they stay.
+/// Converts an unpaged record in place. Bytes that have no such column stay unchanged.
 void turn_ends_into_lengths(std::span<char> record);
 void turn_lengths_into_ends(std::span<char> record);
 

@@ -24,11 +24,9 @@ class PagedZset;
 
 class ZsetValue {
   public:
-    /// Empty.
     ZsetValue();
-    /// A view, or empty when there are no bytes: they stay as they are, and have to live until the first
-    /// change. They are a record's own, which a checksum covers: nothing is verified here.
-    /// `pages`: when the record names some.
+    /// Views a trusted record, which must live until the first change. Empty bytes give an empty set. `pages`
+    /// is required if the record names any.
     explicit ZsetValue(std::string_view record_bytes, PageSet* pages = nullptr);
     ZsetValue(ZsetValue&&) noexcept;
     ZsetValue& operator=(ZsetValue&&) noexcept;
@@ -37,7 +35,7 @@ class ZsetValue {
     size_t size() const { return count_; }
     /// Null unless it is in pages.
     PageSet* pages() const;
-    /// What the key's record has to hold now.
+    /// Returns the bytes to store under the key.
     std::string_view bytes() const {
         if (__builtin_expect(paged_ != nullptr, 0)) return paged_bytes();
         return packed_.bytes();
@@ -57,7 +55,7 @@ class ZsetValue {
     /// How many elements have a lower score, or one that is at most `score`.
     size_t below(double score) const;
     size_t up_to(double score) const;
-    /// The same by members; makes sense where all scores are equal.
+    /// These compare members instead, which is meaningful only if all scores are equal.
     size_t below(std::string_view member) const;
     size_t up_to(std::string_view member) const;
 
@@ -88,9 +86,8 @@ class ZsetValue {
         });
     }
 
-    /// Calls visit(member, score) for some elements, by the order of their hashes, and returns the cursor to
-    /// go on with; 0 begins, and says at the end that all were visited. An element that is there from the
-    /// first call to the last is visited, whatever else comes and goes.
+    /// Calls visit(member, score) for some elements in hash order, and returns the next cursor. A scan begins
+    /// and ends with 0, and visits every element that exists throughout it.
     uint64_t scan(uint64_t cursor, size_t wanted, const auto& visit) const {
         std::vector<ZsetElement> found;
         const uint64_t next = find_next(cursor, wanted, found);
@@ -98,8 +95,8 @@ class ZsetValue {
         return next;
     }
 
-    /// A member's score from now on, by the one it has; null for none, and when it stays as it is. No NaN.
-    /// Passing a lambda as std::cref(lambda) saves an allocation.
+    /// Maps a member's present score, if any, to its new one, which must not be NaN. Returning nothing leaves
+    /// the member unchanged. Passing a lambda as std::cref(lambda) saves an allocation.
     using NewScore = std::function<std::optional<double>(const std::optional<double>& present)>;
     /// Gives a member another score, or adds it. The member is no view into this value.
     void change(std::string_view member, const NewScore& new_score);
@@ -121,9 +118,8 @@ class ZsetValue {
     /// redis-server's limits of its compact encoding (zset-max-listpack-entries, -value). Call it after
     /// changes, before bytes().
     void note_compact_limits(uint64_t entries, uint64_t member_bytes);
-    /// Would redis-server have left its compact encoding? Never taken back.
+    /// True once Redis would have left its compact encoding. It never becomes false again.
     bool outgrown() const;
-    /// As OBJECT ENCODING tells it.
     std::string_view encoding() const { return outgrown() ? "skiplist" : "listpack"; }
 
     /// Saves a byte per element if the members are few and short. Not on a cluster.
@@ -132,14 +128,13 @@ class ZsetValue {
     }
 
     bool is_paged() const { return paged_ != nullptr; }
-    /// From a size on at which a change costs less in pages.
+    /// True if the value is so large that changes are cheaper in pages.
     bool wants_pages() const {
         constexpr size_t kMostInRecord = 4000;
         return paged_ == nullptr && packed_.bytes().size() > kMostInRecord && outgrown();
     }
     void move_to_pages(PageSet& pages);
-    /// The same for each run of one command, for who chooses elements by chance; null: it won't have to run
-    /// anew.
+    /// Returns PageSet::luck(), or nothing for an unpaged set.
     std::optional<uint64_t> luck() const;
 
   private:

@@ -13,7 +13,7 @@
 
 namespace torc {
 
-/// One message as each version of the protocol has it, made when the first listener needs it.
+/// Encodes a message for RESP2 or RESP3 when the first subscriber needs that form.
 class ChannelTable::Message {
   public:
     Message(std::string_view what, std::string_view pattern, std::string_view channel, std::string_view text)

@@ -1,6 +1,6 @@
-// The channels that connections of this node listen to. A message is encoded once for each version of the
-// protocol and put into the inbox of each listener, whose own thread sends it: a slow one slows nobody down,
-// and is closed at its output limit.
+// The subscriptions of this node's connections. A message is encoded once per protocol version and put into
+// each subscriber's inbox, which its own thread sends. A slow subscriber delays no other, and is closed at
+// its output limit.
 #pragma once
 
 #include <atomic>
@@ -29,9 +29,9 @@ class ChannelTable final : public Channels {
 
     /// The number that publish() would return.
     size_t receivers(ChannelKind kind, std::string_view channel) const;
-    /// Names that somebody listens to.
+    /// Returns the number of names that have subscribers.
     size_t size(ChannelKind kind) const;
-    /// The connection ends.
+    /// Removes the subscriptions of a connection that closes.
     void forget(ClientState& client);
 
   private:

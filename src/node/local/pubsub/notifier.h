@@ -1,10 +1,10 @@
-// Tells what happened to keys: listeners by keyspace events (notify-keyspace-events), clients that cache by
-// invalidations (tracking_table.h). Any thread.
+// Publishes changes to keys as keyspace events (notify-keyspace-events) and as invalidations
+// (tracking_table.h). Thread-safe.
 //
 //   keyspace --note--> KeyNews --name_events--> the log has it --publish--> channels, tracking table
 //
-// A connection sends what it was told when the log has what had been appended by then (ClientCore::resume),
-// so nobody hears of a change that a crash could undo (invariant 13).
+// A connection sends a message only when the log has all earlier changes (ClientCore::resume), so no client
+// learns of a change that a crash could undo (invariant 13).
 #pragma once
 
 #include <atomic>
@@ -30,10 +30,10 @@ class Notifier {
     /// The letters of notify-keyspace-events.
     void choose(std::string_view letters);
 
-    /// After the commit, with the keys' locks still held where the order among threads matters. `by`: the
-    /// connection whose command it was, or 0.
+    /// Call this after the commit, and under the keys' locks if the order among threads matters. `by` is the
+    /// id of the command's connection, or 0.
     void publish(KeyNews& news, uint64_t by);
-    /// A key that went by itself: expired or evicted.
+    /// Publishes an expiry or eviction outside a command.
     void publish(KeyChange::What what, DbId db, std::string_view key);
     void publish(KeyChange change);
 

@@ -40,14 +40,14 @@ void TrackingTable::end(ClientState& client) {
 
 void TrackingTable::ran(ClientState& client, const CommandSpec& spec, Args args, bool inside_another) {
     TrackingChoice& choice = client.tracking;
-    // A script's commands say what it has read.
+    // A script's reads are tracked through the commands that it runs.
     if ((spec.flags & kReadonly) != 0 && !runs_lua(spec) && choice.keeps_reads()) {
         std::vector<KeyPosition> positions;
         find_keys(spec, args, positions);
         for (const KeyPosition& position : positions)
             remember(client, args[static_cast<size_t>(position.index)]);
     }
-    // CLIENT CACHING speaks of one command, or of a transaction.
+    // CLIENT CACHING applies to one command or transaction.
     if (!inside_another && !client.in_multi && (spec.flags & kKeepsCaching) == 0)
         choice.caching = TrackingChoice::Caching::unsaid;
 }
@@ -200,7 +200,7 @@ void TrackingTable::send(Reader reader, const std::vector<std::string_view>* key
     const bool redirected = target != client;
     const bool sent = clients_.visit(target, [&](ClientCore& core) {
         const int protocol = core.state->protocol.load(std::memory_order_relaxed);
-        // In RESP2 a connection can be told only what it listens to, and not between its own replies.
+        // In RESP2 only a subscribed target of REDIRECT can receive invalidations.
         if (protocol != 3 && (!redirected || !is_listening(*core.state))) return;
         Buffer bytes;
         ReplyWriter writer(bytes, protocol);

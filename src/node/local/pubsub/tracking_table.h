@@ -2,8 +2,8 @@
 // They are told once when a key changes, expires or is evicted. At most tracking-table-max-keys keys are
 // remembered: to make room, some key's readers are told that it has changed.
 //
-// Any thread. A key is remembered and told of with its shard locked, so no change goes between a read and its
-// note.
+// Thread-safe. A key is recorded and invalidated under its shard's lock, so no change can come between a read
+// and its record.
 #pragma once
 
 #include <array>
@@ -30,20 +30,20 @@ class UserTable;
 
 class TrackingTable final : public Tracking {
   public:
-    /// `wishes`: where the keyspace looks whether changes are to be noted.
+    /// The table sets a flag in `wishes` while the keyspace has to note changes.
     TrackingTable(ClientRegistry& clients, UserTable& users, std::atomic<unsigned>& wishes)
         : clients_(clients), users_(users), wishes_(wishes) {}
 
     void begin(ClientState& client) override;
     void end(ClientState& client) override;
 
-    /// The client has run a command: notes what it has read, if it caches that.
+    /// Records the keys that a command has read, if its client caches them.
     void ran(ClientState& client, const CommandSpec& spec, Args args, bool inside_another);
-    /// It may be that the command reads these keys, on another node.
+    /// Records the keys of a command that may run on another node.
     void may_read(ClientState& client, const CommandSpec& spec, Args args);
-    /// `by`: the connection that changed them, or 0.
+    /// Sends invalidations. `by` is the id of the connection that made the changes, or 0.
     void tell(std::span<const KeyChange> changes, uint64_t by);
-    /// The same on a cluster, which hears of changes from its nodes
+    /// Sends invalidations for changes that a cluster's nodes report
     /// (keyspace/cluster_state/tracking_peers.h).
     void tell_changed(std::span<const std::string_view> keys);
     void tell_all_flushed();
@@ -53,7 +53,6 @@ class TrackingTable final : public Tracking {
         peers_ = &peers;
     }
 
-    /// Does any connection track?
     bool any() const;
 
     void set_most_keys(uint64_t most) { most_keys_ = most; }  // 0: no bound
@@ -84,7 +83,7 @@ class TrackingTable final : public Tracking {
     void tell_listeners(std::span<const KeyChange> changes, uint64_t by);
     /// Removes the keys that the connection's user may not read at this moment.
     void keep_readable(uint64_t client, std::vector<std::string_view>& keys);
-    /// `keys` null: all of them.
+    /// A null `keys` invalidates all keys.
     void send(Reader reader, const std::vector<std::string_view>* keys, uint64_t by);
 
     ClientRegistry& clients_;
@@ -94,11 +93,11 @@ class TrackingTable final : public Tracking {
     unsigned wish_ = KeyNews::kChanges;
     std::atomic<uint64_t> most_keys_{0};
     std::atomic<size_t> keys_{0}, items_{0};
-    std::atomic<size_t> next_part_{0};  // to take a key from, when there are too many
+    std::atomic<size_t> next_part_{0};  // the next to evict from
     std::array<Part, kParts> parts_;
 
     mutable std::mutex mutex_;
-    std::map<uint64_t, bool> tracking_;                            // ids of all that track; true: by prefixes
+    std::map<uint64_t, bool> tracking_;                            // by client id; true for BCAST
     std::multimap<std::string, uint64_t, std::less<>> listeners_;  // by prefix
 };
 

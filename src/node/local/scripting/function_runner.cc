@@ -28,7 +28,7 @@ char lower(char c) {
     return lower_case(c);
 }
 
-/// For the code of a library while it loads: it can run no commands.
+/// The host of a library that is loading, which can't run commands.
 class LoadingHost final : public ScriptHost {
   public:
     LoadingHost(const Clock& clock, int64_t most_ms)
@@ -174,14 +174,14 @@ void FunctionRunner::put_in_force(Catalogue libraries) {
         functions_.swap(functions);
         libraries_.swap(libraries);
     }
-    // The old ones end here, which needs the engine but not the mutex.
+    // Destroying the old libraries needs the engine, but not the mutex.
     functions.clear();
     libraries.clear();
     if (engine_ != nullptr) memory_bytes_.store(engine_->used_bytes(), std::memory_order_relaxed);
 }
 
 Result<std::string> FunctionRunner::load(std::string_view code, bool replace) {
-    // What is there already is known before the code runs.
+    // A duplicate name is refused before the code runs.
     const auto head = read_library_head(code);
     if (!head) return fail(head.error());
     if (const auto present = libraries_.find(head->name); !replace && present != libraries_.end()) {

@@ -1,7 +1,7 @@
 // Functions on this node: the libraries, the one engine that has them, and their file.
 //
-// Functions run one at a time (Store::kUndeclaredKeys), on any thread, and changes of libraries wait for the
-// same lock: so one engine does for all, and a library's variables are the same for everybody.
+// Functions and changes of libraries run one at a time, on any thread, under Store::kUndeclaredKeys. So one
+// engine is enough, and all clients share a library's variables.
 #pragma once
 
 #include <atomic>
@@ -24,7 +24,7 @@ class FunctionRunner final : public Functions {
     explicit FunctionRunner(NodeCore& node);
     ~FunctionRunner() override;
 
-    /// At the start: the libraries of the file.
+    /// Loads the libraries from their file at the start.
     Result<void> open();
 
     Libraries libraries() const override;
@@ -34,23 +34,22 @@ class FunctionRunner final : public Functions {
     Result<void> remove(std::string_view library) override;
     Result<void> remove_all() override;
     Result<void> restore(const std::vector<std::string>& codes, Restore policy) override;
-    /// What a cluster's nodes agree on, in the place of all that is here; store's lock kUndeclaredKeys held.
-    /// A library that can't be loaded, or has a function of one before it, is left out: the messages say
-    /// which.
+    /// Replaces all libraries with those of the cluster. The caller holds Store::kUndeclaredKeys. Returns a
+    /// message for each library that it skips because it fails to load or repeats a function's name.
     Result<std::vector<std::string>> adopt(const std::vector<std::string>& codes);
 
     size_t memory_bytes() const { return memory_bytes_.load(std::memory_order_relaxed); }
 
   private:
-    /// A library with what the engine has of it, which goes with the last copy.
+    /// A library and its state in the engine, which is freed with the last reference.
     struct Loaded;
     using Catalogue = std::map<std::string, std::shared_ptr<const Loaded>, std::less<>>;
-    /// As in Redis, functions are called by their names in any case.
+    /// As in Redis, function names are case-insensitive.
     struct AnyCaseLess {
         using is_transparent = void;
         bool operator()(std::string_view a, std::string_view b) const;
     };
-    /// A function's library, and which of its functions.
+    /// Maps a function's name to its library and its index there.
     using FunctionIndex =
         std::map<std::string, std::pair<std::shared_ptr<const Loaded>, size_t>, AnyCaseLess>;
 
@@ -58,16 +57,15 @@ class FunctionRunner final : public Functions {
     Result<std::shared_ptr<const Loaded>> compile(std::string_view code, int64_t most_ms);
     /// Adds to a catalogue that isn't in force yet.
     static Result<void> add(Catalogue& to, std::shared_ptr<const Loaded> library, bool replace);
-    /// On the disk first, and then in force.
+    /// Writes the libraries to disk, and then activates them.
     Result<void> install(Catalogue libraries);
     /// Installs a client's change, and commits it for the cluster.
     Result<void> change_to(Catalogue libraries);
     void put_in_force(Catalogue libraries);
 
     NodeCore& node_;
-    mutable std::mutex mutex_;  // for those who only look
-    std::unique_ptr<FunctionEngine>
-        engine_;  // from the first library on; after it the libraries, which give back to it
+    mutable std::mutex mutex_;                // for readers
+    std::unique_ptr<FunctionEngine> engine_;  // created on demand; must outlive the libraries
     Catalogue libraries_;
     FunctionIndex functions_;
     std::atomic<size_t> memory_bytes_{0};

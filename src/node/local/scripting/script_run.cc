@@ -59,10 +59,10 @@ void ScriptRun::run(ClientCore& client, Call& call, const Terms& terms,
     NodeCore& node = client.worker.node;
     ScriptRun self(node, client, terms);
     if (const std::string why = self.refusal(); !why.empty()) return call.reply.error(why);
-    // A script that allows itself more than there is isn't refused its commands either.
+    // A script that may exceed maxmemory passes that right on to its commands.
     bool& has_no_room = client.worker.has_no_room;
     const bool had_no_room = std::exchange(has_no_room, has_no_room && (terms.flags & kScriptAllowOom) == 0);
-    // As in a transaction nobody waits here, and SELECT is for the script alone.
+    // As in a transaction, commands don't block. SELECT affects only the script.
     const bool in_multi = std::exchange(call.client.in_multi, true);
     const unsigned db = call.client.db.load();
     Buffer result;
@@ -70,7 +70,7 @@ void ScriptRun::run(ClientCore& client, Call& call, const Terms& terms,
     const ReplyBound bound(reply, call.reply.room());
     node.running_script.begin(self);
     body(self, reply);
-    // What came for the client meanwhile has waited: messages, or its end.
+    // Messages for the client, or a request to close it, may have arrived meanwhile.
     if (node.running_script.takes_long()) client.handle->wake();
     node.running_script.end();
     call.client.db.store(db);
@@ -208,7 +208,7 @@ std::optional<bool> ScriptRun::may_run(std::span<const std::string_view> words) 
     return !node_.users.check(*client_.state, *spec, words);
 }
 
-/// Locks what the command touches, beyond the keys that the script was called with, and has it in RAM.
+/// Locks and loads the command's keys, which the script may not have declared.
 void ScriptRun::take_keys(const CommandSpec& spec, Args words) {
     HeldLocks& locks = client_.worker.locks;
     if ((spec.flags & (kLocksAll | kLocksScan | kLocksRandom)) != 0) return locks.widen_to_all();
@@ -252,8 +252,8 @@ void ScriptRun::begin_taking_long() {
                 terms_.kind == Scripts::Kind::script ? "SCRIPT KILL" : "FUNCTION KILL");
 }
 
-/// The server ends. Half a script mustn't be kept, and what it has changed so far is in memory: so the
-/// process leaves as in a crash, after which the log has all but this script.
+/// Shuts down during a script. Its partial changes are in memory and must not be saved, so the process exits
+/// as in a crash. The log then has everything but this script.
 void ScriptRun::leave() {
     if (!node_.environment.leave) return;
     log_warning("Script {} is still running: its writes are discarded", terms_.name);

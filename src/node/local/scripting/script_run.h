@@ -1,7 +1,7 @@
 // One run of a script or function: the commands that it runs for its client, and its end.
 //
-// It holds its thread. From busy-reply-threshold on the thread's other clients are served in between
-// (worker_meanwhile.cc), so that anybody can stop it.
+// A script occupies its thread. After busy-reply-threshold it serves the thread's other clients in between,
+// so that they can stop it.
 #pragma once
 
 #include <atomic>
@@ -51,9 +51,9 @@ class ScriptRun final : public ScriptHost, public KillableScript {
     }
     bool is_killed() const { return fate_.load(std::memory_order_relaxed) == Fate::killed; }
 
-    /// The whole error when its flags forbid that it runs now.
+    /// Returns an error reply if the script's flags forbid running it now.
     std::string refusal() const;
-    /// The same of one of its commands.
+    /// Returns an error reply if the script may not run this command.
     std::string refusal_of(const CommandSpec& spec, Args words);
     bool changes_nothing() const;
     /// On a cluster the other replicas have been asked for the keys that the script names, and for no others.
@@ -75,7 +75,7 @@ class ScriptRun final : public ScriptHost, public KillableScript {
     std::atomic<Fate> fate_{Fate::open};
 };
 
-/// redis.log
+/// Implements redis.log.
 void log_of_script(int level, std::string_view text);
 
 }  // namespace torc

@@ -31,7 +31,7 @@ class ScriptRunner final : public Scripts {
     size_t memory_bytes() const { return interpreters_.used_bytes(); }
     void reset_stats() { cache_.reset_stats(); }
 
-    /// Of an EVAL that runs on another node: its client may go on with EVALSHA.
+    /// Caches the script of a forwarded EVAL, since its client may go on with EVALSHA.
     void remember(unsigned thread, std::string_view source);
 
   private:

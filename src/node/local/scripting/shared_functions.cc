@@ -34,9 +34,8 @@ void SharedFunctions::adopt(const std::string& name, const Entry& /*entry*/) {
     told_us_.insert_or_assign(name, now_us());
 }
 
-/// A command stores the libraries first and the book second, so a library that the book
-/// doesn't know as it is was changed just before the end. One that is missing was never loaded here, so it is
-/// now.
+/// A command stores the libraries before the shared map. So a library that differs from the map was changed
+/// just before the process ended. One that only the map has is loaded now.
 void SharedFunctions::read_from_disk() {
     is_loading_ = false;
     told_us_.clear();

@@ -1,8 +1,7 @@
-// The libraries of functions of a cluster: every node has all of them. What FUNCTION LOAD, DELETE, FLUSH and
-// RESTORE change on one node holds on all (shared_book.h).
+// Replicates function libraries, so that FUNCTION LOAD, DELETE, FLUSH and RESTORE take effect on all nodes.
 //
-// Peers' changes wait in the book until no function runs: only then may libraries change. When two nodes have
-// loaded libraries at once that have a function of the same name, the later one stays, on all nodes.
+// Changes from peers wait until no function runs. If two nodes concurrently load libraries with the same
+// function name, the later one wins on all nodes.
 //
 // Thread rule: any thread.
 #pragma once
@@ -23,14 +22,14 @@ inline constexpr std::string_view kSharedFunctionsFileName = "cluster-functions"
 
 class SharedFunctions final : public SharedBook {
   public:
-    /// `directory`: of the data. The rest outlives this. The runner has what its file says.
+    /// `directory` is the data directory. The runner has loaded its file. The references must outlive this.
     SharedFunctions(FunctionRunner& runner, Disk& disk, const Clock& clock, std::string directory)
         : SharedBook("functions", kSharedFunctionsFileName, disk, clock, std::move(directory)),
           runner_(runner) {}
 
-    /// Have peers changed what isn't loaded here yet?
+    /// True if changes from peers wait to be loaded.
     bool has_work() const;
-    /// Loads it. Store's lock kUndeclaredKeys is held.
+    /// Loads those changes. The caller holds Store::kUndeclaredKeys.
     void load();
 
     /// Calls commit() for a client's change. Store's lock kUndeclaredKeys is held.
@@ -39,8 +38,8 @@ class SharedFunctions final : public SharedBook {
     uint64_t edits() const { return edits_.load(std::memory_order_relaxed); }
     void count_edit() { edits_.fetch_add(1, std::memory_order_relaxed); }
 
-    /// Has another node changed or removed the library in the last ten seconds? Clients send the same to each
-    /// node, and find it done.
+    /// True if another node has changed or removed the library in the last ten seconds. Cluster clients send
+    /// the same command to each node.
     bool heard_lately(std::string_view library) const;
 
   private:
@@ -52,7 +51,7 @@ class SharedFunctions final : public SharedBook {
     FunctionRunner& runner_;
     std::atomic<uint64_t> edits_{0};
     Functions::Libraries seen_;                             // as of the last gather()
-    bool has_work_ = false, is_loading_ = true;             // is_loading_: nothing that changes is a client's
+    bool has_work_ = false, is_loading_ = true;             // while loading, no change is a client's
     std::map<std::string, uint64_t, std::less<>> told_us_;  // by peers
 };
 
