@@ -47,9 +47,9 @@ void choose_places(ReplyWriter& reply, Rng& rng, uint64_t size, int64_t count, c
     if (count >= 0) return visit(distinct_places(rng, size, std::min(static_cast<uint64_t>(count), size)));
     constexpr uint64_t kShortestString = 6;  // $0, CR LF, CR LF
     if (static_cast<uint64_t>(-count) > reply.room() / kShortestString) reply.overflow();
-    const uint64_t most_at_once = std::max<uint64_t>(size, 1024);
+    const uint64_t max_at_once = std::max<uint64_t>(size, 1024);
     for (auto left = static_cast<uint64_t>(-count); left != 0 && !reply.overflowed();) {
-        const uint64_t now = std::min(left, most_at_once);
+        const uint64_t now = std::min(left, max_at_once);
         visit(random_places(rng, size, now));
         left -= now;
     }

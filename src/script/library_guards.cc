@@ -35,10 +35,10 @@ int checked_tohex(lua_State* lua) {
 
 /// Matching recurses for each repetition and capture of the pattern, without a bound of its own.
 int checked_match(lua_State* lua) {
-    constexpr ptrdiff_t kMostDepth = 5000;
+    constexpr ptrdiff_t kMaxDepth = 5000;
     const auto recurses = [](char c) { return std::string_view("?*+-()").contains(c); };
     const std::string_view pattern = lua_type(lua, 2) == LUA_TSTRING ? string_at(lua, 2) : "";
-    if (std::ssize(pattern) > kMostDepth && std::ranges::count_if(pattern, recurses) > kMostDepth)
+    if (std::ssize(pattern) > kMaxDepth && std::ranges::count_if(pattern, recurses) > kMaxDepth)
         return luaL_error(lua, "pattern too complex");
     return call_guarded(lua);
 }
@@ -132,8 +132,8 @@ void guard_libraries(lua_State* lua, ScriptState& state) {
 
 bool compile_source(lua_State* lua, std::string_view source, const char* chunk_name) {
     // The lexer counts the signs of a long bracket in an int, and doubles that count (CVE-2025-46819).
-    constexpr size_t kMostSourceBytes = size_t{512} << 20;
-    if (source.size() > kMostSourceBytes) {
+    constexpr size_t kMaxSourceBytes = size_t{512} << 20;
+    if (source.size() > kMaxSourceBytes) {
         lua_pushliteral(lua, "the source is larger than 512 MB");
         return false;
     }

@@ -11,7 +11,7 @@
 namespace torc {
 namespace {
 
-constexpr int kMostNesting = 16;
+constexpr int kMaxNesting = 16;
 
 /// Packs into one buffer, and raises an error when that exceeds the script's memory.
 class Packer {
@@ -19,7 +19,7 @@ class Packer {
     Packer(lua_State* lua, ScriptBuffer& out) : lua_(lua), out_(out) {}
 
     /// Lua's stack has room for that: see pack().
-    static constexpr int kSlots = 4 * (kMostNesting + 1);
+    static constexpr int kSlots = 4 * (kMaxNesting + 1);
 
     void add(int index, int depth = 0) {
         switch (lua_type(lua_, index)) {
@@ -33,7 +33,7 @@ class Packer {
                 return out_.append(text);
             }
             case LUA_TTABLE:
-                if (depth < kMostNesting) return add_table(index, depth);
+                if (depth < kMaxNesting) return add_table(index, depth);
                 [[fallthrough]];
             default:
                 add_big(0xc0, 1);

@@ -49,7 +49,7 @@ void seal(lua_State* lua) {
 }
 
 /// Replaces a read-only proxy at `index` with its table.
-void look_behind(lua_State* lua, int index) {
+void unwrap_proxy(lua_State* lua, int index) {
     if (!is_sealed(lua, index)) return;
     lua_getmetatable(lua, index);
     lua_getfield(lua, -1, "__index");
@@ -61,7 +61,7 @@ int raw_get(lua_State* lua) {
     luaL_checktype(lua, 1, LUA_TTABLE);
     luaL_checkany(lua, 2);
     lua_settop(lua, 2);
-    look_behind(lua, 1);
+    unwrap_proxy(lua, 1);
     lua_rawget(lua, 1);
     return 1;
 }
@@ -69,7 +69,7 @@ int raw_get(lua_State* lua) {
 int next_field(lua_State* lua) {
     luaL_checktype(lua, 1, LUA_TTABLE);
     lua_settop(lua, 2);
-    look_behind(lua, 1);
+    unwrap_proxy(lua, 1);
     if (lua_next(lua, 1) != 0) return 2;
     lua_pushnil(lua);
     return 1;

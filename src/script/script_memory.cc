@@ -36,8 +36,8 @@ ScriptBuffer::~ScriptBuffer() {
 
 void ScriptBuffer::push_result() {
     // Lua copies the bytes. Spare capacity must not be the reason why a large copy doesn't fit.
-    constexpr size_t kMostSpareBytes = 64 << 10;
-    if (capacity_ - size_ > kMostSpareBytes) resize(size_ + 1);
+    constexpr size_t kMaxSpareBytes = 64 << 10;
+    if (capacity_ - size_ > kMaxSpareBytes) resize(size_ + 1);
     lua_pushlstring(lua_, data_, size_);
 }
 

@@ -15,7 +15,7 @@
 namespace torc {
 namespace {
 
-constexpr size_t kMostIntegerBytes = 32;
+constexpr size_t kMaxIntegerBytes = 32;
 
 /// Goes through a format, option by option.
 class Format {
@@ -82,9 +82,9 @@ class Format {
             case 'i':
             case 'I': {
                 const size_t size = number(4);
-                if (size == 0 || size > kMostIntegerBytes)
+                if (size == 0 || size > kMaxIntegerBytes)
                     luaL_error(lua_, "integral size %d is larger than limit of %d", static_cast<int>(size),
-                               static_cast<int>(kMostIntegerBytes));
+                               static_cast<int>(kMaxIntegerBytes));
                 return size;
             }
             case 'c':
@@ -134,7 +134,7 @@ int pack_struct(lua_State* lua) {
     for (Format::Option option{}; format.next(offset, option);) {
         for (size_t i = 0; i < option.padding; ++i) luaL_addchar(&out, 0);
         offset += option.padding;
-        char bytes[kMostIntegerBytes] = {};
+        char bytes[kMaxIntegerBytes] = {};
         if (option.kind == 'x') {
             luaL_addchar(&out, 0);
         } else if (option.kind == 'c' || option.kind == 's') {

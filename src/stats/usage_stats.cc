@@ -27,7 +27,7 @@ size_t request_size(Args args) {
 }
 
 UsageStats::UsageStats(unsigned threads, std::function<CpuFacts()> process_cpu)
-    : hot_keys_(threads, std::move(process_cpu), [this] { update_least_bytes(); }) {}
+    : hot_keys_(threads, std::move(process_cpu), [this] { update_min_bytes(); }) {}
 
 void UsageStats::configure(const Config& config) {
     const auto number = [&config](std::string_view name) {
@@ -49,10 +49,10 @@ void UsageStats::configure(const Config& config) {
         slot_cpu_ = cpu;
         slot_net_ = net;
     }
-    update_least_bytes();
+    update_min_bytes();
 }
 
-void UsageStats::update_least_bytes() {
+void UsageStats::update_min_bytes() {
     const std::lock_guard guard(mutex_);
     least_bytes_ = wants_keys() ? 0 : std::min(requests_.least_bytes.load(), replies_.least_bytes.load());
 }

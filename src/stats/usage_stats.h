@@ -74,7 +74,7 @@ class UsageStats final : public UsageView {
     struct SlotCounters {
         std::atomic<uint64_t> ns{0}, bytes_in{0}, bytes_out{0};
     };
-    void update_least_bytes();
+    void update_min_bytes();
 
     alignas(64) std::atomic<size_t> least_bytes_{SIZE_MAX};
     std::atomic<bool> slot_cpu_{false}, slot_net_{false};

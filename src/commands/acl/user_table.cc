@@ -31,13 +31,13 @@ constexpr std::string_view kAllChannels = "allchannels";
 
 AccessRules UserTable::new_user() const {
     AccessRules rules;
-    if (new_users_hear_all_) rules.apply(kAllChannels);
+    if (allows_all_channels_) rules.apply(kAllChannels);
     return rules;
 }
 
 std::optional<std::string> UserTable::change(AccessRules& rules,
                                              const std::vector<std::string>& words) const {
-    if (!new_users_hear_all_) return rules.apply_all(words);
+    if (!allows_all_channels_) return rules.apply_all(words);
     std::vector<std::string> all;
     for (const std::string& word : words) {
         all.push_back(word);

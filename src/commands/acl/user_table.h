@@ -50,7 +50,7 @@ class UserTable {
     /// returns an error reply and changes nothing.
     std::optional<std::string> adopt(std::string_view name, const std::optional<std::string>& words);
     /// Sets `acl-pubsub-default`: whether new and reset users may use all channels.
-    void let_new_users_hear_all(bool all) { new_users_hear_all_ = all; }
+    void let_new_users_hear_all(bool all) { allows_all_channels_ = all; }
     /// Sets `requirepass`, the only password of `default`. If it is empty, none is needed.
     void set_default_password(std::string_view password);
 
@@ -94,7 +94,7 @@ class UserTable {
     std::set<std::string> changed_;
     const Rules everything_ = std::make_shared<const AccessRules>(AccessRules::unrestricted());
     std::atomic<uint64_t> generation_{1};
-    std::atomic<bool> new_users_hear_all_{false};
+    std::atomic<bool> allows_all_channels_{false};
     std::deque<RefusedAccess> refused_;  // the latest first
     uint64_t next_refusal_ = 0;
     std::map<std::string, uint64_t> refusal_counts_;

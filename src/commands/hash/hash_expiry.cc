@@ -195,7 +195,7 @@ void hpexpireat(Call& call) {
 
 /// Replies with tell(expiry time) for each field.
 template <class Tell>
-void tell_expiries(Call& call, const Tell& tell) {
+void reply_expiries(Call& call, const Tell& tell) {
     auto found = find_hash(call, call.args[1]);
     if (!found) return;
     const auto names = field_names(call, 2);
@@ -215,16 +215,16 @@ int64_t seconds_up(int64_t ms) {
 }
 
 void httl(Call& call) {
-    tell_expiries(call, [&](int64_t at_ms) { return seconds_up(at_ms - call.now_ms); });
+    reply_expiries(call, [&](int64_t at_ms) { return seconds_up(at_ms - call.now_ms); });
 }
 void hpttl(Call& call) {
-    tell_expiries(call, [&](int64_t at_ms) { return at_ms - call.now_ms; });
+    reply_expiries(call, [&](int64_t at_ms) { return at_ms - call.now_ms; });
 }
 void hexpiretime(Call& call) {
-    tell_expiries(call, seconds_up);
+    reply_expiries(call, seconds_up);
 }
 void hpexpiretime(Call& call) {
-    tell_expiries(call, [](int64_t at_ms) { return at_ms; });
+    reply_expiries(call, [](int64_t at_ms) { return at_ms; });
 }
 
 void hpersist(Call& call) {

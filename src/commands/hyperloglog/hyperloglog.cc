@@ -119,7 +119,7 @@ void pfmerge(Call& call) {
 /// Fills a HyperLogLog in two ways until it is dense, and compares the results.
 void pfselftest(Call& call) {
     constexpr int kElements = 20000;
-    constexpr double kMostError = 0.05;  // six standard errors
+    constexpr double kMaxError = 0.05;  // six standard errors
     std::string grown = hll::empty();
     hll::Registers registers{};
     for (int i = 0; i < kElements; ++i) {
@@ -130,8 +130,8 @@ void pfselftest(Call& call) {
     }
     const uint64_t count = hll::count(registers);
     const double error = (static_cast<double>(count) - kElements) / kElements;
-    if (hll::count(grown) != count || grown != hll::pack(registers, true, 0) || error > kMostError ||
-        error < -kMostError)
+    if (hll::count(grown) != count || grown != hll::pack(registers, true, 0) || error > kMaxError ||
+        error < -kMaxError)
         return call.reply.error("ERR TESTFAILED registers or estimate are wrong");
     call.reply.ok();
 }

@@ -15,7 +15,7 @@
 namespace torc {
 namespace {
 
-uint64_t most_json_bytes(const Call& call) {
+uint64_t max_json_bytes(const Call& call) {
     return static_cast<uint64_t>(std::min(call.max_entry_bytes, call.max_collection_bytes));
 }
 
@@ -25,7 +25,7 @@ uint64_t json_memory_bytes(const Call& call) {
 }
 
 /// Without a log the whole document is in memory, and a removal should release that memory at once.
-uint64_t most_json_cleanup_bytes(const Call& call) {
+uint64_t max_json_cleanup_bytes(const Call& call) {
     constexpr uint64_t kShareOfMemory = 8;
     return call.keys.has_log() ? json_memory_bytes(call) / kShareOfMemory : UINT64_MAX;
 }
@@ -84,8 +84,8 @@ OpenJson::OpenJson(Call& call, std::string_view key, const std::optional<Value>&
       expire_at_ms_(value ? value->expire_at_ms : kNoExpiry),
       document_(value ? value->bytes : std::string_view(),
                 value ? module_pages(call.keys, key, *value) : nullptr,
-                {.most_bytes = most_json_bytes(call),
-                 .most_cleanup_bytes = most_json_cleanup_bytes(call),
+                {.most_bytes = max_json_bytes(call),
+                 .max_cleanup_bytes = max_json_cleanup_bytes(call),
                  .budget = shared}),
       old_bytes_(document_.stored_bytes()) {
     constexpr uint64_t kStepsPerKey = 1 << 15;  // each compiles the path's regular expressions again
@@ -93,8 +93,8 @@ OpenJson::OpenJson(Call& call, std::string_view key, const std::optional<Value>&
 }
 
 uint64_t OpenJson::room_bytes() const {
-    constexpr uint64_t kDocuments = 4, kLeastBytes = 1 << 20;
-    return std::max({json_memory_bytes(call_) / 2, kDocuments * old_bytes_, kLeastBytes});
+    constexpr uint64_t kDocuments = 4, kMinBytes = 1 << 20;
+    return std::max({json_memory_bytes(call_) / 2, kDocuments * old_bytes_, kMinBytes});
 }
 
 void OpenJson::require_room(uint64_t bytes) const {
@@ -105,14 +105,14 @@ void OpenJson::admit_copies(size_t count, std::string_view argument) {
     document_.budget().allow_for(argument.size());
     if (count < 2) return;
     copied_bytes_ += (count - 1) * argument.size();
-    if (copied_bytes_ > most_json_bytes(call_)) throw_json_too_large();
+    if (copied_bytes_ > max_json_bytes(call_)) throw_json_too_large();
     require_room(copied_bytes_);
 }
 
 void OpenJson::prepare() {
     if (std::exchange(is_prepared_, true) || !document_.is_changed()) return;
     document_.finish();
-    if (document_.stored_bytes() > std::max(most_json_bytes(call_), old_bytes_)) throw_json_too_large();
+    if (document_.stored_bytes() > std::max(max_json_bytes(call_), old_bytes_)) throw_json_too_large();
     if (!document_.is_in_pages()) whole_ = document_.take_whole();
 }
 

@@ -18,8 +18,8 @@ struct PackLimits {
 
 /// list-max-listpack-size: a number of elements, or -1 to -5 for 4 to 64 KB.
 PackLimits pack_limits(int64_t setting) {
-    constexpr size_t kMostBytesByNumber = 8192;
-    if (setting >= 0) return {kMostBytesByNumber, std::max<size_t>(1, static_cast<size_t>(setting))};
+    constexpr size_t kMaxBytesByNumber = 8192;
+    if (setting >= 0) return {kMaxBytesByNumber, std::max<size_t>(1, static_cast<size_t>(setting))};
     const int64_t step = std::min<int64_t>(-setting, 5);
     return {size_t{4096} << (step - 1), 0};
 }

@@ -122,7 +122,7 @@ void createconsumer(Call& call) {
 
 /// Acknowledges a consumer's entries a few at a time, if they don't fit into memory. Returns their number.
 size_t stream_out_pending(FoundGroup& found, std::string_view key, std::string_view name) {
-    constexpr size_t kMostAtOnce = 64;
+    constexpr size_t kMaxAtOnce = 64;
     PageSet* const pages = found.found.stream.pages();
     const PageStream stream(pages, key);
     size_t count = 0;
@@ -131,7 +131,7 @@ size_t stream_out_pending(FoundGroup& found, std::string_view key, std::string_v
         if (const auto consumer = found.group.find_consumer(name))
             found.group.walk_pending(*consumer, from, [&](const PendingEntry& entry) {
                 ids.push_back(entry.id);
-                return ids.size() < kMostAtOnce;
+                return ids.size() < kMaxAtOnce;
             });
         if (ids.empty()) break;
         for (const StreamId id : ids) found.group.acknowledge(id);

@@ -153,7 +153,7 @@ void CountedTree::insert(Place::Path path, uint32_t index, Child child) {
         const size_t children = children_of(pages_.read(page));
         index = std::min(index, static_cast<uint32_t>(children));
         store_child(pages_.splice(page, index * kChild, 0, kChild), child);
-        if (children < most_children_) {
+        if (children < max_children_) {
             add_to_counts(path, static_cast<int64_t>(added));
             return;
         }
@@ -213,7 +213,7 @@ void CountedTree::erase(const Place& place) {
 void CountedTree::join_small(const Place::Path& path, size_t level) {
     for (; level > 0; --level) {
         const size_t children = children_of(pages_.read(path[level].page));
-        if (children > most_children_ / 4) return;
+        if (children > max_children_ / 4) return;
         const Place::Step& above = path[level - 1];
         const std::string_view parent = pages_.read(above.page);
         if (children_of(parent) < 2) continue;
@@ -221,7 +221,7 @@ void CountedTree::join_small(const Place::Path& path, size_t level) {
         const Child left = child_at(parent, first);
         const Child right = child_at(parent, first + 1);
         if (children_of(pages_.read(left.page)) + children_of(pages_.read(right.page)) >
-            most_children_ * 3 / 4)
+            max_children_ * 3 / 4)
             return;
         std::string& both = pages_.edit(left.page);
         const size_t border = children_of(both);

@@ -68,8 +68,8 @@ class CountedTree {
         uint8_t height = 0;
     };
 
-    CountedTree(PageSet& pages, PageNumbers& numbers, Top top, size_t most_children)
-        : pages_(pages), numbers_(numbers), top_(top), most_children_(most_children) {}
+    CountedTree(PageSet& pages, PageNumbers& numbers, Top top, size_t max_children)
+        : pages_(pages), numbers_(numbers), top_(top), max_children_(max_children) {}
 
     const Top& top() const { return top_; }
     uint64_t size() const { return top_.child.count; }
@@ -160,7 +160,7 @@ class CountedTree {
     PageSet& pages_;
     PageNumbers& numbers_;
     Top top_;
-    size_t most_children_;
+    size_t max_children_;
 };
 
 }  // namespace torc

@@ -330,8 +330,8 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
     /// Adds a page, or takes one away, until there's about one for each bytes_per_page_. A collection that
     /// was written with larger pages gets there step by step.
     void settle() {
-        constexpr unsigned kMostSplits = 4;
-        for (unsigned i = 0; i < kMostSplits && weight_ > uint64_t{buckets_} * bytes_per_page_; ++i) split();
+        constexpr unsigned kMaxSplits = 4;
+        for (unsigned i = 0; i < kMaxSplits && weight_ > uint64_t{buckets_} * bytes_per_page_; ++i) split();
         while (buckets_ > 1 && weight_ < uint64_t{buckets_} * (bytes_per_page_ / 4)) join();
     }
 

@@ -8,7 +8,7 @@
 namespace torc {
 namespace {
 
-constexpr size_t kMostFreeListPageBytes = 4096;
+constexpr size_t kMaxFreeListPageBytes = 4096;
 
 }  // namespace
 
@@ -28,8 +28,8 @@ PageNumber PageNumbers::take(PageSet& pages) {
 
 void PageNumbers::give_back(PageSet& pages, PageNumber page) {
     if (!pages.is_at_hand(page)) {
-        const size_t bytes = first_free_ == kNone ? kMostFreeListPageBytes : pages.read(first_free_).size();
-        if (bytes < kMostFreeListPageBytes)
+        const size_t bytes = first_free_ == kNone ? kMaxFreeListPageBytes : pages.read(first_free_).size();
+        if (bytes < kMaxFreeListPageBytes)
             return store_le(pages.splice(first_free_, bytes, 0, sizeof(PageNumber)), page);
         pages.read(page);
     }

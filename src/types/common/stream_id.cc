@@ -26,10 +26,10 @@ std::optional<StreamId> StreamId::previous() const {
 }
 
 std::string_view StreamId::write_text(Text& buffer) const {
-    constexpr size_t kMostDigits = 20;
-    char* end = std::to_chars(buffer.data(), buffer.data() + kMostDigits, ms).ptr;
+    constexpr size_t kMaxDigits = 20;
+    char* end = std::to_chars(buffer.data(), buffer.data() + kMaxDigits, ms).ptr;
     *end++ = '-';
-    return {buffer.data(), std::to_chars(end, end + kMostDigits, sequence).ptr};
+    return {buffer.data(), std::to_chars(end, end + kMaxDigits, sequence).ptr};
 }
 
 std::string StreamId::text() const {

@@ -284,7 +284,7 @@ std::optional<HashField> HashValue::with_expiry(HashField field) const {
 }
 
 /// Call this before the field is stored.
-void HashValue::tell_journal(const HashField& field) const {
+void HashValue::journal_put(const HashField& field) const {
     std::optional<Element> before;
     if (const auto old = paged_->find(field.name).find(field.name)) {
         const int64_t at_ms = expiries_ == nullptr ? kNoExpiry : expiries_->of(field.name);
@@ -295,7 +295,7 @@ void HashValue::tell_journal(const HashField& field) const {
 
 bool HashValue::put_in_pages(const HashField& field) {
     if (has_come(field.expire_at_ms)) return !erase_in_pages(field.name);
-    if (journal_ != nullptr) tell_journal(field);
+    if (journal_ != nullptr) journal_put(field);
     const bool is_new =
         paged_->change(field.name, [&](FieldPage& page) { return page.put(field.name, field.value); });
     if (expiries_ == nullptr && field.expire_at_ms == kNoExpiry) return is_new;

@@ -191,7 +191,7 @@ class HashValue {
     std::string_view record_of_pages();
     /// Adds the expiry time to a page's field. Returns nothing if it has expired.
     std::optional<HashField> with_expiry(HashField field) const;
-    void tell_journal(const HashField& field) const;
+    void journal_put(const HashField& field) const;
     bool put_in_pages(const HashField& field);
     int64_t set_expiry_in_pages(std::string_view name, int64_t at_ms);
     bool erase_in_pages(std::string_view name);

@@ -14,9 +14,9 @@ namespace torc {
 class JsonBudget {
   public:
     /// For a command on a tiny document.
-    static constexpr uint64_t kLeastSteps = uint64_t{1} << 25;
+    static constexpr uint64_t kMinSteps = uint64_t{1} << 25;
 
-    explicit JsonBudget(uint64_t steps = kLeastSteps) : steps_(steps), matches_(steps / kStepsForAMatch) {}
+    explicit JsonBudget(uint64_t steps = kMinSteps) : steps_(steps), matches_(steps / kStepsForAMatch) {}
 
     void allow(uint64_t steps) { steps_ += steps; }
     /// Allows the work that so many bytes of a document or an argument justify.

@@ -30,7 +30,7 @@ void JsonBytes::check_range(uint64_t at, size_t count) const {
 }
 
 std::string_view JsonBytes::old_page(PageNumber page, PageNumber last) {
-    constexpr uint64_t kPagesOfLookup = 16, kMostFetchedAhead = 4096;
+    constexpr uint64_t kPagesOfLookup = 16, kMaxFetchedAhead = 4096;
     const uint64_t begin = uint64_t{page} * kPageBytes;
     if (!paged_) return record_.substr(begin, kPageBytes);
     if (page == cached_number_ && !cached_page_.empty()) return cached_page_;
@@ -41,7 +41,7 @@ std::string_view JsonBytes::old_page(PageNumber page, PageNumber last) {
         const uint64_t ahead =
             std::max<uint64_t>(last - page, pages_read_ > kPagesOfLookup ? 4 * pages_read_ : 0);
         const uint64_t end =
-            std::min<uint64_t>(page + std::min(ahead, kMostFetchedAhead), json_page_of(old_size_ - 1));
+            std::min<uint64_t>(page + std::min(ahead, kMaxFetchedAhead), json_page_of(old_size_ - 1));
         for (PageNumber next = page + 1; next <= end; ++next) paged_->pages()->fetch_too(next);
         throw;
     }
@@ -109,7 +109,7 @@ std::string JsonBytes::take_whole() {
 }
 
 void JsonBytes::store_page(LargeString& paged, PageNumber page, std::string_view bytes) {
-    constexpr size_t kLeastGap = 12;  // a shorter one costs less than describing another range
+    constexpr size_t kMinGap = 12;  // a shorter one costs less than describing another range
     const std::string_view old = paged.pages()->read(page);
     std::vector<std::pair<size_t, size_t>> ranges;
     for (size_t at = 0;;) {
@@ -117,7 +117,7 @@ void JsonBytes::store_page(LargeString& paged, PageNumber page, std::string_view
                                  bytes.begin());
         if (at == bytes.size()) break;
         size_t end = at + 1;
-        for (size_t next = end; next < std::min(end + kLeastGap, bytes.size()); ++next)
+        for (size_t next = end; next < std::min(end + kMinGap, bytes.size()); ++next)
             if (bytes[next] != old[next]) end = next + 1;
         ranges.emplace_back(at, end);
         at = end;

@@ -14,7 +14,7 @@ namespace torc {
 JsonDocument::JsonDocument(std::string_view record, PageSet* pages, const JsonLimits& limits)
     : budget_(limits.budget != nullptr ? *limits.budget : own_budget_),
       most_bytes_(limits.most_bytes),
-      most_cleanup_bytes_(limits.most_cleanup_bytes),
+      max_cleanup_bytes_(limits.max_cleanup_bytes),
       root_("null") {
     if (record.empty()) return;
     if (pages != nullptr || JsonHeap::is_heap(record)) {
@@ -165,9 +165,9 @@ namespace {
 namespace json_document_cc {
 
 /// The longest value that stays text inside a heap.
-constexpr size_t kMostText = 2048;
+constexpr size_t kMaxText = 2048;
 /// Each change of a small document rewrites it. After so many, the command goes on in a heap.
-constexpr size_t kMostChangesOfText = 32;
+constexpr size_t kMaxChangesOfText = 32;
 
 JsonItem required(std::optional<JsonItem> item) {
     if (!item) throw_json_damaged();
@@ -217,7 +217,7 @@ std::string without_member(std::string_view object, std::string_view name) {
 
 /// Returns the text itself if it's short, or a reference.
 std::string JsonDocument::stored(std::string_view text) {
-    if (text.size() <= json_document_cc::kMostText) return std::string(text);
+    if (text.size() <= json_document_cc::kMaxText) return std::string(text);
     std::string item;
     store_next(text, item, 0);
     return item;
@@ -228,7 +228,7 @@ std::string JsonDocument::stored(std::string_view text) {
 void JsonDocument::store_next(std::string_view& text, std::string& out, size_t depth) {
     using namespace json_document_cc;
     check_stored_json_depth(depth);
-    if (const size_t size = json_item_size(text.substr(0, kMostText)); size != 0) {
+    if (const size_t size = json_item_size(text.substr(0, kMaxText)); size != 0) {
         out += text.substr(0, size);
         text.remove_prefix(size);
     } else if (text.starts_with('[')) {
@@ -282,7 +282,7 @@ void JsonDocument::free_garbage() {
     std::vector<std::string>& garbage = heap_->garbage();
     const JsonBytes& bytes = heap_->bytes();
     const PageStream stream(bytes.pages());
-    while (!garbage.empty() && cleanup_bytes_ < most_cleanup_bytes_ / 2 + 2 * bytes.appended_bytes()) {
+    while (!garbage.empty() && cleanup_bytes_ < max_cleanup_bytes_ / 2 + 2 * bytes.appended_bytes()) {
         const auto scope = views();
         const auto kind = static_cast<JsonKind>(garbage.back()[0]);
         const JsonAddress address = json_address(garbage.back());
@@ -342,8 +342,8 @@ void JsonDocument::change(std::span<const JsonStep> location, const Change& chan
 
 void JsonDocument::set_root(std::string root) {
     using namespace json_document_cc;
-    const bool is_changed_often = ++changes_ > kMostChangesOfText;
-    if (root.size() > (is_changed_often ? kMostText : kMostRootText)) {
+    const bool is_changed_often = ++changes_ > kMaxChangesOfText;
+    if (root.size() > (is_changed_often ? kMaxText : kMostRootText)) {
         may_become_text_ = root.size() <= kMostRootText;
         if (!heap_) heap_ = std::make_unique<JsonHeap>(std::string_view(), nullptr, most_bytes_, budget_);
         budget_.allow_for(root.size());
@@ -446,7 +446,7 @@ bool JsonDocument::fits(JsonItem item, uint64_t& room_bytes, size_t depth) {
 
 /// True if the document takes less than half of its heap, and is small enough to be copied at once.
 bool JsonDocument::is_worth_rebuilding() {
-    uint64_t room_bytes = std::min(most_cleanup_bytes_, stored_bytes() / 2);
+    uint64_t room_bytes = std::min(max_cleanup_bytes_, stored_bytes() / 2);
     if (heap().garbage().empty()) return stored_bytes() < heap().free_bytes() + room_bytes;
     // The size of the garbage is unknown.
     const PageStream stream(heap().bytes().pages());

@@ -9,7 +9,7 @@ namespace torc {
 namespace {
 
 constexpr size_t kTrieWays = 16, kTrieBranchBytes = kTrieWays * 4 + 1;
-constexpr size_t kTrieEntryBytes = 8, kMostInTrieBucket = 63;
+constexpr size_t kTrieEntryBytes = 8, kMaxInTrieBucket = 63;
 constexpr unsigned kTrieLevels = 8;
 
 size_t trie_way(uint32_t hash, unsigned level) {
@@ -48,7 +48,7 @@ JsonAddress JsonNameIndex::store(std::span<Entry> entries, unsigned level, JsonA
         return 0;
     }
     std::string bytes;
-    if (entries.size() <= kMostInTrieBucket || level == kTrieLevels) {
+    if (entries.size() <= kMaxInTrieBucket || level == kTrieLevels) {
         for (const Entry& entry : entries) append_le(bytes, uint64_t{entry.member} << 32 | entry.hash);
         return heap_.replace(old, bytes);
     }

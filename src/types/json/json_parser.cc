@@ -29,8 +29,8 @@ bool has_special_byte(uint64_t bytes) {
 }
 
 bool has_repeats(std::span<uint64_t> hashes) {
-    constexpr size_t kMostComparedInPairs = 24;
-    if (hashes.size() > kMostComparedInPairs) {
+    constexpr size_t kMaxComparedInPairs = 24;
+    if (hashes.size() > kMaxComparedInPairs) {
         std::ranges::sort(hashes);
         return std::ranges::adjacent_find(hashes) != hashes.end();
     }
@@ -66,8 +66,8 @@ void append_code_point(std::string& out, uint32_t code) {
 /// A decimal fraction of up to 15 digits is the shortest text of its double, unless it ends with a zero or is
 /// so small that it's printed with an exponent.
 bool is_canonical_fraction(std::string_view digits) {
-    constexpr size_t kMostBytes = 16;
-    return digits.size() <= kMostBytes && !digits.starts_with("0.00000") &&
+    constexpr size_t kMaxBytes = 16;
+    return digits.size() <= kMaxBytes && !digits.starts_with("0.00000") &&
            (digits.back() != '0' || digits.ends_with(".0"));
 }
 
@@ -83,8 +83,8 @@ class Parser {
     Parser(std::string& out, std::string_view input)
         : out_(out), input_(input), at_(input.data()), copied_(at_), end_(at_ + input.size()) {}
 
-    Result<void> run(size_t most_depth) {
-        if (value(most_depth) && (at_ == end_ || refuse("trailing characters"))) {
+    Result<void> run(size_t max_depth) {
+        if (value(max_depth) && (at_ == end_ || refuse("trailing characters"))) {
             copy_to(at_);
             return {};
         }
@@ -267,9 +267,9 @@ class Parser {
 }  // namespace json_parser_cc
 }  // namespace
 
-Result<void> append_canonical_json(std::string& out, std::string_view input, size_t most_depth) {
+Result<void> append_canonical_json(std::string& out, std::string_view input, size_t max_depth) {
     if (input.empty()) return fail(ErrorKind::invalid, "expected value at line 1 column 0");
-    return json_parser_cc::Parser(out, input).run(most_depth);
+    return json_parser_cc::Parser(out, input).run(max_depth);
 }
 
 }  // namespace torc

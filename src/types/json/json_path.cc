@@ -14,7 +14,7 @@ namespace torc {
 namespace {
 namespace json_path_cc {
 
-constexpr size_t kMostSelectors = 1024, kMostConditions = 4096, kMostNames = 65'536, kMostNesting = 32;
+constexpr size_t kMaxSelectors = 1024, kMaxConditions = 4096, kMaxNames = 65'536, kMaxNesting = 32;
 
 using Kind = JsonSelector::Kind;
 using Test = JsonFilter::Test;
@@ -73,7 +73,7 @@ class PathParser {
 
     bool selectors(std::vector<JsonSelector>& out) {
         while (peek() == '.' || peek() == '[') {
-            if (!count(selector_count_, kMostSelectors, "selectors")) return false;
+            if (!count(selector_count_, kMaxSelectors, "selectors")) return false;
             JsonSelector& selector = out.emplace_back();
             selector.descends = take("..");
             if (!selector.descends) take(".");
@@ -99,7 +99,7 @@ class PathParser {
         if (peek() != '"' && peek() != '\'') return indexes_or_slice(selector);
         selector.kind = Kind::names;
         do {
-            if (!count(name_count_, kMostNames, "names") || !quoted(selector.names.emplace_back()))
+            if (!count(name_count_, kMaxNames, "names") || !quoted(selector.names.emplace_back()))
                 return false;
         } while (take(","));
         return true;
@@ -156,7 +156,7 @@ class PathParser {
 
     /// && binds tighter than ||.
     bool alternatives(JsonFilter& filter) {
-        if (!count(nesting_, kMostNesting, "levels of nesting")) return false;
+        if (!count(nesting_, kMaxNesting, "levels of nesting")) return false;
         filter.test = Test::any_part;
         do {
             JsonFilter& conjunction = filter.parts.emplace_back();
@@ -170,7 +170,7 @@ class PathParser {
     }
 
     bool condition(JsonFilter& filter) {
-        if (!count(condition_count_, kMostConditions, "conditions")) return false;
+        if (!count(condition_count_, kMaxConditions, "conditions")) return false;
         if (take("(")) return alternatives(filter) && take(")");
         if (!operand(filter.left)) return false;
         for (const auto& [token, test] : kComparisons) {

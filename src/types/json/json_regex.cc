@@ -10,8 +10,8 @@ namespace torc {
 namespace {
 namespace json_regex_cc {
 
-constexpr size_t kMostPatternBytes = 32 << 10, kMostCostlyParts = 256, kMostOptionalCopies = 8192;
-constexpr int64_t kMostMemoryBytes = 4 << 20;  // for the program and the cache
+constexpr size_t kMaxPatternBytes = 32 << 10, kMaxCostlyParts = 256, kMaxOptionalCopies = 8192;
+constexpr int64_t kMaxMemoryBytes = 4 << 20;  // for the program and the cache
 /// The reverse of a smaller program always fits into that memory too.
 constexpr int kLargeProgram = 1 << 15;
 
@@ -56,13 +56,13 @@ size_t optional_copies(std::string_view pattern) {
 
 /// The product of the counts behind groups, up to the most that RE2 allows for nested repetitions.
 size_t group_copies(std::string_view pattern) {
-    constexpr size_t kMostNestedCopies = 1000;
+    constexpr size_t kMaxNestedCopies = 1000;
     size_t product = 1;
     for (size_t at = pattern.find("){"); at != std::string_view::npos; at = pattern.find("){", at + 1)) {
         uint16_t count = 0;
         const char* const end = std::from_chars(pattern.begin() + at + 2, pattern.end(), count).ptr;
         if (end != pattern.end() && *end == ',') std::from_chars(end + 1, pattern.end(), count);
-        product = std::min(kMostNestedCopies, product * std::max<size_t>(count, 1));
+        product = std::min(kMaxNestedCopies, product * std::max<size_t>(count, 1));
     }
     return product;
 }
@@ -76,14 +76,14 @@ size_t group_copies(std::string_view pattern) {
 
 JsonRegex::JsonRegex(std::string_view pattern, JsonBudget& budget) : budget_(budget) {
     using namespace json_regex_cc;
-    if (pattern.size() > kMostPatternBytes) refuse();
+    if (pattern.size() > kMaxPatternBytes) refuse();
     const size_t costly = costly_parts(pattern), copies = optional_copies(pattern);
-    if (costly > kMostCostlyParts || copies > kMostOptionalCopies) refuse();
+    if (costly > kMaxCostlyParts || copies > kMaxOptionalCopies) refuse();
     budget_.spend(pattern.size() * kStepsPerPatternByte + costly * kStepsPerCostlyPart +
                   copies * copies * group_copies(pattern) / kInstructionsPerStep);
     watch_caches();
     RE2::Options options(RE2::Quiet);
-    options.set_max_mem(kMostMemoryBytes);
+    options.set_max_mem(kMaxMemoryBytes);
     compiled_ = std::make_unique<RE2>(re2::StringPiece(pattern.data(), pattern.size()), options);
     if (compiled_->error_code() == RE2::ErrorPatternTooLarge) refuse();
     if (!compiled_->ok()) return;

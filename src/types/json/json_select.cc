@@ -165,14 +165,14 @@ std::partial_ordering Filters::compare(JsonItem a, JsonItem b) {
 }
 
 bool Filters::matches(JsonItem text, JsonItem pattern) {
-    constexpr size_t kMostKept = 16;
+    constexpr size_t kMaxKept = 16;
     if (json_kind(text) != JsonKind::string || json_kind(pattern) != JsonKind::string) return false;
     std::string scratch;
     const std::string_view source = document_.bytes_of(pattern, scratch);
     auto known =
         std::ranges::find_if(expressions_, [&](const auto& one) { return one->pattern() == source; });
     if (known == expressions_.end()) {
-        if (expressions_.size() == kMostKept) expressions_.pop_back();
+        if (expressions_.size() == kMaxKept) expressions_.pop_back();
         known =
             expressions_.insert(expressions_.end(), std::make_unique<JsonRegex>(source, document_.budget()));
     }

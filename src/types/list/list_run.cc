@@ -33,8 +33,8 @@ const char* skip_numbers(const char* at, const char* end, size_t count, size_t s
 }  // namespace
 
 std::optional<uint64_t> as_number(std::string_view element) {
-    constexpr size_t kMostDigits = 18;
-    if (element.empty() || element.size() > kMostDigits || (element[0] == '0' && element.size() > 1))
+    constexpr size_t kMaxDigits = 18;
+    if (element.empty() || element.size() > kMaxDigits || (element[0] == '0' && element.size() > 1))
         return std::nullopt;
     uint64_t number = 0;
     for (const char digit : element) {

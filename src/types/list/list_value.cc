@@ -208,11 +208,11 @@ size_t ListValue::remove(const Removal& removal) {
 }
 
 size_t ListValue::remove_from_pages(const Removal& removal, size_t first, size_t most) {
-    constexpr size_t kMostAtOnce = 4096;
+    constexpr size_t kMaxAtOnce = 4096;
     std::vector<size_t> found;
     size_t removed = 0;
     while (removed < most && first < size()) {
-        const size_t wanted = std::min(most - removed, kMostAtOnce);
+        const size_t wanted = std::min(most - removed, kMaxAtOnce);
         for (ListCursor cursor = from(first); !cursor.at_end() && found.size() < wanted;
              cursor.next(), ++first)
             if (cursor.element() == removal.element) found.push_back(first);

@@ -10,7 +10,7 @@ namespace torc {
 namespace {
 
 constexpr unsigned char kEnd = 0xff;
-constexpr size_t kMostCounted = 0xffff;
+constexpr size_t kMaxCounted = 0xffff;
 
 size_t backward_length_bytes(size_t length) {
     if (length <= 127) return 1;
@@ -106,7 +106,7 @@ void ListpackWriter::add(std::string_view element) {
 std::string ListpackWriter::finish() {
     bytes_.push_back(static_cast<char>(kEnd));
     store_le(bytes_.data(), static_cast<uint32_t>(bytes_.size()));
-    store_le(bytes_.data() + 4, static_cast<uint16_t>(count_ < kMostCounted ? count_ : kMostCounted));
+    store_le(bytes_.data() + 4, static_cast<uint16_t>(count_ < kMaxCounted ? count_ : kMaxCounted));
     return std::move(bytes_);
 }
 

@@ -9,11 +9,11 @@
 namespace torc::packed_list {
 namespace {
 
-constexpr size_t kFewestDigits = 4, kMostDigits = 18;
+constexpr size_t kFewestDigits = 4, kMaxDigits = 18;
 
 /// Returns the number if the element is its canonical text and long enough to save space, else 0.
 uint64_t number_of(std::string_view element) {
-    if (element.size() < kFewestDigits || element.size() > kMostDigits || element[0] == '0') return 0;
+    if (element.size() < kFewestDigits || element.size() > kMaxDigits || element[0] == '0') return 0;
     uint64_t number = 0;
     for (const char digit : element) {
         const auto value = static_cast<unsigned>(digit - '0');

@@ -148,9 +148,9 @@ bool PagedList::push_number(End end, std::string_view run, std::string_view elem
     const auto number = list_run::as_number(element);
     // Another kind of element turns the run into a packed list, where a number takes up to five times as
     // much.
-    constexpr size_t kMostGrowth = 5;
+    constexpr size_t kMaxGrowth = 5;
     const bool fits = number ? takes_more(run.size(), varint_size(*number))
-                             : run.size() * kMostGrowth + element.size() <= limits_.leaf_bytes;
+                             : run.size() * kMaxGrowth + element.size() <= limits_.leaf_bytes;
     if (fits) add_to_leaf(leaf, end == End::head ? 0 : leaf.count, element);
     return fits;
 }

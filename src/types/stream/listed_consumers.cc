@@ -18,9 +18,9 @@ size_t ListedConsumers::place_of(std::string_view name) const {
 }
 
 size_t ListedConsumers::index_of(uint32_t number) const {
-    constexpr size_t kMostScanned = 32;
+    constexpr size_t kMaxScanned = 32;
     if (names_.empty()) {
-        if (size() <= kMostScanned)
+        if (size() <= kMaxScanned)
             return static_cast<size_t>(std::ranges::find(all_, number, &StreamConsumer::number) -
                                        all_.begin());
         for (const StreamConsumer& consumer : all_) names_.emplace(consumer.number, consumer.name);

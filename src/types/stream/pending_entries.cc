@@ -9,7 +9,7 @@ namespace torc {
 namespace {
 
 constexpr size_t kPendingHead = 5;
-constexpr size_t kLeafBytes = PendingEntries::kMostInLeaf * PendingEntries::kEntryBytes;
+constexpr size_t kLeafBytes = PendingEntries::kMaxInLeaf * PendingEntries::kEntryBytes;
 
 void write(char* to, const PendingEntry& entry) {
     store_stream_id(to, entry.id);
@@ -57,8 +57,8 @@ void PendingEntries::save_whole(std::string& to) const {
 }
 
 CountedTree PendingEntries::tree() const {
-    constexpr size_t kMostChildren = 50;  // a kilobyte
-    return {*pages_.set, *pages_.numbers, top_, kMostChildren};
+    constexpr size_t kMaxChildren = 50;  // a kilobyte
+    return {*pages_.set, *pages_.numbers, top_, kMaxChildren};
 }
 
 // ---- looking

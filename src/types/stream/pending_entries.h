@@ -40,7 +40,7 @@ class PendingEntries {
     static constexpr size_t kEntryBytes = 36;
     /// More than so many are worth a page of their own, in a group that is in pages.
     static constexpr size_t kMostInRecord = 8;
-    static constexpr size_t kMostInLeaf = 28;  // a kilobyte
+    static constexpr size_t kMaxInLeaf = 28;  // a kilobyte
 
     PendingEntries() = default;
     /// `bytes`: as save() wrote them; they must outlive this, or its first change.

@@ -30,7 +30,7 @@ namespace torc {
 class StreamGroups {
   public:
     /// Listed groups above this size are worth their pages.
-    static constexpr size_t kMostListedBytes = 1024;
+    static constexpr size_t kMaxListedBytes = 1024;
 
     StreamGroups() = default;
     StreamGroups(StreamGroups&&) = default;
@@ -62,7 +62,7 @@ class StreamGroups {
     void replace(std::string_view whole);
 
     /// True if settle() has something to do, given pages.
-    bool wants_pages() const { return has_paged_pending_ || bytes_.size() > kMostListedBytes; }
+    bool wants_pages() const { return has_paged_pending_ || bytes_.size() > kMaxListedBytes; }
     /// Moves listed groups that have grown into the stream's pages, if it has any.
     void settle() {
         if (pages_ && wants_pages()) move_to_pages();

@@ -8,7 +8,7 @@ namespace torc::stream_names {
 namespace {
 
 /// The sets stay small, since each change of the stream rewrites them.
-constexpr size_t kMostSets = 32, kMostBytes = 1000;
+constexpr size_t kMaxSets = 32, kMaxBytes = 1000;
 
 void pass_set(const char*& at) {
     for (size_t left = read_varint(at); left > 0; --left) {
@@ -18,7 +18,7 @@ void pass_set(const char*& at) {
 }
 
 void append_size(std::string& to, uint64_t value) {
-    char bytes[kMostSizeBytes];
+    char bytes[kMaxSizeBytes];
     to.append(bytes, static_cast<size_t>(write_varint(bytes, value) - bytes));
 }
 
@@ -46,7 +46,7 @@ std::optional<size_t> add(std::string& sets, std::span<const std::string_view> w
     for (const char* const end = at + sets.size(); at != end; ++number) pass_set(at);
     size_t bytes = sets.size() + 2;
     for (size_t i = 0; i < words.size(); i += 2) bytes += words[i].size() + 2;
-    if (number > kMostSets || bytes > kMostBytes) return std::nullopt;
+    if (number > kMaxSets || bytes > kMaxBytes) return std::nullopt;
     append_size(sets, words.size() / 2);
     for (size_t i = 0; i < words.size(); i += 2) {
         append_size(sets, words[i].size());

@@ -13,7 +13,7 @@
 
 namespace torc::stream_names {
 
-inline constexpr size_t kMostSizeBytes = 10;
+inline constexpr size_t kMaxSizeBytes = 10;
 
 /// The number of the set that these words have, which are names and values in turn.
 std::optional<size_t> find(std::string_view sets, std::span<const std::string_view> words);

@@ -14,7 +14,7 @@ using namespace std::string_view_literals;
 
 constexpr std::string_view kRecordGroup = "\0torc:producers\0"sv;
 constexpr const char *kSettingsRow = "s", *kCountsRow = "c";
-constexpr size_t kMostExpiredAtOnce = 4;
+constexpr size_t kMaxExpiredAtOnce = 4;
 
 std::string producer_row(std::string_view producer) {
     return std::string("p").append(producer);
@@ -265,7 +265,7 @@ void StreamProducers::forget_some_expired() {
     group_.walk_by_time([&](const PendingEntry& message) {
         if (message.delivered_ms > expired_ms) return false;
         expired.push_back(message);
-        return expired.size() < stream_producers_cc::kMostExpiredAtOnce;
+        return expired.size() < stream_producers_cc::kMaxExpiredAtOnce;
     });
     for (const PendingEntry& message : expired) forget(message);
 }

@@ -100,7 +100,7 @@ std::string_view StreamValue::write_record() {
 
 /// Searches from the newest entry back in growing steps, since that is where readers are.
 size_t StreamValue::index_of(StreamId id) const {
-    constexpr size_t kStepFactor = 16, kMostWalked = 32;  // a probe costs about as much as that walk
+    constexpr size_t kStepFactor = 16, kMaxWalked = 32;  // a probe costs about as much as that walk
     size_t end = size();
     size_t begin = end;
     for (size_t step = 1; begin != 0; step *= kStepFactor) {
@@ -111,7 +111,7 @@ size_t StreamValue::index_of(StreamId id) const {
         }
         end = begin;
     }
-    while (end - begin > kMostWalked) {
+    while (end - begin > kMaxWalked) {
         const size_t middle = begin + (end - begin) / 2;
         if (is_before(middle, id))
             begin = middle + 1;
@@ -218,7 +218,7 @@ void StreamValue::move_to_compact_pages(PageSet& pages) {
 void StreamValue::leave_pages() {
     constexpr size_t kFewEntries = 32, kFewBytes = 1000;
     if (!entries_.is_paged() || journal_ != nullptr || size() > kFewEntries ||
-        groups_.whole_size() > StreamGroups::kMostListedBytes / 2)
+        groups_.whole_size() > StreamGroups::kMaxListedBytes / 2)
         return;
     const std::string groups = groups_.whole();
     entries_.leave_pages(kFewBytes);

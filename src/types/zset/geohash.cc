@@ -7,7 +7,7 @@
 namespace torc::geo {
 namespace {
 
-constexpr int kMostSteps = 26;  // bits of each coordinate
+constexpr int kMaxSteps = 26;  // bits of each coordinate
 constexpr double kEarthRadiusM = 6372797.560856;
 constexpr double kMercatorMaxM = 20037726.37;
 
@@ -75,7 +75,7 @@ Edges edges_of(const Cell& cell) {
 }
 
 ScoreRange scores_in(const Cell& cell) {
-    const int shift = 2 * (kMostSteps - cell.steps);
+    const int shift = 2 * (kMaxSteps - cell.steps);
     const uint64_t bits = interleaved(cell);
     return {static_cast<double>(bits << shift), static_cast<double>((bits + 1) << shift)};
 }
@@ -86,14 +86,14 @@ double latitude_distance_m(double a, double b) {
 
 /// Returns the steps of a grid whose cells are at least about as large as the area.
 int steps_for(double range_m, double latitude) {
-    if (range_m == 0) return kMostSteps;
+    if (range_m == 0) return kMaxSteps;
     int steps = 1;
     for (; range_m < kMercatorMaxM; range_m *= 2) ++steps;
     steps -= 2;
     // Towards the poles cells get narrow.
     if (std::abs(latitude) > 66) --steps;
     if (std::abs(latitude) > 80) --steps;
-    return std::clamp(steps, 1, kMostSteps);
+    return std::clamp(steps, 1, kMaxSteps);
 }
 
 Edges bounding_box(const Area& area) {
@@ -109,12 +109,12 @@ Edges bounding_box(const Area& area) {
 }  // namespace
 
 double score_of(const Point& point) {
-    return static_cast<double>(interleaved(cell_of(point, kMostSteps, kMaxLatitude)));
+    return static_cast<double>(interleaved(cell_of(point, kMaxSteps, kMaxLatitude)));
 }
 
 Point point_of(double score) {
     const auto bits = static_cast<uint64_t>(static_cast<int64_t>(std::clamp(score, -0x1p62, 0x1p62)));
-    const Edges edges = edges_of({gather(bits >> 1), gather(bits), kMostSteps});
+    const Edges edges = edges_of({gather(bits >> 1), gather(bits), kMaxSteps});
     return {std::clamp((edges.west + edges.east) / 2, -kMaxLongitude, kMaxLongitude),
             std::clamp((edges.south + edges.north) / 2, -kMaxLatitude, kMaxLatitude)};
 }
@@ -122,9 +122,9 @@ Point point_of(double score) {
 std::string standard_geohash(const Point& point) {
     constexpr char kAlphabet[] = "0123456789bcdefghjkmnpqrstuvwxyz";
     constexpr double kPole = 90;
-    const uint64_t bits = interleaved(cell_of(point, kMostSteps, kPole));
+    const uint64_t bits = interleaved(cell_of(point, kMaxSteps, kPole));
     std::string text;
-    for (int shift = 2 * kMostSteps - 5; shift >= 0; shift -= 5) text += kAlphabet[bits >> shift & 31];
+    for (int shift = 2 * kMaxSteps - 5; shift >= 0; shift -= 5) text += kAlphabet[bits >> shift & 31];
     return text + '0';  // 52 bits aren't enough for the eleventh
 }
 

@@ -167,7 +167,7 @@ TEST(JsonDocument, FollowsAModelThroughRandomChangesWithColdPages) {
     for (uint64_t seed = 1; seed <= 4; ++seed) {
         RandomChanges changes(seed);
         Stored stored(changes.model.text());
-        if (seed % 2 == 0) stored.limits.most_cleanup_bytes = 2000;
+        if (seed % 2 == 0) stored.limits.max_cleanup_bytes = 2000;
         for (int step = 0; step < 150; ++step) {
             if (step % 10 == 0) stored.pages.cool_some(changes.rng());
             stored.run(changes.next());
@@ -227,7 +227,7 @@ TEST(JsonDocument, LaterChangesFreeWhatALargeRemovalLeaves) {
     const std::string text = large_text(8000);
     for (const JsonLocation& part : {kArray, kObject}) {
         Stored stored(text);
-        stored.limits.most_cleanup_bytes = 20'000;
+        stored.limits.max_cleanup_bytes = 20'000;
         const uint64_t before = stored.bytes();
         std::string removed;
         stored.run(

@@ -125,7 +125,7 @@ TEST(PendingEntries, AQueueThatIsEmptyAgainTakesNoMoreThanANewOne) {
             EXPECT_TRUE(entries.erase({i - kBehind, 0}));
         }
     }
-    EXPECT_LT(numbers.bound(), kBehind / PendingEntries::kMostInLeaf * 2);
+    EXPECT_LT(numbers.bound(), kBehind / PendingEntries::kMaxInLeaf * 2);
     for (uint64_t i = 50'000 - kBehind + 1; i <= 50'000; ++i) entries.erase({i, 0});
     std::string record;
     entries.save(record);

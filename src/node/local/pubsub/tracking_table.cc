@@ -84,7 +84,7 @@ void TrackingTable::remember(const ClientState& client, std::string_view key) {
         found->second.push_back({client.id, period});
         items_.fetch_add(1, std::memory_order_relaxed);
     }
-    const uint64_t most = most_keys_.load(std::memory_order_relaxed);
+    const uint64_t most = max_keys_.load(std::memory_order_relaxed);
     while (most != 0 && keys() > most) make_room();
 }
 
@@ -96,7 +96,7 @@ void TrackingTable::make_room() {
         if (part.readers.empty()) return;
         key = part.readers.begin()->first;
     }
-    tell_readers(key, 0);
+    invalidate_for_readers(key, 0);
 }
 
 void TrackingTable::forget_all() {
@@ -115,10 +115,10 @@ void TrackingTable::tell(std::span<const KeyChange> changes, uint64_t by) {
     for (const KeyChange& change : changes) {
         if (change.what == What::missed || change.what == What::named) continue;
         if (change.what == What::flushed) return tell_all_flushed();
-        tell_readers(change.key, by);
+        invalidate_for_readers(change.key, by);
         any = true;
     }
-    if (any) tell_listeners(changes, by);
+    if (any) invalidate_by_prefix(changes, by);
 }
 
 void TrackingTable::tell_changed(std::span<const std::string_view> keys) {
@@ -134,7 +134,7 @@ bool TrackingTable::any() const {
     return !tracking_.empty();
 }
 
-void TrackingTable::tell_readers(std::string_view key, uint64_t by) {
+void TrackingTable::invalidate_for_readers(std::string_view key, uint64_t by) {
     std::vector<Reader> readers;
     Part& part = part_of(key);
     {
@@ -150,7 +150,7 @@ void TrackingTable::tell_readers(std::string_view key, uint64_t by) {
     for (const Reader& reader : readers) send(reader, &keys, by);
 }
 
-void TrackingTable::tell_listeners(std::span<const KeyChange> changes, uint64_t by) {
+void TrackingTable::invalidate_by_prefix(std::span<const KeyChange> changes, uint64_t by) {
     const std::lock_guard guard(mutex_);
     for (const auto& [prefix, client] : listeners_) {
         std::set<std::string_view> keys;

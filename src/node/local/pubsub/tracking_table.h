@@ -55,7 +55,7 @@ class TrackingTable final : public Tracking {
 
     bool any() const;
 
-    void set_most_keys(uint64_t most) { most_keys_ = most; }  // 0: no bound
+    void set_most_keys(uint64_t most) { max_keys_ = most; }  // 0: no bound
     size_t keys() const { return keys_.load(std::memory_order_relaxed); }
     size_t items() const { return items_.load(std::memory_order_relaxed); }
     size_t prefixes() const;
@@ -79,8 +79,8 @@ class TrackingTable final : public Tracking {
     void remember(const ClientState& client, std::string_view key);
     void make_room();
     void forget_all();
-    void tell_readers(std::string_view key, uint64_t by);
-    void tell_listeners(std::span<const KeyChange> changes, uint64_t by);
+    void invalidate_for_readers(std::string_view key, uint64_t by);
+    void invalidate_by_prefix(std::span<const KeyChange> changes, uint64_t by);
     /// Removes the keys that the connection's user may not read at this moment.
     void keep_readable(uint64_t client, std::vector<std::string_view>& keys);
     /// A null `keys` invalidates all keys.
@@ -91,7 +91,7 @@ class TrackingTable final : public Tracking {
     TrackingPeers* peers_ = nullptr;  // null without a cluster
     std::atomic<unsigned>& wishes_;
     unsigned wish_ = KeyNews::kChanges;
-    std::atomic<uint64_t> most_keys_{0};
+    std::atomic<uint64_t> max_keys_{0};
     std::atomic<size_t> keys_{0}, items_{0};
     std::atomic<size_t> next_part_{0};  // the next to evict from
     std::array<Part, kParts> parts_;

@@ -21,7 +21,7 @@
 namespace torc {
 namespace {
 
-constexpr int64_t kMostLoadingMs = 500;
+constexpr int64_t kMaxLoadingMs = 500;
 constexpr int64_t kForever = INT64_MAX / 1'000'000;
 
 char lower(char c) {
@@ -32,20 +32,20 @@ char lower(char c) {
 class LoadingHost final : public ScriptHost {
   public:
     LoadingHost(const Clock& clock, int64_t most_ms)
-        : clock_(clock), began_ns_(clock.monotonic_ns()), most_ns_(most_ms * 1'000'000) {}
+        : clock_(clock), began_ns_(clock.monotonic_ns()), max_ns_(most_ms * 1'000'000) {}
 
     void run_command(std::span<const std::string_view>, int protocol, Buffer& reply) override {
         ReplyWriter(reply, protocol).error("ERR no commands while a library loads");
     }
     std::optional<bool> may_run(std::span<const std::string_view>) override { return std::nullopt; }
     const char* look_around() override {
-        return clock_.monotonic_ns() - began_ns_ > most_ns_ ? "ERR FUNCTION LOAD timeout" : nullptr;
+        return clock_.monotonic_ns() - began_ns_ > max_ns_ ? "ERR FUNCTION LOAD timeout" : nullptr;
     }
     void log(int level, std::string_view text) override { log_of_script(level, text); }
 
   private:
     const Clock& clock_;
-    const int64_t began_ns_, most_ns_;
+    const int64_t began_ns_, max_ns_;
 };
 
 }  // namespace
@@ -186,11 +186,11 @@ Result<std::string> FunctionRunner::load(std::string_view code, bool replace) {
     if (!head) return fail(head.error());
     if (const auto present = libraries_.find(head->name); !replace && present != libraries_.end()) {
         const bool heard =
-            node_.shared_functions != nullptr && node_.shared_functions->heard_lately(head->name);
+            node_.shared_functions != nullptr && node_.shared_functions->changed_by_peer_lately(head->name);
         if (heard && present->second->facts->code == code) return head->name;
         return fail(ErrorKind::exists, fmt::format("ERR Library '{}' already exists", head->name));
     }
-    auto library = compile(code, kMostLoadingMs);
+    auto library = compile(code, kMaxLoadingMs);
     if (!library) return fail(library.error());
     Catalogue libraries = libraries_;
     if (auto added = add(libraries, std::move(*library), replace); !added) return fail(added.error());
@@ -201,7 +201,8 @@ Result<std::string> FunctionRunner::load(std::string_view code, bool replace) {
 Result<void> FunctionRunner::remove(std::string_view library) {
     const auto found = libraries_.find(library);
     if (found == libraries_.end()) {
-        if (node_.shared_functions != nullptr && node_.shared_functions->heard_lately(library)) return {};
+        if (node_.shared_functions != nullptr && node_.shared_functions->changed_by_peer_lately(library))
+            return {};
         return fail(ErrorKind::not_found, "ERR Library not found");
     }
     Catalogue libraries = libraries_;
@@ -216,7 +217,7 @@ Result<void> FunctionRunner::remove_all() {
 Result<void> FunctionRunner::restore(const std::vector<std::string>& codes, Restore policy) {
     Catalogue added;
     for (const std::string& code : codes) {
-        auto library = compile(code, kMostLoadingMs);
+        auto library = compile(code, kMaxLoadingMs);
         if (!library) return fail(library.error());
         if (auto fits = add(added, std::move(*library), false); !fits) return fits;
     }
@@ -238,7 +239,7 @@ Result<std::vector<std::string>> FunctionRunner::adopt(const std::vector<std::st
         const auto head = read_library_head(code);
         const auto present = head ? libraries_.find(head->name) : libraries_.end();
         const bool is_here = present != libraries_.end() && present->second->facts->code == code;
-        auto library = is_here ? present->second : compile(code, kMostLoadingMs);
+        auto library = is_here ? present->second : compile(code, kMaxLoadingMs);
         const auto added = library ? add(libraries, std::move(*library), false) : fail(library.error());
         if (!added) left_out.push_back(fmt::format("{}: {}", head ? head->name : "?", added.error().message));
     }

@@ -7,9 +7,9 @@ namespace torc {
 
 size_t ScriptCache::eval_byte_limit(size_t maxmemory_bytes, size_t script_memory_bytes) {
     // The shares are small because each thread also holds the scripts compiled, at several times their size.
-    constexpr size_t kLeastOfMaxmemory = 2 << 20;
+    constexpr size_t kMinOfMaxmemory = 2 << 20;
     const size_t limit = script_memory_bytes / 16;
-    return maxmemory_bytes == 0 ? limit : std::min(limit, std::max(maxmemory_bytes / 100, kLeastOfMaxmemory));
+    return maxmemory_bytes == 0 ? limit : std::min(limit, std::max(maxmemory_bytes / 100, kMinOfMaxmemory));
 }
 
 std::pair<ScriptCache::Entry&, bool> ScriptCache::insert(const std::string& name,

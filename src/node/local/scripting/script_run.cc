@@ -230,8 +230,8 @@ int64_t ScriptRun::duration_ms() const {
 const char* ScriptRun::look_around() {
     if (is_killed()) return kKilled;
     if (runs_again_) return kRunsAgain;
-    if (patience_ms_ < 0) patience_ms_ = std::stoll(node_.config.text("busy-reply-threshold"));
-    if (duration_ms() < patience_ms_) return nullptr;
+    if (busy_threshold_ms_ < 0) busy_threshold_ms_ = std::stoll(node_.config.text("busy-reply-threshold"));
+    if (duration_ms() < busy_threshold_ms_) return nullptr;
     if (!node_.running_script.takes_long()) begin_taking_long();
     const bool is_clustered = client_.worker.coordinator != nullptr;
     // A planned stop waits for this thread before it ends the loop.

@@ -70,8 +70,8 @@ class ScriptRun final : public ScriptHost, public KillableScript {
     const Terms terms_;
     const int64_t began_ns_;
     const bool lacks_replicas_;  // as of the start, so that min-replicas-to-write stops no script halfway
-    int64_t patience_ms_ = -1;   // -1: not looked up
-    bool runs_again_ = false;    // on one coordinator for all slots; this run is taken back
+    int64_t busy_threshold_ms_ = -1;  // -1: not looked up
+    bool runs_again_ = false;         // on one coordinator for all slots; this run is taken back
     std::atomic<Fate> fate_{Fate::open};
 };
 

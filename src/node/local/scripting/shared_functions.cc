@@ -81,7 +81,7 @@ Result<void> SharedFunctions::commit_edit() {
     return commit();
 }
 
-bool SharedFunctions::heard_lately(std::string_view library) const {
+bool SharedFunctions::changed_by_peer_lately(std::string_view library) const {
     const std::lock_guard guard(mutex_);
     const auto found = told_us_.find(library);
     return found != told_us_.end() && found->second + kJustUs >= now_us();

@@ -40,7 +40,7 @@ class SharedFunctions final : public SharedBook {
 
     /// True if another node has changed or removed the library in the last ten seconds. Cluster clients send
     /// the same command to each node.
-    bool heard_lately(std::string_view library) const;
+    bool changed_by_peer_lately(std::string_view library) const;
 
   private:
     void gather() override;
