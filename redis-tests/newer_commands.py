@@ -127,6 +127,10 @@ class Server:
         while self.ask("DBSIZE") != 0:
             time.sleep(0.05)
         self.ask("HELLO 3")
+        # In its first seconds a coordinator chooses stream ids from a range of its own.
+        while self.ask("XADD k 1-* a 1") != "1-0":
+            self.ask("DEL k")
+            time.sleep(0.05)
         self.ask("PSUBSCRIBE *\r\nPING")
 
     def read(self):
