@@ -142,7 +142,7 @@ void replicaof(Call& call) {
     call.reply.ok();
 }
 
-/// There is nobody to fail over to. What Redis finds wrong about the words it says first.
+/// Torc has no coordinated failover. What Redis finds wrong about the words it says first.
 void failover(Call& call) {
     if (call.node.cluster() != nullptr) return call.reply.error("ERR FAILOVER not allowed in cluster mode.");
     if (call.args.size() == 2 && word_is(call.args[1], "abort"))
@@ -164,6 +164,8 @@ void failover(Call& call) {
             return call.reply.error(errors::kSyntax);
         }
     }
+    if (const Followers* const replicas = call.node.followers(); replicas && !replicas->facts().followers.empty())
+        return call.reply.error("ERR FAILOVER is not supported. Use CLIENT PAUSE WRITE and REPLICAOF instead.");
     call.reply.error("ERR FAILOVER requires connected replicas.");
 }
 
