@@ -80,7 +80,7 @@ void Coordinator::begin_turn() {
 
 void Coordinator::end_turn() {
     if (GroupDriver* const driver = groups_.driver()) driver->end_turn();
-    (void)held_news_.release();
+    (void)uncommitted_events_.release();
     evictor_.run();
     router_.coordinator_switch().poll();
     server_.sessions().wake_paced();
@@ -97,7 +97,7 @@ void Coordinator::send_frames() {
     if (replicator_.take_wrote() && !mutant("ack-before-log")) worker_.node.flush_log();
     if (GroupDriver* const driver = groups_.driver()) driver->before_frames();
     linearizable_->before_frames();
-    if (held_news_.release()) worker_.host.post([] {});  // for this thread's own subscribers
+    if (uncommitted_events_.release()) worker_.host.post([] {});  // for this thread's own subscribers
     peers_.links.send_frames();
     peers_.handover.end_turn();
 }
@@ -146,19 +146,20 @@ void Coordinator::forget(ClientCore& client) {
 
 Lsn Coordinator::commit_entry(ClientCore& client, const Prepared& command) {
     const Lsn lsn = groups_.writer.commit(client, command);
-    if (__builtin_expect(!running_news_.messages.empty() || !worker_.run.news.events.empty(), 0)) hold_news();
+    if (__builtin_expect(!running_events_.messages.empty() || !worker_.run.news.events.empty(), 0))
+        hold_events();
     return lsn;
 }
 
 /// The command still has its locks, so the events of a key reach the first worker in their order.
-void Coordinator::hold_news() {
-    running_news_.events = std::exchange(worker_.run.news.events, {});
+void Coordinator::hold_events() {
+    running_events_.events = std::exchange(worker_.run.news.events, {});
     const std::lock_guard guard(worker_.node.workers_mutex);
     WorkerCore* const first = worker_.node.workers.front();
     first->host.post(
-        [first, awaited = groups_.writer.awaited(), news = std::exchange(running_news_, {})]() mutable {
+        [first, awaited = groups_.writer.awaited(), news = std::exchange(running_events_, {})]() mutable {
             if (first->coordinator != nullptr)
-                coordinator_of(*first).held_news_.add(awaited, std::move(news));
+                coordinator_of(*first).uncommitted_events_.add(awaited, std::move(news));
         });
 }
 

@@ -23,7 +23,7 @@
 #include "node/leaderless/repair/shard_sync.h"
 #include "node/leaderless/transfer/reconciler.h"
 #include "node/linearizable/groups/group_layer.h"
-#include "node/linearizable/groups/held_news.h"
+#include "node/linearizable/groups/uncommitted_events.h"
 #include "node/local/core/cluster_hooks.h"
 #include "node/peers/peer_layer.h"
 #include "node/replica/replica_server.h"
@@ -69,7 +69,9 @@ class Coordinator final : public ClusterHooks, public BusUser {
     bool begin_entry(const ClientCore& client) override { return groups_.writer.begin(client); }
     Lsn commit_entry(ClientCore& client, const Prepared& command) override;
     /// Keeps a message that the running command publishes until its entry is committed.
-    void hold_message(CommandNews::Message message) { running_news_.messages.push_back(std::move(message)); }
+    void hold_message(CommandEvents::Message message) {
+        running_events_.messages.push_back(std::move(message));
+    }
     void cancel_entry() override { groups_.writer.cancel(); }
     void tell_blocked(const ClientCore& client) override { peers_.runner.report_blocked(client); }
     uint64_t least_sequence(ShardId shard) override {
@@ -116,7 +118,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
         if (__builtin_expect(activity_->take_overdue(), 0)) read_clocks();
     }
     void read_clocks();
-    void hold_news();
+    void hold_events();
     bool serve_frame(PeerLink& link, BusFrameReader& reader);
     bool on_message(const Sender& from, const ArrivedMessage& arrived);
 
@@ -125,8 +127,9 @@ class Coordinator final : public ClusterHooks, public BusUser {
     const std::shared_ptr<LoopActivity::Counter> activity_;
     PeerLayer peers_;
     GroupLayer groups_;
-    HeldNews held_news_{worker_.node, peers_, groups_.views};  // empty on all workers but the first
-    CommandNews running_news_;
+    UncommittedEvents uncommitted_events_{worker_.node, peers_,
+                                          groups_.views};  // empty on all workers but the first
+    CommandEvents running_events_;
     CellStore cells_;
     Reconciler reconciler_;
     CommandPacker packer_;

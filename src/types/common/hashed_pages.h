@@ -124,7 +124,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
             elements_ += size - size_before;
             weight_ += weight_of(after.size(), size) - weight_of(before.size(), size_before);
         }
-        settle();
+        rebalance();
         return result;
     }
 
@@ -329,7 +329,7 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
 
     /// Adds a page, or takes one away, until there's about one for each bytes_per_page_. A collection that
     /// was written with larger pages gets there step by step.
-    void settle() {
+    void rebalance() {
         constexpr unsigned kMaxSplits = 4;
         for (unsigned i = 0; i < kMaxSplits && weight_ > uint64_t{buckets_} * bytes_per_page_; ++i) split();
         while (buckets_ > 1 && weight_ < uint64_t{buckets_} * (bytes_per_page_ / 4)) join();

@@ -158,7 +158,7 @@ void SetValue::merge_pending() {
 // ---- strings
 
 void SetValue::become_strings() {
-    settle();
+    flush_pending();
     size_t size = kStringsHeader;
     for (size_t i = 0; i < integers(); ++i)
         visit_integer(integer_at(i), [&](std::string_view digits) { size += 1 + digits.size(); });
@@ -227,7 +227,7 @@ std::vector<std::string_view> SetValue::strings_at(std::span<const uint64_t> pla
 bool SetValue::contains(std::string_view member) {
     if (paged_ != nullptr) return paged_->find(member).contains(member);
     if (strings()) return offset_of(member) != 0;
-    settle();
+    flush_pending();
     const auto value = parse_integer(member);
     return value && has_integer(*value);
 }
@@ -252,7 +252,7 @@ bool SetValue::add(std::string_view member, const SetLimits& limits) {
             if (!outgrown() && before >= limits.intset_entries) outgrow();
             return true;
         }
-        settle();
+        flush_pending();
         size_t longest = 0;
         if (before != 0 && !outgrown())
             for (const size_t end : {size_t{0}, integers() - 1})
@@ -271,7 +271,7 @@ bool SetValue::add(std::string_view member, const SetLimits& limits) {
 
 bool SetValue::erase(std::string_view member) {
     if (paged_ != nullptr) return erase_in_pages(member);
-    settle();
+    flush_pending();
     if (!strings()) {
         const auto value = parse_integer(member);
         if (!value || !has_integer(*value)) return false;
@@ -294,7 +294,7 @@ void SetValue::erase_places(std::span<const uint64_t> places) {
         for (const std::string& member : members) erase(member);
         return;
     }
-    settle();
+    flush_pending();
     if (places.empty()) return;
     char* const all = bytes_.writable();
     size_t next = 0;

@@ -49,7 +49,7 @@ class SetValue {
     /// Returns the bytes to store under the key.
     std::string_view bytes() {
         if (paged_ != nullptr) return paged_->record(kOutgrown);
-        settle();
+        flush_pending();
         return bytes_.view();
     }
 
@@ -146,7 +146,7 @@ class SetValue {
     /// Walks an unpaged set or one page. Returns false if `visit` has.
     template <class Visit>
     bool walk_record(const Visit& visit) {
-        settle();
+        flush_pending();
         if (!strings()) {
             for (size_t i = 0, count = integers(); i < count; ++i) {
                 char digits[kMaxIntegerChars];
@@ -164,7 +164,7 @@ class SetValue {
     }
     template <class Visit>
     void walk_record_places(std::span<const uint64_t> places, const Visit& visit) {
-        settle();
+        flush_pending();
         if (!strings()) {
             for (const uint64_t place : places) visit_integer(integer_at(place), visit);
             return;
@@ -205,7 +205,7 @@ class SetValue {
     bool add_integer(int64_t value);
     bool add_later(int64_t value);
     void widen(unsigned code);
-    void settle() {
+    void flush_pending() {
         if (__builtin_expect(!pending_.empty(), 0)) merge_pending();
     }
     void merge_pending();

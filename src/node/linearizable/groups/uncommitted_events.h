@@ -1,7 +1,7 @@
 // Keyspace events and published messages of commands that ran on a group's leader. They wait here until the
 // command's entry is committed, so that no subscriber hears of a write that a failover discards.
 //
-// One worker holds the news of all workers, since events of one key must keep their order.
+// One worker holds the events of all workers, since events of one key must keep their order.
 //
 // Thread rule: the thread of the group driver.
 #pragma once
@@ -18,7 +18,7 @@
 
 namespace torc {
 
-struct CommandNews {
+struct CommandEvents {
     struct Message {
         ChannelKind kind = ChannelKind::channel;
         std::string channel, text;
@@ -27,20 +27,20 @@ struct CommandNews {
     std::vector<KeyEvent> events;
 };
 
-class HeldNews {
+class UncommittedEvents {
   public:
-    HeldNews(NodeCore& node, PeerLayer& peers, GroupViews& views)
+    UncommittedEvents(NodeCore& node, PeerLayer& peers, GroupViews& views)
         : node_(node), peers_(peers), views_(views) {}
 
-    void add(const Awaited& awaited, CommandNews news);
-    /// Publishes the news of committed commands, and drops that of discarded ones. Returns true if it has
+    void add(const Awaited& awaited, CommandEvents command);
+    /// Publishes the events of committed commands, and drops those of discarded ones. Returns true if it has
     /// published any.
     bool release() { return __builtin_expect(!queues_.empty(), 0) && release_queues(); }
 
   private:
     struct Held {
         Awaited awaited;
-        CommandNews news;
+        CommandEvents command;
         int64_t since_ms = 0;  // monotonic
     };
     enum class Fate : uint8_t { open, committed, dropped };
@@ -48,7 +48,7 @@ class HeldNews {
     bool release_queues();
     Fate fate_of(const Held& held);
     Fate fate_after_term(const Awaited& awaited);
-    void publish(const CommandNews& news);
+    void publish(const CommandEvents& command);
 
     NodeCore& node_;
     PeerLayer& peers_;

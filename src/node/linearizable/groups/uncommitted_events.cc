@@ -1,4 +1,4 @@
-#include "node/linearizable/groups/held_news.h"
+#include "node/linearizable/groups/uncommitted_events.h"
 
 #include <utility>
 
@@ -6,15 +6,15 @@ namespace torc {
 namespace {
 
 /// By then the command's client has been told that the outcome is unknown.
-constexpr int64_t kLongestHeldNewsMs = 10'000;
+constexpr int64_t kMaxUncommittedMs = 10'000;
 
 }  // namespace
 
-void HeldNews::add(const Awaited& awaited, CommandNews news) {
-    queues_[awaited.group].push_back({awaited, std::move(news), peers_.clock.now_ms()});
+void UncommittedEvents::add(const Awaited& awaited, CommandEvents command) {
+    queues_[awaited.group].push_back({awaited, std::move(command), peers_.clock.now_ms()});
 }
 
-bool HeldNews::release_queues() {
+bool UncommittedEvents::release_queues() {
     bool has_published = false;
     for (auto next = queues_.begin(); next != queues_.end();) {
         std::deque<Held>& queue = next->second;
@@ -22,7 +22,7 @@ bool HeldNews::release_queues() {
             const Fate fate = fate_of(queue.front());
             if (fate == Fate::open) break;
             if (fate == Fate::dropped) continue;
-            publish(queue.front().news);
+            publish(queue.front().command);
             has_published = true;
         }
         next = queue.empty() ? queues_.erase(next) : std::next(next);
@@ -30,17 +30,17 @@ bool HeldNews::release_queues() {
     return has_published;
 }
 
-HeldNews::Fate HeldNews::fate_of(const Held& held) {
+UncommittedEvents::Fate UncommittedEvents::fate_of(const Held& held) {
     const Progress progress = views_.progress(held.awaited);
     if (progress == Progress::committed) return Fate::committed;
     if (progress == Progress::pending) return Fate::open;
     const Fate fate = fate_after_term(held.awaited);
-    const bool is_late = peers_.clock.now_ms() - held.since_ms > kLongestHeldNewsMs;
+    const bool is_late = peers_.clock.now_ms() - held.since_ms > kMaxUncommittedMs;
     return fate == Fate::open && is_late ? Fate::dropped : fate;
 }
 
 /// Once this copy follows the next leader, its backlog shows whether the entry has survived.
-HeldNews::Fate HeldNews::fate_after_term(const Awaited& awaited) {
+UncommittedEvents::Fate UncommittedEvents::fate_after_term(const Awaited& awaited) {
     if (!awaited.has_changes) return Fate::dropped;  // the command runs again
     const SharedGroup::Locked group = views_.table()[awaited.group].lock();
     const Term term = group->leadership().term;
@@ -54,16 +54,17 @@ HeldNews::Fate HeldNews::fate_after_term(const Awaited& awaited) {
     return has_survived ? Fate::committed : Fate::dropped;
 }
 
-void HeldNews::publish(const CommandNews& news) {
-    for (const CommandNews::Message& message : news.messages) {
+void UncommittedEvents::publish(const CommandEvents& command) {
+    for (const CommandEvents::Message& message : command.messages) {
         node_.channels.publish(message.kind, message.channel, message.text);
         peers_.metadata.publish({message.kind == ChannelKind::shard, message.channel, message.text});
     }
-    if (node_.notifier.has_subscriptions()) peers_.events.relay(news.events);
+    if (node_.notifier.has_subscriptions()) peers_.events.relay(command.events);
     const Notifier::Send send = [this](std::string_view channel, std::string_view message) {
         node_.channels.publish(ChannelKind::channel, channel, message);
     };
-    for (const KeyEvent& event : news.events) Notifier::for_each_channel(node_.notifier.kinds(), event, send);
+    for (const KeyEvent& event : command.events)
+        Notifier::for_each_channel(node_.notifier.kinds(), event, send);
 }
 
 }  // namespace torc
