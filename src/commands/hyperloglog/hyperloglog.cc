@@ -1,6 +1,5 @@
 // HyperLogLogs: strings that count how many different elements were added to them (types/hyperloglog.h).
 #include "types/hyperloglog.h"
-#include "commands/families.h"
 
 #include <memory>
 #include <optional>
@@ -10,6 +9,7 @@
 #include "base/random/secure_random.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/large_values.h"
 #include "commands/node_view.h"
 #include "commands/string/string_value.h"

@@ -1,4 +1,4 @@
-
+// HOTKEYS: the keys that cost this node the most CPU time and network bytes.
 #include <fmt/format.h>
 
 #include <algorithm>

@@ -1,5 +1,4 @@
 // INCREX, of Redis 8.8: an increment with bounds and an expiry.
-
 #include <fmt/format.h>
 
 #include <algorithm>

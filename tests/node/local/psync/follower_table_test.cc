@@ -31,6 +31,7 @@ TEST_F(FollowedNode, SendsAFileAndThenWhatChanges) {
     EXPECT_THAT(info, HasSubstr("connected_slaves:1\r\n"));
     EXPECT_THAT(info, HasSubstr("state=online,offset=30,lag=0\r\n"));
     EXPECT_THAT(info, HasSubstr("master_replid:" + id));
+    EXPECT_THAT(client("FAILOVER"), HasSubstr("not supported"));
 }
 
 TEST_F(FollowedNode, HasWhatCameWhileTheFileWasMade) {
