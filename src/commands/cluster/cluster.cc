@@ -9,7 +9,6 @@
 #include "commands/cluster/cluster_scan.h"
 #include "commands/cluster/clustered.h"
 #include "commands/cluster/slot_stats.h"
-#include "commands/connection_flag.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"

@@ -6,7 +6,6 @@
 #include "commands/connection/client_name.h"
 #include "commands/connection/client_others.h"
 #include "commands/connection/client_tracking.h"
-#include "commands/connection_flag.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"

@@ -12,7 +12,6 @@
 #include "commands/cluster/shown_role.h"
 #include "commands/connection/client_info.h"
 #include "commands/connection/client_name.h"
-#include "commands/connection_flag.h"
 #include "commands/db_argument.h"
 #include "commands/connection/pubsub.h"
 #include "commands/errors.h"

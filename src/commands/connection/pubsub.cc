@@ -6,7 +6,6 @@
 #include "commands/channels.h"
 #include "commands/client_state.h"
 #include "commands/cluster_view.h"
-#include "commands/connection_flag.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"

@@ -7,7 +7,6 @@
 
 #include "cluster/wire/slots.h"
 #include "commands/acl/access_rules.h"
-#include "commands/connection_flag.h"
 #include "commands/transactions.h"
 #include "keyspace/cells/internal_commands.h"
 
