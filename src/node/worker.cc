@@ -108,7 +108,7 @@ void WorkerCore::send_round() {
         client->mark_replies();
         held |= !client->marks.empty() || client->waits_for_sync;
     }
-    node.client_memory.evict_if_needed();
+    node.client_memory.evict_if_needed(dirty);
     Lsn durable = 0;
     if (held) {
         if (node.replies_wait_for_log() && node.store->log_enabled()) unflushed_lsn = node.store->log().last_lsn();

@@ -60,11 +60,6 @@ void ClientMemory::update(ClientCore& client) {
     const size_t bytes = client_footprint(client);
     client.state->total_memory.store(bytes, std::memory_order_relaxed);
     set_counted(client, counts_as_client(*client.state) ? bytes : 0);
-    if (bytes <= ClientCore::kLargeRead || !live_.has_automatic_limit() || limit_bytes(live_) != 0) return;
-    // Many large requests or replies at once must not exhaust the machine's memory. A single one has its
-    // own limits.
-    const auto limit = static_cast<size_t>(live_.maxmemory_bytes.load()) / (has_address_limit() ? 4 : 2);
-    if (total_bytes_.load(std::memory_order_relaxed) > limit + bytes) evict(limit);
 }
 
 void ClientMemory::remove(ClientCore& client) {
@@ -75,6 +70,15 @@ void ClientMemory::set_counted(ClientCore& client, uint64_t bytes) {
     // Usually nothing has changed, and the threads don't touch the shared sum. A decrease wraps around.
     if (bytes != client.counted_bytes)
         total_bytes_.fetch_add(bytes - std::exchange(client.counted_bytes, bytes), std::memory_order_relaxed);
+}
+
+void ClientMemory::keep_automatic_limit(const std::vector<ClientCore*>& updated) {
+    if (!live_.has_automatic_limit()) return;
+    const auto limit = static_cast<size_t>(live_.maxmemory_bytes.load()) / (has_address_limit() ? 4 : 2);
+    const auto exceeds = [&](const ClientCore* client) {
+        return client->counted_bytes > ClientCore::kLargeRead && total_bytes_ > limit + client->counted_bytes;
+    };
+    if (std::ranges::any_of(updated, exceeds)) evict(limit);
 }
 
 void ClientMemory::evict(size_t limit) {

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <mutex>
+#include <vector>
 
 #include "base/config/config.h"
 #include "commands/client_state.h"
@@ -37,10 +38,14 @@ class ClientMemory {
     void remove(ClientCore& client);
 
     /// Closes connections, the largest first, until the others fit. Each ends soon, on its own thread.
-    void evict_if_needed() {
-        const size_t limit = limit_bytes(live_);
-        if (__builtin_expect(limit != 0, 0) && total_bytes_.load(std::memory_order_relaxed) > limit)
-            evict(limit);
+    /// `updated` are the connections that this thread has just measured.
+    void evict_if_needed(const std::vector<ClientCore*>& updated) {
+        const uint64_t total = total_bytes_.load(std::memory_order_relaxed);
+        if (const size_t limit = limit_bytes(live_); __builtin_expect(limit != 0, 0)) {
+            if (total > limit) evict(limit);
+        } else if (4 * total > static_cast<uint64_t>(live_.maxmemory_bytes.load(std::memory_order_relaxed))) {
+            keep_automatic_limit(updated);
+        }
     }
 
     void count_closed(Excess excess) { ++closed_[static_cast<size_t>(excess)]; }
@@ -49,6 +54,9 @@ class ClientMemory {
 
   private:
     void set_counted(ClientCore& client, uint64_t bytes);
+    /// Without maxmemory and maxmemory-clients, many large requests or replies at once must not exhaust the
+    /// machine's memory. A single one has its own limits.
+    void keep_automatic_limit(const std::vector<ClientCore*>& updated);
     void evict(size_t limit);
 
     const LiveSettings& live_;
