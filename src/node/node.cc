@@ -1,12 +1,40 @@
 #include "node/node.h"
 
+#include <algorithm>
+#include <atomic>
+#include <limits>
+#include <mutex>
+#include <vector>
+
+#include "base/check.h"
+#include "base/config/config_file.h"
+#include "base/config/key_policy.h"
+#include "base/io/log.h"
+#include "base/random/rng.h"
+#include "cluster/paxos/node_identity.h"
 #include "commands/cluster/quorum_reach.h"
+#include "control/cluster_settings.h"
 #include "control/cluster_snapshot.h"
 #include "control/control_plane.h"
+#include "engine/format/manifest.h"
+#include "engine/log/segment_set_writer.h"
+#include "keyspace/cells/cell_loader.h"
+#include "keyspace/cells/cell_store.h"
+#include "keyspace/cells/internal_commands.h"
 #include "keyspace/cluster_state/replica_disks.h"
+#include "keyspace/entries/damaged_copy.h"
+#include "node/coordinator.h"
+#include "node/leaderless/cleanup/former_self.h"
+#include "node/linearizable/groups/group_loader.h"
 #include "node/local/core/disk_health.h"
-#include "node/log_progress.h"
+#include "node/local/core/watched_disk.h"
+#include "node/local/core/worker_core.h"
+#include "node/local/dispatch/dispatch.h"
+#include "node/local/psync/command_source.h"
+#include "node/local/saving/redis_files.h"
+#include "node/node_level_host.h"
 #include "node/node_parts.h"
+#include "node/peers/cell_feed/cell_source.h"
 
 namespace torc {
 namespace {
@@ -32,6 +60,99 @@ bool replica_logs_fail(const ClusterCore& cluster) {
         failing += 2 * std::ranges::count_if(owners, fails) >= std::ssize(owners) ? 1 : 0;
     }
     return 2 * failing > kShards;
+}
+
+Result<void> prepare_cluster_directory(Disk& disk, const Config& config) {
+    if (!config.live.cluster_enabled.load()) return {};
+    const auto settings = cluster_settings(config);
+    if (!settings) return fail(settings.error());
+    return set_former_self_aside(disk, settings->directory, settings->replaces);
+}
+
+void apply_memory_policy(Store& store, const LiveSettings& live) {
+    store.set_memory_policy(static_cast<uint64_t>(live.maxmemory_bytes.load()),
+                            static_cast<MaxmemoryPolicy>(live.maxmemory_policy.load()),
+                            static_cast<unsigned>(live.maxmemory_samples.load()),
+                            static_cast<unsigned>(live.lfu_log_factor.load()),
+                            static_cast<unsigned>(live.lfu_decay_time_minutes.load()),
+                            live.has_automatic_limit());
+}
+
+void apply_key_event_settings(Notifier& notifier, TrackingTable& tracking, const Config& config) {
+    notifier.choose(config.text("notify-keyspace-events"));
+    tracking.set_most_keys(std::stoull(config.text("tracking-table-max-keys")));
+}
+
+/// Runs before the data load: a replica must not expire keys, even before it reaches its primary.
+void follow_configured_primary(FollowBoard& follow, const Config& config) {
+    const auto source = split_config_words(config.text("replicaof"));
+    if (!source || source->size() != 2) return;
+    follow.follow(source->front(), std::atoi(source->back().c_str()));
+}
+
+/// Reads requirepass, the lines `user ...` and the file of users, in this order.
+Result<void> open_users(UserTable& users, Config& config) {
+    users.set_default_password(config.text("requirepass"));
+    config.on_change("requirepass", [&users, &config]() -> Result<void> {
+        users.set_default_password(config.text("requirepass"));
+        return {};
+    });
+    const auto note_channels = [&users, &config]() -> Result<void> {
+        users.let_new_users_hear_all(config.text("acl-pubsub-default") == "allchannels");
+        return {};
+    };
+    config.on_change("acl-pubsub-default", note_channels);
+    (void)note_channels();
+    const std::string lines = config.text("user"), path = users_file(config);
+    if (!lines.empty() && !path.empty())
+        return fail(ErrorKind::invalid,
+                    "users are defined both in the configuration (`user`) and in an ACL file (`aclfile`): "
+                    "keep one of them");
+    if (!path.empty()) return users.load(path);
+    for (std::string_view rest = lines; !rest.empty();) {
+        const size_t end = std::min(rest.find('\n'), rest.size());
+        auto words = split_config_words(rest.substr(0, end));
+        rest.remove_prefix(std::min(end + 1, rest.size()));
+        if (!words || words->empty()) continue;
+        const std::string name = words->front();
+        words->erase(words->begin());
+        // As in Redis a line says all about its user.
+        words->insert(words->begin(), "reset");
+        if (const auto why = users.set(name, *words))
+            return fail(ErrorKind::invalid, fmt::format("user {}: {}", name, *why));
+    }
+    return {};
+}
+
+Result<void> check_policies_against_ring(const ClusterCore& cluster, bool founds_linearizable) {
+    const auto topology = cluster.topology();
+    LinearizableKeys keys = topology->ring->state().linearizable;
+    if (topology->ring->state().cluster_id == 0 && founds_linearizable) keys.prefixes = {""};
+    if (!has_factor_for(cluster.placement.factors(), keys)) return {};
+    return fail(ErrorKind::refused,
+                "key-policy: linearizable keys can't have a replication-factor of their own");
+}
+
+/// Makes the directory usable without a cluster again.
+void remove_node_identity(Disk& disk, const std::string& directory) {
+    if (const auto removed = disk.remove(directory + "/" + std::string(kNodeFileName)); !removed)
+        log_warning("{}", removed.error().message);
+}
+
+constexpr int64_t kRetryRequiredLogNs = 1'000'000'000;
+
+bool ring_requires_log(const ClusterCore& cluster) {
+    return cluster.topology()->ring->has_levels();
+}
+
+/// Call it when the log has advanced or its state has changed. `mutex` guards `workers`. Any thread.
+void notify_log_progress(std::mutex& mutex, const std::vector<WorkerCore*>& workers) {
+    std::atomic_thread_fence(std::memory_order_seq_cst);  // pairs with the one in WorkerCore::send_round
+    const std::lock_guard guard(mutex);
+    for (WorkerCore* worker : workers)
+        if (worker->waiting_count.load(std::memory_order_relaxed) != 0 &&
+            !worker->progress_posted.exchange(true))
+            worker->host.post([worker] { worker->release_waiting(); });
 }
 
 }  // namespace
@@ -219,6 +340,363 @@ bool Node::may_connect(bool local, std::string& refusal) {
 
 void Node::count_rejected_connection() {
     core_->rejected_connections.fetch_add(1, std::memory_order_relaxed);
+}
+
+// ---- opening and loading the directory
+
+Result<void> Node::open() {
+    if (core_->config.live.cluster_enabled.load()) {
+        parts_->clock_file = std::make_unique<ClockFile>(core_->environment.disk, core_->environment.clock,
+                                                         core_->config.text("dir"));
+        parts_->clock_file->restore();
+        require_log_at_start();
+    }
+    if (auto opened = open_store(); !opened) return opened;
+    follow_configured_primary(core_->follow, core_->config);
+    watch_settings();
+    auto renamed = RenamedCommands::parse(core_->config.text("rename-command"));
+    if (!renamed) return fail(renamed.error());
+    core_->renamed = std::move(*renamed);
+    if (auto users = open_users(core_->users, core_->config); !users) return users;
+    if (auto functions = parts_->faces.functions().open(); !functions) return functions;
+    if (auto opened = open_cluster(); !opened) return opened;
+    parts_->faces.clients().attach(*core_->store, core_->cluster.get());
+    return {};
+}
+
+Result<void> Node::open_store() {
+    constexpr int64_t kMostDatabases = std::numeric_limits<DbId>::max() + 1;
+    const LiveSettings& live = core_->config.live;
+    if (live.databases.load() > kMostDatabases) {
+        log_warning("databases {} is above the limit: SELECT can choose from only {}", live.databases.load(),
+                    kMostDatabases);
+        core_->config.note("databases", fmt::to_string(kMostDatabases));
+    }
+    Store::Options options;
+    options.directory = core_->config.text("dir");
+    options.databases = static_cast<unsigned>(live.databases.load());
+    options.log_enabled = core_->wants_log();
+    options.all_types = true;
+    const std::string tables = core_->config.text("tables");
+    if (tables == "yes") options.merging = Store::Options::Merging::automatic;
+    if (tables == "eager") options.merging = Store::Options::Merging::eager;
+    options.log.segment_bytes = static_cast<uint64_t>(live.segment_bytes.load());
+    options.log.buffer_bytes = static_cast<uint64_t>(live.log_buffer_bytes.load());
+    options.max_open_tables = core_->environment.max_open_tables;
+    options.random_seed = core_->environment.random_seed;
+    Disk& disk = core_->environment.disk;
+    if (auto prepared = prepare_cluster_directory(disk, core_->config); !prepared) return prepared;
+    const bool is_half_imported = disk.exists(options.directory + "/" + std::string(kImportMarkName));
+    const bool has_own_data =
+        disk.exists(options.directory + "/" + std::string(kManifestName)) && !is_half_imported;
+    auto store = Store::open(*core_->store_disk, core_->environment.clock, options);
+    if (!store) return fail(store.error());
+    core_->store = std::move(*store);
+    core_->disk_free_bytes = disk.free_bytes(options.directory).value_or(0);
+    core_->snapshots = std::make_unique<Snapshots>(*core_->store, core_->config, core_->environment.clock,
+                                                   parts_->faces.functions(), core_->news_wishes);
+    core_->followers.attach(*core_->store,
+                            std::make_unique<CommandSource>(*core_->snapshots, core_->news_wishes));
+    const bool on_cluster = live.cluster_enabled.load();
+    if (!has_own_data && !on_cluster)
+        parts_->redis_data = torc::redis_data(disk, core_->config);
+    else if (const auto message = about_redis_files(foreign_redis_files(disk, core_->config), on_cluster);
+             !message.empty())
+        log_warning("{}", message);
+    core_->importing = !parts_->redis_data.empty() || is_half_replaced();
+    return {};
+}
+
+void Node::watch_settings() {
+    apply_memory_policy(*core_->store, core_->config.live);
+    for (const char* name :
+         {"maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"})
+        core_->config.on_change(name, [this]() -> Result<void> {
+            apply_memory_policy(*core_->store, core_->config.live);
+            return {};
+        });
+    core_->usage->configure(core_->config);
+    for (const char* name : UsageStats::kDirectives)
+        core_->config.on_change(name, [this]() -> Result<void> {
+            core_->usage->configure(core_->config);
+            return {};
+        });
+    for (const char* name : {"notify-keyspace-events", "tracking-table-max-keys"})
+        core_->config.on_change(name, [this]() -> Result<void> {
+            apply_key_event_settings(core_->notifier, core_->tracking, core_->config);
+            return {};
+        });
+    apply_key_event_settings(core_->notifier, core_->tracking, core_->config);
+    core_->config.on_change("repl-field-expiry", [this]() -> Result<void> {
+        core_->followers.break_off();
+        return {};
+    });
+    core_->config.on_change("save", [this] { return apply_log_setting(); });
+    core_->config.on_change("appendonly", [this]() -> Result<void> {
+        if (auto applied = apply_log_setting(); !applied) return applied;
+        // From now on replies wait for the log, so it has all that was answered before.
+        if (core_->loading.load() || !core_->replies_wait_for_log()) return {};
+        return core_->store->log().sync();
+    });
+}
+
+Result<void> Node::apply_log_setting() {
+    const bool wanted = core_->wants_log();
+    ArchiveKeeper& keeper = parts_->faces.backup_access()->keeper();
+    if (core_->loading.load() || (!keeper.has_borrowed_log() && wanted == core_->store->log_enabled()))
+        return {};  // load() ends with a call of this
+    // It locks every shard in its turn and waits for it; EXEC may hold some.
+    if (inside_exec()) return fail(ErrorKind::refused, "not allowed inside a transaction");
+    return keeper.switch_log(wanted);
+}
+
+Result<void> Node::load() {
+    if (core_->environment.allocator_use)
+        core_->base_memory_bytes = core_->environment.allocator_use().allocated;
+    const auto report = core_->store->load();
+    if (!report) return fail(report.error());
+    for (const std::string& message : report->messages) log_warning("{}", message);
+    if (report->damaged_records != 0 || report->unreadable_ranges != 0)
+        log_warning("{} damaged records and {} unreadable ranges in the data directory: run `torc check`",
+                    report->damaged_records, report->unreadable_ranges);
+    core_->store->log().on_progress([core = core_.get()] {
+        notify_log_progress(core->workers_mutex, core->workers);
+        if (core->cluster != nullptr) core->cluster->groups->on_log_progress();
+    });
+    start_maintenance();
+    core_->loaded_keys = report->keys;
+    if (core_->cluster != nullptr) {
+        if (auto loaded = load_cluster(report->unreadable_ranges != 0); !loaded) return loaded;
+    }
+    parts_->faces.backup_access()->start(report->unreadable_ranges != 0);
+    log_notice("{} keys found in {}", core_->loaded_keys.load(), core_->config.text("dir"));
+    core_->loading.store(false, std::memory_order_release);
+    if (auto applied = apply_log_setting(); !applied) return applied;  // CONFIG SET while it was loading
+    if (core_->control != nullptr) core_->control->set_ready();
+    return {};
+}
+
+void Node::start_maintenance() {
+    parts_->maintenance.set_archiver([service = parts_->faces.backup_access()](bool is_disk_short) {
+        return service->step(is_disk_short);
+    });
+    parts_->maintenance.start(*core_->store, [this](SpaceId db, SlotId slot, const std::string& name) {
+        if (core_->cluster == nullptr) return;
+        const int64_t now_ms = core_->environment.clock.wall_ms();
+        if (const auto key = holds_pages(db) ? restore_page(*core_->store, slot, name, now_ms) : name)
+            restore_damaged(*key);
+    });
+}
+
+// ---- a cluster node's identity, shared state and control plane
+
+Result<void> Node::open_cluster() {
+    Config& config = core_->config;
+    Environment& environment = core_->environment;
+    const std::string directory = config.text("dir");
+    if (!config.live.cluster_enabled.load()) {
+        if (environment.disk.exists(directory + "/" + std::string(kNodeFileName)))
+            return fail(
+                ErrorKind::refused,
+                "The data in " + directory + " belongs to a cluster node: start it with cluster-enabled yes");
+        if (!config.text("cluster-seeds").empty())
+            log_warning(
+                "cluster-seeds has no effect without cluster-enabled yes: this server runs standalone");
+        return {};
+    }
+    // First, for it changes nothing: with an identity the directory is a cluster node's for good.
+    auto settings = cluster_settings(config);
+    if (!settings) return fail(settings.error());
+    Rng entropy(environment.random_seed);
+    const auto identity = open_node_identity(environment.disk, directory, entropy.next());
+    if (!identity) return fail(identity.error());
+    settings->self.id = identity->node;
+    settings->comes_back = environment.disk.exists(former_self_path(directory, settings->replaces));
+    settings->random_seed = entropy.next();
+    parts_->cluster_data_is_new = identity->starts == 1;
+    core_->cluster =
+        std::make_unique<ClusterCore>(identity->node, identity->actor, settings->self.datacenter);
+    core_->cluster->databases = static_cast<unsigned>(config.live.databases.load());
+    if (auto applied = apply_key_policies(); !applied) return applied;
+    if (const auto policies = core_->cluster->key_policies())
+        core_->cluster->placement.set(policies->replication_factors());
+    parts_->table_hook = std::make_unique<CellTableHook>(core_->cluster->placement, [this](ShardId shard) {
+        uncount_lost_cells({*core_->store, *core_->cluster}, shard);
+    });
+    core_->store->set_table_hook(parts_->table_hook.get());
+    config.on_change("key-policy", [this] { return apply_key_policies(); });
+    parts_->round_file = std::make_unique<RoundFile>(*core_);
+    // Votes may use the reserve of a full disk, because nothing can be deleted without a leader.
+    parts_->promise_file =
+        std::make_unique<PromiseFile>(SegmentSetWriter::of(core_->store->segments()).disk(), directory);
+    core_->promises = parts_->promise_file.get();
+    core_->followers.attach(*core_->store, std::make_unique<CellSource>(*core_, parts_->faces.functions()));
+    core_->tracking.is_on_cluster(core_->cluster->tracking_peers);
+    core_->shared_users = std::make_unique<SharedUsers>(core_->users, parts_->faces.clients(),
+                                                        environment.disk, environment.clock, directory);
+    if (auto opened = core_->shared_users->open(); !opened) return opened;
+    parts_->shared_functions = std::make_unique<SharedFunctions>(parts_->faces.functions(), environment.disk,
+                                                                 environment.clock, directory);
+    core_->shared_functions = parts_->shared_functions.get();
+    if (auto opened = core_->shared_functions->open(); !opened) return opened;
+    settings->level_host = make_level_host(*core_);
+    core_->control = std::make_unique<ControlPlane>(*core_->cluster, environment.disk, environment.clock,
+                                                    std::move(*settings));
+    const auto note_reaping = [this]() -> Result<void> {
+        core_->cluster->rounds->take_part(core_->config.text("early-reaping") == "yes");
+        core_->control->set_tombstone_limit(std::stoll(core_->config.text("tombstone-limit")));
+        return {};
+    };
+    for (const char* name : {"early-reaping", "tombstone-limit"}) config.on_change(name, note_reaping);
+    (void)note_reaping();
+    if (auto opened = core_->control->open(); !opened) return opened;
+    require_log_at_start();
+    return check_policies_against_ring(*core_->cluster, config.text("cluster-linearizable") == "yes");
+}
+
+Result<void> Node::apply_key_policies() {
+    const auto words = split_config_words(core_->config.text("key-policy"));
+    TORC_CHECK(words.has_value());
+    auto policies = KeyPolicies::parse(*words);
+    if (!policies) return fail(policies.error());
+    // Keys would belong elsewhere, all at once.
+    if (core_->control != nullptr && policies->replication_factors() != core_->cluster->placement.factors())
+        return fail(ErrorKind::refused,
+                    "the replication-factor of a prefix can only be changed by a restart");
+    core_->cluster->set_key_policies(
+        policies->empty() ? nullptr : std::make_shared<const KeyPolicies>(std::move(*policies)));
+    return {};
+}
+
+Result<void> Node::load_cluster(bool has_gaps) {
+    const auto cells = load_cells(*core_->store, *core_->cluster, core_->environment.clock.wall_ms());
+    if (!cells) {
+        if (cells.error().kind == ErrorKind::refused && parts_->cluster_data_is_new)
+            remove_node_identity(core_->environment.disk, core_->config.text("dir"));
+        return fail(cells.error());
+    }
+    // First, because the round file removes the mark of lost records.
+    if (auto opened = load_groups(*core_, has_gaps); !opened) return opened;
+    if (auto opened = parts_->round_file->open(has_gaps); !opened) return opened;
+    if (cells->adopted != 0) log_notice("{} keys were converted for the cluster", cells->adopted);
+    if (cells->damaged != 0)
+        log_warning("{} keys can't be read; other replicas' copies will replace them", cells->damaged);
+    // Some of the records are tombstones.
+    core_->loaded_keys = 0;
+    for (const ShardCells& shard : core_->cluster->cells)
+        core_->loaded_keys += static_cast<uint64_t>(shard.keys.load());
+    return {};
+}
+
+void Node::restore_damaged(const std::string& key) {
+    std::lock_guard guard(core_->workers_mutex);
+    if (core_->workers.empty()) return;
+    WorkerCore* const worker = core_->workers.front();
+    worker->host.post([worker, key] {
+        coordinator_of(*worker).peers().runner.run(&kRelogCommand, {"relog", key}, {},
+                                                   [](std::string_view) {});
+    });
+}
+
+// ---- Linearizable keys keep the log on until the next start, whatever `appendonly` says. Without it, replicas
+// that restart in turn would forget committed entries.
+
+void Node::require_log_at_start() {
+    const Config& config = core_->config;
+    const bool may_found = config.text("cluster-linearizable") == "yes";
+    bool is_required = false;
+    if (core_->cluster == nullptr) {
+        // The store opens before the ring is read, so this errs on the side of the log.
+        is_required = may_found || core_->environment.disk.exists(config.text("dir") + "/" +
+                                                                  std::string(kPromiseFileName));
+    } else if (core_->required_log == RequiredLog::on) {
+        is_required = ring_requires_log(*core_->cluster) ||
+                      (may_found && core_->cluster->topology()->ring->state().cluster_id == 0);
+    }
+    core_->required_log = is_required ? RequiredLog::on : RequiredLog::no;
+}
+
+void Node::keep_required_log() {
+    if (core_->required_log == RequiredLog::no) {
+        if (!ring_requires_log(*core_->cluster)) return;
+        core_->required_log = RequiredLog::starting;
+    }
+    const bool overrides = !core_->config.live.appendonly.load();
+    if (std::exchange(parts_->overrides_appendonly, overrides) != overrides && overrides)
+        log_warning(
+            "appendonly no is ignored: this node logs all writes, because linearizable keys need that");
+    // A CONFIG SET that began earlier may have switched the log off again.
+    if (core_->required_log == RequiredLog::on && core_->store->log_enabled()) return;
+    const int64_t now_ns = core_->environment.clock.monotonic_ns();
+    if (now_ns < parts_->next_log_attempt_ns) return;
+    parts_->next_log_attempt_ns = now_ns + kRetryRequiredLogNs;
+    Result<void> started = apply_log_setting();
+    if (started && overrides) started = core_->store->log().sync();
+    if (started)
+        core_->required_log = RequiredLog::on;
+    else
+        parts_->required_log_trouble.say("The log for linearizable keys can't be started: " +
+                                         started.error().message);
+}
+
+// ---- marking the data as incomplete while an import or a full synchronization fills them
+
+std::string Node::redis_data() const {
+    return parts_->redis_data;
+}
+
+Result<void> Node::mark_half_done(std::string_view name) {
+    Disk& disk = core_->environment.disk;
+    const std::string mark = core_->config.text("dir") + "/" + std::string(name);
+    if (disk.exists(mark)) return {};
+    if (auto made = disk.create(mark); !made) return fail(made.error());
+    return disk.sync_directory(core_->config.text("dir"));
+}
+
+Result<void> Node::mark_done(std::string_view name) {
+    const std::string directory = core_->config.text("dir");
+    if (core_->store->log_enabled())
+        if (auto synced = core_->store->log().sync(); !synced) return synced;
+    if (auto removed = core_->environment.disk.remove(directory + "/" + std::string(name)); !removed)
+        return removed;
+    core_->importing = false;
+    return core_->environment.disk.sync_directory(directory);
+}
+
+Result<void> Node::begin_import(bool has_commands) {
+    core_->replays_commands = has_commands;
+    return mark_half_done(kImportMarkName);
+}
+
+Result<void> Node::end_import() {
+    core_->replays_commands = false;
+    // The next start won't import again, so a node without a log writes the data once, as for a backup.
+    if (Store& store = *core_->store; !store.log_enabled()) {
+        if (const auto logged = store.set_log_enabled(true); !logged)
+            log_warning("The imported data won't survive a restart: {}", logged.error().message);
+        (void)store.set_log_enabled(core_->wants_log());
+    }
+    return mark_done(kImportMarkName);
+}
+
+FollowBoard& Node::following() {
+    return core_->follow;
+}
+
+Result<void> Node::begin_replacing() {
+    core_->importing = true;
+    // They keep their data until this node's are complete again.
+    core_->followers.break_off();
+    return mark_half_done(kReplacementMarkName);
+}
+
+Result<void> Node::end_replacing() {
+    return mark_done(kReplacementMarkName);
+}
+
+bool Node::is_half_replaced() const {
+    return core_->environment.disk.exists(core_->config.text("dir") + "/" +
+                                          std::string(kReplacementMarkName));
 }
 
 }  // namespace torc

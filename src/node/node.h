@@ -108,7 +108,7 @@ class Node {
     NodeParts& parts() { return *parts_; }
 
   private:
-    // ---- node_startup.cc
+    // ---- opening and loading
     Result<void> open_store();
     /// Applies the directives that CONFIG SET can change, now and after each change.
     void watch_settings();
@@ -116,19 +116,19 @@ class Node {
     Result<void> apply_log_setting();
     void start_maintenance();
 
-    // ---- node_required_log.cc
+    // ---- the log that linearizable keys require
     /// For a cluster node: once before the store opens, and again when the ring is known.
     void require_log_at_start();
     /// On the maintenance thread.
     void keep_required_log();
 
-    // ---- node_cluster.cc
+    // ---- on a cluster
     Result<void> open_cluster();
     Result<void> apply_key_policies();
     /// `has_gaps`: recovery has missed records.
     Result<void> load_cluster(bool has_gaps);
 
-    // ---- node_import.cc
+    // ---- incomplete data
     /// Creates the file `name`, which marks the data as incomplete.
     Result<void> mark_half_done(std::string_view name);
     /// Syncs the log, removes that file and lets clients in.

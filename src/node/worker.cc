@@ -343,7 +343,4 @@ WorkerCore& Worker::core() {
     return *impl_;
 }
 
-Client::Client(Worker& worker, ClientPort& port, std::unique_ptr<ClientState> state)
-    : core_(std::make_unique<ClientCore>(worker.core(), port, std::move(state))) {}
-
 }  // namespace torc

@@ -121,7 +121,6 @@ class CommandStream {
         bool is_blocked = false;  // it takes nothing unless it is sent again
     };
 
-    // command_stream.cc
     uint64_t next_number() const { return first_number_ + unanswered_.size(); }
     Unanswered& add_staged();
     void send_last();
@@ -136,7 +135,6 @@ class CommandStream {
     bool is_patient();
     bool has_run_out_of_patience();
 
-    // command_stream_waits.cc
     void on_blocked(std::string_view words);
     void on_called();
     bool may_go_on_waiting();

@@ -1,5 +1,5 @@
 // A connection's insides; client.h is the face that the server sees. The methods are defined in
-// client_output.cc, core/held_replies.cc and dispatch/client_run.cc, by the layers that they need.
+// client_output.cc and dispatch/client_run.cc, by the layers that they need.
 #pragma once
 
 #include <cstdint>

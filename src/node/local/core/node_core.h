@@ -52,7 +52,7 @@ class Transactions;
 class UsageStats;
 class WatchedDisk;
 
-/// Whether linearizable keys keep the log on (node/node_required_log.cc). `on`: it holds all keys.
+/// Whether linearizable keys keep the log on (Node::keep_required_log). `on`: it holds all keys.
 enum class RequiredLog : uint8_t { no, starting, on };
 
 struct NodeCore {

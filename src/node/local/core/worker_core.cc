@@ -2,14 +2,16 @@
 #include "node/local/core/worker_core.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
+#include <vector>
 
 #include "commands/clients.h"
 #include "commands/cluster_view.h"
 #include "commands/node_view.h"
+#include "engine/index/eviction_choice.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/cluster_hooks.h"
-#include "node/local/core/keeps_keys.h"
 
 namespace torc {
 namespace {
@@ -18,6 +20,18 @@ constexpr unsigned kEvictBudget = 64;    // keys per attempt
 constexpr unsigned kEvictAttempts = 16;  // attempts before a command goes on all the same
 constexpr unsigned kEvictInVain = 2;     // ... of which so many, one after the other, may free nothing
 constexpr unsigned kEvictAttemptsFarAbove = 128;  // while commands with many keys outrun eviction
+
+/// A replica of another server evicts no keys, whatever `maxmemory-policy` says. It moves values to disk
+/// instead.
+class KeepsKeys final : public EvictionChoice {
+  public:
+    bool may_take_of(ShardId) override { return false; }
+    Verdict judge(SlotId, const Record& record) override {
+        return {Fate::unloads, false, record.expire_at_ms()};
+    }
+    void take(SlotId, const Record&) override {}
+    uint64_t promised_bytes() const override { return 0; }
+};
 
 }  // namespace
 
@@ -125,6 +139,69 @@ void WorkerCore::forget(ClientCore& client) {
     std::erase(waiting, &client);
     std::erase(timed, &client);
     std::ranges::replace(walking, &client, static_cast<ClientCore*>(nullptr));
+}
+
+void WorkerCore::read_clock() {
+    const NodeClock& clock = node.environment.clock;
+    possible_lag_ms = clock.possible_lag_us() / 1000;  // first, because a lag ends after the time has moved
+    const int64_t before_ms = std::exchange(now_ms, clock.wall_ms());
+    const int64_t back_ms = before_ms - now_ms;
+    if (__builtin_expect(back_ms < NodeClock::kMinStepUs / 1000, 1)) return;
+
+    const auto move_back = [back_ms](int64_t& deadline_ms) {
+        if (deadline_ms != 0) deadline_ms = std::max<int64_t>(deadline_ms - back_ms, 1);
+    };
+    for (ClientCore* const client : timed) move_back(client->state->block.deadline_ms);
+    for (ClientCore* const client : clients)
+        if (std::optional<int64_t>& until = client->waits_until) move_back(*until);
+    if (index == 0) node.pause.move_back(back_ms);
+}
+
+// ---- A nested loop iteration serves the commands that need no data (gates.h: may_run_meanwhile). It leaves
+// the slow command's locks, batch and parsed pipeline alone. On a cluster it serves only clients: the loop
+// holds back frames and posted work (WorkerHost::serve_meanwhile), and the worker skips its executors.
+
+bool WorkerCore::serve_meanwhile(ClientCore& busy) {
+    auto kept_words = std::exchange(words, {});
+    auto kept_prepared = std::exchange(prepared, {});
+    auto kept_positions = std::exchange(key_positions, {});
+    auto kept_walk = std::exchange(walking, {});
+    const int64_t kept_now_ms = now_ms;
+    // Its replies go with the script's own.
+    const bool was_dirty = busy.in_dirty;
+    std::erase(dirty, &busy);
+    busy.in_dirty = true;
+    const Pause pause = std::exchange(busy.pause, Pause::script);
+    const auto is_executor = [](const ClientCore* client) { return client->feeder != nullptr; };
+    std::vector<ClientCore*> executors;
+    std::ranges::copy_if(dirty, std::back_inserter(executors), is_executor);
+    std::erase_if(dirty, is_executor);
+    scripting = &busy;
+
+    now_ms = node.environment.clock.wall_ms();
+    const bool goes_on = host.serve_meanwhile();
+
+    scripting = nullptr;
+    dirty.insert(dirty.end(), executors.begin(), executors.end());
+    busy.pause = pause;
+    busy.in_dirty = was_dirty;
+    if (was_dirty) dirty.push_back(&busy);
+    now_ms = kept_now_ms;
+    walking = std::move(kept_walk);
+    key_positions = std::move(kept_positions);
+    prepared = std::move(kept_prepared);
+    words = std::move(kept_words);
+    return goes_on;
+}
+
+/// Who waits for a shard that the script holds is told so at the second look.
+void WorkerCore::wake_locked_out() {
+    if (!node.running_script.takes_long()) return;
+    for (ClientCore* client : clients) {
+        if (client->pause != Pause::lock || client->feeder != nullptr) continue;
+        client->locked_out = true;
+        client->handle->wake();
+    }
 }
 
 }  // namespace torc

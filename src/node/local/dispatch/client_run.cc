@@ -1,5 +1,6 @@
 // The part of ClientCore that parses a connection's input and runs its commands.
 #include <algorithm>
+#include <string>
 #include <vector>
 
 #include "commands/call.h"
@@ -409,80 +410,72 @@ void ClientCore::protocol_error(std::string_view text) {
     pause = Pause::replies;  // resume() closes
 }
 
-// ---- the server's face
+// ---- holding replies back until the log has the changes that they depend on
 
-Client::~Client() = default;
-
-Buffer& Client::input() {
-    return core_->input;
-}
-
-void Client::preview(std::string_view bytes) {
-    preview_key(core_->worker, *core_->state, probable_key_of(bytes));
-}
-
-void Client::on_input() {
-    if (!core_->worker.previewed.empty()) prefetch_previewed(core_->worker);
-    // A read that filled what was offered says that there's more: offer more.
-    if (core_->input.size() >= core_->read_size && core_->read_size < ClientCore::kLargeRead)
-        core_->read_size = std::min(core_->read_size * 4, ClientCore::kLargeRead);
-    KeyspaceCounters::add(core_->worker.traffic.input_bytes, core_->input.size() - core_->input_left);
-    KeyspaceCounters::add(core_->worker.traffic.reads);
-    core_->state->input_bytes.store(core_->input.size(),
-                                    std::memory_order_relaxed);  // for CLIENT LIST itself
-    core_->state->input_free.store(core_->input.capacity() - core_->input.size(), std::memory_order_relaxed);
-    core_->input_left = core_->input.size();
-    core_->on_input();
-}
-
-void Client::resume() {
-    core_->resume();
-}
-bool Client::paused() const {
-    return core_->pause != Pause::none;
-}
-bool Client::waits_for_reader() const {
-    return core_->pause == Pause::reader;
-}
-void Client::close_for(Excess excess) {
-    core_->close_for(excess);
-}
-
-size_t Client::read_size() const {
-    // A big argument on its way gets room for all of it once, though not before it has proved to be coming.
-    if (core_->parser.pending() && core_->parser.needed() > core_->input.size() + core_->read_size) {
-        const size_t missing = core_->parser.needed() - core_->input.size();
-        return std::min(missing, std::max<size_t>(core_->input.size(), ClientCore::kLargeRead));
+void ClientCore::mark_replies() {
+    const uint64_t end = output_begin + output.size();
+    state->input_bytes.store(input.size(), std::memory_order_relaxed);
+    state->input_free.store(input.capacity() - input.size(), std::memory_order_relaxed);
+    state->output_bytes.store(output.size(), std::memory_order_relaxed);
+    worker.node.client_memory.update(*this);
+    if (hold != nullptr) {
+        if (hold->load(std::memory_order_acquire) != 0) return;  // the last worker wakes us
+        hold = nullptr;
     }
-    return core_->read_size;
+    // While the log fails, reads go on: they may show what a crash would lose, and only their own writes hold
+    // replies.
+    const Lsn needed = seen_lsn == 0 ? 0 : worker.node.log_is_failing() ? own_lsn : seen_lsn;
+    if (needed != 0 && worker.node.store->log_enabled() && needed > worker.node.durable_lsn()) {
+        if (!marks.empty() && marks.back().lsn >= needed) {
+            marks.back().end = end;
+            marks.back().replies += unmarked_replies;
+        } else {
+            marks.push_back({needed, end, unmarked_replies});
+        }
+    } else if (marks.empty()) {
+        releasable = end;
+    } else {
+        marks.back().end = end;
+        marks.back().replies += unmarked_replies;
+    }
+    seen_lsn = own_lsn = 0;
+    unmarked_replies = 0;
 }
 
-const Buffer& Client::output() const {
-    return core_->output;
-}
-size_t Client::sendable() const {
-    return core_->sendable();
-}
-
-bool Client::owes_replies() const {
-    return !core_->replies->empty() && !core_->cluster.waits_elsewhere;
+bool ClientCore::release(Lsn durable) {
+    while (!marks.empty() && marks.front().lsn <= durable) {
+        releasable = marks.front().end;
+        marks.pop_front();
+    }
+    return marks.empty();
 }
 
-bool Client::waits_elsewhere() const {
-    return core_->cluster.waits_elsewhere;
-}
-
-void Client::sent(size_t bytes) {
-    KeyspaceCounters::add(core_->worker.traffic.output_bytes, bytes);
-    KeyspaceCounters::add(core_->worker.traffic.writes);
-    core_->consume_output(bytes);
-    core_->state->output_bytes.store(core_->output.size(), std::memory_order_relaxed);
-    const bool follows = core_->state->follows.load(std::memory_order_relaxed);
-    if (__builtin_expect(follows, 0) && bytes != 0 && core_->output.empty()) core_->handle->wake();
-}
-
-ClientState& Client::state() {
-    return *core_->state;
+void ClientCore::answer_in_doubt() {
+    if (marks.empty()) return;
+    if (state->follows) return start_closing(true);
+    // What was written since the last mark isn't held for anything yet, and stays behind the rest.
+    const uint64_t held_end = marks.back().end;
+    const std::string later(output.view().substr(held_end - output_begin));
+    std::vector<uint64_t> later_ends;
+    uint32_t held = 0;
+    for (const Mark& mark : marks) held += mark.replies;
+    marks.clear();
+    if (boundaries != nullptr) {
+        for (held = 0; !boundaries->empty() && boundaries->back() > releasable; boundaries->pop_back()) {
+            if (boundaries->back() <= held_end)
+                ++held;
+            else
+                later_ends.push_back(boundaries->back() - held_end);
+        }
+    }
+    output.truncate(releasable - output_begin);
+    for (uint32_t i = 0; i < held; ++i) {
+        reply.error("INDOUBT the change was applied but the log can't be written: a crash now would lose it");
+        end_reply();
+    }
+    releasable = output_begin + output.size();
+    output.append(later);
+    for (size_t i = later_ends.size(); i-- > 0;) boundaries->push_back(releasable + later_ends[i]);
 }
 
 }  // namespace torc

@@ -7,8 +7,10 @@
 #include "base/check.h"
 #include "base/io/log.h"
 #include "bus/bus.h"
+#include "bus/bus_message.h"
 #include "commands/call.h"
 #include "commands/cluster/cluster_scan.h"
+#include "commands/cluster/torc_with.h"
 #include "commands/node_view.h"
 #include "commands/transactions.h"
 #include "node/local/clients/reply_room.h"
@@ -473,11 +475,7 @@ Outcome done_or_blocked(ClientCore& client) {
     const Args args = words_of(worker, command);
     ClientState& state = *client.state;
     const size_t mark = client.reply.position();
-    const auto refused = [&](std::string_view text) {
-        refuse_command(worker, client, command, text);
-        finish_early_reply(client, mark);
-        return Outcome::done;
-    };
+    const auto refused = [&](std::string_view text) { return refuse_early(worker, client, command, text); };
     if (__builtin_expect(command.spec == nullptr, 0)) {
         if (is_web_request(args)) {
             log_warning(
@@ -555,6 +553,13 @@ Outcome dispatch(WorkerCore& worker, ClientCore& client, const Prepared& command
     return done_or_blocked(client);
 }
 
+Outcome refuse_early(WorkerCore& worker, ClientCore& client, const Prepared& command, std::string_view text) {
+    const size_t mark = client.reply.position();
+    refuse_command(worker, client, command, text);
+    finish_early_reply(client, mark);
+    return Outcome::done;
+}
+
 void release_batch(WorkerCore& worker) {
     worker.short_path.close();
     if (__builtin_expect(worker.scripting == nullptr, 1)) worker.locks.release();
@@ -606,6 +611,30 @@ void run_queued(WorkerCore& worker, ClientCore& client, const QueuedCommand& que
     if (std::string why; !is_still_permitted({worker.node, worker, *client.state, *queued.spec, views}, why))
         return client.reply.error(why);
     run_inside(worker, client, *queued.spec, views, {});
+}
+
+Outcome dispatch_with(WorkerCore& worker, ClientCore& client, const Prepared& command) {
+    const Args args = words_of(worker, command);
+    const auto refused = [&](std::string_view text) { return refuse_early(worker, client, command, text); };
+    const auto prefix = parse_with(args);
+    if (!prefix) return refused(prefix.error());
+    Prepared inner;
+    inner.first_word = command.first_word + static_cast<uint32_t>(prefix->words);
+    inner.word_count = command.word_count - static_cast<uint32_t>(prefix->words);
+    inner.end = command.end;
+    prepare(worker, *client.state, inner);
+    const bool queued =
+        client.state->in_multi && (inner.spec == nullptr || (inner.spec->flags & kControl) == 0);
+    if (queued)
+        return refused(
+            "ERR TORC.WITH is not allowed inside a transaction: TORC.WITH ... EXEC sets the levels of all "
+            "of it");
+    ClusterClient& levels = client.cluster;
+    if (prefix->read) levels.read_level = static_cast<uint8_t>(*prefix->read);
+    if (prefix->write) levels.write_level = static_cast<uint8_t>(*prefix->write);
+    const Outcome outcome = dispatch(worker, client, inner);
+    levels.read_level = levels.write_level = ForwardMessage::kDefaultLevel;
+    return outcome;
 }
 
 }  // namespace torc

@@ -12,7 +12,6 @@
 #include "node/local/clients/reply_room.h"
 #include "node/local/dispatch/accounting.h"
 #include "node/local/dispatch/gates.h"
-#include "node/local/dispatch/refusals.h"
 #include "resp/number.h"
 #include "resp/reply_reader.h"
 
@@ -192,12 +191,8 @@ bool has_migration(const ClientCore& client, const CommandSpec& spec) {
 Outcome begin_migration(WorkerCore& worker, ClientCore& client, const Prepared& command) {
     using namespace migration_cc;
     if (!client.replies->empty()) return wait(client);
-    if (const std::string why = why_refused(worker, *client.state); !why.empty()) {
-        const size_t mark = client.reply.position();
-        refuse_command(worker, client, command, why);
-        finish_early_reply(client, mark);
-        return Outcome::done;
-    }
+    if (const std::string why = why_refused(worker, *client.state); !why.empty())
+        return refuse_early(worker, client, command, why);
     const auto pending = std::make_shared<PendingMigration>();
     pending->is_transaction = runs_queue(*command.spec);
     pending->db = static_cast<DbId>(client.state->db.load());
