@@ -60,7 +60,6 @@ struct RunningCommand {
     WriteBatch& batch;
     HeldLocks& locks;
     KeyspaceCounters& counters;
-    uint64_t random = 0;  // for RANDOMKEY
     int64_t now_ms = 0;
     /// While writes are paused, and on a node that follows another one: what has expired is hidden and stays, until the
     /// other says it's gone...
@@ -83,20 +82,33 @@ struct RunningCommand {
         found = {key, result.record, db};
         return result;
     }
-    const ColdNames* cold_names = nullptr;  // read for this command
-    NamesAhead names_ahead;                 // ... for those before it
-    /// Of KEYS: its names on disk must be read before the command can run, or have been read for it.
-    std::shared_ptr<KeyListing> listing;
-    std::string_view listed_pattern;          // of KEYS; empty: all names
-    std::shared_ptr<StepsAhead> steps;        // read for this command; may be null
-    DiskTask task;                            // must be done before the command can run
-    std::optional<Result<void>> task_result;  // of the task of its last run
-    std::string walk_error;                   // the text behind a walk's KeyRefused
-    /// Inside EXEC nothing can be run again, so names on disk are read at once, under the locks.
-    bool read_in_place = false;
+    void forget_keys() {
+        known.clear();
+        next_known = 0;
+        found.key.bytes = {};
+    }
+    /// One attempt of a command that looks at keys which it doesn't name. It is empty at all other times.
+    struct Walk {
+        uint64_t random = 0;                    // for RANDOMKEY
+        const ColdNames* cold_names = nullptr;  // read for this command
+        /// Of KEYS: its names on disk must be read before the command can run, or have been read for it.
+        std::shared_ptr<KeyListing> listing;
+        std::string_view listed_pattern;          // of KEYS; empty: all names
+        std::shared_ptr<StepsAhead> steps;        // read for this command; may be null
+        DiskTask task;                            // must be done before the command can run
+        std::optional<Result<void>> task_result;  // of the task of its last run
+        std::vector<LogAddress> wanted;           // names to be read before the command can run
+        bool lock_missed = false;                 // a walker's shard was locked by another: locks.blocked_by()
+        /// Inside EXEC nothing can be run again, so names on disk are read at once, under the locks.
+        bool read_in_place = false;
+        /// A walk passes other nodes' shards by (cluster-keyspace-scope node).
+        bool own_shards_only = false;
+
+        bool is_unfinished() const { return lock_missed || !wanted.empty() || listing != nullptr || task != nullptr; }
+    } walk;
+    NamesAhead names_ahead;  // read for earlier commands
+    std::string walk_error;  // the text behind a walk's KeyRefused
     PageOverlay pages{store, batch, now_ms};
-    std::vector<LogAddress> wanted;  // names to be read before the command can run
-    bool lock_missed = false;        // a walker's shard was locked by another: locks.blocked_by()
     std::vector<std::pair<DbId, std::string>> edited;  // logical databases
     /// How many commands wait for elements, on all threads; null: nobody can. `ready`: keys that may have got some, with
     /// their logical databases.
@@ -111,8 +123,6 @@ struct RunningCommand {
     CellStore* cells = nullptr;
     std::deque<CellName> cell_names;     // `known` points into them where keys aren't their own names
     const Topology* topology = nullptr;  // of this turn
-    /// A walk passes other nodes' shards by (cluster-keyspace-scope node).
-    bool own_shards_only = false;
     /// The shards that the forwarding node wants a walk to cover. Null: those that this node answers for.
     std::shared_ptr<const ShardSet> walked_shards;
     SiblingRules siblings;  // of this turn
@@ -189,10 +199,8 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     uint64_t scan(uint64_t cursor, const Visit& visit) override;
     void scan_slot(SlotId slot, size_t most, const Visit& visit) override;
     std::optional<std::string_view> random_key() override;
-    bool unfinished() const override {
-        return run_.lock_missed || !run_.wanted.empty() || run_.listing != nullptr || run_.task != nullptr;
-    }
-    void narrow_walk(std::string_view pattern) override { run_.listed_pattern = pattern; }
+    bool unfinished() const override { return run_.walk.is_unfinished(); }
+    void narrow_walk(std::string_view pattern) override { run_.walk.listed_pattern = pattern; }
     std::optional<Result<void>> move_to_tables() override;
 
   protected:
@@ -262,12 +270,12 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     /// Makes some random draws in a locked shard. Returns nothing if they meet no live key.
     std::optional<std::string_view> draw_key(ShardId shard);
     /// KEYS, which has all locks, needs one step; EXEC has them too, but can't wait for the disk.
-    bool lists_at_once() const { return run_.locks.holds_all() && !run_.read_in_place; }
+    bool lists_at_once() const { return run_.locks.holds_all() && !run_.walk.read_in_place; }
     /// KEYS: all names as they are now. Those on disk are read with all locks given back.
     void list(const Visit& visit);
     /// True if a walk over the shard must go through step_ahead(), because it would wait for a table.
     bool walks_ahead(ShardId shard) const {
-        return !run_.read_in_place && run_.store.table_generation(shard) != 0;
+        return !run_.walk.read_in_place && run_.store.table_generation(shard) != 0;
     }
     /// Null if the step must be read first. The command is then unfinished().
     const StepsAhead::Step* step_ahead(StepsAhead::Unit unit, uint64_t cursor);

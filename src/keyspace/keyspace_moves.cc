@@ -142,13 +142,13 @@ std::optional<Result<void>> StoreKeyspace::prepare_flush(bool flushes_all) {
     for (unsigned db = 0; flushes_all && db < databases(); ++db)
         std::erase_if(keys, [&](const MovedKey& key) { return key.place.db == run_.store.physical_db(db); });
     if (keys.empty()) return Result<void>();
-    if (!run_.read_in_place && !run_.task_result) {
-        run_.task = [&store = run_.store, keys = std::move(keys), now_ms = run_.now_ms] {
+    if (!run_.walk.read_in_place && !run_.walk.task_result) {
+        run_.walk.task = [&store = run_.store, keys = std::move(keys), now_ms = run_.now_ms] {
             return copy_pages_to_keys(store, keys, now_ms);
         };
         return std::nullopt;
     }
-    if (!run_.read_in_place && !*run_.task_result) return run_.task_result;
+    if (!run_.walk.read_in_place && !*run_.walk.task_result) return run_.walk.task_result;
     finish();
     for (const MovedKey& moved : keys)
         if (auto copied = copy_pages_to_key(run_.store, run_.batch, moved, run_.now_ms); !copied)

@@ -23,31 +23,34 @@ uint64_t StoreKeyspace::size() const {
 }
 
 std::optional<Result<void>> StoreKeyspace::move_to_tables() {
-    if (run_.read_in_place) return fail(ErrorKind::refused, "not allowed inside a transaction");
-    if (!run_.task_result) run_.task = [&store = run_.store] { return store.merge_all(true); };
-    return run_.task_result;
+    if (run_.walk.read_in_place) return fail(ErrorKind::refused, "not allowed inside a transaction");
+    if (!run_.walk.task_result) run_.walk.task = [&store = run_.store] { return store.merge_all(true); };
+    return run_.walk.task_result;
 }
 
 const StepsAhead::Step* StoreKeyspace::step_ahead(StepsAhead::Unit unit, uint64_t cursor) {
     check_earlier_reads();
-    if (run_.steps == nullptr) run_.steps = std::make_shared<StepsAhead>();
+    if (run_.walk.steps == nullptr) run_.walk.steps = std::make_shared<StepsAhead>();
     const StepsAhead::Place place{unit, physical_, cursor};
-    const StepsAhead::Step* const step = run_.steps->find(place);
-    if (step == nullptr && run_.task == nullptr)
-        run_.task = [steps = run_.steps, &store = run_.store, place] { return steps->read(store, place); };
+    const StepsAhead::Step* const step = run_.walk.steps->find(place);
+    if (step == nullptr && run_.walk.task == nullptr)
+        run_.walk.task = [steps = run_.walk.steps, &store = run_.store, place] {
+            return steps->read(store, place);
+        };
     return step;
 }
 
 KeyCursor StoreKeyspace::key_cursor() const {
     using LogReads = KeyCursor::LogReads;
-    return KeyCursor(run_.store, physical_, run_.read_in_place ? LogReads::in_place : LogReads::deferred);
+    return KeyCursor(run_.store, physical_,
+                     run_.walk.read_in_place ? LogReads::in_place : LogReads::deferred);
 }
 
 void StoreKeyspace::refuse_walk(KeyRefused refused) const {
     // The dispatcher would run an unfinished command again.
-    run_.wanted.clear();
-    run_.listing = nullptr;
-    run_.task = nullptr;
+    run_.walk.wanted.clear();
+    run_.walk.listing = nullptr;
+    run_.walk.task = nullptr;
     throw std::move(refused);
 }
 
@@ -58,7 +61,7 @@ void StoreKeyspace::check_read(const Result<void>& read) const {
 }
 
 void StoreKeyspace::check_earlier_reads() const {
-    if (run_.task_result) check_read(*run_.task_result);
+    if (run_.walk.task_result) check_read(*run_.walk.task_result);
 }
 
 void StoreKeyspace::visit_listed(const NamedKey& key, const Visit& visit) const {
@@ -79,12 +82,12 @@ void StoreKeyspace::visit_key(const WalkedKey& key, const Visit& visit) {
         if (const auto listed = NamedKey::of(key)) visit_listed(*listed, visit);
         return;
     }
-    const auto known = run_.cold_names->find(key.address.units);
+    const auto known = run_.walk.cold_names->find(key.address.units);
     const ColdName* const name =
-        known == run_.cold_names->end() ? run_.names_ahead.find(key.address.units) : &known->second;
+        known == run_.walk.cold_names->end() ? run_.names_ahead.find(key.address.units) : &known->second;
     if (name == nullptr) {
         check_earlier_reads();
-        return run_.wanted.push_back(key.address);
+        return run_.walk.wanted.push_back(key.address);
     }
     WalkedKey read;
     read.key = name->key;
@@ -107,7 +110,7 @@ uint64_t StoreKeyspace::scan(uint64_t cursor, const Visit& visit) {
         return step != nullptr ? step->next : 0;
     }
     if (!run_.locks.holds_all() && !run_.locks.try_take_one(shard)) {
-        run_.lock_missed = true;
+        run_.walk.lock_missed = true;
         return 0;
     }
     const auto next = key_cursor().walk_bucket(cursor, [&](const WalkedKey& key) { visit_key(key, visit); });
@@ -117,7 +120,7 @@ uint64_t StoreKeyspace::scan(uint64_t cursor, const Visit& visit) {
 
 void StoreKeyspace::scan_slot(SlotId slot, size_t most, const Visit& visit) {
     if (!run_.locks.holds_all() && !run_.locks.try_take_one(shard_of(slot))) {
-        run_.lock_missed = true;
+        run_.walk.lock_missed = true;
         return;
     }
     visit_slot(slot, visit, most);
@@ -135,33 +138,33 @@ void StoreKeyspace::visit_slot(SlotId slot, const Visit& visit, size_t most) {
     }
     check_read(key_cursor().walk_slot(slot, [&](const WalkedKey& key) {
         // A name that must be read first may turn out to be one of them.
-        if (visited + run_.wanted.size() < most) visit_key(key, visit_some);
+        if (visited + run_.walk.wanted.size() < most) visit_key(key, visit_some);
     }));
 }
 
 void StoreKeyspace::list(const Visit& visit) {
     check_earlier_reads();
-    if (run_.listing == nullptr) {
-        run_.listing = std::make_shared<KeyListing>(run_.store, physical_);
-        if (!run_.listed_pattern.empty())
-            run_.listing->names.filter = [pattern = std::string(run_.listed_pattern),
-                                          has_cells = run_.cells != nullptr](std::string_view name) {
+    if (run_.walk.listing == nullptr) {
+        run_.walk.listing = std::make_shared<KeyListing>(run_.store, physical_);
+        if (!run_.walk.listed_pattern.empty())
+            run_.walk.listing->names.filter = [pattern = std::string(run_.walk.listed_pattern),
+                                               has_cells = run_.cells != nullptr](std::string_view name) {
                 return glob_matches(pattern, has_cells ? split_cell_name(name).key : name);
             };
         for (unsigned shard = 0; shard < kShards; ++shard)
             if (lists(static_cast<ShardId>(shard)))
-                run_.listing->add_slots(shard * kSlotsPerShard, (shard + 1) * kSlotsPerShard);
-        if (!run_.listing->is_read()) return;
+                run_.walk.listing->add_slots(shard * kSlotsPerShard, (shard + 1) * kSlotsPerShard);
+        if (!run_.walk.listing->is_read()) return;
     }
-    visit_names(run_.listing->names, visit);
-    run_.listing = nullptr;
+    visit_names(run_.walk.listing->names, visit);
+    run_.walk.listing = nullptr;
 }
 
 std::optional<std::string_view> StoreKeyspace::random_key() {
     const uint64_t total = run_.store.db_size(physical_);
     if (total == 0) return std::nullopt;
     // The n-th key over all shards, so that a full shard is met more often than one that's nearly empty.
-    uint64_t n = run_.random % total;
+    uint64_t n = run_.walk.random % total;
     unsigned shard = 0;
     while (shard < kShards) {
         const uint64_t here = run_.store.shard_size(physical_, static_cast<ShardId>(shard));
@@ -173,7 +176,7 @@ std::optional<std::string_view> StoreKeyspace::random_key() {
         const ShardId at = static_cast<ShardId>((shard + step) % kShards);
         if (run_.store.shard_size(physical_, at) == 0) continue;
         if (!run_.locks.holds_all() && !run_.locks.try_take_one(at)) {
-            run_.lock_missed = true;
+            run_.walk.lock_missed = true;
             return std::nullopt;
         }
         if (const auto drawn = draw_key(at); drawn || unfinished()) return drawn;
@@ -189,7 +192,7 @@ std::optional<std::string_view> StoreKeyspace::draw_key(ShardId shard) {
     std::optional<std::string_view> drawn;
     const Visit keep = [&](std::string_view key, ValueType) { drawn = random_name_ = key; };
     for (uint64_t draw = 0; draw < draws && !drawn && !unfinished(); ++draw)
-        check_read(key_cursor().walk_random(shard, run_.random + draw * 0x9e3779b97f4a7c15ULL,
+        check_read(key_cursor().walk_random(shard, run_.walk.random + draw * 0x9e3779b97f4a7c15ULL,
                                             [&](const WalkedKey& key) { visit_key(key, keep); }));
     return drawn;
 }

@@ -82,7 +82,6 @@ void Coordinator::end_turn() {
     if (GroupDriver* const driver = groups_.driver()) driver->end_turn();
     (void)uncommitted_events_.release();
     evictor_.run();
-    router_.coordinator_switch().poll();
     server_.sessions().wake_paced();
     if (std::exchange(has_new_acks_, false)) worker_.end_replica_waits();
     peers_.runner.run_deferred();
@@ -100,6 +99,7 @@ void Coordinator::send_frames() {
     if (uncommitted_events_.release()) worker_.host.post([] {});  // for this thread's own subscribers
     peers_.links.send_frames();
     peers_.handover.end_turn();
+    peers_.paused.poll(false);
 }
 
 void Coordinator::on_timer() {
@@ -109,7 +109,7 @@ void Coordinator::on_timer() {
         peers_.metadata.on_timer();
         peers_.events.on_timer();
     }
-    router_.coordinator_switch().poll();
+    peers_.paused.poll(true);
     if (GroupDriver* const driver = groups_.driver()) driver->on_timer();
     linearizable_->on_timer();
     peers_.sources.on_timer();

@@ -62,7 +62,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
     void prefetch_plan(ShardId shard) const override { peers_.plans.prefetch(shard); }
     Routed route(ClientCore& client, const Prepared& command, Args args, std::string& error) override {
         keep_time_current();
-        client.cluster.entry.term.node = 0;
+        client.cluster.begin_routing();
         return router_.route({client, command, args, error});
     }
     void ran(ClientCore& client, const Prepared& command, Args args, size_t mark, Lsn lsn, Lsn own) override;
@@ -92,7 +92,7 @@ class Coordinator final : public ClusterHooks, public BusUser {
 
     bool has_others(ShardId shard) override { return peers_.plans.has_others(shard); }
     bool may_ask_others(const ClientCore& client, ShardId shard) override {
-        return !client.cluster.was_damaged && has_others(shard);
+        return !client.cluster.command.was_damaged && has_others(shard);
     }
     void ask_others(ClientCore& client, const Prepared& command, Args args) override;
     void restore(const std::string& key) override { peers_.runner.restore(key); }

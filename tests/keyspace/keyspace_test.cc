@@ -24,7 +24,7 @@ class SlotWalk : public NodeFixture {
         KeyspaceCounters counters;
         RunningCommand run(*core.store, core.watches, batch, locks, counters);
         run.now_ms = clock.wall_ms();
-        run.cold_names = &known_;
+        run.walk.cold_names = &known_;
         std::vector<std::unique_ptr<StoreKeyspace>> faces;
         faces.push_back(std::make_unique<StoreKeyspace>(run, faces, 0));
         faces[0]->begin();
@@ -34,8 +34,8 @@ class SlotWalk : public NodeFixture {
             EXPECT_TRUE(keys.emplace(key).second) << key << " twice";
         });
         unfinished_ = faces[0]->unfinished();
-        lock_missed_ = run.lock_missed;
-        wanted_ = run.wanted;
+        lock_missed_ = run.walk.lock_missed;
+        wanted_ = run.walk.wanted;
         return keys;
     }
 

@@ -81,7 +81,7 @@ uint64_t CellKeyspace::scan(uint64_t cursor, const Visit& visit) {
     if (cursor >= kSlots) return 0;
     const bool all = run_.locks.holds_all();
     // KEYS visits what this node answers for; SCAN goes on until another node has to.
-    const bool passes_others = all || run_.own_shards_only;
+    const bool passes_others = all || run_.walk.own_shards_only;
     const unsigned slot = next_to_walk(static_cast<unsigned>(cursor), passes_others);
     // Where it begins it was sent to, even if others come first there.
     const bool sent_here = !std::exchange(scanning_, true) && slot == cursor;
@@ -89,11 +89,11 @@ uint64_t CellKeyspace::scan(uint64_t cursor, const Visit& visit) {
     const ShardId shard = shard_of(static_cast<SlotId>(slot));
     if (!passes_others && !sent_here && !mine(shard)) return slot;
     if (!all && !run_.locks.try_take_one(shard)) {
-        run_.lock_missed = true;
+        run_.walk.lock_missed = true;
         return 0;
     }
     visit_slot(static_cast<SlotId>(slot), visit);
-    if (run_.task != nullptr) return 0;
+    if (run_.walk.task != nullptr) return 0;
     const unsigned next = next_to_walk(slot + 1, passes_others);
     return next == kSlots ? 0 : next;
 }
@@ -101,7 +101,7 @@ uint64_t CellKeyspace::scan(uint64_t cursor, const Visit& visit) {
 std::optional<std::string_view> CellKeyspace::random_key() {
     const uint64_t total = size();
     if (total == 0) return std::nullopt;
-    uint64_t n = run_.random % total;
+    uint64_t n = run_.walk.random % total;
     unsigned first = 0;
     for (; first < kShards; ++first) {
         if (!mine(static_cast<ShardId>(first))) continue;
@@ -113,7 +113,7 @@ std::optional<std::string_view> CellKeyspace::random_key() {
         const auto shard = static_cast<ShardId>((first + step) % kShards);
         if (!lists(shard)) continue;
         if (!run_.locks.holds_all() && !run_.locks.try_take_one(shard)) {
-            run_.lock_missed = true;
+            run_.walk.lock_missed = true;
             return std::nullopt;
         }
         if (const auto drawn = draw_key(shard); drawn || unfinished()) return drawn;
@@ -125,10 +125,10 @@ std::optional<std::string_view> CellKeyspace::random_key() {
 std::optional<std::string_view> CellKeyspace::search_random_key(ShardId shard) {
     uint64_t met = 0;
     for (unsigned step = 0; step < kSlotsPerShard && met == 0 && !unfinished(); ++step) {
-        const auto slot =
-            static_cast<SlotId>(shard * kSlotsPerShard + (run_.random / kShards + step) % kSlotsPerShard);
+        const auto slot = static_cast<SlotId>(shard * kSlotsPerShard +
+                                              (run_.walk.random / kShards + step) % kSlotsPerShard);
         visit_slot(slot, [&](std::string_view key, ValueType) {
-            if (run_.random / kSlots % ++met == 0) random_name_ = key;
+            if (run_.walk.random / kSlots % ++met == 0) random_name_ = key;
         });
     }
     return met == 0 ? std::nullopt : std::optional<std::string_view>(random_name_);
@@ -142,7 +142,7 @@ void CellKeyspace::flush(bool) {
 
 void CellKeyspace::flush_shard(ShardId shard, std::optional<DbId> db) {
     if (!run_.locks.holds_all() && !run_.locks.try_take_one(shard)) {
-        run_.lock_missed = true;
+        run_.walk.lock_missed = true;
         return;
     }
     if (db && run_.cells->cluster().cells[shard].by_db.keys(*db) == 0) return;

@@ -108,14 +108,7 @@ bool BusExecutor::start(const CommandSpec* spec, const std::vector<std::string_v
         state.access_generation = 0;
     }
     state.local = settings.local;
-    client_->cluster.must_join = settings.must_join;
-    client_->cluster.read_level = settings.read_level;
-    client_->cluster.write_level = settings.write_level;
-    client_->cluster.must_watch = settings.must_watch;
-    client_->cluster.relayed = settings.relayed;
-    client_->cluster.deadline_ms = settings.deadline_ms;
-    client_->cluster.source = settings.source;
-    client_->cluster.walked_shards = settings.walked_shards;
+    client_->cluster.request = static_cast<const RequestOptions&>(settings);
     if (settings.writes != nullptr) client_->cluster.writes = settings.writes;
     client_->set_dirty();
     worker_.words.assign(words.begin(), words.end());
@@ -177,7 +170,7 @@ void BusExecutor::wake() {
 void BusExecutor::send() {
     while (!boundaries_.empty() && boundaries_.front() <= client_->output_begin + client_->sendable()) {
         const auto size = static_cast<size_t>(boundaries_.front() - client_->output_begin);
-        const bool is_paced = client_->output.size() > ClientCore::kLargeRead && client_->cluster.source.link != 0;
+        const bool is_paced = client_->output.size() > ClientCore::kLargeRead && client_->cluster.request.source.link != 0;
         if (__builtin_expect(is_paced, 0) && has_room_ && !has_room_(*client_, size)) return;
         boundaries_.pop_front();
         const Sink sink = std::move(sinks_.front());

@@ -24,24 +24,16 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
   public:
     /// `reply`: RESP, or the raw bytes of an internal command.
     using Sink = InlineFunction<void(std::string_view reply)>;
-    struct Settings {
+    struct Settings : RequestOptions {
         bool resp3 = false;
         bool readonly = false;
-        bool must_join = false;
         DbId db = 0;
-        uint8_t read_level = ForwardMessage::kDefaultLevel;
-        uint8_t write_level = ForwardMessage::kDefaultLevel;
-        bool must_watch = false;  // ForwardMessage::watches
-        bool relayed = false;     // ForwardMessage::relayed
-        int64_t deadline_ms = 0;  // cluster time; what hasn't begun by then isn't run. 0: none
-        ForwardSource source = {};
         std::string user{kPeerUser};  // whose rules are applied once more
         std::optional<std::string> origin_user = std::nullopt;  // who sent it, if that's known
         bool local = false;    // its client is on this machine
         bool aborts = false;   // a transaction that has a command which may not run here
         std::shared_ptr<WriteAcks> writes =
             nullptr;  // where its writes are counted; null: this connection's own
-        std::shared_ptr<const ShardSet> walked_shards = nullptr;  // from the prefix kForShards
     };
 
     static constexpr size_t kMaxWaitingBytes = size_t{16} << 20;

@@ -39,7 +39,7 @@ class ConsistencyLevels {
 
     Consistency level(const ClientCore& client, bool write) const {
         const ClusterClient& state = client.cluster;
-        const uint8_t asked = write ? state.write_level : state.read_level;
+        const uint8_t asked = write ? state.request.write_level : state.request.read_level;
         if (asked != ForwardMessage::kDefaultLevel) {
             const auto wanted = static_cast<Consistency>(asked);
             return write && strict(client) ? stronger(wanted, Consistency::quorum) : wanted;

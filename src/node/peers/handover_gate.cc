@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "node/local/clients/routing_pause.h"
+#include "node/local/clients/client_core.h"
 
 namespace torc {
 namespace {
@@ -21,12 +21,14 @@ bool is_owed_a_reply(const ClientCore* client) {
 }  // namespace
 
 HandoverGate::HandoverGate(ClusterCore& cluster, const ShardPlans& plans, const PendingOps& ops,
-                           const LoopClock& clock, const std::vector<ClientCore*>& clients)
+                           const LoopClock& clock, const std::vector<ClientCore*>& clients,
+                           PausedClients& paused)
     : cluster_(cluster),
       plans_(plans),
       ops_(ops),
       clock_(clock),
       clients_(clients),
+      paused_(paused),
       seen_version_(plans.topology().version),
       next_version_(seen_version_) {
     cluster_.worker_sees(this, seen_version_);
@@ -43,15 +45,7 @@ void HandoverGate::advance() {
         seen_version_ = next_version_;
         cluster_.worker_sees(this, seen_version_);
     }
-    bool may_go_on = paused_in_ != topology.handover;
-    may_go_on |= std::erase_if(claim_deadlines_ms_,
-                               [this](const auto& claim) { return !is_claiming(claim.first); }) != 0;
-    for (auto& [shard, deadline_ms] : claim_deadlines_ms_) {
-        if (deadline_ms == 0 || clock_.now_ms() < deadline_ms) continue;
-        deadline_ms = 0;  // no later write waits for this claim
-        may_go_on = true;
-    }
-    if (may_go_on) wake_paused();
+    std::erase_if(claim_deadlines_ms_, [this](const auto& claim) { return !is_claiming(claim.first); });
 }
 
 bool HandoverGate::has_finished() const {
@@ -64,28 +58,18 @@ bool HandoverGate::holds_during_step_down(ClientCore& client, bool write, bool u
     const HandoverStage stage = plans_.topology().handover;
     const bool holds = (stage == HandoverStage::finishing_writes && write) ||
                        (stage == HandoverStage::closing && uses_data && client.feeder == nullptr);
-    if (holds) pause(client);
-    return holds;
+    return holds && paused_.pause(client, PauseReason::handover,
+                                  [this, stage] { return plans_.topology().handover != stage; });
 }
 
 bool HandoverGate::holds_until_taken(ClientCore& client, ShardId shard) {
-    if (!is_claiming(shard) || plans_.topology().handover != HandoverStage::none) return false;
-    if (claim_deadlines_ms_.try_emplace(shard, clock_.now_ms() + kClaimPatienceMs).first->second == 0)
-        return false;
-    pause(client);
-    return true;
-}
-
-void HandoverGate::pause(ClientCore& client) {
-    if (paused_.empty()) paused_in_ = plans_.topology().handover;
-    paused_.push_back(client.replies);
-    pause_routing(client);
-}
-
-void HandoverGate::wake_paused() {
-    for (const std::shared_ptr<ReplyQueue>& replies : std::exchange(paused_, {})) {
-        if (ClientCore* const client = replies->client()) resume_routing(*client);
-    }
+    const auto is_over = [this, shard] {
+        if (!is_claiming(shard) || plans_.topology().handover != HandoverStage::none) return true;
+        // All writes share the deadline, so that a pipeline doesn't wait once for each.
+        const int64_t now_ms = clock_.now_ms();
+        return now_ms >= claim_deadlines_ms_.try_emplace(shard, now_ms + kClaimPatienceMs).first->second;
+    };
+    return !is_over() && paused_.pause(client, PauseReason::handover, is_over);
 }
 
 }  // namespace torc

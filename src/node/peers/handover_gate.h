@@ -19,13 +19,13 @@
 namespace torc {
 
 struct ClientCore;
-class ReplyQueue;
+class PausedClients;
 
 class HandoverGate {
   public:
     /// `clients` are all connections and executors of the worker.
     HandoverGate(ClusterCore& cluster, const ShardPlans& plans, const PendingOps& ops, const LoopClock& clock,
-                 const std::vector<ClientCore*>& clients);
+                 const std::vector<ClientCore*>& clients, PausedClients& paused);
 
     /// At the end of each loop iteration, after its replies were sent.
     void end_turn() {
@@ -45,20 +45,17 @@ class HandoverGate {
     void advance();
     bool has_finished() const;
     bool is_claiming(ShardId shard) const { return cluster_.settled(shard) && !cluster_.taken(shard); }
-    void pause(ClientCore& client);
-    void wake_paused();
 
     ClusterCore& cluster_;
     const ShardPlans& plans_;
     const PendingOps& ops_;
     const LoopClock& clock_;
     const std::vector<ClientCore*>& clients_;
+    PausedClients& paused_;
 
     uint64_t seen_version_;
     uint64_t next_version_;      // to be reported when the work up to `next_since_ns_` has finished
     int64_t next_since_ns_ = 0;  // monotonic
-    std::vector<std::shared_ptr<ReplyQueue>> paused_;
-    HandoverStage paused_in_ = HandoverStage::none;  // when the first of them was paused
     std::map<ShardId, int64_t> claim_deadlines_ms_;  // of the shards whose relayed writes wait
 };
 

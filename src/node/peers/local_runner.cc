@@ -87,14 +87,12 @@ bool LocalRunner::begin_repair(std::string_view key) {
 void LocalRunner::check_linearizable(ClientCore& client, std::span<const KeyRef> keys) {
     std::vector<std::string> names;
     for (const KeyRef& key : keys) names.emplace_back(key.bytes);
-    client.cluster.joining = true;
-    client.pause = Pause::quorum;
+    pause_routing(client);
     check_in_background(std::move(names), [replies = client.replies] {
         ClientCore* const waiting = replies->client();
         if (waiting == nullptr) return;
-        waiting->cluster.joining = false;
-        waiting->cluster.was_damaged = true;
-        waiting->handle->wake();
+        waiting->cluster.command.was_damaged = true;
+        resume_routing(*waiting);
     });
 }
 
@@ -136,7 +134,7 @@ void LocalRunner::check_pages(std::string_view key) {
 
 void LocalRunner::report_blocked(const ClientCore& client) {
     if (client.feeder == nullptr) return client.state->blocked.store(true);
-    const ForwardSource& source = client.cluster.source;
+    const ForwardSource& source = client.cluster.request.source;
     if (std::string* const frame = links_.frame_of(source.link))
         return append_message(*frame, ForwardReply{source.op, BusStatus::blocked, {}});
     for (const Lane& lane : lanes_)

@@ -18,6 +18,7 @@ MetadataSync::Tables metadata_tables(NodeCore& node) {
 PeerLayer::PeerLayer(WorkerCore& worker, std::function<void()> flush_batches,
                      const MakeExecutor& make_executor)
     : cluster(*worker.node.cluster),
+      paused(worker.paused),
       local(worker),
       clock(worker.node.environment.clock, local.settings()),
       plans(cluster, clock),
@@ -28,7 +29,7 @@ PeerLayer::PeerLayer(WorkerCore& worker, std::function<void()> flush_batches,
       metadata(metadata_tables(worker.node), cluster, links, clock, worker.host),
       events(worker.node.notifier, plans, links, clock),
       ops(clock, cluster.extensions),
-      handover(cluster, plans, ops, clock, worker.clients),
+      handover(cluster, plans, ops, clock, worker.clients, paused),
       runner(make_executor, local, cluster, links),
       executors(make_executor) {}
 

@@ -48,6 +48,7 @@ struct PeerLayer {
     }
 
     ClusterCore& cluster;
+    PausedClients& paused;
     LocalReplica local;
     LoopClock clock;
     ShardPlans plans;

@@ -72,7 +72,7 @@ bool PeerSessions::has_moving_backlog(int64_t due_before_ms) {
     bool found = false;
     for (const auto& [link, of_link] : by_link_) {
         for (auto& [id, session] : of_link->sessions) {
-            const ClusterClient& running = session.executor->client().cluster;
+            const RequestOptions& running = session.executor->client().cluster.request;
             const bool has_moved = std::exchange(session.op_at_tick, running.source.op) != running.source.op;
             const bool has_queue = session.executor->waiting_bytes() != 0;
             session.moving_ticks = has_moved && has_queue ? session.moving_ticks + 1 : 0;
@@ -83,7 +83,7 @@ bool PeerSessions::has_moving_backlog(int64_t due_before_ms) {
 }
 
 bool PeerSessions::has_room(const ClientCore& client, size_t reply_bytes) {
-    const LinkNumber link = client.cluster.source.link;
+    const LinkNumber link = client.cluster.request.source.link;
     if (link_takes(links_.find(link), reply_bytes)) return true;
     by_link_.at(link)->paced[client.handle] = reply_bytes;
     has_paced_ = true;

@@ -7,7 +7,6 @@
 
 #include "cluster/wire/bus_hello.h"
 #include "commands/errors.h"
-#include "node/local/clients/routing_pause.h"
 
 namespace torc {
 namespace {
@@ -47,8 +46,9 @@ bool CoordinatorSwitch::has_one_coordinator() {
     const View view{plans.topology().version, peers_.cluster.unsettle_count()};
     if (view == united_in_) return true;
     const NodeId coordinator = coordinator_of(plans.plan(0));
-    for (ShardId shard = 1; shard < kShards; ++shard)
-        if (coordinator_of(plans.plan(shard)) != coordinator) return false;
+    for (unsigned checked = 0; checked < kShards;
+         ++checked, apart_ = static_cast<ShardId>((apart_ + 1) % kShards))
+        if (coordinator_of(plans.plan(apart_)) != coordinator) return false;
     united_in_ = view;
     is_stuck_ = false;
     return true;
@@ -57,7 +57,7 @@ bool CoordinatorSwitch::has_one_coordinator() {
 Routed CoordinatorSwitch::wait_for_one_coordinator(const RouteInput& in) {
     if (peers_.plans.ring().state().members.empty()) return in.refuse(kNotInACluster);
     if (!is_coming()) return in.refuse(fmt::format("{}. {}", errors::kCrossSlot, remedy()));
-    if (in.client.cluster.switch_timed_out) {
+    if (!pause(in.client)) {
         return in.refuse(peers_.plans.ring().decides_as_one()
                              ? "TRYAGAIN the keys of this request are on their way to another coordinator"
                              : "TRYAGAIN this request needs one coordinator for all keys, and too few nodes "
@@ -65,35 +65,23 @@ Routed CoordinatorSwitch::wait_for_one_coordinator(const RouteInput& in) {
     }
     if (may_switch()) peers_.cluster.switch_request.make(upper_case(in.spec().name));
     united_in_ = {};  // the caller may have seen a part of a handover that this view doesn't show
-    return pause(in);
+    return Routed::wait;
 }
 
 Routed CoordinatorSwitch::wait_for_handover(const RouteInput& in) {
     if (has_one_coordinator()) return Routed::here;
-    is_stuck_ |= in.client.cluster.switch_timed_out;
-    return is_stuck_ ? Routed::here : pause(in);
+    is_stuck_ = is_stuck_ || !pause(in.client);
+    return is_stuck_ ? Routed::here : Routed::wait;
 }
 
-Routed CoordinatorSwitch::pause(const RouteInput& in) {
-    const ClusterClient& state = in.client.cluster;
-    int64_t wait_ms = kSwitchTimeouts * peers_.clock.request_timeout_ms();
-    if (state.deadline_ms != 0)
-        wait_ms = std::min(wait_ms, state.deadline_ms - peers_.local.wall_ms() - kRefusalLeadMs);
-    waiting_.push_back({in.client.replies, peers_.clock.now_ms() + wait_ms});
-    pause_routing(in.client);
-    return Routed::wait;
-}
-
-void CoordinatorSwitch::wake_clients() {
-    const bool is_over = has_one_coordinator() || !is_coming();
-    std::erase_if(waiting_, [&](const Waiting& waiting) {
-        ClientCore* const client = waiting.client->client();
-        if (client == nullptr) return true;
-        if (!is_over && peers_.clock.now_ms() < waiting.deadline_ms) return false;
-        client->cluster.switch_timed_out = !is_over;
-        resume_routing(*client);
-        return true;
-    });
+/// Returns false if the command has waited long enough.
+bool CoordinatorSwitch::pause(ClientCore& client) {
+    int64_t timeout_ms = kSwitchTimeouts * peers_.clock.request_timeout_ms();
+    if (const int64_t deadline_ms = client.cluster.request.deadline_ms; deadline_ms != 0)
+        timeout_ms =
+            std::clamp<int64_t>(deadline_ms - peers_.local.wall_ms() - kRefusalLeadMs, 1, timeout_ms);
+    const auto is_over = [this] { return has_one_coordinator() || !is_coming(); };
+    return peers_.paused.pause(client, PauseReason::coordinator, is_over, timeout_ms);
 }
 
 }  // namespace torc

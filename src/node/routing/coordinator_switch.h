@@ -9,9 +9,7 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <string_view>
-#include <vector>
 
 #include "node/peers/peer_layer.h"
 #include "node/routing/route_input.h"
@@ -33,16 +31,7 @@ class CoordinatorSwitch {
     /// handover, and else Routed::here. A handover that is stuck holds such commands back only once.
     Routed wait_for_handover(const RouteInput& in);
 
-    /// Wakes the clients whose wait is over.
-    void poll() {
-        if (__builtin_expect(!waiting_.empty(), 0)) wake_clients();
-    }
-
   private:
-    struct Waiting {
-        std::shared_ptr<ReplyQueue> client;
-        int64_t deadline_ms = 0;  // monotonic
-    };
     /// The coordinators of the shards can only come apart when this changes.
     struct View {
         uint64_t topology = 0, unsettles = 0;
@@ -51,12 +40,11 @@ class CoordinatorSwitch {
 
     bool is_coming() const;
     bool has_one_coordinator();
-    Routed pause(const RouteInput& in);
-    void wake_clients();
+    bool pause(ClientCore& client);
 
     PeerLayer& peers_;
-    std::vector<Waiting> waiting_;
-    View united_in_;  // the last view in which all shards had one coordinator
+    View united_in_;     // the last view in which all shards had one coordinator
+    ShardId apart_ = 0;  // had another coordinator than shard 0 at the last look, so it is checked first
     bool is_stuck_ = false;
 };
 

@@ -131,7 +131,7 @@ bool ForwardOp::on_ack(NodeId from, const AckMessage& ack) {
 /// The target forgets the wait, and with it the keys that the connection watches there.
 void ForwardOp::end_session() {
     (void)peers_.links.send(target_, SessionEnd{request_.session});
-    if (ClientCore* const client = origin()) client->cluster.watch_lost |= client->cluster.watching == target_;
+    if (ClientCore* const client = origin()) client->cluster.watch.is_lost |= client->cluster.watch.node == target_;
 }
 
 /// CLIENT UNBLOCK. Only while the command is known to take nothing.

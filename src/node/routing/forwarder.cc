@@ -52,8 +52,8 @@ void Forwarder::bind_to_client(ClientCore& client, ForwardedRequest& request) co
     request.commands.db = selected_db(*client.state);
     request.resp3 = client.reply.protocol() == 3;
     request.readonly = client.state->readonly.load(std::memory_order_relaxed);
-    request.read_level = state.read_level;
-    request.write_level = state.write_level;
+    request.read_level = state.request.read_level;
+    request.write_level = state.request.write_level;
     state.begin_forward(request.write, peers_.plans.topology().version);
     state.forwards_resendable |= !request.write || request.resendable;
 }
@@ -72,9 +72,9 @@ Routed Forwarder::forward(ClientCore& client, ForwardedRequest&& request) {
         // back. The write can't go in circles, because each hop but the last leads to a later owner.
         request.relayed = plan.best <= plan.self || plan.replicas[static_cast<size_t>(plan.best)].ceded ||
                           plan.self_stepped_down();
-        if (state.deadline_ms != 0 && !request.waits) {
-            const int64_t left_ms =
-                peers_.latest_start_ms(state.source, state.deadline_ms) - peers_.local.wall_ms();
+        if (state.request.deadline_ms != 0 && !request.waits) {
+            const int64_t left_ms = peers_.latest_start_ms(state.request.source, state.request.deadline_ms) -
+                                    peers_.local.wall_ms();
             request.deadline_ms = peers_.clock.now_ms() + std::max<int64_t>(left_ms, 1);
         }
         state.forwards_astray = true;  // its writes are relayed, but its reads are answered here
@@ -232,7 +232,7 @@ bool Forwarder::refuse_if_no_longer_permitted(ForwardedRequest& request) {
     if (!error) return false;
     end_sessions(*client);  // so that the next waiting client is woken
     peers_.runner.end_waits_later(request.session);
-    client->cluster.watch_lost |= client->cluster.watching != 0;
+    client->cluster.watch.is_lost |= client->cluster.watch.node != 0;
     request.done("-" + *error + "\r\n");
     return true;
 }
@@ -262,11 +262,8 @@ bool Forwarder::run_on_peers(ClientCore& client, Args words, std::string_view re
 }
 
 void Forwarder::end_watch(ClientCore& client) {
-    ClusterClient& state = client.cluster;
-    state.watched_slot = -1;
-    state.watch_lost = false;
     ForwardedRequest request;
-    request.node = std::exchange(state.watching, 0);
+    request.node = std::exchange(client.cluster.watch, {}).node;
     if (request.node == 0) return;
     request.commands.add({"unwatch"});
     request.session = client.state->id;

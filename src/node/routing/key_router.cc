@@ -59,18 +59,18 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
     ClusterCore& cluster = peers_.cluster;
     const ShardId shard = shard_of(slot);
     const bool write = access == Access::write;
-    if (__builtin_expect(std::exchange(state.join_met_disk_fault, false), 0))
-        return wait_or_refuse_for_disk(in, shard);
+    if (__builtin_expect(state.attempt.join_met_disk_fault, 0)) return wait_or_refuse_for_disk(in, shard);
     const ShardPlan& plan = peers_.plans.plan(shard);
     if (!admit(in, plan, write)) return Routed::refused;
 
     // The shard's coordinator coordinates these keys even if their policy leaves it without a copy.
     const ShardPlan& replicas = peers_.plans.plan(shard, copies_of_keys(in));
     const bool relays = write ? must_relay(in.client, plan) : must_relay_read(in, plan);
-    if (__builtin_expect(state.relayed, 0) && write && peers_.handover.holds_until_taken(in.client, shard))
+    if (__builtin_expect(state.request.relayed, 0) && write &&
+        peers_.handover.holds_until_taken(in.client, shard))
         return Routed::wait;
-    if (state.joined && !relays) return Routed::here;  // it has had its quorum read
-    state.joined = false;
+    if (state.attempt.joined && !relays) return Routed::here;  // it has had its quorum read
+    state.attempt.joined = false;
     if (write && may_overtake_read(in, shard)) return in.wait_for_replies();
     const Consistency level = peers_.levels.level(in.client, write);
     const bool runs_here = (!in.is_from_client() && !relays) || plan.best < 0 || plan.best == plan.self ||
@@ -88,7 +88,7 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
         needs_quorum = !is_current && !mutant("stale-coordinator");
     } else {
         const bool compares_later = access == Access::read && replicas.self_owns() && cluster.settled(shard);
-        needs_quorum = state.must_join || (level != Consistency::one && !compares_later);
+        needs_quorum = state.request.must_join || (level != Consistency::one && !compares_later);
     }
     return needs_quorum ? read_quorum_first(in, shard, level, write) : Routed::here;
 }
@@ -100,12 +100,12 @@ bool KeyRouter::admit(const RouteInput& in, const ShardPlan& plan, bool write) {
         in.error = kNotInACluster;
         return false;
     }
-    if (__builtin_expect(std::exchange(state.join_failed, false), 0)) {
-        state.joined = false;
-        if (!state.was_damaged) ClusterCounters::add(peers_.cluster.counters.no_replicas);
-        in.error = state.was_damaged ? "CORRUPT this node's copy of the key is damaged, and too few of the "
-                                       "other replicas can be asked for it"
-                                     : "NOREPLICAS too few replicas answered in time";
+    if (__builtin_expect(state.attempt.join_failed, 0)) {
+        if (!state.command.was_damaged) ClusterCounters::add(peers_.cluster.counters.no_replicas);
+        in.error = state.command.was_damaged
+                       ? "CORRUPT this node's copy of the key is damaged, and too few of the "
+                         "other replicas can be asked for it"
+                       : "NOREPLICAS too few replicas answered in time";
         return false;
     }
     return __builtin_expect(peers_.levels.policies() == nullptr, 1) || apply_policies(in, write);
@@ -145,7 +145,7 @@ Copies KeyRouter::copies_of_keys(const RouteInput& in) {
 bool KeyRouter::must_relay(const ClientCore& client, const ShardPlan& plan) {
     if (plan.best < 0 || plan.best == plan.self) return false;
     if (plan.self_stepped_down()) return true;
-    if (client.cluster.relayed) return false;
+    if (client.cluster.request.relayed) return false;
     if (plan.self_yields()) return true;
     const Replica& best = plan.replicas[static_cast<size_t>(plan.best)];
     return best.ceded || (plan.self_owns() && !plan.taken && best.alive && best.settled);
@@ -166,7 +166,7 @@ bool KeyRouter::may_read_here(const RouteInput& in, const ShardPlan& replicas, S
     if (level == Consistency::one) return replicas.self_owns() && !replicas.self_yields();
     const ClientCore& client = in.client;
     return replicas.all_near && replicas.owners == peers_.plans.ring().state().members.size() &&
-           peers_.cluster.settled(shard) && client.cluster.forwards == 0 && client.cluster.watching == 0 &&
+           peers_.cluster.settled(shard) && client.cluster.forwards == 0 && client.cluster.watch.node == 0 &&
            client.state->watch == nullptr && !peers_.local.evicts() && !runs_script(in.spec()) &&
            peers_.levels.level(client, true) != Consistency::one &&
            !peers_.plans.had_recent_mismatch(shard) && !names_several_keys(rules_, in);
@@ -260,8 +260,7 @@ Routed KeyRouter::read_replicas(const RouteInput& in, ShardId shard, const JoinT
     const int64_t timeout_ms = peers_.clock.request_timeout_ms() / (write ? 2 : 1);
     JoinOp& op = peers_.ops.add(
         std::make_unique<JoinOp>(peers_, reconciler_, in.client, shard, std::move(keys), terms), timeout_ms);
-    in.client.cluster.joining = true;
-    in.client.pause = Pause::quorum;
+    in.client.pause = Pause::routing;  // the attempt goes on
     if (op.start()) peers_.ops.remove(op.number);
     return Routed::wait;
 }

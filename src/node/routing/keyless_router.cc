@@ -126,7 +126,7 @@ Routed KeylessRouter::ask_all_owners(const RouteInput& in) {
 Routed KeylessRouter::route_script(const RouteInput& in) {
     const ShardPlan& plan = peers_.plans.plan(0);
     const bool write = rules_.is_write(in);
-    if (write && in.client.cluster.relayed && peers_.handover.holds_until_taken(in.client, 0))
+    if (write && in.client.cluster.request.relayed && peers_.handover.holds_until_taken(in.client, 0))
         return Routed::wait;
     const bool stays = !in.is_from_client() && !(write && KeyRouter::must_relay(in.client, plan));
     if (stays || remote_coordinator_of(plan) == 0) {

@@ -15,8 +15,6 @@
 namespace torc {
 namespace {
 
-/// The replies that one connection may wait for at once.
-constexpr size_t kMaxPendingReplies = 4096;
 /// The bytes of one connection that may be on their way to other nodes. It lies well below
 /// BusExecutor::kMaxWaitingBytes, so that no request is turned away while a later one is accepted.
 constexpr size_t kMaxForwardedBytes = size_t{4} << 20;
@@ -48,7 +46,7 @@ bool has_unmerged_shard(PeerLayer& peers) {
 /// KEYS, SCAN and flushes take one replica's keys for all keys of a shard, so they wait for one that is in
 /// sync. Returns Routed::here if the command may be routed now.
 Routed admit_walk(PeerLayer& peers, const RouteInput& in) {
-    constexpr int64_t kMaxWaitNs = 10'000'000'000;
+    constexpr int64_t kMaxWaitMs = 10'000;
     const Spread spread = in.spec().spread;
     const bool flushes = spread == Spread::flush;
     if (!flushes && spread != Spread::to_nodes && spread != Spread::by_cursor) return Routed::here;
@@ -56,15 +54,10 @@ Routed admit_walk(PeerLayer& peers, const RouteInput& in) {
         has_only_linearizable_cells(peers.plans.ring()) ||
         peers.levels.level(in.client, flushes) == Consistency::one || !has_unmerged_shard(peers))
         return Routed::here;
-    const int64_t now_ns = peers.clock.now_ms() * 1'000'000;
-    int64_t& end_ns = in.client.cluster.disk_wait_end_ns;
-    if (end_ns == 0) end_ns = now_ns + kMaxWaitNs;
-    if (now_ns >= end_ns)
-        return in.refuse(
-            "TRYAGAIN All replicas of some slots are catching up. At consistency level ONE the command runs "
-            "anyway, and may miss keys");
-    in.client.pause = Pause::client_pause;  // it is routed again at each tick
-    return Routed::wait;
+    if (peers.paused.pause(in.client, PauseReason::replica, nullptr, kMaxWaitMs)) return Routed::wait;
+    return in.refuse(
+        "TRYAGAIN All replicas of some slots are catching up. At consistency level ONE the command runs "
+        "anyway, and may miss keys");
 }
 
 }  // namespace
@@ -81,7 +74,6 @@ Router::Router(const Parts& parts)
 
 Routed Router::route(const RouteInput& in) {
     const CommandSpec& spec = in.spec();
-    in.client.cluster.policy.reset();
     const bool has_levels = peers_.plans.ring().has_levels() || in.client.cluster.linearizable != nullptr;
     if (__builtin_expect(has_levels, 0))
         if (const auto routed = levels_->route_unadmitted(in)) return *routed;
@@ -105,11 +97,10 @@ Routed Router::route(const RouteInput& in) {
 inline Routed Router::admit(const RouteInput& in) {
     ClusterClient& state = in.client.cluster;
     const ReplyQueue& replies = *in.client.replies;
-    if (state.deadline_ms != 0 && peers_.is_too_late(state.source, state.deadline_ms) &&
-        !mutant("late-forward-run")) {
+    if (state.request.deadline_ms != 0 &&
+        peers_.is_too_late(state.request.source, state.request.deadline_ms) && !mutant("late-forward-run")) {
         // The forwarding node has told its client that the outcome is in doubt, and the client may have gone
         // on.
-        state.joined = false;
         return in.refuse(
             "NOREPLICAS the node that coordinates this key was too late; the command was not applied");
     }
@@ -125,9 +116,8 @@ inline Routed Router::admit(const RouteInput& in) {
         if (const Routed admitted = admit_from_client(in); __builtin_expect(admitted != Routed::here, 0))
             return admitted;
     }
-    if (__builtin_expect(replies.size() >= kMaxPendingReplies, 0)) return in.wait_for_replies();
     // Requests that took another way, or went by an older topology, must be answered first.
-    if (__builtin_expect(state.forwards != 0, 0) && !state.joined &&
+    if (__builtin_expect(state.forwards != 0, 0) && !state.attempt.joined &&
         !state.may_follow(rules_.is_write(in), peers_.plans.topology().version))
         return in.wait_for_replies();
     return Routed::here;
@@ -161,7 +151,7 @@ Routed Router::admit_unnamed_keys(const RouteInput& in) {
     if (!rules_.may_touch_any_key(in)) return Routed::here;
     if (peers_.plans.ring().decides_as_one()) return switch_.wait_for_handover(in);
     // Where no switch is possible, the keyspace judges each key that a pattern of SORT names.
-    const bool needs_all_slots = in.client.cluster.needs_all_slots || rules_.queues_walk(in) ||
+    const bool needs_all_slots = in.client.cluster.command.needs_all_slots || rules_.queues_walk(in) ||
                                  (CommandRules::sorts_across_slots(in) && switch_.may_switch());
     return needs_all_slots ? switch_.wait_for_one_coordinator(in) : Routed::here;
 }
@@ -197,7 +187,7 @@ void Router::fetch_corrupt_keys(const RouteInput& in, ShardId shard) {
     JoinTerms terms;
     terms.level = write ? Consistency::quorum : peers_.levels.level(in.client, false);
     terms.own_damaged = true;
-    in.client.cluster.joined = false;
+    in.client.cluster.attempt.joined = false;
     (void)keys_.read_replicas(in, shard, terms, write);
 }
 

@@ -23,21 +23,21 @@ Routed TransactionRouter::route_watch(const RouteInput& in, SlotId slot, bool on
     ClusterClient& state = in.client.cluster;
     if (in.client.state->in_multi) return Routed::here;  // the command reports the error
     if (!in.is_from_client()) return keys_.route(in, slot, KeyRouter::Access::read);
-    if (!one_slot || (state.watched_slot >= 0 && state.watched_slot != slot)) {
+    if (!one_slot || (state.watch.slot >= 0 && state.watch.slot != slot)) {
         if (!peers_.plans.ring().decides_as_one()) return switch_.wait_for_one_coordinator(in);
         if (switch_.wait_for_handover(in) == Routed::wait) return Routed::wait;
     }
     const NodeId target = remote_coordinator_of(peers_.plans.plan(shard_of(slot)));
-    const bool watches_already = state.watching != 0 || in.client.state->watch != nullptr;
+    const bool watches_already = state.watch.node != 0 || in.client.state->watch != nullptr;
     if (target == 0) {
         const Routed routed = keys_.route(in, slot, KeyRouter::Access::read);
         if (routed != Routed::here) return routed;
     }
     // Watches on two nodes can't be checked atomically.
-    state.watch_lost |= watches_already && state.watching != target;
-    state.watched_slot = slot;
+    state.watch.is_lost |= watches_already && state.watch.node != target;
+    state.watch.slot = slot;
     if (target == 0) return Routed::here;
-    state.watching = target;
+    state.watch.node = target;
     ForwardedRequest request;
     request.commands.add(in.args);
     request.shard = shard_of(slot);
@@ -95,7 +95,7 @@ Routed TransactionRouter::route_exec(const RouteInput& in) {
     for (const std::string& key : rules_.transaction_keys(client)) slots.push_back(key_slot(key));
     const bool has_keys = !slots.empty();
     if (!has_keys) {
-        const int watched = in.client.cluster.watched_slot;
+        const int watched = in.client.cluster.watch.slot;
         // Keys that it doesn't name are on the node that coordinates all shards, if there is one.
         if (watched < 0 && !(rules_.may_touch_any_key(in) && peers_.plans.ring().decides_as_one()))
             return Routed::here;
@@ -117,9 +117,9 @@ Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, 
     const bool write = rules_.is_write(in);
     const bool stays = !in.is_from_client() && !(write && KeyRouter::must_relay(in.client, plan));
     const NodeId target = stays ? 0 : remote_coordinator_of(plan);
-    const bool watches =
-        state.watching != 0 || client.watch != nullptr || (!in.is_from_client() && state.must_watch);
-    if (state.watch_lost || (watches && state.watching != target)) {
+    const bool watches = state.watch.node != 0 || client.watch != nullptr ||
+                         (!in.is_from_client() && state.request.must_watch);
+    if (state.watch.is_lost || (watches && state.watch.node != target)) {
         // The node that watched can no longer tell whether the keys have changed.
         return abort(in);
     }
@@ -128,7 +128,7 @@ Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, 
         if (write && !state.reads.empty()) return in.wait_for_replies();
         return forward_exec(in, slot, watches ? target : 0);
     }
-    if (!has_keys && state.watched_slot < 0 && !holds_for_any(in.client, in.spec(), flushes_keys))
+    if (!has_keys && state.watch.slot < 0 && !holds_for_any(in.client, in.spec(), flushes_keys))
         return keys_.waits_for_catch_up(in, 0) ? Routed::wait : Routed::here;
     using Access = KeyRouter::Access;
     const bool will_abort = watches && client.watch == nullptr;
@@ -159,7 +159,7 @@ Routed TransactionRouter::forward_exec(const RouteInput& in, SlotId slot, NodeId
     request.shard = shard_of(slot);
     request.node = watcher;
     request.watches = watcher != 0;
-    in.client.cluster.watching = 0;  // the EXEC over there ends the watch
+    in.client.cluster.watch.node = 0;  // the EXEC over there ends the watch
     end_transaction(transactions_, client);
     return forwarder_.forward(in.client, std::move(request));
 }

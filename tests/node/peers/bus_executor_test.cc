@@ -52,7 +52,9 @@ TEST_F(Executor, EachReplyGoesToItsSink) {
     run({"SET", "k", "v"});
     run({"GET", "k"});
     run({"NOSUCH"});
-    run({"GET", "k"}, {.resp3 = true});
+    BusExecutor::Settings resp3;
+    resp3.resp3 = true;
+    run({"GET", "k"}, resp3);
     EXPECT_THAT(take(),
                 ElementsAre("+OK\r\n", "$1\r\nv\r\n", StartsWith("-ERR unknown command"), "$1\r\nv\r\n"));
     EXPECT_TRUE(executor_->idle());

@@ -6,7 +6,7 @@
 #include "keyspace/cells/internal_commands.h"
 #include "node/leaderless/transfer/reconciler.h"
 #include "node/local/clients/client_core.h"
-#include "node/local/clients/routing_pause.h"
+#include "node/local/clients/paused_clients.h"
 #include "node/peers/peer_layer.h"
 #include "repl/paged/paged_cell.h"
 
@@ -201,8 +201,8 @@ void JoinOp::merge_without_room(std::vector<std::string> words) {
 /// Not even a write may go on, since this node's copy may lack what the others have answered.
 void JoinOp::end_for_disk_fault() {
     if (ClientCore* const client = client_->client()) {
-        client->cluster.join_met_disk_fault = true;
-        client->cluster.joined = false;
+        client->cluster.attempt.join_met_disk_fault = true;
+        client->cluster.attempt.joined = false;
         resume_routing(*client);
     }
     peers_.ops.remove(number);
@@ -355,13 +355,12 @@ bool JoinOp::finish(bool met) {
     phase_ = Phase::over;
     if (terms_.must && met) peers_.times.count(false, terms_.level, peers_.clock.now_ns() - born_ns_);
     if (ClientCore* client = client_->client()) {
-        client->cluster.joining = false;
+        resume_routing(*client);
         // While this node stood still others may have decided: the command is routed as if it had just come.
-        client->cluster.joined = pauses_ == peers_.fencing.pauses();
-        client->cluster.caught_up &= client->cluster.joined;
-        client->cluster.join_failed = client->cluster.joined && (terms_.must || is_behind()) && !met;
-        client->cluster.was_damaged = client->cluster.joined && terms_.own_damaged;
-        client->handle->wake();
+        client->cluster.attempt.joined = pauses_ == peers_.fencing.pauses();
+        client->cluster.attempt.caught_up &= client->cluster.attempt.joined;
+        client->cluster.attempt.join_failed = client->cluster.attempt.joined && (terms_.must || is_behind()) && !met;
+        client->cluster.command.was_damaged = client->cluster.attempt.joined && terms_.own_damaged;
     }
     return true;
 }

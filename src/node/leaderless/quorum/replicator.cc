@@ -42,7 +42,7 @@ bool changes_cover_reads(const CommandSpec& spec, const RunningCommand& run) {
 void Replicator::ran(ClientCore& client, const Prepared& command, Args args, const Reply& reply) {
     RunningCommand& run = peers_.local.run();
     if (__builtin_expect(!run.expired.empty(), 0)) delete_expired_keys();
-    const bool has_read_quorum = std::exchange(client.cluster.joined, false);
+    const bool has_read_quorum = std::exchange(client.cluster.attempt.joined, false);
     if (run.changes.empty()) {
         // A leader's command has become an entry already, or needs no other copy.
         if (!has_read_quorum && !client.cluster.entry.is_set())
@@ -93,8 +93,8 @@ void Replicator::replicate(ClientCore& client, const CommandSpec& spec, SlotId s
     if (WriteGroup* const batch = batches_.for_write(plan, terms, (patches ? patched : run.changes).size())) {
         const bool waits = !batch->is_met_at_once();
         if (!waits) peers_.times.count(true, terms.level, 0);
-        const bool wants_receipt = state.source.origin != 0 && waits && has_reply && !patches &&
-                                   batch->carries_receipts_for(state.source.origin);
+        const bool wants_receipt = state.request.source.origin != 0 && waits && has_reply && !patches &&
+                                   batch->carries_receipts_for(state.request.source.origin);
         const std::string_view receipt =
             wants_receipt ? make_receipt(client, spec, terms.level, reply) : std::string_view();
         const uint64_t held = waits && has_reply ? hold_reply(client, reply) : 0;
@@ -115,7 +115,7 @@ bool Replicator::sends_patches(const ClusterClient& state, ShardId shard, const 
     const RunningCommand& run = peers_.local.run();
     if (!has_edits(run.patched_changes)) return WriteGroup::all_speak(peers_, plan, PatchMessage::kSince);
     // Only whole cells have a receipt, from which the node that forwarded the write can finish it.
-    const bool prefers_whole = state.source.origin != 0 || peers_.plans.had_unusable_patch(shard);
+    const bool prefers_whole = state.request.source.origin != 0 || peers_.plans.had_unusable_patch(shard);
     return (!prefers_whole || run.changes.size() >= peers_.cluster.least_patched) &&
            WriteGroup::all_speak(peers_, plan, PatchMessage::kEditsSince);
 }
@@ -127,7 +127,7 @@ std::string_view Replicator::make_receipt(const ClientCore& client, const Comman
     const std::string_view bytes = client.output.view().substr(reply.mark);
     if (run.changes.size() + bytes.size() > WriteReceipt::kMaxWriteBytes || !changes_cover_reads(spec, run))
         return {};
-    const ForwardSource& source = client.cluster.source;
+    const ForwardSource& source = client.cluster.request.source;
     receipt_.clear();
     append_write_receipt(receipt_,
                          {source.origin, source.op, source.stamp, peers_.cluster.actor, level, bytes});

@@ -15,17 +15,19 @@ CatchUp::CatchUp(PeerLayer& peers, Compare compare) : peers_(peers), compare_(st
 bool CatchUp::holds(ClientCore& client, ShardId shard) {
     if (has_only_linearizable_cells(peers_.plans.ring())) return false;
     const bool needs_all = peers_.plans.topology().ring->decides_as_one();
-    if (client.cluster.caught_up || (!needs_all && peers_.plans.trusts_own_copy(shard))) return false;
+    if (client.cluster.attempt.caught_up || (!needs_all && peers_.plans.trusts_own_copy(shard))) return false;
     const ClusterCore& cluster = peers_.cluster;
     const View view{peers_.plans.topology().version, cluster.unsettle_count(), cluster.taken_shards()};
     if (std::exchange(view_, view) != view) passes_.clear();
     std::shared_ptr<Pass>& pass = passes_[needs_all ? 0 : shard];
     if (pass == nullptr) pass = begin(needs_all ? ~ShardSet() : ShardSet().set(shard));
-    if (!pass->is_awaited) return false;
-    pass->clients.push_back(client.replies);
-    client.cluster.joining = true;
-    client.pause = Pause::quorum;
-    return true;
+    return pass->is_awaited && peers_.paused.pause(client, PauseReason::catch_up, [this, pass, &client] {
+        if (pass->is_awaited) return false;
+        // The pass counts even under a newer view, or the script might wait for ever. A stall of this node
+        // voids it.
+        client.cluster.attempt.caught_up = pass->pauses == peers_.fencing.pauses();
+        return true;
+    });
 }
 
 std::shared_ptr<CatchUp::Pass> CatchUp::begin(const ShardSet& shards) {
@@ -66,7 +68,7 @@ void CatchUp::advance(const std::shared_ptr<Pass>& pass) {
                  });
     }
     const bool waits = std::ranges::any_of(pass->running, [this](NodeId owner) { return is_alive(owner); });
-    if (!waits && pass->failed.empty()) release(*pass);
+    if (!waits && pass->failed.empty()) pass->is_awaited = false;
 }
 
 void CatchUp::on_timer() {
@@ -77,19 +79,7 @@ void CatchUp::on_timer() {
         const int64_t now_ms = peers_.clock.now_ms();
         if (now_ms >= pass->deadline_ms &&
             !peers_.cluster.extensions.is_extended(DeadlineExtensions::kAnyPeer, pass->deadline_ms, now_ms))
-            release(*pass);
-    }
-}
-
-void CatchUp::release(Pass& pass) const {
-    pass.is_awaited = false;
-    for (const std::shared_ptr<ReplyQueue>& waiting : std::exchange(pass.clients, {})) {
-        ClientCore* const client = waiting->client();
-        if (client == nullptr) continue;
-        client->cluster.joining = false;
-        // Also under a newer view, or it might wait for ever. But not after this node has stood still.
-        client->cluster.caught_up = pass.pauses == peers_.fencing.pauses();
-        client->handle->wake();
+            pass->is_awaited = false;
     }
 }
 

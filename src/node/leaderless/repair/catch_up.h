@@ -20,7 +20,6 @@
 namespace torc {
 
 struct PeerLayer;
-class ReplyQueue;
 struct ClientCore;
 
 class CatchUp {
@@ -48,7 +47,6 @@ class CatchUp {
     struct Pass {
         std::vector<Comparison> left, failed;
         std::multiset<NodeId> running;
-        std::vector<std::shared_ptr<ReplyQueue>> clients;
         int64_t deadline_ms = 0;  // monotonic
         uint64_t pauses = 0;      // Fencing::pauses() when it began
         bool is_awaited = true;
@@ -57,7 +55,6 @@ class CatchUp {
     std::shared_ptr<Pass> begin(const ShardSet& shards);
     void add_comparisons(Pass& pass, ShardId shard);
     void advance(const std::shared_ptr<Pass>& pass);
-    void release(Pass& pass) const;
     bool is_alive(NodeId owner) const;
 
     PeerLayer& peers_;

@@ -11,7 +11,7 @@
 #include "node/linearizable/leader/leader_gates.h"
 #include "node/linearizable/leader/replica_counts.h"
 #include "node/local/clients/key_waits.h"
-#include "node/local/clients/routing_pause.h"
+#include "node/local/clients/paused_clients.h"
 
 namespace torc {
 namespace {
@@ -231,14 +231,14 @@ void LeaderSession::release_executor() {
 Routed LeaderSession::route(const RouteInput& in) {
     ClusterClient& state = in.client.cluster;
     if (running_->replicas != nullptr) return Routed::here;
-    if (__builtin_expect(is_serving() && !state.needs_all_slots, 1)) {
+    if (__builtin_expect(is_serving() && !state.command.needs_all_slots, 1)) {
         if (const Routed admitted = admit_on_leader(shared_.worker, in, begin_.group);
             admitted != Routed::here)
             return admitted;
         state.entry = {begin_.group, begin_.term, running_->head.is_confirmed};
         return Routed::here;
     }
-    needs_one_group_ = state.needs_all_slots;
+    needs_one_group_ = state.command.needs_all_slots;
     if (needs_one_group_) replies_.add(ReplyType::needs_one_group, running_->head.number, no_condition());
     running_->waits_to_serve = !needs_one_group_;
     pause_routing(in.client);

@@ -25,7 +25,6 @@ struct LinearizableClient {
     CommandStream* last_stream = nullptr;  // one of them, which saves most look-ups
     CommandStream* running = nullptr;      // of the present command, if it runs on this node as the leader
     size_t unanswered = 0;                 // commands in all streams
-    int64_t paused_ms = 0;                 // for how long the present command has waited to be routed
 
     /// A WATCH is kept by the leader, and ends with the attempt that it was part of.
     struct Watch {

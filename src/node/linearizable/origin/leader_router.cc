@@ -31,10 +31,40 @@ std::expected<LeaderRouter::Way, Routed> LeaderRouter::find_way(const RouteInput
     const std::optional<LeaderPath> path = leaders.path(group);
     const bool runs_directly = may_run_directly && path && path->link == kLoopbackLink;
     if (!path || !leaders.has_majority(group) || (runs_directly && writes && leaders.is_congested(group)))
-        return std::unexpected(parts_.paused.wait_for_leader(in, group));
+        return std::unexpected(wait_for_leader(in, group));
     CommandStream& stream = parts_.streams.stream_of(in.client, group);
     if (!stream.admits(*path, runs_directly, writes)) return std::unexpected(in.wait_for_replies());
     return Way{stream, path->term, runs_directly};
+}
+
+bool LeaderRouter::is_hopeless(GroupId group) {
+    return !parts_.leaders.has_majority(group) ||
+           (!parts_.leaders.path(group) && leaderless_ms_[group] >= kLeaderPatienceMs);
+}
+
+/// The command hasn't been sent anywhere, so its error can say that it was not applied.
+Routed LeaderRouter::wait_for_leader(const RouteInput& in, GroupId group) {
+    PeerLayer& peers = parts_.peers;
+    const auto is_over = [this, group, epoch = peers.plans.ring().epoch()] {
+        if (epoch != parts_.peers.plans.ring().epoch() || is_hopeless(group)) return true;
+        const std::optional<LeaderPath> path = parts_.leaders.path(group);
+        return path && (path->link != kLoopbackLink || !parts_.leaders.is_congested(group));
+    };
+    const int64_t timeout_ms = kLeaderPatienceMs - peers.paused.waited_ms(in.client, PauseReason::ring);
+    if (!is_hopeless(group) && peers.paused.pause(in.client, PauseReason::leader, is_over, timeout_ms))
+        return Routed::wait;
+    ClusterCounters::add(peers.cluster.counters.no_replicas);
+    return in.refuse(kNoMajority);
+}
+
+void LeaderRouter::time_elections(int64_t elapsed_ms) {
+    // A new ring, or a majority that comes back, begins with an election.
+    const uint64_t epoch = parts_.peers.plans.ring().epoch();
+    if (std::exchange(epoch_, epoch) != epoch) leaderless_ms_.clear();
+    std::erase_if(leaderless_ms_, [this](const auto& entry) {
+        return parts_.leaders.path(entry.first) || !parts_.leaders.has_majority(entry.first);
+    });
+    for (auto& [group, ms] : leaderless_ms_) ms += elapsed_ms;
 }
 
 std::expected<CommandStream*, Routed> LeaderRouter::stream_for_part(const RouteInput& in, GroupId group) {

@@ -5,8 +5,8 @@
 #pragma once
 
 #include <expected>
+#include <map>
 
-#include "node/linearizable/origin/paused_commands.h"
 #include "node/linearizable/origin/stream_table.h"
 #include "node/routing/router.h"
 
@@ -24,7 +24,6 @@ class LeaderRouter {
         Router& router;
         LeaderDirectory& leaders;
         StreamTable& streams;
-        PausedCommands& paused;
     };
     explicit LeaderRouter(const Parts& parts) : parts_(parts) {}
 
@@ -37,6 +36,9 @@ class LeaderRouter {
     std::expected<CommandStream*, Routed> stream_for_part(const RouteInput& in, GroupId group);
     static CommandOptions options_of(const ClientCore& client, bool writes);
 
+    /// Adds to the time that groups have been without a leader, and forgets those that have one again.
+    void time_elections(int64_t elapsed_ms);
+
   private:
     struct Way {
         CommandStream& stream;
@@ -46,12 +48,18 @@ class LeaderRouter {
 
     std::expected<Way, Routed> find_way(const RouteInput& in, GroupId group, bool writes,
                                         bool may_run_directly);
+    Routed wait_for_leader(const RouteInput& in, GroupId group);
+    bool is_hopeless(GroupId group);
     bool may_read_own_copy(const RouteInput& in, SlotId slot) const;
     bool redirects(const RouteInput& in, SlotId slot, bool writes);
     Routed run_directly(const RouteInput& in, const Way& way) const;
     void send_exec(const RouteInput& in, CommandStream& stream, QueuedSelects selects) const;
 
     const Parts parts_;
+    /// For how long commands have found these groups without a leader. The commands of a pipeline, which are
+    /// routed one after another, thus don't each wait for the whole time.
+    std::map<GroupId, int64_t> leaderless_ms_;
+    uint64_t epoch_ = 0;  // of the ring that these times belong to
 };
 
 }  // namespace torc

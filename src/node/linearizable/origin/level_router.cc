@@ -78,27 +78,21 @@ Routed LevelRouter::route_own_command(const RouteInput& in) {
 
 std::optional<Routed> LevelRouter::route(const RouteInput& in) {
     LinearizableClient& state = linearizable_state(in.client);
-    const std::optional<Routed> routed = route_by_level(in);
-    if (routed != Routed::wait) state.paused_ms = 0;
-    return routed;
-}
-
-std::optional<Routed> LevelRouter::route_by_level(const RouteInput& in) {
     const CommandSpec& spec = in.spec();
     if (__builtin_expect(runs_queue(spec), 0)) return route_exec(in);
     const bool is_watch = spec.spread == Spread::watch;
     if (is_watch && in.client.state->in_multi) return Routed::here;  // the command reports the error
     Keys keys = keys_of(in);
     if (!keys.slot) return route_without_keys(in);
-    if (__builtin_expect(is_watch, 0)) in.client.cluster.linearizable->watched_in_epoch = ring().epoch();
-    if (const auto& watch = in.client.cluster.linearizable->watch; is_watch && watch && keys.has_linearizable)
+    if (__builtin_expect(is_watch, 0)) state.watched_in_epoch = ring().epoch();
+    if (const auto& watch = state.watch; is_watch && watch && keys.has_linearizable)
         keys.add(KeyLevel::linearizable, watch->slot);
     return route_by_keys(in, keys);
 }
 
 std::optional<Routed> LevelRouter::route_by_keys(const RouteInput& in, const Keys& keys) {
     const CommandSpec& spec = in.spec();
-    if (keys.has_switching) return parts_.paused.wait_for_ring(in);
+    if (keys.has_switching) return wait_for_ring(in);
     if (!keys.has_linearizable) return leave_to_leaderless(in);
     const bool has_one_group = ring().state().has_one_group;
     const bool is_split = !has_one_group && !keys.has_one_slot && spec.spread == Spread::by_keys;
@@ -108,7 +102,7 @@ std::optional<Routed> LevelRouter::route_by_keys(const RouteInput& in, const Key
         return Routed::refused;
     if (is_split) return splits_.route_by_keys(in);
     if (!has_one_group &&
-        (!keys.has_one_slot || in.client.cluster.needs_all_slots || parts_.rules.queues_walk(in) ||
+        (!keys.has_one_slot || in.client.cluster.command.needs_all_slots || parts_.rules.queues_walk(in) ||
          (CommandRules::sorts_across_slots(in) && parts_.router.coordinator_switch().may_switch())))
         return wait_for_one_group(in);
     if (__builtin_expect(runs_queue(spec), 0)) return to_leader_.route_exec(in, *keys.slot);
@@ -131,10 +125,11 @@ std::optional<Routed> LevelRouter::route_without_keys(const RouteInput& in) {
     if (!is_whole_walk && !runs_script(spec))
         return walks_keys(spec) ? leave_to_leaderless(in) : std::nullopt;
     if (state.level_switch && (is_flush_command(spec) || runs_script(spec) || has_one_group_of_all_keys()))
-        return parts_.paused.wait_for_ring(in);
+        return wait_for_ring(in);
     if (has_one_group_of_all_keys()) return to_leader_.route(in, 0);
     if (is_flush_command(spec) && !state.linearizable.empty()) return splits_.route_flush(in);
-    if (in.client.cluster.needs_all_slots && state.linearizable.covers_all()) return wait_for_one_group(in);
+    if (in.client.cluster.command.needs_all_slots && state.linearizable.covers_all())
+        return wait_for_one_group(in);
     return leave_to_leaderless(in);
 }
 
@@ -147,16 +142,17 @@ std::optional<Routed> LevelRouter::route_exec(const RouteInput& in) {
     if (watch && state.linearizable.empty()) return transactions.abort(in);
     const ClusterClient& cluster = in.client.cluster;
     const bool watches_leaderless =
-        cluster.watched_slot >= 0 || (!watch && (client.watch != nullptr || cluster.must_watch));
+        cluster.watch.slot >= 0 || (!watch && (client.watch != nullptr || cluster.request.must_watch));
     Keys keys = keys_of(in);
     if (watch) keys.add(KeyLevel::linearizable, watch->slot);
     keys.has_leaderless |= watches_leaderless;
     const bool flushes = holds_for_any(in.client, in.spec(), is_flush_command);
     if (flushes || (!keys.slot && parts_.rules.may_touch_any_key(in))) {
-        if (state.level_switch) return parts_.paused.wait_for_ring(in);
+        if (state.level_switch) return wait_for_ring(in);
         if (flushes && !state.linearizable.empty() && !state.linearizable.covers_all())
             return in.refuse(kMixedLevels);
-        const bool needs_all_slots = in.client.cluster.needs_all_slots || parts_.rules.queues_walk(in);
+        const bool needs_all_slots =
+            in.client.cluster.command.needs_all_slots || parts_.rules.queues_walk(in);
         if (!keys.slot && state.linearizable.covers_all() && (state.has_one_group || needs_all_slots))
             keys.add(KeyLevel::linearizable, 0);
     }
@@ -184,7 +180,16 @@ Routed LevelRouter::wait_for_one_group(const RouteInput& in) {
         parts_.peers.cluster.switch_request.make(upper_case(in.spec().name));
     else if (!ring().state().level_switch)
         return in.refuse(fmt::format("{}. {}", errors::kCrossSlot, coordinators.remedy()));
-    return parts_.paused.wait_for_ring(in);
+    return wait_for_ring(in);
+}
+
+/// Pauses the command until the ring's next step.
+Routed LevelRouter::wait_for_ring(const RouteInput& in) {
+    PausedClients& paused = parts_.peers.paused;
+    const auto is_over = [this, epoch = ring().epoch()] { return ring().epoch() != epoch; };
+    const int64_t timeout_ms = kSwitchPatienceMs - paused.waited_ms(in.client, PauseReason::leader);
+    return paused.pause(in.client, PauseReason::ring, is_over, timeout_ms) ? Routed::wait
+                                                                           : in.refuse(kSwitchTakesLong);
 }
 
 }  // namespace torc

@@ -16,6 +16,7 @@ class LevelRouter final : public LevelRouting {
 
     std::optional<Routed> route_unadmitted(const RouteInput& in) override;
     std::optional<Routed> route(const RouteInput& in) override;
+    LeaderRouter& to_leader() { return to_leader_; }
 
   private:
     /// The keys that a command names.
@@ -31,12 +32,12 @@ class LevelRouter final : public LevelRouting {
     bool has_one_group_of_all_keys() const;
     Keys keys_of(const RouteInput& in) const;
     Routed route_own_command(const RouteInput& in);
-    std::optional<Routed> route_by_level(const RouteInput& in);
     std::optional<Routed> route_without_keys(const RouteInput& in);
     std::optional<Routed> route_exec(const RouteInput& in);
     std::optional<Routed> route_by_keys(const RouteInput& in, const Keys& keys);
     std::optional<Routed> leave_to_leaderless(const RouteInput& in);
     Routed wait_for_one_group(const RouteInput& in);
+    Routed wait_for_ring(const RouteInput& in);
 
     const LeaderRouter::Parts parts_;
     LeaderRouter to_leader_;

@@ -41,8 +41,7 @@ LinearizableLayer::LinearizableLayer(const Parts& parts)
       leaders_(peers_, groups_.views),
       server_(parts.worker, peers_, leaders_, links_, parts.make_executor),
       streams_({peers_, parts.rules, parts.forwarder, leaders_, links_}),
-      paused_(peers_, leaders_),
-      router_({parts.worker, peers_, parts.rules, parts.packer, parts.router, leaders_, streams_, paused_},
+      router_({parts.worker, peers_, parts.rules, parts.packer, parts.router, leaders_, streams_},
               parts.forwarder) {
     parts.router.set_levels(router_);
     groups_.writer.set_receipts(
@@ -54,8 +53,12 @@ void LinearizableLayer::stop() {
     server_.stop();
 }
 
+bool LinearizableLayer::has_paused_clients() const {
+    return peers_.paused.count(PauseReason::leader) + peers_.paused.count(PauseReason::ring) != 0;
+}
+
 bool LinearizableLayer::has_work() const {
-    return leaders_.watches_any() || server_.has_active_sessions() || !paused_.empty() ||
+    return leaders_.watches_any() || server_.has_active_sessions() || has_paused_clients() ||
            links_.has_loopback_frame();
 }
 
@@ -68,7 +71,7 @@ void LinearizableLayer::poll() {
     has_held_ = false;
     streams_.release_held();
     if (leaders_.take_change()) streams_.check_attempts();
-    if (!paused_.empty()) paused_.poll();
+    if (has_paused_clients()) router_.to_leader().time_elections(0);
     server_.poll();
     // A frame's requests bring replies, and a few of those bring requests again.
     constexpr int kLoopbackRounds = 3;
@@ -97,7 +100,7 @@ void LinearizableLayer::on_timer() {
     if (std::exchange(epoch_at_tick_, ring.epoch()) != ring.epoch() && ring.has_levels())
         call_leaderless_waiters();
     streams_.on_timer(elapsed_ms);
-    paused_.on_timer(elapsed_ms);
+    router_.to_leader().time_elections(elapsed_ms);
     server_.on_timer();
     release_if_large(receipts_, loopback_frame_);
     if (!has_work() && std::exchange(is_awaiting_, false)) groups_.views.await(false);

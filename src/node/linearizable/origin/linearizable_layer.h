@@ -54,6 +54,7 @@ class LinearizableLayer {
     void on_link_down(LinkNumber link);
 
   private:
+    bool has_paused_clients() const;
     bool has_work() const;
     void poll();
     void call_leaderless_waiters();
@@ -66,7 +67,6 @@ class LinearizableLayer {
     LeaderDirectory leaders_;
     LeaderServer server_;
     StreamTable streams_;
-    PausedCommands paused_;
     LevelRouter router_;
     bool is_awaiting_ = false;       // GroupViews::await()
     bool has_held_ = false;          // a reply was held since the last poll()

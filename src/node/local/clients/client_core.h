@@ -37,7 +37,8 @@ enum class Pause : uint8_t {
     fetch,         // records are being read
     room,          // the log's buffer is full
     block,         // the last command's reply is still to come
-    quorum,        // other nodes are asked for what the command needs
+    routing,       // until resume_routing() (paused_clients.h)
+    retry,         // only until it is resumed
     replies,       // earlier replies have to come first
     reader,        // too many replies are unsent (output_bounds.h)
     client_pause,  // CLIENT PAUSE

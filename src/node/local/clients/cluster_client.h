@@ -16,6 +16,7 @@
 #include "cluster/wire/shard_set.h"
 #include "consensus/position.h"
 #include "keyspace/cluster_state/pinned_copies.h"
+#include "node/local/clients/paused_clients.h"
 #include "node/local/clients/request_policy.h"
 
 namespace torc {
@@ -86,15 +87,22 @@ struct ForwardSource {
 
 struct LinearizableClient;
 
-struct ClusterClient {
-    // ---- the running command
-    uint8_t read_level = ForwardMessage::kDefaultLevel;  // TORC.WITH, or as the forward says
+/// What TORC.WITH or the forwarding node has asked for. It is set before each such command.
+struct RequestOptions {
+    uint8_t read_level = ForwardMessage::kDefaultLevel;
     uint8_t write_level = ForwardMessage::kDefaultLevel;
     bool must_join = false;   // what this node has isn't enough, even for a read (a digest differed)
+    bool must_watch = false;  // an EXEC: refused where no key is watched (ForwardMessage::watches)
     bool relayed = false;     // a forward that mustn't go on to a third node
-    int64_t deadline_ms = 0;  // of a forward, cluster time; 0: none
-    ForwardSource source;
+    int64_t deadline_ms = 0;  // cluster time; what hasn't begun by then isn't run. 0: none
+    ForwardSource source = {};
+    std::shared_ptr<const ShardSet> walked_shards = nullptr;  // from the prefix kForShards
+};
 
+struct ClusterClient {
+    RequestOptions request;
+
+    // ---- the router's result
     /// Set by the router if the command runs on this node as the leader of a consensus group.
     struct Entry {
         GroupId group = 0;
@@ -102,19 +110,37 @@ struct ClusterClient {
         bool is_confirmed = false;  // the node that forwarded it has confirmed the term (Leadership::confirms)
         bool is_set() const { return term.node != 0; }
     } entry;
-
-    // ---- until it has run
     std::optional<RequestPolicy> policy;  // of its keys; nothing while no prefix has one
-    bool joining = false;                 // other replicas are asked for its keys
-    bool joined = false;                  // they have answered, and what they had is here
-    bool caught_up = false;               // its scripts have waited for their shards (catch_up.h)
-    bool needs_all_slots = false;         // its script was taken back, for a key of another slot
-    bool switch_timed_out = false;        // it has waited for one coordinator in vain (coordinator_switch.h)
-    bool join_failed = false;             // too few have
-    std::vector<ShardId> joined_shards;   // while `joined`, beside the one it's routed by
-    bool was_damaged = false;             // they were asked since this node's copy can't be read
-    bool join_met_disk_fault = false;     // this node's disk kept it from merging their answers
-    int64_t disk_wait_end_ns = 0;         // monotonic; 0: it hasn't waited (node/local/dispatch/disk_faults.h)
+    void begin_routing() {
+        entry.term.node = 0;
+        policy.reset();
+    }
+
+    /// What the command has learned from other replicas. It is stale once another node may have coordinated.
+    struct Attempt {
+        bool joined = false;               // they have answered, and what they had is here
+        bool join_failed = false;          // too few have
+        bool join_met_disk_fault = false;  // this node's disk kept it from merging their answers
+        bool caught_up = false;            // its scripts have waited for their shards (catch_up.h)
+    } attempt;
+
+    /// The keys that a command reads from other shards than the one that it is routed by.
+    struct OtherShards {
+        CopyPins pins;
+        std::vector<ShardId> joined;  // while Attempt::joined
+        explicit OtherShards(PinnedCopies& copies) : pins(copies) {}
+    };
+    /// What lasts over all attempts, until the command has run.
+    struct Command {
+        bool needs_all_slots = false;  // its script was taken back, for a key of another slot
+        bool was_damaged = false;      // replicas were asked since this node's copy can't be read
+        std::unique_ptr<OtherShards> other_shards;
+        std::unique_ptr<PauseTimes> pauses;
+    } command;
+    void end_command() {
+        attempt = {};
+        command = {};
+    }
 
     // ---- the connection: its commands take effect in their order, wherever they run
     uint32_t forwards = 0;          // under way
@@ -130,23 +156,17 @@ struct ClusterClient {
     uint64_t next_order = 1;
     std::vector<ShardId> reads;         // whose replies wait for other replicas' digests
     std::shared_ptr<WriteAcks> writes;  // of the last write, as far as it ran here; null: it didn't
-    std::shared_ptr<const ShardSet> walked_shards;  // as in RunningCommand
-    std::unique_ptr<CopyPins> pins;                 // of the keys that the command reads from other shards
     std::vector<NodeId> wrote_at;       // where else the last write ran
     std::vector<NodeId> sessions_at;    // nodes that run commands for this connection
     std::shared_ptr<LinearizableClient> linearizable;  // null until it uses a linearizable key
 
-    // ---- WATCH
-    NodeId watching = 0;      // where its WATCHed keys are watched; 0: here, or none
-    int watched_slot = -1;    // of those keys
-    bool watch_lost = false;  // who watches can't tell any more: EXEC has to fail
-    bool must_watch = false;  // the running EXEC: refused where no key is watched (a session's own end)
+    /// From WATCH until EXEC or UNWATCH.
+    struct Watch {
+        NodeId node = 0;       // where its WATCHed keys are watched; 0: here, or none
+        int slot = -1;         // of those keys
+        bool is_lost = false;  // who watches can't tell any more: EXEC has to fail
+    } watch;
 
-    void end_command() {
-        pins = nullptr;
-        joined = caught_up = needs_all_slots = switch_timed_out = was_damaged = join_met_disk_fault = false;
-        disk_wait_end_ns = 0;
-    }
     /// May a command run, or be sent, before every forward has been answered? It would overtake none.
     bool may_follow(bool write, uint64_t topology) const {
         if (forwards == 0) return true;

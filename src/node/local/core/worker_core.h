@@ -14,6 +14,7 @@
 #include "keyspace/keyspace.h"
 #include "keyspace/lock_plan.h"
 #include "node/local/clients/client_thread.h"
+#include "node/local/clients/paused_clients.h"
 #include "node/local/core/active_expiry.h"
 #include "node/local/core/cluster_hooks.h"
 #include "node/local/core/node_core.h"
@@ -85,6 +86,7 @@ struct WorkerCore : ClientThread {
     std::vector<ClientCore*> waiting;       // for the log: replies held back, or no room for a write
     std::vector<ColdFetch::Pin> pins_left;  // by commands that didn't run after all
     std::vector<ClientCore*> timed;         // blocked with a deadline, or paused by CLIENT PAUSE
+    PausedClients paused{node.environment.clock};  // on a cluster only
     std::atomic<bool> progress_posted{false};
     std::atomic<size_t> waiting_count{0};  // of `waiting`, and answers to peers that wait; for other threads
     bool replica_waits = false;            // somebody of `timed` WAITs for replicas

@@ -284,9 +284,6 @@ void ClientCore::resume() {
         case Pause::room:
             if (!worker.node.store->log().has_room() && !worker.node.log_is_failing()) return;
             break;
-        case Pause::quorum:
-            if (cluster.joining) return;
-            break;
         case Pause::replies:
             if (!replies->empty()) return;
             if (state->close_after_reply) {
@@ -299,8 +296,10 @@ void ClientCore::resume() {
             if (must_wait_for_reader()) return;
             state->last_used_ms.store(worker.now_ms, std::memory_order_relaxed);
             break;
+        case Pause::retry:
         case Pause::client_pause:  // perhaps not for this command: the dispatcher looks again
             break;
+        case Pause::routing:
         case Pause::block:
         case Pause::script:
         case Pause::closing:

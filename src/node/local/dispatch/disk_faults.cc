@@ -10,17 +10,10 @@ bool is_disk_error(std::string_view reply) {
 }
 
 bool waits_for_better_disk(const WorkerCore& worker, ClientCore& client, ShardId shard, DiskState fault) {
-    constexpr int64_t kMaxWaitNs = 1'500'000'000;
-    if (worker.coordinator == nullptr ||
-        !ReplicaDisks(worker.coordinator->topology(), *worker.node.cluster).has_better_peer(shard, fault))
-        return false;
-    ClusterClient& state = client.cluster;
-    const int64_t now_ns = worker.node.environment.clock.monotonic_ns();
-    if (state.disk_wait_end_ns == 0) state.disk_wait_end_ns = now_ns + kMaxWaitNs;
-    if (now_ns >= state.disk_wait_end_ns) return false;
-    state.joined = state.caught_up = false;  // another node may coordinate meanwhile
-    client.pause = Pause::client_pause;
-    return true;
+    constexpr int64_t kMaxWaitMs = 1500;
+    return worker.coordinator != nullptr &&
+           ReplicaDisks(worker.coordinator->topology(), *worker.node.cluster).has_better_peer(shard, fault) &&
+           client.worker.paused.pause(client, PauseReason::disk, nullptr, kMaxWaitMs);
 }
 
 void reroute_blocked_commands(WorkerCore& worker) {

@@ -56,7 +56,7 @@ Outcome route_again(WorkerCore& worker, ClientCore& client) {
     worker.run.pages.cold.fetch = nullptr;
     if (!client.fetch.idle()) end_fetch(worker, client);
     worker.locks.release();
-    client.pause = Pause::quorum;
+    client.pause = Pause::retry;
     client.handle->wake();
     return Outcome::again;
 }
@@ -90,7 +90,7 @@ template <bool kShort>
         if (std::string why; !fits_one_cell(worker, selected_db(*client.state), spec, args, why))
             return client.reply.error(why);
         if (spec.keys.empty() || (spec.flags & kLocksScan) != 0)  // the cursor of CLUSTERSCAN counts as a key
-            worker.run.walked_shards = client.cluster.walked_shards;
+            worker.run.walked_shards = client.cluster.request.walked_shards;
         longest = std::min<int64_t>(longest, kMostCommandBytes);
         largest = std::min<int64_t>(longest, kMostCollectionBytes);
         if ((spec.categories & kCatStream) != 0 && !worker.run.known.empty())
@@ -201,9 +201,7 @@ bool aim_expiry(WorkerCore& worker, const ClientState& client) {
 [[gnu::always_inline]] inline bool lock_keys(WorkerCore& worker, ClientCore& client, const Prepared& command,
                                              Args args, bool& other_dbs) {
     RunningCommand& run = worker.run;
-    run.known.clear();
-    run.next_known = 0;
-    run.found.key.bytes = {};
+    run.forget_keys();
     if (__builtin_expect(command.one_key, 1)) {
         if (__builtin_expect(!worker.locks.try_take_one(command.key.shard()), 0)) return false;
         run.known.push_back(command.key);
@@ -234,42 +232,34 @@ Fetched take_fetched(WorkerCore& worker, ClientCore& client, const Prepared& com
 /// Prepares a command that looks at keys which it doesn't name, such as SCAN or a script.
 void begin_walk(WorkerCore& worker, ClientCore& client, const CommandSpec& spec) {
     RunningCommand& run = worker.run;
-    run.cold_names = &client.fetch.names();
-    run.read_in_place = (spec.flags & kRunsCommands) != 0;
+    run.walk.cold_names = &client.fetch.names();
+    run.walk.read_in_place = (spec.flags & kRunsCommands) != 0;
     // The seed stays for all attempts of one command: the key that RANDOMKEY drew may have to be read first.
     if (client.fetch.idle()) client.random = worker.rng.next();
-    run.random = client.random;
-    run.listing = client.fetch.take_listing();
-    run.listed_pattern = {};
-    run.steps = client.fetch.steps;
-    run.task = nullptr;
-    run.task_result = client.fetch.task_result();
+    run.walk.random = client.random;
+    run.walk.listing = client.fetch.take_listing();
+    run.walk.steps = client.fetch.steps;
+    run.walk.task_result = client.fetch.task_result();
     // A forwarded command is one part of an answer for the whole cluster, which the node's own connections get too.
-    run.own_shards_only = client.feeder == nullptr && worker.node.config.live.scope_is_node() &&
-                          client.state->user != kPeerUser && !has_tagged_cursor(spec);
-    run.wanted.clear();
-    run.lock_missed = false;
+    run.walk.own_shards_only = client.feeder == nullptr && worker.node.config.live.scope_is_node() &&
+                               client.state->user != kPeerUser && !has_tagged_cursor(spec);
     if (worker.coordinator != nullptr) prepare_retry(worker, client, spec);
 }
 
-/// Returns false if the walk needs a lock that it doesn't hold, or names that are only on disk.
-bool end_walk(RunningCommand& run) {
-    run.cold_names = nullptr;
-    const bool is_done =
-        !run.lock_missed && run.wanted.empty() && run.listing == nullptr && run.task == nullptr;
-    if (is_done) run.steps = nullptr;
-    return is_done;
+void end_walk(RunningCommand& run) {
+    run.walk = {};
 }
 
 /// Takes back the reply of an unfinished walk, which runs again when it has what it lacked.
 Outcome retry_walk(WorkerCore& worker, ClientCore& client, const Prepared& command, size_t mark) {
-    RunningCommand& run = worker.run;
+    RunningCommand::Walk walk = std::move(worker.run.walk);
+    end_walk(worker.run);
     client.reply.rewind(mark);
-    if (run.lock_missed) return park(worker, client, command);
-    for (const LogAddress address : run.wanted) client.fetch.want_name(address);
-    client.fetch.steps = std::exchange(run.steps, nullptr);
-    client.fetch.want_task(std::exchange(run.task, nullptr));
-    client.fetch.want_listing(std::exchange(run.listing, nullptr));
+    if (walk.lock_missed) return park(worker, client, command);
+    for (const LogAddress address : walk.wanted) client.fetch.want_name(address);
+    client.fetch.steps = std::move(walk.steps);
+    client.fetch.want_task(std::move(walk.task));
+    client.fetch.want_listing(std::move(walk.listing));
     return start_fetch(worker, client);
 }
 
@@ -305,7 +295,7 @@ Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& com
     queue_is_running = worker.run.pages.cold.read_in_place = false;
     take_back_script(worker, client, *command.spec);
     (void)commit(worker, client, command);
-    (void)end_walk(worker.run);
+    end_walk(worker.run);
     client.state->db.store(db);
     client.reply.rewind(mark);
     return route_again(worker, client);
@@ -391,8 +381,10 @@ template <bool kShort>
     if (!kShort && (spec.flags & kMonitorAfter) == 0) show_to_monitors(worker, *client.state, spec, args);
     const unsigned db = client.state->db.load(std::memory_order_relaxed);
     try {
-        if (__builtin_expect(!run_if_resident<kShort>(worker, client, command, args, mark), 0))
+        if (__builtin_expect(!run_if_resident<kShort>(worker, client, command, args, mark), 0)) {
+            if (walks) end_walk(run);
             return start_fetch(worker, client);
+        }
     } catch (const NeedsAllSlots&) {
         return retry_script(worker, client, command, mark, db);
     }
@@ -400,7 +392,10 @@ template <bool kShort>
     const Lsn appended = commit(worker, client, command);
     const Lsn seen = publish_changes<kShort>(worker, client, command, args, appended);
 
-    if (__builtin_expect(walks, 0) && !end_walk(run)) return retry_walk(worker, client, command, mark);
+    if (__builtin_expect(walks, 0)) {
+        if (run.walk.is_unfinished()) return retry_walk(worker, client, command, mark);
+        end_walk(run);
+    }
     if (__builtin_expect(!client.fetch.idle(), 0)) end_fetch(worker, client);
     worker.short_path.ticks = account(worker, client, spec, args, timing, mark, errors_before, command.end);
     if (!kShort) apply_reply_mode(client, answers_by_pushes(spec) ? client.reply.position() : mark);
@@ -629,7 +624,7 @@ Outcome dispatch_with(WorkerCore& worker, ClientCore& client, const Prepared& co
         return refused(
             "ERR TORC.WITH is not allowed inside a transaction: TORC.WITH ... EXEC sets the levels of all "
             "of it");
-    ClusterClient& levels = client.cluster;
+    RequestOptions& levels = client.cluster.request;
     if (prefix->read) levels.read_level = static_cast<uint8_t>(*prefix->read);
     if (prefix->write) levels.write_level = static_cast<uint8_t>(*prefix->write);
     const Outcome outcome = dispatch(worker, client, inner);

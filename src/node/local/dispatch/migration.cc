@@ -197,8 +197,8 @@ Outcome begin_migration(WorkerCore& worker, ClientCore& client, const Prepared& 
     pending->is_transaction = runs_queue(*command.spec);
     pending->db = static_cast<DbId>(client.state->db.load());
     pending->job->client = client.handle;
-    if (client.cluster.write_level != ForwardMessage::kDefaultLevel)
-        pending->job->write_level = name_of(static_cast<Consistency>(client.cluster.write_level));
+    if (client.cluster.request.write_level != ForwardMessage::kDefaultLevel)
+        pending->job->write_level = name_of(static_cast<Consistency>(client.cluster.request.write_level));
     if (!pending->is_transaction) {
         const Args args = words_of(worker, command);
         pending->commands.push_back({command.spec, {args.begin(), args.end()}});

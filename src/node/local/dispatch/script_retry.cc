@@ -105,7 +105,7 @@ void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec&
     run.news.clear();
     worker.effects.clear();
     if (runs_queue(spec) && client.state->watch != nullptr) watch_again(worker.node, client.state->watch);
-    client.cluster.needs_all_slots = true;
+    client.cluster.command.needs_all_slots = true;
 }
 
 }  // namespace torc

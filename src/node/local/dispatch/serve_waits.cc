@@ -123,9 +123,7 @@ Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     if (is_refused_now(worker, wait, args)) return Attempt::replied;
     RunningCommand& run = worker.run;
     worker.plan.clear();
-    run.known.clear();
-    run.next_known = 0;
-    run.found.key.bytes = {};
+    run.forget_keys();
     for (const std::string& each : wait.keys) {
         run.known.push_back(make_key_ref(each, run.store.hash_seed()));
         worker.plan.add(run.known.back().shard());

@@ -56,7 +56,7 @@ void TransactionRunner::exec(Call& call) {
     ClientState& state = call.client;
     ClientCore& client = node_.clients.core_of(state);
     // A session whose watches went with its link, or its node's last run.
-    const bool unwatched = state.watch == nullptr && client.cluster.must_watch;
+    const bool unwatched = state.watch == nullptr && client.cluster.request.must_watch;
     if (unwatched ||
         (state.watch != nullptr && (state.watch->dirty.load() || expired_since(state, call.now_ms)))) {
         call.reply.null_array();
