@@ -9,6 +9,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -142,6 +143,7 @@ struct ClusterFigures {
     uint64_t hedges = 0, hedges_won = 0;
     uint64_t noreplicas = 0, indoubt = 0;             // replies
     uint64_t writes_finished = 0;                     // forwarded writes answered from their receipts
+    std::map<std::string_view, uint64_t> paused_clients = {};  // at this moment, by reason
     uint64_t patches_sent = 0, patches_unlike = 0;    // large cells as what changed; asked for whole
     std::array<LevelUse, kConsistencies> reads = {};  // by Consistency
     std::array<LevelUse, kConsistencies> writes = {};

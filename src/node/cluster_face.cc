@@ -115,6 +115,8 @@ void ClusterFace::ask_workers(ClusterFigures& figures) const {
     std::lock_guard guard(node_.workers_mutex);
     const int64_t now_ms = node_.environment.clock.monotonic_ns() / 1'000'000;
     for (const WorkerCore* worker : node_.workers) {
+        for (size_t reason = 0; reason < kPauseReasonNames.size(); ++reason)
+            figures.paused_clients[kPauseReasonNames[reason]] += worker->paused.count(static_cast<PauseReason>(reason));
         figures.divergent_ranges += coordinator_of(*worker).sync().divergent();
         if (const int64_t oldest_ms = coordinator_of(*worker).sync().oldest_comparison_ms(); oldest_ms != 0)
             figures.oldest_unrepaired_ms = std::max(figures.oldest_unrepaired_ms, now_ms - oldest_ms);

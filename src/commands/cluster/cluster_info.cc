@@ -118,6 +118,7 @@ void write_cluster_figures(const ClusterPicture& picture, const ClusterFigures& 
     out.field("noreplicas_replies", figures.noreplicas);
     out.field("indoubt_replies", figures.indoubt);
     out.field("finished_writes", figures.writes_finished);
+    for (const auto& [reason, clients] : figures.paused_clients) out.field("paused_for_" + std::string(reason), clients);
     write_levels("reads", figures.reads, out);
     write_levels("writes", figures.writes, out);
     out.field("hints_pending", figures.hints_pending);
