@@ -39,6 +39,23 @@ TEST_F(KeyLevelsRouting, OnlyCommandsThatAreSplitAnywayMayMixLevels) {
     EXPECT_EQ(ask(client, {"EXISTS lock:a lock:b cache"}), ":0\r\n");
 }
 
+TEST_F(KeyLevelsRouting, AFlushGoesInStepsAndOutlivesItsClient) {
+    switch_level("ADD lock:");
+    std::string mset = "MSET";
+    for (int i = 0; i < 100; ++i)
+        mset += " lock:" + std::to_string(i) + " 1 plain:" + std::to_string(i) + " 1";
+    const Connection client = connect(1);
+    ASSERT_EQ(ask(client, {mset}), "+OK\r\n");
+    const std::atomic<uint64_t>& sent = core(1).counters.forwards_sent;
+    const uint64_t before = sent;
+    write(client, {"FLUSHALL"});
+    for (int us = 0; us < kS && sent == before; us += 10) cluster_.run_for(10);
+    EXPECT_THAT(sent - before, testing::AllOf(testing::Gt(0u), testing::Lt(200u)));
+    disconnect(client);
+    cluster_.run_for(kS);
+    EXPECT_EQ(ask(2, "DBSIZE"), ":0\r\n");
+}
+
 TEST_F(KeyLevelsRouting, AWatchEndsWhenItsKeyChangesItsLevel) {
     const std::vector<Connection> clients = {connect(0), connect(1), connect(2)};
     for (const std::string change : {"ADD lock:", "REMOVE lock:"}) {

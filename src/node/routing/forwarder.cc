@@ -128,24 +128,6 @@ void Forwarder::send_part(ClientCore& client, const std::shared_ptr<Gather>& gat
     send(std::move(request));
 }
 
-void Forwarder::send_parts(ClientCore& client, const std::shared_ptr<Gather>& gather,
-                           std::deque<ForwardedRequest> parts, size_t window) {
-    for (ForwardedRequest& part : parts) bind_part(client, gather, gather->expect(), part);
-    const auto unsent = std::make_shared<std::deque<ForwardedRequest>>(std::move(parts));
-    for (size_t sent = 0; sent < window && !unsent->empty(); ++sent) send_next_part(unsent);
-}
-
-void Forwarder::send_next_part(const std::shared_ptr<std::deque<ForwardedRequest>>& unsent) {
-    ForwardedRequest request = std::move(unsent->front());
-    unsent->pop_front();
-    request.done = [this, unsent, done = std::move(request.done)](std::string_view reply) {
-        done(reply);
-        for (; reply.starts_with('-') && !unsent->empty(); unsent->pop_front()) unsent->front().done(reply);
-        if (!unsent->empty()) send_next_part(unsent);
-    };
-    send(std::move(request));
-}
-
 void Forwarder::send(ForwardedRequest&& request) {
     if (__builtin_expect(request.waits, 0) &&
         (drop_if_closing(request) || refuse_if_no_longer_permitted(request)))

@@ -7,7 +7,6 @@
 // Thread rule: the worker's thread.
 #pragma once
 
-#include <deque>
 #include <memory>
 #include <string_view>
 
@@ -32,11 +31,9 @@ class Forwarder {
     std::shared_ptr<Gather> begin_gather(ClientCore& client, GatherKind kind);
     void send_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
                    ForwardedRequest&& request);
-    /// Sends all parts of `gather`, at most `window` at a time, even if the client leaves. Each part's
-    /// timeout begins when it is sent. After an error, the parts that haven't been sent end with that error.
-    void send_parts(ClientCore& client, const std::shared_ptr<Gather>& gather,
-                    std::deque<ForwardedRequest> parts, size_t window);
-
+    /// Prepares a part that is passed to send() later. The client's next commands don't overtake it.
+    void bind_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
+                   ForwardedRequest& request) const;
     /// Makes one attempt. ForwardOp calls it for the next one.
     void send(ForwardedRequest&& request);
 
@@ -50,9 +47,6 @@ class Forwarder {
 
   private:
     void bind_to_client(ClientCore& client, ForwardedRequest& request) const;
-    void bind_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
-                   ForwardedRequest& request) const;
-    void send_next_part(const std::shared_ptr<std::deque<ForwardedRequest>>& unsent);
     void send_to_peer(ForwardedRequest&& request, NodeId target);
     void run_here(ForwardedRequest&& request);
     BusExecutor::Sink sink_of_waiting(ForwardedRequest&& request);

@@ -29,21 +29,6 @@ ForwardedRequest read_request(Args words, ShardId shard, NodeId node) {
     return request;
 }
 
-/// The local copy has at most some hints of such a shard, and can't stand in for it.
-Routed refuse_without_replica(const RouteInput& in, ShardId shard) {
-    return in.refuse(fmt::format("NOREPLICAS no replica of slots {}-{} is up", shard * kSlotsPerShard,
-                                 (shard + 1) * kSlotsPerShard - 1));
-}
-
-/// How many shards a flush clears at a time. A node runs all the parts that have reached it before it turns
-/// to its clients again. The sizes of this node's shards stand for those of all.
-size_t flush_window(const PeerLayer& peers) {
-    constexpr size_t kKeysInFlight = 4096, kWindowOfSpare = 16;
-    const size_t owned = peers.plans.ring().owned(peers.cluster.self).count();
-    if (owned == 0) return kWindowOfSpare;
-    return std::max<size_t>(kKeysInFlight * owned / (peers.local.store().db_size(0) + 1), 1);
-}
-
 }  // namespace
 
 Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
@@ -52,7 +37,6 @@ Routed KeylessRouter::route_whole_keyspace(const RouteInput& in) {
         return in.refuse(fmt::format("ERR {} is not allowed in cluster mode", upper_case(in.spec().name)));
     if (!in.is_from_client() || spread == Spread::this_node) return Routed::here;
     if (peers_.plans.ring().state().members.empty()) return in.refuse(kNotInACluster);
-    if (spread == Spread::flush) return flush_all_shards(in);
     if (has_tagged_cursor(in.spec())) return route_by_cursor(in);
     if (peers_.local.settings().scope_is_node() && in.client.state->user != kPeerUser) return Routed::here;
     if (spread == Spread::by_cursor) return route_by_cursor(in);
@@ -78,27 +62,6 @@ Routed KeylessRouter::route_by_cursor(const RouteInput& in) {
     }
     if (remote_coordinator_of(peers_.plans.plan(shard)) == 0) return Routed::here;
     return forwarder_.forward(in.client, read_request(in.args, shard, 0));
-}
-
-Routed KeylessRouter::flush_all_shards(const RouteInput& in) {
-    const Args args = in.args;
-    if (args.size() > 2 || (args.size() == 2 && !word_is(args[1], "sync") && !word_is(args[1], "async")))
-        return Routed::here;  // the command reports the error, and changes nothing
-    if (!in.client.cluster.reads.empty()) return in.wait_for_replies();
-    for (ShardId shard = 0; shard < kShards; ++shard)
-        if (peers_.plans.plan(shard).usable_owners() == 0) return refuse_without_replica(in, shard);
-    std::deque<ForwardedRequest> parts;
-    for (unsigned shard = 0; shard < kShards; ++shard) {
-        ForwardedRequest& part = parts.emplace_back();
-        std::string which = std::to_string(shard);
-        if ((in.spec().flags & kOtherDb) != 0) which += kAllDatabases;
-        part.commands.add({"flushshard", which});
-        part.write = part.resendable = true;
-        part.shard = static_cast<ShardId>(shard);
-    }
-    forwarder_.send_parts(in.client, forwarder_.begin_gather(in.client, in.spec().gather), std::move(parts),
-                          flush_window(peers_));
-    return Routed::elsewhere;
 }
 
 /// This node assigns the shards. If each owner chose by its own view, a shard that is being handed over would
@@ -137,36 +100,6 @@ Routed KeylessRouter::route_script(const RouteInput& in) {
     packer_.pack(request.commands, *in.client.state, in.spec(), in.args);
     request.write = write;
     return forwarder_.forward(in.client, std::move(request));
-}
-
-Routed KeylessRouter::route_wait(const RouteInput& in) {
-    const ClusterClient& state = in.client.cluster;
-    if (!in.is_from_client() || state.wrote_at.empty())
-        return in.client.replies->empty() ? Routed::here : in.wait_for_replies();
-    const std::string_view text = in.args.back();
-    int64_t timeout_ms = 0;
-    const auto [end, failed] = std::from_chars(text.data(), text.data() + text.size(), timeout_ms);
-    if (failed != std::errc() || end != text.data() + text.size() || timeout_ms < 0 ||
-        timeout_ms > kForeverMs)
-        return Routed::here;  // the command reports the error
-    const auto request_for = [&](NodeId node) {
-        ForwardedRequest request;
-        request.commands.add(in.args);
-        request.deadline_ms = peers_.clock.now_ms() +
-                              (timeout_ms == 0 ? kForeverMs : timeout_ms + peers_.clock.request_timeout_ms());
-        request.node = node;
-        request.writes = state.writes;
-        return request;
-    };
-    std::vector<NodeId> nodes = state.wrote_at;
-    if (state.writes != nullptr) nodes.push_back(peers_.cluster.self);
-    if (nodes.size() == 1) return forwarder_.forward(in.client, request_for(nodes.front()));
-    // The last write was split, and is only as safe as its least safe part.
-    const auto gather = forwarder_.begin_gather(in.client, GatherKind::least);
-    for (size_t i = 0; i < nodes.size(); ++i) (void)gather->expect();
-    for (size_t i = 0; i < nodes.size(); ++i)
-        forwarder_.send_part(in.client, gather, i, request_for(nodes[i]));
-    return Routed::elsewhere;
 }
 
 Routed KeylessRouter::route_to_named_node(const RouteInput& in) {

@@ -1,5 +1,5 @@
 // Routes the commands that name no key, but still concern other nodes: those on the whole keyspace, scripts
-// without keys, WAIT, and TORC.ON.
+// without keys, and TORC.ON.
 //
 // Thread rule: the worker's thread.
 #pragma once
@@ -21,18 +21,15 @@ class KeylessRouter {
           keys_(keys),
           renamed_(renamed) {}
 
-    /// Routes KEYS, SCAN, DBSIZE, FLUSHALL and their kin as their rows' Spread says.
+    /// Routes KEYS, SCAN, DBSIZE and their kin as their rows' Spread says.
     Routed route_whole_keyspace(const RouteInput& in);
     /// Sends a script without keys to the node that coordinates all shards. There must be such a node.
     Routed route_script(const RouteInput& in);
-    /// Sends WAIT and WAITAOF to the nodes on which the client's last write ran, which know its replicas.
-    Routed route_wait(const RouteInput& in);
     /// Sends the command inside TORC.ON to the node that it names, if the client may run it.
     Routed route_to_named_node(const RouteInput& in);
 
   private:
     Routed route_by_cursor(const RouteInput& in);
-    Routed flush_all_shards(const RouteInput& in);
     Routed ask_all_owners(const RouteInput& in);
 
     PeerLayer& peers_;

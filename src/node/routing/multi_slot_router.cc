@@ -1,7 +1,6 @@
 #include "node/routing/multi_slot_router.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "cluster/wire/slots.h"
@@ -35,7 +34,8 @@ Routed MultiSlotRouter::route(const RouteInput& in, std::span<const KeyPosition>
     const bool write = std::ranges::any_of(uses, &SlotUse::is_written);
     if (write && !in.client.cluster.reads.empty()) return in.wait_for_replies();
     if (!peers_.plans.ring().decides_as_one())
-        return in.spec().spread == Spread::by_keys ? split(in) : route_to_written_slot(in, uses);
+        return in.spec().spread == Spread::by_keys ? splitter_.route_by_keys(in)
+                                                   : route_to_written_slot(in, uses);
     std::vector<SlotId> slots(uses.size());
     std::ranges::transform(uses, slots.begin(), &SlotUse::slot);
     const auto slot = leading_slot(in, slots);
@@ -82,49 +82,6 @@ Routed MultiSlotRouter::read_other_shards(const RouteInput& in, std::span<const 
         return keys_.read_replicas(in, shard, terms, false);
     }
     return Routed::here;
-}
-
-Routed MultiSlotRouter::split(const RouteInput& in) {
-    const CommandSpec& spec = in.spec();
-    const bool write = (spec.flags & kWrite) != 0;
-    const auto words_per_key = static_cast<size_t>(spec.keys.front().step);
-    if ((in.args.size() - 1) % words_per_key != 0) return Routed::here;  // the command reports the error
-    if (write && !in.client.cluster.reads.empty()) return in.wait_for_replies();
-    std::map<SlotId, std::vector<size_t>> keys_by_slot;  // the keys' indices, from 0
-    for (size_t i = 1; i < in.args.size(); i += words_per_key)
-        keys_by_slot[key_slot(in.args[i])].push_back((i - 1) / words_per_key);
-    const auto gather = forwarder_.begin_gather(in.client, spec.gather);
-    std::vector<ForwardedRequest> parts;
-    for (const auto& [slot, keys] : keys_by_slot) {
-        std::vector<std::string_view> words = {in.args[0]};
-        for (const size_t key : keys)
-            std::ranges::copy(in.args.subspan(1 + key * words_per_key, words_per_key),
-                              std::back_inserter(words));
-        ForwardedRequest& part = parts.emplace_back();
-        part.commands.add(words);
-        part.write = write;
-        part.resendable = is_resendable(spec);
-        part.shard = shard_of(slot);
-        (void)gather->expect(keys);
-    }
-    if (write) {
-        gather->note_writes();
-        in.client.cluster.writes = nullptr;
-        in.client.cluster.wrote_at.clear();
-        for (ForwardedRequest& part : parts) note_where_written(in.client.cluster, part);
-    }
-    for (size_t i = 0; i < parts.size(); ++i) forwarder_.send_part(in.client, gather, i, std::move(parts[i]));
-    return Routed::elsewhere;
-}
-
-void MultiSlotRouter::note_where_written(ClusterClient& state, ForwardedRequest& part) {
-    const NodeId target = remote_coordinator_of(peers_.plans.plan(part.shard));
-    if (target == 0) {
-        if (state.writes == nullptr) state.writes = std::make_shared<WriteAcks>();
-        part.writes = state.writes;
-    } else if (std::ranges::find(state.wrote_at, target) == state.wrote_at.end()) {
-        state.wrote_at.push_back(target);
-    }
 }
 
 }  // namespace torc

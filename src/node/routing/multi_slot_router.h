@@ -13,6 +13,7 @@
 #include <span>
 #include <vector>
 
+#include "node/routing/command_splitter.h"
 #include "node/routing/coordinator_switch.h"
 #include "node/routing/key_router.h"
 
@@ -20,17 +21,15 @@ namespace torc {
 
 class MultiSlotRouter {
   public:
-    MultiSlotRouter(PeerLayer& peers, const CommandRules& rules, Forwarder& forwarder, KeyRouter& keys,
+    MultiSlotRouter(PeerLayer& peers, const CommandRules& rules, CommandSplitter& splitter, KeyRouter& keys,
                     CoordinatorSwitch& coordinator_switch)
-        : peers_(peers), rules_(rules), forwarder_(forwarder), keys_(keys), switch_(coordinator_switch) {}
+        : peers_(peers), rules_(rules), splitter_(splitter), keys_(keys), switch_(coordinator_switch) {}
 
     Routed route(const RouteInput& in, std::span<const KeyPosition> keys);
 
     /// The slot to route by if one node is to run a command on all these slots. It prefers a slot that needs
     /// a quorum read. If they have no common coordinator, the command is paused or refused instead.
     std::expected<SlotId, Routed> leading_slot(const RouteInput& in, std::span<const SlotId> slots);
-    /// Notes the node on which a part of a split write will run. A later WAIT asks that node.
-    void note_where_written(ClusterClient& state, ForwardedRequest& part);
 
   private:
     struct SlotUse {
@@ -40,11 +39,10 @@ class MultiSlotRouter {
 
     Routed route_to_written_slot(const RouteInput& in, std::span<const SlotUse> uses);
     Routed read_other_shards(const RouteInput& in, std::span<const SlotUse> uses, ShardId leading);
-    Routed split(const RouteInput& in);
 
     PeerLayer& peers_;
     const CommandRules& rules_;
-    Forwarder& forwarder_;
+    CommandSplitter& splitter_;
     KeyRouter& keys_;
     CoordinatorSwitch& switch_;
 };

@@ -1,6 +1,7 @@
 // The command that is being routed.
 #pragma once
 
+#include <fmt/format.h>
 #include <string>
 #include <string_view>
 
@@ -33,5 +34,11 @@ struct RouteInput {
 };
 
 inline constexpr std::string_view kNotInACluster = "CLUSTERDOWN This node has not joined a cluster yet";
+
+/// The local copy has at most some hints of such a shard, and can't stand in for it.
+inline Routed refuse_without_replica(const RouteInput& in, ShardId shard) {
+    return in.refuse(fmt::format("NOREPLICAS no replica of slots {}-{} is up", shard * kSlotsPerShard,
+                                 (shard + 1) * kSlotsPerShard - 1));
+}
 
 }  // namespace torc

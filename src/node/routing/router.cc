@@ -67,7 +67,8 @@ Router::Router(const Parts& parts)
       rules_(parts.rules),
       switch_(peers_),
       keys_(peers_, rules_, parts.forwarder, parts.packer, parts.reconciler, parts.catch_up),
-      slots_(peers_, rules_, parts.forwarder, keys_, switch_),
+      splitter_(peers_, parts.forwarder),
+      slots_(peers_, rules_, splitter_, keys_, switch_),
       transactions_(peers_, rules_, parts.forwarder, parts.packer, keys_, slots_, switch_,
                     parts.transactions),
       keyless_(peers_, rules_, parts.forwarder, parts.packer, keys_, parts.renamed) {}
@@ -87,7 +88,8 @@ Routed Router::route(const RouteInput& in) {
         return keys_.route(in, in.command.key.slot, read_or_write((spec.flags & kWrite) != 0));
     if (const Routed admitted = admit_unnamed_keys(in); admitted != Routed::here) return admitted;
     if (spec.spread == Spread::transaction) return transactions_.route_exec(in);
-    if (spec.spread == Spread::wait) return keyless_.route_wait(in);
+    if (spec.spread == Spread::wait) return splitter_.route_wait(in);
+    if (spec.spread == Spread::flush && in.is_from_client()) return splitter_.route_flush(in);
     if (spec.spread == Spread::named_node) return keyless_.route_to_named_node(in);
     if (spans_keyspace(spec)) return keyless_.route_whole_keyspace(in);
     return route_by_keys(in);

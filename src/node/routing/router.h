@@ -4,6 +4,7 @@
 //   keys of one slot       KeyRouter
 //   keys of several slots  MultiSlotRouter
 //   WATCH, EXEC            TransactionRouter
+//   flushes, WAIT          CommandSplitter
 //   no keys                KeylessRouter, or it runs here
 //
 // On a ring with linearizable keys, LevelRouting looks at the command before these.
@@ -14,11 +15,23 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include <optional>
+
 #include "node/routing/keyless_router.h"
-#include "node/routing/level_routing.h"
 #include "node/routing/transaction_router.h"
 
 namespace torc {
+
+/// The Router's calls into node/linearizable, on a ring that has linearizable keys.
+/// Each call returns nothing if the Router is to go on with the command.
+class LevelRouting {
+  public:
+    virtual ~LevelRouting() = default;
+    /// For the commands that skip the Router's checks: the node's own, and those that a leader runs for an
+    /// origin.
+    virtual std::optional<Routed> route_unadmitted(const RouteInput& in) = 0;
+    virtual std::optional<Routed> route(const RouteInput& in) = 0;
+};
 
 class Router {
   public:
@@ -38,7 +51,7 @@ class Router {
     /// Must be called before the first command.
     void set_levels(LevelRouting& levels) { levels_ = &levels; }
     KeyRouter& keys() { return keys_; }
-    MultiSlotRouter& slots() { return slots_; }
+    CommandSplitter& splitter() { return splitter_; }
     TransactionRouter& transactions() { return transactions_; }
     CoordinatorSwitch& coordinator_switch() { return switch_; }
     const CoordinatorSwitch& coordinator_switch() const { return switch_; }
@@ -55,6 +68,7 @@ class Router {
     const CommandRules& rules_;
     CoordinatorSwitch switch_;
     KeyRouter keys_;
+    CommandSplitter splitter_;
     MultiSlotRouter slots_;
     TransactionRouter transactions_;
     KeylessRouter keyless_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "commands/transactions.h"
+#include "keyspace/cells/internal_commands.h"
 #include "node/linearizable/leader/leader_gates.h"
 #include "node/local/clients/key_waits.h"
 
@@ -19,11 +20,11 @@ void note_write_in(ClientCore& client, GroupId group) {
     state.wrote_leaderless_keys = false;
 }
 
-}  // namespace
-
-CommandOptions LeaderRouter::options_of(const ClientCore& client, bool writes) {
+CommandOptions command_options_of(const ClientCore& client, bool writes) {
     return {.db = selected_db(*client.state), .is_resp3 = client.reply.protocol() == 3, .writes = writes};
 }
+
+}  // namespace
 
 std::expected<LeaderRouter::Way, Routed> LeaderRouter::find_way(const RouteInput& in, GroupId group,
                                                                 bool writes, bool may_run_directly) {
@@ -67,10 +68,44 @@ void LeaderRouter::time_elections(int64_t elapsed_ms) {
     for (auto& [group, ms] : leaderless_ms_) ms += elapsed_ms;
 }
 
-std::expected<CommandStream*, Routed> LeaderRouter::stream_for_part(const RouteInput& in, GroupId group) {
-    const auto way = find_way(in, group, false, false);
-    if (!way) return std::unexpected(way.error());
-    return &way->stream;
+Routed LeaderRouter::admit_parts(const RouteInput& in, std::span<const CommandPart> parts) {
+    for (const CommandPart& part : parts) {
+        if (!part.is_linearizable) continue;
+        if (const auto way = find_way(in, group_of(part.request.shard), false, false); !way)
+            return way.error();
+        if (part.request.commands.bytes().size() > kMaxLeaderMessageBytes)
+            return in.refuse(kTooLargeForLeader);
+    }
+    if (!may_change_data(in.spec())) return Routed::here;
+    LinearizableClient& state = *in.client.cluster.linearizable;
+    state.wrote_in.clear();
+    state.wrote_leaderless_keys = !std::ranges::all_of(parts, &CommandPart::is_linearizable);
+    for (const CommandPart& part : parts) {
+        const GroupId group = group_of(part.request.shard);
+        if (part.is_linearizable && std::ranges::count(state.wrote_in, group) == 0)
+            state.wrote_in.push_back(group);
+    }
+    return Routed::here;
+}
+
+void LeaderRouter::send_part(const RouteInput& in, ForwardedRequest request) {
+    CommandStream& stream = parts_.streams.stream_of(in.client, group_of(request.shard));
+    CommandOptions options = command_options_of(in.client, request.write);
+    const bool is_wait = in.spec().spread == Spread::wait;
+    if (is_wait) options.awaited_entry = parts_.leaders.committed(stream.group());
+    (void)stream.stage(is_wait ? CommandStream::Kind::replica_wait : read_or_write_kind(request.write),
+                       options, request.commands);
+    stream.send(std::move(request.done));
+}
+
+Routed LeaderRouter::route_flush_part(const RouteInput& in, ShardId shard) {
+    const auto way = find_way(in, group_of(shard), false, false);
+    if (!way) return way.error();
+    PackedCommands command;
+    command.add({kFlushShardCommand.name, flushed_shard_word(in.spec(), shard)});
+    (void)way->stream.stage(CommandStream::Kind::write, command_options_of(in.client, true), command);
+    way->stream.send();
+    return Routed::elsewhere;
 }
 
 /// READONLY allows stale reads. They must still not overtake the connection's earlier commands.
@@ -92,8 +127,7 @@ bool LeaderRouter::redirects(const RouteInput& in, SlotId slot, bool writes) {
     if (__builtin_expect(!peers.local.settings().cluster_redirect.load(std::memory_order_relaxed), 1))
         return false;
     if (!in.is_from_client() || in.spec().keys.empty()) return false;
-    const std::optional<LeaderPath> path =
-        parts_.leaders.path(parts_.leaders.views().group_of(shard_of(slot)));
+    const std::optional<LeaderPath> path = parts_.leaders.path(group_of(shard_of(slot)));
     return path && path->link != kLoopbackLink &&
            parts_.router.keys().redirects(in, slot, path->term.node, writes);
 }
@@ -112,12 +146,12 @@ Routed LeaderRouter::route(const RouteInput& in, SlotId slot) {
     const bool writes = may_change_data(spec);
     if (may_read_own_copy(in, slot)) return Routed::here;
     if (redirects(in, slot, writes)) return Routed::refused;
-    const GroupId group = parts_.leaders.views().group_of(shard_of(slot));
+    const GroupId group = group_of(shard_of(slot));
     const bool may_block = may_wait_for_elements(spec);
     const auto way = find_way(in, group, writes, !may_block);
     if (!way) return way.error();
     CommandStream& stream = way->stream;
-    const CommandOptions options = options_of(in.client, writes);
+    const CommandOptions options = command_options_of(in.client, writes);
     bool fits = false;
     if (__builtin_expect(runs_script(spec), 0)) {
         PackedCommands packed;
@@ -140,11 +174,11 @@ Routed LeaderRouter::route(const RouteInput& in, SlotId slot) {
 }
 
 Routed LeaderRouter::route_watch(const RouteInput& in, SlotId slot) {
-    const GroupId group = parts_.leaders.views().group_of(shard_of(slot));
+    const GroupId group = group_of(shard_of(slot));
     const auto way = find_way(in, group, false, true);
     if (!way) return way.error();
     CommandStream& stream = way->stream;
-    if (!stream.stage(CommandStream::Kind::watch, options_of(in.client, false), in.args))
+    if (!stream.stage(CommandStream::Kind::watch, command_options_of(in.client, false), in.args))
         return in.refuse(kTooLargeForLeader);
     std::optional<LinearizableClient::Watch>& watch = in.client.cluster.linearizable->watch;
     if (!watch) watch = {group, slot, stream.attempt()};
@@ -161,7 +195,7 @@ Routed LeaderRouter::route_exec(const RouteInput& in, SlotId slot) {
     ClientState& client = *in.client.state;
     LinearizableClient& state = *in.client.cluster.linearizable;
     const bool writes = parts_.rules.is_write(in);
-    const GroupId group = parts_.leaders.views().group_of(shard_of(slot));
+    const GroupId group = group_of(shard_of(slot));
     const auto way = find_way(in, group, writes, true);
     if (!way) return way.error();
     CommandStream& stream = way->stream;
@@ -171,7 +205,7 @@ Routed LeaderRouter::route_exec(const RouteInput& in, SlotId slot) {
     QueuedSelects selects(client);
     if (!way->runs_directly && !selects.empty() && !in.client.replies->empty()) return in.wait_for_replies();
     const ForwardedRequest request = parts_.router.transactions().pack(in);
-    CommandOptions options = options_of(in.client, writes);
+    CommandOptions options = command_options_of(in.client, writes);
     options.is_transaction = true;
     options.must_watch = state.watch.has_value();
     options.is_local = client.local;

@@ -14,7 +14,7 @@ namespace torc {
 
 inline constexpr std::string_view kTooLargeForLeader = "ERR the command is too large for the cluster's bus";
 
-class LeaderRouter {
+class LeaderRouter final : public PartSender {
   public:
     struct Parts {
         WorkerCore& worker;
@@ -32,9 +32,11 @@ class LeaderRouter {
     Routed route_watch(const RouteInput& in, SlotId slot);
     Routed route_exec(const RouteInput& in, SlotId slot);
 
-    /// Returns a stream that the client may send a part of its command by, or how the routing ends.
-    std::expected<CommandStream*, Routed> stream_for_part(const RouteInput& in, GroupId group);
-    static CommandOptions options_of(const ClientCore& client, bool writes);
+    /// For an executor that runs one shard's part of a flush (CommandSplitter).
+    Routed route_flush_part(const RouteInput& in, ShardId shard);
+
+    Routed admit_parts(const RouteInput& in, std::span<const CommandPart> parts) override;
+    void send_part(const RouteInput& in, ForwardedRequest request) override;
 
     /// Adds to the time that groups have been without a leader, and forgets those that have one again.
     void time_elections(int64_t elapsed_ms);
@@ -48,6 +50,7 @@ class LeaderRouter {
 
     std::expected<Way, Routed> find_way(const RouteInput& in, GroupId group, bool writes,
                                         bool may_run_directly);
+    GroupId group_of(ShardId shard) const { return parts_.leaders.views().group_of(shard); }
     Routed wait_for_leader(const RouteInput& in, GroupId group);
     bool is_hopeless(GroupId group);
     bool may_read_own_copy(const RouteInput& in, SlotId slot) const;

@@ -6,6 +6,7 @@
 #include "cluster/wire/slots.h"
 #include "commands/errors.h"
 #include "keyspace/cells/internal_commands.h"
+#include "keyspace/entries/position_records.h"
 #include "node/linearizable/leader/leader_session.h"
 #include "node/local/dispatch/refusals.h"
 
@@ -20,11 +21,6 @@ bool is_flush_command(const CommandSpec& spec) {
 }
 
 }  // namespace
-
-LevelRouter::LevelRouter(const LeaderRouter::Parts& parts, Forwarder& forwarder)
-    : parts_(parts),
-      to_leader_(parts),
-      splits_(parts.peers, forwarder, parts.router.slots(), parts.leaders, to_leader_) {}
 
 void LevelRouter::Keys::add(KeyLevel level, SlotId key_slot) {
     has_linearizable |= level == KeyLevel::linearizable;
@@ -100,7 +96,7 @@ std::optional<Routed> LevelRouter::route_by_keys(const RouteInput& in, const Key
     if (parts_.peers.levels.policies() != nullptr &&
         !parts_.router.keys().apply_policies(in, parts_.rules.is_write(in)))
         return Routed::refused;
-    if (is_split) return splits_.route_by_keys(in);
+    if (is_split) return parts_.router.splitter().route_by_keys(in, &to_leader_);
     if (!has_one_group &&
         (!keys.has_one_slot || in.client.cluster.command.needs_all_slots || parts_.rules.queues_walk(in) ||
          (CommandRules::sorts_across_slots(in) && parts_.router.coordinator_switch().may_switch())))
@@ -113,11 +109,10 @@ std::optional<Routed> LevelRouter::route_by_keys(const RouteInput& in, const Key
 std::optional<Routed> LevelRouter::route_without_keys(const RouteInput& in) {
     const CommandSpec& spec = in.spec();
     const RingState& state = ring().state();
-    if (spec.spread == Spread::wait) {
-        if (in.client.cluster.linearizable->wrote_in.empty() || state.linearizable.empty())
-            return std::nullopt;
-        return splits_.route_wait(in);
-    }
+    if (spec.spread == Spread::wait) return route_wait(in);
+    if (const auto& shards = in.client.cluster.request.walked_shards;
+        shards != nullptr && is_flush_command(spec))
+        return route_flush_part(in, *shards);
     // A peer that asks for the keys of this node has split the walk already.
     const bool is_whole_walk = walks_keys(spec) && in.is_from_client() &&
                                (is_flush_command(spec) || !parts_.peers.local.settings().scope_is_node() ||
@@ -127,10 +122,29 @@ std::optional<Routed> LevelRouter::route_without_keys(const RouteInput& in) {
     if (state.level_switch && (is_flush_command(spec) || runs_script(spec) || has_one_group_of_all_keys()))
         return wait_for_ring(in);
     if (has_one_group_of_all_keys()) return to_leader_.route(in, 0);
-    if (is_flush_command(spec) && !state.linearizable.empty()) return splits_.route_flush(in);
+    if (is_flush_command(spec) && !state.linearizable.empty())
+        return parts_.router.splitter().route_flush(in, &to_leader_);
     if (in.client.cluster.command.needs_all_slots && state.linearizable.covers_all())
         return wait_for_one_group(in);
     return leave_to_leaderless(in);
+}
+
+std::optional<Routed> LevelRouter::route_wait(const RouteInput& in) {
+    const LinearizableClient& state = *in.client.cluster.linearizable;
+    if (state.wrote_in.empty() || ring().state().linearizable.empty()) return std::nullopt;
+    if (!in.client.replies->empty()) return in.wait_for_replies();
+    std::vector<ShardId> shards(state.wrote_in.size());  // their groups may have changed since the write
+    std::ranges::transform(state.wrote_in, shards.begin(), first_shard_of);
+    return parts_.router.splitter().route_wait(in, shards, state.wrote_leaderless_keys, &to_leader_);
+}
+
+Routed LevelRouter::route_flush_part(const RouteInput& in, const ShardSet& shards) {
+    if (shards.count() != 1) return in.refuse("ERR no such shard");
+    if (ring().state().level_switch) return wait_for_ring(in);
+    if (ring().state().linearizable.empty()) return in.refuse(kSwitchTakesLong);
+    ShardId shard = 0;
+    while (!shards[shard]) ++shard;
+    return to_leader_.route_flush_part(in, shard);
 }
 
 std::optional<Routed> LevelRouter::route_exec(const RouteInput& in) {

@@ -6,13 +6,13 @@
 
 #include <optional>
 
-#include "node/linearizable/origin/split_router.h"
+#include "node/linearizable/origin/leader_router.h"
 
 namespace torc {
 
 class LevelRouter final : public LevelRouting {
   public:
-    LevelRouter(const LeaderRouter::Parts& parts, Forwarder& forwarder);
+    explicit LevelRouter(const LeaderRouter::Parts& parts) : parts_(parts), to_leader_(parts) {}
 
     std::optional<Routed> route_unadmitted(const RouteInput& in) override;
     std::optional<Routed> route(const RouteInput& in) override;
@@ -33,6 +33,8 @@ class LevelRouter final : public LevelRouting {
     Keys keys_of(const RouteInput& in) const;
     Routed route_own_command(const RouteInput& in);
     std::optional<Routed> route_without_keys(const RouteInput& in);
+    std::optional<Routed> route_wait(const RouteInput& in);
+    Routed route_flush_part(const RouteInput& in, const ShardSet& shards);
     std::optional<Routed> route_exec(const RouteInput& in);
     std::optional<Routed> route_by_keys(const RouteInput& in, const Keys& keys);
     std::optional<Routed> leave_to_leaderless(const RouteInput& in);
@@ -41,7 +43,6 @@ class LevelRouter final : public LevelRouting {
 
     const LeaderRouter::Parts parts_;
     LeaderRouter to_leader_;
-    SplitRouter splits_;
 };
 
 }  // namespace torc

@@ -1,7 +1,7 @@
 // The classes of this folder, put together for one worker. They take a command on linearizable keys from its
 // client to the group's leader and back, exactly once (docs/internals/linearizable.md):
 //
-//   LevelRouter -> LeaderRouter, SplitRouter -> CommandStream  ==bus==>  LeaderServer -> LeaderSession
+//   LevelRouter -> LeaderRouter -> CommandStream  ==bus==>  LeaderServer -> LeaderSession
 //
 // Thread rule: the worker's thread.
 #pragma once
