@@ -104,6 +104,13 @@ struct RunningCommand {
         /// A walk passes other nodes' shards by (cluster-keyspace-scope node).
         bool own_shards_only = false;
 
+        /// A cluster's flush calls count_flush_step() for each key that it reads or erases.
+        std::function<void()> serve_others;  // those that need no data
+        uint32_t flush_steps = 0;
+        void count_flush_step() {
+            constexpr uint32_t kStepsPerSlice = 2048;
+            if (++flush_steps % kStepsPerSlice == 0 && serve_others) serve_others();
+        }
         bool is_unfinished() const { return lock_missed || !wanted.empty() || listing != nullptr || task != nullptr; }
     } walk;
     NamesAhead names_ahead;  // read for earlier commands

@@ -147,8 +147,10 @@ void CellKeyspace::flush_shard(ShardId shard, std::optional<DbId> db) {
     }
     if (db && run_.cells->cluster().cells[shard].by_db.keys(*db) == 0) return;
     const size_t earlier_changes = run_.changes.size();
-    for (const std::string& name : load_flushed(shard, db))
+    for (const std::string& name : load_flushed(shard, db)) {
+        run_.walk.count_flush_step();
         if (!expire(name)) (void)erase(name);
+    }
     if (run_.is_linearizable && all_have_own_level() && run_.changes.size() != earlier_changes) {
         run_.changes.resize(earlier_changes);
         append_flush(run_.changes, shard, db);
@@ -165,6 +167,7 @@ std::vector<std::string> CellKeyspace::load_flushed(ShardId shard, std::optional
     const KeyCursor cursor(run_.store);
     std::vector<std::string> names;
     check_read(cursor.walk_shard(shard, [&](const WalkedKey& key) {
+        run_.walk.count_flush_step();
         if (key.has_name() && !is_flushed(key.key)) return;
         if (key.is_sound()) {
             if (cursor.load(key) != nullptr) names.emplace_back(key.key);

@@ -27,9 +27,10 @@ enum class PauseReason : uint8_t {
     leader,       // the keys' group has no leader, or a congested one
     ring,         // the keys are changing their level or group
     disk,         // a replica with a better disk is about to take over
+    flush,        // this thread is in the middle of a large flush
 };
 inline constexpr auto kPauseReasonNames = std::to_array<std::string_view>(
-    {"handover", "coordinator", "catch_up", "replica", "leader", "ring", "disk"});
+    {"handover", "coordinator", "catch_up", "replica", "leader", "ring", "disk", "flush"});
 
 /// A command's first pause for one reason, by the list's own clock.
 struct PauseTime {

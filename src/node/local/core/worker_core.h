@@ -90,7 +90,7 @@ struct WorkerCore : ClientThread {
     std::atomic<bool> progress_posted{false};
     std::atomic<size_t> waiting_count{0};  // of `waiting`, and answers to peers that wait; for other threads
     bool replica_waits = false;            // somebody of `timed` WAITs for replicas
-    ClientCore* scripting = nullptr;           // whose script takes long: others are served in between
+    ClientCore* scripting = nullptr;           // whose script or flush takes long: others are served in between
     uint64_t users_generation = 0;         // as of which its listeners were woken to look at their rules
     size_t quiet_check = 0;                // next of `clients` to be looked at
 

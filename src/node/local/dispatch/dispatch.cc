@@ -243,7 +243,12 @@ void begin_walk(WorkerCore& worker, ClientCore& client, const CommandSpec& spec)
     // A forwarded command is one part of an answer for the whole cluster, which the node's own connections get too.
     run.walk.own_shards_only = client.feeder == nullptr && worker.node.config.live.scope_is_node() &&
                                client.state->user != kPeerUser && !has_tagged_cursor(spec);
-    if (worker.coordinator != nullptr) prepare_retry(worker, client, spec);
+    if (worker.coordinator == nullptr) return;
+    run.walk.serve_others = [&worker, &client] {
+        (void)worker.serve_meanwhile(client);
+        client.handle->wake();  // it has ignored its wake-ups meanwhile
+    };
+    prepare_retry(worker, client, spec);
 }
 
 void end_walk(RunningCommand& run) {
@@ -494,6 +499,10 @@ Outcome done_or_blocked(ClientCore& client) {
     std::string why;
     const bool meanwhile = worker.scripting != nullptr;
     const GateInput asked{worker.node, worker, state, spec, args};
+    if (__builtin_expect(meanwhile, 0) && waits_for_flush(asked)) {
+        worker.paused.pause(client, PauseReason::flush, [&worker] { return worker.scripting == nullptr; });
+        return Outcome::again;
+    }
     if (__builtin_expect(!(meanwhile ? may_run_meanwhile(asked, why) : may_run(asked, why)), 0)) return refused(why);
     std::vector<std::string_view> words;
     const bool named_anew = worker.node.renamed.any() && worker.coordinator != nullptr && state.user != kPeerUser;

@@ -385,6 +385,12 @@ bool may_run_meanwhile(const GateInput& in, std::string& why) {
                     allowed_meanwhile>(in, why);
 }
 
+bool waits_for_flush(const GateInput& in) {
+    if (in.worker.run.walk.flush_steps == 0 || in.node.running_script.takes_long()) return false;
+    std::string why;
+    return has(in, kAdmin) || !allowed_meanwhile(in, why);
+}
+
 bool lasting_gates_are_open(const NodeCore& node, const ClientState& client) {
     return client.authenticated && client.access != nullptr && client.access->is_unrestricted() &&
            !is_listening(client) && !client.in_multi && client.source_epoch == 0 &&
