@@ -17,6 +17,7 @@
 #include "control/cluster_snapshot.h"
 #include "control/control_plane.h"
 #include "engine/format/manifest.h"
+#include "engine/key_cursor.h"
 #include "engine/log/segment_set_writer.h"
 #include "keyspace/cells/cell_loader.h"
 #include "keyspace/cells/cell_store.h"
@@ -153,6 +154,24 @@ void notify_log_progress(std::mutex& mutex, const std::vector<WorkerCore*>& work
         if (worker->waiting_count.load(std::memory_order_relaxed) != 0 &&
             !worker->progress_posted.exchange(true))
             worker->host.post([worker] { worker->release_waiting(); });
+}
+
+/// A cluster node's backup has no identity file, but all its records are cells, so one of them tells.
+bool holds_cells(Store& store) {
+    std::optional<ValueType> type;
+    for (ShardId shard = 0; shard < kShards && !type; ++shard) {
+        const std::lock_guard guard(store.shard_lock(shard));
+        const auto note_type = [&type](const WalkedKey& key) {
+            if (key.has_name()) type = key.type;
+        };
+        if (!KeyCursor(store).walk_random(shard, 0, note_type)) break;
+    }
+    return type == ValueType::cell;
+}
+
+Result<void> refuse_cluster_data(const std::string& directory) {
+    return fail(ErrorKind::refused,
+                "The data in " + directory + " belongs to a cluster node: start it with cluster-enabled yes");
 }
 
 }  // namespace
@@ -455,6 +474,7 @@ Result<void> Node::load() {
         core_->base_memory_bytes = core_->environment.allocator_use().allocated;
     const auto report = core_->store->load();
     if (!report) return fail(report.error());
+    if (core_->cluster == nullptr && holds_cells(*core_->store)) return refuse_cluster_data(core_->config.text("dir"));
     for (const std::string& message : report->messages) log_warning("{}", message);
     if (report->damaged_records != 0 || report->unreadable_ranges != 0)
         log_warning("{} damaged records and {} unreadable ranges in the data directory: run `torc check`",
@@ -496,9 +516,7 @@ Result<void> Node::open_cluster() {
     const std::string directory = config.text("dir");
     if (!config.live.cluster_enabled.load()) {
         if (environment.disk.exists(directory + "/" + std::string(kNodeFileName)))
-            return fail(
-                ErrorKind::refused,
-                "The data in " + directory + " belongs to a cluster node: start it with cluster-enabled yes");
+            return refuse_cluster_data(directory);
         if (!config.text("cluster-seeds").empty())
             log_warning(
                 "cluster-seeds has no effect without cluster-enabled yes: this server runs standalone");

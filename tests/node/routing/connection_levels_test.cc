@@ -1,5 +1,6 @@
 // What a connection asks for beside the command itself, on a cluster: levels (TORC.WITH), acknowledgements
 // (WAIT), watches at other nodes, the sibling policy.
+#include "cluster/paxos/cluster_file.h"
 #include "tests/node/cluster_fixture.h"
 
 namespace torc {
@@ -357,6 +358,20 @@ TEST_F(ConnectionLevels, AClusterOfOneIsWhole) {
     EXPECT_EQ(client("DBSIZE"), ":1\r\n") << "what has expired is counted";
     EXPECT_EQ(client("MULTI\r\nKEYS *\r\nFLUSHALL\r\nDBSIZE\r\nEXEC"),
               "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n*1\r\n$1\r\nc\r\n+OK\r\n:0\r\n");
+}
+
+TEST_F(ConnectionLevels, ASingleServerRefusesAClusterNodesBackup) {
+    start_cluster({}, {});
+    EXPECT_EQ(connect()("SET k v"), "+OK\r\n");
+    stop_cluster();
+    ASSERT_TRUE(disk->remove("data/" + std::string(kNodeFileName)));
+    Config plain;
+    ASSERT_TRUE(plain.load(std::vector<std::string>{"--dir", "data", "--io-threads", "1"}));
+    Node server(plain, {*disk, clock, 42, [] {}});
+    ASSERT_TRUE(server.open());
+    const Result<void> loaded = server.load();
+    ASSERT_FALSE(loaded);
+    EXPECT_TRUE(loaded.error().message.contains("cluster-enabled yes"));
 }
 
 TEST_F(ConnectionLevels, ARepairOfOneNodeIsOverAtOnce) {
