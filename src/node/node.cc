@@ -22,7 +22,6 @@
 #include "keyspace/cells/cell_loader.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/internal_commands.h"
-#include "keyspace/cluster_state/replica_disks.h"
 #include "keyspace/entries/damaged_copy.h"
 #include "node/coordinator.h"
 #include "node/leaderless/cleanup/former_self.h"
@@ -47,20 +46,6 @@ constexpr int64_t kMaxSnapshotAgeMs = 2500;
 
 void sample_free_space(NodeCore& node) {
     node.disk_free_bytes = node.environment.disk.free_bytes(node.config.text("dir")).value_or(0);
-}
-
-/// True if most shards lack a majority of replicas whose logs work. This node's own disk may be sound.
-bool replica_logs_fail(const ClusterCore& cluster) {
-    const std::shared_ptr<const Topology> topology = cluster.topology();
-    if (!topology->has_disk_faults) return false;
-    const ReplicaDisks disks(*topology, cluster);
-    const auto fails = [&](NodeId node) { return disks.state_of(node) >= DiskState::stalled; };
-    unsigned failing = 0;
-    for (ShardId shard = 0; shard < kShards; ++shard) {
-        const auto owners = topology->ring->owners(shard);
-        failing += 2 * std::ranges::count_if(owners, fails) >= std::ssize(owners) ? 1 : 0;
-    }
-    return 2 * failing > kShards;
 }
 
 Result<void> prepare_cluster_directory(Disk& disk, const Config& config) {
@@ -330,8 +315,7 @@ std::string Node::why_not_ready() const {
         return "disk fault: the cluster's control thread does not respond";
     std::string why = seen->why_not_ready(core_->cluster->gathered(), !core_->log_refuses_data());
     if (why.empty() && !reaches_quorum(seen->picture, core_->config.live))
-        return "no quorum: too few other nodes are reachable";
-    if (why.empty() && replica_logs_fail(*core_->cluster)) return "no quorum: too few replicas can write their logs";
+        return "no quorum: too few other nodes are reachable and can write their logs";
     return why;
 }
 
