@@ -64,9 +64,15 @@ void apply_memory_policy(Store& store, const LiveSettings& live) {
                             live.has_automatic_limit());
 }
 
-void apply_key_event_settings(Notifier& notifier, TrackingTable& tracking, const Config& config) {
-    notifier.choose(config.text("notify-keyspace-events"));
-    tracking.set_most_keys(std::stoull(config.text("tracking-table-max-keys")));
+/// Calls `apply` now, and after each change of one of the directives.
+template <class Names = std::initializer_list<const char*>>
+void keep_applied(Config& config, const Names& directives, const std::function<void()>& apply) {
+    apply();
+    for (const char* name : directives)
+        config.on_change(name, [apply]() -> Result<void> {
+            apply();
+            return {};
+        });
 }
 
 /// Runs before the data load: a replica must not expire keys, even before it reaches its primary.
@@ -78,17 +84,9 @@ void follow_configured_primary(FollowBoard& follow, const Config& config) {
 
 /// Reads requirepass, the lines `user ...` and the file of users, in this order.
 Result<void> open_users(UserTable& users, Config& config) {
-    users.set_default_password(config.text("requirepass"));
-    config.on_change("requirepass", [&users, &config]() -> Result<void> {
-        users.set_default_password(config.text("requirepass"));
-        return {};
-    });
-    const auto note_channels = [&users, &config]() -> Result<void> {
-        users.let_new_users_hear_all(config.text("acl-pubsub-default") == "allchannels");
-        return {};
-    };
-    config.on_change("acl-pubsub-default", note_channels);
-    (void)note_channels();
+    keep_applied(config, {"requirepass"}, [&] { users.set_default_password(config.text("requirepass")); });
+    keep_applied(config, {"acl-pubsub-default"},
+                 [&] { users.let_new_users_hear_all(config.text("acl-pubsub-default") == "allchannels"); });
     const std::string lines = config.text("user"), path = users_file(config);
     if (!lines.empty() && !path.empty())
         return fail(ErrorKind::invalid,
@@ -411,25 +409,14 @@ Result<void> Node::open_store() {
 }
 
 void Node::watch_settings() {
-    apply_memory_policy(*core_->store, core_->config.live);
-    for (const char* name :
-         {"maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"})
-        core_->config.on_change(name, [this]() -> Result<void> {
-            apply_memory_policy(*core_->store, core_->config.live);
-            return {};
-        });
-    core_->usage->configure(core_->config);
-    for (const char* name : UsageStats::kDirectives)
-        core_->config.on_change(name, [this]() -> Result<void> {
-            core_->usage->configure(core_->config);
-            return {};
-        });
-    for (const char* name : {"notify-keyspace-events", "tracking-table-max-keys"})
-        core_->config.on_change(name, [this]() -> Result<void> {
-            apply_key_event_settings(core_->notifier, core_->tracking, core_->config);
-            return {};
-        });
-    apply_key_event_settings(core_->notifier, core_->tracking, core_->config);
+    NodeCore& node = *core_;
+    keep_applied(node.config, {"maxmemory", "maxmemory-policy", "maxmemory-samples", "lfu-log-factor", "lfu-decay-time"},
+                 [&node] { apply_memory_policy(*node.store, node.config.live); });
+    keep_applied(node.config, UsageStats::kDirectives, [&node] { node.usage->configure(node.config); });
+    keep_applied(node.config, {"notify-keyspace-events", "tracking-table-max-keys"}, [&node] {
+        node.notifier.choose(node.config.text("notify-keyspace-events"));
+        node.tracking.set_most_keys(std::stoull(node.config.text("tracking-table-max-keys")));
+    });
     core_->config.on_change("repl-field-expiry", [this]() -> Result<void> {
         core_->followers.break_off();
         return {};
@@ -544,13 +531,10 @@ Result<void> Node::open_cluster() {
     settings->level_host = make_level_host(*core_);
     core_->control = std::make_unique<ControlPlane>(*core_->cluster, environment.disk, environment.clock,
                                                     std::move(*settings));
-    const auto note_reaping = [this]() -> Result<void> {
+    keep_applied(config, {"early-reaping", "tombstone-limit"}, [this] {
         core_->cluster->rounds->take_part(core_->config.text("early-reaping") == "yes");
         core_->control->set_tombstone_limit(std::stoll(core_->config.text("tombstone-limit")));
-        return {};
-    };
-    for (const char* name : {"early-reaping", "tombstone-limit"}) config.on_change(name, note_reaping);
-    (void)note_reaping();
+    });
     if (auto opened = core_->control->open(); !opened) return opened;
     require_log_at_start();
     return check_policies_against_ring(*core_->cluster, config.text("cluster-linearizable") == "yes");

@@ -113,11 +113,9 @@ void LinearizableLayer::call_leaderless_waiters() {
     };
     for (const ClientCore* const client : worker_.clients) {
         KeyWait* const wait = client->key_wait.get();
-        if (wait == nullptr || client->cluster.entry.is_set() ||
-            std::ranges::none_of(wait->keys, has_switched) || !wait->take(KeyWait::State::called))
-            continue;
-        worker_.node.key_waits.remove(*wait);
-        wait->handle->wake();
+        if (wait != nullptr && !client->cluster.entry.is_set() &&
+            std::ranges::any_of(wait->keys, has_switched))
+            worker_.node.key_waits.call(*wait);
     }
 }
 

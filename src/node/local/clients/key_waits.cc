@@ -29,6 +29,13 @@ void KeyWaits::remove(const KeyWait& wait) {
     count_.fetch_sub(1);
 }
 
+bool KeyWaits::call(KeyWait& wait) {
+    if (!wait.take(KeyWait::State::called)) return false;
+    remove(wait);
+    wait.handle->wake();
+    return true;
+}
+
 std::vector<std::shared_ptr<KeyWait>> KeyWaits::firsts(DbId db, std::string_view key) const {
     const std::lock_guard guard(mutex_);
     std::vector<std::shared_ptr<KeyWait>> firsts;

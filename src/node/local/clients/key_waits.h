@@ -2,8 +2,8 @@
 //
 // A write that may have given a key elements notes the key (keyspace/keyspace.h). Once its locks are
 // released, the thread that wrote runs the waiting commands, whole, in the order in which they came
-// (node/local/dispatch/serve_waits.h); their connections' own threads send the replies. So nobody who asks later
-// gets what somebody waits for.
+// (node/local/dispatch/serve_waits.h); their connections' own threads send the replies. So nobody who asks
+// later gets what somebody waits for.
 //
 // On a cluster a change has to reach other replicas, and who decides may be another node by then. So the
 // first who waits is called, and tries again as if it came anew. Of a stream's readers all are, but
@@ -91,6 +91,8 @@ class KeyWaits {
     /// The keys' locks are held.
     void add(const std::shared_ptr<KeyWait>& wait);
     void remove(const KeyWait& wait);
+    /// Has the command routed and run again. Returns false if it no longer waits.
+    bool call(KeyWait& wait);
     /// The first wait in each queue of a key.
     std::vector<std::shared_ptr<KeyWait>> firsts(DbId db, std::string_view key) const;
     /// The wait that follows `wait` in its queue of this key, even if it has been removed; null: there's

@@ -19,10 +19,7 @@ bool waits_for_better_disk(const WorkerCore& worker, ClientCore& client, ShardId
 void reroute_blocked_commands(WorkerCore& worker) {
     for (const ClientCore* const client : worker.clients) {
         KeyWait* const wait = client->key_wait.get();
-        if (wait == nullptr || client->cluster.entry.is_set() || !wait->take(KeyWait::State::called))
-            continue;
-        worker.node.key_waits.remove(*wait);
-        wait->handle->wake();
+        if (wait != nullptr && !client->cluster.entry.is_set()) worker.node.key_waits.call(*wait);
     }
 }
 

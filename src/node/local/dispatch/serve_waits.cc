@@ -234,10 +234,7 @@ std::optional<ValueType> look_at_cell(Store& store, const KeyRef& key, Waits& fi
 
 /// Returns false if the command no longer waits.
 bool call_wait(KeyWaits& waits, KeyWait& wait) {
-    if (wait.handle->peer_left() || !wait.take(State::called)) return false;
-    waits.remove(wait);
-    wait.handle->wake();
-    return true;
+    return !wait.handle->peer_left() && waits.call(wait);
 }
 
 /// Calls the whole queue that `silent` has left, if the key still has something for it. Any number of the
