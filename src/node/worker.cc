@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/config/consistency.h"
 #include "base/scratch.h"
 #include "commands/cluster_view.h"
@@ -193,6 +194,7 @@ void WorkerCore::on_timer() {
     if (node.loading.load()) return;
     wake_locked_out();
     if (scripting != nullptr) return check_deadlines();
+    TORC_CHECK(!frame.is_open());  // Invariant 12
     check_disk();
     if (index == 0) {
         node.memory_overhead.sample(store, node.followers.bytes() + node.base_memory_bytes.load());

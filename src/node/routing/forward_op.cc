@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "base/mutant.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/clients/key_waits.h"
@@ -201,6 +202,7 @@ bool ForwardOp::retry() {
         retries.erase(request_.order);
     }
     if (++request_.attempts > kMostAttempts && !request_.waits) return on_deadline();
+    TORC_CHECK(!request_.maybe_applied || request_.resendable);  // Invariant 3
     forwarder_.send(std::move(request_));
     return true;
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "cluster/wire/slots.h"
 #include "commands/command_table.h"
 #include "node/local/clients/key_waits.h"
@@ -403,6 +404,7 @@ void CommandStream::set_aside() {
 }
 
 ForwardedRequest CommandStream::first_as_request(const CommandBody& body) {
+    TORC_CHECK(!unanswered_.front().may_have_written);  // Invariant 21
     ForwardedRequest request;
     for (const std::vector<std::string_view>& words : body.commands) request.commands.add(words);
     request.commands.db = body.options.db;

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "base/check.h"
 #include "commands/call.h"
 #include "commands/node_view.h"
 #include "node/local/clients/client_core.h"
@@ -452,7 +453,8 @@ bool ClientCore::release(Lsn durable) {
 void ClientCore::answer_in_doubt() {
     if (marks.empty()) return;
     if (state->follows) return start_closing(true);
-    // What was written since the last mark isn't held for anything yet, and stays behind the rest.
+    TORC_CHECK(feeder != nullptr || output_begin <= releasable);  // Invariant 13
+    // The output behind the last mark isn't held yet, and stays behind the errors.
     const uint64_t held_end = marks.back().end;
     const std::string later(output.view().substr(held_end - output_begin));
     std::vector<uint64_t> later_ends;
