@@ -6,7 +6,7 @@ namespace {
 constexpr int64_t kRenewEventsMs = 1000;
 constexpr int64_t kEventsLapseMs = 60'000;
 /// A peer with more unsent bytes misses events, so that they don't crowd out its writes.
-constexpr size_t kMostQueuedForEvents = size_t{32} << 20;
+constexpr size_t kMaxQueuedForEvents = size_t{32} << 20;
 
 }  // namespace
 
@@ -39,7 +39,7 @@ void EventRelay::relay(std::span<const KeyEvent> events) {
     if (events.empty() || !notifier_.has_subscriptions()) return;
     for (const auto& [peer, subscription] : notifier_.subscriptions()) {
         PeerLink* const link = links_.dialled(peer);
-        if (link == nullptr || link->socket->queued_bytes() >= kMostQueuedForEvents) continue;
+        if (link == nullptr || link->socket->queued_bytes() >= kMaxQueuedForEvents) continue;
         const Notifier::Send send = [&](std::string_view channel, std::string_view message) {
             append_message(links_.frame_of(*link), PublishMessage{false, channel, message});
         };

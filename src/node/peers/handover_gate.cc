@@ -9,7 +9,7 @@ namespace torc {
 namespace {
 
 /// An unreachable replica can hold a claim up for long. The writes then run after a quorum read.
-constexpr int64_t kClaimPatienceMs = 500;
+constexpr int64_t kClaimTimeoutMs = 500;
 
 /// A blocked command has taken nothing, and needs no reply.
 bool is_owed_a_reply(const ClientCore* client) {
@@ -67,7 +67,7 @@ bool HandoverGate::holds_until_taken(ClientCore& client, ShardId shard) {
         if (!is_claiming(shard) || plans_.topology().handover != HandoverStage::none) return true;
         // All writes share the deadline, so that a pipeline doesn't wait once for each.
         const int64_t now_ms = clock_.now_ms();
-        return now_ms >= claim_deadlines_ms_.try_emplace(shard, now_ms + kClaimPatienceMs).first->second;
+        return now_ms >= claim_deadlines_ms_.try_emplace(shard, now_ms + kClaimTimeoutMs).first->second;
     };
     return !is_over() && paused_.pause(client, PauseReason::handover, is_over);
 }

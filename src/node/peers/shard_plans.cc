@@ -70,7 +70,7 @@ void ShardPlans::compute(SharedPlan& plan, ShardId shard, Copies copies) {
         return;
     }
     plan = std::move(computed);
-    if (distinct_.size() < kMostSharedPlans) distinct_.push_back(plan);
+    if (distinct_.size() < kMaxSharedPlans) distinct_.push_back(plan);
 }
 
 const ShardPlans::SharedPlan& ShardPlans::reduced_plan(ShardId shard, Copies copies) {

@@ -51,7 +51,7 @@ class ShardPlans {
         return __builtin_expect(copies == kAllOwners, 1) ? shared_plan(shard) : reduced_plan(shard, copies);
     }
     void prefetch(ShardId shard) const {
-        if (distinct_.size() < kMostSharedPlans) return;
+        if (distinct_.size() < kMaxSharedPlans) return;
         const char* const plan = reinterpret_cast<const char*>(plans_[shard].get());
         for (size_t at = 0; at < sizeof(ShardPlan); at += 64) __builtin_prefetch(plan + at);
     }
@@ -93,7 +93,7 @@ class ShardPlans {
   private:
     /// A fallback coordinator learns by gossip that the preferred one is in sync. Until then both coordinate.
     static constexpr int64_t kHandoverMs = 2000;
-    static constexpr size_t kMostSharedPlans = 32;
+    static constexpr size_t kMaxSharedPlans = 32;
 
     const SharedPlan& current(SharedPlan& plan, ShardId shard, Copies copies) {
         const bool stale =

@@ -40,7 +40,7 @@ std::shared_ptr<CatchUp::Pass> CatchUp::begin(const ShardSet& shards) {
     return pass;
 }
 
-/// An unsettled owner may lack much, which takes long to find: it's left out if the rest are a majority.
+/// A replica that is catching up takes long to compare, so it is left out if the rest are a majority.
 void CatchUp::add_comparisons(Pass& pass, ShardId shard) {
     if (peers_.plans.trusts_own_copy(shard)) return;
     const ShardPlan& plan = peers_.plans.plan(shard);
@@ -54,11 +54,11 @@ void CatchUp::add_comparisons(Pass& pass, ShardId shard) {
 }
 
 void CatchUp::advance(const std::shared_ptr<Pass>& pass) {
-    constexpr size_t kMostWithOneOwner = 64;
+    constexpr size_t kMaxPerReplica = 64;
     while (!pass->left.empty()) {
         const Comparison next = pass->left.back();
         const bool is_wanted = is_alive(next.owner);
-        if (is_wanted && pass->running.count(next.owner) == kMostWithOneOwner) return;
+        if (is_wanted && pass->running.count(next.owner) == kMaxPerReplica) return;
         pass->left.pop_back();
         if (!is_wanted) continue;
         compare_(next.shard, next.owner,

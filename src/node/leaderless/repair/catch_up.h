@@ -24,7 +24,7 @@ struct ClientCore;
 
 class CatchUp {
   public:
-    /// Begins an exchange. `done` may be called at once, but then only with false.
+    /// Begins an anti-entropy session. `done` may be called at once, but then only with false.
     using Compare = std::function<void(ShardId shard, NodeId owner, std::function<void(bool good)> done)>;
 
     CatchUp(PeerLayer& peers, Compare compare);
@@ -61,7 +61,7 @@ class CatchUp {
     const Compare compare_;
     View view_;
     std::map<ShardId, std::shared_ptr<Pass>> passes_;  // begun under view_
-    std::vector<std::shared_ptr<Pass>> awaited_;       // under any
+    std::vector<std::shared_ptr<Pass>> awaited_;       // begun under any view
 };
 
 }  // namespace torc

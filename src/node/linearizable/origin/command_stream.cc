@@ -178,7 +178,7 @@ void CommandStream::fail_first(std::string_view if_not_applied) {
 void CommandStream::fail_all(std::string_view if_not_applied) {
     end_attempt();
     while (!unanswered_.empty()) fail_first(if_not_applied);
-    if (std::exchange(is_set_aside_, false)) client_.cluster.end_forward();
+    if (std::exchange(awaits_reroute_, false)) client_.cluster.end_forward();
 }
 
 void CommandStream::on_reply(const LeaderReply& reply) {
@@ -207,7 +207,7 @@ void CommandStream::on_reply(const LeaderReply& reply) {
                 append_received(*frame, attempt_, first_number_);
             return;
         case ReplyType::needs_one_group:
-            return set_aside();
+            return await_reroute();
         case ReplyType::ended:
             return;
     }
@@ -255,7 +255,7 @@ void CommandStream::end_attempt(uint64_t first_without_effect) {
 
 void CommandStream::check_attempt() {
     if (unanswered_.empty()) return;
-    if (is_set_aside_) return reroute_if_settled();
+    if (awaits_reroute_) return reroute_if_settled();
     if (attempt_ != 0 && shared_.leaders.is_open(group_, path_)) return;
     end_attempt();
     if (blocking_ && !may_go_on_waiting()) return;
@@ -287,25 +287,25 @@ void CommandStream::resend() {
 // ---- time
 
 /// True if the first command is in the hands of a leader, and may take any time there.
-bool CommandStream::is_patient() {
+bool CommandStream::has_no_timeout() {
     const bool waits = (blocking_ && blocking_->is_blocked) || unanswered_.front().kind == Kind::replica_wait;
     return waits && attempt_ != 0 && shared_.leaders.has_majority(group_);
 }
 
-bool CommandStream::has_run_out_of_patience() {
-    if (is_set_aside_) return quiet_ms_ >= kSwitchPatienceMs;
+bool CommandStream::has_timed_out() {
+    if (awaits_reroute_) return quiet_ms_ >= kLevelSwitchTimeoutMs;
     if (!shared_.leaders.has_majority(group_)) {
         const bool has_sent = attempt_ != 0 && !(blocking_ && blocking_->is_blocked);
         const auto is_open = [&](const Unanswered& command) {
             return command.may_have_written || (has_sent && command.kind == Kind::write);
         };
         // A write is worth the wait, because a majority that comes back can tell its outcome.
-        return quiet_ms_ >= kLeaderPatienceMs || std::ranges::none_of(unanswered_, is_open);
+        return quiet_ms_ >= kLeaderTimeoutMs || std::ranges::none_of(unanswered_, is_open);
     }
-    if (quiet_ms_ < kLeaderPatienceMs) return false;
+    if (quiet_ms_ < kLeaderTimeoutMs) return false;
     const int64_t now_ms = shared_.peers.clock.now_ms();
     const NodeId leader = path_.link == kLoopbackLink ? DeadlineExtensions::kAnyPeer : path_.term.node;
-    return !shared_.peers.cluster.extensions.is_extended(leader, now_ms - (quiet_ms_ - kLeaderPatienceMs),
+    return !shared_.peers.cluster.extensions.is_extended(leader, now_ms - (quiet_ms_ - kLeaderTimeoutMs),
                                                          now_ms);
 }
 
@@ -319,13 +319,13 @@ bool CommandStream::on_timer(int64_t elapsed_ms) {
     check_attempt();
     if (blocking_ && client_.state->unblock.load() != 0) (void)may_go_on_waiting();
     if (unanswered_.empty()) return true;
-    if (is_patient()) quiet_ms_ = 0;
-    if (has_run_out_of_patience()) fail_all(is_set_aside_ ? kSwitchTakesLong : kNoMajority);
+    if (has_no_timeout()) quiet_ms_ = 0;
+    if (has_timed_out()) fail_all(awaits_reroute_ ? kSwitchTakesLong : kNoMajority);
     return true;
 }
 
 bool CommandStream::has_work_from_before(int64_t ns) const {
-    if (unanswered_.empty() || is_set_aside_ || (blocking_ && blocking_->is_blocked)) return false;
+    if (unanswered_.empty() || awaits_reroute_ || (blocking_ && blocking_->is_blocked)) return false;
     return unanswered_.front().kind != Kind::replica_wait && unanswered_.front().begun_ns <= ns;
 }
 
@@ -360,7 +360,7 @@ void CommandStream::on_called() {
     if (may_go_on_waiting()) resend();
 }
 
-/// Returns false if the blocking command must not be sent now. It may then have been answered or set aside.
+/// Returns false if the blocking command must not be sent now. It may then have been answered or rerouted.
 bool CommandStream::may_go_on_waiting() {
     if (!blocking_->is_blocked) return true;
     const CommandBody body = decoded_body(bodies_.view().substr(0, body_bytes_));
@@ -378,11 +378,11 @@ bool CommandStream::may_go_on_waiting() {
     if (!reply.empty()) {
         end_attempt();
         finish(reply);
-        if (std::exchange(is_set_aside_, false)) client_.cluster.end_forward();
+        if (std::exchange(awaits_reroute_, false)) client_.cluster.end_forward();
         return false;
     }
-    if (!is_set_aside_ && keys_have_moved()) set_aside();
-    if (is_set_aside_) return false;
+    if (!awaits_reroute_ && keys_have_moved()) await_reroute();
+    if (awaits_reroute_) return false;
     return attempt_ != 0 ||
            (!client_.port.peer_left() && shared_.peers.plans.topology().handover != HandoverStage::closing);
 }
@@ -395,10 +395,10 @@ bool CommandStream::keys_have_moved() const {
 }
 
 /// None of the commands has taken effect: the first has no receipt, so no later one has.
-void CommandStream::set_aside() {
+void CommandStream::await_reroute() {
     end_attempt();
     for (Unanswered& command : unanswered_) command.may_have_written = false;
-    is_set_aside_ = true;
+    awaits_reroute_ = true;
     quiet_ms_ = 0;
     client_.cluster.begin_forward(true, 0);  // no topology has this version, so later commands wait
 }
@@ -458,7 +458,7 @@ void CommandStream::reroute_if_settled() {
             shared_.forwarder.send(std::move(request));
         }
     }
-    is_set_aside_ = false;
+    awaits_reroute_ = false;
     client_.cluster.end_forward();
 }
 

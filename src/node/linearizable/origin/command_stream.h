@@ -26,9 +26,9 @@
 namespace torc {
 
 /// A command waits this long for a leader, or for any sign of progress from it.
-inline constexpr int64_t kLeaderPatienceMs = 9'800;
+inline constexpr int64_t kLeaderTimeoutMs = 9'800;
 /// A command waits this long for the ring to switch its keys' level or group.
-inline constexpr int64_t kSwitchPatienceMs = 12'000;
+inline constexpr int64_t kLevelSwitchTimeoutMs = 12'000;
 
 inline constexpr std::string_view kNoMajority =
     "NOREPLICAS no leader with a majority of this key's replicas can be reached; the command was not applied";
@@ -132,14 +132,14 @@ class CommandStream {
     void begin_attempt(const LeaderPath& path);
     void end_attempt(uint64_t first_without_effect = UINT64_MAX);
     void resend();
-    bool is_patient();
-    bool has_run_out_of_patience();
+    bool has_no_timeout();
+    bool has_timed_out();
 
     void on_blocked(std::string_view words);
     void on_called();
     bool may_go_on_waiting();
     bool keys_have_moved() const;
-    void set_aside();
+    void await_reroute();
     void reroute_if_settled();
     ForwardedRequest first_as_request(const CommandBody& body);
 
@@ -160,11 +160,11 @@ class CommandStream {
     uint64_t groups_since_ = 0;  // RingState::groups_since of that attempt
     bool has_session_ = false;   // the leader was sent the attempt's `begin`
     bool runs_directly_ = false;
-    bool is_holding_ = false;    // it stands in Shared::holding
-    bool was_refused_ = false;   // by the leader of `path_`, since the last timer tick
-    bool is_set_aside_ = false;  // its commands haven't run, and are routed anew after the ring's switch
-    ReceiptWriter receipts_;     // of the commands that run directly
-    int64_t quiet_ms_ = 0;       // since the last reply, or since the stream was last empty
+    bool is_holding_ = false;      // it stands in Shared::holding
+    bool was_refused_ = false;     // by the leader of `path_`, since the last timer tick
+    bool awaits_reroute_ = false;  // its commands haven't run, and are rerouted after the ring's switch
+    ReceiptWriter receipts_;       // of the commands that run directly
+    int64_t quiet_ms_ = 0;         // since the last reply, or since the stream was last empty
 };
 
 }  // namespace torc

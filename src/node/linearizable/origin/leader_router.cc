@@ -38,21 +38,21 @@ std::expected<LeaderRouter::Way, Routed> LeaderRouter::find_way(const RouteInput
     return Way{stream, path->term, runs_directly};
 }
 
-bool LeaderRouter::is_hopeless(GroupId group) {
+bool LeaderRouter::is_unreachable(GroupId group) {
     return !parts_.leaders.has_majority(group) ||
-           (!parts_.leaders.path(group) && leaderless_ms_[group] >= kLeaderPatienceMs);
+           (!parts_.leaders.path(group) && leaderless_ms_[group] >= kLeaderTimeoutMs);
 }
 
 /// The command hasn't been sent anywhere, so its error can say that it was not applied.
 Routed LeaderRouter::wait_for_leader(const RouteInput& in, GroupId group) {
     PeerLayer& peers = parts_.peers;
     const auto is_over = [this, group, epoch = peers.plans.ring().epoch()] {
-        if (epoch != parts_.peers.plans.ring().epoch() || is_hopeless(group)) return true;
+        if (epoch != parts_.peers.plans.ring().epoch() || is_unreachable(group)) return true;
         const std::optional<LeaderPath> path = parts_.leaders.path(group);
         return path && (path->link != kLoopbackLink || !parts_.leaders.is_congested(group));
     };
-    const int64_t timeout_ms = kLeaderPatienceMs - peers.paused.waited_ms(in.client, PauseReason::ring);
-    if (!is_hopeless(group) && peers.paused.pause(in.client, PauseReason::leader, is_over, timeout_ms))
+    const int64_t timeout_ms = kLeaderTimeoutMs - peers.paused.waited_ms(in.client, PauseReason::ring);
+    if (!is_unreachable(group) && peers.paused.pause(in.client, PauseReason::leader, is_over, timeout_ms))
         return Routed::wait;
     ClusterCounters::add(peers.cluster.counters.no_replicas);
     return in.refuse(kNoMajority);

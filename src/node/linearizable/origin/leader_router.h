@@ -52,7 +52,7 @@ class LeaderRouter final : public PartSender {
                                         bool may_run_directly);
     GroupId group_of(ShardId shard) const { return parts_.leaders.views().group_of(shard); }
     Routed wait_for_leader(const RouteInput& in, GroupId group);
-    bool is_hopeless(GroupId group);
+    bool is_unreachable(GroupId group);
     bool may_read_own_copy(const RouteInput& in, SlotId slot) const;
     bool redirects(const RouteInput& in, SlotId slot, bool writes);
     Routed run_directly(const RouteInput& in, const Way& way) const;

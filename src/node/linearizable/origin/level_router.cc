@@ -201,7 +201,7 @@ Routed LevelRouter::wait_for_one_group(const RouteInput& in) {
 Routed LevelRouter::wait_for_ring(const RouteInput& in) {
     PausedClients& paused = parts_.peers.paused;
     const auto is_over = [this, epoch = ring().epoch()] { return ring().epoch() != epoch; };
-    const int64_t timeout_ms = kSwitchPatienceMs - paused.waited_ms(in.client, PauseReason::leader);
+    const int64_t timeout_ms = kLevelSwitchTimeoutMs - paused.waited_ms(in.client, PauseReason::leader);
     return paused.pause(in.client, PauseReason::ring, is_over, timeout_ms) ? Routed::wait
                                                                            : in.refuse(kSwitchTakesLong);
 }

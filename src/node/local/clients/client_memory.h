@@ -21,7 +21,7 @@ struct ClientCore;
 class ClientMemory {
   public:
     /// A smaller limit counts as this one, as in Redis, so that a few connections can always work.
-    static constexpr size_t kLeastLimit = 128 << 10;
+    static constexpr size_t kMinLimit = 128 << 10;
 
     ClientMemory(const LiveSettings& live, ClientRegistry& clients) : live_(live), clients_(clients) {}
 
@@ -30,7 +30,7 @@ class ClientMemory {
         int64_t bytes = live.maxmemory_clients.load(std::memory_order_relaxed);
         if (bytes < 0)
             bytes = (live.configured_maxmemory_bytes.load(std::memory_order_relaxed) / 100) * -bytes;
-        return bytes == 0 ? 0 : std::max(static_cast<size_t>(bytes), kLeastLimit);
+        return bytes == 0 ? 0 : std::max(static_cast<size_t>(bytes), kMinLimit);
     }
 
     /// Measures the connection again. This call and the next run on the connection's thread.

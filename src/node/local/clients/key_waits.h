@@ -1,14 +1,12 @@
 // Commands that wait for elements (BLPOP and its kin), by the keys that they name, first come first served.
 //
-// A write that may have given a key elements notes the key (keyspace/keyspace.h). Once its locks are
-// released, the thread that wrote runs the waiting commands, whole, in the order in which they came
-// (node/local/dispatch/serve_waits.h); their connections' own threads send the replies. So nobody who asks
-// later gets what somebody waits for.
+// A write notes each key that may have got elements (keyspace/keyspace.h). After releasing its locks, its
+// thread runs the waiting commands in the order of their arrival (node/local/dispatch/serve_waits.h), so a
+// later client can't overtake them. Their connections' own threads send the replies.
 //
-// On a cluster a change has to reach other replicas, and who decides may be another node by then. So the
-// first who waits is called, and tries again as if it came anew. Of a stream's readers all are, but
-// only the first of each group. If a called client of another node doesn't try again in time, the others
-// are called too.
+// On a cluster another node may coordinate the key by then. So the first waiter is *called*: its command is
+// routed again. All readers of a stream are called, but only the first of each group. If a called client of
+// another node doesn't retry in time, the others are called too.
 //
 // The waits of a key stand in *queues*. If the first reader of a consumer group gets nothing, so would the
 // others, and they aren't looked at. So a write costs the commands that it serves, plus one for each group.
@@ -30,18 +28,18 @@
 
 namespace torc {
 
-/// Its reply may come later by itself, and the connection's next command only after it.
+/// True if the command may block on its keys. The connection's next command waits for its reply.
 inline bool may_wait_for_elements(const CommandSpec& spec) {
     return (spec.flags & kBlocking) != 0 && !spec.keys.empty();
 }
 
-/// What a peer's executor says instead of a reply: the connection there may be gone, and what it would be
-/// given lost. XREAD takes nothing away, and is served at once.
+/// An executor returns this instead of taking elements, which would be lost if the remote client has left.
+/// XREAD takes nothing away, and is served at once.
 inline constexpr std::string_view kCalledReply = "-CALLED";
 
 inline constexpr std::string_view kUnblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 
-/// One waiting command. Whoever takes it from `waiting` to another state goes on with it; nobody else.
+/// One waiting command. Only the thread that takes it out of the state `waiting` may continue it.
 struct KeyWait {
     enum class State : uint8_t { waiting, running, replied, called, ended };
 
@@ -63,12 +61,11 @@ struct KeyWait {
     DbId db = 0;  // as SELECT counts
     int protocol = 2;
     std::string user;
-    uint64_t users_generation = 0;  // as of which the user may run it
+    uint64_t users_generation = 0;  // at which the user was last permitted to run it
     std::shared_ptr<WakeHandle> handle;
-    uint64_t ticket = 0;  // who came earlier has a lower one
+    uint64_t ticket = 0;  // rises in the order of arrival
     std::atomic<State> state{State::waiting};
-    std::atomic<int64_t> again_ms{
-        0};  // when it's tried even if nothing was written; 0: time gives it nothing
+    std::atomic<int64_t> again_ms{0};  // the time of a retry without a write; 0: none
 
     int64_t call_expires_ns = 0;  // monotonic; 0: no answer to a call is awaited. Only for its own thread
 
@@ -85,7 +82,7 @@ struct KeyWait {
 /// Any thread.
 class KeyWaits {
   public:
-    /// How many commands wait. Who holds a key's lock sees those that wait for it.
+    /// The number of waiting commands. It includes all waiters of a key whose lock the caller holds.
     const std::atomic<size_t>& count() const { return count_; }
 
     /// The keys' locks are held.
@@ -98,11 +95,11 @@ class KeyWaits {
     /// The wait that follows `wait` in its queue of this key, even if it has been removed; null: there's
     /// none.
     std::shared_ptr<KeyWait> next(std::string_view key, const KeyWait& wait) const;
-    /// The ticket of who came last.
+    /// The ticket of the latest waiter.
     uint64_t newest() const;
-    /// Keys of a database that somebody waits for.
+    /// The database's keys that have waiters.
     std::vector<std::string> keys_of(DbId db) const;
-    /// How many, of all databases.
+    /// The number of such keys in all databases.
     size_t key_count() const;
 
   private:

@@ -37,7 +37,7 @@ OutputBounds output_bounds(const LiveSettings& live, const ClientState& client) 
             std::max(OutputBounds::kHold, setting_bytes(limit.soft_bytes) + OutputBounds::kUncounted);
         if (bounds.hold_bytes < SIZE_MAX - bounds.reply_bytes)
             bounds.close_bytes =
-                std::max(bounds.hold_bytes + bounds.reply_bytes, OutputBounds::kLeastUnlimited);
+                std::max(bounds.hold_bytes + bounds.reply_bytes, OutputBounds::kMinUnlimited);
     }
     bounds.held_input_bytes =
         std::min(OutputBounds::kHeldInput, setting_bytes(live.client_query_buffer_limit_bytes) / 2);

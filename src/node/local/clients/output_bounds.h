@@ -22,7 +22,7 @@ struct OutputBounds {
     static constexpr size_t kHold = 64 << 20;
     static constexpr size_t kHeldInput = 128 << 20;
     /// The least close_bytes where no limit is configured.
-    static constexpr size_t kLeastUnlimited = 1 << 30;
+    static constexpr size_t kMinUnlimited = 1 << 30;
     /// Before AUTH. Such a client is closed at held_input_bytes.
     static constexpr size_t kHoldUnauthenticated = 16 << 10;
     static constexpr size_t kHeldInputUnauthenticated = 128 << 10;

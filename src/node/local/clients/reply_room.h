@@ -15,7 +15,7 @@ namespace torc {
 
 struct ReplyRoom {
     /// Short replies always fit, so each command of a transaction that has used up its room still gets one.
-    static constexpr size_t kLeast = 256;
+    static constexpr size_t kMinBytes = 256;
 
     size_t bytes = SIZE_MAX;
     bool closes = false;  // a larger reply closes the connection; otherwise an error takes its place
@@ -26,12 +26,12 @@ struct ReplyRoom {
     const size_t by_size = client.reply_begin + client.bounds.reply_bytes;
     const bool closes = client.bounds.close_bytes < by_size && client.state->reply_mode == ReplyMode::on;
     const size_t end = closes ? client.bounds.close_bytes : by_size;
-    return {std::max(end - std::min(end, client.output.size()), ReplyRoom::kLeast), closes};
+    return {std::max(end - std::min(end, client.output.size()), ReplyRoom::kMinBytes), closes};
 }
 
 /// Runs the call's command. False when the reply has overflowed.
-[[gnu::always_inline]] inline bool run_bounded(Call& call, size_t most_bytes) {
-    const ReplyBound bound(call.reply, most_bytes);
+[[gnu::always_inline]] inline bool run_bounded(Call& call, size_t max_bytes) {
+    const ReplyBound bound(call.reply, max_bytes);
     call.spec.run(call);
     return !call.reply.overflowed();
 }

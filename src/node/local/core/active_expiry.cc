@@ -26,7 +26,7 @@ void add_paged_fields(Store& store, DbId physical, const ExpiredKey& key, KeyCha
     add_expired_fields(change, key.value, pages);
 }
 
-/// With the key's shard locked. What has expired stays so, whether or not the log has it.
+/// Tells watchers, replicas and subscribers, under the shard's lock. An expiry needn't wait for the log.
 void tell(NodeCore& node, DbId physical, const ExpiredKey& key) {
     const ShardId shard = make_key_ref(key.name, node.store->hash_seed()).shard();
     if (node.watches.any(shard)) node.watches.touch_expired(shard, node.logical_db(physical), key.name);

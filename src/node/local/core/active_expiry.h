@@ -1,7 +1,6 @@
-// Removes keys whose time has passed, on a node without a cluster (there shard_sync sees to it). Each worker
-// removes what is in RAM from its share of the shards, in short slices between its clients' turns for as long
-// as there's more. What is only on disk is removed by one task for all workers, on a thread that may block.
-// Hashes in which only some fields have expired are handed on.
+// Removes expired keys on a single server; a cluster has its Expirer. Each worker removes the keys in memory
+// from its share of the shards, in short slices between loop iterations. One task on a disk thread removes
+// the keys that are only on disk. Hashes in which only some fields have expired go to DueHashes.
 #pragma once
 
 #include <memory>

@@ -9,7 +9,7 @@ namespace torc {
 namespace {
 
 /// A log that no reply waits for is written when it has buffered this much.
-constexpr uint64_t kLeisureBytes = 1 << 20;
+constexpr uint64_t kLazyFlushBytes = 1 << 20;
 
 unsigned stat_threads(const Config& config) {
     return static_cast<unsigned>(config.live.io_threads.load());
@@ -47,7 +47,7 @@ void NodeCore::flush_log() {
     Log& log = store->log();
     if (replies_wait_for_log()) {
         if (log.written_lsn() < log.last_lsn()) log.flush();
-    } else if (log.buffered_bytes() > kLeisureBytes && !flush_requested.exchange(true) && sync_wanted) {
+    } else if (log.buffered_bytes() > kLazyFlushBytes && !flush_requested.exchange(true) && sync_wanted) {
         sync_wanted();
     }
 }

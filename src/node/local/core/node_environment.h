@@ -14,13 +14,12 @@ struct NodeEnvironment {
     Disk& disk;
     NodeClock clock;  // made from the machine's clock
     uint64_t random_seed;
-    /// SHUTDOWN or a signal handler's wish: stop accepting, end the loops, then call shutdown(). Any
-    /// thread.
+    /// Asks the server to stop accepting, end the loops and call shutdown(). Any thread.
     std::function<void()> request_stop;
-    /// Null: memory is what records and index are known to take, as tests want it.
+    /// If this is null, as in tests, only the records and the index count as used memory.
     std::function<AllocatorUse()> allocator_use = nullptr;
-    /// Ends the process at once, as a crash would: a script that has changed something neither ends nor can
-    /// be stopped. Null: it goes on.
+    /// Ends the process as a crash would, when a script that has written blocks a shutdown. If this is null,
+    /// the script goes on.
     std::function<void()> leave = nullptr;
     /// Table files that may stay open between reads.
     size_t max_open_tables = 1100;

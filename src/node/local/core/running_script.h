@@ -17,9 +17,9 @@ class KillableScript {
     struct Terms {
         Scripts::Kind kind = Scripts::Kind::script;
         std::string_view name;
-        Args command;            // that asked for it
+        Args command;            // the EVAL or FCALL
         uint32_t flags = 0;      // base/script_flags.h
-        bool read_only = false;  // by its command
+        bool read_only = false;  // as for EVAL_RO
     };
     virtual ~KillableScript() = default;
 
@@ -35,10 +35,10 @@ class RunningScript {
     void begin(KillableScript& run);
     void end();
 
-    /// It runs for longer than busy-reply-threshold: who can't go on because of it is told so.
+    /// True once the script has exceeded busy-reply-threshold. The clients that it blocks then get an error.
     bool takes_long() const { return takes_long_.load(std::memory_order_relaxed); }
     void set_takes_long() { takes_long_.store(true, std::memory_order_relaxed); }
-    /// What such a client is told.
+    /// The BUSY error for those clients.
     std::string_view busy_error() const;
 
     std::optional<Scripts::Running> facts() const;

@@ -12,13 +12,13 @@
 namespace torc {
 namespace {
 
-/// How long a node may be away and still hear that something was removed.
+/// A node may be down for this long and still learn of a removal.
 constexpr uint64_t kRememberRemovedUs = 30ULL * 86400 * 1'000'000;
-constexpr size_t kMostNameBytes = 1 << 20, kMostTextBytes = 64 << 20;
+constexpr size_t kMaxEntryNameBytes = 1 << 20, kMaxEntryTextBytes = 64 << 20;
 
 }  // namespace
 
-// The book, on the disk and on the bus: digest, then for each name: name, stamp, 1 and text, or 0.
+// The format on disk and on the bus: digest, then for each name: name, stamp, 1 and text, or 0.
 
 std::string SharedBook::encode(const Book& entries) const {
     WireWriter writer;
@@ -38,7 +38,7 @@ bool SharedBook::is_forgotten(const Entry& entry) const {
 
 uint64_t SharedBook::digest() const {
     uint64_t digest = 0;
-    for (const auto& [name, entry] : book_) {
+    for (const auto& [name, entry] : entries_) {
         if (is_forgotten(entry)) continue;
         digest = hash64(name, digest + entry.stamp);
         if (entry.text) digest = hash64(*entry.text, digest);
@@ -47,44 +47,44 @@ uint64_t SharedBook::digest() const {
 }
 
 void SharedBook::note(const std::string& name, std::optional<std::string> text) {
-    const auto known = book_.find(name);
-    if (known != book_.end() && known->second.text == text) return;
+    const auto known = entries_.find(name);
+    if (known != entries_.end() && known->second.text == text) return;
     latest_ = std::max(latest_ + 1, now_us());
     ++changes_;
     const Entry entry{latest_, std::move(text)};
-    news_.insert_or_assign(name, entry);
-    book_.insert_or_assign(name, entry);
+    unsent_.insert_or_assign(name, entry);
+    entries_.insert_or_assign(name, entry);
 }
 
 void SharedBook::note_older(const std::string& name, std::string text) {
-    Entry& entry = book_[name];
+    Entry& entry = entries_[name];
     if (entry.text == text) return;
     entry = {entry.stamp + 1, std::move(text)};
     latest_ = std::max(latest_, entry.stamp);
     ++changes_;
 }
 
-/// False: not news.
+/// Returns false if the entry is not newer than the local one.
 bool SharedBook::take(const std::string& name, Entry entry) {
     if (is_forgotten(entry)) return false;
-    const auto known = book_.find(name);
-    if (known != book_.end() && known->second >= entry) return false;
+    const auto known = entries_.find(name);
+    if (known != entries_.end() && known->second >= entry) return false;
     latest_ = std::max(latest_, entry.stamp);
-    adopt(name, book_.insert_or_assign(name, std::move(entry)).first->second);
+    adopt(name, entries_.insert_or_assign(name, std::move(entry)).first->second);
     return true;
 }
 
-std::string SharedBook::news(bool greets) {
+std::string SharedBook::news(bool with_digest) {
     const std::lock_guard guard(mutex_);
     gather();
-    const Book news = std::exchange(news_, {});
-    return news.empty() && !greets ? std::string() : encode(news);
+    const Book news = std::exchange(unsent_, {});
+    return news.empty() && !with_digest ? std::string() : encode(news);
 }
 
 std::string SharedBook::all_if_changed(uint64_t& changes_seen) {
     const std::lock_guard guard(mutex_);
     gather();
-    return std::exchange(changes_seen, changes_) == changes_ ? std::string() : encode(book_);
+    return std::exchange(changes_seen, changes_) == changes_ ? std::string() : encode(entries_);
 }
 
 std::string SharedBook::merge(std::string_view news) {
@@ -93,12 +93,12 @@ std::string SharedBook::merge(std::string_view news) {
     WireReader reader(news);
     const uint64_t theirs = reader.u64();
     while (reader.ok() && reader.left() != 0) {
-        const std::string name(reader.string(kMostNameBytes));
+        const std::string name(reader.string(kMaxEntryNameBytes));
         Entry entry{reader.u64(), std::nullopt};
-        if (reader.u8() != 0) entry.text = reader.string(kMostTextBytes);
+        if (reader.u8() != 0) entry.text = reader.string(kMaxEntryTextBytes);
         if (reader.ok() && take(name, std::move(entry))) ++changes_;
     }
-    return theirs == digest() ? std::string() : encode(book_);
+    return theirs == digest() ? std::string() : encode(entries_);
 }
 
 bool SharedBook::begin_store() {
@@ -114,7 +114,7 @@ Result<void> SharedBook::write_changes() {
         const std::lock_guard guard(mutex_);
         gather();
         if (changes_ == stored_changes_) return {};
-        bytes = encode(book_);
+        bytes = encode(entries_);
         changes = changes_;
     }
     auto stored = store_cluster_file(disk_, directory_, file_, bytes, readers_);

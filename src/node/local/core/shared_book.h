@@ -1,8 +1,8 @@
-// Named texts that every node of a cluster has, the latest change of each winning. What is changed on one
-// node reaches all within a moment, and who was away hears of it when it's back: nodes greet each other with
-// the digest of their book, and who has another one answers with all of it. Removals count for 30 days.
+// A last-write-wins map from names to texts, replicated to every node. Changes are broadcast. Nodes also
+// exchange digests, and a node with a different digest answers with its whole map. Removals are kept for 30
+// days.
 //
-//   what users or functions are here --gather--> book --news--> peers' books --adopt--> what they are there
+//   local users or functions --gather--> map --updates--> peers' maps --adopt--> their users or functions
 //
 // Thread rule: any thread.
 #pragma once
@@ -26,18 +26,18 @@ class SharedBook {
   public:
     virtual ~SharedBook() = default;
 
-    /// Once, when all is as configuration and files say: brings it up to the book on the disk.
+    /// Applies the map on disk. Call it once, after the configuration is loaded.
     Result<void> open();
 
-    /// What to tell all peers: what has changed here since the last call, and the digest. Empty when nothing
-    /// has, and `greets` is false.
-    std::string news(bool greets);
-    /// The whole map as news, if it has changed since `changes_seen`, which is updated. Else empty.
+    /// Returns the digest and the local changes since the last call. The result is empty if there are none,
+    /// unless `with_digest` is set.
+    std::string news(bool with_digest);
+    /// Returns the whole map if it has changed since `changes_seen`, which is updated, and else nothing.
     std::string all_if_changed(uint64_t& changes_seen);
-    /// A peer's news. What to tell it in turn; empty: its book is the same.
+    /// Merges a peer's updates. Returns the answer, which is empty if both maps are now equal.
     std::string merge(std::string_view news);
 
-    /// True when the book has to go to the disk: who is told so calls store(), on a thread that may block.
+    /// Returns true if the map has unsaved changes. The caller must then call store(), which blocks.
     bool begin_store();
     void store();
     /// Makes a client's change durable before its reply, and so waits for the disk. After an error, whose
@@ -48,7 +48,7 @@ class SharedBook {
         return is_urgent_.load(std::memory_order_relaxed) &&
                is_urgent_.exchange(false, std::memory_order_relaxed);
     }
-    /// At a shutdown, once no other thread uses the book: writes what isn't on the disk yet.
+    /// Writes the unsaved changes at a shutdown, once no other thread uses the map.
     void store_last_changes();
 
   protected:
@@ -60,7 +60,8 @@ class SharedBook {
     };
     using Book = std::map<std::string, Entry, std::less<>>;
 
-    /// `what`: for messages. `file`: in the directory of the data. The rest outlives this.
+    /// `what` names the contents in messages, and `file` lies in `directory`. The references must outlive
+    /// this.
     SharedBook(std::string_view what, std::string_view file, Disk& disk, const Clock& clock,
                std::string directory, Readers readers = Readers::all)
         : what_(what),
@@ -71,19 +72,19 @@ class SharedBook {
           readers_(readers) {}
 
     // ---- with the mutex held
-    /// Calls note() for what has been changed here since the last time.
+    /// Calls note() for each local change since the last call.
     virtual void gather() = 0;
-    /// A peer's change is in the book now.
+    /// Applies a peer's change that has entered the map.
     virtual void adopt(const std::string& name, const Entry& entry) = 0;
-    /// open() has read the book, if there is one.
+    /// Runs at the end of open(), even if there was no file.
     virtual void read_from_disk() {}
-    /// May it be written as it is?
+    /// Returns false while the map must not be written.
     virtual bool may_store() const { return true; }
 
     void note(const std::string& name, std::optional<std::string> text);
-    /// The same for a change of an unknown time, which is told to those who know no newer one.
+    /// Notes a change whose time is unknown. Any newer change on a peer wins over it.
     void note_older(const std::string& name, std::string text);
-    const Book& book() const { return book_; }
+    const Book& book() const { return entries_; }
     uint64_t now_us() const { return static_cast<uint64_t>(clock_.wall_us()); }
 
     mutable std::mutex mutex_;
@@ -101,7 +102,7 @@ class SharedBook {
     const std::string directory_;
     const Readers readers_;  // of the file
 
-    Book book_, news_;  // news_: what peers haven't been told
+    Book entries_, unsent_;  // peers haven't been sent the latter
     uint64_t latest_ = 0;
     uint64_t changes_ = 0, stored_changes_ = 0;
     bool is_storing_ = false;

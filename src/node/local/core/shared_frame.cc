@@ -11,14 +11,14 @@ namespace {
 
 /// The log's buffer and its limits learn of the changes with the frame. A connection's batch bounds the
 /// number of commands (ClientCore::kBatch).
-constexpr size_t kMostBytes = 64 << 10;
+constexpr size_t kMaxSharedFrameBytes = 64 << 10;
 
 }  // namespace
 
 Lsn SharedFrame::add_command(ClientCore& client, bool another_follows) {
     if (!is_open() && client.replies != nullptr) first_reply_ = client.replies->next_number();
     client_ = &client;
-    if (another_follows && !worker_.run.news.any_wish() && worker_.batch.byte_size() < kMostBytes) {
+    if (another_follows && !worker_.run.news.any_wish() && worker_.batch.byte_size() < kMaxSharedFrameBytes) {
         worker_.locks.end_first(this);
         return 0;
     }

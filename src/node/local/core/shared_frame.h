@@ -1,10 +1,9 @@
-// One frame of the log for commands that follow each other: those that a connection sent together and that
-// lock the same shard. The lock is kept from one to the next, so nobody sees what isn't in the log's buffer
-// yet, and the frame is appended before the lock is given back. What several of them change, such as a page
-// of a large value, is written once.
+// One log frame for consecutive commands of a pipeline that lock the same shard. The lock is held until the
+// frame is appended, so no other client sees an unlogged change. A page that several of the commands change
+// is written once.
 //
-// While somebody wants to hear of changes each command has a frame of its own: what is told is in the log
-// already.
+// While there are subscribers or Redis replicas, each command has its own frame, so that a change is logged
+// before it is announced.
 #pragma once
 
 #include <cstddef>
@@ -24,8 +23,8 @@ class SharedFrame final : private Unfinished {
 
     /// There are changes that aren't appended yet.
     bool is_open() const { return client_ != nullptr; }
-    /// The client's command has run, and its changes are in the worker's batch: they wait there for the next
-    /// command's, or the frame ends. Returns its LSN then, else 0; whoever has a command in it gets it, too.
+    /// Adds a command whose changes are in the worker's batch. Returns 0 if the frame stays open. Otherwise
+    /// it returns the frame's LSN, for which the replies of all its commands wait.
     Lsn add_command(ClientCore& client, bool another_follows);
     /// Appends the changes that wait, while the lock is kept.
     void close();
@@ -35,8 +34,8 @@ class SharedFrame final : private Unfinished {
     Lsn append();
 
     WorkerCore& worker_;
-    ClientCore* client_ = nullptr;  // whose commands they are
-    uint64_t first_reply_ = 0;      // of theirs that may wait for other nodes (ReplyQueue)
+    ClientCore* client_ = nullptr;  // the sender of the frame's commands
+    uint64_t first_reply_ = 0;      // the first of their places in the ReplyQueue
 };
 
 }  // namespace torc

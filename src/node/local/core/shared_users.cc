@@ -10,7 +10,7 @@ SharedUsers::SharedUsers(UserTable& users, Clients& clients, Disk& disk, const C
     : SharedBook("users", kUsersFileName, disk, clock, std::move(directory), Readers::owner),
       users_(users),
       clients_(clients) {
-    users_.take_changed();  // what the configuration says
+    users_.take_changed();  // configured users are not replicated
 }
 
 void SharedUsers::gather() {

@@ -1,5 +1,4 @@
-// The users of a cluster: every node has all of them. What ACL SETUSER, DELUSER and LOAD change on one node
-// holds on all (shared_book.h).
+// Replicates the changes of ACL SETUSER, DELUSER and LOAD to all nodes (shared_book.h).
 //
 // Users that stand in the configuration, and requirepass, are each node's own until one of these commands
 // names them.
@@ -22,7 +21,7 @@ inline constexpr std::string_view kUsersFileName = "cluster-users";
 
 class SharedUsers final : public SharedBook {
   public:
-    /// `directory`: of the data. The rest outlives this. The table has what the configuration says.
+    /// `users` must hold the configured users already. The references must outlive this.
     SharedUsers(UserTable& users, Clients& clients, Disk& disk, const Clock& clock, std::string directory);
 
   private:

@@ -16,9 +16,9 @@
 namespace torc {
 namespace {
 
-constexpr unsigned kEvictBudget = 64;    // keys per attempt
-constexpr unsigned kEvictAttempts = 16;  // attempts before a command goes on all the same
-constexpr unsigned kEvictInVain = 2;     // ... of which so many, one after the other, may free nothing
+constexpr unsigned kEvictBudget = 64;             // keys per attempt
+constexpr unsigned kEvictAttempts = 16;           // attempts before a command goes on all the same
+constexpr unsigned kEvictInVain = 2;              // consecutive attempts that may free nothing
 constexpr unsigned kEvictAttemptsFarAbove = 128;  // while commands with many keys outrun eviction
 
 /// A replica of another server evicts no keys, whatever `maxmemory-policy` says. It moves values to disk
@@ -43,7 +43,7 @@ void WorkerCore::wait_for_log(ClientCore& client) {
 }
 
 void WorkerCore::note_waiting() {
-    // Other threads look at it: written when it changes, not each turn.
+    // Other threads read the count, so it is written only when it changes.
     const size_t count = waiting.size() + (holds_answers() ? 1 : 0);
     if (waiting_count.load(std::memory_order_relaxed) != count)
         waiting_count.store(count, std::memory_order_release);
@@ -94,11 +94,11 @@ bool WorkerCore::make_room() {
             node.notifier.publish(KeyChange::What::evicted, db, key);
         if (!helped || node.store->eviction_rests(now_ms)) return helped;
         in_vain = bytes_to_stay() < before ? 0 : in_vain + 1;
-        // What isn't written yet can't be unloaded.
+        // A value can leave memory only after the log has written it.
         if (is_above_maxmemory() && node.store->log_enabled()) node.store->log().flush();
     }
-    // Still above, but there is something to evict, only not at this moment (locked by others, or waiting for
-    // the disk): the excess is bounded by the log's buffer, and the next command goes on evicting.
+    // The remaining candidates are locked or wait for the disk. The log's buffer bounds the excess, and the
+    // next command goes on evicting.
     return true;
 }
 
@@ -167,7 +167,7 @@ bool WorkerCore::serve_meanwhile(ClientCore& busy) {
     auto kept_positions = std::exchange(key_positions, {});
     auto kept_walk = std::exchange(walking, {});
     const int64_t kept_now_ms = now_ms;
-    // Its replies go with the script's own.
+    // The busy client's earlier replies leave with that of its slow command.
     const bool was_dirty = busy.in_dirty;
     std::erase(dirty, &busy);
     busy.in_dirty = true;
@@ -194,7 +194,7 @@ bool WorkerCore::serve_meanwhile(ClientCore& busy) {
     return goes_on;
 }
 
-/// Who waits for a shard that the script holds is told so at the second look.
+/// Wakes the clients that wait for a slow script's shard, so that their next attempt answers BUSY.
 void WorkerCore::wake_locked_out() {
     if (!node.running_script.takes_long()) return;
     for (ClientCore* client : clients) {

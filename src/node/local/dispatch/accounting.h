@@ -105,7 +105,7 @@ inline void show_to_monitors(WorkerCore& worker, const ClientState& client, cons
                              Args args, std::string_view source = {}) {
     if (__builtin_expect(!worker.node.monitors.any(), 1)) return;
     if ((spec.flags & (kSkipMonitor | kAdmin)) != 0 && !runs_lua(spec))
-        return;  // a script: before what it runs
+        return;  // a script is shown before its commands
     worker.node.monitors.feed(worker.node.environment.clock.wall_us(), client.db,
                               source.empty() ? client.address : source, ShownWords(spec, args));
 }

@@ -8,7 +8,7 @@
 namespace torc {
 namespace {
 
-constexpr unsigned kMostCachedReads = 64;  // for one command
+constexpr unsigned kMaxCachedReads = 64;  // for one command
 
 void add_keys(WorkerCore& worker, const CommandSpec& spec, Args args) {
     worker.key_positions.clear();
@@ -76,7 +76,7 @@ bool make_plan(WorkerCore& worker, const ClientCore& client, const CommandSpec& 
 bool keys_are_resident(WorkerCore& worker, ClientCore& client, bool other_dbs) {
     Store& store = worker.run.store;
     // Such records aren't pinned. So after a first round they are fetched, or eviction could undo each round.
-    unsigned cached_reads = client.fetch.idle() ? kMostCachedReads : 0;
+    unsigned cached_reads = client.fetch.idle() ? kMaxCachedReads : 0;
     for (const KeyRef& key : worker.run.known) {
         if (!other_dbs || worker.run.cells != nullptr) {
             want_if_cold(worker, client, stored_db(worker, *client.state), key, cached_reads);

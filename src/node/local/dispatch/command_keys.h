@@ -1,4 +1,4 @@
-// What a command names: the shards that it needs locked, and whether its keys are in memory. The worker's own
+// Finds the shards that a command must lock, and checks that its keys are in memory. It runs on the worker's
 // thread.
 #pragma once
 
@@ -12,7 +12,7 @@
 
 namespace torc {
 
-/// Of the command, or of one in its transaction.
+/// True if the predicate holds for the command or, for EXEC, for any queued command.
 template <class Predicate>
 bool holds_for_any(const ClientCore& client, const CommandSpec& spec, Predicate holds) {
     if (!runs_queue(spec)) return holds(spec);
@@ -20,11 +20,11 @@ bool holds_for_any(const ClientCore& client, const CommandSpec& spec, Predicate 
                                [&](const QueuedCommand& queued) { return holds(*queued.spec); });
 }
 
-/// Fills the worker's plan and its known keys; for EXEC those of the whole queue and what is watched. True
-/// when the keys may be looked at in other databases than the client's.
+/// Fills the worker's lock plan and known keys. For EXEC they cover the queue and the watched keys. Returns
+/// true if the command may use other databases than the client's.
 bool make_plan(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec, Args args);
 
-/// True when all known keys are in memory, or absent. Others are what the client's fetch wants then.
+/// True if all known keys are in memory or absent. Any others are added to the client's fetch.
 bool keys_are_resident(WorkerCore& worker, ClientCore& client, bool other_dbs);
 
 // RENAME leaves pages in their slot (engine/format/pages.h). A command learns that it needs that slot's lock

@@ -1,4 +1,4 @@
-// What is known of a batch's commands before the first one runs.
+// Looks up, hashes and prefetches the commands of a batch before the first one runs.
 #include <algorithm>
 #include <utility>
 
@@ -16,8 +16,8 @@
 namespace torc {
 namespace {
 
-/// After the first. The pages of more would push each other out of the processor's first cache.
-constexpr size_t kMostPrefetchedCommands = 31;
+/// The pages of more commands would push each other out of the L1 cache.
+constexpr size_t kMaxPrefetchedCommands = 31;
 
 /// Asks the commands' rows in rounds, and loads the pages that each round has named. Calls asked_row(spec,
 /// ahead) after each row.
@@ -85,7 +85,7 @@ void find_neighbours(std::span<Prepared> batch) {
         Prepared& before = batch[i - 1];
         before.has_neighbour =
             before.one_key && batch[i].one_key && before.key.shard() == batch[i].key.shard();
-        if (batch[i].repeats_key && i - first <= kMostPrefetchedCommands)
+        if (batch[i].repeats_key && i - first <= kMaxPrefetchedCommands)
             ++batch[first].same_key;
         else
             first = i;

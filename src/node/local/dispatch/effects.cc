@@ -101,7 +101,7 @@ void add_expired(const KeyNews& news, ChangeDraft& draft) {
 void add_effects(const CommandThatRan& ran, const KeyNews& news, const FollowerTable& replicas,
                  ChangeDraft& draft) {
     add_expired(news, draft);
-    // A copy: a look at a key may note more.
+    // The changes are copied, because reading a key may add more.
     const std::vector<KeyChange> all(unsettled(news).begin(), unsettled(news).end());
     const std::vector<const KeyChange*> changes = last_changes(all);
     if (changes.empty() && ((ran.spec.flags & kAlwaysReplicated) == 0 || ran.reply.starts_with('-'))) return;

@@ -18,18 +18,18 @@ struct KeyNews;
 struct NodeCore;
 struct WorkerCore;
 
-/// Takes the changes that aren't settled yet. Pages of what it has to look at are in RAM, or are read at once
-/// (PageOverlay::Cold).
+/// Adds the changes that aren't settled yet to the draft. The pages that it needs must be in memory, or be
+/// read in place (PageOverlay::Cold).
 void add_effects(const CommandThatRan& ran, const KeyNews& news, const FollowerTable& replicas,
                  ChangeDraft& draft);
-/// What has expired on the way of a command that failed.
+/// Adds only the deletions of expired keys, as for a command that failed.
 void add_expired(const KeyNews& news, ChangeDraft& draft);
 
-// ---- while somebody follows; else a look at a number
-/// The command has run, and its changes have no events yet.
+// ---- These two return at once unless there are Redis replicas.
+/// Call it after the command has run, and before its events are named.
 void note_effects(WorkerCore& worker, const CommandThatRan& ran);
-/// After the commit, with the locks still held. Returns the end of the followers' stream; 0: there was
-/// nothing.
+/// Call it after the commit, under the locks. Returns the end of the replication stream, or 0 if nothing was
+/// added.
 uint64_t publish_effects(WorkerCore& worker);
 
 /// Sends keyspace events to the other nodes. One worker sends them all, so that those of a key stay in order.

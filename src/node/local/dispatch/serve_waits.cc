@@ -37,7 +37,7 @@ ValueType awaited_type(const KeyWait& wait) {
                                            : ValueType::list;
 }
 
-/// Its group goes with the stream, so it's told when that's gone. All others wait for the next value.
+/// A group's reader gets an error when its stream is deleted. Other waiters wait for the next value.
 bool reads_in_group(const KeyWait& wait) {
     return awaited_type(wait) == ValueType::stream && (wait.spec->flags & kWrite) != 0;
 }
@@ -52,10 +52,10 @@ bool met_another_type(WorkerCore& worker, const KeyWait& wait, std::string_view 
     return found.state != Lookup::State::resident || found.record->type() != awaited_type(wait);
 }
 
-/// What one attempt at a waiting command came to.
+/// The outcome of running a waiting command once.
 enum class Attempt : uint8_t { replied, still_waits, key_is_gone, locked };
 
-Lsn run_woken(WorkerCore& worker, KeyWait& wait, Args args, ClientState& stand_in) {
+Lsn run_woken(WorkerCore& worker, KeyWait& wait, Args args, ClientState& waiter) {
     Buffer output;
     ReplyWriter reply(output, wait.protocol);
     StoreKeyspace& keys = *worker.keyspaces[wait.db];
@@ -63,13 +63,13 @@ Lsn run_woken(WorkerCore& worker, KeyWait& wait, Args args, ClientState& stand_i
     Call call{*wait.spec,
               args,
               keys,
-              stand_in,
+              waiter,
               *worker.node.view,
               reply,
               worker.now_ms,
               worker.node.config.live.proto_max_bulk_bytes.load(std::memory_order_relaxed)};
     PageOverlay& pages = worker.run.pages;
-    pages.cold.read_in_place = true;  // for the reason that load_keys() has
+    pages.cold.read_in_place = true;  // a woken command can't pause for a fetch
     bool is_whole = true;
     try {
         // A read may name a stream any number of times. A write hands out each element once.
@@ -99,20 +99,20 @@ Lsn run_woken(WorkerCore& worker, KeyWait& wait, Args args, ClientState& stand_i
     return lsn;
 }
 
-/// Nobody who waits for elements of this key could get any. (Readers of a stream are told that it's gone.)
+/// True if no waiter can get elements from this key. A stream's readers must still learn of its deletion.
 bool is_gone(const WorkerCore& worker, const KeyWait& wait, std::string_view key) {
     if ((wait.spec->categories & kCatStream) != 0) return false;
     const auto at = std::ranges::find(worker.run.known, key, &KeyRef::bytes);
     return !is_stored(worker.run.store, worker.run.store.physical_db(wait.db), *at);
 }
 
-/// Has its user lost the right to it meanwhile? Then that's its reply.
+/// Returns true, and sets the reply, if the command's user has lost the permission while it waited.
 bool is_refused_now(WorkerCore& worker, KeyWait& wait, Args args) {
     if (wait.users_generation == worker.node.users.generation()) return false;
-    ClientState stand_in;
-    stand_in.user = wait.user;
+    ClientState waiter;
+    waiter.user = wait.user;
     std::string why;
-    if (is_still_permitted({worker.node, worker, stand_in, *wait.spec, args}, why)) return false;
+    if (is_still_permitted({worker.node, worker, waiter, *wait.spec, args}, why)) return false;
     wait.reply = "-" + why + "\r\n";
     return true;
 }
@@ -152,13 +152,13 @@ Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     run.keeps_expired = worker.node.follow.epoch() != 0;
     run.sees_expired = false;
     run.store.begin(worker.batch, worker.now_ms);
-    ClientState stand_in;
-    stand_in.db = wait.db;
+    ClientState waiter;
+    waiter.db = wait.db;
     const size_t ready_before = run.ready.size();
-    wait.lsn = std::max(seen, run_woken(worker, wait, args, stand_in));
-    const bool waits = stand_in.block.kind != Block::Kind::none || met_another_type(worker, wait, key);
+    wait.lsn = std::max(seen, run_woken(worker, wait, args, waiter));
+    const bool waits = waiter.block.kind != Block::Kind::none || met_another_type(worker, wait, key);
     if (waits) {
-        wait.again_ms = again_ms(stand_in.block);
+        wait.again_ms = again_ms(waiter.block);
         run.ready.resize(ready_before);    // as in begin_key_wait()
         wait.state.store(State::waiting);  // under the locks: the next write sees it
     }
@@ -166,7 +166,7 @@ Attempt attempt(WorkerCore& worker, KeyWait& wait, std::string_view key) {
     return waits ? Attempt::still_waits : Attempt::replied;
 }
 
-/// Later, in a turn of its own: somebody else holds a shard.
+/// Serves the key's waiters in a later loop iteration, as when another thread holds a shard.
 void serve_later(WorkerCore& worker, DbId db, std::string key) {
     worker.host.post([&worker, db, key = std::move(key)]() mutable {
         if (worker.scripting != nullptr) return serve_later(worker, db, std::move(key));
@@ -279,7 +279,7 @@ void call_waiting(WorkerCore& worker, DbId db, const std::string& key) {
 
 Next serve(WorkerCore& worker, KeyWait& wait, const std::string& key) {
     if (!wait.take(State::running)) return Next::wait;
-    if (wait.handle->peer_left()) {  // its own thread ends it; what it would get would be lost
+    if (wait.handle->peer_left()) {  // the elements would be lost; its own thread ends the wait
         wait.state.store(State::waiting);
         return Next::wait;
     }
@@ -310,8 +310,8 @@ void serve_key(WorkerCore& worker, DbId db, const std::string& key) {
 }  // namespace
 
 void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
-    // A group's reader writes when it was seen. That gives nobody anything, and two would wake each other for
-    // ever.
+    // A group's reader updates its consumer's time. That write must wake no waiter, or two readers would wake
+    // each other for ever.
     worker.run.ready.clear();
     auto wait = std::make_shared<KeyWait>();
     wait->spec = &spec;

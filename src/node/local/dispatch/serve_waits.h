@@ -13,13 +13,12 @@ struct WorkerCore;
 /// The client's command found nothing and waits from now on. Its keys' locks are held.
 void begin_key_wait(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args);
 
-/// After a command that has noted keys: serves whoever waits for them. Releases the worker's locks.
+/// Serves the waiters of the keys that the last command has noted. Releases the worker's locks.
 void serve_waits(WorkerCore& worker);
-/// The same in a turn of its own.
+/// Serves those waiters in a later loop iteration.
 void serve_waits_later(WorkerCore& worker);
 
-/// Serves whoever waits for its keys: its time has come, or on a cluster it was called for elements and has
-/// left them.
+/// Serves the waiters of this wait's keys, when its retry is due or it was called and took nothing.
 void call_next(WorkerCore& worker, const KeyWait& wait);
 
 /// The client stands for a connection of another node, which is being told that its `called_wait` may find

@@ -46,7 +46,7 @@ TEST_F(OutputBoundsTest, WithoutAConfiguredLimitOneReplyFitsAboveThePause) {
     Connection& c = connect();
     EXPECT_EQ(bounds_of(c).close_bytes, OutputBounds::kHold + (1024 * kMegabyte));
     c("CONFIG SET max-reply-size 1mb");
-    EXPECT_EQ(bounds_of(c).close_bytes, OutputBounds::kLeastUnlimited);
+    EXPECT_EQ(bounds_of(c).close_bytes, OutputBounds::kMinUnlimited);
     c("CONFIG SET max-reply-size 9223372036854775807");
     EXPECT_EQ(c("PING"), "+PONG\r\n");
 }
