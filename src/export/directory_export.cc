@@ -10,6 +10,7 @@
 #include "engine/store.h"
 #include "export/function_file.h"
 #include "export/snapshot.h"
+#include "keyspace/page_snapshots.h"
 
 namespace torc {
 namespace {

@@ -3,6 +3,7 @@
 #include <mutex>
 
 #include "engine/log/segment_set.h"
+#include "keyspace/page_snapshots.h"
 
 namespace torc {
 namespace {

@@ -7,10 +7,14 @@
 #include <string>
 #include <string_view>
 
+#include "engine/store.h"
 #include "export/stored_value.h"
-#include "keyspace/page_snapshots.h"
 
 namespace torc {
+
+class PageSnapshots;
+class ReadOnlyPages;
+struct PageSnapshot;
 
 class FrozenValue {
   public:

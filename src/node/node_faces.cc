@@ -9,6 +9,7 @@
 
 #include "base/memory/allocator.h"
 #include "base/memory/machine_limits.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"

@@ -16,6 +16,7 @@
 #include "node/local/core/worker_core.h"
 #include "node/local/dispatch/disk_faults.h"
 #include "node/local/dispatch/serve_waits.h"
+#include "node/local/psync/snapshots.h"
 #include "node/node.h"
 #include "script/interpreter.h"
 #include "stats/usage_stats.h"

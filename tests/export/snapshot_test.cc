@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "node/local/psync/snapshots.h"
 #include "rdb/dump_payload.h"
 #include "rdb/rdb_reader.h"
 #include "tests/node/node_fixture.h"

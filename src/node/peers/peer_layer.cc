@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "control/control_plane.h"
+#include "node/local/core/shared_users.h"
 #include "node/local/scripting/shared_functions.h"
 
 namespace torc {

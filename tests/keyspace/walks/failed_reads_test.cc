@@ -5,6 +5,7 @@
 
 #include "engine/table/table.h"
 #include "export/directory_export.h"
+#include "node/local/psync/snapshots.h"
 #include "rdb/rdb_reader.h"
 #include "tests/node/node_fixture.h"
 

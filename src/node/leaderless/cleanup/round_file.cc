@@ -6,6 +6,7 @@
 #include "cluster/paxos/cluster_file.h"
 #include "cluster/wire/wire.h"
 #include "engine/format/loss_mark.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "node/leaderless/cleanup/former_self.h"
 #include "node/local/core/node_core.h"
 

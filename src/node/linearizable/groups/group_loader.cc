@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "engine/format/loss_mark.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "node/linearizable/groups/promise_keeper.h"
 
 namespace torc {

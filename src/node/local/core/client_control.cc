@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/worker_core.h"
 

@@ -1,9 +1,12 @@
 #include "node/local/core/node_core.h"
 
+#include "commands/command_table.h"
 #include "control/control_plane.h"
 #include "node/local/core/disk_health.h"
+#include "node/local/core/shared_users.h"
 #include "node/local/core/watched_disk.h"
 #include "node/local/core/worker_core.h"
+#include "node/local/psync/snapshots.h"
 
 namespace torc {
 namespace {
@@ -50,6 +53,10 @@ void NodeCore::flush_log() {
     } else if (log.buffered_bytes() > kLazyFlushBytes && !flush_requested.exchange(true) && sync_wanted) {
         sync_wanted();
     }
+}
+
+bool NodeCore::has_reported_full_disk() const {
+    return cluster != nullptr && cluster->disk == DiskState::full;
 }
 
 }  // namespace torc

@@ -11,11 +11,9 @@
 #include "base/config/config.h"
 #include "base/mutant.h"
 #include "commands/acl/user_table.h"
-#include "commands/command_table.h"
 #include "commands/keys/migrating_keys.h"
 #include "commands/renamed_commands.h"
 #include "engine/store.h"
-#include "keyspace/cluster_state/cluster_core.h"
 #include "keyspace/watch.h"
 #include "node/local/clients/client_memory.h"
 #include "node/local/clients/client_pause.h"
@@ -24,10 +22,8 @@
 #include "node/local/core/memory_overhead.h"
 #include "node/local/core/node_environment.h"
 #include "node/local/core/running_script.h"
-#include "node/local/core/shared_users.h"
 #include "node/local/psync/follow_board.h"
 #include "node/local/psync/follower_table.h"
-#include "node/local/psync/snapshots.h"
 #include "node/local/pubsub/channel_table.h"
 #include "node/local/pubsub/monitors.h"
 #include "node/local/pubsub/notifier.h"
@@ -42,12 +38,15 @@ namespace torc {
 
 struct MigrationJob;
 struct WorkerCore;
+class ClusterCore;
 class ControlPlane;
 class DiskHealth;
 class NodeView;
 class PromiseFile;
 class ScriptRunner;
 class SharedFunctions;
+class SharedUsers;
+class Snapshots;
 class Transactions;
 class UsageStats;
 class WatchedDisk;
@@ -147,10 +146,10 @@ struct NodeCore {
     Log::Growth log_growth(uint64_t bytes) const {
         if (!store->log_enabled() || loading.load(std::memory_order_acquire)) return Log::Growth::free;
         const Log::Growth growth = store->log().growth(bytes);
-        // Peers don't wait for a node that has told them that it is full.
-        const bool stays_full = growth == Log::Growth::waits && cluster != nullptr && cluster->disk == DiskState::full;
-        return stays_full ? Log::Growth::refused : growth;
+        return growth == Log::Growth::waits && has_reported_full_disk() ? Log::Growth::refused : growth;
     }
+    /// Peers don't wait for a node that has told them that it is full.
+    [[gnu::cold]] bool has_reported_full_disk() const;
     /// So many bytes of data can't be logged: the log fails, or the disk is full.
     bool log_refuses_data(uint64_t bytes = 1) const {
         return log_is_failing() || log_growth(bytes) == Log::Growth::refused;

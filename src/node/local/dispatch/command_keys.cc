@@ -1,5 +1,6 @@
 #include "node/local/dispatch/command_keys.h"
 
+#include "commands/command_table.h"
 #include "keyspace/load_in_place.h"
 #include "node/local/core/command_databases.h"
 #include "node/local/core/node_core.h"

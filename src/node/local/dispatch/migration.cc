@@ -9,6 +9,7 @@
 #include "base/config/consistency.h"
 #include "commands/command_table.h"
 #include "commands/db_argument.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/clients/reply_room.h"
 #include "node/local/dispatch/accounting.h"
 #include "node/local/dispatch/gates.h"

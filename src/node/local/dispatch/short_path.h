@@ -10,6 +10,7 @@
 // Thread rule: the worker's thread.
 #pragma once
 
+#include "commands/command_table.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/worker_core.h"
 #include "node/local/dispatch/gates.h"

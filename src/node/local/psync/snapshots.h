@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "export/snapshot.h"
+#include "keyspace/page_snapshots.h"
 
 namespace torc {
 

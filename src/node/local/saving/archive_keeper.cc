@@ -4,6 +4,7 @@
 
 #include "base/hashing/hash.h"
 #include "base/io/log.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/core/node_core.h"
 
 namespace torc {

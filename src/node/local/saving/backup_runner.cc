@@ -8,6 +8,7 @@
 #include "engine/table/table.h"
 #include "export/function_file.h"
 #include "node/local/core/node_core.h"
+#include "node/local/core/shared_users.h"
 #include "node/local/core/worker_core.h"
 #include "node/local/saving/rdb_file.h"
 #include "node/local/saving/rdb_save.h"

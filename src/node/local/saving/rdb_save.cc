@@ -5,6 +5,7 @@
 #include "base/io/log.h"
 #include "engine/all_shards_locked.h"
 #include "node/local/core/node_core.h"
+#include "node/local/psync/snapshots.h"
 #include "node/local/saving/rdb_file.h"
 
 namespace torc {

@@ -14,6 +14,7 @@
 #include "commands/keys/key_patterns.h"
 #include "commands/script/script_scope.h"
 #include "keyspace/cells/cell_keyspace.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "keyspace/cluster_state/deadline_extensions.h"
 #include "keyspace/key_refused.h"
 #include "node/local/clients/client_core.h"

@@ -8,6 +8,7 @@
 #include "base/io/log.h"
 #include "bus/worker_host.h"
 #include "engine/all_shards_locked.h"
+#include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
 #include "node/peers/cell_feed/batch_commands.h"

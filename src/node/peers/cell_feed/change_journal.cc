@@ -1,5 +1,6 @@
 #include "node/peers/cell_feed/change_journal.h"
 
+#include "keyspace/page_snapshots.h"
 #include "repl/paged/paged_cell.h"
 #include "repl/versions/varint.h"
 
