@@ -1,27 +1,20 @@
 #include "client/command_pipe.h"
 
 #include <fmt/format.h>
-#include <sys/socket.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <charconv>
-#include <cstring>
 
+#include "base/text/ascii.h"
 #include "resp/reply_reader.h"
 
 namespace torc {
 namespace {
 
-/// On their way at once: enough to keep the server busy, and no more than it answers in a moment.
-constexpr size_t kMostBytes = 1 << 20, kMostCommands = 1000;
+/// A batch is large enough to keep the server busy, and small enough to be answered quickly.
+constexpr size_t kMaxBatchBytes = 1 << 20, kMaxBatchCommands = 1000;
 constexpr size_t kReadBytes = 64 << 10;
-
-std::unexpected<Error> gone(std::string_view why) {
-    return fail(ErrorKind::io, fmt::format("the connection to the server was lost: {}", why));
-}
-
-constexpr size_t kMostCountBytes = 1 + 20 + 2;
+constexpr size_t kMaxCountBytes = 1 + 20 + 2;
 
 char* write_line_end(char* to) {
     *to++ = '\r';
@@ -31,7 +24,7 @@ char* write_line_end(char* to) {
 
 char* write_count(char* to, char kind, size_t count) {
     *to = kind;
-    return write_line_end(std::to_chars(to + 1, to + kMostCountBytes, count).ptr);
+    return write_line_end(std::to_chars(to + 1, to + kMaxCountBytes, count).ptr);
 }
 
 /// Reads back what write_count() wrote.
@@ -51,42 +44,45 @@ std::string_view take_bulk(std::string_view& from) {
 
 }  // namespace
 
-Result<void> CommandPipe::send(const std::string_view* words, size_t count) {
-    size_t most_bytes = kMostCountBytes;
-    for (size_t i = 0; i < count; ++i) most_bytes += kMostCountBytes + words[i].size() + 2;
-    out_.resize_and_overwrite(out_.size() + most_bytes, [&, had = out_.size()](char* begin, size_t) {
-        char* to = write_count(begin + had, '*', count);
-        for (size_t i = 0; i < count; ++i)
-            to = write_line_end(
-                std::copy_n(words[i].data(), words[i].size(), write_count(to, '$', words[i].size())));
+std::vector<std::string_view> Login::command() const {
+    std::vector<std::string_view> words = {"AUTH", user, password};
+    if (user.empty()) words.erase(words.begin() + 1);
+    return words;
+}
+
+/// Encodes in place rather than with append_command(), because every command of a replication stream passes
+/// here.
+void CommandPipe::add(std::span<const std::string_view> words) {
+    size_t max_bytes = kMaxCountBytes;
+    for (const std::string_view word : words) max_bytes += kMaxCountBytes + word.size() + 2;
+    out_.resize_and_overwrite(out_.size() + max_bytes, [&, had = out_.size()](char* begin, size_t) {
+        char* to = write_count(begin + had, '*', words.size());
+        for (const std::string_view word : words)
+            to = write_line_end(std::copy_n(word.data(), word.size(), write_count(to, '$', word.size())));
         return static_cast<size_t>(to - begin);
     });
-    ++waiting_;
+    if (words.size() == 2 && word_is(words[0], "select")) db_.reset();
     ++sent_;
-    if (++unwritten_ < kMostCommands && out_.size() < kMostBytes) return {};
-    // The server works on these while the next are put together.
+    ++waiting_;
+    ++unwritten_;
+}
+
+Result<void> CommandPipe::send(std::span<const std::string_view> words) {
+    add(words);
+    if (unwritten_ < kMaxBatchCommands && out_.size() < kMaxBatchBytes) return {};
     if (auto read = read_replies(); !read) return read;
     return write_out();
 }
 
-/// After a call that has failed.
-bool CommandPipe::tries_again(int& timeouts) const {
-    if (errno != EAGAIN) return errno == EINTR;
-    if (is_patient_ && is_patient_(++timeouts)) return true;
-    errno = ETIMEDOUT;
-    return false;
+Result<void> CommandPipe::flush() {
+    if (auto written = write_out(); !written) return written;
+    return read_replies();
 }
 
 Result<void> CommandPipe::write_out() {
-    std::string_view rest = out_;
-    for (int timeouts = 0; !rest.empty();) {
-        const ssize_t sent = ::send(fd_, rest.data(), rest.size(), MSG_NOSIGNAL);
-        if (sent < 0 && tries_again(timeouts)) continue;
-        if (sent <= 0) return gone(std::strerror(errno));
-        rest.remove_prefix(static_cast<size_t>(sent));
-        timeouts = 0;
-    }
-    if (written_.empty()) {
+    if (unwritten_ == 0) return {};
+    if (auto written = socket_.write(out_); !written) return written;
+    if (waiting_ == unwritten_) {
         written_.swap(out_);
         written_at_ = 0;
         written_number_ = sent_ - unwritten_;
@@ -98,100 +94,126 @@ Result<void> CommandPipe::write_out() {
     return {};
 }
 
-Result<void> CommandPipe::read_more() {
-    const size_t had = in_.size();
-    in_.resize(had + kReadBytes);
-    ssize_t got = -1;
-    int timeouts = 0;
-    do got = ::recv(fd_, in_.data() + had, kReadBytes, 0);
-    while (got < 0 && tries_again(timeouts));
-    in_.resize(had + static_cast<size_t>(got > 0 ? got : 0));
-    if (got > 0) return {};
-    return gone(got == 0 ? "it was closed" : std::strerror(errno));
-}
-
-size_t CommandPipe::end_of_reply(size_t at) const {
-    const size_t size = reply_size(std::string_view(in_).substr(at));
-    return size == 0 ? std::string::npos : at + size;
-}
-
-/// Name and first argument of the command whose reply is being looked at.
-std::string CommandPipe::answered_command() {
-    constexpr size_t kMostShownBytes = 512;
-    std::string_view rest = std::string_view(written_).substr(written_at_);
-    for (; written_number_ < answered(); ++written_number_)
-        for (size_t words = take_count(rest); words > 0; --words) take_bulk(rest);
-    written_at_ = written_.size() - rest.size();
-    const size_t words = take_count(rest);
-    std::string name(take_bulk(rest).substr(0, kMostShownBytes));
-    std::ranges::replace_if(name, [](char c) { return c < ' '; }, '?');
-    return words == 1 ? name : fmt::format("{} {:?}", name, take_bulk(rest).substr(0, kMostShownBytes));
-}
-
-/// A whole reply.
-void CommandPipe::look_at(size_t at, size_t end) {
-    if (in_[at] == '*')
-        for (size_t next = in_.find("\r\n", at) + 2; next < end; next = end_of_reply(next))
-            if (in_[next] == '-') look_at(next, end_of_reply(next));
-    if (in_[at] != '-') return;
-    const std::string text =
-        fmt::format("{} ({})", std::string_view(in_).substr(at + 1, end - at - 3), answered_command());
-    if (++refused_ == 1) first_refusal_ = text;
-    if (told_) told_(text);
-}
-
-Result<void> CommandPipe::flush() {
-    if (auto written = write_out(); !written) return written;
-    return read_replies();
-}
-
-/// Of all that has been written.
-Result<void> CommandPipe::read_replies() {
-    size_t at = 0;
-    for (; waiting_ > unwritten_; --waiting_) {
-        size_t end = std::string::npos;
-        while (at == in_.size() || (end = end_of_reply(at)) == std::string::npos) {
-            in_.erase(0, std::exchange(at, 0));
-            if (auto read = read_more(); !read) return read;
-        }
-        if (asked_ != nullptr) {
-            asked_->push_back(in_.substr(at, end - at));
-        } else {
-            look_at(at, end);
-            if (seen_) seen_(std::string_view(in_).substr(at, end - at));
-        }
-        at = end;
+/// The reply is valid until the next call.
+Result<std::string_view> CommandPipe::read_reply() {
+    size_t size = 0;
+    while ((size = reply_size(in_.view())) == 0) {
+        if (in_.size() > max_reply_bytes_) return fail(ErrorKind::io, "the server's reply is too large");
+        const auto got = socket_.read({in_.prepare(kReadBytes), kReadBytes});
+        if (!got) return fail(got.error());
+        in_.commit(*got);
     }
-    in_.erase(0, at);
-    written_.clear();
-    return {};
-}
-
-Result<std::string> CommandPipe::ask(const std::string_view* words, size_t count) {
-    if (auto done = flush(); !done) return fail(done.error());
-    if (auto sent = send(words, count); !sent) return fail(sent.error());
-    if (auto written = write_out(); !written) return fail(written.error());
-    size_t end = std::string::npos;
-    while (in_.empty() || (end = end_of_reply(0)) == std::string::npos)
-        if (auto read = read_more(); !read) return fail(read.error());
+    const std::string_view reply = in_.view().substr(0, size);
+    in_.consume(size);
     --waiting_;
-    written_.clear();
-    std::string reply = in_.substr(0, end);
-    in_.erase(0, end);
     return reply;
 }
 
-Result<std::vector<std::string>> CommandPipe::ask_together(
-    const std::vector<std::vector<std::string_view>>& commands) {
+/// Reads the replies to all commands that have been written.
+Result<void> CommandPipe::read_replies() {
+    while (waiting_ > unwritten_) {
+        const auto reply = read_reply();
+        if (!reply) return fail(reply.error());
+        if (asked_ != nullptr)
+            asked_->emplace_back(*reply);
+        else
+            count_refusals(*reply);
+    }
+    return {};
+}
+
+void CommandPipe::count_refusals(std::string_view reply) {
+    if (reply.starts_with('*')) {
+        for (reply.remove_prefix(reply.find("\r\n") + 2); const size_t size = reply_size(reply);
+             reply.remove_prefix(size))
+            if (reply.starts_with('-')) count_refusals(reply.substr(0, size));
+    } else if (reply.starts_with('-')) {
+        const std::string text = fmt::format("{} ({})", error_text_of(reply), answered_command());
+        if (++refused_ == 1) first_refusal_ = text;
+        if (on_refusal_) on_refusal_(text);
+    }
+}
+
+/// Returns the name and the first argument of the command whose reply was read last.
+std::string CommandPipe::answered_command() {
+    constexpr size_t kMaxShownBytes = 512;
+    std::string_view rest = std::string_view(written_).substr(written_at_);
+    for (; written_number_ + 1 < sent_ - waiting_; ++written_number_)
+        for (size_t words = take_count(rest); words > 0; --words) take_bulk(rest);
+    written_at_ = written_.size() - rest.size();
+    const size_t words = take_count(rest);
+    std::string name(take_bulk(rest).substr(0, kMaxShownBytes));
+    std::ranges::replace_if(name, [](char c) { return c < ' '; }, '?');
+    return words == 1 ? name : fmt::format("{} {:?}", name, take_bulk(rest).substr(0, kMaxShownBytes));
+}
+
+Result<std::vector<std::string>> CommandPipe::ask_all(const std::vector<Words>& commands) {
     Result<void> done = flush();
     std::vector<std::string> replies;
     asked_ = &replies;
-    for (const auto& command : commands)
-        if (done) done = send(command);
+    for (const Words& words : commands)
+        if (done) done = send(words);
     if (done) done = flush();
     asked_ = nullptr;
     if (!done) return fail(done.error());
     return replies;
+}
+
+Result<std::string> CommandPipe::ask(const Words& words) {
+    auto replies = ask_all({words});
+    if (!replies) return fail(replies.error());
+    return std::move(replies->front());
+}
+
+Result<ReplyTree> CommandPipe::call(const Words& words) {
+    const auto reply = ask(words);
+    if (!reply) return fail(reply.error());
+    if (reply->starts_with('-')) return fail(ErrorKind::refused, std::string(error_text_of(*reply)));
+    return reply_tree(*reply);
+}
+
+Result<void> CommandPipe::log_in(const Login& login) {
+    if (login.password.empty()) return {};
+    const auto reply = call(login.command());
+    return reply ? Result<void>() : fail(reply.error());
+}
+
+Result<void> CommandPipe::select(int64_t db) {
+    if (db_ == db) return {};
+    const std::optional<int64_t> before = db_;
+    const auto reply = call({"SELECT", std::to_string(db)});
+    db_ = reply ? db : before;
+    if (reply) return {};
+    if (reply.error().kind == ErrorKind::io) return fail(reply.error());
+    return fail(ErrorKind::refused,
+                fmt::format("there are keys in database {}, which the server refuses to select: {}", db,
+                            reply.error().message));
+}
+
+CommandPipe::Answers CommandPipe::exchange(ServerSocket::Time timeout) {
+    socket_.set_timeout(timeout);
+    Answers answers;
+    unwritten_ = 0;
+    if (!socket_.write(std::exchange(out_, {}))) answers.failure = Answers::Failure::writing;
+    while (waiting_ != 0 && answers.failure == Answers::Failure::none) {
+        if (const auto reply = read_reply())
+            answers.replies.push_back(reply_tree(*reply));
+        else
+            answers.failure = Answers::Failure::reading;
+    }
+    // A late reply must not pass for that of a later command.
+    if (answers.failure != Answers::Failure::none) socket_.shut_down();
+    waiting_ = 0;
+    in_.release();
+    return answers;
+}
+
+int64_t info_number(std::string_view info, std::string_view field) {
+    const std::string label = fmt::format("\n{}:", field);
+    int64_t value = 0;
+    if (const size_t at = info.find(label); at != std::string_view::npos)
+        std::from_chars(info.data() + at + label.size(), info.data() + info.size(), value);
+    return value;
 }
 
 }  // namespace torc

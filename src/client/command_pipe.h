@@ -1,79 +1,108 @@
-// Many commands to a server, and how many of them it refused. One thread; the socket stays the caller's, and
-// blocks.
+// Pipelines commands to one server. A lost connection is ErrorKind::io, and the pipe is useless afterwards.
+//
+// Thread rule: one thread at a time, which blocks on the network.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <initializer_list>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "base/result.h"
+#include "client/server_socket.h"
+#include "resp/reply_tree.h"
 
 namespace torc {
 
+struct Login {
+    std::string user, password;  // an empty user is the default user
+
+    /// Returns the AUTH command, whose words point into this object.
+    std::vector<std::string_view> command() const;
+};
+
 class CommandPipe {
   public:
-    explicit CommandPipe(int fd) : fd_(fd) {}
+    using Words = std::vector<std::string_view>;
 
-    /// Sent with others; the reply is looked at by the next flush() at the latest. io: the connection is
-    /// gone.
-    Result<void> send(std::initializer_list<std::string_view> words) {
-        return send(words.begin(), words.size());
-    }
-    Result<void> send(const std::vector<std::string_view>& words) { return send(words.data(), words.size()); }
-    /// Until all replies are here.
+    /// The pipe fails if a reply is still incomplete after `max_reply_bytes`.
+    explicit CommandPipe(ServerSocket socket, size_t max_reply_bytes = SIZE_MAX)
+        : socket_(std::move(socket)), max_reply_bytes_(max_reply_bytes) {}
+
+    /// The caller may read and write it while no reply is outstanding.
+    ServerSocket& socket() { return socket_; }
+
+    // ---- These calls flush() first, and then wait for their own replies.
+
+    /// Does nothing if the password is empty. An error reply is ErrorKind::refused.
+    Result<void> log_in(const Login& login);
+    /// Does nothing if the database is known to be selected. An error reply is ErrorKind::refused.
+    Result<void> select(int64_t db);
+    /// Returns the parsed reply. An error reply is ErrorKind::refused, with its text as the message.
+    Result<ReplyTree> call(const Words& words);
+    /// Returns the encoded reply, which may be an error reply.
+    Result<std::string> ask(const Words& words);
+    Result<std::vector<std::string>> ask_all(const std::vector<Words>& commands);
+
+    // ---- A stream of commands, of whose replies only the errors matter.
+
+    /// Sends commands in batches. The server works on one batch while the caller builds the next.
+    Result<void> send(std::span<const std::string_view> words);
+    Result<void> send(std::initializer_list<std::string_view> words) { return send(std::span(words)); }
+    /// Waits for all replies.
     Result<void> flush();
-    /// One command, and its reply as it came.
-    Result<std::string> ask(std::initializer_list<std::string_view> words) {
-        return ask(words.begin(), words.size());
-    }
-    Result<std::string> ask(const std::vector<std::string_view>& words) {
-        return ask(words.data(), words.size());
-    }
-    /// Several that go at once, and their replies. As with ask(), refusals are the caller's to see.
-    Result<std::vector<std::string>> ask_together(const std::vector<std::vector<std::string_view>>& commands);
-
     uint64_t sent() const { return sent_; }
-    /// Within the functions below: how many were answered before the one that they are told of.
-    uint64_t answered() const { return sent_ - waiting_; }
+    /// Returns the number of error replies to send(), including those within the reply to an EXEC.
     uint64_t refused() const { return refused_; }
-    /// The first error reply, followed by its command's name and first argument: `ERR no (SET "key")`.
+    /// Returns the first of them, followed by its command's name and first argument: `ERR no (SET "key")`.
     const std::string& first_refusal() const { return first_refusal_; }
-    /// Called with each reply that flush() looks at, whole.
-    void on_reply(std::function<void(std::string_view)> seen) { seen_ = std::move(seen); }
-    /// Called with each error reply in that form, without its '-'; also with those inside of EXEC's.
-    void on_refusal(std::function<void(std::string_view)> told) { told_ = std::move(told); }
-    /// For a socket with timeouts: asked each time one is over, with how many in a row are. Without it, or
-    /// when it says no, the connection counts as gone.
-    void wait_while(std::function<bool(int)> is_patient) { is_patient_ = std::move(is_patient); }
+    /// The function receives each of them in that form.
+    void on_refusal(std::function<void(std::string_view)> handler) { on_refusal_ = std::move(handler); }
+
+    // ---- One batch, for a caller that must know how far it got if the connection fails.
+
+    struct Answers {
+        std::vector<ReplyTree> replies;  // fewer than there were commands if the connection has failed
+        enum class Failure : uint8_t { none, writing, reading } failure = Failure::none;
+    };
+    /// Only buffers the command.
+    void add(std::span<const std::string_view> words);
+    void add(std::initializer_list<std::string_view> words) { add(std::span(words)); }
+    /// Sets the socket's timeout, sends the buffered commands, reads their replies, and frees the buffers.
+    Answers exchange(ServerSocket::Time timeout);
 
   private:
-    bool tries_again(int& timeouts) const;
-    Result<void> send(const std::string_view* words, size_t count);
-    Result<std::string> ask(const std::string_view* words, size_t count);
     Result<void> write_out();
+    Result<std::string_view> read_reply();
     Result<void> read_replies();
-    Result<void> read_more();
-    /// Where the reply that begins at `at` ends; npos: more has to come.
-    size_t end_of_reply(size_t at) const;
-    void look_at(size_t at, size_t end);
+    void count_refusals(std::string_view reply);
     std::string answered_command();
 
-    int fd_;
-    std::string out_, in_;
-    std::string written_;          // commands that wait for their replies, to name those that are refused
-    size_t written_at_ = 0;        // where in it the command begins ...
-    uint64_t written_number_ = 0;  // ... that has this number, as answered() counts
-    size_t waiting_ = 0;           // replies
-    size_t unwritten_ = 0;         // of their commands: those in out_
+    ServerSocket socket_;
+    size_t max_reply_bytes_;
+    std::optional<int64_t> db_ = 0;  // unknown after the caller has sent a SELECT of its own
+    std::string out_;
+    Buffer in_;
+    std::string written_;          // the last commands that were written, to name those that are refused
+    size_t written_at_ = 0;        // the offset of a command in written_
+    uint64_t written_number_ = 0;  // the number of commands that were sent before that one
+    size_t waiting_ = 0;           // commands without a reply
+    size_t unwritten_ = 0;         // those of them that are still in out_
     uint64_t sent_ = 0, refused_ = 0;
     std::string first_refusal_;
-    std::vector<std::string>* asked_ = nullptr;  // takes the replies, within ask_together()
-    std::function<void(std::string_view)> told_, seen_;
-    std::function<bool(int)> is_patient_;
+    std::vector<std::string>* asked_ = nullptr;  // collects the replies during ask_all()
+    std::function<void(std::string_view)> on_refusal_;
 };
+
+/// Returns the text of an encoded error reply, without its mark and its line end.
+inline std::string_view error_text_of(std::string_view reply) {
+    return reply.substr(1, reply.size() - 3);
+}
+
+/// Returns an integer field from the text of INFO, or 0 if the field is missing.
+int64_t info_number(std::string_view info, std::string_view field);
 
 }  // namespace torc

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/time.h"
-#include "client/command_pipe.h"
+#include "client/cluster_connection.h"
 #include "resp/reply_tree.h"
 
 namespace torc {
@@ -19,22 +19,20 @@ constexpr size_t kDumpedAtOnce = 200;
 class ClusterExport {
   public:
     ClusterExport(const ExportedCluster& cluster, RdbWriter& out, const std::function<void(double)>& progress)
-        : cluster_(cluster), out_(out), progress_(progress) {}
+        : cluster_(cluster),
+          out_(out),
+          progress_(progress),
+          nodes_({cluster.first_node, std::bind_front(&ClusterExport::connect, this)}) {}
 
     Result<void> run();
 
   private:
-    using Question = std::vector<std::string_view>;
     using Listers = std::map<std::string, int64_t>;  // nodes, and for how many slots
-    struct Link {
-        ServerConnection connection;
-        CommandPipe pipe;
-    };
 
-    Result<CommandPipe*> pipe_to(const std::string& node);
-    Result<ReplyTree> ask(const std::string& node, const Question& question);
-    Result<std::vector<ReplyTree>> ask_all(const std::string& node, const std::vector<Question>& questions,
-                                           bool may_move = true);
+    Result<ServerSocket> connect(const std::string& node) const;
+    Result<ReplyTree> ask(const std::string& node, const ClusterConnection::Words& words) {
+        return nodes_.call(db_, words, node);
+    }
     Result<Listers> who_lists();
     Result<bool> has_database(unsigned db);
     Result<void> add_database(const Listers& listers);
@@ -44,63 +42,33 @@ class ClusterExport {
     const ExportedCluster& cluster_;
     RdbWriter& out_;
     const std::function<void(double)>& progress_;
-    std::map<std::string, Link> nodes_;         // by HOST:PORT
-    std::map<std::string, unsigned> selected_;  // by node
-    unsigned db_ = 0;                           // that is being exported
+    ClusterConnection nodes_;
+    unsigned db_ = 0;  // that is being exported
     unsigned listers_done_ = 0;
 };
 
-Result<CommandPipe*> ClusterExport::pipe_to(const std::string& node) {
-    if (const auto known = nodes_.find(node); known != nodes_.end()) return &known->second.pipe;
-    auto made = cluster_.connect(node);
-    if (!made) return fail(made.error());
-    set_timeouts(made->get(), 1);
-    CommandPipe pipe(made->get());
-    pipe.wait_while([this](int) { return cluster_.is_wanted(); });
-    return &nodes_.emplace(node, Link{std::move(*made), std::move(pipe)}).first->second.pipe;
-}
-
-/// An error reply is an error, but for "MOVED slot node" (cluster-redirect), which is followed once.
-Result<std::vector<ReplyTree>> ClusterExport::ask_all(const std::string& node,
-                                                      const std::vector<Question>& questions, bool may_move) {
-    const auto pipe = pipe_to(node);
-    if (!pipe) return fail(pipe.error());
-    if (std::exchange(selected_[node], db_) != db_)
-        if (const auto chosen = ask(node, {"SELECT", std::to_string(db_)}); !chosen)
-            return fail(chosen.error());
-    const auto replies = (*pipe)->ask_together(questions);
-    if (!replies) return fail(replies.error());
-    std::vector<ReplyTree> trees;
-    for (size_t i = 0; i < questions.size(); ++i) {
-        ReplyTree& tree = trees.emplace_back(reply_tree((*replies)[i]));
-        if (tree.kind != '-') continue;
-        if (!may_move || !tree.text.starts_with("MOVED "))
-            return fail(ErrorKind::refused, fmt::format("{} on {}: {}", questions[i][0], node, tree.text));
-        auto there = ask_all(tree.text.substr(tree.text.rfind(' ') + 1), {questions[i]}, false);
-        if (!there) return there;
-        tree = std::move(there->front());
-    }
-    return trees;
-}
-
-Result<ReplyTree> ClusterExport::ask(const std::string& node, const Question& question) {
-    auto replies = ask_all(node, {question});
-    if (!replies) return fail(replies.error());
-    return std::move(replies->front());
+Result<ServerSocket> ClusterExport::connect(const std::string& node) const {
+    auto socket = cluster_.connect(node);
+    if (socket) socket->wait_while([this](ServerSocket::Time) { return cluster_.is_wanted(); });
+    return socket;
 }
 
 Result<void> ClusterExport::add_keys(const std::string& node, std::span<const ReplyTree> names) {
-    std::vector<Question> questions;
+    std::vector<ClusterConnection::Words> questions;
     for (const ReplyTree& name : names) {
         questions.push_back({"DUMP", name.text});
         questions.push_back({"PEXPIRETIME", name.text});
     }
-    auto replies = ask_all(node, questions);
+    const auto replies = nodes_.ask_all(db_, questions, node);
     if (!replies) return fail(replies.error());
+    for (size_t i = 0; i < questions.size(); ++i)
+        if ((*replies)[i].starts_with('-'))
+            return fail(ErrorKind::refused, fmt::format("{} {:?} on {}: {}", questions[i][0], questions[i][1],
+                                                        node, error_text_of((*replies)[i])));
     constexpr int64_t kNoKey = -2;
     for (size_t i = 0; i < names.size(); ++i) {
-        ReplyTree& payload = (*replies)[2 * i];
-        const int64_t at_ms = (*replies)[2 * i + 1].number();
+        ReplyTree payload = reply_tree((*replies)[2 * i]);
+        const int64_t at_ms = reply_tree((*replies)[2 * i + 1]).number();
         if (payload.is_null || at_ms == kNoKey) continue;
         cluster_.convert(payload.text);
         out_.add_key(db_, names[i].text, payload.text, at_ms < 0 ? kNoExpiry : at_ms);
@@ -148,6 +116,7 @@ Result<void> ClusterExport::add_listed_by(const std::string& node, size_t lister
                 !added)
                 return added;
         progress_((listers_done_ + std::atof(cursor.c_str()) / kSlots) / static_cast<double>(listers));
+        if (!cluster_.is_wanted()) return fail(ErrorKind::refused, "the export was cancelled");
         cursor = step->items[0].text;
     } while (cursor != "0" && !out_.failed());
     ++listers_done_;
@@ -156,14 +125,10 @@ Result<void> ClusterExport::add_listed_by(const std::string& node, size_t lister
 
 /// False once SELECT refuses the number. That is an error if the node has keys in this or a later database.
 Result<bool> ClusterExport::has_database(unsigned db) {
-    const std::string& first = cluster_.first_node;
-    const auto chosen = ask(first, {"SELECT", std::to_string(db)});
-    if (chosen) {
-        selected_[first] = db;
-        return true;
-    }
+    const auto chosen = nodes_.pipe(db);
+    if (chosen) return true;
     if (chosen.error().kind != ErrorKind::refused) return fail(chosen.error());
-    const auto info = ask(first, {"INFO", "keyspace"});
+    const auto info = ask(cluster_.first_node, {"INFO", "keyspace"});
     if (!info) return fail(info.error());
     const size_t last = info->text.rfind("\ndb");
     if (last != std::string::npos && std::stoul(info->text.substr(last + 3)) >= db)

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "client/connect.h"
+#include "client/server_socket.h"
 #include "rdb/rdb_writer.h"
 
 namespace torc {
@@ -15,12 +15,13 @@ namespace torc {
 struct ExportedCluster {
     std::string first_node;  // HOST:PORT; the others are found by it, where they're needed
     /// Returns a connection that is logged in. Called once for each node.
-    std::function<Result<ServerConnection>(const std::string& node)> connect;
+    std::function<Result<ServerSocket>(const std::string& node)> connect;
     bool lists_all_keys = false;  // the first node does, whatever cluster-keyspace-scope says
     bool for_7_4 = false;         // see RdbWriter::begin()
     /// May replace each value's DUMP payload.
     std::function<void(std::string& payload)> convert = [](std::string&) {};
-    /// Asked each second while a node is silent. False ends the export with an error.
+    /// It is asked after each batch of keys, and each second while a node is silent. False ends the export
+    /// with an error.
     std::function<bool()> is_wanted = [] { return true; };
 };
 

@@ -83,7 +83,7 @@ Result<void> shift_named_fields_back(CommandPipe& server, std::string_view key,
     questions.reserve(fields.size());
     for (const ReplyTree& field : fields)
         questions.push_back({"HPEXPIRETIME", key, "FIELDS", "1", field.text});
-    const auto replies = server.ask_together(questions);
+    const auto replies = server.ask_all(questions);
     if (!replies) return fail(replies.error());
     Result<void> done;
     for (size_t i = 0; done && i < fields.size(); ++i) {
@@ -130,7 +130,7 @@ Result<void> DeferredExpiry::shift_back(CommandPipe& server, std::span<const std
         questions.push_back({"PEXPIRETIME", key});
         if (needs_value(key)) questions.push_back({"DUMP", key});
     }
-    const auto replies = server.ask_together(questions);
+    const auto replies = server.ask_all(questions);
     if (!replies) return fail(replies.error());
     auto reply = replies->begin();
     for (const std::string_view key : keys) {

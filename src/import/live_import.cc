@@ -1,12 +1,8 @@
 #include "import/live_import.h"
 
 #include <fmt/format.h>
-#include <poll.h>
-#include <sys/socket.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <sstream>
 #include <thread>
 
@@ -32,12 +28,22 @@ int64_t now_ms() {
 
 }  // namespace
 
+ServerAccess LiveImport::with_retries(ServerAccess access, Owner& owner, const std::atomic<bool>& stop) {
+    access.retry = {.timeout = ServerSocket::kNoTimeout,
+                    .pause = std::chrono::milliseconds(200),
+                    .follows_moved = false,  // another node has other offsets, and would reorder the stream
+                    .reconnects = true,
+                    .stop = &stop,
+                    .warn = std::bind_front(&Owner::warn, &owner)};
+    return access;
+}
+
 LiveImport::LiveImport(Wish wish, Owner& owner, const std::atomic<bool>& stop)
     : wish_(std::move(wish)),
       owner_(owner),
       stop_(stop),
-      source_(wish_.from, stop, std::bind_front(&Owner::warn, &owner)),
-      target_(wish_.to, stop, std::bind_front(&Owner::warn, &owner)),
+      source_(with_retries(wish_.from, owner, stop)),
+      target_(with_retries(wish_.to, owner, stop)),
       import_(source_, target_, std::bind_front(&LiveImport::note_ahead_of, this)),
       buffer_(kReadSize) {}
 
@@ -68,7 +74,7 @@ Result<void> LiveImport::follow_until_stopped() {
         owner_.show(report());
         // All others leave something undone, which the notes tell.
         if (followed || followed.error().kind != ErrorKind::io) return followed;
-        const std::string_view step = talk_ ? talk_->unfinished_step() : "";
+        const std::string_view step = protocol_ ? protocol_->unfinished_step() : "";
         owner_.warn(fmt::format("{}: {}{}{}; reconnecting", wish_.from.name, followed.error().message,
                                 step.empty() ? "" : "; ", step));
         std::this_thread::sleep_for(kSourceRest);
@@ -77,7 +83,7 @@ Result<void> LiveImport::follow_until_stopped() {
 }
 
 LiveImport::Report LiveImport::report() const {
-    return {stage_,      import_.report(), position_,           talk_ ? talk_->snapshot_size() : 0,
+    return {stage_,      import_.report(), position_,           protocol_ ? protocol_->snapshot_size() : 0,
             file_bytes_, loaded_,          now_ms() - heard_ms_};
 }
 
@@ -122,13 +128,12 @@ Result<void> LiveImport::note_ahead_of(int64_t place) {
 // ---- the source's stream
 
 Result<void> LiveImport::follow() {
-    talk_.reset();
-    auto made = wish_.from.connect();
+    protocol_.reset();
+    auto made = wish_.from.connect(wish_.from.name);
     if (!made) return fail(ErrorKind::io, made.error().message);
     stream_.emplace(std::move(*made));
-    const Login login = wish_.from.login();
-    talk_.emplace(SourceTalk::Introduction{login.user, login.password, wish_.own_port, wish_.own_host},
-                  position_);
+    protocol_.emplace(ReplicaProtocol::Introduction{wish_.from.login(), wish_.own_port, wish_.own_host},
+                      position_);
     transaction_.clear();
     in_transaction_ = false;
     heard_ms_ = now_ms();
@@ -139,10 +144,13 @@ Result<void> LiveImport::follow() {
 
 Result<void> LiveImport::hear() {
     if (auto told = tell_source(); !told) return told;
-    const auto got = read_some();
+    const auto got = stream_->try_read(buffer_, ServerSocket::Time(kTellMs));
     if (!got) return fail(got.error());
-    talk_->feed({buffer_.data(), *got});
-    for (SourceTalk::Step step = talk_->next(); step != SourceTalk::Step::wait; step = talk_->next())
+    if (const int64_t timeout_ms = wish_.from.timeout.count(); *got == 0 && now_ms() - heard_ms_ > timeout_ms)
+        return fail(ErrorKind::io, fmt::format("no data received for {} seconds", timeout_ms / 1000));
+    protocol_->feed({buffer_.data(), *got});
+    for (ReplicaProtocol::Step step = protocol_->next(); step != ReplicaProtocol::Step::wait;
+         step = protocol_->next())
         if (auto taken = take_step(step); !taken) return taken;
     const Result<void> settled = stage_ == Stage::follows ? settle() : Result<void>();
     if (*got != 0) heard_ms_ = now_ms();  // the time that the target took is no silence
@@ -150,64 +158,43 @@ Result<void> LiveImport::hear() {
     return settled;
 }
 
-/// 0: nothing has come for a moment.
-Result<size_t> LiveImport::read_some() {
-    pollfd stream{stream_->get(), POLLIN, 0};
-    if (::poll(&stream, 1, static_cast<int>(kTellMs)) <= 0) {
-        const int64_t longest = wish_.from.silence_seconds;
-        if (longest == 0 || now_ms() - heard_ms_ <= longest * 1000) return 0;
-        return fail(ErrorKind::io, fmt::format("no data received for {} seconds", longest));
-    }
-    const ssize_t got = ::recv(stream.fd, buffer_.data(), buffer_.size(), 0);
-    if (got > 0) return static_cast<size_t>(got);
-    if (got < 0 && errno == EINTR) return 0;
-    return fail(ErrorKind::io, got == 0 ? "it closed the connection" : std::strerror(errno));
-}
-
 Result<void> LiveImport::tell_source() {
     if (stage_ == Stage::follows && now_ms() - told_ms_ >= kTellMs) {
         told_ms_ = now_ms();
-        talk_->acknowledge();
+        protocol_->acknowledge();
     }
-    const std::string words = talk_->take_output();
-    for (std::string_view rest = words; !rest.empty();) {
-        const ssize_t sent = ::send(stream_->get(), rest.data(), rest.size(), MSG_NOSIGNAL);
-        if (sent < 0 && errno == EINTR) continue;
-        if (sent <= 0) return fail(ErrorKind::io, std::strerror(errno));
-        rest.remove_prefix(static_cast<size_t>(sent));
-    }
-    return {};
+    return stream_->write(protocol_->take_output());
 }
 
-Result<void> LiveImport::take_step(SourceTalk::Step step) {
+Result<void> LiveImport::take_step(ReplicaProtocol::Step step) {
     switch (step) {
-        case SourceTalk::Step::wait:
+        case ReplicaProtocol::Step::wait:
             return {};
-        case SourceTalk::Step::refused:
-            return fail(is_passing(talk_->reason()) ? ErrorKind::io : ErrorKind::refused,
-                        fmt::format("{}: {}", wish_.from.name, talk_->reason()));
-        case SourceTalk::Step::snapshot_begins:
+        case ReplicaProtocol::Step::refused:
+            return fail(is_transient_error(protocol_->reason()) ? ErrorKind::io : ErrorKind::refused,
+                        fmt::format("{}: {}", wish_.from.name, protocol_->reason()));
+        case ReplicaProtocol::Step::snapshot_begins:
             return begin_snapshot();
-        case SourceTalk::Step::snapshot_bytes: {
-            const std::string_view bytes = talk_->bytes();
+        case ReplicaProtocol::Step::snapshot_bytes: {
+            const std::string_view bytes = protocol_->bytes();
             auto written = file_->write_at(file_bytes_, {&bytes, 1});
             file_bytes_ += bytes.size();
             return written;
         }
-        case SourceTalk::Step::snapshot_ends:
+        case ReplicaProtocol::Step::snapshot_ends:
             return take_snapshot();
-        case SourceTalk::Step::continues:
-            owner_.say(
-                fmt::format("Replicating from {} at offset {}", wish_.from.name, talk_->position().offset));
+        case ReplicaProtocol::Step::continues:
+            owner_.say(fmt::format("Replicating from {} at offset {}", wish_.from.name,
+                                   protocol_->position().offset));
             return begin_stream();
-        case SourceTalk::Step::command:
+        case ReplicaProtocol::Step::command:
             return take_command();
-        case SourceTalk::Step::lacking_type:
-            leave_out(talk_->words()[1], talk_->words()[0]);
+        case ReplicaProtocol::Step::lacking_type:
+            leave_out(protocol_->words()[1], protocol_->words()[0]);
             return {};
-        case SourceTalk::Step::asks:
+        case ReplicaProtocol::Step::asks:
             if (auto settled = settle(); !settled) return settled;
-            talk_->acknowledge();
+            protocol_->acknowledge();
             return tell_source();
     }
     return {};
@@ -215,15 +202,15 @@ Result<void> LiveImport::take_step(SourceTalk::Step step) {
 
 Result<void> LiveImport::begin_stream() {
     stage_ = Stage::follows;
-    db_ = talk_->position().db;
+    db_ = protocol_->position().db;
     told_ms_ = 0;  // the source may wait to be told before it goes on
     return settle();
 }
 
 Result<void> LiveImport::take_command() {
     StreamImport::Command command;
-    for (const std::string_view word : talk_->words()) command.words.emplace_back(word);
-    const auto is = [this](std::string_view name) { return word_is(talk_->words()[0], name); };
+    for (const std::string_view word : protocol_->words()) command.words.emplace_back(word);
+    const auto is = [this](std::string_view name) { return word_is(protocol_->words()[0], name); };
     if (is("select") && command.words.size() == 2) {
         db_ = static_cast<unsigned>(std::atoi(command.words[1].c_str()));
         return {};
@@ -235,7 +222,7 @@ Result<void> LiveImport::take_command() {
         transaction_.push_back(std::move(command));
     if (in_transaction_) return {};
     // What belongs together has happened at its end, all at once.
-    const int64_t end = talk_->position().offset;
+    const int64_t end = protocol_->position().offset;
     if (auto noted = note_ahead_of(end); !noted) return noted;
     for (StreamImport::Command& each : std::exchange(transaction_, {})) {
         each.end = end;
@@ -254,7 +241,7 @@ void LiveImport::leave_out(std::string_view key, std::string_view what) {
 /// All that has come is in the target.
 Result<void> LiveImport::settle() {
     if (auto settled = import_.settle(); !settled) return settled;
-    position_ = talk_->position();
+    position_ = protocol_->position();
     return {};
 }
 
@@ -291,7 +278,7 @@ Result<void> LiveImport::take_snapshot() {
 void LiveImport::keep_in_touch() {
     if (now_ms() - told_ms_ < kTellMs) return;
     told_ms_ = now_ms();
-    talk_->keep_alive();
+    protocol_->keep_alive();
     (void)tell_source();  // its loss shows when the stream goes on
 }
 
@@ -301,52 +288,55 @@ Result<void> LiveImport::look_through_snapshot() {
     if (!file) return fail(file.error());
     auto reader = RdbReader::open(file->bytes());
     if (!reader) return fail(reader.error());
+    const auto pipe = target_.pipe(0);
+    if (!pipe) return fail(pipe.error());
     while (!stop_.load()) {
         keep_in_touch();
         const auto entry = reader->next();
         if (!entry) return fail(entry.error());
-        if (auto chosen = target_.choose(entry->db); !chosen) return chosen;
+        if (auto chosen = (*pipe)->select(entry->db); !chosen) return chosen;
         if (entry->kind == RdbReader::Entry::Kind::lacking_type) leave_out(entry->key, entry->type_name);
         if (entry->expire_at_ms != kNoExpiry) import_.note_expiry(entry->db, entry->key, entry->expire_at_ms);
         if (entry->kind != RdbReader::Entry::Kind::end) continue;
-        talk_->select(reader->stream_db());
+        protocol_->select(reader->stream_db());
         return {};
     }
     return fail(ErrorKind::refused, kStoppedEarly);
 }
 
 Result<void> LiveImport::make_room() {
-    const auto drops = owner_.drops_data_for(talk_->position().history);
+    const auto drops = owner_.drops_data_for(protocol_->position().history);
     if (!drops) return fail(drops.error());
     position_ = {};
     if (auto noted = write_notes("loading"); !noted || !*drops) return noted;
-    const auto emptied = target_.insist(0, std::vector<std::string_view>{"FLUSHALL"});
-    if (!emptied) return fail(emptied.error());
-    return emptied->starts_with('-') ? fail(ErrorKind::refused, *emptied) : Result<void>();
+    const auto emptied = target_.call(0, {"FLUSHALL"});
+    return emptied ? Result<void>() : fail(emptied.error());
 }
 
 Result<void> LiveImport::load_snapshot() {
     std::string inability;
-    target_.on_refusal([&](std::string_view text) {
-        if (is_passing(text))
+    const auto pipe = target_.pipe(0);
+    if (!pipe) return fail(pipe.error());
+    (*pipe)->on_refusal([&](std::string_view text) {
+        if (is_transient_error(text))
             inability = text;
         else
             import_.leave_out("a key of the snapshot", text);
     });
-    RedisImport import(target_.pipe(), [this](double part) {
+    RedisImport import(**pipe, [this](double part) {
         loaded_ = part;
         owner_.show(report());
         keep_in_touch();
     });
     import.stop_when([&] { return stop_.load() || !inability.empty(); });
     const auto loaded = import.run(wish_.snapshot);
-    target_.on_refusal(nullptr);
+    target_.disconnect();  // drops the handler above, and buffers that may have grown large
     if (!loaded) return fail(loaded.error());
     if (!inability.empty()) return fail(ErrorKind::refused, "not all keys could be imported: " + inability);
     if (loaded->stopped) return fail(ErrorKind::refused, kStoppedEarly);
     owner_.say(fmt::format("{} keys copied. Replicating further changes until this command is stopped",
                            loaded->keys));
-    return target_.connect();  // the snapshot has left this connection in some database
+    return {};
 }
 
 }  // namespace torc

@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "base/io/disk.h"
-#include "client/server_link.h"
+#include "client/cluster_connection.h"
 #include "import/left_out_keys.h"
-#include "import/source_talk.h"
+#include "import/replica_protocol.h"
 #include "import/stream_import.h"
 
 namespace torc {
@@ -56,6 +56,9 @@ class LiveImport {
         virtual void warn(const std::string& trouble) = 0;
     };
 
+    /// Adds the policy of an import's connections: they retry and reconnect until `stop` is set.
+    static ServerAccess with_retries(ServerAccess access, Owner& owner, const std::atomic<bool>& stop);
+
     /// `stop`: may be set at any time.
     LiveImport(Wish wish, Owner& owner, const std::atomic<bool>& stop);
     ~LiveImport();
@@ -70,9 +73,8 @@ class LiveImport {
     Result<void> follow_until_stopped();
     Result<void> follow();
     Result<void> hear();
-    Result<size_t> read_some();
     Result<void> tell_source();
-    Result<void> take_step(SourceTalk::Step step);
+    Result<void> take_step(ReplicaProtocol::Step step);
     Result<void> begin_snapshot();
     Result<void> take_snapshot();
     Result<void> look_through_snapshot();
@@ -88,11 +90,11 @@ class LiveImport {
     const Wish wish_;
     Owner& owner_;
     const std::atomic<bool>& stop_;
-    ServerLink source_, target_;
+    ClusterConnection source_, target_;
     StreamImport import_;
     LeftOutKeys named_;  // the owner has been told of these
-    std::optional<ServerConnection> stream_;
-    std::optional<SourceTalk> talk_;
+    std::optional<ServerSocket> stream_;
+    std::optional<ReplicaProtocol> protocol_;
     SourcePosition position_;  // all before it is in the target
     unsigned db_ = 0;          // of the stream
     int64_t noted_until_ = 0;  // no command behind it is sent before the notes say so

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "import/source_talk.h"
+#include "import/replica_protocol.h"
 
 namespace torc {
 

@@ -18,7 +18,6 @@
 namespace torc {
 namespace {
 
-/// Below what CommandPipe sends by itself: replies are looked at here.
 constexpr size_t kMostUnderWay = 500, kMostBytesUnderWay = 512 << 10;
 
 /// Keys that live for longer aren't remembered, and those are taken for dead that live for less.
@@ -56,16 +55,22 @@ unsigned other_db(const StreamImport::Command& command) {
     return db;
 }
 
-/// Of "master_repl_offset:123" in INFO's text.
-int64_t offset_in(const std::string& info) {
-    constexpr std::string_view kName = "master_repl_offset:";
-    const size_t at = info.find(kName);
-    return at == std::string::npos ? 0 : std::atoll(info.c_str() + at + kName.size());
+/// Returns the first error reply, or else the last reply. `ends_ms`: 0 for never.
+Result<std::string> build_collection(CommandPipe& target, const std::string& name, const RestoredValue& value,
+                                     int64_t ends_ms) {
+    Result<std::string> reply;
+    const auto ask = [&](const std::vector<std::string_view>& words) -> Result<void> {
+        reply = target.ask(words);
+        if (!reply || reply->starts_with('-')) return fail(ErrorKind::refused, "see the server's reply");
+        return {};
+    };
+    (void)send_collection(ask, name, value, ends_ms == 0 ? kNoExpiry : ends_ms);
+    return reply;
 }
 
 }  // namespace
 
-StreamImport::StreamImport(ServerLink& source, ServerLink& target,
+StreamImport::StreamImport(ClusterConnection& source, ClusterConnection& target,
                            std::function<Result<void>(int64_t)> before_copy)
     : source_(source), target_(target), before_copy_(std::move(before_copy)) {}
 
@@ -98,39 +103,20 @@ Result<void> StreamImport::take(Command command) {
 
 Result<void> StreamImport::settle() {
     if (under_way_.empty()) return {};
-    refused_.clear();
-    const auto send_all = [this]() -> Result<void> {
-        if (auto chosen = target_.choose(db_); !chosen) return chosen;
-        target_.pipe().on_reply([this, first = target_.pipe().sent()](std::string_view reply) {
-            const size_t at = target_.pipe().answered() - first;
-            if (at < under_way_.size() &&
-                (reply.starts_with('-') || has_missed_its_key(under_way_[at].words, reply)))
-                refused_.push_back(at);
-        });
-        std::vector<std::string_view> words;
-        for (const Command& command : under_way_) {
-            words.assign(command.words.begin(), command.words.end());
-            if (auto sent = target_.pipe().send(words); !sent) return sent;
-        }
-        return target_.pipe().flush();
-    };
-    const Result<void> sent = send_all();
-    if (!sent && sent.error().kind != ErrorKind::io) return sent;
-    if (!sent)
-        if (auto connected = target_.reconnect(); !connected) return connected;
-    const auto mended = sent && refused_.empty() ? Result<void>() : mend(!sent);
-    under_way_.clear();
+    const std::vector<Command> batch = std::exchange(under_way_, {});
     bytes_under_way_ = 0;
-    return mended;
-}
-
-/// `all`: nobody knows which of them have run.
-Result<void> StreamImport::mend(bool all) {
-    const std::vector<size_t> refused = std::move(refused_);
-    for (size_t i = 0; i < under_way_.size(); ++i) {
-        const bool is_bad = all || std::ranges::find(refused, i) != refused.end();
-        if (!is_bad && !touches_copies(under_way_[i])) continue;
-        if (auto brought = bring_by_value(under_way_[i]); !brought) return brought;
+    std::vector<CommandPipe::Words> commands;
+    commands.reserve(batch.size());
+    for (const Command& command : batch) commands.emplace_back(command.words.begin(), command.words.end());
+    const auto pipe = target_.pipe(db_);
+    if (!pipe) return fail(pipe.error());
+    const auto replies = (*pipe)->ask_all(commands);
+    if (!replies) target_.disconnect();  // it is unknown which commands have run
+    for (size_t i = 0; i < batch.size(); ++i) {
+        const bool has_failed =
+            !replies || (*replies)[i].starts_with('-') || has_missed_its_key(batch[i].words, (*replies)[i]);
+        if (!has_failed && !touches_copies(batch[i])) continue;
+        if (auto brought = bring_by_value(batch[i]); !brought) return brought;
     }
     return {};
 }
@@ -170,7 +156,7 @@ void StreamImport::note_end_of_life(const Key& key, int64_t at_ms) {
 Result<StreamImport::KeyRule> StreamImport::rule_of(const Command& command) {
     const std::string& name = command.words[0];
     if (const auto found = rules_.find(name); found != rules_.end()) return found->second;
-    const auto reply = target_.insist(command.db, {"COMMAND", "INFO", name});
+    const auto reply = target_.ask(command.db, {"COMMAND", "INFO", name});
     if (!reply) return fail(reply.error());
     KeyRule rule;
     // Name, arity, flags, first, last, step, and more; null for a command that the target doesn't know.
@@ -197,8 +183,8 @@ Result<std::vector<std::string>> StreamImport::keys_of(const Command& command) {
     }
     std::vector<std::string_view> words = {"COMMAND", "GETKEYS"};
     words.insert(words.end(), command.words.begin(), command.words.end());
-    auto reply = target_.insist(command.db, words);
-    if (reply && reply->starts_with('-')) reply = source_.insist(command.db, words);  // it may be newer
+    auto reply = target_.ask(command.db, words);
+    if (reply && reply->starts_with('-')) reply = source_.ask(command.db, words);  // it may be newer
     if (!reply) return fail(reply.error());
     for (const ReplyTree& item : reply_tree(*reply).items) keys.push_back(item.text);
     return keys;
@@ -218,7 +204,7 @@ Result<void> StreamImport::bring_by_value(const Command& command) {
 /// FLUSHALL, FUNCTION LOAD and the like: they may be repeated.
 Result<void> StreamImport::bring_without_keys(const Command& command) {
     const std::vector<std::string_view> words(command.words.begin(), command.words.end());
-    const auto reply = target_.insist(command.db, words);
+    const auto reply = target_.ask(command.db, words);
     if (!reply) return fail(reply.error());
     const bool swaps = word_is(command.words[0], "swapdb");
     if ((swaps || drops_slots(words)) && reply->starts_with('-')) {
@@ -237,22 +223,35 @@ Result<void> StreamImport::bring_without_keys(const Command& command) {
     return {};
 }
 
-/// `end`: of the command that it stands for.
+/// Returns the key's payload, its expiry and the source's INFO, all from one moment.
+Result<ReplyTree> StreamImport::read_from_source(const Key& key) {
+    using Words = CommandPipe::Words;
+    const std::vector<Words> commands = {Words{"MULTI"}, Words{"DUMP", key.second},
+                                         Words{has_expiry_times_ ? "PEXPIRETIME" : "PTTL", key.second},
+                                         Words{"INFO", "replication"}, Words{"EXEC"}};
+    std::string refusal;
+    const auto found = source_.retry(key.first, [&](CommandPipe& pipe) -> Result<std::string> {
+        auto replies = pipe.ask_all(commands);
+        if (!replies) return fail(replies.error());
+        for (const std::string& reply : *replies)
+            if (refusal.empty() && reply.starts_with('-')) refusal = error_text_of(reply);
+        return std::move(replies->back());
+    });
+    if (!found) return fail(found.error());
+    if (ReplyTree tree = reply_tree(*found); tree.items.size() == 3) return tree;
+    if (std::exchange(has_expiry_times_, false)) return read_from_source(key);
+    return fail(ErrorKind::refused,
+                "the source refused to copy a key (MULTI, DUMP, PEXPIRETIME, INFO): " + refusal);
+}
+
+/// `end` is the offset of the command that the copy replaces.
 Result<void> StreamImport::copy(const Key& key, int64_t end) {
     const auto& [db, name] = key;
-    const char* const expiry = has_expiry_times_ ? "PEXPIRETIME" : "PTTL";
-    const auto found = source_.insist_together(db, {{"DUMP", name}, {expiry, name}, {"INFO", "replication"}});
+    const auto found = read_from_source(key);
     if (!found) return fail(found.error());
-    const auto items = reply_tree(*found).items;
-    if (items.size() != 3) {
-        if (!std::exchange(has_expiry_times_, false))
-            return fail(ErrorKind::refused,
-                        "the source refused to copy a key (MULTI, DUMP, PEXPIRETIME, INFO): " +
-                            source_.pipe().first_refusal());
-        return copy(key, end);
-    }
+    const std::vector<ReplyTree>& items = found->items;
     const std::string at = items[1].text.starts_with('-') ? "0" : items[1].text;
-    const int64_t place = offset_in(items[2].text);
+    const int64_t place = info_number(items[2].text, "master_repl_offset");
     if (place < end)
         return fail(ErrorKind::refused, "the source is behind its own stream: has it been restarted?");
     if (auto told = before_copy_(place); !told) return told;
@@ -264,28 +263,16 @@ Result<void> StreamImport::copy(const Key& key, int64_t end) {
     if (items[0].is_null || lacks_type) words = {"DEL", name};
     const int64_t lives_ms = items[0].is_null ? 0 : std::atoll(at.c_str());
     const int64_t ends_ms = lives_ms == 0 || has_expiry_times_ ? lives_ms : now_wall_ms() + lives_ms;
-    const auto large = large_collection_for(target_.pipe(), payload);
-    const auto stored = large ? target_.insist(db, [&] { return build(key.second, *large, ends_ms); })
-                              : target_.insist(db, words);
+    const auto stored = target_.retry(db, [&](CommandPipe& pipe) {
+        const auto large = large_collection_for(pipe, payload);
+        return large ? build_collection(pipe, key.second, *large, ends_ms) : pipe.ask(words);
+    });
     if (!stored) return fail(stored.error());
     if (stored->starts_with('-')) leave_out(name, reply_tree(*stored).text);
     note_end_of_life(key, ends_ms);
     last_copied_ = std::max(last_copied_, copied_[key] = place);
     ++report_.copies;
     return {};
-}
-
-/// Returns the first error reply, or else the last reply. `ends_ms`: 0 for never.
-Result<std::string> StreamImport::build(const std::string& name, const RestoredValue& value,
-                                        int64_t ends_ms) {
-    Result<std::string> reply;
-    const auto ask = [&](const std::vector<std::string_view>& words) -> Result<void> {
-        reply = target_.pipe().ask(words);
-        if (!reply || reply->starts_with('-')) return fail(ErrorKind::refused, "see the server's reply");
-        return {};
-    };
-    (void)send_collection(ask, name, value, ends_ms == 0 ? kNoExpiry : ends_ms);
-    return reply;
 }
 
 void StreamImport::leave_out(std::string_view what, std::string_view why) {

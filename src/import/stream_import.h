@@ -26,8 +26,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "client/server_link.h"
-#include "rdb/dump_payload.h"
+#include "client/cluster_connection.h"
 
 namespace torc {
 
@@ -46,7 +45,8 @@ class StreamImport {
 
     /// `source` is one for commands, beside the stream's. `before_copy`: is told the place that a copy is
     /// from, before the target gets it.
-    StreamImport(ServerLink& source, ServerLink& target, std::function<Result<void>(int64_t)> before_copy);
+    StreamImport(ClusterConnection& source, ClusterConnection& target,
+                 std::function<Result<void>(int64_t)> before_copy);
 
     /// A snapshot takes the place of all that was brought so far.
     void begin_anew();
@@ -85,20 +85,18 @@ class StreamImport {
     bool touches_copies(const Command& command) const;
     bool touches_dying(const Command& command) const;
     void note_end_of_life(const Key& key, int64_t at_ms);
-    Result<void> mend(bool all);
     Result<void> bring_by_value(const Command& command);
     Result<void> bring_without_keys(const Command& command);
-    Result<std::string> build(const std::string& name, const RestoredValue& value, int64_t ends_ms);
+    Result<ReplyTree> read_from_source(const Key& key);
     Result<void> copy(const Key& key, int64_t end);
 
-    ServerLink& source_;
-    ServerLink& target_;
+    ClusterConnection& source_;
+    ClusterConnection& target_;
     const std::function<Result<void>(int64_t)> before_copy_;
     bool needs_snapshot_ = false;
     std::vector<Command> under_way_;  // all of one database
     unsigned db_ = 0;
     size_t bytes_under_way_ = 0;
-    std::vector<size_t> refused_;    // of those
     std::map<Key, int64_t> copied_;  // and which place of the stream the copy is from
     std::map<Key, int64_t> dying_;   // and when; soon
     size_t dying_after_sweep_ = 0;

@@ -1,5 +1,5 @@
-// torc autoscale: watches a cluster, and starts and ends machines by the user's commands. tools/scaling/autoscaler
-// decides.
+// torc autoscale: watches a cluster, and starts and ends machines by the user's commands.
+// tools/scaling/autoscaler decides.
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <unistd.h>
@@ -11,9 +11,9 @@
 
 #include "base/time.h"
 #include "tools/autoscale_config.h"
-#include "tools/cluster_talk.h"
 #include "tools/command.h"
 #include "tools/machine_command.h"
+#include "tools/scaled_cluster.h"
 #include "tools/scaling/autoscaler.h"
 #include "tools/server_options.h"
 
@@ -25,7 +25,7 @@ class Autoscale {
     Autoscale(const AutoscaleConfig& config, ServerOptions options, bool only_tells)
         : config_(config),
           only_tells_(only_tells),
-          talk_(config.nodes, config.user, std::move(options)),
+          cluster_(config.nodes, config.user, std::move(options)),
           scaler_(config.rules) {}
 
     void run_round() {
@@ -51,11 +51,11 @@ class Autoscale {
     std::optional<ClusterFacts> learn() {
         problem_.clear();
         if (!only_tells_) {
-            const auto leads = talk_.hold_lead(lead_ms());
+            const auto leads = cluster_.hold_lead(lead_ms());
             if (!leads) return problem_ = leads.error().message, std::nullopt;
             if (!*leads) return problem_ = "another autoscaler is in charge", std::nullopt;
         }
-        auto facts = talk_.facts();
+        auto facts = cluster_.facts();
         if (!facts) return problem_ = facts.error().message, std::nullopt;
         return *facts;
     }
@@ -86,9 +86,9 @@ class Autoscale {
             case Advice::Act::end_machine:
                 return run(config_.stop_command, "stop", advice.node, facts, now_ms);
             case Advice::Act::forget:
-                return talk_.forget(advice.node, facts);
+                return cluster_.forget(advice.node, facts);
             case Advice::Act::finish:
-                return talk_.erase_note();
+                return cluster_.erase_note();
             case Advice::Act::wait:
                 break;
         }
@@ -109,16 +109,16 @@ class Autoscale {
         const bool grows = advice.act == Advice::Act::start_machine;
         if (!facts.note) {
             const unsigned members = members_of(facts);
-            const auto noted = talk_.note({grows, advice.node, members, now_ms});
+            const auto noted = cluster_.note({grows, advice.node, members, now_ms});
             if (!noted) return fail(noted.error());
             if (!*noted) return fail(ErrorKind::busy, "another autoscaler has started a change");
-            const auto fresh = talk_.facts();
+            const auto fresh = cluster_.facts();
             if (!fresh || fresh->moving || members_of(*fresh) != members) {
-                (void)talk_.erase_note();
+                (void)cluster_.erase_note();
                 return fail(ErrorKind::busy, "the cluster has changed in the meantime");
             }
         }
-        return grows ? run(config_.start_command, "start", "", facts, now_ms) : talk_.drain(advice.node);
+        return grows ? run(config_.start_command, "start", "", facts, now_ms) : cluster_.drain(advice.node);
     }
 
     Result<void> run(const std::vector<std::string>& words, const std::string& action, const std::string& id,
@@ -130,7 +130,7 @@ class Autoscale {
                                       {{"TORC_ACTION", action},
                                        {"TORC_NODE_ID", id},
                                        {"TORC_NODE_ADDRESS", address},
-                                       {"TORC_SEEDS", talk_.seeds()}},
+                                       {"TORC_SEEDS", cluster_.seeds()}},
                                       now_ms);
         if (!started) scaler_.command_failed(now_ms);
         return started;
@@ -150,7 +150,7 @@ class Autoscale {
 
     const AutoscaleConfig& config_;
     const bool only_tells_;
-    ClusterTalk talk_;
+    ScaledCluster cluster_;
     Autoscaler scaler_;
     MachineCommand command_;
     std::string problem_, told_;

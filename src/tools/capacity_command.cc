@@ -7,7 +7,6 @@
 #include <cstdlib>
 
 #include "base/config/directive_value.h"
-#include "client/connect.h"
 #include "tools/command.h"
 #include "tools/data_sample.h"
 #include "tools/imagined_data.h"
@@ -120,8 +119,7 @@ Result<std::vector<DataSample>> take_samples(const CapacityWish& wish) {
         if (!address) return fail(address.error());
         auto server = connect_as(wish.user, *address);
         if (!server) return fail(server.error());
-        CommandPipe& pipe = server->pipe;
-        return sample_server(pipe);
+        return sample_server(*server);
     } else {
         const auto plain = TrialServer::start(wish.server, false);
         if (!plain) return fail(plain.error());

@@ -48,24 +48,19 @@ Result<std::unique_ptr<DirectoryLock>> lock_at_rest(const std::string& directory
     return lock;
 }
 
-Result<LoggedIn> connect_as(const std::string& user, const ServerAddress& address) {
-    auto connection = connect_to(address);
-    if (!connection) return fail(connection.error());
-    CommandPipe pipe(connection->get());
-    if (auto known = log_in(pipe, user); !known) return fail(known.error());
-    return LoggedIn{std::move(*connection), std::move(pipe)};
-}
-
-Result<void> log_in(CommandPipe& pipe, const std::string& user) {
+Result<CommandPipe> connect_as(const std::string& user, const ServerAddress& address,
+                               ServerSocket::Time timeout) {
+    auto socket = connect_to(address);
+    if (!socket) return fail(socket.error());
+    socket->set_timeout(timeout);
+    CommandPipe pipe(std::move(*socket));
     const char* const password = std::getenv("REDISCLI_AUTH");
     // Without one PING tells whether one is needed. What else it may complain of is no matter of passwords.
-    const auto reply = password == nullptr ? pipe.ask({"PING"})
-                       : user.empty()      ? pipe.ask({"AUTH", password})
-                                           : pipe.ask({"AUTH", user, password});
-    if (!reply) return fail(reply.error());
-    if (!reply->starts_with(password == nullptr ? "-NOAUTH" : "-")) return {};
-    return fail(ErrorKind::refused,
-                fmt::format("{} The password is taken from REDISCLI_AUTH", reply->substr(1, reply->size() - 3)));
+    const auto reply = password == nullptr ? pipe.ask({"PING"}) : pipe.ask(Login{user, password}.command());
+    if (!reply) return fail(ErrorKind::io, address.host_and_port + ": " + reply.error().message);
+    if (!reply->starts_with(password == nullptr ? "-NOAUTH" : "-")) return pipe;
+    return fail(ErrorKind::refused, fmt::format("{}: {} The password is taken from REDISCLI_AUTH",
+                                                address.host_and_port, error_text_of(*reply)));
 }
 
 }  // namespace torc

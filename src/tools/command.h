@@ -12,7 +12,6 @@
 #include "base/result.h"
 #include "base/text/command_line.h"
 #include "client/command_pipe.h"
-#include "client/connect.h"
 
 namespace torc {
 
@@ -52,13 +51,9 @@ Result<DirectoryArguments> parse_directory_arguments(const std::vector<std::stri
 /// read-only media can be looked at.
 Result<std::unique_ptr<DirectoryLock>> lock_at_rest(const std::string& directory, bool for_repair = false);
 
-/// A server that knows who asks.
-struct LoggedIn {
-    ServerConnection connection;
-    CommandPipe pipe;
-};
-Result<LoggedIn> connect_as(const std::string& user, const ServerAddress& address);
-/// Tells a server who asks. The password is redis-cli's (REDISCLI_AUTH): it doesn't belong on a command line.
-Result<void> log_in(CommandPipe& pipe, const std::string& user);
+/// Connects and logs in. The password is redis-cli's (REDISCLI_AUTH): it doesn't belong on a command line.
+/// `timeout` is that of the socket. The error names the address.
+Result<CommandPipe> connect_as(const std::string& user, const ServerAddress& address,
+                               ServerSocket::Time timeout = ServerSocket::kNoTimeout);
 
 }  // namespace torc

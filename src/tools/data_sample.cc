@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
+#include <cstdlib>
 #include <unordered_set>
 
 #include "rdb/mapped_file.h"
@@ -36,49 +36,42 @@ size_t room_of_group(int width) {
     return std::clamp(kBytesOfGroup >> std::min(width, 22), kLeastOfGroup, kMostOfGroup);
 }
 
-Result<uint64_t> number_of(const Result<std::string>& reply) {
-    if (!reply) return fail(reply.error());
-    uint64_t number = 0;
-    if (reply->starts_with(':')) std::from_chars(reply->data() + 1, reply->data() + reply->size(), number);
-    if (reply->starts_with('-')) return fail(ErrorKind::refused, reply->substr(1, reply->size() - 3));
-    return number;
-}
-
 /// Some keys that weren't seen before.
 Result<std::vector<SampleKey>> draw_keys(CommandPipe& pipe, std::unordered_set<std::string>& seen) {
     const std::vector<std::string_view> draw{"RANDOMKEY"};
-    const auto names = pipe.ask_together(std::vector(kDrawnAtOnce, draw));
+    const auto names = pipe.ask_all(std::vector(kDrawnAtOnce, draw));
     if (!names) return fail(names.error());
     std::vector<std::vector<std::string_view>> questions;
     for (const std::string& reply : *names) {
-        const auto name = bulk_of(reply);
-        if (!name) return fail(name.error());
-        const auto [kept, is_new] = seen.insert(*name);
+        const ReplyTree name = reply_tree(reply);
+        if (name.kind == '-') return fail(ErrorKind::refused, name.text);
+        const auto [kept, is_new] = seen.insert(name.text);
         if (!is_new) continue;
         questions.push_back({"DUMP", *kept});
         questions.push_back({"PTTL", *kept});
     }
-    const auto replies = pipe.ask_together(questions);
+    const auto replies = pipe.ask_all(questions);
     if (!replies) return fail(replies.error());
     std::vector<SampleKey> keys;
     for (size_t i = 0; i < questions.size(); i += 2) {
-        auto payload = bulk_of((*replies)[i]);
-        if (!payload) return fail(payload.error());
-        if (payload->empty()) continue;  // gone meanwhile
+        ReplyTree payload = reply_tree((*replies)[i]);
+        if (payload.kind == '-') return fail(ErrorKind::refused, payload.text);
+        if (payload.text.empty()) continue;  // gone meanwhile
         const bool expires = !(*replies)[i + 1].starts_with(":-");
-        keys.push_back({std::string(questions[i][1]), expires, std::move(*payload)});
+        keys.push_back({std::string(questions[i][1]), expires, std::move(payload.text)});
     }
     return keys;
 }
 
 Result<DataSample> sample_database(CommandPipe& pipe) {
-    const auto keys = number_of(pipe.ask({"DBSIZE"}));
-    if (!keys) return fail(keys.error());
+    const auto size = pipe.call({"DBSIZE"});
+    if (!size) return fail(size.error());
+    const auto keys = static_cast<size_t>(size->number());
     DataSample sample;
     ProgressBar bar("sample");
     std::unordered_set<std::string> seen;
     size_t bytes = 0;
-    for (size_t count = 0; count < kMostDrawn && seen.size() < *keys; count += kDrawnAtOnce) {
+    for (size_t count = 0; count < kMostDrawn && seen.size() < keys; count += kDrawnAtOnce) {
         if (count >= kLeastDrawn && bytes >= kEnoughDrawnBytes) break;
         bar.show(static_cast<double>(count) / kMostDrawn);
         auto drawn = draw_keys(pipe, seen);
@@ -88,7 +81,7 @@ Result<DataSample> sample_database(CommandPipe& pipe) {
             sample.offer(std::move(key));
         }
     }
-    sample.stands_for(static_cast<double>(*keys));
+    sample.stands_for(static_cast<double>(keys));
     return sample;
 }
 
@@ -167,15 +160,12 @@ Result<DataSample> sample_file(const std::string& path) {
 }
 
 Result<std::vector<DataSample>> sample_server(CommandPipe& pipe) {
-    const auto keyspace = bulk_of(pipe.ask({"INFO", "keyspace"}));
+    const auto keyspace = pipe.call({"INFO", "keyspace"});
     if (!keyspace) return fail(keyspace.error());
     std::vector<DataSample> samples;
-    for (size_t at = 0; (at = keyspace->find("\ndb", at)) != std::string::npos; ++at) {
-        const std::string number = keyspace->substr(at + 3, keyspace->find(':', at) - at - 3);
-        const auto selected = pipe.ask({"SELECT", number});
-        if (!selected) return fail(selected.error());
-        if (selected->starts_with('-'))
-            return fail(ErrorKind::refused, selected->substr(1, selected->size() - 3));
+    for (size_t at = 0; (at = keyspace->text.find("\ndb", at)) != std::string::npos; ++at) {
+        if (auto selected = pipe.select(std::atoll(keyspace->text.c_str() + at + 3)); !selected)
+            return fail(selected.error());
         auto sample = sample_database(pipe);
         if (!sample) return fail(sample.error());
         samples.push_back(std::move(*sample));

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <thread>
 
-#include "client/connect.h"
 #include "resp/reply_tree.h"
 #include "tools/command.h"
 #include "tools/server_options.h"
@@ -32,17 +31,9 @@ Result<DrainWish> parse_drain_wish(const std::vector<std::string>& arguments) {
     return wish;
 }
 
-Result<ReplyTree> ask(CommandPipe& pipe, std::initializer_list<std::string_view> words) {
-    const auto reply = pipe.ask(words);
-    if (!reply) return fail(reply.error());
-    ReplyTree tree = reply_tree(*reply);
-    if (tree.kind == '-') return fail(ErrorKind::refused, tree.text);
-    return tree;
-}
-
 /// member, joining, leaving, outside (of a ring that it knows) or waiting (for a ring).
 Result<std::string> place_in_ring(CommandPipe& pipe) {
-    const auto members = ask(pipe, {"TORC.MEMBERS"});
+    const auto members = pipe.call({"TORC.MEMBERS"});
     if (!members) return fail(members.error());
     for (const ReplyTree& member : members->items)
         if (member["self"].number() == 1)
@@ -52,10 +43,8 @@ Result<std::string> place_in_ring(CommandPipe& pipe) {
 
 /// A drain moves the keys, but not their history.
 void warn_of_retained_log(CommandPipe& pipe, const std::string& address) {
-    const auto info = ask(pipe, {"INFO", "torc"});
-    if (!info || !info->text.contains("\nlog_retention_oldest_time:") ||
-        info->text.contains("\nlog_retention_oldest_time:0\r"))
-        return;
+    const auto info = pipe.call({"INFO", "torc"});
+    if (!info || info_number(info->text, "log_retention_oldest_time") == 0) return;
     fmt::print(stderr,
                "torc drain: warning: restoring a time before the drain may need the log that {} retains. Run "
                "torc backup before you stop the node, or the history may get a gap\n",
@@ -67,7 +56,7 @@ Result<void> drain_node(const DrainWish& wish) {
     if (!address) return fail(address.error());
     auto server = connect_as(wish.user, *address);
     if (!server) return fail(server.error());
-    CommandPipe& pipe = server->pipe;
+    CommandPipe& pipe = *server;
     std::string told;
     for (bool asked = wish.only_finish;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
         const auto place = place_in_ring(pipe);
@@ -75,10 +64,10 @@ Result<void> drain_node(const DrainWish& wish) {
         const bool is_leaving = *place == "leaving" || *place == "outside";
         if (wish.only_finish && !is_leaving) return {};
         if (*place == "member" && !asked) {
-            if (const auto drained = ask(pipe, {"TORC.DRAIN"}); !drained) return fail(drained.error());
+            if (const auto drained = pipe.call({"TORC.DRAIN"}); !drained) return fail(drained.error());
             asked = true;
         }
-        const auto info = ask(pipe, {"INFO", "cluster"});
+        const auto info = pipe.call({"INFO", "cluster"});
         if (!info) return fail(info.error());
         const bool has_rest = !info->text.contains("\nhints_pending:0\r");
         const bool is_out = *place == "outside" || *place == "waiting";

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/text/command_line.h"
-#include "client/server_link.h"
+#include "client/cluster_connection.h"
 #include "tools/backup/catalog.h"
 #include "tools/restore/scratch_directory.h"
 #include "tools/server_options.h"

@@ -106,9 +106,9 @@ Result<DataSample> imagine(TrialServer& plain, const ImaginedKeys& keys, size_t 
         if (pipe.refused() != 0)
             return fail(ErrorKind::refused,
                         fmt::format("Torc would refuse such values: {}", pipe.first_refusal()));
-        auto payload = bulk_of(pipe.ask({"DUMP", name}));
+        auto payload = pipe.call({"DUMP", name});
         if (!payload) return fail(payload.error());
-        sample.offer({name, keys.expires, std::move(*payload)});
+        sample.offer({name, keys.expires, std::move(payload->text)});
         if (const auto gone = pipe.ask({"DEL", name}); !gone) return fail(gone.error());
     }
     sample.stands_for(static_cast<double>(keys.count));

@@ -3,7 +3,6 @@
 #include <atomic>
 #include <cstdlib>
 
-#include "client/connect.h"
 #include "cluster/wire/slots.h"
 #include "import/redis_import.h"
 #include "tools/command.h"
@@ -59,7 +58,7 @@ Result<int> import_file(const Wish& wish) {
     if (!address) return fail(address.error());
     auto server = connect_as(wish.user, *address);
     if (!server) return fail(server.error());
-    CommandPipe& pipe = server->pipe;
+    CommandPipe& pipe = *server;
     ImportNotes notes(wish.path, wish.to);
     stop_at_signals();
     Result<ImportReport> report;

@@ -8,6 +8,7 @@
 
 #include "base/io/disk.h"
 #include "import/redis_import.h"
+#include "resp/command_text.h"
 
 namespace torc {
 namespace {
@@ -64,8 +65,8 @@ Result<void> ImportNotes::keep(std::initializer_list<std::string_view> words) {
         if (!created) return fail(created.error());
         kept_ = std::move(*created);
     }
-    std::string command = fmt::format("*{}\r\n", words.size());
-    for (const std::string_view word : words) command += fmt::format("${}\r\n{}\r\n", word.size(), word);
+    std::string command;
+    append_command(command, words);
     const std::string_view bytes = command;
     auto written = kept_->write_at(kept_bytes_, {&bytes, 1});
     if (written) kept_bytes_ += bytes.size();

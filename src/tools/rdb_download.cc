@@ -1,16 +1,11 @@
 #include "tools/rdb_download.h"
 
 #include <fmt/format.h>
-#include <unistd.h>
 
-#include <cerrno>
 #include <charconv>
-#include <cstring>
 #include <vector>
 
-#include "client/command_pipe.h"
-#include "client/connect.h"
-#include "import/source_talk.h"
+#include "import/replica_protocol.h"
 #include "tools/command.h"
 
 namespace torc {
@@ -19,32 +14,21 @@ namespace {
 /// Torc sends a sign of life for each part of the file that it has made.
 constexpr double kSigns = 1000;
 
-Result<size_t> read_some(int fd, char* to, size_t most) {
-    while (true) {
-        const ssize_t got = ::read(fd, to, most);
-        if (got > 0) return static_cast<size_t>(got);
-        if (got == 0) return fail(ErrorKind::io, "the server closed the connection");
-        if (errno != EINTR)
-            return fail(ErrorKind::io, fmt::format("the connection broke: {}", std::strerror(errno)));
-    }
-}
-
-Result<void> introduce(CommandPipe& pipe, const std::string& user) {
-    if (auto known = log_in(pipe, user); !known) return known;
+Result<void> request_file(CommandPipe& pipe) {
     // Servers that don't know one of these send the same file all the same.
     for (const auto& words : {std::initializer_list<std::string_view>{"REPLCONF", "rdb-only", "1"},
                               {"REPLCONF", "capa", "torc-field-expiry"},
                               {"REPLCONF", "version", kAnnouncedValkeyVersion}})
         if (const auto reply = pipe.ask(words); !reply) return fail(reply.error());
-    return {};
+    return pipe.socket().write("SYNC\r\n");
 }
 
 /// "$LENGTH", behind signs of life.
-Result<uint64_t> read_length(int fd, const std::function<void(double)>& preparing) {
+Result<uint64_t> read_length(ServerSocket& socket, const std::function<void(double)>& preparing) {
     std::string line;
     for (int signs = 0;;) {
         char byte = 0;
-        if (const auto got = read_some(fd, &byte, 1); !got) return fail(got.error());
+        if (const auto got = socket.read({&byte, 1}); !got) return fail(got.error());
         if (byte != '\n') {
             line += byte;
             continue;
@@ -65,19 +49,14 @@ Result<uint64_t> read_length(int fd, const std::function<void(double)>& preparin
 
 Result<void> download_rdb(const Source& from, RdbDraft& to, const std::function<void(double)>& preparing,
                           const std::function<void(double)>& loading) {
-    const auto socket = connect_to(from.address);
-    if (!socket) return fail(socket.error());
-    CommandPipe pipe(socket->get());
-    if (auto known = introduce(pipe, from.user); !known) return known;
-    constexpr std::string_view kAsk = "SYNC\r\n";
-    if (::write(socket->get(), kAsk.data(), kAsk.size()) != static_cast<ssize_t>(kAsk.size()))
-        return fail(ErrorKind::io, fmt::format("the connection broke: {}", std::strerror(errno)));
-    const auto length = read_length(socket->get(), preparing);
+    auto pipe = connect_as(from.user, from.address);
+    if (!pipe) return fail(pipe.error());
+    if (auto requested = request_file(*pipe); !requested) return requested;
+    const auto length = read_length(pipe->socket(), preparing);
     if (!length) return fail(length.error());
     std::vector<char> piece(1 << 20);
     for (uint64_t at = 0; at < *length;) {
-        const auto got =
-            read_some(socket->get(), piece.data(), std::min<uint64_t>(piece.size(), *length - at));
+        const auto got = pipe->socket().read({piece.data(), std::min<uint64_t>(piece.size(), *length - at)});
         if (!got) return fail(got.error());
         if (auto written = to.append({piece.data(), *got}); !written) return written;
         at += *got;

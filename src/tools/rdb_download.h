@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "client/connect.h"
+#include "client/server_socket.h"
 #include "rdb/rdb_draft.h"
 
 namespace torc {

@@ -9,7 +9,7 @@ namespace torc {
 namespace {
 
 constexpr const char* kPositionFile = "torc-import.position";
-constexpr int kSourceSilenceSeconds = 60;  // as repl-timeout's default
+constexpr std::chrono::seconds kSourceTimeout{60};  // as repl-timeout's default
 
 class Terminal final : public LiveImport::Owner {
   public:
@@ -35,28 +35,21 @@ class Terminal final : public LiveImport::Owner {
     bool has_left_out_ = false;
 };
 
-ServerAccess access_to(const ServerAddress& address, const Login& login, int silence_seconds) {
-    return {address.host_and_port, [address] { return connect_to(address); }, [login] { return login; },
-            silence_seconds};
-}
-
 /// What changes is exact only where nothing else was.
 Result<void> check_empty(const ServerAccess& access, const std::atomic<bool>& stop, Terminal& terminal) {
-    ServerLink target(access, stop, std::bind_front(&Terminal::warn, &terminal));
+    ClusterConnection target(LiveImport::with_retries(access, terminal, stop));
     if (auto connected = target.connect(); !connected) return connected;
-    const auto reply = target.insist(0, std::vector<std::string_view>{"DBSIZE"});
-    if (!reply) return fail(reply.error());
-    const ReplyTree size = reply_tree(*reply);
-    if (size.kind == '-') return fail(ErrorKind::refused, size.text);
-    if (size.number() != 0)
+    const auto size = target.call(0, {"DBSIZE"});
+    if (!size) return fail(size.error());
+    if (size->number() != 0)
         return fail(ErrorKind::exists,
-                    fmt::format("{} has {} keys: --replace drops them", access.name, size.text));
+                    fmt::format("{} has {} keys: --replace drops them", access.name, size->text));
     // A cluster node's INFO counts only the keys that it stores. SELECT fails after the last database.
-    for (unsigned db = 1; const auto other = target.insist(db, std::vector<std::string_view>{"DBSIZE"}); ++db)
+    for (unsigned db = 1; const auto other = target.ask(db, {"DBSIZE"}); ++db)
         if (reply_tree(*other).number() != 0)
             return fail(ErrorKind::exists,
                         fmt::format("{} has keys in database {}: --replace drops them", access.name, db));
-    const auto databases = target.insist(0, std::vector<std::string_view>{"INFO", "keyspace"});
+    const auto databases = target.ask(0, {"INFO", "keyspace"});
     if (!databases) return fail(databases.error());
     if (!databases->contains("keys=")) return {};
     return fail(ErrorKind::exists, access.name + " has keys (INFO keyspace): --replace drops them");
@@ -66,8 +59,8 @@ Result<void> check_empty(const ServerAccess& access, const std::atomic<bool>& st
 
 Result<LiveImport::Report> run_server_import(const ServerImport& wish, const std::atomic<bool>& stop) {
     Terminal terminal;
-    const LiveImport::Wish live{.from = access_to(wish.from, wish.from_login, kSourceSilenceSeconds),
-                                .to = access_to(wish.to, wish.to_login, 0),
+    const LiveImport::Wish live{.from = access_to(wish.from, wish.from_login, kSourceTimeout),
+                                .to = access_to(wish.to, wish.to_login, ServerSocket::kNoTimeout),
                                 .notes = kPositionFile,
                                 .snapshot = "torc-import.rdb",
                                 .noted_from = wish.from.host_and_port,

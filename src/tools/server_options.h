@@ -5,7 +5,7 @@
 
 #include "base/result.h"
 #include "base/text/command_line.h"
-#include "client/connect.h"
+#include "client/server_socket.h"
 
 namespace torc {
 

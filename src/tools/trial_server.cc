@@ -9,7 +9,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
@@ -37,26 +36,7 @@ int free_port() {
     return ntohs(address.sin_port);
 }
 
-uint64_t field_of(const std::string& info, const std::string& name) {
-    const size_t at = info.find("\n" + name + ":");
-    uint64_t value = 0;
-    if (at == std::string::npos) return value;
-    const char* const begin = info.data() + at + name.size() + 2;
-    std::from_chars(begin, info.data() + info.size(), value);
-    return value;
-}
-
 }  // namespace
-
-Result<std::string> bulk_of(Result<std::string> reply) {
-    if (!reply) return reply;
-    if (reply->starts_with('-')) return fail(ErrorKind::refused, reply->substr(1, reply->size() - 3));
-    if (reply->starts_with("$-1") || reply->starts_with('_')) return std::string();
-    const size_t line = reply->find("\r\n");
-    if (!reply->starts_with('$') || line + 4 > reply->size())
-        return fail(ErrorKind::invalid, "the server's reply is not a string");
-    return reply->substr(line + 2, reply->size() - line - 4);
-}
 
 Result<std::unique_ptr<TrialServer>> TrialServer::start(const std::string& program, bool cluster) {
     const char* const chosen = std::getenv("TMPDIR");
@@ -121,9 +101,9 @@ Result<void> TrialServer::connect() {
             process_ = -1;
             break;
         }
-        socket_ = OwnedFd{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
-        if (::connect(socket_.get(), reinterpret_cast<sockaddr*>(&address), sizeof(address)) == 0) {
-            pipe_ = std::make_unique<CommandPipe>(socket_.get());
+        OwnedFd socket{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)};
+        if (::connect(socket.get(), reinterpret_cast<sockaddr*>(&address), sizeof(address)) == 0) {
+            pipe_ = std::make_unique<CommandPipe>(ServerSocket(std::move(socket)));
             // A node that has just founded its cluster says CLUSTERDOWN for a moment.
             const auto reply = pipe_->ask({"SET", "ready", "1"});
             if (reply && reply->starts_with('+') && pipe_->ask({"DEL", "ready"})) return {};
@@ -152,11 +132,12 @@ TrialServer::~TrialServer() {
 }
 
 Result<TrialServer::Use> TrialServer::use() {
-    if (auto flushed = pipe_->flush(); !flushed) return fail(flushed.error());
-    const auto info = bulk_of(pipe_->ask({"INFO", "torc", "memory"}));
+    const auto info = pipe_->call({"INFO", "torc", "memory"});
     if (!info) return fail(info.error());
-    return Use{field_of(*info, "record_bytes"), field_of(*info, "log_live_bytes"),
-               field_of(*info, "used_memory_rss")};
+    const auto field = [&](std::string_view name) {
+        return static_cast<uint64_t>(info_number(info->text, name));
+    };
+    return Use{field("record_bytes"), field("log_live_bytes"), field("used_memory_rss")};
 }
 
 }  // namespace torc

@@ -8,7 +8,6 @@
 #include <memory>
 #include <string>
 
-#include "base/io/owned_fd.h"
 #include "base/result.h"
 #include "client/command_pipe.h"
 
@@ -39,11 +38,7 @@ class TrialServer {
 
     std::string directory_;
     pid_t process_ = -1;
-    OwnedFd socket_;
     std::unique_ptr<CommandPipe> pipe_;
 };
-
-/// The payload of a bulk string as it came; empty for a null.
-Result<std::string> bulk_of(Result<std::string> reply);
 
 }  // namespace torc

@@ -60,12 +60,11 @@ Result<VerifyWish> parse_verify_wish(const std::vector<std::string>& arguments) 
 
 /// Makes sure that a node lets the user run a script that writes under the prefix. Returns its TORC.RING.
 Result<ReplyTree> probe_node(const VerifyPlan& plan, const ServerAddress& address) {
-    const auto connection = connect_for_verify(plan, address);
-    if (!connection) return fail(connection.error());
-    CommandPipe pipe(connection->get());
+    auto pipe = connect_as(plan.user, address, std::chrono::seconds(plan.timeout_seconds));
+    if (!pipe) return fail(pipe.error());
     const std::string key = plan.prefix + "probe";
     const auto replies =
-        pipe.ask_together({{"EVAL", "return redis.call('DEL', KEYS[1])", "1", key}, {"TORC.RING"}});
+        pipe->ask_all({{"EVAL", "return redis.call('DEL', KEYS[1])", "1", key}, {"TORC.RING"}});
     const ReplyTree written = replies ? reply_tree(replies->front()) : ReplyTree();
     if (replies && written.kind != '-') return reply_tree(replies->back());
     return fail(ErrorKind::refused, fmt::format("{}: can't write {}: {}", address.host_and_port, key,

@@ -1,13 +1,10 @@
 #include "tools/verify_run.h"
 
 #include <fmt/format.h>
-#include <poll.h>
-#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
 #include <atomic>
-#include <cerrno>
 #include <chrono>
 #include <mutex>
 #include <thread>
@@ -22,23 +19,13 @@ namespace {
 namespace verify_run_cc {
 
 constexpr int64_t kSecondUs = 1'000'000;
-constexpr int kPollMs = 50;
+constexpr std::chrono::milliseconds kPollInterval{50};
 constexpr std::chrono::milliseconds kBackOff{20};
 /// The final reads and deletions may take this many timeouts.
 constexpr int64_t kClosingTimeouts = 4;
 /// Clients wait when they are this far ahead of the checker.
 constexpr uint64_t kMaxUncheckedOperations = 1'000'000;
 constexpr std::string_view kLost = "connection lost", kTimedOut = "timeout";
-
-bool send_all(int socket, std::string_view bytes) {
-    while (!bytes.empty()) {
-        const ssize_t sent = ::send(socket, bytes.data(), bytes.size(), MSG_NOSIGNAL);
-        if (sent < 0 && errno == EINTR) continue;
-        if (sent <= 0) return false;
-        bytes.remove_prefix(static_cast<size_t>(sent));
-    }
-    return true;
-}
 
 class Run {
   public:
@@ -115,10 +102,11 @@ class Run {
         const auto node = static_cast<unsigned>(number % plan_.nodes.size());
         verify::VerifyClient client(rotation_, number, number / plan_.nodes.size() % 4 == 3);
         for (; !is_over_; std::this_thread::sleep_for(kBackOff)) {
-            const auto connection = connect_for_verify(plan_, plan_.nodes[node]);
+            auto connection =
+                connect_as(plan_.user, plan_.nodes[node], std::chrono::seconds(plan_.timeout_seconds));
             std::string_view problem;
             while (connection && problem.empty() && !is_over_)
-                problem = exchange(client, node, connection->get());
+                problem = exchange(client, node, connection->socket());
             const std::lock_guard lock(mutex_);
             findings_.nodes[node].failed_connections += connection ? 0 : 1;
             count(client.disconnect(problem, now_us()));
@@ -126,23 +114,22 @@ class Run {
     }
 
     /// Sends one pipeline and reads its replies. Returns the reason to give up the connection, or "".
-    std::string_view exchange(verify::VerifyClient& client, unsigned node, int socket) {
+    std::string_view exchange(verify::VerifyClient& client, unsigned node, ServerSocket& socket) {
         std::unique_lock lock(mutex_);
         const bool may_send = operations_since_check_ < kMaxUncheckedOperations;
         const std::string request = may_send ? client.next_bytes(node, now_us()) : "";
         lock.unlock();
         const int64_t deadline_us = now_us() + plan_.timeout_seconds * kSecondUs;
-        if (!send_all(socket, request)) return kLost;
+        if (!socket.write(request)) return kLost;
         bool backs_off = request.empty();
         std::array<char, 16384> buffer;
         while (client.is_waiting()) {
             if (is_over_ || now_us() > deadline_us) return kTimedOut;
-            if (pollfd wanted{socket, POLLIN, 0}; ::poll(&wanted, 1, kPollMs) <= 0) continue;
-            const ssize_t size = ::recv(socket, buffer.data(), buffer.size(), 0);
-            if (size < 0 && errno == EINTR) continue;
-            if (size <= 0) return kLost;
+            const auto size = socket.try_read(buffer, kPollInterval);
+            if (!size) return kLost;
+            if (*size == 0) continue;
             const std::lock_guard receiving(mutex_);
-            const auto completed = client.receive({buffer.data(), static_cast<size_t>(size)}, now_us());
+            const auto completed = client.receive({buffer.data(), *size}, now_us());
             count(completed);
             backs_off = backs_off || std::ranges::any_of(completed, verify::has_failed);
         }
@@ -191,16 +178,6 @@ verify::Verdict VerifyFindings::verdict() const {
 
 VerifyFindings run_verify_plan(const VerifyPlan& plan) {
     return verify_run_cc::Run(plan).run();
-}
-
-Result<ServerConnection> connect_for_verify(const VerifyPlan& plan, const ServerAddress& address) {
-    auto connection = connect_to(address);
-    if (!connection) return connection;
-    set_timeouts(connection->get(), static_cast<int>(plan.timeout_seconds));
-    CommandPipe pipe(connection->get());
-    if (const auto known = log_in(pipe, plan.user); !known)
-        return fail(known.error().kind, fmt::format("{}: {}", address.host_and_port, known.error().message));
-    return connection;
 }
 
 }  // namespace torc

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/connect.h"
+#include "client/server_socket.h"
 #include "verify/verify_tally.h"
 
 namespace torc {
@@ -40,8 +40,5 @@ struct VerifyFindings {
 /// Ends early when `is_stopped` is set (stop_signal.h). Reports the first violation at once on standard
 /// error.
 VerifyFindings run_verify_plan(const VerifyPlan& plan);
-
-/// Connects and logs in. Calls on the socket then fail after the plan's timeout.
-Result<ServerConnection> connect_for_verify(const VerifyPlan& plan, const ServerAddress& address);
 
 }  // namespace torc

@@ -39,7 +39,7 @@ class FailedReads(SingleServerCase):
 
     def expect_export_to_fail_with_the_disk(self, faults):
         faults.set(".table", read_errno=errno.EIO)
-        self.copy("export", "out.rdb", exit_code=2)
+        self.assertIn(os.strerror(errno.EIO), self.copy("export", "out.rdb", exit_code=2))
         self.assertFalse(os.path.exists(os.path.join(self.root, "out.rdb")))
         faults.heal()
         self.assertIn(f"{KEYS} keys", self.copy("export", "out.rdb"))

@@ -12,7 +12,7 @@
 
 namespace torc {
 
-Result<OwnedFd> connect_inside(EventLoop& loop, std::string name, uint64_t source_epoch) {
+Result<ServerSocket> connect_inside(EventLoop& loop, std::string name, uint64_t source_epoch) {
     int ends[2];
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
         return fail(ErrorKind::refused, fmt::format("socketpair: {}", std::strerror(errno)));
@@ -22,7 +22,7 @@ Result<OwnedFd> connect_inside(EventLoop& loop, std::string name, uint64_t sourc
     state->local = true;
     state->source_epoch = source_epoch;
     loop.adopt(ends[1], std::move(state));
-    return OwnedFd{ends[0]};
+    return ServerSocket(OwnedFd{ends[0]});
 }
 
 }  // namespace torc

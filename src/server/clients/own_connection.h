@@ -5,14 +5,13 @@
 #include <cstdint>
 #include <string>
 
-#include "base/io/owned_fd.h"
-#include "base/result.h"
+#include "client/server_socket.h"
 
 namespace torc {
 
 class EventLoop;
 
 /// May do everything. `name`: what CLIENT LIST shows for its address. `source_epoch`: see ClientState.
-Result<OwnedFd> connect_inside(EventLoop& loop, std::string name, uint64_t source_epoch = 0);
+Result<ServerSocket> connect_inside(EventLoop& loop, std::string name, uint64_t source_epoch = 0);
 
 }  // namespace torc

@@ -9,13 +9,13 @@ namespace torc {
 namespace {
 namespace target_pool_cc {
 
-using Failure = CommandLink::Answers::Failure;
+using Failure = CommandPipe::Answers::Failure;
 
 constexpr size_t kMostIdleLinks = 64;
 constexpr std::chrono::seconds kLongestIdle{10};
 constexpr size_t kLongestTargetReplyBytes = 1 << 20;
 
-void add_greeting(CommandLink& link, const MigrateRequest& request) {
+void add_greeting(CommandPipe& link, const MigrateRequest& request) {
     if (!request.login.empty()) {
         std::vector<std::string_view> words = {"AUTH"};
         words.insert(words.end(), request.login.begin(), request.login.end());
@@ -25,7 +25,7 @@ void add_greeting(CommandLink& link, const MigrateRequest& request) {
 }
 
 /// Empty if all commands have succeeded.
-std::string first_error(const CommandLink::Answers& answers) {
+std::string first_error(const CommandPipe::Answers& answers) {
     for (const ReplyTree& reply : answers.replies)
         if (reply.kind != '+') return target_error(reply);
     return answers.failure == Failure::none ? "" : link_error(answers);
@@ -34,7 +34,7 @@ std::string first_error(const CommandLink::Answers& answers) {
 }  // namespace target_pool_cc
 }  // namespace
 
-std::string link_error(const CommandLink::Answers& answers) {
+std::string link_error(const CommandPipe::Answers& answers) {
     return fmt::format("IOERR error or timeout {} to target instance",
                        answers.failure == target_pool_cc::Failure::writing ? "writing" : "reading");
 }
@@ -49,26 +49,27 @@ std::expected<TargetConnection, std::string> TargetPool::open(const MigrateReque
     auto idle = take_idle(request);
     if (!idle) return connect(request);
     add_greeting(idle->commands, request);
-    const auto answers = idle->commands.exchange(SourceSocket::Time(request.timeout_ms));
+    const auto answers = idle->commands.exchange(ServerSocket::Time(request.timeout_ms));
     // The target may have closed the connection while it was idle.
-    if (answers.failure != Failure::none && !answers.timed_out) return connect(request);
+    if (answers.failure != Failure::none && !idle->commands.socket().has_timed_out()) return connect(request);
     if (std::string error = first_error(answers); !error.empty()) return std::unexpected(std::move(error));
     return std::move(*idle);
 }
 
 std::expected<TargetConnection, std::string> TargetPool::connect(const MigrateRequest& request) {
     using namespace target_pool_cc;
-    const SourceSocket::Time longest(request.timeout_ms);
+    const ServerSocket::Time timeout(request.timeout_ms);
     // Redis notices a connection that is refused when it writes.
     const std::string no_connection = link_error({.replies = {}, .failure = Failure::writing});
     if (request.port == 0 || request.host.contains('\0')) return std::unexpected(no_connection);
-    auto socket = SourceSocket::connect(request.host, request.port, longest, stop_, tls_());
+    auto socket = ServerSocket::connect(request.host, std::to_string(request.port),
+                                        {tls_(), request.host, timeout, &stop_});
     if (!socket) return std::unexpected(no_connection);
-    TargetConnection link{CommandLink(std::move(*socket), kLongestTargetReplyBytes), request.host,
+    TargetConnection link{CommandPipe(std::move(*socket), kLongestTargetReplyBytes), request.host,
                           request.port, request.login};
     add_greeting(link.commands, request);
     link.commands.add({"TORC.MIGRATE", "ID"});
-    auto answers = link.commands.exchange(longest);
+    auto answers = link.commands.exchange(timeout);
     if (answers.failure == Failure::none) {
         // Any other server doesn't know the command.
         const ReplyTree& id = answers.replies.back();

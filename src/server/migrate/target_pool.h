@@ -16,15 +16,15 @@
 #include <string>
 #include <vector>
 
+#include "client/command_pipe.h"
 #include "commands/keys/migrate.h"
-#include "server/migrate/command_link.h"
 
 namespace torc {
 
 class NodeView;
 
 struct TargetConnection {
-    CommandLink commands;
+    CommandPipe commands;
     std::string host;
     int port = 0;
     std::vector<std::string> login;
@@ -33,7 +33,7 @@ struct TargetConnection {
 };
 
 /// The error replies of MIGRATE for a link that has failed, and for an error reply of the target.
-std::string link_error(const CommandLink::Answers& answers);
+std::string link_error(const CommandPipe::Answers& answers);
 std::string target_error(const ReplyTree& reply);
 
 class TargetPool {

@@ -28,15 +28,6 @@ std::unexpected<Error> keeps_its_keys() {
                 "replace them, send REPLICAOF NO ONE, FLUSHALL, and REPLICAOF again");
 }
 
-/// An error reply is an error.
-Result<ReplyTree> ask(ServerLink& cluster, const std::vector<std::string_view>& words) {
-    const auto reply = cluster.insist(0, words);
-    if (!reply) return fail(reply.error());
-    ReplyTree tree = reply_tree(*reply);
-    if (tree.kind == '-') return fail(ErrorKind::refused, tree.text);
-    return tree;
-}
-
 }  // namespace
 
 ClusterFollower::ClusterFollower(Node& node, EventLoop& loop, Tls tls)
@@ -119,17 +110,17 @@ Result<void> ClusterFollower::follow() {
 
 /// Asks each node. busy: another one follows too, and each command would run twice.
 Result<bool> ClusterFollower::cluster_has_keys() {
-    ServerLink cluster(import_wish().to, is_outdated_, [this](const std::string& trouble) { warn(trouble); });
+    ClusterConnection cluster(LiveImport::with_retries(import_wish().to, *this, is_outdated_));
     if (auto connected = cluster.connect(); !connected) return fail(connected.error());
     // It waits for the cluster to be up, but with cluster-keyspace-scope node it tells of this node alone.
-    const auto size = ask(cluster, {"DBSIZE"});
-    const auto members = size ? ask(cluster, {"TORC.MEMBERS"}) : size;
+    const auto size = cluster.call(0, {"DBSIZE"});
+    const auto members = size ? cluster.call(0, {"TORC.MEMBERS"}) : size;
     if (!members) return fail(members.error());
     bool has_keys = size->number() != 0;
     std::vector<std::string> following;
     for (const ReplyTree& member : members->items) {
         if (member["state"].text != "alive" && member["state"].text != "suspect") continue;
-        const auto info = ask(cluster, {"TORC.ON", member["id"].text, "INFO", "replication", "keyspace"});
+        const auto info = cluster.call(0, {"TORC.ON", member["id"].text, "INFO", "replication", "keyspace"});
         if (!info) return fail(info.error());
         has_keys |= info->text.contains(":keys=");
         if (info->text.contains("role:slave") && !info->text.contains("master_in_cluster:1"))
@@ -147,15 +138,15 @@ LiveImport::Wish ClusterFollower::import_wish() const {
     const Config& config = node_.config();
     const auto number = [&config](const char* name) { return std::atoi(config.text(name).c_str()); };
     const std::string source = fmt::format("{}:{}", wish_.host, wish_.port);
-    const auto connect_source = [this, source] { return connect_to({source, tls_(), wish_.host}); };
+    const auto connect_source = [this](const std::string& node) {
+        return connect_to({node, tls_(), wish_.host});
+    };
     const auto login = [&config] { return Login{config.text("masteruser"), config.text("masterauth")}; };
-    const auto connect_node = [this, source]() -> Result<ServerConnection> {
-        auto inside = connect_inside(loop_, source, wish_.epoch);
-        if (!inside) return fail(inside.error());
-        return ServerConnection(std::move(*inside));
+    const auto connect_node = [this, source](const std::string&) {
+        return connect_inside(loop_, source, wish_.epoch);
     };
     const int announced = number("replica-announce-port");
-    return {.from = {source, connect_source, login, number("repl-timeout")},
+    return {.from = {source, connect_source, login, std::chrono::seconds(number("repl-timeout"))},
             .to = {"this cluster", connect_node},
             .notes = notes_path(),
             .snapshot = config.text("dir") + "/source.rdb.tmp",

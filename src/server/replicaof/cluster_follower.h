@@ -17,9 +17,9 @@
 #include <thread>
 
 #include "base/io/repeated_warning.h"
+#include "client/server_socket.h"
 #include "import/live_import.h"
 #include "node/local/psync/follow_board.h"
-#include "server/replicaof/source_socket.h"
 
 namespace torc {
 

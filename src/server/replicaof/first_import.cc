@@ -53,14 +53,14 @@ struct ImportRefusals {
 }  // namespace
 
 Result<void> import_redis_data(Node& node, EventLoop& loop, const std::string& path) {
-    const auto ours = connect_inside(loop, std::string(kImportAddress));
+    auto ours = connect_inside(loop, std::string(kImportAddress));
     if (!ours) return fail(ours.error());
     if (auto begun = node.begin_import(!is_bare_snapshot(path)); !begun) return begun;
     log_notice("Reading data of redis-server from {}", path);
 
     const int64_t began_ns = system_clock().monotonic_ns();
     int64_t said_ns = began_ns;
-    CommandPipe pipe(ours->get());
+    CommandPipe pipe(std::move(*ours));
     ImportRefusals refusals;
     pipe.on_refusal([&refusals](std::string_view text) { refusals.note(text); });
     // Half of it, from a start that didn't get to the end.

@@ -67,9 +67,9 @@ void Follower::start() {
 bool Follower::drop_half_replaced() {
     if (!node_.is_half_replaced()) return true;
     const auto drop = [this]() -> Result<void> {
-        const auto inside = connect_inside(loop_, "source:0");
+        auto inside = connect_inside(loop_, "source:0");
         if (!inside) return fail(inside.error());
-        CommandPipe pipe(inside->get());
+        CommandPipe pipe(std::move(*inside));
         if (auto sent = pipe.send({"FLUSHALL"}); !sent) return sent;
         if (auto sent = pipe.send({"FUNCTION", "FLUSH"}); !sent) return sent;
         if (auto done = pipe.flush(); !done) return done;

@@ -14,8 +14,8 @@
 #include <thread>
 
 #include "base/io/repeated_warning.h"
-#include "import/source_talk.h"
-#include "server/replicaof/source_socket.h"
+#include "client/server_socket.h"
+#include "import/replica_protocol.h"
 
 namespace torc {
 

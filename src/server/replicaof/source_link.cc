@@ -1,7 +1,6 @@
 #include "server/replicaof/source_link.h"
 
 #include <fmt/format.h>
-#include <sys/socket.h>
 
 #include <algorithm>
 
@@ -23,6 +22,7 @@ namespace {
 
 constexpr size_t kReadBytes = 256 << 10;
 constexpr int64_t kTellEveryMs = 1000;  // as a replica of Redis does
+constexpr std::chrono::seconds kPrimaryWriteTimeout{10};
 constexpr size_t kEntriesPerLook = 1024;
 
 /// Refusals that aren't about the command: the node couldn't do what it was told.
@@ -39,7 +39,7 @@ SourceLink::SourceLink(const Place& place, FollowBoard::Wish wish, SourcePositio
     : place_(place),
       wish_(std::move(wish)),
       position_(position),
-      talk_(introduction(), position),
+      protocol_(introduction(), position),
       buffer_(kReadBytes),
       snapshot_path_(place.node.config().text("dir") + "/source.rdb.tmp") {}
 
@@ -48,11 +48,11 @@ SourceLink::~SourceLink() {
     if (posix_disk().exists(snapshot_path_)) (void)posix_disk().remove(snapshot_path_);
 }
 
-SourceTalk::Introduction SourceLink::introduction() const {
+ReplicaProtocol::Introduction SourceLink::introduction() const {
     const Config& config = place_.node.config();
     const int announced = std::atoi(config.text("replica-announce-port").c_str());
     const char* const port = place_.tls ? "tls-port" : "port";
-    return {config.text("masteruser"), config.text("masterauth"),
+    return {{config.text("masteruser"), config.text("masterauth")},
             announced != 0 ? announced : std::atoi(config.text(port).c_str()),
             config.text("replica-announce-ip")};
 }
@@ -66,11 +66,13 @@ int64_t SourceLink::now_ms() const {
 }
 
 Result<void> SourceLink::connect() {
-    const auto longest = std::chrono::seconds(std::atoi(place_.node.config().text("repl-timeout").c_str()));
+    const auto timeout = std::chrono::seconds(std::atoi(place_.node.config().text("repl-timeout").c_str()));
     place_.node.following().report(wish_.number,
                                    [](FollowFacts& facts) { facts.stage = FollowFacts::Stage::connecting; });
-    auto made = SourceSocket::connect(wish_.host, wish_.port, longest, place_.alarm, place_.tls);
+    auto made = ServerSocket::connect(wish_.host, std::to_string(wish_.port),
+                                      {place_.tls, wish_.host, timeout, &place_.alarm});
     if (!made) return fail(made.error());
+    made->set_timeout(kPrimaryWriteTimeout);
     source_.emplace(std::move(*made));
     heard_ms_ = told_ms_ = now_ms();
     place_.node.following().report(wish_.number,
@@ -84,25 +86,25 @@ Error SourceLink::run() {
     place_.node.following().report(wish_.number,
                                    [](FollowFacts& facts) { facts.stage = FollowFacts::Stage::connect; });
     if (going) return {ErrorKind::refused, "replication was stopped or reconfigured"};
-    const std::string_view step = source_ && !step_failed_ ? talk_.unfinished_step() : "";
+    const std::string_view step = source_ && !step_failed_ ? protocol_.unfinished_step() : "";
     if (step.empty()) return going.error();
     return {going.error().kind, fmt::format("{}; {}", going.error().message, step)};
 }
 
 /// One turn: what has to be said, what has come, and what follows from it.
 Result<void> SourceLink::hear() {
-    if (auto sent = source_->write(talk_.take_output()); !sent) return sent;
+    if (auto sent = source_->write(protocol_.take_output()); !sent) return sent;
     const int64_t rest_ms = std::clamp<int64_t>(told_ms_ + kTellEveryMs - now_ms(), 0, kTellEveryMs);
-    const auto got = source_->read(buffer_, std::chrono::milliseconds(rest_ms));
+    const auto got = source_->try_read(buffer_, std::chrono::milliseconds(rest_ms));
     if (!got) return fail(got.error());
     if (*got == 0) {
         place_.alarm.wait(std::chrono::milliseconds(0));
-        const int64_t longest_s = std::atoll(place_.node.config().text("repl-timeout").c_str());
-        if (now_ms() - heard_ms_ > longest_s * 1000)
-            return fail(ErrorKind::io, fmt::format("no data received for {} seconds", longest_s));
+        const int64_t timeout_s = std::atoll(place_.node.config().text("repl-timeout").c_str());
+        if (now_ms() - heard_ms_ > timeout_s * 1000)
+            return fail(ErrorKind::io, fmt::format("no data received for {} seconds", timeout_s));
     } else {
         heard_ms_ = now_ms();
-        talk_.feed({buffer_.data(), *got});
+        protocol_.feed({buffer_.data(), *got});
         if (auto taken = take_steps(); !taken) {
             step_failed_ = true;
             return taken;
@@ -117,51 +119,52 @@ Result<void> SourceLink::hear() {
 
 /// All that has come is applied. As in Redis, only a node with `appendonly yes` says what is on its disk.
 void SourceLink::acknowledge() {
-    if (!place_.node.config().live.appendonly.load()) return talk_.acknowledge();
+    if (!place_.node.config().live.appendonly.load()) return protocol_.acknowledge();
     const Persistence& log = place_.node.view().persistence();
-    synced_.note_applied(talk_.position().offset, log.last_lsn());
-    talk_.acknowledge(synced_.at(log.synced_lsn()));
+    synced_.note_applied(protocol_.position().offset, log.last_lsn());
+    protocol_.acknowledge(synced_.at(log.synced_lsn()));
 }
 
 Result<void> SourceLink::take_steps() {
-    for (SourceTalk::Step step = talk_.next(); step != SourceTalk::Step::wait; step = talk_.next())
+    for (ReplicaProtocol::Step step = protocol_.next(); step != ReplicaProtocol::Step::wait;
+         step = protocol_.next())
         if (auto taken = take_step(step); !taken) return taken;
     return was_up_ ? settle() : Result<void>();
 }
 
-Result<void> SourceLink::take_step(SourceTalk::Step step) {
+Result<void> SourceLink::take_step(ReplicaProtocol::Step step) {
     switch (step) {
-        case SourceTalk::Step::wait:
+        case ReplicaProtocol::Step::wait:
             return {};
-        case SourceTalk::Step::refused:
-            return fail(ErrorKind::refused, talk_.reason());
-        case SourceTalk::Step::snapshot_begins:
+        case ReplicaProtocol::Step::refused:
+            return fail(ErrorKind::refused, protocol_.reason());
+        case ReplicaProtocol::Step::snapshot_begins:
             return begin_snapshot();
-        case SourceTalk::Step::snapshot_bytes:
-            return keep_snapshot_bytes(talk_.bytes());
-        case SourceTalk::Step::snapshot_ends:
+        case ReplicaProtocol::Step::snapshot_bytes:
+            return keep_snapshot_bytes(protocol_.bytes());
+        case ReplicaProtocol::Step::snapshot_ends:
             return replace_data();
-        case SourceTalk::Step::continues:
+        case ReplicaProtocol::Step::continues:
             log_notice("Replicating from {}:{} at offset {}: partial resynchronization, nothing was missed",
-                       wish_.host, wish_.port, talk_.position().offset);
+                       wish_.host, wish_.port, protocol_.position().offset);
             if (auto opened = connect_inside(); !opened) return opened;
             return go_on();
-        case SourceTalk::Step::command:
-            return apply(talk_.words());
-        case SourceTalk::Step::lacking_type:
-            leave_out(talk_.words()[1], talk_.words()[0]);
+        case ReplicaProtocol::Step::command:
+            return apply(protocol_.words());
+        case ReplicaProtocol::Step::lacking_type:
+            leave_out(protocol_.words()[1], protocol_.words()[0]);
             return {};
-        case SourceTalk::Step::asks:
+        case ReplicaProtocol::Step::asks:
             if (auto settled = settle(); !settled) return settled;
             acknowledge();
-            return source_->write(talk_.take_output());
+            return source_->write(protocol_.take_output());
     }
     return {};
 }
 
 /// The stream goes on, with the data as they should be there.
 Result<void> SourceLink::go_on() {
-    const std::string db = std::to_string(talk_.position().db);
+    const std::string db = std::to_string(protocol_.position().db);
     if (auto sent = pipe_->send({"SELECT", db}); !sent) return sent;
     was_up_ = true;
     if (auto settled = settle(); !settled) return settled;
@@ -175,7 +178,7 @@ Result<void> SourceLink::settle() {
     if (auto done = pipe_->flush(); !done) return done;
     if (!lost_.empty())
         return fail(ErrorKind::refused, fmt::format("its replication stream can't be applied: {}", lost_));
-    position_ = talk_.position();
+    position_ = protocol_.position();
     const int64_t wall_ms = system_clock().wall_ms();
     place_.node.following().report(wish_.number, [&](FollowFacts& facts) {
         facts.stage = FollowFacts::Stage::connected;
@@ -192,15 +195,14 @@ Result<void> SourceLink::connect_inside() {
     auto made = torc::connect_inside(place_.loop, fmt::format("{}:{}", wish_.host, wish_.port), wish_.epoch);
     if (!made) return fail(made.error());
     const std::lock_guard guard(inside_mutex_);
-    inside_ = std::move(*made);
-    pipe_ = std::make_unique<CommandPipe>(inside_.get());
+    pipe_ = std::make_unique<CommandPipe>(std::move(*made));
     pipe_->on_refusal([this](std::string_view text) { on_refusal(text); });
     return {};
 }
 
 void SourceLink::break_off() {
     const std::lock_guard guard(inside_mutex_);
-    if (inside_.get() >= 0) ::shutdown(inside_.get(), SHUT_RDWR);
+    if (pipe_ != nullptr) pipe_->socket().shut_down();
 }
 
 Result<void> SourceLink::apply(const std::vector<std::string_view>& words) {
@@ -249,7 +251,7 @@ Result<void> SourceLink::begin_snapshot() {
     snapshot_bytes_ = 0;
     place_.node.following().report(wish_.number, [this](FollowFacts& facts) {
         facts.stage = FollowFacts::Stage::sync;
-        facts.snapshot_bytes = static_cast<int64_t>(talk_.snapshot_size());
+        facts.snapshot_bytes = static_cast<int64_t>(protocol_.snapshot_size());
     });
     return {};
 }
@@ -271,8 +273,8 @@ void SourceLink::keep_in_touch() {
     if (!is_wanted()) return break_off();
     if (now_ms() - told_ms_ < kTellEveryMs) return;
     told_ms_ = now_ms();
-    talk_.keep_alive();
-    (void)source_->write(talk_.take_output());  // its loss shows when the stream goes on
+    protocol_.keep_alive();
+    (void)source_->write(protocol_.take_output());  // its loss shows when the stream goes on
 }
 
 Result<void> SourceLink::look_through_snapshot() {
@@ -321,7 +323,7 @@ Result<void> SourceLink::replace_data() {
     // What is half done the follower drops.
     if (const auto read = read_snapshot(); !read)
         return fail(read.error().kind, "its data can't be loaded: " + read.error().message);
-    talk_.select(stream_db_);
+    protocol_.select(stream_db_);
     if (auto ended = place_.node.end_replacing(); !ended) return ended;
     (void)posix_disk().remove(snapshot_path_);
     return go_on();

@@ -1,7 +1,7 @@
 // One connection to a followed server, from the greeting to its end: what comes over it becomes this node's
 // data.
 //
-//   source socket -> SourceTalk -> commands -> a connection inside of the process -> the node, as for a
+//   source socket -> ReplicaProtocol -> commands -> a connection inside of the process -> the node, as for a
 //   client
 //
 // What has come is applied whole before more is read, so the position is exact whenever nothing is under way.
@@ -21,10 +21,9 @@
 #include "base/io/repeated_warning.h"
 #include "client/command_pipe.h"
 #include "import/left_out_keys.h"
-#include "import/source_talk.h"
+#include "import/replica_protocol.h"
 #include "import/synced_offset.h"
 #include "node/local/psync/follow_board.h"
-#include "server/replicaof/source_socket.h"
 
 namespace torc {
 
@@ -59,11 +58,11 @@ class SourceLink {
   private:
     bool is_wanted() const;
     int64_t now_ms() const;
-    SourceTalk::Introduction introduction() const;
+    ReplicaProtocol::Introduction introduction() const;
     Result<void> connect();
     Result<void> hear();
     Result<void> take_steps();
-    Result<void> take_step(SourceTalk::Step step);
+    Result<void> take_step(ReplicaProtocol::Step step);
     Result<void> settle();
     Result<void> go_on();
     void acknowledge();
@@ -83,8 +82,8 @@ class SourceLink {
     Place place_;
     const FollowBoard::Wish wish_;
     SourcePosition& position_;
-    SourceTalk talk_;
-    std::optional<SourceSocket> source_;
+    ReplicaProtocol protocol_;
+    std::optional<ServerSocket> source_;
     std::vector<char> buffer_;
     int64_t heard_ms_ = 0, told_ms_ = 0;  // monotonic
     bool was_up_ = false, had_snapshot_ = false;
@@ -93,7 +92,6 @@ class SourceLink {
     LeftOutKeys named_;  // in the log, of the stream
 
     std::mutex inside_mutex_;  // for break_off()
-    OwnedFd inside_;
     std::unique_ptr<CommandPipe> pipe_;
     std::string lost_;  // why something the source sent is lost here; empty: nothing is
 

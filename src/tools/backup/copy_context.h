@@ -9,7 +9,7 @@
 
 #include "base/io/disk.h"
 #include "base/time.h"
-#include "client/server_link.h"
+#include "client/cluster_connection.h"
 
 namespace torc {
 

@@ -10,9 +10,9 @@
 namespace torc {
 namespace {
 
-constexpr int kSilenceSeconds = 30;
+constexpr std::chrono::seconds kReplyTimeout{30}, kCloseTimeout{1};
 /// A node without a log first writes all its data.
-constexpr int kSealSeconds = 120, kSealWithoutLogSeconds = 3600;
+constexpr std::chrono::seconds kSealTimeout{120}, kSealWithoutLogTimeout{3600};
 constexpr int64_t kRenewEveryNs = 20'000'000'000;
 /// The node's I/O thread copies one reply at a time, and serves other clients in between.
 constexpr uint64_t kReplyBytes = 64 << 10;
@@ -38,29 +38,22 @@ bool read_listed_nodes(const ReplyTree& list, std::vector<NodeDescription::Membe
 
 }  // namespace
 
-NodeLink::NodeLink(const CopyContext& context, const ServerAddress& address)
-    : context_(context),
-      address_(address.host_and_port),
-      server_({address_, [address] { return connect_to(address); }, [&context] { return context.login; },
-               kSilenceSeconds},
-              *context.stop, context.on_warning),
-      patience_seconds_(kSilenceSeconds) {}
+NodeLink::NodeLink(const CopyContext& context, std::string address, ServerSocket socket)
+    : context_(context), address_(std::move(address)), pipe_(std::move(socket)) {}
 
 Result<std::unique_ptr<NodeLink>> NodeLink::open(const CopyContext& context, const ServerAddress& address,
                                                  std::function<void()> while_waiting) {
-    auto link = std::make_unique<NodeLink>(context, address);
-    if (const auto connected = link->server_.connect(); !connected) {
-        const ErrorKind kind = connected.error().kind;
-        const std::string& why = connected.error().message;
-        if (why.contains(link->address_)) return fail(kind, why);
-        return link->give_up(kind, why + advice_for(why));
-    }
-    link->server_.pipe().wait_while(
-        [self = link.get(), while_waiting = std::move(while_waiting)](int seconds) {
-            if (self->context_.is_stopped() || seconds >= self->patience_seconds_) return false;
-            while_waiting();
-            return true;
-        });
+    auto socket = connect_to(address);
+    if (!socket) return fail(socket.error());
+    socket->set_timeout(kReplyTimeout);
+    socket->wait_while([&context, while_waiting = std::move(while_waiting)](ServerSocket::Time) {
+        if (context.is_stopped()) return false;
+        while_waiting();
+        return true;
+    });
+    auto link = std::make_unique<NodeLink>(context, address.host_and_port, std::move(*socket));
+    if (const auto login = link->pipe_.log_in(context.login); !login)
+        return link->give_up(login.error().kind, login.error().message + advice_for(login.error().message));
     if (const auto described = link->describe(); !described) return fail(described.error());
     const auto lease = link->ask({"TORC.BACKUP", "OPEN"});
     if (!lease) return fail(lease.error());
@@ -69,7 +62,7 @@ Result<std::unique_ptr<NodeLink>> NodeLink::open(const CopyContext& context, con
 }
 
 NodeLink::~NodeLink() {
-    patience_seconds_ = 1;
+    pipe_.socket().set_timeout(kCloseTimeout);
     if (!lease_.empty()) (void)ask({"TORC.BACKUP", "CLOSE", lease_});
 }
 
@@ -84,7 +77,7 @@ Result<std::vector<ReplyTree>> NodeLink::ask_all(const std::vector<Words>& comma
     views.reserve(commands.size());
     for (const Words& words : commands) views.emplace_back(words.begin(), words.end());
     is_asking_ = true;
-    const auto replies = server_.pipe().ask_together(views);
+    const auto replies = pipe_.ask_all(views);
     if (!replies) return give_up(ErrorKind::io, replies.error().message);  // and it stays "asking"
     is_asking_ = false;
     used_at_ns_ = context_.clock.monotonic_ns();
@@ -120,9 +113,9 @@ Result<void> NodeLink::describe() {
 Result<NodeHistory> NodeLink::seal(bool with_base) {
     Words command = {"TORC.BACKUP", "SEAL", lease_, "COPIED", std::to_string(copied_)};
     if (with_base) command.emplace_back("BASE");
-    patience_seconds_ = description_.has_log ? kSealSeconds : kSealWithoutLogSeconds;
+    pipe_.socket().set_timeout(description_.has_log ? kSealTimeout : kSealWithoutLogTimeout);
     const auto reply = ask(command);
-    patience_seconds_ = kSilenceSeconds;
+    pipe_.socket().set_timeout(kReplyTimeout);
     if (!reply) return fail(reply.error());
     auto history = decode_node_history(reply->text, "its list of files");
     if (!history) return give_up(ErrorKind::refused, history.error().message);

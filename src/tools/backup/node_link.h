@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "client/server_link.h"
+#include "client/command_pipe.h"
 #include "engine/archive/node_history.h"
 #include "resp/reply_tree.h"
 #include "tools/backup/archive_source.h"
@@ -38,7 +38,7 @@ class NodeLink final : public ArchiveSource {
     /// second while the node is silent.
     static Result<std::unique_ptr<NodeLink>> open(const CopyContext& context, const ServerAddress& address,
                                                   std::function<void()> while_waiting);
-    NodeLink(const CopyContext& context, const ServerAddress& address);
+    NodeLink(const CopyContext& context, std::string address, ServerSocket socket);
     /// Closes the lease, if the connection still works.
     ~NodeLink() override;
     NodeLink(const NodeLink&) = delete;
@@ -73,11 +73,10 @@ class NodeLink final : public ArchiveSource {
 
     const CopyContext& context_;
     const std::string address_;
-    ServerLink server_;
+    CommandPipe pipe_;
     NodeDescription description_;
     std::string lease_;
     Lsn copied_ = 0;
-    int patience_seconds_;
     int64_t used_at_ns_ = 0;
     bool is_asking_ = false, has_failed_ = false;
 };

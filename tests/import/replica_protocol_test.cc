@@ -1,4 +1,4 @@
-#include "import/source_talk.h"
+#include "import/replica_protocol.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -20,37 +20,40 @@ std::string command(const std::vector<std::string>& words) {
     return bytes;
 }
 
-/// What a talk shows, as words; `piece` bytes come at a time.
+/// What a protocol shows, as words; `piece` bytes come at a time.
 struct Heard {
     std::vector<std::string> steps;
     std::string snapshot, sent;
     SourcePosition position;
 };
 
-Heard hear(SourceTalk& talk, std::string_view bytes, size_t piece) {
-    using Step = SourceTalk::Step;
+Heard hear(ReplicaProtocol& protocol, std::string_view bytes, size_t piece) {
+    using Step = ReplicaProtocol::Step;
     Heard heard;
     while (!bytes.empty()) {
-        heard.sent += talk.take_output();
-        talk.feed(bytes.substr(0, piece));
+        heard.sent += protocol.take_output();
+        protocol.feed(bytes.substr(0, piece));
         bytes.remove_prefix(std::min(piece, bytes.size()));
-        for (Step step = talk.next(); step != Step::wait; step = talk.next()) {
+        for (Step step = protocol.next(); step != Step::wait; step = protocol.next()) {
             if (step == Step::refused) {
-                heard.steps.push_back("refused: " + talk.reason());
+                heard.steps.push_back("refused: " + protocol.reason());
                 return heard;
             }
             if (step == Step::snapshot_begins)
-                heard.steps.push_back(fmt::format("snapshot {}", talk.snapshot_size()));
-            if (step == Step::snapshot_bytes) heard.snapshot += talk.bytes();
+                heard.steps.push_back(fmt::format("snapshot {}", protocol.snapshot_size()));
+            if (step == Step::snapshot_bytes) heard.snapshot += protocol.bytes();
             if (step == Step::snapshot_ends) heard.steps.push_back("whole");
             if (step == Step::continues) heard.steps.push_back("continues");
-            if (step == Step::asks) heard.steps.push_back(fmt::format("asks at {}", talk.position().offset));
-            if (step == Step::lacking_type) heard.steps.push_back(fmt::format("lacks {}", talk.words()[1]));
-            if (step == Step::command) heard.steps.push_back(fmt::format("{}", fmt::join(talk.words(), " ")));
+            if (step == Step::asks)
+                heard.steps.push_back(fmt::format("asks at {}", protocol.position().offset));
+            if (step == Step::lacking_type)
+                heard.steps.push_back(fmt::format("lacks {}", protocol.words()[1]));
+            if (step == Step::command)
+                heard.steps.push_back(fmt::format("{}", fmt::join(protocol.words(), " ")));
         }
     }
-    heard.sent += talk.take_output();
-    heard.position = talk.position();
+    heard.sent += protocol.take_output();
+    heard.position = protocol.position();
     return heard;
 }
 
@@ -61,15 +64,15 @@ void expect_for_all_cuts(const std::string& bytes, const SourcePosition& from,
                          const std::vector<std::string>& steps, const std::string& snapshot,
                          const SourcePosition& position) {
     for (size_t piece = 1; piece <= bytes.size(); ++piece) {
-        SourceTalk talk({"", "", 7000, ""}, from);
-        const Heard heard = hear(talk, bytes, piece);
+        ReplicaProtocol protocol({{"", ""}, 7000, ""}, from);
+        const Heard heard = hear(protocol, bytes, piece);
         ASSERT_EQ(heard.steps, steps) << piece << " bytes at a time";
         ASSERT_EQ(heard.snapshot, snapshot) << piece << " bytes at a time";
         ASSERT_EQ(heard.position, position) << piece << " bytes at a time";
     }
 }
 
-TEST(SourceTalk, ASnapshotOfKnownSizeAndTheStreamBehindIt) {
+TEST(ReplicaProtocol, ASnapshotOfKnownSizeAndTheStreamBehindIt) {
     const std::string select = command({"SELECT", "3"}), set = command({"SET", "k", "v\r\n$1\r\n"});
     const std::string ping = "*1\r\n$4\r\nPING\r\n";
     const std::string bytes = std::string(kGreeting) + "\n\n+FULLRESYNC " + kHistory +
@@ -79,7 +82,7 @@ TEST(SourceTalk, ASnapshotOfKnownSizeAndTheStreamBehindIt) {
         {kHistory, 100 + static_cast<int64_t>(2 * ping.size() + select.size() + set.size()), 3});
 }
 
-TEST(SourceTalk, ASnapshotThatEndsWithAMark) {
+TEST(ReplicaProtocol, ASnapshotThatEndsWithAMark) {
     const std::string almost = kMark.substr(1) + "x" + kMark.substr(0, 39) + "y";
     const std::string set = command({"SET", "k", "v"});
     expect_for_all_cuts(std::string(kGreeting) + "+FULLRESYNC " + kHistory + " 0\r\n$EOF:" + kMark + "\r\n" +
@@ -88,24 +91,24 @@ TEST(SourceTalk, ASnapshotThatEndsWithAMark) {
                         {kHistory, static_cast<int64_t>(set.size()), 0});
 }
 
-TEST(SourceTalk, AnEmptySnapshotIsWhole) {
+TEST(ReplicaProtocol, AnEmptySnapshotIsWhole) {
     expect_for_all_cuts(std::string(kGreeting) + "+FULLRESYNC " + kHistory + " 5\r\n$0\r\n", {},
                         {"snapshot 0", "whole"}, "", {kHistory, 5, 0});
 }
 
-TEST(SourceTalk, GoesOnWhereItWas) {
+TEST(ReplicaProtocol, GoesOnWhereItWas) {
     const std::string set = command({"SET", "k", "v"});
     expect_for_all_cuts(std::string(kGreeting) + "+CONTINUE\r\n" + set, {kHistory, 70, 2},
                         {"continues", "SET k v"}, "", {kHistory, 70 + static_cast<int64_t>(set.size()), 2});
 }
 
 // After a failover the history has another name.
-TEST(SourceTalk, TakesOverTheNewNameOfItsHistory) {
+TEST(ReplicaProtocol, TakesOverTheNewNameOfItsHistory) {
     expect_for_all_cuts(std::string(kGreeting) + "+CONTINUE " + kOther + "\r\n", {kHistory, 70, 2},
                         {"continues"}, "", {kOther, 70, 2});
 }
 
-TEST(SourceTalk, ATransactionThatHasNotEndedDoesNotCount) {
+TEST(ReplicaProtocol, ATransactionThatHasNotEndedDoesNotCount) {
     const std::string begin = command({"MULTI"}), in = command({"INCR", "n"}), end = command({"EXEC"});
     const std::string greeting = std::string(kGreeting) + "+CONTINUE\r\n";
     const SourcePosition from{kHistory, 10, 0};
@@ -114,54 +117,54 @@ TEST(SourceTalk, ATransactionThatHasNotEndedDoesNotCount) {
                         {kHistory, 10 + static_cast<int64_t>(begin.size() + in.size() + end.size()), 0});
 }
 
-TEST(SourceTalk, IsAskedHowFarItIs) {
+TEST(ReplicaProtocol, IsAskedHowFarItIs) {
     const std::string set = command({"SET", "k", "v"}), ask = command({"REPLCONF", "GETACK", "*"});
-    SourceTalk talk({"", "", 7000, ""}, {kHistory, 0, 0});
-    const Heard heard = hear(talk, std::string(kGreeting) + "+CONTINUE\r\n" + set + ask, 1000);
+    ReplicaProtocol protocol({{"", ""}, 7000, ""}, {kHistory, 0, 0});
+    const Heard heard = hear(protocol, std::string(kGreeting) + "+CONTINUE\r\n" + set + ask, 1000);
     const auto offset = static_cast<int64_t>(set.size() + ask.size());
     EXPECT_THAT(heard.steps, ElementsAre("continues", "SET k v", fmt::format("asks at {}", offset)));
-    talk.acknowledge();
-    EXPECT_EQ(talk.take_output(), command({"REPLCONF", "ACK", std::to_string(offset)}));
+    protocol.acknowledge();
+    EXPECT_EQ(protocol.take_output(), command({"REPLCONF", "ACK", std::to_string(offset)}));
 }
 
-TEST(SourceTalk, CommandsThatAreLeftOutStillCountForTheOffset) {
-    SourceTalk talk({}, {kHistory, 41, 0});
+TEST(ReplicaProtocol, CommandsThatAreLeftOutStillCountForTheOffset) {
+    ReplicaProtocol protocol({}, {kHistory, 41, 0});
     const std::string stream =
         command({"ARSET", "a", "0", "x"}) + command({"PFDEBUG", "TODENSE", "visitors"});
-    const Heard heard = hear(talk, std::string(kGreeting) + "+CONTINUE\r\n" + stream, 7);
+    const Heard heard = hear(protocol, std::string(kGreeting) + "+CONTINUE\r\n" + stream, 7);
     EXPECT_THAT(heard.steps, ElementsAre("continues", "lacks a"));
-    talk.acknowledge(41);
-    EXPECT_EQ(talk.take_output(),
+    protocol.acknowledge(41);
+    EXPECT_EQ(protocol.take_output(),
               command({"REPLCONF", "ACK", std::to_string(41 + stream.size()), "FACK", "41"}));
 }
 
-TEST(SourceTalk, IntroducesItself) {
-    SourceTalk talk({"ann", "secret", 7000, "torc.example"}, {kHistory, 41, 0});
-    EXPECT_EQ(talk.take_output(), command({"PING"}));
-    EXPECT_EQ(hear(talk, "-NOAUTH Authentication required.\r\n", 99).sent,
+TEST(ReplicaProtocol, IntroducesItself) {
+    ReplicaProtocol protocol({{"ann", "secret"}, 7000, "torc.example"}, {kHistory, 41, 0});
+    EXPECT_EQ(protocol.take_output(), command({"PING"}));
+    EXPECT_EQ(hear(protocol, "-NOAUTH Authentication required.\r\n", 99).sent,
               command({"AUTH", "ann", "secret"}));
-    EXPECT_EQ(hear(talk, "+OK\r\n", 99).sent,
+    EXPECT_EQ(hear(protocol, "+OK\r\n", 99).sent,
               command({"REPLCONF", "listening-port", "7000"}) +
                   command({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", "torc-commands"}) +
                   command({"REPLCONF", "version", "9.1.0"}) +
                   command({"REPLCONF", "ip-address", "torc.example"}));
     // An old source doesn't know all of it.
-    EXPECT_EQ(hear(talk, "+OK\r\n-ERR Unrecognized REPLCONF option\r\n+OK\r\n+OK\r\n", 99).sent,
+    EXPECT_EQ(hear(protocol, "+OK\r\n-ERR Unrecognized REPLCONF option\r\n+OK\r\n+OK\r\n", 99).sent,
               command({"PSYNC", kHistory, "42"}));
-    EXPECT_THAT(hear(talk, "+CONTINUE\r\n", 99).steps, ElementsAre("continues"));
+    EXPECT_THAT(hear(protocol, "+CONTINUE\r\n", 99).steps, ElementsAre("continues"));
 }
 
-TEST(SourceTalk, AsksForEverythingWhenItHasNothing) {
-    SourceTalk talk({"", "secret", 7000, ""}, {});
-    EXPECT_EQ(hear(talk, "+PONG\r\n", 99).sent, command({"PING"}) + command({"AUTH", "secret"}));
-    EXPECT_THAT(hear(talk, "+OK\r\n+OK\r\n+OK\r\n+OK\r\n", 99).sent,
+TEST(ReplicaProtocol, AsksForEverythingWhenItHasNothing) {
+    ReplicaProtocol protocol({{"", "secret"}, 7000, ""}, {});
+    EXPECT_EQ(hear(protocol, "+PONG\r\n", 99).sent, command({"PING"}) + command({"AUTH", "secret"}));
+    EXPECT_THAT(hear(protocol, "+OK\r\n+OK\r\n+OK\r\n+OK\r\n", 99).sent,
                 HasSubstr(command({"PSYNC", "?", "-1"})));
 }
 
-TEST(SourceTalk, SaysWhyItWasRefused) {
+TEST(ReplicaProtocol, SaysWhyItWasRefused) {
     const auto refusal = [](const std::string& bytes, const std::string& password = "") {
-        SourceTalk talk({"", password, 7000, ""}, {});
-        const Heard heard = hear(talk, bytes, 7);
+        ReplicaProtocol protocol({{"", password}, 7000, ""}, {});
+        const Heard heard = hear(protocol, bytes, 7);
         return heard.steps.empty() ? "" : heard.steps.back();
     };
     const std::string greeting(kGreeting), anew = greeting + "+FULLRESYNC " + kHistory + " 1\r\n";
@@ -177,11 +180,11 @@ TEST(SourceTalk, SaysWhyItWasRefused) {
     EXPECT_THAT(refusal(std::string(100'000, 'x')), HasSubstr("doesn't speak"));
 }
 
-TEST(SourceTalk, ALongValueMayComeInPieces) {
+TEST(ReplicaProtocol, ALongValueMayComeInPieces) {
     const std::string value(300'000, 'v');
-    SourceTalk talk({"", "", 7000, ""}, {kHistory, 0, 0});
+    ReplicaProtocol protocol({{"", ""}, 7000, ""}, {kHistory, 0, 0});
     const Heard heard =
-        hear(talk, std::string(kGreeting) + "+CONTINUE\r\n" + command({"SET", "k", value}), 1000);
+        hear(protocol, std::string(kGreeting) + "+CONTINUE\r\n" + command({"SET", "k", value}), 1000);
     EXPECT_THAT(heard.steps, ElementsAre("continues", "SET k " + value));
 }
 

@@ -1,11 +1,9 @@
-#include "tools/cluster_talk.h"
+#include "tools/scaled_cluster.h"
 
 #include <fmt/format.h>
-#include <sys/time.h>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 
 #include "base/random/secure_random.h"
 #include "tools/command.h"
@@ -15,16 +13,8 @@ namespace {
 
 constexpr const char* kLeadKey = "torc:autoscale";
 constexpr const char* kStepKey = "torc:autoscale:step";
-constexpr int kPatienceSeconds = 5;
+constexpr std::chrono::seconds kNodeTimeout{5};
 constexpr size_t kMostSeeds = 3;
-
-double field_in(const std::string& info, std::string_view name) {
-    const size_t at = info.find(fmt::format("\n{}:", name));
-    double value = 0;
-    if (at == std::string::npos) return value;
-    std::from_chars(info.data() + at + name.size() + 2, info.data() + info.size(), value);
-    return value;
-}
 
 ScalingNode::Role role_in(const std::string& text) {
     using Role = ScalingNode::Role;
@@ -35,54 +25,44 @@ ScalingNode::Role role_in(const std::string& text) {
 
 }  // namespace
 
-ClusterTalk::ClusterTalk(std::vector<std::string> addresses, std::string user, ServerOptions options)
+ScaledCluster::ScaledCluster(std::vector<std::string> addresses, std::string user, ServerOptions options)
     : configured_(std::move(addresses)), user_(std::move(user)), options_(std::move(options)) {
     std::array<std::byte, 16> bytes;
     fill_secure_random(bytes);
     for (const std::byte byte : bytes) own_mark_ += fmt::format("{:02x}", static_cast<unsigned>(byte));
 }
 
-Result<void> ClusterTalk::connect() {
+Result<void> ScaledCluster::connect() {
     std::vector<std::string> all = configured_;
     all.insert(all.end(), known_.begin(), known_.end());
     Error last;
     for (size_t i = 0; i < all.size(); ++i) {
         const auto address = options_.address(all[next_ % all.size()]);
         if (!address) return fail(address.error());
-        auto connection = connect_to(*address);
-        if (connection) {
-            set_timeouts(connection->get(), kPatienceSeconds);
-            pipe_ = nullptr;
-            connection_.emplace(std::move(*connection));
-            pipe_ = std::make_unique<CommandPipe>(connection_->get());
-            auto known = log_in(*pipe_, user_);
-            if (known) return {};
-            last = known.error();
-            pipe_ = nullptr;
-        } else {
-            last = connection.error();
+        auto pipe = connect_as(user_, *address, kNodeTimeout);
+        if (pipe) {
+            pipe_ = std::make_unique<CommandPipe>(std::move(*pipe));
+            return {};
         }
+        last = pipe.error();
         ++next_;
     }
     return fail(last);
 }
 
-Result<ReplyTree> ClusterTalk::ask(const Words& words) {
+Result<ReplyTree> ScaledCluster::ask(const CommandPipe::Words& words) {
     if (pipe_ == nullptr)
         if (auto connected = connect(); !connected) return fail(connected.error());
-    const std::vector<std::string_view> views(words.begin(), words.end());
-    const auto reply = pipe_->ask(views);
-    if (!reply) {
-        pipe_ = nullptr;
-        ++next_;
-        return fail(reply.error());
-    }
-    ReplyTree tree = reply_tree(*reply);
-    if (tree.kind == '-') return fail(ErrorKind::refused, fmt::format("{}: {}", words[0], tree.text));
-    return tree;
+    auto reply = pipe_->call(words);
+    if (reply) return reply;
+    if (reply.error().kind == ErrorKind::refused)
+        return fail(ErrorKind::refused, fmt::format("{}: {}", words[0], reply.error().message));
+    pipe_ = nullptr;
+    ++next_;
+    return reply;
 }
 
-Result<bool> ClusterTalk::hold_lead(int64_t for_ms) {
+Result<bool> ScaledCluster::hold_lead(int64_t for_ms) {
     const std::string ms = std::to_string(for_ms);
     const auto taken = ask({"SET", kLeadKey, own_mark_, "NX", "PX", ms});
     if (!taken) return fail(taken.error());
@@ -94,22 +74,24 @@ Result<bool> ClusterTalk::hold_lead(int64_t for_ms) {
     return renewed ? Result<bool>(renewed->number() == 1) : fail(renewed.error());
 }
 
-Result<void> ClusterTalk::ask_node(ScalingNode& node) {
+Result<void> ScaledCluster::ask_node(ScalingNode& node) {
     const auto reply = ask({"TORC.ON", node.id, "INFO"});
     if (!reply) return fail(reply.error());
-    const std::string& info = reply->text;
-    const double limit = field_in(info, "maxmemory");
-    const double memory = limit != 0 ? limit : field_in(info, "total_system_memory");
-    const double stored = field_in(info, "log_bytes") + field_in(info, "table_bytes");
-    const double disk = stored + field_in(info, "disk_free_bytes");
-    node.load = field_in(info, "instantaneous_ops_per_sec");
-    node.memory = memory == 0 ? 0 : field_in(info, "used_memory") / memory;
+    const auto field = [&](std::string_view name) {
+        return static_cast<double>(info_number(reply->text, name));
+    };
+    const double limit = field("maxmemory");
+    const double memory = limit != 0 ? limit : field("total_system_memory");
+    const double stored = field("log_bytes") + field("table_bytes");
+    const double disk = stored + field("disk_free_bytes");
+    node.load = field("instantaneous_ops_per_sec");
+    node.memory = memory == 0 ? 0 : field("used_memory") / memory;
     node.disk = disk == 0 ? 0 : stored / disk;
-    node.hints = static_cast<uint64_t>(field_in(info, "hints_pending"));
+    node.hints = static_cast<uint64_t>(field("hints_pending"));
     return {};
 }
 
-Result<ClusterFacts> ClusterTalk::facts() {
+Result<ClusterFacts> ScaledCluster::facts() {
     const auto ring = ask({"TORC.RING"});
     if (!ring) return fail(ring.error());
     const auto members = ask({"TORC.MEMBERS"});
@@ -146,22 +128,22 @@ Result<ClusterFacts> ClusterTalk::facts() {
     return facts;
 }
 
-Result<bool> ClusterTalk::note(const ScalingNote& note) {
+Result<bool> ScaledCluster::note(const ScalingNote& note) {
     const auto set = ask({"SET", kStepKey, note.text(), "NX"});
     return set ? Result<bool>(!set->is_null) : fail(set.error());
 }
 
-Result<void> ClusterTalk::erase_note() {
+Result<void> ScaledCluster::erase_note() {
     const auto gone = ask({"DEL", kStepKey});
     return gone ? Result<void>() : fail(gone.error());
 }
 
-Result<void> ClusterTalk::drain(const std::string& node) {
+Result<void> ScaledCluster::drain(const std::string& node) {
     const auto asked = ask({"TORC.ON", node, "TORC.DRAIN"});
     return asked ? Result<void>() : fail(asked.error());
 }
 
-Result<void> ClusterTalk::forget(const std::string& node, const ClusterFacts& facts) {
+Result<void> ScaledCluster::forget(const std::string& node, const ClusterFacts& facts) {
     for (const ScalingNode& other : facts.nodes) {
         if (other.id == node || !other.alive) continue;
         const auto asked = ask({"TORC.ON", other.id, "CLUSTER", "FORGET", node});

@@ -2,22 +2,19 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "client/command_pipe.h"
-#include "client/connect.h"
-#include "resp/reply_tree.h"
 #include "tools/scaling/autoscaler.h"
 #include "tools/server_options.h"
 
 namespace torc {
 
-class ClusterTalk {
+class ScaledCluster {
   public:
-    ClusterTalk(std::vector<std::string> addresses, std::string user, ServerOptions options);
+    ScaledCluster(std::vector<std::string> addresses, std::string user, ServerOptions options);
 
     /// Whether this process decides: one of all that run, by a key that expires unless it's renewed.
     Result<bool> hold_lead(int64_t for_ms);
@@ -34,10 +31,8 @@ class ClusterTalk {
     const std::string& seeds() const { return seeds_; }
 
   private:
-    using Words = std::vector<std::string>;
-
     /// An error reply is an error. After any other the connection is made anew, to the next address.
-    Result<ReplyTree> ask(const Words& words);
+    Result<ReplyTree> ask(const CommandPipe::Words& words);
     Result<void> connect();
     Result<void> ask_node(ScalingNode& node);
 
@@ -45,7 +40,6 @@ class ClusterTalk {
     std::string user_, own_mark_, seeds_;
     size_t next_ = 0;
     ServerOptions options_;
-    std::optional<ServerConnection> connection_;
     std::unique_ptr<CommandPipe> pipe_;
 };
 

@@ -1,4 +1,4 @@
-#include "import/source_talk.h"
+#include "import/replica_protocol.h"
 
 #include <fmt/format.h>
 
@@ -48,26 +48,26 @@ bool read_position(std::string_view words, SourcePosition& position) {
 
 }  // namespace
 
-SourceTalk::SourceTalk(Introduction introduction, SourcePosition from)
+ReplicaProtocol::ReplicaProtocol(Introduction introduction, SourcePosition from)
     : introduction_(std::move(introduction)), position_(std::move(from)) {
     send({"PING"});
 }
 
-std::string SourceTalk::take_output() {
+std::string ReplicaProtocol::take_output() {
     return std::exchange(output_, {});
 }
 
-void SourceTalk::send(const std::vector<std::string_view>& words) {
+void ReplicaProtocol::send(const std::vector<std::string_view>& words) {
     append_command(output_, words);
 }
 
-void SourceTalk::acknowledge(std::optional<int64_t> synced_offset) {
+void ReplicaProtocol::acknowledge(std::optional<int64_t> synced_offset) {
     const std::string applied = std::to_string(position_.offset);
     if (!synced_offset) return send({"REPLCONF", "ACK", applied});
     send({"REPLCONF", "ACK", applied, "FACK", std::to_string(*synced_offset)});
 }
 
-std::string_view SourceTalk::unfinished_step() const {
+std::string_view ReplicaProtocol::unfinished_step() const {
     switch (stage_) {
         case Stage::stream:
         case Stage::over:
@@ -82,7 +82,7 @@ std::string_view SourceTalk::unfinished_step() const {
     }
 }
 
-void SourceTalk::introduce() {
+void ReplicaProtocol::introduce() {
     send({"REPLCONF", "listening-port", std::to_string(introduction_.port)});
     send({"REPLCONF", "capa", "eof", "capa", "psync2", "capa", kWrappedCommandsCapability});
     send({"REPLCONF", "version", kAnnouncedValkeyVersion});  // Redis refuses it, which does no harm
@@ -95,7 +95,7 @@ void SourceTalk::introduce() {
 }
 
 /// Only once all answers are here: a source that still has some to send refuses it.
-void SourceTalk::ask_for_stream() {
+void ReplicaProtocol::ask_for_stream() {
     if (position_.is_known())
         send({"PSYNC", position_.history, std::to_string(position_.offset + 1)});
     else
@@ -103,13 +103,13 @@ void SourceTalk::ask_for_stream() {
     stage_ = Stage::answer;
 }
 
-void SourceTalk::feed(std::string_view bytes) {
+void ReplicaProtocol::feed(std::string_view bytes) {
     input_.erase(0, at_ + std::exchange(shown_, 0));
     at_ = 0;
     input_ += bytes;
 }
 
-SourceTalk::Step SourceTalk::next() {
+ReplicaProtocol::Step ReplicaProtocol::next() {
     at_ += std::exchange(shown_, 0);
     switch (stage_) {
         case Stage::sized:
@@ -125,13 +125,13 @@ SourceTalk::Step SourceTalk::next() {
     }
 }
 
-SourceTalk::Step SourceTalk::refuse(std::string reason) {
+ReplicaProtocol::Step ReplicaProtocol::refuse(std::string reason) {
     stage_ = Stage::over;
     reason_ = std::move(reason);
     return Step::refused;
 }
 
-bool SourceTalk::take_line(std::string_view& line) {
+bool ReplicaProtocol::take_line(std::string_view& line) {
     const size_t end = rest().find('\n');
     if (end == std::string_view::npos) return false;
     line = rest().substr(0, end);
@@ -140,7 +140,7 @@ bool SourceTalk::take_line(std::string_view& line) {
     return true;
 }
 
-SourceTalk::Step SourceTalk::read_lines() {
+ReplicaProtocol::Step ReplicaProtocol::read_lines() {
     std::string_view line;
     while (take_line(line)) {
         if (line.empty()) continue;  // the source is busy, and says that it lives
@@ -149,7 +149,7 @@ SourceTalk::Step SourceTalk::read_lines() {
     return rest().size() < kLongestLine ? Step::wait : refuse("it doesn't speak Redis' protocol");
 }
 
-SourceTalk::Step SourceTalk::on_line(std::string_view line) {
+ReplicaProtocol::Step ReplicaProtocol::on_line(std::string_view line) {
     const bool is_error = line[0] == '-';
     switch (stage_) {
         case Stage::greeting:
@@ -157,14 +157,11 @@ SourceTalk::Step SourceTalk::on_line(std::string_view line) {
             if (is_error && !line.starts_with("-NOAUTH") && !line.starts_with("-NOPERM") &&
                 !line.starts_with("-ERR operation not permitted"))
                 return refuse(std::string(line.substr(1)));
-            if (introduction_.password.empty()) {
+            if (introduction_.login.password.empty()) {
                 introduce();
                 return Step::wait;
             }
-            if (introduction_.user.empty())
-                send({"AUTH", introduction_.password});
-            else
-                send({"AUTH", introduction_.user, introduction_.password});
+            send(introduction_.login.command());
             stage_ = Stage::login;
             return Step::wait;
         case Stage::login:
@@ -182,7 +179,7 @@ SourceTalk::Step SourceTalk::on_line(std::string_view line) {
     }
 }
 
-SourceTalk::Step SourceTalk::on_answer(std::string_view line) {
+ReplicaProtocol::Step ReplicaProtocol::on_answer(std::string_view line) {
     constexpr std::string_view kAnew = "+FULLRESYNC ", kOn = "+CONTINUE";
     if (line.starts_with(kAnew)) {
         if (!read_position(line.substr(kAnew.size()), position_))
@@ -199,7 +196,7 @@ SourceTalk::Step SourceTalk::on_answer(std::string_view line) {
     return Step::continues;
 }
 
-SourceTalk::Step SourceTalk::on_snapshot_head(std::string_view line) {
+ReplicaProtocol::Step ReplicaProtocol::on_snapshot_head(std::string_view line) {
     snapshot_head_.clear();
     if (line.starts_with(kMarkedSnapshot) && line.size() == kMarkedSnapshot.size() + kMarkBytes) {
         mark_ = line.substr(kMarkedSnapshot.size());
@@ -215,7 +212,7 @@ SourceTalk::Step SourceTalk::on_snapshot_head(std::string_view line) {
     return Step::snapshot_begins;
 }
 
-SourceTalk::Step SourceTalk::read_sized() {
+ReplicaProtocol::Step ReplicaProtocol::read_sized() {
     if (snapshot_left_ == 0) {
         read_offset_ = position_.offset;
         stage_ = Stage::stream;
@@ -227,7 +224,7 @@ SourceTalk::Step SourceTalk::read_sized() {
     return show_snapshot_bytes();
 }
 
-SourceTalk::Step SourceTalk::show_snapshot_bytes() {
+ReplicaProtocol::Step ReplicaProtocol::show_snapshot_bytes() {
     bytes_ = rest().substr(0, shown_);
     if (snapshot_head_.size() < kSnapshotHeadBytes) {
         snapshot_head_ += bytes_.substr(0, kSnapshotHeadBytes);
@@ -236,7 +233,7 @@ SourceTalk::Step SourceTalk::show_snapshot_bytes() {
     return Step::snapshot_bytes;
 }
 
-SourceTalk::Step SourceTalk::read_marked() {
+ReplicaProtocol::Step ReplicaProtocol::read_marked() {
     const size_t end = rest().find(mark_);
     if (end == 0) {
         at_ += mark_.size();
@@ -250,7 +247,7 @@ SourceTalk::Step SourceTalk::read_marked() {
     return show_snapshot_bytes();
 }
 
-SourceTalk::Step SourceTalk::read_command() {
+ReplicaProtocol::Step ReplicaProtocol::read_command() {
     // The source has limits of its own.
     constexpr ParseLimits kNoLimits{std::numeric_limits<int64_t>::max() / 2, true};
     while (at_ < input_.size()) {
@@ -277,7 +274,7 @@ SourceTalk::Step SourceTalk::read_command() {
     return Step::wait;
 }
 
-bool SourceTalk::note_command() {
+bool ReplicaProtocol::note_command() {
     const std::string_view name = words_[0];
     if (word_is(name, "ping") || word_is(name, "replconf")) return false;
     if (word_is(name, "multi")) in_transaction_ = true;

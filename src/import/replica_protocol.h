@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/command_pipe.h"
 #include "resp/parser.h"
 
 namespace torc {
@@ -33,13 +34,13 @@ struct SourcePosition {
     bool operator==(const SourcePosition&) const = default;
 };
 
-class SourceTalk {
+class ReplicaProtocol {
   public:
     /// How this node introduces itself.
     struct Introduction {
-        std::string user, password;  // without a password there's no AUTH
-        int port = 0;                // where clients reach it
-        std::string host;            // likewise; empty: as the source sees it
+        Login login;       // it sends no AUTH if the password is empty
+        int port = 0;      // where clients reach it
+        std::string host;  // likewise; empty: as the source sees it
     };
 
     enum class Step : uint8_t {
@@ -57,7 +58,7 @@ class SourceTalk {
     };
 
     /// `from`: where to go on, if the source can.
-    SourceTalk(Introduction introduction, SourcePosition from);
+    ReplicaProtocol(Introduction introduction, SourcePosition from);
 
     void feed(std::string_view bytes);
     Step next();
