@@ -112,7 +112,7 @@ Result<void> convert_field_expiry(const ExportWish& wish, const RdbDraft& fetche
 Result<bool> is_torc_cluster(const Source& server) {
     auto node = connect_as(server.user, server.address);
     if (!node) return fail(node.error());
-    const auto info = node->pipe.ask({"INFO", "cluster", "torc"});
+    const auto info = node->ask({"INFO", "cluster", "torc"});
     if (!info) return fail(info.error());
     return info->contains("cluster_enabled:1") && info->contains("# Torc");
 }
@@ -126,10 +126,10 @@ Result<void> fetch_from_server(const ExportWish& wish, RdbDraft& draft) {
     ProgressBar bar("export");
     if (*is_cluster) {
         RdbWriter out(draft.sink());
-        const auto connect = [&server](const std::string& node) -> Result<ServerConnection> {
+        const auto connect = [&server](const std::string& node) -> Result<ServerSocket> {
             auto made = connect_as(server.user, {node, server.address.tls, server.address.tls_name});
             if (!made) return fail(made.error());
-            return std::move(made->connection);
+            return std::move(made->socket());
         };
         return export_cluster({server.address.host_and_port, connect}, out,
                               [&bar](double part) { bar.show(part); });

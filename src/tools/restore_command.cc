@@ -23,6 +23,7 @@ namespace torc {
 namespace {
 
 constexpr uint64_t kDefaultRestoreMemory = 512 << 20, kMostRestoreQueueBytes = 16 << 20;
+constexpr std::chrono::seconds kTargetTimeout{300}, kTargetRetryTimeout{30};
 
 class RestoreCommand {
   public:
@@ -46,7 +47,7 @@ class RestoreCommand {
     KeyFilter filter_;
     WriteRules rules_;
     FileRestore::FieldExpiry field_expiry_ = FileRestore::FieldExpiry::refuse;
-    TargetAccess target_;
+    ServerAccess target_;
     uint64_t memory_bytes_ = std::min(kDefaultRestoreMemory, usable_memory_bytes() / 4);
     bool skips_damaged_ = false, has_skipped_ = false, allows_earlier_ = false;
     const int64_t now_ms_ = system_clock().wall_ms();
@@ -136,7 +137,8 @@ Result<void> RestoreCommand::check_destination() {
     }
     const auto address = source_.server().address(to_);
     if (!address) return fail(address.error());
-    target_ = {*address, source_.login()};
+    target_ = access_to(*address, source_.login(), kTargetTimeout);
+    target_.retry.timeout = kTargetRetryTimeout;
     return check_target(target_);
 }
 

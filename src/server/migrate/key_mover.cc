@@ -13,7 +13,7 @@ namespace torc {
 namespace {
 namespace key_mover_cc {
 
-using Failure = CommandLink::Answers::Failure;
+using Failure = CommandPipe::Answers::Failure;
 
 constexpr size_t kKeysPerBatch = 32;  // their payloads are in memory at once
 constexpr size_t kDefaultMaxBulkBytes = 512 << 20;
@@ -134,7 +134,7 @@ bool KeyMover::add_transfer(Key& key, const ReplyTree& taken) {
 
 void KeyMover::finish_transfers(std::vector<Key>& sent, std::vector<Key>& again) {
     if (!target_) return;
-    const auto answers = target_->commands.exchange(SourceSocket::Time(request_.timeout_ms));
+    const auto answers = target_->commands.exchange(ServerSocket::Time(request_.timeout_ms));
     for (size_t i = 0; i < sent.size(); ++i) {
         const bool is_answered = i < answers.replies.size();
         const bool is_taken = is_answered && answers.replies[i].kind == (sent[i].is_gone ? ':' : '+');
@@ -230,7 +230,7 @@ Result<bool> KeyMover::copy_pieces(const Key& key, const ReplyTree& taken, Piece
 Result<std::vector<ReplyTree>> KeyMover::ask_target(const std::vector<PieceWriter::Words>& commands) {
     if (!target_) return fail(ErrorKind::io, error_);
     for (const PieceWriter::Words& words : commands) target_->commands.add(words);
-    auto answers = target_->commands.exchange(SourceSocket::Time(request_.timeout_ms));
+    auto answers = target_->commands.exchange(ServerSocket::Time(request_.timeout_ms));
     if (answers.failure == key_mover_cc::Failure::none) return std::move(answers.replies);
     note_error(link_error(answers));
     target_.reset();

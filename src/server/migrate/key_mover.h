@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "base/types.h"
+#include "client/command_pipe.h"
 #include "commands/keys/migrate.h"
 #include "import/piece_writer.h"
-#include "server/migrate/command_link.h"
 #include "server/migrate/target_pool.h"
 
 namespace torc {
@@ -24,7 +24,7 @@ namespace torc {
 class KeyMover {
   public:
     struct Source {
-        CommandLink& commands;  // a connection to this node
+        CommandPipe& commands;  // a connection to this node
         DbId db = 0;
         std::string_view write_level;  // empty for the default
         bool is_cluster = false;

@@ -74,7 +74,8 @@ void Migrator::run(MigrationJob& job) {
             move.reply = fmt::format("-IOERR {}\r\n", socket.error().message);
             continue;
         }
-        CommandLink own(SourceSocket(std::move(*socket), stop_), SIZE_MAX);
+        socket->set_alarm(stop_);
+        CommandPipe own(std::move(*socket));
         const KeyMover::Source source{own, move.db, job.write_level, node_.cluster != nullptr};
         try {
             move.reply = KeyMover(move.request, source, targets_).run();

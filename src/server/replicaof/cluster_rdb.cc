@@ -1,7 +1,6 @@
 #include "server/replicaof/cluster_rdb.h"
 
 #include <fmt/format.h>
-#include <sys/socket.h>
 
 #include <algorithm>
 #include <chrono>
@@ -96,16 +95,12 @@ Result<uint64_t> ClusterRdb::write_file(const Receiver& receiver, File& file) {
     RdbWriter out([&](std::string_view piece) {
         return file.write_at(std::exchange(bytes, bytes + piece.size()), {&piece, 1});
     });
-    int inside = -1;
-    ExportedCluster cluster{"this node", [&](const std::string&) -> Result<ServerConnection> {
-                                auto socket = connect_inside(loop_, "export:0");
-                                if (!socket) return fail(socket.error());
-                                inside = socket->get();
-                                return ServerConnection(std::move(*socket));
-                            }};
+    ExportedCluster cluster{"this node",
+                            [this](const std::string&) { return connect_inside(loop_, "export:0"); }};
     cluster.lists_all_keys = true;
     cluster.for_7_4 = node_.config().text("repl-field-expiry") == "yes";
-    cluster.is_wanted = [this] { return !is_stopping_.load(); };
+    bool has_receiver = true;
+    cluster.is_wanted = [&] { return has_receiver && !is_stopping_.load(); };
     bool has_warned = false;
     cluster.convert = [&](std::string& payload) {
         if (cluster.for_7_4 || !has_field_expiry(payload)) return;
@@ -119,7 +114,7 @@ Result<uint64_t> ClusterRdb::write_file(const Receiver& receiver, File& file) {
         const int64_t now_ns = system_clock().monotonic_ns();
         if (now_ns < sign_at_ns && !is_stopping_.load()) return;
         sign_at_ns = now_ns + kRdbSignEveryNs;
-        if (!send(receiver, "\n")) ::shutdown(inside, SHUT_RDWR);
+        if (!send(receiver, "\n")) has_receiver = false;
     });
     if (!exported) return fail(exported.error());
     log_notice("RDB file of the cluster: {} keys, {} bytes", out.keys(), bytes);

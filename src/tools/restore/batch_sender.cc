@@ -41,8 +41,8 @@ std::map<unsigned, KeyBatch> batches_of_queues(const std::vector<std::string>& q
     return batches;
 }
 
-Result<RestoreReport> send_queues(TargetLink* link, const std::vector<std::string>& queues, WriteRules rules,
-                                  bool is_cluster) {
+Result<RestoreReport> send_queues(ClusterConnection* link, const std::vector<std::string>& queues,
+                                  WriteRules rules, bool is_cluster) {
     RestoreReport sum;
     for (const auto& [db, batch] : batches_of_queues(queues)) {
         auto report = rules.is_dry_run ? compare_batch(*link, batch, rules)
@@ -55,10 +55,10 @@ Result<RestoreReport> send_queues(TargetLink* link, const std::vector<std::strin
 
 }  // namespace
 
-BatchSender::BatchSender(const TargetAccess& access, const WriteRules& rules, bool is_cluster,
+BatchSender::BatchSender(const ServerAccess& access, const WriteRules& rules, bool is_cluster,
                          size_t queue_bytes)
     : rules_(rules), is_cluster_(is_cluster), most_queued_bytes_(queue_bytes), lanes_(kSenderLanes) {
-    for (Lane& lane : lanes_) lane.link = std::make_unique<TargetLink>(access);
+    for (Lane& lane : lanes_) lane.link = std::make_unique<ClusterConnection>(access);
 }
 
 Result<void> BatchSender::add(unsigned db, std::string_view key, const PastValue& value) {

@@ -21,7 +21,7 @@ namespace torc {
 class BatchSender {
   public:
     /// The queues hold `queue_bytes`. Each connection holds a few megabytes more, or one larger value.
-    BatchSender(const TargetAccess& access, const WriteRules& rules, bool is_cluster, size_t queue_bytes);
+    BatchSender(const ServerAccess& access, const WriteRules& rules, bool is_cluster, size_t queue_bytes);
 
     /// An error may be that of an earlier key.
     Result<void> add(unsigned db, std::string_view key, const PastValue& value);
@@ -30,7 +30,7 @@ class BatchSender {
 
   private:
     struct Lane {
-        std::unique_ptr<TargetLink> link;
+        std::unique_ptr<ClusterConnection> link;
         std::future<Result<RestoreReport>> outcome;  // its destructor waits, so it comes after the link
     };
 

@@ -15,7 +15,7 @@
 namespace torc {
 namespace {
 
-using TargetWords = TargetLink::Words;
+using TargetWords = ClusterConnection::Words;
 
 /// Returns the value if it should be built by commands, since RESTORE takes several times its size in memory.
 std::optional<RestoredValue> piecewise_value(const KeyBatch::Value& value, bool is_cluster) {
@@ -46,11 +46,11 @@ Result<void> add_pieces(PieceWriter& writer, const RestoredValue& value) {
 
 /// For a single server. Returns false, with the key unchanged, if the server has refused a piece. It may
 /// still take RESTORE, which needs fewer permissions and is safe to retry.
-Result<bool> write_under_draft_name(TargetLink& link, unsigned db, const KeyBatch::Key& key,
+Result<bool> write_under_draft_name(ClusterConnection& link, unsigned db, const KeyBatch::Key& key,
                                     const RestoredValue& value, bool replaces, RestoreReport& report) {
     // This waits for a server that is loading, and finds the mark that an earlier release may have left.
     const std::string mark = std::string(key.name).append(kUnfinishedSuffix);
-    const auto marks = link.ask(db, {"EXISTS", mark});
+    const auto marks = link.call(db, {"EXISTS", mark});
     const bool is_marked = marks && marks->number() != 0;
     PieceWriter writer([&](const auto& commands) { return link.ask_once(db, commands); }, key.name,
                        {.replaces = replaces || is_marked});
@@ -71,18 +71,18 @@ Result<bool> write_under_draft_name(TargetLink& link, unsigned db, const KeyBatc
 }
 
 /// For a cluster. Returns true unless it fails.
-Result<bool> write_in_place(TargetLink& link, unsigned db, const KeyBatch::Key& key,
+Result<bool> write_in_place(ClusterConnection& link, unsigned db, const KeyBatch::Key& key,
                             const RestoredValue& value, bool replaces, RestoreReport& report) {
     const std::string mark = std::string(key.name).append(kUnfinishedSuffix);
-    const auto exists = link.ask(db, {"EXISTS", key.name});
+    const auto exists = link.call(db, {"EXISTS", key.name});
     if (!exists) return fail(exists.error());
-    const auto is_unfinished = link.ask(db, {"EXISTS", mark});
+    const auto is_unfinished = link.call(db, {"EXISTS", mark});
     if (!is_unfinished) return fail(is_unfinished.error());
     if (exists->number() != 0 && is_unfinished->number() == 0 && !replaces) {
         report.kept.add(db, key.name);
         return true;
     }
-    if (const auto marked = link.ask(db, {"SET", mark, "1"}); !marked) return fail(marked.error());
+    if (const auto marked = link.call(db, {"SET", mark, "1"}); !marked) return fail(marked.error());
     // The first command deletes the key. Without it, a key that a client has just made loses nothing.
     bool skips = exists->number() == 0;
     const auto run = [&](const TargetWords& words) {
@@ -90,7 +90,7 @@ Result<bool> write_in_place(TargetLink& link, unsigned db, const KeyBatch::Key& 
     };
     if (auto sent = send_collection(run, key.name, value, key.value.expire_at_ms); !sent)
         return fail(sent.error());
-    if (const auto unmarked = link.ask(db, {"DEL", mark}); !unmarked) return fail(unmarked.error());
+    if (const auto unmarked = link.call(db, {"DEL", mark}); !unmarked) return fail(unmarked.error());
     report.written.add(db, key.name);
     return true;
 }
@@ -140,7 +140,7 @@ bool is_same_value(const KeyBatch::Value& past, std::string_view payload) {
 
 }  // namespace
 
-Result<RestoreReport> write_batch(TargetLink& link, const KeyBatch& batch, const WriteRules& rules,
+Result<RestoreReport> write_batch(ClusterConnection& link, const KeyBatch& batch, const WriteRules& rules,
                                   bool is_cluster) {
     RestoreReport report;
     std::deque<std::string> times;
@@ -170,7 +170,7 @@ Result<RestoreReport> write_batch(TargetLink& link, const KeyBatch& batch, const
     return report;
 }
 
-Result<RestoreReport> compare_batch(TargetLink& link, const KeyBatch& batch, const WriteRules& rules) {
+Result<RestoreReport> compare_batch(ClusterConnection& link, const KeyBatch& batch, const WriteRules& rules) {
     constexpr size_t kDumpedAtOnce = 128;  // the target's values may be much larger than ours
     RestoreReport report;
     for (size_t first = 0; first < batch.keys.size(); first += kDumpedAtOnce) {

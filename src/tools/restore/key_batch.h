@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "base/result.h"
+#include "client/cluster_connection.h"
 #include "tools/restore/past_value.h"
 #include "tools/restore/restore_report.h"
-#include "tools/restore/target_link.h"
 
 namespace torc {
 
@@ -45,9 +45,9 @@ struct WriteRules {
 };
 
 /// Error replies to single keys are counted in the report.
-Result<RestoreReport> write_batch(TargetLink& link, const KeyBatch& batch, const WriteRules& rules,
+Result<RestoreReport> write_batch(ClusterConnection& link, const KeyBatch& batch, const WriteRules& rules,
                                   bool is_cluster);
 /// Changes nothing.
-Result<RestoreReport> compare_batch(TargetLink& link, const KeyBatch& batch, const WriteRules& rules);
+Result<RestoreReport> compare_batch(ClusterConnection& link, const KeyBatch& batch, const WriteRules& rules);
 
 }  // namespace torc

@@ -32,7 +32,8 @@ class TargetRestorer {
 
   private:
     Result<void> restore_functions();
-    Result<void> change_library(const TargetLink::Words& words, const std::string& name, NamedCount& done);
+    Result<void> change_library(const ClusterConnection::Words& words, const std::string& name,
+                                NamedCount& done);
     Result<void> restore_keys(const PastKeys::Progress& progress);
     Result<void> delete_others();
     Result<std::set<std::string>> nodes_to_scan();
@@ -42,14 +43,14 @@ class TargetRestorer {
     PastKeys& keys_;
     const ServerRestore& restore_;
     const WriteRules& rules_;
-    TargetLink link_;
+    ClusterConnection link_;
     bool is_cluster_ = false;
     RestoreReport report_;
 };
 
-Result<void> TargetRestorer::change_library(const TargetLink::Words& words, const std::string& name,
+Result<void> TargetRestorer::change_library(const ClusterConnection::Words& words, const std::string& name,
                                             NamedCount& done) {
-    const auto reply = rules_.is_dry_run ? Result<ReplyTree>() : link_.ask(0, words);
+    const auto reply = rules_.is_dry_run ? Result<ReplyTree>() : link_.call(0, words);
     if (!reply && reply.error().kind != ErrorKind::refused) return fail(reply.error());
     if (reply)
         done.add(0, name);
@@ -60,7 +61,7 @@ Result<void> TargetRestorer::change_library(const TargetLink::Words& words, cons
 
 Result<void> TargetRestorer::restore_functions() {
     if (!restore_.filter.takes_all() || (restore_.functions.empty() && !rules_.deletes_others)) return {};
-    const auto listed = link_.ask(0, {"FUNCTION", "LIST", "WITHCODE"});
+    const auto listed = link_.call(0, {"FUNCTION", "LIST", "WITHCODE"});
     if (!listed) return fail(listed.error());
     std::map<std::string, std::string> others;
     for (const ReplyTree& library : listed->items)
@@ -80,7 +81,7 @@ Result<void> TargetRestorer::restore_functions() {
         if (auto done = change_library({"FUNCTION", "DELETE", name}, name, report_.libraries_deleted); !done)
             return done;
     for (const std::string* const source : missing) {
-        TargetLink::Words words = {"FUNCTION", "LOAD", *source};
+        ClusterConnection::Words words = {"FUNCTION", "LOAD", *source};
         if (rules_.replaces) words.insert(words.begin() + 2, "REPLACE");
         if (auto done = change_library(words, library_name_of(*source), report_.libraries_written); !done)
             return done;
@@ -104,9 +105,9 @@ Result<void> TargetRestorer::restore_keys(const PastKeys::Progress& progress) {
 Result<std::set<std::string>> TargetRestorer::nodes_to_scan() {
     std::set<std::string> nodes = {""};
     if (!is_cluster_) return nodes;
-    const auto scope = link_.ask(0, {"CONFIG", "GET", "cluster-keyspace-scope"});
+    const auto scope = link_.call(0, {"CONFIG", "GET", "cluster-keyspace-scope"});
     if (scope && (*scope)["cluster-keyspace-scope"].text != "node") return nodes;
-    const auto ranges = link_.ask(0, {"CLUSTER", "SLOTS"});
+    const auto ranges = link_.call(0, {"CLUSTER", "SLOTS"});
     if (!ranges) return fail(ranges.error());
     nodes.clear();
     for (const ReplyTree& range : ranges->items)
@@ -116,7 +117,7 @@ Result<std::set<std::string>> TargetRestorer::nodes_to_scan() {
 }
 
 Result<void> TargetRestorer::delete_others_among(unsigned db, const std::vector<std::string_view>& names) {
-    std::vector<TargetLink::Words> commands;
+    std::vector<ClusterConnection::Words> commands;
     for (const std::string_view name : names) {
         const PastValue::State state = keys_.find(db, name).state;
         if (state == PastValue::State::absent || (state == PastValue::State::expired && rules_.replaces))
@@ -134,12 +135,12 @@ Result<void> TargetRestorer::delete_others_among(unsigned db, const std::vector<
 
 Result<void> TargetRestorer::list_target(const std::string& node, unsigned db, NameSpool& names) {
     // A cluster's SCAN takes a call for each range of slots, even in an empty database.
-    if (const auto size = link_.ask(db, {"DBSIZE"}, node); size && size->number() == 0) return {};
+    if (const auto size = link_.call(db, {"DBSIZE"}, node); size && size->number() == 0) return {};
     const std::vector<std::string>& patterns = restore_.filter.patterns;
     const std::string pattern = patterns.size() == 1 ? patterns.front() : "*";
     std::string cursor = "0";
     do {
-        const auto step = link_.ask(db, {"SCAN", cursor, "MATCH", pattern, "COUNT", "1000"}, node);
+        const auto step = link_.call(db, {"SCAN", cursor, "MATCH", pattern, "COUNT", "1000"}, node);
         if (!step) return fail(step.error());
         if (step->items.size() != 2)
             return fail(ErrorKind::refused, "the target's reply to SCAN is malformed");
@@ -177,8 +178,8 @@ Result<void> TargetRestorer::delete_others() {
 
 Result<RestoreReport> TargetRestorer::run(const PastKeys::Progress& progress) {
     // HELLO needs no permission, unlike INFO.
-    const auto hello = link_.ask(0, {"HELLO"});
-    const auto info = link_.ask(0, {"INFO", "cluster"});
+    const auto hello = link_.call(0, {"HELLO"});
+    const auto info = link_.call(0, {"INFO", "cluster"});
     is_cluster_ =
         info ? info->text.contains("cluster_enabled:1") : hello && (*hello)["mode"].text == "cluster";
     if (auto done = restore_functions(); !done) return fail(done.error());
@@ -190,8 +191,8 @@ Result<RestoreReport> TargetRestorer::run(const PastKeys::Progress& progress) {
 
 }  // namespace
 
-Result<void> check_target(const TargetAccess& target) {
-    const auto replies = TargetLink(target).ask_all(0, {{"PING"}});
+Result<void> check_target(const ServerAccess& target) {
+    const auto replies = ClusterConnection(target).ask_all(0, {{"PING"}});
     if (!replies) return fail(replies.error());
     if (!replies->front().starts_with("-NOAUTH")) return {};
     return fail(ErrorKind::refused, std::string(error_text_of(replies->front())));

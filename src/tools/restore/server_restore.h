@@ -16,7 +16,7 @@
 namespace torc {
 
 struct ServerRestore {
-    TargetAccess target;
+    ServerAccess target;
     KeyFilter filter;  // functions are restored only if it takes all keys
     WriteRules rules;
     std::vector<std::string> functions;
@@ -25,7 +25,7 @@ struct ServerRestore {
 };
 
 /// Fails unless the target can be reached and takes the login.
-Result<void> check_target(const TargetAccess& target);
+Result<void> check_target(const ServerAccess& target);
 
 /// Deletes no keys if some of the past ones are lost with their names.
 Result<RestoreReport> restore_into_server(PastKeys& keys, const ServerRestore& restore,
