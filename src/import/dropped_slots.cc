@@ -2,9 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/text/ascii.h"
 #include "resp/number.h"
-#include "resp/reply_tree.h"
 
 namespace torc {
 
@@ -16,7 +17,7 @@ bool drops_slots(std::span<const std::string_view> words) {
 // TRIMSLOTS RANGES count first last [first last ...]
 // SFLUSH first last [first last ...] [SYNC | ASYNC]
 // CLUSTER FLUSHSLOT slot [SYNC | ASYNC]
-Result<void> DroppedSlots::add(std::span<const std::string_view> words) {
+Result<void> DroppedSlots::add(std::span<const std::string_view> words, uint64_t position) {
     const auto malformed = [&] {
         return fail(ErrorKind::corrupt, fmt::format("a logged {} has invalid slots", words[0]));
     };
@@ -31,38 +32,38 @@ Result<void> DroppedSlots::add(std::span<const std::string_view> words) {
         const int64_t first = parse_integer(words[at]).value_or(-1);
         const int64_t last = parse_integer(words[at + step - 1]).value_or(-1);
         if (first < 0 || last < first || last >= int64_t{kSlots}) return malformed();
-        for (int64_t slot = first; slot <= last; ++slot) slots_.set(static_cast<size_t>(slot));
+        std::fill(dropped_at_.begin() + first, dropped_at_.begin() + last + 1, position);
     }
-    is_empty_ = false;
+    last_position_ = position;
     return {};
 }
 
-Result<void> DroppedSlots::delete_keys(CommandPipe& server) {
-    for (unsigned db = 0;; ++db) {
-        const auto chosen = server.ask({"SELECT", std::to_string(db)});
-        if (!chosen) return fail(chosen.error());
-        if (db != 0 && chosen->starts_with('-')) break;  // there are no more
-        if (auto deleted = delete_in_database(server); !deleted) return deleted;
-    }
-    slots_.reset();
-    is_empty_ = true;
-    return {};
-}
-
-Result<void> DroppedSlots::delete_in_database(CommandPipe& server) const {
-    for (std::string cursor = "0";;) {
-        const auto reply = server.ask({"SCAN", cursor, "COUNT", "10000"});
-        if (!reply) return fail(reply.error());
-        const ReplyTree page = reply_tree(*reply);
-        if (page.items.size() != 2)
-            return fail(ErrorKind::refused, "the keys of dropped slots can't be listed: " + page.text);
-        for (const ReplyTree& key : page.items[1].items) {
-            if (!slots_.test(slot_of_(key.text))) continue;
-            if (auto sent = server.send({"DEL", key.text}); !sent) return sent;
-        }
-        cursor = page.items[0].text;
-        if (cursor == "0") return {};
-    }
+Result<bool> DroppedSlots::filter(std::vector<std::string_view>& words, uint64_t position,
+                                  CommandPipe& server) {
+    if (position > last_position_) return true;
+    if (drops_slots(words)) return false;
+    const auto keys = keys_.of(words, [&server](const CommandKeys::Words& question) -> Result<std::string> {
+        auto reply = server.ask(question);
+        // GETKEYS answers ERR for a command without keys.
+        if (!reply || !reply->starts_with('-') || (question[1] == "GETKEYS" && reply->starts_with("-ERR")))
+            return reply;
+        return fail(ErrorKind::refused,
+                    fmt::format("the keys of dropped slots can't be found: {}", error_text_of(*reply)));
+    });
+    if (!keys) return fail(keys.error());
+    const auto is_dropped = [&](std::string_view key) { return is_dropped_later(key, position); };
+    if (std::ranges::none_of(*keys, is_dropped)) return true;
+    if (std::ranges::all_of(*keys, is_dropped)) return false;
+    // A command has several slots only if the server logged it before it became a cluster node.
+    const ptrdiff_t words_per_key = word_is(words[0], "mset") || word_is(words[0], "msetnx") ? 2 : 1;
+    if (words_per_key == 1 && !word_is(words[0], "del") && !word_is(words[0], "unlink"))
+        return fail(ErrorKind::refused,
+                    fmt::format("a logged {} has keys in several slots, of which some were dropped later: "
+                                "run BGREWRITEAOF on the source first",
+                                words[0]));
+    for (auto key = words.begin() + 1; words.end() - key >= words_per_key;)
+        key = is_dropped(*key) ? words.erase(key, key + words_per_key) : key + words_per_key;
+    return true;
 }
 
 }  // namespace torc

@@ -1,38 +1,44 @@
 // When a node of a Redis or Valkey cluster has given slots away, it logs one command that deletes their keys
-// in all databases. Torc has no such command, so an import deletes these keys one by one. One thread.
+// in all databases. An import must not delete them in its target, where a client or the import of the slots'
+// new owner may have written the same names. So it finds these commands first, and never sends the keys that
+// they drop. One thread.
 #pragma once
 
-#include <bitset>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "base/types.h"
 #include "client/command_pipe.h"
+#include "import/command_keys.h"
 
 namespace torc {
 
 /// True for TRIMSLOTS, SFLUSH and CLUSTER FLUSHSLOT. `words` must not be empty.
 bool drops_slots(std::span<const std::string_view> words);
 
-/// Collects the slots of consecutive commands, so that they share one scan.
+/// A position is the number of a logged command, counted from 1 over all files. A snapshot's keys have that
+/// of the command before them, or 0.
 class DroppedSlots {
   public:
     using SlotOfKey = uint16_t (*)(std::string_view key);
-    explicit DroppedSlots(SlotOfKey slot_of) : slot_of_(slot_of) {}
+    explicit DroppedSlots(SlotOfKey slot_of) : slot_of_(slot_of), dropped_at_(kSlots) {}
 
-    /// Takes a command that drops_slots(). corrupt: it is malformed.
-    Result<void> add(std::span<const std::string_view> words);
-    bool empty() const { return is_empty_; }
-    /// Deletes the keys of the slots and forgets these. Afterwards the connection is in any database.
-    Result<void> delete_keys(CommandPipe& server);
+    /// Takes the commands for which drops_slots() holds, in order. A malformed one is ErrorKind::corrupt.
+    Result<void> add(std::span<const std::string_view> words, uint64_t position);
+    bool is_dropped_later(std::string_view key, uint64_t position) const {
+        return position < last_position_ && position < dropped_at_[slot_of_(key)];
+    }
+    /// Removes the keys that are dropped later from a command, and returns whether anything is left to send.
+    /// Fails if they can't be separated from its other keys. The server is asked which words are keys.
+    Result<bool> filter(std::vector<std::string_view>& words, uint64_t position, CommandPipe& server);
 
   private:
-    Result<void> delete_in_database(CommandPipe& server) const;
-
     SlotOfKey slot_of_;
-    std::bitset<kSlots> slots_;
-    bool is_empty_ = true;  // asked for every command
+    std::vector<uint64_t> dropped_at_;  // for each slot, the last command that drops it
+    uint64_t last_position_ = 0;
+    CommandKeys keys_;
 };
 
 }  // namespace torc

@@ -17,6 +17,7 @@
 #include "rdb/payload_codec.h"
 #include "rdb/rdb_mark.h"
 #include "rdb/value_extent.h"
+#include "resp/number.h"
 
 namespace torc {
 namespace {
@@ -35,6 +36,18 @@ std::string manifest_value(const std::vector<std::string>& words, std::string_vi
     for (size_t at = 0; at + 1 < words.size(); at += 2)
         if (word_is(words[at], name)) return words[at + 1];
     return {};
+}
+
+/// Returns the offset after a file's snapshot: 0 if it has none, and the file's size if the snapshot is
+/// damaged.
+size_t skip_snapshot(std::string_view bytes) {
+    if (!begins_as_rdb(bytes)) return 0;
+    auto reader = RdbReader::open(bytes);
+    if (!reader) return bytes.size();
+    reader->ignore_checksum();
+    while (const auto entry = reader->next())
+        if (entry->kind == RdbReader::Entry::Kind::end) return reader->position();
+    return bytes.size();
 }
 
 }  // namespace
@@ -86,10 +99,9 @@ Result<ImportReport> RedisImport::run(const std::string& path) {
         files = std::move(*found);
     }
     for (const std::string& file : files) all_bytes_ += std::filesystem::file_size(file, error);
-    Result<void> read;
+    Result<void> read = dropped_ ? find_dropped_slots(files) : Result<void>();
     for (const std::string& file : files)
         if (read && !report_.stopped) read = read_file(file);
-    if (read) read = delete_dropped_slots();
     // Also of what came before a damaged place.
     const auto restored =
         deferred_ ? deferred_->restore(to_, report_.stopped ? undo_ : nullptr) : Result<void>();
@@ -123,25 +135,24 @@ void RedisImport::show(size_t position) {
         progress_(static_cast<double>(bytes_before_ + position) / static_cast<double>(all_bytes_));
 }
 
-Result<void> RedisImport::choose(unsigned db) {
-    if (std::exchange(db_, db) == db) return {};
-    return ask_for(std::to_string(db));
+Result<void> RedisImport::select(int64_t db) {
+    if (deferred_) deferred_->note_database(std::to_string(db));
+    return to_.select(db);
 }
 
-/// At once: without it keys would go into another database.
-Result<void> RedisImport::ask_for(std::string_view db) {
-    selected_ = db;
-    if (deferred_) deferred_->note_database(db);
-    const auto reply = to_.ask({"SELECT", db});
-    if (!reply) return fail(reply.error());
-    if (!reply->starts_with('-')) return {};
-    return fail(ErrorKind::refused,
-                fmt::format("there are keys in database {}, which the server doesn't have: {}", db,
-                            reply->substr(1, reply->size() - 3)));
+Result<void> RedisImport::take_key(RdbReader::Entry& entry) {
+    ++report_.keys;
+    const bool is_new = is_to_be_sent();
+    if (dropped_ && dropped_->is_dropped_later(entry.key, report_.commands)) return {};
+    if (deferred_) {
+        deferred_->note_value(entry.key, entry.type);
+        entry.expire_at_ms = deferred_->defer(entry.key, entry.expire_at_ms);
+    }
+    return is_new ? send_key(entry) : Result<void>();
 }
 
 Result<void> RedisImport::send_key(const RdbReader::Entry& entry) {
-    if (auto chosen = choose(entry.db); !chosen) return chosen;
+    if (auto chosen = select(entry.db); !chosen) return chosen;
     const std::string at_ms = std::to_string(entry.expire_at_ms == kNoExpiry ? 0 : entry.expire_at_ms);
     if (const auto text = plain_string(entry)) {
         if (entry.expire_at_ms == kNoExpiry) return to_.send({"SET", entry.key, *text});
@@ -189,10 +200,7 @@ Result<size_t> RedisImport::read_snapshot(const std::string& path, std::string_v
                 report_.left_out.add(entry->key, entry->type_name);
                 break;
             case RdbReader::Entry::Kind::key:
-                if (deferred_) deferred_->note_value(entry->key, entry->type);
-                if (deferred_) entry->expire_at_ms = deferred_->defer(entry->key, entry->expire_at_ms);
-                if (is_to_be_sent()) sent = send_key(*entry);
-                ++report_.keys;
+                sent = take_key(*entry);
                 break;
         }
         if (!sent) return fail(sent.error());
@@ -233,20 +241,26 @@ Result<void> RedisImport::read_commands(const std::string& path, std::string_vie
     return {};
 }
 
-Result<void> RedisImport::delete_dropped_slots() {
-    if (!dropped_ || dropped_->empty()) return {};
-    if (auto deleted = dropped_->delete_keys(to_); !deleted) return deleted;
-    return to_.send({"SELECT", selected_});
+/// Passes over damage, which the import reports when it gets there.
+Result<void> RedisImport::find_dropped_slots(const std::vector<std::string>& paths) {
+    uint64_t position = 0;
+    std::vector<std::string_view> words;
+    for (const std::string& path : paths) {
+        const auto file = MappedFile::open(path);
+        if (!file || is_bare_snapshot(path)) continue;
+        for (LoggedCommands commands(file->bytes(), skip_snapshot(file->bytes()));
+             commands.next(words).value_or(false);) {
+            ++position;
+            if (!drops_slots(words)) continue;
+            if (auto added = dropped_->add(words, position); !added) return added;
+        }
+    }
+    return {};
 }
 
 Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
     ++report_.commands;
-    if (dropped_ && drops_slots(words)) return is_to_be_sent() ? dropped_->add(words) : Result<void>();
-    if (auto deleted = delete_dropped_slots(); !deleted) return deleted;
-    if (word_is(words[0], "select") && words.size() == 2) {
-        db_ = UINT32_MAX;  // not known
-        return ask_for(words[1]);
-    }
+    if (word_is(words[0], "select") && words.size() == 2) return select(parse_integer(words[1]).value_or(-1));
     scripts_.expand(words);
     const LoggedCommand form = to_client_form(words, source_version_);
     if (form == LoggedCommand::lacking_type) report_.left_out.add(words[1], words[0]);
@@ -254,8 +268,12 @@ Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
         report_.left_out.add(words[1], type);
         words = {"DEL", words[1]};  // it may replace a value that Torc has
     }
+    const bool is_new = is_to_be_sent();
+    const Result<bool> is_kept = dropped_ ? dropped_->filter(words, report_.commands, to_) : true;
+    if (!is_kept) return fail(is_kept.error());
+    if (!*is_kept) return {};
     if (deferred_) deferred_->defer(words);
-    return is_to_be_sent() && form == LoggedCommand::runs ? send_command(words) : Result<void>();
+    return is_new && form == LoggedCommand::runs ? send_command(words) : Result<void>();
 }
 
 /// Renaming or copying a key that was left out leaves out its new name, too.

@@ -36,7 +36,7 @@ class RedisImport {
     void go_on_after(uint64_t steps) { done_before_ = steps; }
     /// Before run(): as Redis with `rdbchecksum no`.
     void ignore_checksums() { ignores_checksums_ = true; }
-    /// Before run(), for append-only files: applies the commands that drop whole slots.
+    /// Before run(), for append-only files: leaves out the keys of slots that a later command drops.
     void drop_slots_by(DroppedSlots::SlotOfKey slot_of) { dropped_.emplace(slot_of); }
     /// Before run(): asked at each step. What was sent by then is answered before run() ends.
     void stop_when(std::function<bool()> told) { told_to_stop_ = std::move(told); }
@@ -56,12 +56,12 @@ class RedisImport {
     Result<size_t> read_snapshot(const std::string& path, std::string_view bytes);
     size_t begin_of_commands(const std::string& path, std::string_view bytes, const RdbReader& at_end);
     Result<void> take_command(std::vector<std::string_view>& words);
-    Result<void> delete_dropped_slots();
+    Result<void> find_dropped_slots(const std::vector<std::string>& paths);
     Result<void> send_command(const std::vector<std::string_view>& words);
     Result<void> read_commands(const std::string& path, std::string_view bytes, size_t begin);
     Result<void> send_key(const RdbReader::Entry& entry);
-    Result<void> choose(unsigned db);
-    Result<void> ask_for(std::string_view db);
+    Result<void> take_key(RdbReader::Entry& entry);
+    Result<void> select(int64_t db);
     void show(size_t position);
     /// Not before it has got to where an earlier run was: the next one would repeat steps.
     bool is_stopped() {
@@ -80,10 +80,8 @@ class RedisImport {
     std::optional<DeferredExpiry> deferred_;
     DeferredExpiry::Undo undo_;
     std::optional<DroppedSlots> dropped_;
-    std::string selected_ = "0";  // the argument of the last SELECT
     LoggedScripts scripts_;
     ImportReport report_;
-    unsigned db_ = 0;
     uint64_t all_bytes_ = 0, bytes_before_ = 0;  // of all files; of those that are done
 };
 

@@ -153,45 +153,13 @@ void StreamImport::note_end_of_life(const Key& key, int64_t at_ms) {
     dying_after_sweep_ = dying_.size();
 }
 
-Result<StreamImport::KeyRule> StreamImport::rule_of(const Command& command) {
-    const std::string& name = command.words[0];
-    if (const auto found = rules_.find(name); found != rules_.end()) return found->second;
-    const auto reply = target_.ask(command.db, {"COMMAND", "INFO", name});
-    if (!reply) return fail(reply.error());
-    KeyRule rule;
-    // Name, arity, flags, first, last, step, and more; null for a command that the target doesn't know.
-    const ReplyTree tree = reply_tree(*reply);
-    const auto& facts = tree.items.empty() ? tree.items : tree.items[0].items;
-    const auto is_movable = [](const ReplyTree& flag) { return flag.text == "movablekeys"; };
-    // First 0: it has no keys, or its subcommands have them.
-    if (facts.size() >= 6 && facts[3].number() > 0 && std::ranges::none_of(facts[2].items, is_movable))
-        rule = {static_cast<int>(facts[3].number()), static_cast<int>(facts[4].number()),
-                static_cast<int>(facts[5].number()), true};
-    return rules_[name] = rule;
-}
-
-Result<std::vector<std::string>> StreamImport::keys_of(const Command& command) {
-    const auto rule = rule_of(command);
-    if (!rule) return fail(rule.error());
-    std::vector<std::string> keys;
-    if (rule->is_known) {
-        const int count = static_cast<int>(command.words.size());
-        const int last = rule->last < 0 ? count + rule->last : std::min(rule->last, count - 1);
-        for (int i = rule->first; i > 0 && i <= last; i += std::max(rule->step, 1))
-            keys.push_back(command.words[static_cast<size_t>(i)]);
-        return keys;
-    }
-    std::vector<std::string_view> words = {"COMMAND", "GETKEYS"};
-    words.insert(words.end(), command.words.begin(), command.words.end());
-    auto reply = target_.ask(command.db, words);
-    if (reply && reply->starts_with('-')) reply = source_.ask(command.db, words);  // it may be newer
-    if (!reply) return fail(reply.error());
-    for (const ReplyTree& item : reply_tree(*reply).items) keys.push_back(item.text);
-    return keys;
-}
-
 Result<void> StreamImport::bring_by_value(const Command& command) {
-    const auto keys = keys_of(command);
+    const auto ask = [&](const CommandKeys::Words& question) {
+        auto reply = target_.ask(command.db, question);
+        if (reply && reply->starts_with('-')) reply = source_.ask(command.db, question);  // it may be newer
+        return reply;
+    };
+    const auto keys = keys_.of({command.words.begin(), command.words.end()}, ask);
     if (!keys) return fail(keys.error());
     if (keys->empty()) return bring_without_keys(command);
     for (const std::string& key : *keys)

@@ -27,6 +27,7 @@
 
 #include "base/result.h"
 #include "client/cluster_connection.h"
+#include "import/command_keys.h"
 
 namespace torc {
 
@@ -73,14 +74,6 @@ class StreamImport {
   private:
     using Key = std::pair<unsigned, std::string>;
 
-    /// Where a command's keys stand, as COMMAND INFO tells.
-    struct KeyRule {
-        int first = 0, last = 0, step = 0;
-        bool is_known = false;  // false: it depends on the words
-    };
-
-    Result<KeyRule> rule_of(const Command& command);
-    Result<std::vector<std::string>> keys_of(const Command& command);
     bool is_copied(const Key& key, int64_t end) const;
     bool touches_copies(const Command& command) const;
     bool touches_dying(const Command& command) const;
@@ -101,8 +94,8 @@ class StreamImport {
     std::map<Key, int64_t> dying_;   // and when; soon
     size_t dying_after_sweep_ = 0;
     int64_t last_copied_ = 0, doubted_until_ = 0;
-    std::map<std::string, KeyRule> rules_;  // by the command's name
-    bool has_expiry_times_ = true;          // PEXPIRETIME, since 7.0
+    CommandKeys keys_;
+    bool has_expiry_times_ = true;  // PEXPIRETIME, since 7.0
     Report report_;
 };
 

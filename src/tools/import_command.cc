@@ -43,16 +43,6 @@ Result<Wish> parse_wish(const std::vector<std::string>& arguments) {
     return wish;
 }
 
-/// False if any database has a key, or if the server doesn't tell. Database 0 is selected afterwards.
-bool is_empty_target(CommandPipe& server) {
-    bool is_empty = true;
-    for (unsigned db = 1;; ++db) {
-        is_empty = server.ask({"DBSIZE"}).value_or("") == ":0\r\n";
-        if (!is_empty || !server.ask({"SELECT", std::to_string(db)}).value_or("").starts_with('+')) break;
-    }
-    return server.ask({"SELECT", "0"}).has_value() && is_empty;
-}
-
 Result<int> import_file(const Wish& wish) {
     const auto address = wish.server.address(wish.to);
     if (!address) return fail(address.error());
@@ -66,8 +56,7 @@ Result<int> import_file(const Wish& wish) {
         ProgressBar bar("import");
         RedisImport import(pipe, [&bar](double part) { bar.show(part); });
         import.go_on_after(notes.steps_done());
-        // Other keys in a dropped slot may be those of its new owner. The target then refuses the command.
-        if (!is_bare_snapshot(wish.path) && is_empty_target(pipe)) import.drop_slots_by(key_slot);
+        import.drop_slots_by(key_slot);
         if (auto taken = notes.take_up(pipe); !taken) return fail(taken.error());
         if (!is_bare_snapshot(wish.path))
             import.defer_expiry([&notes](auto words) { return notes.keep(words); });

@@ -265,12 +265,29 @@ class AppendOnlyFiles(CopiesCase):
                          [[LATER, -1, LATER], LATER + 1, LATER])
 
     def test_dropped_slots_spare_the_targets_own_keys(self):
+        server = self.torc("running", "--dbfilename", "dump.rdb")
+        run_all(server, "SET {b}saved old | SAVE")
+        preamble = (server.directory / "dump.rdb").read_bytes()
+        run_all(server, "FLUSHALL | SELECT 3 | SET {b}own 1 | SELECT 0 | SET b new")
+        log = as_logged("SET a 1 | SET b old | XGROUP CREATE {b}s g $ MKSTREAM | TRIMSLOTS RANGES 1 3300 3300")
+        (self.root / "trimmed.aof").write_bytes(preamble + log)
+        self.tool("import", "trimmed.aof", "--to", address(server))
+        self.assertCountEqual(keys_of(server), [(3, b"{b}own"), (0, b"a"), (0, b"b")])
+        self.assertEqual(server("GET b"), b"new")
+
+    def test_dropped_slots_spare_a_key_that_is_written_during_the_import(self):
         server = self.torc("running")
-        run_all(server, "SELECT 3 | SET {b}own 1")
-        (self.root / "trimmed.aof").write_bytes(as_logged("SET a 1 | TRIMSLOTS RANGES 1 3300 3300"))
-        with self.assertRaisesRegex(AssertionError, "1 refused by the server.*TRIMSLOTS"):
-            self.tool("import", "trimmed.aof", "--to", address(server))
-        self.assertEqual(list(keys_of(server)), [(3, b"{b}own"), (0, b"a")])
+        # BLPOP holds the import until the test has written its key.
+        (self.root / "trimmed.aof").write_bytes(as_logged("SET b old | BLPOP a 60 | TRIMSLOTS RANGES 1 3300 3300"))
+        with subprocess.Popen([TORC, "import", "trimmed.aof", "--to", address(server)], cwd=self.root) as tool:
+            self.until(lambda: server.info("blocked_clients") == "1")
+            run_all(server, "SET b new | RPUSH a 1")
+        self.assertEqual((tool.returncode, server("GET b")), (0, b"new"))
+
+    def test_a_command_on_dropped_and_kept_slots_stops_the_import(self):
+        (self.root / "mixed.aof").write_bytes(as_logged("SET b 1 | RENAME b a | TRIMSLOTS RANGES 1 3300 3300"))
+        with self.assertRaisesRegex(AssertionError, "RENAME has keys in several slots.*BGREWRITEAOF"):
+            self.tool("import", "mixed.aof", "--to", address(self.torc("running")))
 
     def test_dropped_slots(self):
         # The slots of a, b, c and d are 15495, 3300, 7365 and 11298.
