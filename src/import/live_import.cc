@@ -44,7 +44,7 @@ LiveImport::LiveImport(Wish wish, Owner& owner, const std::atomic<bool>& stop)
       stop_(stop),
       source_(with_retries(wish_.from, owner, stop)),
       target_(with_retries(wish_.to, owner, stop)),
-      import_(source_, target_, std::bind_front(&LiveImport::note_ahead_of, this)),
+      import_(source_, target_, *wish_.clock, std::bind_front(&LiveImport::note_ahead_of, this)),
       buffer_(kReadSize) {}
 
 LiveImport::~LiveImport() {

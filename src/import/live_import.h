@@ -33,6 +33,7 @@ class LiveImport {
         /// What the source is to show of its replica.
         int own_port = 0;
         std::string own_host = {};
+        const Clock* clock = &system_clock();  // the target expires keys by its time
     };
     enum class Stage : uint8_t { apart, receives, loads, follows };
     struct Report {

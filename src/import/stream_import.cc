@@ -24,10 +24,6 @@ constexpr size_t kMostUnderWay = 500, kMostBytesUnderWay = 512 << 10;
 constexpr int64_t kSoonMs = 60'000, kLastMomentMs = 1000;
 constexpr size_t kFewestSwept = 10'000;
 
-int64_t now_wall_ms() {
-    return system_clock().wall_ms();
-}
-
 /// When the command lets its key end: PEXPIREAT key TIME, SET key value PXAT TIME. 0: it doesn't say.
 int64_t end_of_life(const std::vector<std::string>& words) {
     if (word_is(words[0], "pexpireat") && words.size() > 2) return std::atoll(words[2].c_str());
@@ -70,9 +66,9 @@ Result<std::string> build_collection(CommandPipe& target, const std::string& nam
 
 }  // namespace
 
-StreamImport::StreamImport(ClusterConnection& source, ClusterConnection& target,
+StreamImport::StreamImport(ClusterConnection& source, ClusterConnection& target, const Clock& clock,
                            std::function<Result<void>(int64_t)> before_copy)
-    : source_(source), target_(target), before_copy_(std::move(before_copy)) {}
+    : source_(source), target_(target), clock_(clock), before_copy_(std::move(before_copy)) {}
 
 void StreamImport::begin_anew() {
     copied_.clear();
@@ -135,7 +131,7 @@ bool StreamImport::touches_copies(const Command& command) const {
 
 bool StreamImport::touches_dying(const Command& command) const {
     if (dying_.empty()) return false;
-    const int64_t last_moment_ms = now_wall_ms() + kLastMomentMs;
+    const int64_t last_moment_ms = clock_.wall_ms() + kLastMomentMs;
     return std::ranges::any_of(command.words, [&](const std::string& word) {
         const auto found = dying_.find({command.db, word});
         return found != dying_.end() && found->second <= last_moment_ms;
@@ -143,7 +139,7 @@ bool StreamImport::touches_dying(const Command& command) const {
 }
 
 void StreamImport::note_end_of_life(const Key& key, int64_t at_ms) {
-    const int64_t now_ms = now_wall_ms();
+    const int64_t now_ms = clock_.wall_ms();
     if (at_ms > 0 && at_ms < now_ms + kSoonMs)
         dying_[key] = at_ms;
     else
@@ -230,7 +226,7 @@ Result<void> StreamImport::copy(const Key& key, int64_t end) {
     if (lacks_type) leave_out(name, "Torc doesn't support its type");
     if (items[0].is_null || lacks_type) words = {"DEL", name};
     const int64_t lives_ms = items[0].is_null ? 0 : std::atoll(at.c_str());
-    const int64_t ends_ms = lives_ms == 0 || has_expiry_times_ ? lives_ms : now_wall_ms() + lives_ms;
+    const int64_t ends_ms = lives_ms == 0 || has_expiry_times_ ? lives_ms : clock_.wall_ms() + lives_ms;
     const auto stored = target_.retry(db, [&](CommandPipe& pipe) {
         const auto large = large_collection_for(pipe, payload);
         return large ? build_collection(pipe, key.second, *large, ends_ms) : pipe.ask(words);

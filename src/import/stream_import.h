@@ -46,7 +46,7 @@ class StreamImport {
 
     /// `source` is one for commands, beside the stream's. `before_copy`: is told the place that a copy is
     /// from, before the target gets it.
-    StreamImport(ClusterConnection& source, ClusterConnection& target,
+    StreamImport(ClusterConnection& source, ClusterConnection& target, const Clock& clock,
                  std::function<Result<void>(int64_t)> before_copy);
 
     /// A snapshot takes the place of all that was brought so far.
@@ -85,6 +85,7 @@ class StreamImport {
 
     ClusterConnection& source_;
     ClusterConnection& target_;
+    const Clock& clock_;
     const std::function<Result<void>(int64_t)> before_copy_;
     bool needs_snapshot_ = false;
     std::vector<Command> under_way_;  // all of one database

@@ -16,8 +16,11 @@ struct ConnectedServer : CannedServer {
         {.name = "canned", .connect = [this](const std::string&) { return connect(); }, .timeout = {}}};
 };
 
-class StreamImportTest : public testing::Test {
+class StreamImportTest : public testing::Test, public Clock {
   protected:
+    int64_t wall_us() const override { return now_ms_ * 1000; }
+    int64_t monotonic_ns() const override { return 0; }
+
     /// One that only the source knows, at place 500; its key is gone there at `place`, of three digits.
     Result<void> take_unknown_command(int place) {
         target_.answer("-ERR unknown\r\n*1\r\n$-1\r\n-ERR unknown\r\n:1\r\n");
@@ -27,8 +30,10 @@ class StreamImportTest : public testing::Test {
         return import_.settle();
     }
 
+    int64_t now_ms_ = 0;
     ConnectedServer source_, target_;
-    StreamImport import_{source_.connection, target_.connection, [](int64_t) { return Result<void>(); }};
+    StreamImport import_{source_.connection, target_.connection, *this,
+                         [](int64_t) { return Result<void>(); }};
 };
 
 TEST_F(StreamImportTest, AnUnknownCommandsKeysAreCopied) {
@@ -49,6 +54,21 @@ TEST_F(StreamImportTest, CopiesEndWithANewSnapshot) {
     EXPECT_TRUE(import_.take({{"INCR", "k"}, 0, 20}));
     EXPECT_TRUE(import_.settle());
     EXPECT_THAT(target_.received(), testing::EndsWith("*2\r\n$4\r\nINCR\r\n$1\r\nk\r\n"));
+}
+
+TEST_F(StreamImportTest, TheTargetsClockDecidesWhetherAKeyIsAboutToExpire) {
+    now_ms_ = 9'000'000'000'000;
+    import_.note_expiry(0, "k", now_ms_ + 30'000);
+    target_.answer(":1\r\n");
+    EXPECT_TRUE(import_.take({{"INCR", "k"}, 0, 10}) && import_.settle());
+    EXPECT_EQ(target_.commands(), "INCR k;");
+
+    now_ms_ += 30'000;
+    target_.answer("*1\r\n*6\r\n+incr\r\n:2\r\n*0\r\n:1\r\n:1\r\n:1\r\n:1\r\n");
+    source_.answer(
+        "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n$-1\r\n:-2\r\n$22\r\n\nmaster_repl_offset:20\r\n");
+    EXPECT_TRUE(import_.take({{"INCR", "k"}, 0, 20}) && import_.settle());
+    EXPECT_EQ(target_.commands(), "COMMAND INFO INCR;DEL k;");
 }
 
 }  // namespace

@@ -8,7 +8,7 @@ import sys
 import time
 import unittest
 
-from cluster_harness import Cluster, Workplace, wait_for
+from cluster_harness import Cluster, Node, Workplace, wait_for
 from machine_faults import MachineFaults
 
 SERVER = sys.argv.pop(1)
@@ -46,6 +46,26 @@ class ClockSteps(unittest.TestCase):
         self.assertEqual(first.call("TORC.RING", "SYNC-CLOCK"), b"OK")
         wait_for("all nodes follow", lambda: all(int(node.call("TIME")[0]) < time.time() - 3590 for node in nodes))
         self.check_expiry(second)
+
+    def test_replicaof_uses_the_cluster_time(self):
+        root = self.enterContext(Workplace("clock-step"))
+        faults = MachineFaults(SERVER, os.path.join(root, "no-disk"))
+        cluster, primary = Cluster(SERVER, root), Node(SERVER, root, "primary")
+        self.addCleanup(cluster.stop)
+        self.addCleanup(primary.kill)
+        primary.start().wait_ready()
+        node = cluster.add(prefix=faults.prefix)
+        cluster.wait_settled()
+        node.call("REPLICAOF", primary.host, primary.port)
+        wait_for("the link is up", lambda: node.info("replication")["master_link_status"] == "up")
+        for offset in (3600, -3600):
+            faults.set(clock_offset_s=offset)
+            for key in (f"first{offset}", f"second{offset}"):
+                primary.call("SET", key, "v", "EX", 1800)
+                wait_for("the key arrives", lambda key=key: node.call("EXISTS", key))
+        # A key that seems about to expire is copied with DUMP.
+        self.assertEqual((primary.info("commandstats").get("cmdstat_dump"),
+                          int(node.info("replication")["master_last_io_seconds_ago"]) // 600), (None, 0))
 
 
 if __name__ == "__main__":

@@ -153,7 +153,8 @@ LiveImport::Wish ClusterFollower::import_wish() const {
             .noted_from = "source",  // whichever: after a failover it's another
             .noted_to = "cluster",
             .own_port = announced != 0 ? announced : number(tls_() ? "tls-port" : "port"),
-            .own_host = config.text("replica-announce-ip")};
+            .own_host = config.text("replica-announce-ip"),
+            .clock = &node_.clock()};
 }
 
 // ---- what the import asks and tells
@@ -181,7 +182,7 @@ void ClusterFollower::show(const LiveImport::Report& report) {
                                                        : FollowFacts::Stage::sync;
         facts.history = report.position.history;
         facts.offset = report.position.offset;
-        facts.heard_ms = system_clock().wall_ms() - report.silent_ms;
+        facts.heard_ms = node_.clock().wall_ms() - report.silent_ms;
         facts.snapshot_bytes = static_cast<int64_t>(report.snapshot_bytes);
         facts.snapshot_read_bytes = static_cast<int64_t>(report.received_bytes);
         facts.refused += attempt_.left_out - left_out_before;

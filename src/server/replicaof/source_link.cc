@@ -179,7 +179,7 @@ Result<void> SourceLink::settle() {
     if (!lost_.empty())
         return fail(ErrorKind::refused, fmt::format("its replication stream can't be applied: {}", lost_));
     position_ = protocol_.position();
-    const int64_t wall_ms = system_clock().wall_ms();
+    const int64_t wall_ms = place_.node.clock().wall_ms();
     place_.node.following().report(wish_.number, [&](FollowFacts& facts) {
         facts.stage = FollowFacts::Stage::connected;
         facts.history = position_.history;
@@ -259,7 +259,7 @@ Result<void> SourceLink::begin_snapshot() {
 Result<void> SourceLink::keep_snapshot_bytes(std::string_view bytes) {
     if (auto written = snapshot_->write_at(snapshot_bytes_, {&bytes, 1}); !written) return written;
     snapshot_bytes_ += bytes.size();
-    const int64_t wall_ms = system_clock().wall_ms();
+    const int64_t wall_ms = place_.node.clock().wall_ms();
     place_.node.following().report(wish_.number, [&](FollowFacts& facts) {
         facts.snapshot_read_bytes = static_cast<int64_t>(snapshot_bytes_);
         facts.heard_ms = wall_ms;
