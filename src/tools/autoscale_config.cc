@@ -78,6 +78,7 @@ const std::map<std::string, Setter>& directives() {
         {"grow-after", seconds(&ScalingRules::grow_after_ms)},
         {"shrink-after", seconds(&ScalingRules::shrink_after_ms)},
         {"appear-within", seconds(&ScalingRules::appear_within_ms)},
+        {"backup-within", seconds(&ScalingRules::backup_within_ms)},
         {"retry-after", seconds(&ScalingRules::retry_after_ms)},
         {"interval",
          [](AutoscaleConfig& config, const Words& words) {

@@ -88,6 +88,9 @@ Result<void> ScaledCluster::ask_node(ScalingNode& node) {
     node.memory = memory == 0 ? 0 : field("used_memory") / memory;
     node.disk = disk == 0 ? 0 : stored / disk;
     node.hints = static_cast<uint64_t>(field("hints_pending"));
+    node.retains_log = field("log_retention_oldest_time") != 0;
+    node.backup_runs = field("backup_leases") != 0;
+    node.last_backup_ms = info_number(reply->text, "last_backup_time") * 1000;
     return {};
 }
 

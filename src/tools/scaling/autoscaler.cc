@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <sstream>
+#include <utility>
 
 namespace torc {
 namespace {
@@ -151,8 +152,41 @@ Advice Autoscaler::go_on_shrinking(const ClusterFacts& facts, const ScalingNote&
     if (node->hints != 0) return wait(fmt::format("{} is delivering its remaining hints", node->address));
     if (command_runs) return wait(fmt::format("the machine of {} is being stopped", node->address));
     if (now_ms < not_before_ms_) return wait("the stop command failed and will be retried");
+    const bool loses_history = lacks_backup(facts, *node, note.since_ms);
+    if (loses_history && may_wait_for_backup(facts, note.since_ms, now_ms))
+        return wait(fmt::format("waiting for torc backup to copy the log of {}", node->address));
     not_before_ms_ = now_ms + rules_.retry_after_ms;
-    return {Act::end_machine, node->id, fmt::format("{} has left the ring", node->address)};
+    return {Act::end_machine, node->id,
+            fmt::format("{} has left the ring{}", node->address,
+                        loses_history
+                            ? "; warning: no backup has the end of its log, so the history may get a gap"
+                            : "")};
+}
+
+/// A drain moves the keys, but not their history. Only a backup that begins after the node has left has all
+/// of that.
+bool Autoscaler::lacks_backup(const ClusterFacts& facts, const ScalingNode& node, int64_t drained_ms) {
+    BackupWait& state = backup_wait_;
+    if (state.drained_ms != drained_ms) state = {drained_ms, node.last_backup_ms, 2};
+    if (std::exchange(state.last_backup_ms, node.last_backup_ms) != node.last_backup_ms)
+        --state.missing_backups;
+    if (!node.backup_runs) state.missing_backups = std::min(state.missing_backups, 1);
+    const auto is_backed_up = [&](const ScalingNode& any) {
+        return any.backup_runs || any.last_backup_ms > drained_ms - rules_.backup_within_ms;
+    };
+    return state.missing_backups > 0 && (node.retains_log || node.backup_runs) &&
+           std::ranges::any_of(facts.nodes, is_backed_up);
+}
+
+/// No other step can begin meanwhile, so the wait also ends when the cluster has to grow.
+bool Autoscaler::may_wait_for_backup(const ClusterFacts& facts, int64_t drained_ms, int64_t now_ms) {
+    std::optional<int64_t>& busy_since_ms = backup_wait_.busy_since_ms;
+    if (above(means_of(facts, members_of(facts)), rules_, 1).empty())
+        busy_since_ms.reset();
+    else if (!busy_since_ms)
+        busy_since_ms = now_ms;
+    const bool must_grow = busy_since_ms && now_ms - *busy_since_ms >= rules_.grow_after_ms;
+    return !must_grow && now_ms - drained_ms < rules_.backup_within_ms;
 }
 
 Advice Autoscaler::begin(const ClusterFacts& facts, int64_t now_ms) {

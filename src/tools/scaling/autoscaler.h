@@ -26,6 +26,8 @@ struct ScalingRules {
     int64_t shrink_after_ms = 1'800'000;
     int64_t appear_within_ms = 600'000;  // a started machine in the ring; a command's end
     int64_t retry_after_ms = 300'000;    // after a failure
+    /// A drained node waits this long for a backup, if the cluster has had one within that time.
+    int64_t backup_within_ms = 26 * 3'600'000;
 };
 
 struct ScalingNode {
@@ -36,6 +38,8 @@ struct ScalingNode {
     bool stays = false;  // never drained, however little there is to do
     uint64_t hints = 0;  // keys that it keeps for others
     double load = 0, memory = 0, disk = 0;
+    bool retains_log = false, backup_runs = false;
+    int64_t last_backup_ms = 0;  // when the last complete backup of this node ended
 };
 
 /// A step under way, as it stands in the cluster.
@@ -84,11 +88,19 @@ class Autoscaler {
     Advice go_on_shrinking(const ClusterFacts& facts, const ScalingNote& note, bool command_runs,
                            int64_t now_ms);
     Advice begin(const ClusterFacts& facts, int64_t now_ms);
+    bool lacks_backup(const ClusterFacts& facts, const ScalingNode& node, int64_t drained_ms);
+    bool may_wait_for_backup(const ClusterFacts& facts, int64_t drained_ms, int64_t now_ms);
     void forget_history() { busy_since_ms_ = calm_since_ms_ = -1; }
 
     ScalingRules rules_;
     int64_t busy_since_ms_ = -1, calm_since_ms_ = -1;
     int64_t not_before_ms_ = 0;
+    struct BackupWait {
+        int64_t drained_ms = -1;  // identifies the step
+        int64_t last_backup_ms = 0;
+        int missing_backups = 0;
+        std::optional<int64_t> busy_since_ms = {};
+    } backup_wait_;
 };
 
 }  // namespace torc

@@ -218,6 +218,48 @@ TEST(Autoscaler, ARestartGoesOnWithTheNotedStep) {
     EXPECT_EQ(shrinking.pass(20), "EFN");
 }
 
+/// Node id4 retains its log, and is about to be drained. It joined after the cluster's last backup.
+Story story_with_backup(int64_t hours_ago) {
+    Story story(4);
+    story.node("id1").last_backup_ms = story.now_ms - hours_ago * 3600 * kSecond;
+    story.node("id4").retains_log = true;
+    return story;
+}
+
+TEST(Autoscaler, ADrainedNodeWaitsForABackupThatBeginsAfterItHasLeft) {
+    for (const bool backup_runs : {false, true}) {
+        Story story = story_with_backup(1);
+        story.node("id4").backup_runs = backup_runs;
+        ASSERT_EQ(story.pass(3600), "D");
+        story.restart();
+        for (int backups = backup_runs ? 2 : 1; backups > 0; --backups) {
+            ASSERT_EQ(story.pass(600), "");
+            story.node("id4").last_backup_ms = story.now_ms;
+        }
+        EXPECT_EQ(story.pass(5), "E");
+        EXPECT_FALSE(story.last.why.contains("warning"));
+    }
+}
+
+TEST(Autoscaler, NoBackupIsAwaitedWithoutBackupsOrARetainedLog) {
+    EXPECT_EQ(story_with_backup(30).pass(3600), "DEFN");
+    Story story = story_with_backup(1);
+    story.node("id4").retains_log = false;
+    EXPECT_EQ(story.pass(3600), "DEFN");
+}
+
+TEST(Autoscaler, TheWaitForABackupEndsInTimeOrUnderLoad) {
+    Story idle = story_with_backup(1), busy = story_with_backup(1);
+    EXPECT_EQ(idle.pass(26 * 3600), "D");
+    EXPECT_EQ(idle.pass(3600), "EFN");
+    EXPECT_EQ(busy.pass(3600), "D");
+    busy.total_load = 35'000;
+    EXPECT_EQ(busy.pass(120), "");
+    EXPECT_EQ(busy.pass(5), "E");
+    EXPECT_TRUE(busy.last.why.contains("warning"));
+    EXPECT_EQ(busy.pass(600), "FNSN");
+}
+
 TEST(Autoscaler, ANodeThatFailsBeforeADrainBeginsEndsTheStep) {
     Story story(5);
     story.facts.note = ScalingNote{false, "id5", 5, story.now_ms};
