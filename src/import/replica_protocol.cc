@@ -6,6 +6,8 @@
 #include <charconv>
 #include <limits>
 
+#include <array>
+#include "base/hashing/crc64.h"
 #include "base/text/ascii.h"
 #include "import/client_form.h"
 #include "resp/command_text.h"
@@ -281,6 +283,28 @@ bool ReplicaProtocol::note_command() {
     if (word_is(name, "exec")) in_transaction_ = false;
     if (word_is(name, "select") && words_.size() == 2) (void)read_number(words_[1], stream_db_);
     return true;
+}
+
+std::string position_text(const SourcePosition& position) {
+    const std::string said = fmt::format("1 {} {} {}", position.history, position.offset, position.db);
+    return fmt::format("{} {:016x}\n", said, crc64(said));
+}
+
+std::optional<SourcePosition> parse_position(std::string_view text) {
+    const size_t last = text.rfind(' ');
+    if (last == std::string_view::npos ||
+        text != fmt::format("{} {:016x}\n", text.substr(0, last), crc64(text.substr(0, last))))
+        return std::nullopt;
+    std::array<std::string_view, 4> words;
+    std::string_view rest = text.substr(0, last);
+    for (std::string_view& word : words) {
+        word = rest.substr(0, rest.find(' '));
+        rest.remove_prefix(std::min(word.size() + 1, rest.size()));
+    }
+    SourcePosition position{std::string(words[1]), 0, 0};
+    if (words[0] != "1" || !read_number(words[2], position.offset) || !read_number(words[3], position.db))
+        return std::nullopt;
+    return position;
 }
 
 }  // namespace torc

@@ -34,6 +34,11 @@ struct SourcePosition {
     bool operator==(const SourcePosition&) const = default;
 };
 
+/// Encodes a position for a file, as the line "1 HISTORY OFFSET DB CHECKSUM".
+std::string position_text(const SourcePosition& position);
+/// Returns nothing if the text is damaged.
+std::optional<SourcePosition> parse_position(std::string_view text);
+
 class ReplicaProtocol {
   public:
     /// How this node introduces itself.

@@ -10,7 +10,6 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "tls/tls_error.h"
 
 namespace torc {
 namespace {

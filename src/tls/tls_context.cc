@@ -8,8 +8,8 @@
 #include <sstream>
 #include <string_view>
 
+#include <cstring>
 #include "base/check.h"
-#include "tls/tls_error.h"
 
 namespace torc {
 namespace {
@@ -148,6 +148,15 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::make(Side side, const TlsS
 
 TlsContext::~TlsContext() {
     SSL_CTX_free(context_);
+}
+
+std::string take_tls_error() {
+    const unsigned long code = ERR_peek_error();  // the first is the cause
+    ERR_clear_error();
+    if (code == 0) return "no reason is given";
+    if (ERR_SYSTEM_ERROR(code)) return std::strerror(ERR_GET_REASON(code));
+    const char* const reason = ERR_reason_error_string(code);
+    return reason != nullptr ? reason : "error " + std::to_string(code);
 }
 
 }  // namespace torc

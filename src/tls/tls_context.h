@@ -51,4 +51,7 @@ class TlsContext {
     ssl_ctx_st* const context_;
 };
 
+/// Returns the reason for this thread's last OpenSSL failure, such as "key values mismatch", and clears it.
+std::string take_tls_error();
+
 }  // namespace torc

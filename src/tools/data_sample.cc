@@ -7,11 +7,17 @@
 #include <cstdlib>
 #include <unordered_set>
 
+#include <cstdint>
+#include <vector>
+#include "base/hashing/hash.h"
+#include "engine/index/hash_index.h"
+#include "engine/index/reclaimer.h"
+#include "engine/table/table_format.h"
+#include "engine/table/table_frame.h"
 #include "rdb/mapped_file.h"
+#include "rdb/payload_codec.h"
 #include "rdb/rdb_reader.h"
-#include "tools/index_size.h"
 #include "tools/progress_bar.h"
-#include "tools/table_size.h"
 
 namespace torc {
 namespace {
@@ -83,6 +89,66 @@ Result<DataSample> sample_database(CommandPipe& pipe) {
     }
     sample.stands_for(static_cast<double>(keys));
     return sample;
+}
+
+/// Builds the index of a few slots to measure it, since its tables grow in steps.
+double index_bytes(double records) {
+    constexpr unsigned kTried = 32;
+    // Fuller tables take as much per record.
+    constexpr double kFullest = 4096;
+    const double in_slot = std::min(records / kSlots, kFullest);
+    if (in_slot <= 0) return 0;
+    Reclaimer reclaimer;
+    HashIndex::Context context{reclaimer, 0};
+    std::vector<HashIndex> tables(kTried);
+    std::vector<Record*> made;
+    const auto count = static_cast<uint64_t>(in_slot * kTried);
+    for (uint64_t i = 0; i < count; ++i) {
+        char name[sizeof i];
+        store_le(name, i);
+        const std::string_view key(name, sizeof name);
+        const uint64_t hash = hash64(key, 0);
+        made.push_back(Record::create(key, ValueType::string, "", kNoExpiry));
+        tables[hash >> 59].insert(hash, IndexEntry::resident(made.back()), context);
+    }
+    const auto bytes = static_cast<double>(context.bytes_delta);
+    for (HashIndex& table : tables) table.clear(context);
+    for (Record* record : made) Record::destroy(record);
+    return count == 0 ? 0 : bytes / static_cast<double>(count) * records;
+}
+
+std::string plain_value_of(std::string_view payload) {
+    constexpr size_t kTrailerBytes = 10;  // version and checksum
+    if (payload.size() <= kTrailerBytes) return {};
+    const std::string_view value = payload.substr(1, payload.size() - 1 - kTrailerBytes);
+    PayloadReader from(value);
+    const auto whole = from.string();  // a string, or a collection in one listpack
+    return whole && from.at_end() ? *whole : std::string(value);
+}
+
+/// Returns the compressed size divided by the plain size, or 1 without keys. The payloads stand in for Torc's
+/// own encodings. Parts of a collection that DUMP has compressed make the result too high.
+double table_compression_of(std::span<const SampleKey> keys) {
+    TableCompressor compressor;
+    std::string block, frames;
+    size_t plain_bytes = 0;
+    const auto end_block = [&] {
+        compressor.append_frame(frames, block, 0, 0);
+        plain_bytes += block.size();
+        block.clear();
+    };
+    for (const SampleKey& key : keys) {
+        const std::string value = plain_value_of(key.payload);
+        // A large collection is stored in pages, which are compressed one by one.
+        const size_t piece = key.payload.starts_with('\0') ? value.size() + 1 : kTableBlockBytes;
+        for (size_t at = 0; at == 0 || at < value.size(); at += piece) {
+            const TableEntry entry{.key = {key.name}, .value = std::string_view(value).substr(at, piece)};
+            if (!block.empty() && block.size() + table_entry_size(entry) > kTableBlockBytes) end_block();
+            append_table_entry(block, entry);
+        }
+    }
+    if (!block.empty()) end_block();
+    return plain_bytes == 0 ? 1 : static_cast<double>(frames.size()) / static_cast<double>(plain_bytes);
 }
 
 }  // namespace

@@ -4,11 +4,12 @@
 #include <cstdlib>
 
 #include "cluster/wire/slots.h"
+#include "import/live_import.h"
 #include "import/redis_import.h"
+#include "resp/reply_tree.h"
 #include "tools/command.h"
 #include "tools/import_notes.h"
 #include "tools/progress_bar.h"
-#include "tools/server_import.h"
 #include "tools/server_options.h"
 #include "tools/stop_signal.h"
 
@@ -81,6 +82,53 @@ Result<int> import_file(const Wish& wish) {
     return kExitDamaged;
 }
 
+constexpr const char* kPositionFile = "torc-import.position";
+constexpr std::chrono::seconds kSourceTimeout{60};  // as repl-timeout's default
+
+class Terminal final : public LiveImport::Owner {
+  public:
+    Result<bool> drops_data_for(const std::string&) override { return true; }
+    void show(const LiveImport::Report& report) override {
+        if (report.stream.left_out != 0 && !std::exchange(has_left_out_, true))
+            warn("left out: " + report.stream.first_left_out);
+        if (report.stage != LiveImport::Stage::loads) return;
+        if (!bar_) bar_.emplace("import");
+        bar_->show(report.loaded);
+    }
+    void say(const std::string& news) override { print(stdout, news); }
+    void warn(const std::string& trouble) override { print(stderr, trouble); }
+
+  private:
+    void print(std::FILE* to, const std::string& line) {
+        bar_.reset();
+        fmt::print(to, "{}\n", line);
+        std::fflush(to);
+    }
+
+    std::optional<ProgressBar> bar_;
+    bool has_left_out_ = false;
+};
+
+/// What changes is exact only where nothing else was.
+Result<void> check_empty(const ServerAccess& access, Terminal& terminal) {
+    ClusterConnection target(LiveImport::with_retries(access, terminal, is_stopped));
+    if (auto connected = target.connect(); !connected) return connected;
+    const auto size = target.call(0, {"DBSIZE"});
+    if (!size) return fail(size.error());
+    if (size->number() != 0)
+        return fail(ErrorKind::exists,
+                    fmt::format("{} has {} keys: --replace drops them", access.name, size->text));
+    // A cluster node's INFO counts only the keys that it stores. SELECT fails after the last database.
+    for (unsigned db = 1; const auto other = target.ask(db, {"DBSIZE"}); ++db)
+        if (reply_tree(*other).number() != 0)
+            return fail(ErrorKind::exists,
+                        fmt::format("{} has keys in database {}: --replace drops them", access.name, db));
+    const auto databases = target.ask(0, {"INFO", "keyspace"});
+    if (!databases) return fail(databases.error());
+    if (!databases->contains("keys=")) return {};
+    return fail(ErrorKind::exists, access.name + " has keys (INFO keyspace): --replace drops them");
+}
+
 std::string password_in(const char* variable) {
     const char* const password = std::getenv(variable);
     return password == nullptr ? "" : password;
@@ -91,12 +139,17 @@ Result<int> import_server(const Wish& wish) {
     if (!to) return fail(to.error());
     if (!from) return fail(from.error());
     stop_at_signals();
-    const auto report = run_server_import({.from = *from,
-                                           .to = *to,
-                                           .from_login = {wish.from_user, password_in("TORC_FROM_AUTH")},
-                                           .to_login = {wish.user, password_in("REDISCLI_AUTH")},
-                                           .replaces = wish.replaces},
-                                          is_stopped);
+    const LiveImport::Wish live{
+        .from = access_to(*from, {wish.from_user, password_in("TORC_FROM_AUTH")}, kSourceTimeout),
+        .to = access_to(*to, {wish.user, password_in("REDISCLI_AUTH")}, ServerSocket::kNoTimeout),
+        .notes = kPositionFile,
+        .snapshot = "torc-import.rdb",
+        .noted_from = wish.from,
+        .noted_to = wish.to};
+    Terminal terminal;
+    const bool may_have_keys = wish.replaces || posix_disk().exists(kPositionFile);
+    const Result<void> checked = may_have_keys ? Result<void>() : check_empty(live.to, terminal);
+    const auto report = checked ? LiveImport(live, terminal, is_stopped).run() : fail(checked.error());
     if (!report) {
         Error error = report.error();
         if (error.message.contains("NOAUTH") || error.message.contains("WRONGPASS"))

@@ -8,7 +8,6 @@
 #include "base/random/secure_random.h"
 #include "base/time.h"
 #include "client/command_pipe.h"
-#include "import/position_text.h"
 #include "node/local/psync/follow_board.h"
 #include "node/node.h"
 #include "server/clients/own_connection.h"
