@@ -33,7 +33,7 @@ size_t end_of_stream_options(const CommandWords& words, size_t at) {
     return at;
 }
 
-/// A rough trim is logged as the exact one that it came to, with its LIMIT still there and void.
+/// An approximate trim is logged as the exact trim that it caused, and keeps a LIMIT that no longer applies.
 void drop_void_limit(CommandWords& words) {
     size_t limit = 0;
     bool is_exact = false;
@@ -112,7 +112,7 @@ bool renames_or_copies(const std::vector<std::string_view>& words) {
 }
 
 unsigned major_version_of(std::string_view snapshot) {
-    constexpr std::string_view kName = "redis-ver";  // the first fact; a byte of length follows
+    constexpr std::string_view kName = "redis-ver";  // the first field; a length byte follows
     const std::string_view head = snapshot.substr(0, kSnapshotHeadBytes);
     const size_t at = head.find(kName);
     unsigned version = 0;
@@ -131,8 +131,8 @@ LoggedCommand to_client_form(CommandWords& words, unsigned source_version) {
     // an empty document too many is better than losing those.
     if (source_version < 8 && words.size() == 3 && is_one_of(name, {"json.del", "json.forget"}))
         words.push_back(kKeepEmptyJsonMark);
-    constexpr size_t kFewestWords = 6;  // of any of the following
-    if (words.size() < kFewestWords) return LoggedCommand::runs;
+    constexpr size_t kMinWords = 6;  // of any of the following
+    if (words.size() < kMinWords) return LoggedCommand::runs;
     if (word_is(name, "xadd") && !mark_replayed(words)) return LoggedCommand::has_no_effect;
     if (word_is(name, "xadd") || word_is(name, "xtrim")) drop_void_limit(words);
     if (word_is(name, "hpexpireat")) {

@@ -27,13 +27,13 @@ class ClusterExport {
     Result<void> run();
 
   private:
-    using Listers = std::map<std::string, int64_t>;  // nodes, and for how many slots
+    using Listers = std::map<std::string, int64_t>;  // the number of slots that each node lists
 
     Result<ServerSocket> connect(const std::string& node) const;
     Result<ReplyTree> ask(const std::string& node, const ClusterConnection::Words& words) {
         return nodes_.call(db_, words, node);
     }
-    Result<Listers> who_lists();
+    Result<Listers> find_listers();
     Result<bool> has_database(unsigned db);
     Result<void> add_database(const Listers& listers);
     Result<void> add_listed_by(const std::string& node, size_t listers);
@@ -43,7 +43,7 @@ class ClusterExport {
     RdbWriter& out_;
     const std::function<void(double)>& progress_;
     ClusterConnection nodes_;
-    unsigned db_ = 0;  // that is being exported
+    unsigned db_ = 0;  // the database that is being exported
     unsigned listers_done_ = 0;
 };
 
@@ -76,8 +76,8 @@ Result<void> ClusterExport::add_keys(const std::string& node, std::span<const Re
     return {};
 }
 
-/// Any node lists all keys, but with cluster-keyspace-scope node: then each master those of its slots.
-Result<ClusterExport::Listers> ClusterExport::who_lists() {
+/// Any node lists all keys, except with cluster-keyspace-scope node, where each master lists its own slots.
+Result<ClusterExport::Listers> ClusterExport::find_listers() {
     const std::string& first = cluster_.first_node;
     if (cluster_.lists_all_keys) return Listers{{first, kSlots}};
     const auto scope = ask(first, {"CONFIG", "GET", "cluster-keyspace-scope"});
@@ -154,7 +154,7 @@ Result<void> ClusterExport::run() {
     const auto libraries = ask(cluster_.first_node, {"FUNCTION", "LIST", "WITHCODE"});
     if (!libraries) return fail(libraries.error());
     for (const ReplyTree& library : libraries->items) out_.add_function(library["library_code"].text);
-    const auto before = who_lists();
+    const auto before = find_listers();
     if (!before) return fail(before.error());
     for (;; ++db_) {
         if (auto added = add_database(*before); !added) return added;
@@ -162,7 +162,7 @@ Result<void> ClusterExport::run() {
         if (!more) return fail(more.error());
         if (!*more) break;
     }
-    const auto after = who_lists();
+    const auto after = find_listers();
     if (!after) return fail(after.error());
     if (*after != *before) return fail(ErrorKind::refused, "slots moved during the export: try again");
     return out_.end();

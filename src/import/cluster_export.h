@@ -1,6 +1,6 @@
-// The keys and functions of a running Torc cluster as an RDB file. No node has all keys, and no copy alone is
-// sure to be the newest, so they are read as a client reads them: SCAN, then DUMP at the cluster's level of
-// reads. Each key is whole, but the file is of no one moment.
+// Writes the keys and functions of a running Torc cluster as an RDB file. No node is sure to have the newest
+// copy of all keys, so they are read as a client reads them: with SCAN, and DUMP at the cluster's read level.
+// Each key is consistent, but the file is no snapshot of one moment.
 #pragma once
 
 #include <functional>
@@ -13,7 +13,7 @@
 namespace torc {
 
 struct ExportedCluster {
-    std::string first_node;  // HOST:PORT; the others are found by it, where they're needed
+    std::string first_node;  // HOST:PORT; it names the other nodes if they are needed
     /// Returns a connection that is logged in. Called once for each node.
     std::function<Result<ServerSocket>(const std::string& node)> connect;
     bool lists_all_keys = false;  // the first node does, whatever cluster-keyspace-scope says

@@ -45,7 +45,7 @@ bool is_restore(std::string_view command) {
     return word_is(command, "restore") || word_is(command, "restore-asking");
 }
 
-/// Of the word that is a time since 1970; 0: there's none.
+/// Returns the index of the word that is a Unix time, or 0.
 size_t place_of_time(std::span<const std::string_view> words) {
     const auto option = [&](std::string_view name) {
         size_t at = 3;

@@ -1,7 +1,6 @@
-// Append-only files name times that are long over, and put them off again in later commands. A running server
-// would delete the key in between. So it's sent each key's time shifted far into the future, which goes along
-// with the key whatever the commands do to it, and is shifted back at the end. The times of hash fields
-// are treated alike.
+// An append-only file may set an expiry time that has passed, and extend it in a later command. A running
+// server would delete the key in between. So each time is sent shifted far into the future, and is shifted
+// back at the end. The times of hash fields are treated alike.
 //
 // Takes memory for the name of each key that had an expiry. One thread.
 #pragma once
@@ -21,9 +20,9 @@ namespace torc {
 
 class DeferredExpiry {
   public:
-    /// What to send instead of a key's time (ms since 1970, or kNoExpiry).
+    /// Returns the time to send instead of a key's own (Unix ms, or kNoExpiry).
     int64_t defer(std::string_view key, int64_t at_ms);
-    /// The same in a command as redis-server logs it. The changed word lives until the next call.
+    /// Shifts the time in a logged command. The changed word is valid until the next call.
     void defer(std::span<std::string_view> words);
 
     /// Call this for each key of a snapshot, with its RDB type.
@@ -35,8 +34,8 @@ class DeferredExpiry {
 
     /// Takes a command.
     using Undo = std::function<Result<void>(std::initializer_list<std::string_view>)>;
-    /// Gives the keys their own times, in all databases. io: the connection is gone. `undo`: for an import
-    /// that may go on; it's given the commands that make the keys again as they are now, for they may expire.
+    /// Gives the keys their real times, in all databases. They may expire then, so an import that will resume
+    /// passes `undo`, which receives the commands that recreate them.
     Result<void> restore(CommandPipe& server, const Undo& undo = nullptr) const;
 
   private:

@@ -12,9 +12,9 @@ std::vector<std::string> LeftOutKeys::lines() const {
     if (keys_.empty()) return {};
     std::vector<std::string> lines = {
         fmt::format("{} keys are left out, because they hold arrays or values of modules{}", keys_.size(),
-                    keys_.size() > kMostNamed ? fmt::format("; the first {} follow", kMostNamed) : "")};
+                    keys_.size() > kMaxNamed ? fmt::format("; the first {} follow", kMaxNamed) : "")};
     for (const auto& [key, what] : keys_) {
-        if (lines.size() > kMostNamed) break;
+        if (lines.size() > kMaxNamed) break;
         lines.push_back(left_out_line(key, what));
     }
     return lines;

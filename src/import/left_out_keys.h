@@ -13,7 +13,7 @@ namespace torc {
 class LeftOutKeys {
   public:
     /// lines() names so many keys and counts the rest.
-    static constexpr size_t kMostNamed = 1000;
+    static constexpr size_t kMaxNamed = 1000;
 
     /// `what`: the type's name, or the command that wrote the key. The first one given for a key stays.
     void add(std::string_view key, std::string_view what) { keys_.emplace(key, what); }
@@ -28,7 +28,7 @@ class LeftOutKeys {
     std::map<std::string, std::string, std::less<>> keys_;
 };
 
-/// One such line.
+/// Returns the line for one key.
 std::string left_out_line(std::string_view key, std::string_view what);
 
 }  // namespace torc

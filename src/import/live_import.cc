@@ -15,10 +15,10 @@
 namespace torc {
 namespace {
 
-constexpr size_t kReadSize = 64 << 10;  // the source hears of it after each
-constexpr int64_t kTellMs = 1000;       // as a replica of Redis does
-constexpr std::chrono::milliseconds kSourceRest{500};
-/// How far commands may be ahead of the notes. After a crash so much is brought by value.
+constexpr size_t kReadSize = 64 << 10;    // each read may be followed by an acknowledgement
+constexpr int64_t kAckIntervalMs = 1000;  // as a replica of Redis does
+constexpr std::chrono::milliseconds kReconnectPause{500};
+/// Commands may be this many bytes ahead of the progress file. After a crash their keys are copied.
 constexpr int64_t kNotedAhead = 1 << 20;
 constexpr const char* kStoppedEarly = "stopped before all keys were copied";
 
@@ -38,18 +38,18 @@ ServerAccess LiveImport::with_retries(ServerAccess access, Owner& owner, const s
     return access;
 }
 
-LiveImport::LiveImport(Wish wish, Owner& owner, const std::atomic<bool>& stop)
-    : wish_(std::move(wish)),
+LiveImport::LiveImport(Options options, Owner& owner, const std::atomic<bool>& stop)
+    : options_(std::move(options)),
       owner_(owner),
       stop_(stop),
-      source_(with_retries(wish_.from, owner, stop)),
-      target_(with_retries(wish_.to, owner, stop)),
-      import_(source_, target_, *wish_.clock, std::bind_front(&LiveImport::note_ahead_of, this)),
+      source_(with_retries(options_.from, owner, stop)),
+      target_(with_retries(options_.to, owner, stop)),
+      import_(source_, target_, *options_.clock, std::bind_front(&LiveImport::note_ahead_of, this)),
       buffer_(kReadSize) {}
 
 LiveImport::~LiveImport() {
     file_ = nullptr;
-    if (posix_disk().exists(wish_.snapshot)) (void)posix_disk().remove(wish_.snapshot);
+    if (posix_disk().exists(options_.snapshot)) (void)posix_disk().remove(options_.snapshot);
 }
 
 Result<LiveImport::Report> LiveImport::run() {
@@ -64,20 +64,20 @@ Result<LiveImport::Report> LiveImport::run() {
     return report();
 }
 
-/// Without an error nothing is left under way.
+/// Unless it fails, no command is in flight afterwards.
 Result<void> LiveImport::follow_until_stopped() {
     while (!stop_.load()) {
         const Result<void> followed = follow();
         stream_.reset();
         if (import_.needs_snapshot()) position_ = {};
-        stage_ = Stage::apart;
+        stage_ = Stage::disconnected;
         owner_.show(report());
-        // All others leave something undone, which the notes tell.
+        // Only a lost connection is retried. After other errors the progress file says where to resume.
         if (followed || followed.error().kind != ErrorKind::io) return followed;
         const std::string_view step = protocol_ ? protocol_->unfinished_step() : "";
-        owner_.warn(fmt::format("{}: {}{}{}; reconnecting", wish_.from.name, followed.error().message,
+        owner_.warn(fmt::format("{}: {}{}{}; reconnecting", options_.from.name, followed.error().message,
                                 step.empty() ? "" : "; ", step));
-        std::this_thread::sleep_for(kSourceRest);
+        std::this_thread::sleep_for(kReconnectPause);
     }
     return {};
 }
@@ -87,41 +87,41 @@ LiveImport::Report LiveImport::report() const {
             file_bytes_, loaded_,          now_ms() - heard_ms_};
 }
 
-// ---- the notes
+// ---- the progress file
 
-/// Of a run with the same two servers.
+/// The file must come from a run between the same two servers.
 Result<void> LiveImport::read_notes() {
-    if (!posix_disk().exists(wish_.notes)) return {};
-    const auto text = read_file(posix_disk(), wish_.notes);
+    if (!posix_disk().exists(options_.notes)) return {};
+    const auto text = read_file(posix_disk(), options_.notes);
     if (!text) return fail(text.error());
     std::istringstream words(*text);
     std::string version, stage, from, to;
     words >> version >> stage >> from >> to;
-    if (version != "1" || from != wish_.noted_from || to != wish_.noted_to)
+    if (version != "1" || from != options_.noted_from || to != options_.noted_to)
         return fail(ErrorKind::exists,
                     fmt::format("{} records an import from {} to {}: resume that import, or remove the file",
-                                wish_.notes, from, to));
+                                options_.notes, from, to));
     if (stage != "following") return {};
-    int64_t doubted = 0;
-    words >> position_.history >> position_.offset >> position_.db >> doubted;
-    if (!words) return fail(ErrorKind::corrupt, wish_.notes + " is damaged: remove it and start again");
-    noted_until_ = doubted;
-    import_.doubt_until(doubted);
+    int64_t unsure_until = 0;
+    words >> position_.history >> position_.offset >> position_.db >> unsure_until;
+    if (!words) return fail(ErrorKind::corrupt, options_.notes + " is damaged: remove it and start again");
+    noted_until_ = unsure_until;
+    import_.copy_keys_until(unsure_until);
     return {};
 }
 
 Result<void> LiveImport::write_notes(const std::string& stage) {
-    std::string text = fmt::format("1 {} {} {}", stage, wish_.noted_from, wish_.noted_to);
+    std::string text = fmt::format("1 {} {} {}", stage, options_.noted_from, options_.noted_to);
     if (stage == "following")
         text += fmt::format(" {} {} {} {}", position_.history, position_.offset, position_.db, noted_until_);
-    const auto written = replace_file(posix_disk(), wish_.notes, text + "\n");
+    const auto written = replace_file(posix_disk(), options_.notes, text + "\n");
     return written ? written : fail(ErrorKind::refused, written.error().message);  // io is a lost connection
 }
 
-/// Before the target gets anything of this place.
-Result<void> LiveImport::note_ahead_of(int64_t place) {
-    if (place <= noted_until_) return {};
-    noted_until_ = place + kNotedAhead;
+/// Must be called before the target gets any data from this offset.
+Result<void> LiveImport::note_ahead_of(int64_t offset) {
+    if (offset <= noted_until_) return {};
+    noted_until_ = offset + kNotedAhead;
     return write_notes("following");
 }
 
@@ -129,38 +129,40 @@ Result<void> LiveImport::note_ahead_of(int64_t place) {
 
 Result<void> LiveImport::follow() {
     protocol_.reset();
-    auto made = wish_.from.connect(wish_.from.name);
+    auto made = options_.from.connect(options_.from.name);
     if (!made) return fail(ErrorKind::io, made.error().message);
     stream_.emplace(std::move(*made));
-    protocol_.emplace(ReplicaProtocol::Introduction{wish_.from.login(), wish_.own_port, wish_.own_host},
-                      position_);
+    protocol_.emplace(
+        ReplicaProtocol::Introduction{options_.from.login(), options_.own_port, options_.own_host},
+        position_);
     transaction_.clear();
     in_transaction_ = false;
     heard_ms_ = now_ms();
     while (!stop_.load())
-        if (auto heard = hear(); !heard) return heard;
+        if (auto heard = receive(); !heard) return heard;
     return {};
 }
 
-Result<void> LiveImport::hear() {
-    if (auto told = tell_source(); !told) return told;
-    const auto got = stream_->try_read(buffer_, ServerSocket::Time(kTellMs));
+Result<void> LiveImport::receive() {
+    if (auto told = send_output(); !told) return told;
+    const auto got = stream_->try_read(buffer_, ServerSocket::Time(kAckIntervalMs));
     if (!got) return fail(got.error());
-    if (const int64_t timeout_ms = wish_.from.timeout.count(); *got == 0 && now_ms() - heard_ms_ > timeout_ms)
+    if (const int64_t timeout_ms = options_.from.timeout.count();
+        *got == 0 && now_ms() - heard_ms_ > timeout_ms)
         return fail(ErrorKind::io, fmt::format("no data received for {} seconds", timeout_ms / 1000));
     protocol_->feed({buffer_.data(), *got});
     for (ReplicaProtocol::Step step = protocol_->next(); step != ReplicaProtocol::Step::wait;
          step = protocol_->next())
         if (auto taken = take_step(step); !taken) return taken;
-    const Result<void> settled = stage_ == Stage::follows ? settle() : Result<void>();
+    const Result<void> flushed = stage_ == Stage::follows ? flush() : Result<void>();
     if (*got != 0) heard_ms_ = now_ms();  // the time that the target took is no silence
     owner_.show(report());
-    return settled;
+    return flushed;
 }
 
-Result<void> LiveImport::tell_source() {
-    if (stage_ == Stage::follows && now_ms() - told_ms_ >= kTellMs) {
-        told_ms_ = now_ms();
+Result<void> LiveImport::send_output() {
+    if (stage_ == Stage::follows && now_ms() - acknowledged_ms_ >= kAckIntervalMs) {
+        acknowledged_ms_ = now_ms();
         protocol_->acknowledge();
     }
     return stream_->write(protocol_->take_output());
@@ -172,7 +174,7 @@ Result<void> LiveImport::take_step(ReplicaProtocol::Step step) {
             return {};
         case ReplicaProtocol::Step::refused:
             return fail(is_transient_error(protocol_->reason()) ? ErrorKind::io : ErrorKind::refused,
-                        fmt::format("{}: {}", wish_.from.name, protocol_->reason()));
+                        fmt::format("{}: {}", options_.from.name, protocol_->reason()));
         case ReplicaProtocol::Step::snapshot_begins:
             return begin_snapshot();
         case ReplicaProtocol::Step::snapshot_bytes: {
@@ -184,7 +186,7 @@ Result<void> LiveImport::take_step(ReplicaProtocol::Step step) {
         case ReplicaProtocol::Step::snapshot_ends:
             return take_snapshot();
         case ReplicaProtocol::Step::continues:
-            owner_.say(fmt::format("Replicating from {} at offset {}", wish_.from.name,
+            owner_.say(fmt::format("Replicating from {} at offset {}", options_.from.name,
                                    protocol_->position().offset));
             return begin_stream();
         case ReplicaProtocol::Step::command:
@@ -193,9 +195,9 @@ Result<void> LiveImport::take_step(ReplicaProtocol::Step step) {
             leave_out(protocol_->words()[1], protocol_->words()[0]);
             return {};
         case ReplicaProtocol::Step::asks:
-            if (auto settled = settle(); !settled) return settled;
+            if (auto flushed = flush(); !flushed) return flushed;
             protocol_->acknowledge();
-            return tell_source();
+            return send_output();
     }
     return {};
 }
@@ -203,8 +205,8 @@ Result<void> LiveImport::take_step(ReplicaProtocol::Step step) {
 Result<void> LiveImport::begin_stream() {
     stage_ = Stage::follows;
     db_ = protocol_->position().db;
-    told_ms_ = 0;  // the source may wait to be told before it goes on
-    return settle();
+    acknowledged_ms_ = 0;  // the source may wait for an acknowledgement
+    return flush();
 }
 
 Result<void> LiveImport::take_command() {
@@ -221,7 +223,7 @@ Result<void> LiveImport::take_command() {
     else
         transaction_.push_back(std::move(command));
     if (in_transaction_) return {};
-    // What belongs together has happened at its end, all at once.
+    // All commands of a transaction take effect at its last offset.
     const int64_t end = protocol_->position().offset;
     if (auto noted = note_ahead_of(end); !noted) return noted;
     for (StreamImport::Command& each : std::exchange(transaction_, {})) {
@@ -233,14 +235,14 @@ Result<void> LiveImport::take_command() {
 
 void LiveImport::leave_out(std::string_view key, std::string_view what) {
     import_.leave_out(key, "Torc doesn't support its type");
-    if (named_.size() >= LeftOutKeys::kMostNamed || named_.contains(key)) return;
+    if (named_.size() >= LeftOutKeys::kMaxNamed || named_.contains(key)) return;
     named_.add(key, what);
     owner_.warn(left_out_line(key, what));
 }
 
-/// All that has come is in the target.
-Result<void> LiveImport::settle() {
-    if (auto settled = import_.settle(); !settled) return settled;
+/// Waits until the target has all commands that were received.
+Result<void> LiveImport::flush() {
+    if (auto flushed = import_.flush(); !flushed) return flushed;
     position_ = protocol_->position();
     return {};
 }
@@ -249,9 +251,9 @@ Result<void> LiveImport::settle() {
 
 Result<void> LiveImport::begin_snapshot() {
     stage_ = Stage::receives;
-    owner_.say(wish_.from.name + " is sending a full snapshot");
-    if (posix_disk().exists(wish_.snapshot)) (void)posix_disk().remove(wish_.snapshot);
-    auto made = posix_disk().create(wish_.snapshot);
+    owner_.say(options_.from.name + " is sending a full snapshot");
+    if (posix_disk().exists(options_.snapshot)) (void)posix_disk().remove(options_.snapshot);
+    auto made = posix_disk().create(options_.snapshot);
     if (!made) return fail(made.error());
     file_ = std::move(*made);
     file_bytes_ = 0;
@@ -261,37 +263,37 @@ Result<void> LiveImport::begin_snapshot() {
 Result<void> LiveImport::take_snapshot() {
     file_ = nullptr;
     stage_ = Stage::loads;
-    import_.begin_anew();
-    Result<void> done = look_through_snapshot();
+    import_.restart();
+    Result<void> done = verify_snapshot();
     if (done) done = make_room();
     if (done) done = load_snapshot();
     if (!done && done.error().kind == ErrorKind::io)
-        done.error().kind = ErrorKind::refused;  // not the source's
+        done.error().kind = ErrorKind::refused;  // reconnecting to the source wouldn't help
     if (done) done = begin_stream();
     if (!done) return done;
-    (void)posix_disk().remove(wish_.snapshot);
+    (void)posix_disk().remove(options_.snapshot);
     noted_until_ = position_.offset;
     return write_notes("following");
 }
 
-/// The source takes who is silent for dead.
-void LiveImport::keep_in_touch() {
-    if (now_ms() - told_ms_ < kTellMs) return;
-    told_ms_ = now_ms();
+/// The source disconnects a silent replica.
+void LiveImport::send_keepalive() {
+    if (now_ms() - acknowledged_ms_ < kAckIntervalMs) return;
+    acknowledged_ms_ = now_ms();
     protocol_->keep_alive();
-    (void)tell_source();  // its loss shows when the stream goes on
+    (void)send_output();  // the next read notices a lost connection
 }
 
-/// Before the target's data go: it's whole, and the target has its databases.
-Result<void> LiveImport::look_through_snapshot() {
-    const auto file = MappedFile::open(wish_.snapshot);
+/// Checks that the snapshot is intact and that the target has its databases, before the target is flushed.
+Result<void> LiveImport::verify_snapshot() {
+    const auto file = MappedFile::open(options_.snapshot);
     if (!file) return fail(file.error());
     auto reader = RdbReader::open(file->bytes());
     if (!reader) return fail(reader.error());
     const auto pipe = target_.pipe(0);
     if (!pipe) return fail(pipe.error());
     while (!stop_.load()) {
-        keep_in_touch();
+        send_keepalive();
         const auto entry = reader->next();
         if (!entry) return fail(entry.error());
         if (auto chosen = (*pipe)->select(entry->db); !chosen) return chosen;
@@ -326,10 +328,10 @@ Result<void> LiveImport::load_snapshot() {
     RedisImport import(**pipe, [this](double part) {
         loaded_ = part;
         owner_.show(report());
-        keep_in_touch();
+        send_keepalive();
     });
     import.stop_when([&] { return stop_.load() || !inability.empty(); });
-    const auto loaded = import.run(wish_.snapshot);
+    const auto loaded = import.run(options_.snapshot);
     target_.disconnect();  // drops the handler above, and buffers that may have grown large
     if (!loaded) return fail(loaded.error());
     if (!inability.empty()) return fail(ErrorKind::refused, "not all keys could be imported: " + inability);

@@ -1,10 +1,11 @@
-// A running redis-server's data, brought into a running server or a cluster, and then what changes there,
-// until it's told to stop. To the source it's a replica.
+// Copies a running server's data into another server or a cluster, and then its changes, until it is stopped.
+// The source sees it as a replica.
 //
-// What it has done stands in a file, so that another run goes on from there, also after a crash:
+// A progress file lets another run resume, even after a crash:
 //
-//   "1 loading FROM TO"                              all begins anew
-//   "1 following FROM TO HISTORY PLACE DB DOUBTED"   all before PLACE is there, and some up to DOUBTED may be
+//   "1 loading FROM TO"                              the next run starts over
+//   "1 following FROM TO HISTORY OFFSET DB UNSURE"   the target has the stream before OFFSET, and
+//                                                    perhaps parts of it up to UNSURE
 //
 // One thread.
 #pragma once
@@ -25,70 +26,70 @@ namespace torc {
 
 class LiveImport {
   public:
-    struct Wish {
+    struct Options {
         ServerAccess from, to;
-        std::string notes, snapshot;  // files of its own
-        /// FROM and TO of the notes. Those of another import are refused.
+        std::string notes, snapshot;  // the paths of the progress file and of a temporary file
+        /// These are FROM and TO in the progress file. A file with other values is refused.
         std::string noted_from, noted_to;
-        /// What the source is to show of its replica.
+        /// The source lists its replica under this address.
         int own_port = 0;
         std::string own_host = {};
         const Clock* clock = &system_clock();  // the target expires keys by its time
     };
-    enum class Stage : uint8_t { apart, receives, loads, follows };
+    enum class Stage : uint8_t { disconnected, receives, loads, follows };
     struct Report {
-        Stage stage = Stage::apart;
+        Stage stage = Stage::disconnected;
         StreamImport::Report stream;
-        SourcePosition position;                          // all before it is in the target
+        SourcePosition position;                          // the target has the stream up to here
         uint64_t snapshot_bytes = 0, received_bytes = 0;  // 0: the source doesn't say
-        double loaded = 0;                                // of the snapshot, 0 to 1
+        double loaded = 0;                                // the fraction of the snapshot
         int64_t silent_ms = 0;                            // since the source was last heard
     };
-    /// Who runs it.
+    /// The caller implements this interface.
     class Owner {
       public:
         virtual ~Owner() = default;
-        /// A snapshot of this history is here, whole. True: the target is to be emptied for it. False: it's
-        /// empty. An error ends the run, with the target as it is.
+        /// A complete snapshot with this replication id has arrived. Returns true if the target must be
+        /// flushed, and false if it is empty. An error ends the run and leaves the target unchanged.
         virtual Result<bool> drops_data_for(const std::string& history) = 0;
         virtual void show(const Report& report) = 0;
-        /// What the source has begun to send, or has sent.
-        virtual void say(const std::string& news) = 0;
+        /// Reports that a stage has begun or ended.
+        virtual void say(const std::string& message) = 0;
         virtual void warn(const std::string& trouble) = 0;
     };
 
     /// Adds the policy of an import's connections: they retry and reconnect until `stop` is set.
     static ServerAccess with_retries(ServerAccess access, Owner& owner, const std::atomic<bool>& stop);
 
-    /// `stop`: may be set at any time.
-    LiveImport(Wish wish, Owner& owner, const std::atomic<bool>& stop);
+    /// Any thread may set `stop`.
+    LiveImport(Options options, Owner& owner, const std::atomic<bool>& stop);
     ~LiveImport();
 
-    /// Until it's told to stop. The error says why it can't go on; another run may.
+    /// Runs until it is stopped. After an error, another run may resume.
     Result<Report> run();
 
   private:
     Result<void> read_notes();
     Result<void> write_notes(const std::string& stage);
-    Result<void> note_ahead_of(int64_t place);
+    Result<void> note_ahead_of(int64_t offset);
     Result<void> follow_until_stopped();
     Result<void> follow();
-    Result<void> hear();
-    Result<void> tell_source();
+    Result<void> receive();
+    Result<void> send_output();
     Result<void> take_step(ReplicaProtocol::Step step);
     Result<void> begin_snapshot();
     Result<void> take_snapshot();
-    Result<void> look_through_snapshot();
+    Result<void> verify_snapshot();
     Result<void> make_room();
     Result<void> load_snapshot();
-    void keep_in_touch();
+    void send_keepalive();
     Result<void> begin_stream();
     Result<void> take_command();
     void leave_out(std::string_view key, std::string_view what);
-    Result<void> settle();
+    Result<void> flush();
     Report report() const;
 
-    const Wish wish_;
+    const Options options_;
     Owner& owner_;
     const std::atomic<bool>& stop_;
     ClusterConnection source_, target_;
@@ -96,11 +97,11 @@ class LiveImport {
     LeftOutKeys named_;  // the owner has been told of these
     std::optional<ServerSocket> stream_;
     std::optional<ReplicaProtocol> protocol_;
-    SourcePosition position_;  // all before it is in the target
-    unsigned db_ = 0;          // of the stream
-    int64_t noted_until_ = 0;  // no command behind it is sent before the notes say so
-    Stage stage_ = Stage::apart;
-    int64_t told_ms_ = 0, heard_ms_ = 0;
+    SourcePosition position_;  // the target has the stream up to here
+    unsigned db_ = 0;          // the database that the stream has selected
+    int64_t noted_until_ = 0;  // a later command is sent only after the progress file allows for it
+    Stage stage_ = Stage::disconnected;
+    int64_t acknowledged_ms_ = 0, heard_ms_ = 0;
     std::vector<StreamImport::Command> transaction_;
     bool in_transaction_ = false;
     std::vector<char> buffer_;

@@ -24,7 +24,7 @@ namespace {
 
 constexpr size_t kStepsPerShow = 1024;
 
-/// What SET can bring: a payload would be put together and checked to be taken apart again.
+/// Returns the value if SET can write it, which is cheaper than RESTORE.
 std::optional<std::string> plain_string(const RdbReader::Entry& entry) {
     const bool fits =
         entry.type == static_cast<uint8_t>(PayloadType::string) && !entry.idle_seconds && !entry.frequency;
@@ -57,7 +57,7 @@ bool is_bare_snapshot(const std::string& path) {
     const std::string_view bytes = file ? file->bytes() : std::string_view();
     auto reader = RdbReader::open(bytes);
     if (!reader || bytes.ends_with("\r\n")) return false;
-    (void)reader->next();            // for the facts before it
+    (void)reader->next();            // reads the auxiliary fields
     constexpr size_t kEndBytes = 9;  // the mark, and a checksum
     return !reader->begins_append_only_file() ||
            static_cast<uint8_t>(bytes[bytes.size() - kEndBytes]) == rdb_mark::kEnd;
@@ -66,7 +66,7 @@ bool is_bare_snapshot(const std::string& path) {
 Result<std::vector<std::string>> append_only_files(const std::string& directory) {
     std::error_code error;
     std::string manifest;
-    // One whose name begins with "temp-" is half written; a crash has left it.
+    // A manifest whose name begins with "temp-" was left half written by a crash.
     for (const auto& file : std::filesystem::directory_iterator(directory, error))
         if (file.path().extension() == ".manifest" &&
             (manifest.empty() || !file.path().filename().string().starts_with("temp-")))
@@ -83,7 +83,7 @@ Result<std::vector<std::string>> append_only_files(const std::string& directory)
         if (name.empty() || type.empty())
             return fail(ErrorKind::corrupt, fmt::format("{}: malformed line: {}", manifest, line));
         const std::string path = fmt::format("{}/{}", directory, name);
-        // h: history, which a later base has in it.
+        // Files of type h are obsolete, since the base includes them.
         if (type == "b") files.insert(files.begin(), path);
         if (type == "i") files.push_back(path);
     }
@@ -102,7 +102,7 @@ Result<ImportReport> RedisImport::run(const std::string& path) {
     Result<void> read = dropped_ ? find_dropped_slots(files) : Result<void>();
     for (const std::string& file : files)
         if (read && !report_.stopped) read = read_file(file);
-    // Also of what came before a damaged place.
+    // The keys before a damaged place get their expiry times too.
     const auto restored =
         deferred_ ? deferred_->restore(to_, report_.stopped ? undo_ : nullptr) : Result<void>();
     // A wrong checksum names no key, but the server may have refused the damaged value.

@@ -1,5 +1,5 @@
-// What Redis or Valkey has saved, brought into a running server by commands: a snapshot (dump.rdb), an
-// append-only file, or the directory of one (appendonlydir).
+// Imports the files of Redis or Valkey into a running server by commands: a snapshot (dump.rdb), an
+// append-only file, or a directory of those (appendonlydir). Options are set before run(). One thread.
 #pragma once
 
 #include <cstdint>
@@ -21,34 +21,34 @@ namespace torc {
 struct ImportReport {
     uint64_t keys = 0, commands = 0, functions = 0;
     LeftOutKeys left_out;
-    std::string cut_off;   // tells of bytes at a file's end that were ignored, as after a crash; else empty
+    std::string cut_off;   // a warning about ignored bytes at a file's end, or empty
     uint64_t steps = 0;    // keys, libraries and commands that were taken, those of earlier runs too
-    bool stopped = false;  // on the way; else all was taken
+    bool stopped = false;  // the import ended early
 };
 
 class RedisImport {
   public:
-    /// `progress`: how much of the whole is read, 0 to 1; called now and then.
+    /// `progress` is called from time to time with the fraction that has been read.
     RedisImport(CommandPipe& to, std::function<void(double)> progress)
         : to_(to), progress_(std::move(progress)) {}
 
-    /// Before run(): so many steps are there already, from a run that was stopped.
+    /// Skips the steps that a stopped run has sent.
     void go_on_after(uint64_t steps) { done_before_ = steps; }
-    /// Before run(): as Redis with `rdbchecksum no`.
+    /// Acts as Redis does with `rdbchecksum no`.
     void ignore_checksums() { ignores_checksums_ = true; }
-    /// Before run(), for append-only files: leaves out the keys of slots that a later command drops.
+    /// Leaves out the keys of slots that a later command drops. The commands are then read twice.
     void drop_slots_by(DroppedSlots::SlotOfKey slot_of) { dropped_.emplace(slot_of); }
-    /// Before run(): asked at each step. What was sent by then is answered before run() ends.
+    /// The function is asked at each step. run() still waits for the replies to all that it has sent.
     void stop_when(std::function<bool()> told) { told_to_stop_ = std::move(told); }
-    /// Before run(), for append-only files and a server that lets keys expire meanwhile. `undo`: when it's
-    /// stopped; what it's given has to be sent before another run goes on.
+    /// Use this for append-only files, if the server expires keys meanwhile. If the run is stopped, `undo`
+    /// receives the commands that must be sent before another run resumes.
     void defer_expiry(DeferredExpiry::Undo undo) {
         deferred_.emplace();
         undo_ = std::move(undo);
     }
 
-    /// What the server refuses is counted by the pipe. corrupt: a damaged file; the error names file and
-    /// place, and what came before has been sent.
+    /// The pipe counts the commands that the server refuses. A damaged file is ErrorKind::corrupt; the error
+    /// names the file and the offset, and everything before it has been sent.
     Result<ImportReport> run(const std::string& path);
 
   private:
@@ -63,12 +63,12 @@ class RedisImport {
     Result<void> take_key(RdbReader::Entry& entry);
     Result<void> select(int64_t db);
     void show(size_t position);
-    /// Not before it has got to where an earlier run was: the next one would repeat steps.
+    /// A run can't stop before it has caught up with the earlier one, or the next would repeat steps.
     bool is_stopped() {
         return report_.stopped =
                    report_.stopped || (report_.steps >= done_before_ && told_to_stop_ && told_to_stop_());
     }
-    /// The next step: is it still to be sent?
+    /// Counts a step, and returns false if an earlier run has sent it.
     bool is_to_be_sent() { return ++report_.steps > done_before_; }
 
     CommandPipe& to_;
@@ -82,10 +82,10 @@ class RedisImport {
     std::optional<DroppedSlots> dropped_;
     LoggedScripts scripts_;
     ImportReport report_;
-    uint64_t all_bytes_ = 0, bytes_before_ = 0;  // of all files; of those that are done
+    uint64_t all_bytes_ = 0, bytes_before_ = 0;  // the sizes of all files, and of the finished ones
 };
 
-/// By its content: a snapshot with no commands behind it.
+/// True if the file holds a snapshot and no commands.
 bool is_bare_snapshot(const std::string& path);
 
 /// The files of an append-only directory in the order in which they're read, as its manifest says.

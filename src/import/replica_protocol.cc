@@ -16,7 +16,7 @@
 namespace torc {
 namespace {
 
-constexpr size_t kLongestLine = 64 << 10;
+constexpr size_t kMaxLineBytes = 64 << 10;
 constexpr size_t kHistoryBytes = 40;
 constexpr size_t kMarkBytes = 40;
 constexpr std::string_view kMarkedSnapshot = "$EOF:";
@@ -96,7 +96,7 @@ void ReplicaProtocol::introduce() {
     stage_ = Stage::introduction;
 }
 
-/// Only once all answers are here: a source that still has some to send refuses it.
+/// A primary refuses PSYNC while it has unsent replies, so all of them must have arrived.
 void ReplicaProtocol::ask_for_stream() {
     if (position_.is_known())
         send({"PSYNC", position_.history, std::to_string(position_.offset + 1)});
@@ -145,17 +145,17 @@ bool ReplicaProtocol::take_line(std::string_view& line) {
 ReplicaProtocol::Step ReplicaProtocol::read_lines() {
     std::string_view line;
     while (take_line(line)) {
-        if (line.empty()) continue;  // the source is busy, and says that it lives
+        if (line.empty()) continue;  // a busy primary sends empty lines as keepalives
         if (const Step step = on_line(line); step != Step::wait) return step;
     }
-    return rest().size() < kLongestLine ? Step::wait : refuse("it doesn't speak Redis' protocol");
+    return rest().size() < kMaxLineBytes ? Step::wait : refuse("it doesn't speak Redis' protocol");
 }
 
 ReplicaProtocol::Step ReplicaProtocol::on_line(std::string_view line) {
     const bool is_error = line[0] == '-';
     switch (stage_) {
         case Stage::greeting:
-            // Who has to log in first is told so.
+            // These errors only mean that AUTH must come first.
             if (is_error && !line.starts_with("-NOAUTH") && !line.starts_with("-NOPERM") &&
                 !line.starts_with("-ERR operation not permitted"))
                 return refuse(std::string(line.substr(1)));
@@ -171,7 +171,7 @@ ReplicaProtocol::Step ReplicaProtocol::on_line(std::string_view line) {
             introduce();
             return Step::wait;
         case Stage::introduction:
-            // An old source doesn't know all of it, and does without.
+            // An old primary refuses some options, and works without them.
             if (--answers_due_ == 0) ask_for_stream();
             return Step::wait;
         case Stage::answer:
@@ -182,16 +182,17 @@ ReplicaProtocol::Step ReplicaProtocol::on_line(std::string_view line) {
 }
 
 ReplicaProtocol::Step ReplicaProtocol::on_answer(std::string_view line) {
-    constexpr std::string_view kAnew = "+FULLRESYNC ", kOn = "+CONTINUE";
-    if (line.starts_with(kAnew)) {
-        if (!read_position(line.substr(kAnew.size()), position_))
+    constexpr std::string_view kFullResync = "+FULLRESYNC ", kContinue = "+CONTINUE";
+    if (line.starts_with(kFullResync)) {
+        if (!read_position(line.substr(kFullResync.size()), position_))
             return refuse(fmt::format("its answer to PSYNC is malformed: {}", line));
         stage_ = Stage::snapshot_head;
         return Step::wait;
     }
-    if (!line.starts_with(kOn)) return refuse(std::string(line.substr(line[0] == '-' ? 1 : 0)));
+    if (!line.starts_with(kContinue)) return refuse(std::string(line.substr(line[0] == '-' ? 1 : 0)));
     // After a failover the same history goes on under another name.
-    if (line.size() == kOn.size() + 1 + kHistoryBytes) position_.history = line.substr(kOn.size() + 1);
+    if (line.size() == kContinue.size() + 1 + kHistoryBytes)
+        position_.history = line.substr(kContinue.size() + 1);
     read_offset_ = position_.offset;
     stream_db_ = position_.db;
     stage_ = Stage::stream;

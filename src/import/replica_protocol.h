@@ -1,12 +1,12 @@
-// A replica's side of Redis' replication protocol, without a socket: the source's bytes in; steps, and bytes
-// for the source, out.
+// A replica's side of Redis' replication protocol, without a socket. It takes the primary's bytes, and yields
+// steps and the bytes to send.
 //
 //   PING, AUTH, REPLCONF, PSYNC history offset+1
 //     +FULLRESYNC -> snapshot_begins, snapshot_bytes..., snapshot_ends -> command, command, ...
 //     +CONTINUE   -> continues                                         -> command, command, ...
 //
-// Use: take_output() to the source; what it answers into feed(); next() until it says `wait`; and so on. What
-// a step shows stays until the next call of next() or feed().
+// The caller sends take_output(), passes the answer to feed(), and calls next() until it returns `wait`. The
+// data of a step are valid until the next call of next() or feed().
 #pragma once
 
 #include <cstdint>
@@ -24,11 +24,11 @@ namespace torc {
 /// later (REPLCONF version).
 inline constexpr const char* kAnnouncedValkeyVersion = "9.1.0";
 
-/// How far a node has followed: all of the history before `offset` is in its data.
+/// A replica's data include the stream before `offset`.
 struct SourcePosition {
     std::string history;  // the source's replication id, 40 characters; empty: nothing is known
     int64_t offset = 0;
-    unsigned db = 0;  // that the stream has selected there
+    unsigned db = 0;  // the database that is selected at that offset
 
     bool is_known() const { return !history.empty(); }
     bool operator==(const SourcePosition&) const = default;
@@ -41,28 +41,28 @@ std::optional<SourcePosition> parse_position(std::string_view text);
 
 class ReplicaProtocol {
   public:
-    /// How this node introduces itself.
+    /// The replica sends these in the handshake.
     struct Introduction {
         Login login;       // it sends no AUTH if the password is empty
         int port = 0;      // where clients reach it
-        std::string host;  // likewise; empty: as the source sees it
+        std::string host;  // if empty, the primary uses the connection's address
     };
 
     enum class Step : uint8_t {
         wait,             // for more bytes
-        snapshot_begins,  // from position() on all is sent anew: an RDB file of snapshot_size() bytes
+        snapshot_begins,  // an RDB file of snapshot_size() bytes follows, taken at position()
         snapshot_bytes,   // bytes() of it
         snapshot_ends,
         continues,  // nothing was missed since the position that was asked for
         command,    // words()
         /// A command that is left out: it writes a type that Torc lacks to the key words()[1].
         lacking_type,
-        /// The source asks how far we are: acknowledge(), once all before has been applied.
+        /// The primary wants an acknowledge() once all earlier commands are applied.
         asks,
-        refused,  // reason(): this talk is over
+        refused,  // the connection is useless; see reason()
     };
 
-    /// `from`: where to go on, if the source can.
+    /// It asks the primary to resume at `from`, if that is known.
     ReplicaProtocol(Introduction introduction, SourcePosition from);
 
     void feed(std::string_view bytes);
@@ -71,21 +71,21 @@ class ReplicaProtocol {
     const std::vector<std::string_view>& words() const { return words_; }
     std::string_view bytes() const { return bytes_; }
     const std::string& reason() const { return reason_; }
-    /// 0: the source doesn't say.
+    /// Returns 0 if the primary hasn't announced a size.
     uint64_t snapshot_size() const { return snapshot_size_; }
-    /// Behind what the steps so far have shown, but for a transaction whose end hasn't come.
+    /// Returns the position after the last step, or before the transaction that is still open.
     const SourcePosition& position() const { return position_; }
-    /// For the log, when the connection ends: what was going on. Empty once the stream runs.
+    /// Describes the phase for the log, in case the connection ends. It is empty once the stream runs.
     std::string_view unfinished_step() const;
-    /// Which database the stream goes on with, where a snapshot says so.
+    /// Sets the database in which the stream begins, which the snapshot names.
     void select(unsigned db) { position_.db = stream_db_ = db; }
 
-    /// What has to be sent now; it's forgotten here.
+    /// Returns the bytes to send, and clears them.
     std::string take_output();
     /// Tells the source that all before position() has been applied, and all before `synced_offset` is on
     /// the disk (for its WAITAOF).
     void acknowledge(std::optional<int64_t> synced_offset = std::nullopt);
-    /// Tells it that we're alive, while a snapshot is read.
+    /// Keeps the primary from timing out while a snapshot is loaded.
     void keep_alive() { output_ += '\n'; }
 
   private:
@@ -115,22 +115,22 @@ class ReplicaProtocol {
     Step read_marked();
     Step show_snapshot_bytes();
     Step read_command();
-    /// False: it's for us, and nothing to show.
+    /// Returns false for a command of the protocol itself, which yields no step.
     bool note_command();
 
     Introduction introduction_;
     SourcePosition position_;
     Stage stage_ = Stage::greeting;
-    unsigned answers_due_ = 0;  // of REPLCONF
+    unsigned answers_due_ = 0;  // outstanding replies to REPLCONF
     std::string output_, input_;
-    size_t at_ = 0;     // what of the input is unread begins here
-    size_t shown_ = 0;  // bytes from there that the last step shows
+    size_t at_ = 0;     // the offset of the first unread byte
+    size_t shown_ = 0;  // the number of bytes from there that the last step refers to
     std::string reason_;
 
     uint64_t snapshot_size_ = 0, snapshot_left_ = 0;
-    std::string mark_;  // that ends a snapshot of unknown size
+    std::string mark_;  // the marker that ends a snapshot of unknown size
     std::string snapshot_head_;
-    unsigned source_version_ = 0;  // 0 unless this talk has brought a snapshot
+    unsigned source_version_ = 0;  // 0 unless this connection has brought a snapshot
     std::string_view bytes_;
 
     RequestParser parser_;

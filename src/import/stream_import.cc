@@ -18,14 +18,14 @@
 namespace torc {
 namespace {
 
-constexpr size_t kMostUnderWay = 500, kMostBytesUnderWay = 512 << 10;
+constexpr size_t kMaxStreamBatch = 500, kMaxStreamBatchBytes = 512 << 10;
 
-/// Keys that live for longer aren't remembered, and those are taken for dead that live for less.
+/// Only expiry times within kSoonMs are tracked. A key counts as expired kLastMomentMs before its time.
 constexpr int64_t kSoonMs = 60'000, kLastMomentMs = 1000;
-constexpr size_t kFewestSwept = 10'000;
+constexpr size_t kMinSwept = 10'000;
 
-/// When the command lets its key end: PEXPIREAT key TIME, SET key value PXAT TIME. 0: it doesn't say.
-int64_t end_of_life(const std::vector<std::string>& words) {
+/// Returns the time in `PEXPIREAT key time` or `SET key value PXAT time`, or else 0.
+int64_t expiry_set_by(const std::vector<std::string>& words) {
     if (word_is(words[0], "pexpireat") && words.size() > 2) return std::atoll(words[2].c_str());
     for (size_t i = 3; i + 1 < words.size(); ++i)
         if (word_is(words[i], "pxat")) return std::atoll(words[i + 1].c_str());
@@ -39,7 +39,7 @@ bool has_missed_its_key(const std::vector<std::string>& words, std::string_view 
            (word_is(words[0], "pexpireat") || word_is(words[0], "persist") || word_is(words[0], "copy"));
 }
 
-/// The other database of MOVE, and of COPY where it names one.
+/// Returns the destination database of MOVE or COPY, or else the command's own.
 unsigned other_db(const StreamImport::Command& command) {
     const auto& words = command.words;
     unsigned db = command.db;
@@ -70,37 +70,36 @@ StreamImport::StreamImport(ClusterConnection& source, ClusterConnection& target,
                            std::function<Result<void>(int64_t)> before_copy)
     : source_(source), target_(target), clock_(clock), before_copy_(std::move(before_copy)) {}
 
-void StreamImport::begin_anew() {
+void StreamImport::restart() {
     copied_.clear();
-    dying_.clear();
-    last_copied_ = doubted_until_ = 0;
+    expiring_.clear();
+    last_copied_ = unsure_until_ = 0;
     needs_snapshot_ = false;
 }
 
 Result<void> StreamImport::take(Command command) {
     if (command.end > last_copied_) copied_.clear();
     ++report_.commands;
-    const bool is_dying = touches_dying(command);
-    const int64_t ends_ms = end_of_life(command.words);
-    if (ends_ms != 0) note_end_of_life({command.db, command.words[1]}, ends_ms);
-    if (command.end <= doubted_until_ || is_dying || touches_dying(command) || touches_copies(command)) {
-        if (auto settled = settle(); !settled) return settled;
-        return bring_by_value(command);
+    const bool is_expiring = touches_expiring(command);
+    const int64_t ends_ms = expiry_set_by(command.words);
+    if (ends_ms != 0) track_expiry({command.db, command.words[1]}, ends_ms);
+    if (command.end <= unsure_until_ || is_expiring || touches_expiring(command) || touches_copies(command)) {
+        if (auto flushed = flush(); !flushed) return flushed;
+        return copy_keys_of(command);
     }
     if (command.db != db_) {
-        if (auto settled = settle(); !settled) return settled;
+        if (auto flushed = flush(); !flushed) return flushed;
         db_ = command.db;
     }
-    for (const std::string& word : command.words) bytes_under_way_ += word.size();
-    under_way_.push_back(std::move(command));
-    return under_way_.size() < kMostUnderWay && bytes_under_way_ < kMostBytesUnderWay ? Result<void>()
-                                                                                      : settle();
+    for (const std::string& word : command.words) batch_bytes_ += word.size();
+    batch_.push_back(std::move(command));
+    return batch_.size() < kMaxStreamBatch && batch_bytes_ < kMaxStreamBatchBytes ? Result<void>() : flush();
 }
 
-Result<void> StreamImport::settle() {
-    if (under_way_.empty()) return {};
-    const std::vector<Command> batch = std::exchange(under_way_, {});
-    bytes_under_way_ = 0;
+Result<void> StreamImport::flush() {
+    if (batch_.empty()) return {};
+    const std::vector<Command> batch = std::exchange(batch_, {});
+    batch_bytes_ = 0;
     std::vector<CommandPipe::Words> commands;
     commands.reserve(batch.size());
     for (const Command& command : batch) commands.emplace_back(command.words.begin(), command.words.end());
@@ -112,7 +111,7 @@ Result<void> StreamImport::settle() {
         const bool has_failed =
             !replies || (*replies)[i].starts_with('-') || has_missed_its_key(batch[i].words, (*replies)[i]);
         if (!has_failed && !touches_copies(batch[i])) continue;
-        if (auto brought = bring_by_value(batch[i]); !brought) return brought;
+        if (auto copied = copy_keys_of(batch[i]); !copied) return copied;
     }
     return {};
 }
@@ -129,27 +128,27 @@ bool StreamImport::touches_copies(const Command& command) const {
     });
 }
 
-bool StreamImport::touches_dying(const Command& command) const {
-    if (dying_.empty()) return false;
+bool StreamImport::touches_expiring(const Command& command) const {
+    if (expiring_.empty()) return false;
     const int64_t last_moment_ms = clock_.wall_ms() + kLastMomentMs;
     return std::ranges::any_of(command.words, [&](const std::string& word) {
-        const auto found = dying_.find({command.db, word});
-        return found != dying_.end() && found->second <= last_moment_ms;
+        const auto found = expiring_.find({command.db, word});
+        return found != expiring_.end() && found->second <= last_moment_ms;
     });
 }
 
-void StreamImport::note_end_of_life(const Key& key, int64_t at_ms) {
+void StreamImport::track_expiry(const Key& key, int64_t at_ms) {
     const int64_t now_ms = clock_.wall_ms();
     if (at_ms > 0 && at_ms < now_ms + kSoonMs)
-        dying_[key] = at_ms;
+        expiring_[key] = at_ms;
     else
-        dying_.erase(key);
-    if (dying_.size() < 2 * dying_after_sweep_ + kFewestSwept) return;
-    std::erase_if(dying_, [&](const auto& one) { return one.second < now_ms - kSoonMs; });
-    dying_after_sweep_ = dying_.size();
+        expiring_.erase(key);
+    if (expiring_.size() < 2 * expiring_after_sweep_ + kMinSwept) return;
+    std::erase_if(expiring_, [&](const auto& one) { return one.second < now_ms - kSoonMs; });
+    expiring_after_sweep_ = expiring_.size();
 }
 
-Result<void> StreamImport::bring_by_value(const Command& command) {
+Result<void> StreamImport::copy_keys_of(const Command& command) {
     const auto ask = [&](const CommandKeys::Words& question) {
         auto reply = target_.ask(command.db, question);
         if (reply && reply->starts_with('-')) reply = source_.ask(command.db, question);  // it may be newer
@@ -157,7 +156,7 @@ Result<void> StreamImport::bring_by_value(const Command& command) {
     };
     const auto keys = keys_.of({command.words.begin(), command.words.end()}, ask);
     if (!keys) return fail(keys.error());
-    if (keys->empty()) return bring_without_keys(command);
+    if (keys->empty()) return repeat_keyless(command);
     for (const std::string& key : *keys)
         for (const unsigned db : {command.db, other_db(command)})
             if (!is_copied({db, key}, command.end))
@@ -165,8 +164,8 @@ Result<void> StreamImport::bring_by_value(const Command& command) {
     return {};
 }
 
-/// FLUSHALL, FUNCTION LOAD and the like: they may be repeated.
-Result<void> StreamImport::bring_without_keys(const Command& command) {
+/// Commands without keys, such as FLUSHALL and FUNCTION LOAD, are safe to repeat.
+Result<void> StreamImport::repeat_keyless(const Command& command) {
     const std::vector<std::string_view> words(command.words.begin(), command.words.end());
     const auto reply = target_.ask(command.db, words);
     if (!reply) return fail(reply.error());
@@ -181,8 +180,8 @@ Result<void> StreamImport::bring_without_keys(const Command& command) {
     const bool drops_keys =
         swaps || word_is(command.words[0], "flushall") || word_is(command.words[0], "flushdb");
     if (!drops_keys) return {};
-    for (const auto& [key, place] : std::map(copied_))
-        if (place >= command.end)
+    for (const auto& [key, offset] : std::map(copied_))
+        if (offset >= command.end)
             if (auto copied = copy(key, command.end); !copied) return copied;
     return {};
 }
@@ -215,10 +214,10 @@ Result<void> StreamImport::copy(const Key& key, int64_t end) {
     if (!found) return fail(found.error());
     const std::vector<ReplyTree>& items = found->items;
     const std::string at = items[1].text.starts_with('-') ? "0" : items[1].text;
-    const int64_t place = info_number(items[2].text, "master_repl_offset");
-    if (place < end)
+    const int64_t offset = info_number(items[2].text, "master_repl_offset");
+    if (offset < end)
         return fail(ErrorKind::refused, "the source is behind its own stream: has it been restarted?");
-    if (auto told = before_copy_(place); !told) return told;
+    if (auto told = before_copy_(offset); !told) return told;
     const std::string payload = portable_payload(items[0].text);
     std::vector<std::string_view> words = {"RESTORE", name, at, payload, "REPLACE"};
     if (has_expiry_times_) words.push_back("ABSTTL");
@@ -233,8 +232,8 @@ Result<void> StreamImport::copy(const Key& key, int64_t end) {
     });
     if (!stored) return fail(stored.error());
     if (stored->starts_with('-')) leave_out(name, reply_tree(*stored).text);
-    note_end_of_life(key, ends_ms);
-    last_copied_ = std::max(last_copied_, copied_[key] = place);
+    track_expiry(key, ends_ms);
+    last_copied_ = std::max(last_copied_, copied_[key] = offset);
     ++report_.copies;
     return {};
 }

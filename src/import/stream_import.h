@@ -1,18 +1,15 @@
-// The commands of a followed server's stream, brought into another server or a cluster.
+// Applies a replication stream to another server or a cluster.
 //
-// They go as they are, many at a time. What can't be brought that way is brought by value: the keys of a
-// command are copied from the source (DUMP, RESTORE), and the copy tells up to which place of the stream it
-// has them. Until the stream gets there, commands on such keys are left out, for the copy has seen them, and
-// their other keys are copied, too. That is done
+// Commands are pipelined unchanged. Where that is unsafe, their keys are copied from the source instead
+// (DUMP, RESTORE), together with the source's offset. Until the stream reaches that offset, commands on a
+// copied key are skipped, and their other keys are copied too. Keys are copied for:
 //
-//   for a command that the target refuses, and what came behind it on the same keys
-//   for all that was under way when the connection to the target broke
-//   up to where an earlier run may have got, when it didn't end in peace
-//   for keys whose time is about to be over: the target may have dropped what the source kept alive in the
-//   last moment
+//   - a command that the target refuses, and later commands on its keys;
+//   - all commands in flight when the connection to the target is lost;
+//   - all commands that an earlier run may have sent before it crashed;
+//   - a key that is about to expire, since the target may drop it before its extension arrives.
 //
-// A SWAPDB that the target refuses, as a cluster does, can only be brought by a new snapshot. So can a
-// command that drops slots.
+// A new snapshot is needed if the target refuses SWAPDB, as a cluster does, or if the source drops slots.
 //
 // One thread.
 #pragma once
@@ -36,37 +33,35 @@ class StreamImport {
     struct Command {
         std::vector<std::string> words;
         unsigned db = 0;
-        int64_t end = 0;  // the place in the stream from which on it has happened
+        int64_t end = 0;  // the offset at which it takes effect
     };
     struct Report {
         uint64_t commands = 0, copies = 0;
         uint64_t left_out = 0;
-        std::string first_left_out;  // and why
+        std::string first_left_out;  // its name and the reason
     };
 
-    /// `source` is one for commands, beside the stream's. `before_copy`: is told the place that a copy is
-    /// from, before the target gets it.
+    /// `source` is a second connection, beside that of the stream. The target expires keys by `clock`.
+    /// `before_copy` receives the offset of each copy before the target gets the copy.
     StreamImport(ClusterConnection& source, ClusterConnection& target, const Clock& clock,
                  std::function<Result<void>(int64_t)> before_copy);
 
-    /// A snapshot takes the place of all that was brought so far.
-    void begin_anew();
-    /// Of a key that the target gets by that snapshot.
-    void note_expiry(unsigned db, const std::string& key, int64_t at_ms) {
-        note_end_of_life({db, key}, at_ms);
-    }
-    /// The target has nothing from behind this place but by the commands that were taken.
-    int64_t ahead_until() const { return std::max(last_copied_, doubted_until_); }
+    /// Call this when a snapshot replaces the target's data.
+    void restart();
+    /// Notes the expiry of a key in that snapshot.
+    void note_expiry(unsigned db, const std::string& key, int64_t at_ms) { track_expiry({db, key}, at_ms); }
+    /// Returns the highest offset that a copy or an earlier run may have copied into the target.
+    int64_t ahead_until() const { return std::max(last_copied_, unsure_until_); }
     /// Counts something that the target doesn't get.
     void leave_out(std::string_view what, std::string_view why);
 
-    /// All up to this place is brought by value.
-    void doubt_until(int64_t place) { doubted_until_ = place; }
+    /// Commands up to this offset may have run already, so their keys are copied.
+    void copy_keys_until(int64_t offset) { unsure_until_ = offset; }
     Result<void> take(Command command);
-    /// All that was taken is in the target.
-    Result<void> settle();
+    /// Waits until the target has all commands that were taken.
+    Result<void> flush();
 
-    /// True after an io error for a command that can't be brought key by key: a SWAPDB that the target
+    /// True after an io error for a command that can't be copied key by key: a SWAPDB that the target
     /// refuses. The stream must not be resumed then.
     bool needs_snapshot() const { return needs_snapshot_; }
     const Report& report() const { return report_; }
@@ -76,10 +71,10 @@ class StreamImport {
 
     bool is_copied(const Key& key, int64_t end) const;
     bool touches_copies(const Command& command) const;
-    bool touches_dying(const Command& command) const;
-    void note_end_of_life(const Key& key, int64_t at_ms);
-    Result<void> bring_by_value(const Command& command);
-    Result<void> bring_without_keys(const Command& command);
+    bool touches_expiring(const Command& command) const;
+    void track_expiry(const Key& key, int64_t at_ms);
+    Result<void> copy_keys_of(const Command& command);
+    Result<void> repeat_keyless(const Command& command);
     Result<ReplyTree> read_from_source(const Key& key);
     Result<void> copy(const Key& key, int64_t end);
 
@@ -88,13 +83,13 @@ class StreamImport {
     const Clock& clock_;
     const std::function<Result<void>(int64_t)> before_copy_;
     bool needs_snapshot_ = false;
-    std::vector<Command> under_way_;  // all of one database
+    std::vector<Command> batch_;  // they are all for db_
     unsigned db_ = 0;
-    size_t bytes_under_way_ = 0;
-    std::map<Key, int64_t> copied_;  // and which place of the stream the copy is from
-    std::map<Key, int64_t> dying_;   // and when; soon
-    size_t dying_after_sweep_ = 0;
-    int64_t last_copied_ = 0, doubted_until_ = 0;
+    size_t batch_bytes_ = 0;
+    std::map<Key, int64_t> copied_;    // the offset of each copy
+    std::map<Key, int64_t> expiring_;  // the expiry times of keys that expire soon
+    size_t expiring_after_sweep_ = 0;
+    int64_t last_copied_ = 0, unsure_until_ = 0;
     CommandKeys keys_;
     bool has_expiry_times_ = true;  // PEXPIRETIME, since 7.0
     Report report_;

@@ -14,7 +14,7 @@ class SyncedOffset {
     /// All of the stream before `offset` is in the log up to `lsn`. Neither ever decreases.
     void note_applied(int64_t offset, Lsn lsn) {
         // When the log isn't synced for long, the newest mark moves instead of more being added.
-        if (unsynced_.size() == kMostMarks) unsynced_.pop_back();
+        if (unsynced_.size() == kMaxMarks) unsynced_.pop_back();
         unsynced_.push_back({offset, lsn});
     }
 
@@ -26,7 +26,7 @@ class SyncedOffset {
     }
 
   private:
-    static constexpr size_t kMostMarks = 1024;
+    static constexpr size_t kMaxMarks = 1024;
 
     struct Mark {
         int64_t offset;

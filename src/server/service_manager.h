@@ -1,5 +1,5 @@
-// What the service manager that started this process wants to know (sd_notify(3) of systemd): when it's
-// ready, and that it ends. Any thread.
+// Tells the service manager when this process is ready and when it stops (sd_notify(3) of systemd). Any
+// thread.
 #pragma once
 
 #include <string_view>

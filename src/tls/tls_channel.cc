@@ -14,9 +14,9 @@
 namespace torc {
 namespace {
 
-/// The most that one record carries.
+/// The largest payload of a TLS record.
 constexpr size_t kRecordBytes = 16 << 10;
-constexpr size_t kLeastRoom = 256;
+constexpr size_t kMinRoom = 256;
 
 TlsChannel& channel_of(BIO* bio) {
     return *static_cast<TlsChannel*>(BIO_get_data(bio));
@@ -49,13 +49,13 @@ bool is_address(const std::string& host) {
     return ::inet_pton(AF_INET, host.c_str(), bytes) == 1 || ::inet_pton(AF_INET6, host.c_str(), bytes) == 1;
 }
 
-/// What an earlier failure on this thread left behind would be taken for the next call's. Clearing costs as
-/// much as the rest of a short read.
+/// An earlier error in this thread's queue would be taken for that of the next call. Clearing the queue costs
+/// as much as the rest of a short read.
 void forget_old_errors() {
     if (ERR_peek_error() != 0) ERR_clear_error();
 }
 
-/// How OpenSSL gets at a channel's buffers.
+/// Returns the BIO through which OpenSSL uses a channel's buffers.
 const BIO_METHOD* buffers_method() {
     static const BIO_METHOD* const method = [] {
         BIO_METHOD* const made = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "torc buffers");
@@ -130,9 +130,9 @@ std::vector<std::string> TlsChannel::peer_names(NameField field) const {
 }
 
 TlsChannel::State TlsChannel::open(Buffer& into) {
-    // Nothing comes of a call without new bytes, unless a record was larger than the room for it.
+    // A call without new input is useless, unless the last record didn't fit.
     while (state_ == State::open && (!incoming_.empty() || SSL_pending(ssl_) != 0)) {
-        const size_t room = std::clamp(incoming_.size(), kLeastRoom, kRecordBytes);
+        const size_t room = std::clamp(incoming_.size(), kMinRoom, kRecordBytes);
         forget_old_errors();
         const int got = SSL_read(ssl_, into.prepare(room), static_cast<int>(room));
         if (got > 0)
@@ -155,7 +155,7 @@ void TlsChannel::say_goodbye() {
     if (state_ == State::open || state_ == State::ended) (void)SSL_shutdown(ssl_);
 }
 
-/// Of a call that wants more bytes nothing is noted.
+/// A call that only needs more input is no failure.
 void TlsChannel::note_failure(int result) {
     const int error = SSL_get_error(ssl_, result);
     if (error == SSL_ERROR_WANT_READ) return;

@@ -1,5 +1,5 @@
-// One end of a TLS connection, without its socket: sealed bytes go in and come out by buffers, and whoever
-// owns the socket moves them. So sessions, links and threads that wait each go on in their own way.
+// One end of a TLS connection, without its socket. The socket's owner moves the encrypted bytes from and to
+// two buffers, so event loops and blocking threads can both use it.
 //
 //   the peer's sealed bytes -> incoming() -> open()  -> plain bytes
 //   plain bytes             -> seal()     -> outgoing() -> to the peer
@@ -32,8 +32,7 @@ class TlsChannel {
         broken,  // failure() says why
     };
 
-    /// `host`: for a client, the name that it tells the server it wants (SNI). None is told if it's empty or
-    /// an address.
+    /// A client sends `host` as the server name (SNI), unless it is empty or an IP address.
     explicit TlsChannel(std::shared_ptr<const TlsContext> context, const std::string& host = {});
     ~TlsChannel();
     TlsChannel(const TlsChannel&) = delete;
@@ -47,17 +46,17 @@ class TlsChannel {
     /// its alternative names. Empty unless the peer has shown a certificate and that was verified.
     std::vector<std::string> peer_names(NameField field) const;
 
-    /// What the peer has sent is put here, as it came. After open() it's empty.
+    /// The caller appends the peer's encrypted bytes here. open() consumes them all.
     Buffer& incoming() { return incoming_; }
-    /// What has to go to the peer, whatever the state; who sends it consumes it.
+    /// The caller sends these bytes to the peer, in any state, and consumes them.
     Buffer& outgoing() { return outgoing_; }
 
-    /// Goes on with the handshake as far as the bytes reach. Client or server, begin with it.
+    /// Advances the handshake as far as the input allows. Both clients and servers call it first.
     State shake_hands();
-    /// Appends all plain bytes that are here whole. May leave something in outgoing().
+    /// Decrypts all complete records. It may add bytes to outgoing().
     State open(Buffer& into);
     void seal(std::string_view bytes);
-    /// Tells the peer that nothing more comes: without it a peer can't tell the end from a cut.
+    /// Adds close_notify, by which the peer tells an orderly end from a broken connection.
     void say_goodbye();
 
   private:

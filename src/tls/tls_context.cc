@@ -14,7 +14,7 @@
 namespace torc {
 namespace {
 
-/// What a context was made for; OpenSSL resumes sessions of the same only.
+/// OpenSSL resumes only sessions with the same context id.
 constexpr unsigned char kSessionContext[] = "torc";
 
 struct Protocol {
@@ -32,7 +32,7 @@ std::unexpected<Error> wrong(std::string_view what, std::string_view file) {
     return fail(ErrorKind::invalid, fmt::format("{} {}: {}", what, file, take_tls_error()));
 }
 
-/// Without one OpenSSL would ask at the terminal.
+/// Without this callback OpenSSL would prompt on the terminal.
 int give_password(char* to, int room, int /*writing*/, void* password) {
     const auto& text = *static_cast<const std::string*>(password);
     if (text.size() > static_cast<size_t>(room)) return -1;

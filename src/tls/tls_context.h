@@ -1,6 +1,5 @@
-// What the TLS connections of one kind share: a certificate, whom to trust, and which ciphers. It doesn't
-// change once it's made: who wants another certificate makes another context, and connections keep the one
-// that they began with.
+// The certificate, trusted authorities and ciphers that TLS connections share. A context is immutable. A new
+// certificate needs a new context, and connections keep the one that they began with.
 //
 // Thread rule: any thread.
 #pragma once
@@ -20,7 +19,7 @@ enum class TlsPeerCheck : uint8_t { none, if_shown, always };
 
 struct TlsSettings {
     // Files are PEM.
-    std::string certificate, key, key_password;  // key: empty: it stands in the certificate's file
+    std::string certificate, key, key_password;  // without `key`, the certificate's file holds it
     std::string authorities_file, authorities_directory;
     std::string protocols;               // "TLSv1.2 TLSv1.3"; empty: these two
     std::string ciphers, cipher_suites;  // up to TLS 1.2, and from 1.3 on; empty: OpenSSL's
@@ -35,7 +34,7 @@ class TlsContext {
   public:
     enum class Side : uint8_t { server, client };
 
-    /// Reads the files. The error names the one that is wrong, and what is.
+    /// Reads the files. An error names the file and its problem.
     static Result<std::shared_ptr<const TlsContext>> make(Side side, const TlsSettings& settings);
     ~TlsContext();
     TlsContext(const TlsContext&) = delete;

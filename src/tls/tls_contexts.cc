@@ -5,7 +5,7 @@
 namespace torc {
 namespace {
 
-/// All but those that say where TLS is used.
+/// These directives shape a context. The others only say where TLS is used.
 constexpr const char* kDirectives[] = {"tls-cert-file",
                                        "tls-key-file",
                                        "tls-key-file-pass",
@@ -49,7 +49,7 @@ TlsSettings settings_for_accepting(const Config& config) {
     return settings;
 }
 
-/// The same, but for a certificate of its own where one is given.
+/// Outgoing connections use the client certificate, if one is configured.
 TlsSettings settings_for_connecting(const Config& config) {
     TlsSettings settings = settings_for_accepting(config);
     settings.peer_check = TlsPeerCheck::always;

@@ -1,5 +1,5 @@
-// The node's TLS contexts, as its directives tls-* want them: for who connects to it, and for whom it
-// connects to. CONFIG SET renews them; connections that are there keep theirs.
+// The node's TLS contexts for incoming and outgoing connections, built from the tls-* directives. CONFIG SET
+// renews them, and existing connections keep theirs.
 //
 // Thread rule: any thread.
 #pragma once
@@ -20,17 +20,16 @@ class TlsContexts {
     /// `config` must outlive it.
     explicit TlsContexts(Config& config) : config_(config) {}
 
-    /// Whether any directive asks for TLS: a port, the bus, or following.
+    /// True if a directive enables TLS for a port, the bus or replication.
     bool are_wanted() const;
-    /// Made anew from the directives and their files, if they are wanted. With an error, which names the
-    /// file, all stays as it was.
+    /// Rebuilds the contexts, if they are wanted. An error names the file and changes nothing.
     Result<void> renew();
     /// Has CONFIG SET call renew().
     void watch_directives();
 
     /// Null before renew(), or while they aren't wanted.
     Context for_accepting() const;
-    /// For other nodes of the cluster, who have to show a certificate whatever clients have to.
+    /// Other nodes must present a certificate, even if clients needn't.
     Context for_accepting_peers() const;
     Context for_connecting() const;
 

@@ -22,9 +22,9 @@ namespace {
 
 class Autoscale {
   public:
-    Autoscale(const AutoscaleConfig& config, ServerOptions options, bool only_tells)
+    Autoscale(const AutoscaleConfig& config, ServerOptions options, bool is_dry_run)
         : config_(config),
-          only_tells_(only_tells),
+          is_dry_run_(is_dry_run),
           cluster_(config.nodes, config.user, std::move(options)),
           scaler_(config.rules) {}
 
@@ -35,29 +35,30 @@ class Autoscale {
             tell("the command failed, or took too long");
             scaler_.command_failed(now_ms);
         }
-        const std::optional<ClusterFacts> facts = learn();
-        Advice advice = scaler_.look(facts, command == MachineCommand::State::runs, system_clock().wall_ms());
+        const std::optional<ScalingStatus> status = learn();
+        Advice advice =
+            scaler_.look(status, command == MachineCommand::State::runs, system_clock().wall_ms());
         if (!problem_.empty()) advice.why = problem_;
         if (advice.act == Advice::Act::wait) return tell(advice.why);
         tell(fmt::format("{}: {}", name_of(advice), advice.why));
-        if (only_tells_) return;
-        if (const auto done = carry_out(advice, *facts, now_ms); !done) tell(done.error().message);
+        if (is_dry_run_) return;
+        if (const auto done = carry_out(advice, *status, now_ms); !done) tell(done.error().message);
     }
 
   private:
-    /// Longer than a round takes when nodes are silent.
+    /// The lease outlasts a round in which nodes time out.
     int64_t lead_ms() const { return 30'000 + 6 * config_.interval_ms; }
 
-    std::optional<ClusterFacts> learn() {
+    std::optional<ScalingStatus> learn() {
         problem_.clear();
-        if (!only_tells_) {
+        if (!is_dry_run_) {
             const auto leads = cluster_.hold_lead(lead_ms());
             if (!leads) return problem_ = leads.error().message, std::nullopt;
             if (!*leads) return problem_ = "another autoscaler is in charge", std::nullopt;
         }
-        auto facts = cluster_.facts();
-        if (!facts) return problem_ = facts.error().message, std::nullopt;
-        return *facts;
+        auto status = cluster_.status();
+        if (!status) return problem_ = status.error().message, std::nullopt;
+        return *status;
     }
 
     static std::string name_of(const Advice& advice) {
@@ -78,15 +79,15 @@ class Autoscale {
         return "";
     }
 
-    Result<void> carry_out(const Advice& advice, const ClusterFacts& facts, int64_t now_ms) {
+    Result<void> carry_out(const Advice& advice, const ScalingStatus& status, int64_t now_ms) {
         switch (advice.act) {
             case Advice::Act::start_machine:
             case Advice::Act::drain:
-                return begin(advice, facts, now_ms);
+                return begin(advice, status, now_ms);
             case Advice::Act::end_machine:
-                return run(config_.stop_command, "stop", advice.node, facts, now_ms);
+                return run(config_.stop_command, "stop", advice.node, status, now_ms);
             case Advice::Act::forget:
-                return cluster_.forget(advice.node, facts);
+                return cluster_.forget(advice.node, status);
             case Advice::Act::finish:
                 return cluster_.erase_note();
             case Advice::Act::wait:
@@ -95,36 +96,35 @@ class Autoscale {
         return {};
     }
 
-    static unsigned members_of(const ClusterFacts& facts) {
+    static unsigned members_of(const ScalingStatus& status) {
         unsigned members = 0;
-        for (const ScalingNode& node : facts.nodes)
+        for (const ScalingNode& node : status.nodes)
             members += node.role != ScalingNode::Role::outside ? 1 : 0;
         return members;
     }
 
-    /// What can't be noted isn't begun: the next to decide would know nothing of it. Once it's noted nobody
-    /// else begins anything, so this is the moment to see whether it's still true: this process may have
-    /// stood still for long.
-    Result<void> begin(const Advice& advice, const ClusterFacts& facts, int64_t now_ms) {
+    /// A step is recorded before it begins, so that another autoscaler can finish it. The record also keeps
+    /// other steps out. The cluster is checked again after that, because this process may have been paused.
+    Result<void> begin(const Advice& advice, const ScalingStatus& status, int64_t now_ms) {
         const bool grows = advice.act == Advice::Act::start_machine;
-        if (!facts.note) {
-            const unsigned members = members_of(facts);
+        if (!status.note) {
+            const unsigned members = members_of(status);
             const auto noted = cluster_.note({grows, advice.node, members, now_ms});
             if (!noted) return fail(noted.error());
             if (!*noted) return fail(ErrorKind::busy, "another autoscaler has started a change");
-            const auto fresh = cluster_.facts();
+            const auto fresh = cluster_.status();
             if (!fresh || fresh->moving || members_of(*fresh) != members) {
                 (void)cluster_.erase_note();
                 return fail(ErrorKind::busy, "the cluster has changed in the meantime");
             }
         }
-        return grows ? run(config_.start_command, "start", "", facts, now_ms) : cluster_.drain(advice.node);
+        return grows ? run(config_.start_command, "start", "", status, now_ms) : cluster_.drain(advice.node);
     }
 
     Result<void> run(const std::vector<std::string>& words, const std::string& action, const std::string& id,
-                     const ClusterFacts& facts, int64_t now_ms) {
+                     const ScalingStatus& status, int64_t now_ms) {
         std::string address;
-        for (const ScalingNode& node : facts.nodes)
+        for (const ScalingNode& node : status.nodes)
             if (node.id == id) address = node.address;
         auto started = command_.start(words,
                                       {{"TORC_ACTION", action},
@@ -136,8 +136,7 @@ class Autoscale {
         return started;
     }
 
-    /// Once, until there's something else to say. Nodes' names can't put anything else into the log than
-    /// text.
+    /// Prints a message unless it repeats the last one. Control characters in nodes' names are replaced.
     void tell(std::string what) {
         for (char& letter : what)
             if (static_cast<unsigned char>(letter) < ' ' || letter == '\x7f') letter = '?';
@@ -149,7 +148,7 @@ class Autoscale {
     }
 
     const AutoscaleConfig& config_;
-    const bool only_tells_;
+    const bool is_dry_run_;
     ScaledCluster cluster_;
     Autoscaler scaler_;
     MachineCommand command_;
@@ -159,10 +158,10 @@ class Autoscale {
 }  // namespace
 
 int run_autoscale(const std::vector<std::string>& arguments) {
-    bool only_tells = false;
+    bool is_dry_run = false;
     ServerOptions options;
     CommandLine line = torc_command_line();
-    line.flag("--dry-run", only_tells);
+    line.flag("--dry-run", is_dry_run);
     options.add_to(line);
     const auto operand = parse_operand(line, arguments);
     if (!operand) return report_failure("autoscale", operand.error());
@@ -172,10 +171,10 @@ int run_autoscale(const std::vector<std::string>& arguments) {
     if (const auto used = options.check_use(); !used) return report_failure("autoscale", used.error());
     const auto config = read_autoscale_config(*operand);
     if (!config) return report_failure("autoscale", config.error());
-    // As a container's first process it would get no signal that it doesn't ask for. Nothing is lost: what is
-    // under way stands in the cluster.
+    // A container's first process gets only the signals that it handles. Exiting loses nothing, since the
+    // current step is recorded in the cluster.
     for (const int signal : {SIGTERM, SIGINT}) std::signal(signal, [](int) { ::_exit(0); });
-    Autoscale autoscale(*config, options, only_tells);
+    Autoscale autoscale(*config, options, is_dry_run);
     while (true) {
         autoscale.run_round();
         std::this_thread::sleep_for(std::chrono::milliseconds(config->interval_ms));

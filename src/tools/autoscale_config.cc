@@ -15,12 +15,12 @@ using Words = std::vector<std::string>;
 using Setter = std::function<bool(AutoscaleConfig&, const Words&)>;
 
 /// A whole number in its bounds.
-bool read_whole(const Words& words, int64_t least, int64_t most, const std::function<void(int64_t)>& set) {
+bool read_whole(const Words& words, int64_t min, int64_t max, const std::function<void(int64_t)>& set) {
     if (words.size() != 1 || words[0].empty() || words[0].size() > 18 ||
         !std::ranges::all_of(words[0], [](char letter) { return letter >= '0' && letter <= '9'; }))
         return false;
     const int64_t number = std::stoll(words[0]);
-    if (number < least || number > most) return false;
+    if (number < min || number > max) return false;
     set(number);
     return true;
 }
@@ -38,9 +38,9 @@ Setter nodes(unsigned ScalingRules::* into) {
     };
 }
 
-Setter threshold(double ScalingRules::* into, double whole, int64_t most) {
+Setter threshold(double ScalingRules::* into, double whole, int64_t max) {
     return [=](AutoscaleConfig& config, const Words& words) {
-        return read_whole(words, 0, most,
+        return read_whole(words, 0, max,
                           [&](int64_t number) { config.rules.*into = static_cast<double>(number) / whole; });
     };
 }
@@ -71,10 +71,10 @@ const std::map<std::string, Setter>& directives() {
         {"grow-memory", threshold(&ScalingRules::memory, 100, 100)},
         {"grow-disk", threshold(&ScalingRules::disk, 100, 100)},
         {"shrink-below", threshold(&ScalingRules::calm, 100, 90)},
-        {"min-nodes", nodes(&ScalingRules::least_nodes)},
-        {"max-nodes", nodes(&ScalingRules::most_nodes)},
-        {"least-nodes", nodes(&ScalingRules::least_nodes)},  // alias of min-nodes
-        {"most-nodes", nodes(&ScalingRules::most_nodes)},    // alias of max-nodes
+        {"min-nodes", nodes(&ScalingRules::min_nodes)},
+        {"max-nodes", nodes(&ScalingRules::max_nodes)},
+        {"least-nodes", nodes(&ScalingRules::min_nodes)},  // alias of min-nodes
+        {"most-nodes", nodes(&ScalingRules::max_nodes)},   // alias of max-nodes
         {"grow-after", seconds(&ScalingRules::grow_after_ms)},
         {"shrink-after", seconds(&ScalingRules::shrink_after_ms)},
         {"appear-within", seconds(&ScalingRules::appear_within_ms)},
@@ -95,7 +95,7 @@ std::string what_is_missing(const AutoscaleConfig& config) {
     const ScalingRules& rules = config.rules;
     if (rules.load == 0 && rules.memory == 0 && rules.disk == 0)
         return "one of grow-load, grow-memory and grow-disk is needed";
-    return rules.least_nodes > rules.most_nodes ? "min-nodes is greater than max-nodes" : "";
+    return rules.min_nodes > rules.max_nodes ? "min-nodes is greater than max-nodes" : "";
 }
 
 }  // namespace

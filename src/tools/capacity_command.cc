@@ -1,5 +1,5 @@
-// torc capacity: how many nodes of what size. Keys are sampled or imagined, a server of this command's own
-// says what they take, and tools/scaling/cluster_size does the sums.
+// torc capacity: estimates the number and size of nodes. A temporary server measures sampled or synthetic
+// keys, and tools/scaling/cluster_size extrapolates.
 #include <fmt/format.h>
 #include <unistd.h>
 
@@ -17,7 +17,7 @@
 namespace torc {
 namespace {
 
-struct CapacityWish {
+struct CapacityOptions {
     Demand demand;
     std::string file, from, user, server;
     std::vector<ImaginedKeys> imagined;
@@ -25,7 +25,7 @@ struct CapacityWish {
     ServerOptions source;
 };
 
-/// Beside this program, or wherever the shell would find it.
+/// Looks for torc-server beside this program, and otherwise on the PATH.
 std::string usual_server() {
     char path[4096];
     const ssize_t length = ::readlink("/proc/self/exe", path, sizeof path);
@@ -53,12 +53,12 @@ Result<void> set_size(const std::string& name, const std::string& text, double& 
     return {};
 }
 
-Result<void> set_option(CapacityWish& wish, const std::string& name, const std::string& value) {
-    constexpr double kMostRate = 1e12;
-    Demand& demand = wish.demand;
-    if (name == "--reads") return set_number(name, value, demand.reads, 0, kMostRate);
-    if (name == "--writes") return set_number(name, value, demand.writes, 0, kMostRate);
-    if (name == "--node-rate") return set_number(name, value, demand.node_rate, 1, kMostRate);
+Result<void> set_option(CapacityOptions& options, const std::string& name, const std::string& value) {
+    constexpr double kMaxRate = 1e12;
+    Demand& demand = options.demand;
+    if (name == "--reads") return set_number(name, value, demand.reads, 0, kMaxRate);
+    if (name == "--writes") return set_number(name, value, demand.writes, 0, kMaxRate);
+    if (name == "--node-rate") return set_number(name, value, demand.node_rate, 1, kMaxRate);
     if (name == "--node-memory") return set_size(name, value, demand.node_memory);
     if (name == "--node-disk") return set_size(name, value, demand.node_disk);
     double number = 0;
@@ -76,54 +76,57 @@ Result<void> set_option(CapacityWish& wish, const std::string& name, const std::
     }
     const auto keys = parse_imagined(value);
     if (!keys) return fail(keys.error());
-    wish.imagined.push_back(*keys);
+    options.imagined.push_back(*keys);
     return {};
 }
 
-Result<CapacityWish> parse_capacity_wish(const std::vector<std::string>& arguments) {
-    CapacityWish wish;
+Result<CapacityOptions> parse_capacity_options(const std::vector<std::string>& arguments) {
+    CapacityOptions options;
     CommandLine line = torc_command_line();
-    line.flag("--json", wish.json);
+    line.flag("--json", options.json);
     line.flag("--single", [&] {
-        wish.demand.cluster = false;
-        wish.demand.replicas = 1;
+        options.demand.cluster = false;
+        options.demand.replicas = 1;
     });
-    line.option("--from", wish.from);
-    line.option("--user", wish.user);
-    line.option("--server", wish.server);
+    line.option("--from", options.from);
+    line.option("--user", options.user);
+    line.option("--server", options.server);
     for (const char* name : {"--reads", "--writes", "--node-rate", "--node-memory", "--node-disk", "--growth",
                              "--in-memory", "--replicas", "--keys"})
-        line.option(name, [&wish, name](const std::string& value) { return set_option(wish, name, value); });
-    wish.source.add_to(line);
+        line.option(name,
+                    [&options, name](const std::string& value) { return set_option(options, name, value); });
+    options.source.add_to(line);
     const auto operand = parse_operand(line, arguments);
     if (!operand) return fail(operand.error());
-    wish.file = *operand;
-    if (!wish.demand.cluster && wish.demand.replicas != 1)
+    options.file = *operand;
+    if (!options.demand.cluster && options.demand.replicas != 1)
         return fail(ErrorKind::invalid, "--single has no replicas");
-    if ((wish.file.empty() ? 0 : 1) + (wish.from.empty() ? 0 : 1) + (wish.imagined.empty() ? 0 : 1) != 1)
+    if ((options.file.empty() ? 0 : 1) + (options.from.empty() ? 0 : 1) +
+            (options.imagined.empty() ? 0 : 1) !=
+        1)
         return fail(ErrorKind::invalid,
                     "missing data source: give a FILE, --from HOST:PORT or --keys; see torc --help");
-    if (auto used = wish.source.check_use(); !used) return fail(used.error());
-    if (wish.server.empty()) wish.server = usual_server();
-    return wish;
+    if (auto used = options.source.check_use(); !used) return fail(used.error());
+    if (options.server.empty()) options.server = usual_server();
+    return options;
 }
 
-Result<std::vector<DataSample>> take_samples(const CapacityWish& wish) {
+Result<std::vector<DataSample>> take_samples(const CapacityOptions& options) {
     std::vector<DataSample> samples;
-    if (!wish.file.empty()) {
-        auto sample = sample_file(wish.file);
+    if (!options.file.empty()) {
+        auto sample = sample_file(options.file);
         if (!sample) return fail(sample.error());
         samples.push_back(std::move(*sample));
-    } else if (!wish.from.empty()) {
-        const auto address = wish.source.address(wish.from);
+    } else if (!options.from.empty()) {
+        const auto address = options.source.address(options.from);
         if (!address) return fail(address.error());
-        auto server = connect_as(wish.user, *address);
+        auto server = connect_as(options.user, *address);
         if (!server) return fail(server.error());
         return sample_server(*server);
     } else {
-        const auto plain = TrialServer::start(wish.server, false);
+        const auto plain = TrialServer::start(options.server, false);
         if (!plain) return fail(plain.error());
-        for (const ImaginedKeys& keys : wish.imagined) {
+        for (const ImaginedKeys& keys : options.imagined) {
             auto sample = imagine(**plain, keys, samples.size());
             if (!sample) return fail(sample.error());
             samples.push_back(std::move(*sample));
@@ -132,17 +135,17 @@ Result<std::vector<DataSample>> take_samples(const CapacityWish& wish) {
     return samples;
 }
 
-Result<DataSize> measure_all(const CapacityWish& wish) {
-    const auto samples = take_samples(wish);
+Result<DataSize> measure_all(const CapacityOptions& options) {
+    const auto samples = take_samples(options);
     if (!samples) return fail(samples.error());
-    const auto server = TrialServer::start(wish.server, wish.demand.cluster);
+    const auto server = TrialServer::start(options.server, options.demand.cluster);
     if (!server) return fail(server.error());
     const auto empty = (*server)->use();
     if (!empty) return fail(empty.error());
     DataSize size;
     size.process_bytes = static_cast<double>(empty->resident_bytes);
     for (const DataSample& sample : *samples)
-        if (auto measured = sample.measure(**server, wish.demand.cluster, size); !measured)
+        if (auto measured = sample.measure(**server, options.demand.cluster, size); !measured)
             return fail(measured.error());
     return size;
 }
@@ -176,18 +179,18 @@ void print(const std::vector<Figure>& figures, bool json) {
 }  // namespace
 
 int run_capacity(const std::vector<std::string>& arguments) {
-    const auto wish = parse_capacity_wish(arguments);
-    const auto data = wish ? measure_all(*wish) : Result<DataSize>(fail(wish.error()));
+    const auto options = parse_capacity_options(arguments);
+    const auto data = options ? measure_all(*options) : Result<DataSize>(fail(options.error()));
     if (!data) return report_failure("capacity", data.error());
     using Unit = Figure::Unit;
     std::vector<Figure> figures = {{"keys", data->keys, Unit::count, "in the current data"},
-                                   {"memory", memory_of(*data, wish->demand.in_memory), Unit::bytes,
+                                   {"memory", memory_of(*data, options->demand.in_memory), Unit::bytes,
                                     "for one node that holds all current data"},
-                                   {"disk", disk_of(*data, wish->demand.in_memory), Unit::bytes,
+                                   {"disk", disk_of(*data, options->demand.in_memory), Unit::bytes,
                                     "for one node that holds all current data, before any overwrites"}};
-    const ClusterSize size = size_cluster(*data, wish->demand);
+    const ClusterSize size = size_cluster(*data, options->demand);
     figures.insert(figures.end(), size.figures.begin(), size.figures.end());
-    print(figures, wish->json);
+    print(figures, options->json);
     return size.nodes == 0 ? kExitDamaged : 0;
 }
 

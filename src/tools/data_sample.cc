@@ -22,12 +22,12 @@
 namespace torc {
 namespace {
 
-constexpr size_t kBytesOfGroup = 4 << 20, kMostOfGroup = 1000, kLeastOfGroup = 4;
+constexpr size_t kBytesOfGroup = 4 << 20, kMaxOfGroup = 1000, kMinOfGroup = 4;
 /// Where one key in a thousand is large, a few thousand draws are off by a tenth now and then.
-constexpr size_t kMostDrawn = 100'000, kLeastDrawn = 3000, kEnoughDrawnBytes = 256 << 20;
-/// Few, since the server holds their values in its output at once.
+constexpr size_t kMaxDrawn = 100'000, kMinDrawn = 3000, kEnoughDrawnBytes = 256 << 20;
+/// The batch is small, since the server buffers all its values at once.
 constexpr size_t kDrawnAtOnce = 20;
-/// A value in pages: a single node keeps those of larger collections apart, each about so full.
+/// A single server stores larger collections in pages of about this size.
 constexpr double kPagedFrom = 4096, kBytesOfPage = 1300;
 /// jemalloc gives larger blocks a page more than they take, so that they don't all begin on the same cache
 /// lines.
@@ -39,10 +39,10 @@ constexpr std::string_view kFarAhead =
     "4102444800000";  // 2100: no key of a sample expires while it's measured
 
 size_t room_of_group(int width) {
-    return std::clamp(kBytesOfGroup >> std::min(width, 22), kLeastOfGroup, kMostOfGroup);
+    return std::clamp(kBytesOfGroup >> std::min(width, 22), kMinOfGroup, kMaxOfGroup);
 }
 
-/// Some keys that weren't seen before.
+/// Draws random keys, and returns those that are new.
 Result<std::vector<SampleKey>> draw_keys(CommandPipe& pipe, std::unordered_set<std::string>& seen) {
     const std::vector<std::string_view> draw{"RANDOMKEY"};
     const auto names = pipe.ask_all(std::vector(kDrawnAtOnce, draw));
@@ -77,9 +77,9 @@ Result<DataSample> sample_database(CommandPipe& pipe) {
     ProgressBar bar("sample");
     std::unordered_set<std::string> seen;
     size_t bytes = 0;
-    for (size_t count = 0; count < kMostDrawn && seen.size() < keys; count += kDrawnAtOnce) {
-        if (count >= kLeastDrawn && bytes >= kEnoughDrawnBytes) break;
-        bar.show(static_cast<double>(count) / kMostDrawn);
+    for (size_t count = 0; count < kMaxDrawn && seen.size() < keys; count += kDrawnAtOnce) {
+        if (count >= kMinDrawn && bytes >= kEnoughDrawnBytes) break;
+        bar.show(static_cast<double>(count) / kMaxDrawn);
         auto drawn = draw_keys(pipe, seen);
         if (!drawn) return fail(drawn.error());
         for (SampleKey& key : *drawn) {

@@ -1,4 +1,4 @@
-// Some keys that stand for all: as many of each type and order of size as tell what the others take.
+// A sample of keys, stratified by type and size, from which the size of all keys is estimated.
 #pragma once
 
 #include <cstdint>
@@ -23,13 +23,13 @@ struct SampleKey {
 
 class DataSample {
   public:
-    /// Each key that there is, or keys drawn evenly.
+    /// Call this for every key, or for keys that were drawn uniformly.
     void offer(SampleKey key);
     double keys() const { return keys_; }
-    /// Those that were offered were drawn from so many.
+    /// Sets the number of keys from which the offered ones were drawn.
     void stands_for(double keys) { all_keys_ = keys; }
 
-    /// Adds what a copy of all takes.
+    /// Adds the size of one copy of all keys.
     Result<void> measure(TrialServer& server, bool cluster, DataSize& size) const;
 
   private:
@@ -42,9 +42,9 @@ class DataSample {
     Rng random_{1};
 };
 
-/// Of a file all keys are looked at.
+/// Reads all keys of an RDB file.
 Result<DataSample> sample_file(const std::string& path);
-/// Of a running server some, drawn with RANDOMKEY; one sample for each database.
+/// Draws keys with RANDOMKEY, and returns one sample for each database.
 Result<std::vector<DataSample>> sample_server(CommandPipe& pipe);
 
 }  // namespace torc

@@ -1,5 +1,4 @@
-// torc drain: a node gives its data to the others, and this ends when they have all of it. Then it can be
-// stopped.
+// torc drain: makes a node hand its data to the others, and waits until it can be stopped.
 #include <fmt/format.h>
 
 #include <chrono>
@@ -12,26 +11,26 @@
 namespace torc {
 namespace {
 
-struct DrainWish {
+struct DrainOptions {
     std::string at = "127.0.0.1:6379", user;
     bool only_finish = false;
     ServerOptions server;
 };
 
-Result<DrainWish> parse_drain_wish(const std::vector<std::string>& arguments) {
-    DrainWish wish;
+Result<DrainOptions> parse_drain_options(const std::vector<std::string>& arguments) {
+    DrainOptions options;
     CommandLine line = torc_command_line();
-    line.flag("--finish", wish.only_finish);
-    line.option("--user", wish.user);
-    wish.server.add_to(line);
+    line.flag("--finish", options.only_finish);
+    line.option("--user", options.user);
+    options.server.add_to(line);
     const auto operands = line.parse(arguments, 1);
     if (!operands) return fail(operands.error());
-    if (!operands->empty()) wish.at = operands->front();
-    if (auto used = wish.server.check_use(); !used) return fail(used.error());
-    return wish;
+    if (!operands->empty()) options.at = operands->front();
+    if (auto used = options.server.check_use(); !used) return fail(used.error());
+    return options;
 }
 
-/// member, joining, leaving, outside (of a ring that it knows) or waiting (for a ring).
+/// Returns member, joining, leaving, outside (of a ring that the node knows) or waiting (for a ring).
 Result<std::string> place_in_ring(CommandPipe& pipe) {
     const auto members = pipe.call({"TORC.MEMBERS"});
     if (!members) return fail(members.error());
@@ -51,18 +50,18 @@ void warn_of_retained_log(CommandPipe& pipe, const std::string& address) {
                address);
 }
 
-Result<void> drain_node(const DrainWish& wish) {
-    const auto address = wish.server.address(wish.at);
+Result<void> drain_node(const DrainOptions& options) {
+    const auto address = options.server.address(options.at);
     if (!address) return fail(address.error());
-    auto server = connect_as(wish.user, *address);
+    auto server = connect_as(options.user, *address);
     if (!server) return fail(server.error());
     CommandPipe& pipe = *server;
     std::string told;
-    for (bool asked = wish.only_finish;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
+    for (bool asked = options.only_finish;; std::this_thread::sleep_for(std::chrono::milliseconds(200))) {
         const auto place = place_in_ring(pipe);
         if (!place) return fail(place.error());
         const bool is_leaving = *place == "leaving" || *place == "outside";
-        if (wish.only_finish && !is_leaving) return {};
+        if (options.only_finish && !is_leaving) return {};
         if (*place == "member" && !asked) {
             if (const auto drained = pipe.call({"TORC.DRAIN"}); !drained) return fail(drained.error());
             asked = true;
@@ -75,20 +74,20 @@ Result<void> drain_node(const DrainWish& wish) {
                                 : has_rest
                                     ? "the node has left the ring and is delivering its remaining hints"
                                     : "the other nodes have all the data: the node can be stopped";
-        if (now != told) fmt::print("{}: {}\n", wish.at, now);
+        if (now != told) fmt::print("{}: {}\n", options.at, now);
         told = now;
         (void)std::fflush(stdout);
         if (is_out && !has_rest) break;
     }
-    warn_of_retained_log(pipe, wish.at);
+    warn_of_retained_log(pipe, options.at);
     return {};
 }
 
 }  // namespace
 
 int run_drain(const std::vector<std::string>& arguments) {
-    const auto wish = parse_drain_wish(arguments);
-    const auto done = wish ? drain_node(*wish) : Result<void>(fail(wish.error()));
+    const auto options = parse_drain_options(arguments);
+    const auto done = options ? drain_node(*options) : Result<void>(fail(options.error()));
     return done ? 0 : report_failure("drain", done.error());
 }
 

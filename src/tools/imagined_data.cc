@@ -10,8 +10,8 @@
 namespace torc {
 namespace {
 
-constexpr uint64_t kBytesMade = 16 << 20, kMostMade = 1000, kElementsAtOnce = 500;
-constexpr uint64_t kLongest = 64 << 20, kMostElements = 10'000'000;
+constexpr uint64_t kBytesMade = 16 << 20, kMaxMade = 1000, kElementsAtOnce = 500;
+constexpr uint64_t kLongest = 64 << 20, kMaxElements = 10'000'000;
 constexpr std::string_view kExpected =
     "COUNT:TYPE, then :key=BYTES,value=BYTES,field=BYTES,elements=NUMBER,expires=1 as needed; TYPE is "
     "string, hash, "
@@ -27,13 +27,13 @@ bool set_figure(ImaginedKeys& keys, std::string_view name, std::string_view valu
     if (name == "key") return read_number(value, kLongest, keys.key) && keys.key != 0;
     if (name == "value") return read_number(value, kLongest, keys.value);
     if (name == "field") return read_number(value, kLongest, keys.field) && keys.field != 0;
-    if (name == "elements") return read_number(value, kMostElements, keys.elements) && keys.elements != 0;
+    if (name == "elements") return read_number(value, kMaxElements, keys.elements) && keys.elements != 0;
     if (name != "expires" || !read_number(value, 1, expires)) return false;
     keys.expires = expires == 1;
     return true;
 }
 
-/// Letters that no other text of this length has had, as far as it has room for the number.
+/// Returns a text that is unique for `number`, if it is long enough for that.
 std::string text_of(uint64_t number, uint64_t bytes, Rng& random) {
     std::string text(bytes, 'a');
     for (char& letter : text) letter = static_cast<char>('a' + random.below(26));
@@ -51,7 +51,7 @@ Result<void> make(CommandPipe& pipe, const ImaginedKeys& keys, const std::string
         for (; made < end; ++made) {
             if (stream) words.insert(words.end(), {"*", std::string(keys.field, 'f')});
             if (keys.type == "hash") words.push_back(text_of(made + 1, keys.field, random));
-            // As a time in milliseconds would be.
+            // The scores resemble times in milliseconds.
             if (keys.type == "zset")
                 words.push_back(std::to_string(1'700'000'000'000 + random.below(1ULL << 36)));
             words.push_back(text_of(made + 1, keys.value, random));
@@ -95,7 +95,7 @@ Result<ImaginedKeys> parse_imagined(std::string_view text) {
 Result<DataSample> imagine(TrialServer& plain, const ImaginedKeys& keys, size_t number) {
     const uint64_t elements = keys.type == "string" ? 1 : keys.elements;
     const uint64_t bytes = keys.key + elements * (keys.value + keys.field + 16);
-    const uint64_t count = std::min(keys.count, std::clamp(kBytesMade / bytes, uint64_t{1}, kMostMade));
+    const uint64_t count = std::min(keys.count, std::clamp(kBytesMade / bytes, uint64_t{1}, kMaxMade));
     DataSample sample;
     Rng random(number + 1);
     CommandPipe& pipe = plain.pipe();

@@ -1,4 +1,4 @@
-// Keys that somebody describes: "1000000:hash:key=20,elements=10,value=50".
+// Synthetic keys from a description such as "1000000:hash:key=20,elements=10,value=50".
 #pragma once
 
 #include <cstdint>
@@ -19,8 +19,8 @@ struct ImaginedKeys {
 
 /// invalid: the error says what was expected.
 Result<ImaginedKeys> parse_imagined(std::string_view text);
-/// Makes some of them on a server without a cluster, where a value grows at no more than its growth's cost.
-/// `number`: keeps names apart from those of other descriptions.
+/// Creates a sample of the keys on a single server, where adding elements is cheap. `number` keeps their
+/// names apart from those of other descriptions.
 Result<DataSample> imagine(TrialServer& plain, const ImaginedKeys& keys, size_t number);
 
 }  // namespace torc

@@ -16,41 +16,41 @@
 namespace torc {
 namespace {
 
-struct Wish {
+struct ImportOptions {
     std::string path, to = "127.0.0.1:6379", user;
     std::string from, from_user;  // a running server instead of a path
     bool from_has_tls = false, replaces = false;
     ServerOptions server;
 };
 
-Result<Wish> parse_wish(const std::vector<std::string>& arguments) {
-    Wish wish;
+Result<ImportOptions> parse_import_options(const std::vector<std::string>& arguments) {
+    ImportOptions options;
     CommandLine line = torc_command_line();
-    line.option("--to", wish.to);
-    line.option("--user", wish.user);
-    line.option("--from", wish.from);
-    line.option("--from-user", wish.from_user);
-    line.flag("--from-tls", wish.from_has_tls);
-    line.flag("--replace", wish.replaces);
-    wish.server.add_to(line);
+    line.option("--to", options.to);
+    line.option("--user", options.user);
+    line.option("--from", options.from);
+    line.option("--from-user", options.from_user);
+    line.flag("--from-tls", options.from_has_tls);
+    line.flag("--replace", options.replaces);
+    options.server.add_to(line);
     const auto operand = parse_operand(line, arguments);
     if (!operand) return fail(operand.error());
-    wish.path = *operand;
-    if (wish.path.empty() == wish.from.empty())
+    options.path = *operand;
+    if (options.path.empty() == options.from.empty())
         return fail(ErrorKind::invalid, "missing source: give a file or --from HOST:PORT; see torc --help");
-    if (auto used = wish.server.check_use(wish.from_has_tls); !used) return fail(used.error());
-    if (wish.from.empty() && (!wish.from_user.empty() || wish.from_has_tls || wish.replaces))
+    if (auto used = options.server.check_use(options.from_has_tls); !used) return fail(used.error());
+    if (options.from.empty() && (!options.from_user.empty() || options.from_has_tls || options.replaces))
         return fail(ErrorKind::invalid, "--from-user, --from-tls and --replace need --from; see torc --help");
-    return wish;
+    return options;
 }
 
-Result<int> import_file(const Wish& wish) {
-    const auto address = wish.server.address(wish.to);
+Result<int> import_file(const ImportOptions& options) {
+    const auto address = options.server.address(options.to);
     if (!address) return fail(address.error());
-    auto server = connect_as(wish.user, *address);
+    auto server = connect_as(options.user, *address);
     if (!server) return fail(server.error());
     CommandPipe& pipe = *server;
-    ImportNotes notes(wish.path, wish.to);
+    ImportNotes notes(options.path, options.to);
     stop_at_signals();
     Result<ImportReport> report;
     {
@@ -59,10 +59,10 @@ Result<int> import_file(const Wish& wish) {
         import.go_on_after(notes.steps_done());
         import.drop_slots_by(key_slot);
         if (auto taken = notes.take_up(pipe); !taken) return fail(taken.error());
-        if (!is_bare_snapshot(wish.path))
+        if (!is_bare_snapshot(options.path))
             import.defer_expiry([&notes](auto words) { return notes.keep(words); });
         import.stop_when([] { return is_stopped.load(); });
-        report = import.run(wish.path);
+        report = import.run(options.path);
     }
     if (!report) return fail(report.error());
     if (report->stopped) {
@@ -95,7 +95,7 @@ class Terminal final : public LiveImport::Owner {
         if (!bar_) bar_.emplace("import");
         bar_->show(report.loaded);
     }
-    void say(const std::string& news) override { print(stdout, news); }
+    void say(const std::string& message) override { print(stdout, message); }
     void warn(const std::string& trouble) override { print(stderr, trouble); }
 
   private:
@@ -109,7 +109,7 @@ class Terminal final : public LiveImport::Owner {
     bool has_left_out_ = false;
 };
 
-/// What changes is exact only where nothing else was.
+/// Replaying the source's commands gives the same data only in an empty target.
 Result<void> check_empty(const ServerAccess& access, Terminal& terminal) {
     ClusterConnection target(LiveImport::with_retries(access, terminal, is_stopped));
     if (auto connected = target.connect(); !connected) return connected;
@@ -134,20 +134,21 @@ std::string password_in(const char* variable) {
     return password == nullptr ? "" : password;
 }
 
-Result<int> import_server(const Wish& wish) {
-    const auto to = wish.server.address(wish.to), from = wish.server.address(wish.from, wish.from_has_tls);
+Result<int> import_server(const ImportOptions& options) {
+    const auto to = options.server.address(options.to),
+               from = options.server.address(options.from, options.from_has_tls);
     if (!to) return fail(to.error());
     if (!from) return fail(from.error());
     stop_at_signals();
-    const LiveImport::Wish live{
-        .from = access_to(*from, {wish.from_user, password_in("TORC_FROM_AUTH")}, kSourceTimeout),
-        .to = access_to(*to, {wish.user, password_in("REDISCLI_AUTH")}, ServerSocket::kNoTimeout),
+    const LiveImport::Options live{
+        .from = access_to(*from, {options.from_user, password_in("TORC_FROM_AUTH")}, kSourceTimeout),
+        .to = access_to(*to, {options.user, password_in("REDISCLI_AUTH")}, ServerSocket::kNoTimeout),
         .notes = kPositionFile,
         .snapshot = "torc-import.rdb",
-        .noted_from = wish.from,
-        .noted_to = wish.to};
+        .noted_from = options.from,
+        .noted_to = options.to};
     Terminal terminal;
-    const bool may_have_keys = wish.replaces || posix_disk().exists(kPositionFile);
+    const bool may_have_keys = options.replaces || posix_disk().exists(kPositionFile);
     const Result<void> checked = may_have_keys ? Result<void>() : check_empty(live.to, terminal);
     const auto report = checked ? LiveImport(live, terminal, is_stopped).run() : fail(checked.error());
     if (!report) {
@@ -158,7 +159,7 @@ Result<int> import_server(const Wish& wish) {
         return fail(error);
     }
     fmt::print("Imported everything before offset {} of {}: {} commands, {} keys copied by value\n",
-               report->position.offset, wish.from, report->stream.commands, report->stream.copies);
+               report->position.offset, options.from, report->stream.commands, report->stream.copies);
     if (report->stream.left_out == 0) return 0;
     fmt::print("{} items were left out; the first: {}\n", report->stream.left_out,
                report->stream.first_left_out);
@@ -168,10 +169,10 @@ Result<int> import_server(const Wish& wish) {
 }  // namespace
 
 int run_import(const std::vector<std::string>& arguments) {
-    const auto wish = parse_wish(arguments);
-    const auto done = !wish                ? Result<int>(fail(wish.error()))
-                      : wish->from.empty() ? import_file(*wish)
-                                           : import_server(*wish);
+    const auto options = parse_import_options(arguments);
+    const auto done = !options                ? Result<int>(fail(options.error()))
+                      : options->from.empty() ? import_file(*options)
+                                              : import_server(*options);
     if (done) return *done;
     report_failure("import", done.error());
     return done.error().kind == ErrorKind::corrupt ? kExitDamaged : kExitFailed;

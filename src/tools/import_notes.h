@@ -1,9 +1,9 @@
-// How far the import of a file had come when it was stopped: in a file of its own in the working directory,
-// so that the same command goes on from there.
+// Records the progress of a stopped file import in the working directory, so that the same command resumes
+// it.
 //
 //   "1 STEPS BYTES NEWEST TO PATH"   NEWEST: when the last of its files was changed
 //
-// Beside it stand the keys that may expire until then, as commands (import/deferred_expiry.h).
+// A second file holds commands that recreate the keys that may expire meanwhile (import/deferred_expiry.h).
 //
 // One thread.
 #pragma once
@@ -20,20 +20,20 @@ namespace torc {
 
 class ImportNotes {
   public:
-    /// `path`: a file, or a directory of some. `to`: the server.
+    /// `path` is the imported file or directory, and `to` the target's address.
     ImportNotes(const std::string& path, const std::string& to);
 
-    /// 0 when there are none, or those of another import, or its files have changed since.
+    /// Returns 0 if there is no record of this import, or if its files have changed since.
     uint64_t steps_done() const;
-    /// Sends what was kept, and drops the notes: they hold only until the import goes on.
+    /// Sends the kept commands and removes the record, which the resumed import outdates.
     Result<void> take_up(CommandPipe& server) const;
 
-    /// A command to be sent before it goes on. Before write().
+    /// Keeps a command for the next run to send first. Call this before write().
     Result<void> keep(std::initializer_list<std::string_view> words);
     Result<void> write(uint64_t steps);
 
   private:
-    std::string what_;  // the line behind STEPS
+    std::string what_;  // the rest of the line after STEPS
     std::unique_ptr<File> kept_;
     uint64_t kept_bytes_ = 0;
 };

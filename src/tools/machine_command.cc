@@ -30,11 +30,11 @@ Result<void> MachineCommand::start(const std::vector<std::string>& words, const 
     ::_exit(127);
 }
 
-MachineCommand::State MachineCommand::look(int64_t most_ms, int64_t now_ms) {
+MachineCommand::State MachineCommand::look(int64_t timeout_ms, int64_t now_ms) {
     if (process_ < 0) return State::idle;
     int status = 0;
     pid_t ended = ::waitpid(process_, &status, WNOHANG);
-    if (ended == 0 && now_ms - since_ms_ < most_ms) return State::runs;
+    if (ended == 0 && now_ms - since_ms_ < timeout_ms) return State::runs;
     if (ended == 0) {
         ::kill(-process_, SIGKILL);
         ended = ::waitpid(process_, &status, 0);

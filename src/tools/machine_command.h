@@ -1,5 +1,5 @@
-// The user's command that starts or ends a machine. One at a time, beside all else; no shell reads its words,
-// and what the cluster says reaches it as environment variables only.
+// Runs the user's command that starts or stops a machine, one at a time and in the background. No shell
+// parses its words, and data from the cluster reach it only as environment variables.
 #pragma once
 
 #include <sys/types.h>
@@ -19,16 +19,16 @@ class MachineCommand {
     enum class State : uint8_t { idle, runs, failed };
 
     MachineCommand() = default;
-    /// One that runs goes on.
+    /// A running command is left running.
     ~MachineCommand() = default;
     MachineCommand(const MachineCommand&) = delete;
     MachineCommand& operator=(const MachineCommand&) = delete;
 
-    /// Only when none runs.
+    /// No command may be running.
     Result<void> start(const std::vector<std::string>& words, const Environment& environment, int64_t now_ms);
-    /// `failed` is said once: it ended with another status than 0, or took longer than this and was ended
-    /// with all that it had started.
-    State look(int64_t most_ms, int64_t now_ms);
+    /// Returns `failed` once if the command exited with an error, or exceeded `timeout_ms` and was killed
+    /// with its children.
+    State look(int64_t timeout_ms, int64_t now_ms);
 
   private:
     pid_t process_ = -1;

@@ -11,7 +11,7 @@
 namespace torc {
 namespace {
 
-/// Torc sends a sign of life for each part of the file that it has made.
+/// Torc sends this many empty lines in the course of making the file.
 constexpr double kSigns = 1000;
 
 Result<void> request_file(CommandPipe& pipe) {
@@ -23,7 +23,7 @@ Result<void> request_file(CommandPipe& pipe) {
     return pipe.socket().write("SYNC\r\n");
 }
 
-/// "$LENGTH", behind signs of life.
+/// Reads "$LENGTH", after any number of empty lines.
 Result<uint64_t> read_length(ServerSocket& socket, const std::function<void(double)>& preparing) {
     std::string line;
     for (int signs = 0;;) {

@@ -1,5 +1,4 @@
-// A server's data as an RDB file, asked for as a replica does that only wants the file. Of Torc and of
-// redis-server.
+// Downloads an RDB file from Torc or Redis with SYNC, as `redis-cli --rdb` does.
 #pragma once
 
 #include <functional>
@@ -16,7 +15,7 @@ struct Source {
     std::string user = {};  // REDISCLI_AUTH has the password
 };
 
-/// `preparing`: how much of the file the server has made; `loading`: how much of it is here. 0 to 1.
+/// The callbacks receive the fractions of the file that the server has made and that has arrived.
 Result<void> download_rdb(const Source& from, RdbDraft& to, const std::function<void(double)>& preparing,
                           const std::function<void(double)>& loading);
 

@@ -14,7 +14,7 @@ namespace {
 constexpr const char* kLeadKey = "torc:autoscale";
 constexpr const char* kStepKey = "torc:autoscale:step";
 constexpr std::chrono::seconds kNodeTimeout{5};
-constexpr size_t kMostSeeds = 3;
+constexpr size_t kMaxSeeds = 3;
 
 ScalingNode::Role role_in(const std::string& text) {
     using Role = ScalingNode::Role;
@@ -94,17 +94,17 @@ Result<void> ScaledCluster::ask_node(ScalingNode& node) {
     return {};
 }
 
-Result<ClusterFacts> ScaledCluster::facts() {
+Result<ScalingStatus> ScaledCluster::status() {
     const auto ring = ask({"TORC.RING"});
     if (!ring) return fail(ring.error());
     const auto members = ask({"TORC.MEMBERS"});
     if (!members) return fail(members.error());
     const auto note = ask({"GET", kStepKey});
     if (!note) return fail(note.error());
-    ClusterFacts facts;
-    facts.replicas = static_cast<unsigned>((*ring)["replication-factor"].number());
-    facts.moving = !(*ring)["move"].is_null;
-    if (!note->is_null) facts.note = ScalingNote::parse(note->text);
+    ScalingStatus status;
+    status.replicas = static_cast<unsigned>((*ring)["replication-factor"].number());
+    status.moving = !(*ring)["move"].is_null;
+    if (!note->is_null) status.note = ScalingNote::parse(note->text);
     known_.clear();
     seeds_.clear();
     size_t seeds = 0;
@@ -118,17 +118,17 @@ Result<ClusterFacts> ScaledCluster::facts() {
         for (const std::string& named : configured_) node.stays |= named == client || named == by_name;
         node.role = role_in(member["ring"].text);
         node.alive = member["state"].text == "alive";
-        node.settled = member["unsettled-shards"].number() == 0;
+        node.in_sync = member["unsettled-shards"].number() == 0;
         const bool in_ring = node.role != ScalingNode::Role::outside;
         if (in_ring && node.alive) {
             known_.push_back(client);
-            if (seeds++ < kMostSeeds) seeds_ += (seeds_.empty() ? "" : ",") + member["bus"].text;
+            if (seeds++ < kMaxSeeds) seeds_ += (seeds_.empty() ? "" : ",") + member["bus"].text;
         }
-        if (node.alive && (in_ring || (facts.note && facts.note->node == node.id)))
+        if (node.alive && (in_ring || (status.note && status.note->node == node.id)))
             if (auto asked = ask_node(node); !asked) return fail(asked.error());
-        facts.nodes.push_back(std::move(node));
+        status.nodes.push_back(std::move(node));
     }
-    return facts;
+    return status;
 }
 
 Result<bool> ScaledCluster::note(const ScalingNote& note) {
@@ -146,11 +146,11 @@ Result<void> ScaledCluster::drain(const std::string& node) {
     return asked ? Result<void>() : fail(asked.error());
 }
 
-Result<void> ScaledCluster::forget(const std::string& node, const ClusterFacts& facts) {
-    for (const ScalingNode& other : facts.nodes) {
+Result<void> ScaledCluster::forget(const std::string& node, const ScalingStatus& status) {
+    for (const ScalingNode& other : status.nodes) {
         if (other.id == node || !other.alive) continue;
         const auto asked = ask({"TORC.ON", other.id, "CLUSTER", "FORGET", node});
-        // One that doesn't know it any more says so.
+        // A node that has already forgotten it answers with an error.
         if (!asked && asked.error().kind != ErrorKind::refused) return fail(asked.error());
     }
     return {};

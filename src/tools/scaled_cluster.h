@@ -1,4 +1,4 @@
-// What the autoscaler asks a cluster, and has it do. Any node answers for all.
+// The autoscaler's queries and commands to a cluster. Any node answers for all. One thread, which blocks.
 #pragma once
 
 #include <memory>
@@ -16,22 +16,22 @@ class ScaledCluster {
   public:
     ScaledCluster(std::vector<std::string> addresses, std::string user, ServerOptions options);
 
-    /// Whether this process decides: one of all that run, by a key that expires unless it's renewed.
+    /// Takes or renews the lease that elects one of several autoscalers. Returns false if another holds it.
     Result<bool> hold_lead(int64_t for_ms);
-    /// An error when a node that is alive doesn't say how it is: then nothing is known for certain.
-    Result<ClusterFacts> facts();
+    /// Fails if a live node doesn't report its state.
+    Result<ScalingStatus> status();
 
-    /// False: somebody has begun another step.
+    /// Records a step. Returns false if another step is already recorded.
     Result<bool> note(const ScalingNote& note);
     Result<void> erase_note();
     Result<void> drain(const std::string& node);
-    /// By all others.
-    Result<void> forget(const std::string& node, const ClusterFacts& facts);
-    /// Bus addresses of some that are alive: seeds for a new node.
+    /// Makes all other live nodes forget this one.
+    Result<void> forget(const std::string& node, const ScalingStatus& status);
+    /// Returns the bus addresses of some live members, as seeds for a new node.
     const std::string& seeds() const { return seeds_; }
 
   private:
-    /// An error reply is an error. After any other the connection is made anew, to the next address.
+    /// An error reply is ErrorKind::refused. After a lost connection, the next call tries the next address.
     Result<ReplyTree> ask(const CommandPipe::Words& words);
     Result<void> connect();
     Result<void> ask_node(ScalingNode& node);

@@ -1,4 +1,4 @@
-// What `torc` is told of how to speak with a server: redis-cli's options about TLS.
+// The TLS options of `torc`, which are those of redis-cli.
 #pragma once
 
 #include <string>
@@ -14,18 +14,18 @@ class ServerOptions {
     /// Declares these options. This object must stay in place until `line` has been parsed.
     void add_to(CommandLine& line);
 
-    /// An error if there are options about TLS where it isn't used. `has_tls`: it is, for another server.
+    /// Fails if TLS options are given without --tls. `has_tls` says that another server uses them.
     Result<void> check_use(bool has_tls = false) const;
-    /// `host_and_port` with them. An error: a file that can't be used.
+    /// Adds the TLS settings to an address. Fails if one of their files can't be used.
     Result<ServerAddress> address(std::string host_and_port) const {
         return address(std::move(host_and_port), has_tls_);
     }
-    /// Of another server, which may speak TLS where this one doesn't.
+    /// This overload is for a second server, to which --tls doesn't apply.
     Result<ServerAddress> address(std::string host_and_port, bool has_tls) const;
 
   private:
     bool has_tls_ = false, is_insecure_ = false;
-    std::string first_;  // of the options that need --tls
+    std::string first_;  // the first option that needs --tls
     std::string name_;
     TlsSettings settings_;
 };

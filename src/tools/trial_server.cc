@@ -23,7 +23,7 @@ namespace {
 
 constexpr int kStartSeconds = 30;
 
-/// A port for the bus, on which nobody will ask: free a moment ago.
+/// Returns a port that was free a moment ago. The bus needs one, although no peer connects.
 int free_port() {
     const OwnedFd socket{::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
     sockaddr_in address{};
@@ -79,7 +79,7 @@ Result<void> TrialServer::launch(const std::string& program, bool cluster) {
     const int out = ::open(log.c_str(), O_WRONLY | O_CREAT, 0600);
     ::dup2(out, STDOUT_FILENO);
     ::dup2(out, STDERR_FILENO);
-    // It must not outlive whoever wants to know, however that one ends.
+    // The server must not outlive this tool, however that ends.
     ::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != parent) ::_exit(127);
     ::execvp(arguments[0], arguments.data());

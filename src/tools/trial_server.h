@@ -1,5 +1,5 @@
-// A torc-server of one's own, in a directory that goes with it: what values take is measured rather than
-// computed by a second set of formulas.
+// A temporary torc-server in a temporary directory. It measures the size of values, which spares a second set
+// of formulas.
 #pragma once
 
 #include <sys/types.h>
@@ -15,10 +15,10 @@ namespace torc {
 
 class TrialServer {
   public:
-    /// Starts it; clients come by a unix socket only. `cluster`: as the only node of a cluster, whose values
-    /// have a history. The error has the end of its log.
+    /// Starts the server on a Unix socket. With `cluster` it is a cluster of one node, whose values carry
+    /// versions. An error includes the end of its log.
     static Result<std::unique_ptr<TrialServer>> start(const std::string& program, bool cluster);
-    /// Ends it and removes its directory.
+    /// Kills the server and removes its directory.
     ~TrialServer();
     TrialServer(const TrialServer&) = delete;
     TrialServer& operator=(const TrialServer&) = delete;

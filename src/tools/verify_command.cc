@@ -16,7 +16,7 @@ namespace {
 
 constexpr size_t kMaxVerifiedNodes = 64;
 
-struct VerifyWish {
+struct VerifyOptions {
     VerifyPlan plan;
     bool json = false;
 };
@@ -30,9 +30,9 @@ void add_count_option(CommandLine& line, const std::string& name, unsigned max, 
     });
 }
 
-Result<VerifyWish> parse_verify_wish(const std::vector<std::string>& arguments) {
-    VerifyWish wish;
-    VerifyPlan& plan = wish.plan;
+Result<VerifyOptions> parse_verify_options(const std::vector<std::string>& arguments) {
+    VerifyOptions options;
+    VerifyPlan& plan = options.plan;
     plan.prefix = "torc-verify:";
     ServerOptions server;
     CommandLine line = torc_command_line();
@@ -41,7 +41,7 @@ Result<VerifyWish> parse_verify_wish(const std::vector<std::string>& arguments) 
     add_count_option(line, "--timeout", 3600, plan.timeout_seconds);
     line.option("--prefix", plan.prefix);
     line.option("--user", plan.user);
-    line.flag("--json", wish.json);
+    line.flag("--json", options.json);
     server.add_to(line);
     const auto operands = line.parse(arguments, kMaxVerifiedNodes);
     if (!operands) return fail(operands.error());
@@ -55,7 +55,7 @@ Result<VerifyWish> parse_verify_wish(const std::vector<std::string>& arguments) 
         plan.nodes.push_back(std::move(*address));
     }
     plan.prefix += fmt::format("{:012x}:", secure_random_seed() >> 16);
-    return wish;
+    return options;
 }
 
 /// Makes sure that a node lets the user run a script that writes under the prefix. Returns its TORC.RING.
@@ -96,15 +96,15 @@ Result<void> probe_nodes(VerifyPlan& plan) {
 }  // namespace
 
 int run_verify(const std::vector<std::string>& arguments) {
-    auto wish = parse_verify_wish(arguments);
-    const auto ready = wish ? probe_nodes(wish->plan) : Result<void>(fail(wish.error()));
+    auto options = parse_verify_options(arguments);
+    const auto ready = options ? probe_nodes(options->plan) : Result<void>(fail(options.error()));
     if (!ready) return report_failure("verify", ready.error());
-    const VerifyPlan& plan = wish->plan;
+    const VerifyPlan& plan = options->plan;
     stop_at_signals();
     fmt::print(stderr, "torc verify: running for {} s on the keys {}*; cause failures now\n", plan.seconds,
                plan.prefix);
     const VerifyFindings findings = run_verify_plan(plan);
-    fmt::print("{}", wish->json ? verify_report_json(plan, findings) : verify_report_text(plan, findings));
+    fmt::print("{}", options->json ? verify_report_json(plan, findings) : verify_report_text(plan, findings));
     if (findings.verdict() == verify::Verdict::linearizable) return 0;
     return findings.verdict() == verify::Verdict::violation ? kExitDamaged : kExitFailed;
 }

@@ -27,7 +27,7 @@ class StreamImportTest : public testing::Test, public Clock {
         source_.answer("*1\r\n$1\r\nk\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n");
         source_.answer("*3\r\n$-1\r\n:-2\r\n$23\r\n\nmaster_repl_offset:" + std::to_string(place) + "\r\n");
         EXPECT_TRUE(import_.take({{"NEWER", "k"}, 0, 500}));
-        return import_.settle();
+        return import_.flush();
     }
 
     int64_t now_ms_ = 0;
@@ -49,10 +49,10 @@ TEST_F(StreamImportTest, NothingIsCopiedFromASourceThatWasRestarted) {
 
 TEST_F(StreamImportTest, CopiesEndWithANewSnapshot) {
     EXPECT_TRUE(take_unknown_command(900));
-    import_.begin_anew();
+    import_.restart();
     target_.answer(":1\r\n");
     EXPECT_TRUE(import_.take({{"INCR", "k"}, 0, 20}));
-    EXPECT_TRUE(import_.settle());
+    EXPECT_TRUE(import_.flush());
     EXPECT_THAT(target_.received(), testing::EndsWith("*2\r\n$4\r\nINCR\r\n$1\r\nk\r\n"));
 }
 
@@ -60,14 +60,14 @@ TEST_F(StreamImportTest, TheTargetsClockDecidesWhetherAKeyIsAboutToExpire) {
     now_ms_ = 9'000'000'000'000;
     import_.note_expiry(0, "k", now_ms_ + 30'000);
     target_.answer(":1\r\n");
-    EXPECT_TRUE(import_.take({{"INCR", "k"}, 0, 10}) && import_.settle());
+    EXPECT_TRUE(import_.take({{"INCR", "k"}, 0, 10}) && import_.flush());
     EXPECT_EQ(target_.commands(), "INCR k;");
 
     now_ms_ += 30'000;
     target_.answer("*1\r\n*6\r\n+incr\r\n:2\r\n*0\r\n:1\r\n:1\r\n:1\r\n:1\r\n");
     source_.answer(
         "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n$-1\r\n:-2\r\n$22\r\n\nmaster_repl_offset:20\r\n");
-    EXPECT_TRUE(import_.take({{"INCR", "k"}, 0, 20}) && import_.settle());
+    EXPECT_TRUE(import_.take({{"INCR", "k"}, 0, 20}) && import_.flush());
     EXPECT_EQ(target_.commands(), "COMMAND INFO INCR;DEL k;");
 }
 

@@ -22,7 +22,7 @@ namespace {
 namespace beast = boost::beast;
 namespace http = boost::beast::http;
 
-/// What is sent back when the request can't be read; 0: nothing, the connection has ended.
+/// Returns the status for a request that can't be read, or 0 if the connection has ended.
 unsigned status_of(const IoError& error) {
     if (error == http::error::end_of_stream || error == http::error::partial_message) return 0;
     if (error == http::error::body_limit) return 413;
@@ -72,7 +72,7 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
         return std::string_view(client_->address).substr(0, client_->address.rfind(':'));
     }
 
-    /// Only while it waits for its peer.
+    /// The connection must be waiting for its peer.
     void close() {
         stop_waiting();
         is_closed_ = true;
@@ -148,8 +148,8 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
         });
     }
 
-    /// What the peer still sends is read and dropped for a moment: closing at once would make its system
-    /// throw the answer away.
+    /// Discards the peer's input for a moment, because closing at once would reset the connection and lose
+    /// the response.
     void end() {
         IoError ignored;
         (void)stream_.socket().shutdown(StreamSocket::shutdown_send, ignored);

@@ -1,5 +1,5 @@
-// A connection to this node from inside the process: what comes from elsewhere runs as clients' commands do,
-// with the same locks, log and waits.
+// A connection to this node from inside the process. Its commands run like those of a client, with the same
+// locks, log and waits.
 #pragma once
 
 #include <cstdint>
@@ -11,7 +11,8 @@ namespace torc {
 
 class EventLoop;
 
-/// May do everything. `name`: what CLIENT LIST shows for its address. `source_epoch`: see ClientState.
+/// The connection has all permissions. CLIENT LIST shows `name` as its address. ClientState explains
+/// `source_epoch`.
 Result<ServerSocket> connect_inside(EventLoop& loop, std::string name, uint64_t source_epoch = 0);
 
 }  // namespace torc

@@ -29,7 +29,7 @@ class TlsGreeter::Greeting : public std::enable_shared_from_this<Greeting> {
 
     void start(Greetings::iterator place) {
         place_ = place;
-        // Nothing is made for who says nothing.
+        // The TLS state is allocated only once the peer sends something.
         socket_.async_wait(StreamSocket::wait_read, [self = shared_from_this()](const IoError& error) {
             if (self->ended_) return;
             if (error) return self->fail(error.message());
@@ -73,8 +73,8 @@ class TlsGreeter::Greeting : public std::enable_shared_from_this<Greeting> {
                           });
     }
 
-    /// It has been told why. What it still sends is read and dropped: closing at once would make its system
-    /// throw that away.
+    /// The peer has been sent an alert. Its input is discarded for a while, because closing at once would
+    /// reset the connection and lose the alert.
     void refuse() {
         greeter_.say_failed(client_->address, channel_->failure());
         IoError ignored;
@@ -168,13 +168,13 @@ void TlsGreeter::make_room(int64_t room) {
 }
 
 void TlsGreeter::on_timer() {
-    const int64_t patience_ns = std::chrono::nanoseconds(kPatience).count();
+    const int64_t timeout_ns = std::chrono::nanoseconds(kTimeout).count();
     while (!greetings_.empty() &&
-           system_clock().monotonic_ns() - greetings_.front()->began_ns() > patience_ns) {
+           system_clock().monotonic_ns() - greetings_.front()->began_ns() > timeout_ns) {
         greetings_.front()->drop();
         greetings_.pop_front();
     }
-    make_room(place_.room());  // others may have come by other doors
+    make_room(place_.room());  // clients may have connected to other ports
     timer_.expires_after(kLookEvery);
     timer_.async_wait([this](const IoError& error) {
         if (!error) on_timer();

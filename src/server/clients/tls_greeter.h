@@ -1,10 +1,8 @@
-// Shakes hands with those who come by the TLS port, on a thread of its own, "torc-tls": one handshake takes
-// as long as hundreds of commands, and none of them shall wait for it, nor those who are still to be
-// accepted.
+// Runs the handshakes of the TLS port on a thread of its own, "torc-tls". A handshake takes as long as
+// hundreds of commands, and must delay neither commands nor new connections.
 //
-// Who says nothing costs a socket and little memory, and goes after kPatience. Handshakes count as clients
-// do: when there's no room for one more, the one goes that has been at it for the longest, for real clients
-// are through in a few round trips.
+// A silent peer costs a socket and little memory, and is closed after kTimeout. Handshakes count as clients.
+// At the limit the oldest is closed, since real clients finish in a few round trips.
 #pragma once
 
 #include <chrono>
@@ -25,18 +23,18 @@ namespace torc {
 
 class TlsGreeter {
   public:
-    static constexpr std::chrono::seconds kPatience{10};
-    /// More before the end of the handshake is no handshake: enough for a long chain of certificates.
+    static constexpr std::chrono::seconds kTimeout{10};
+    /// A handshake may take this many bytes, which is enough for a long certificate chain.
     static constexpr size_t kMaxBytes = 128 << 10;
 
     struct Place {
-        /// What to use for the next one.
+        /// Returns the context for the next handshake.
         std::function<std::shared_ptr<const TlsContext>()> context;
-        /// How many may be at it now.
+        /// Returns how many handshakes may run now.
         std::function<int64_t()> room;
-        /// Takes who is through, on this thread.
+        /// Receives each established connection, on the handshake thread.
         std::function<void(int fd, std::unique_ptr<ClientState>, std::unique_ptr<TlsChannel>)> welcome;
-        /// Told of each that was turned away for want of room.
+        /// Is called for each connection that is closed at the limit.
         std::function<void()> turned_away;
     };
 
@@ -47,7 +45,7 @@ class TlsGreeter {
 
     /// Any thread. Takes over the socket.
     void greet(int fd, std::unique_ptr<ClientState> client);
-    /// Any thread but its own: drops all that are at it.
+    /// Closes all unfinished handshakes. Any thread but the handshake thread may call it.
     void stop();
 
   private:

@@ -18,7 +18,7 @@ namespace {
 constexpr size_t kSocketsPerServe = 256;
 
 template <class T>
-using PerTransfer = boost::container::static_vector<T, SocketBatch::kMostTransfers>;
+using PerTransfer = boost::container::static_vector<T, SocketBatch::kMaxTransfers>;
 
 bool is_transient(ssize_t result) {
     return result == -EAGAIN || result == -EINTR;
@@ -125,7 +125,7 @@ void Poller::wake() const {
 void Poller::serve() {
     deliver();
     for (size_t left = std::min(due_.size(), kSocketsPerServe); left != 0 && !due_.empty();) {
-        const size_t sockets = std::min({left, due_.size(), SocketBatch::kMostTransfers});
+        const size_t sockets = std::min({left, due_.size(), SocketBatch::kMaxTransfers});
         left -= sockets;
         read_some(sockets);
         deliver();
@@ -181,7 +181,7 @@ void Poller::deliver() {
 
 void Poller::flush() {
     for (size_t done = 0; done < senders_.size();) {
-        const size_t end = std::min(senders_.size(), done + SocketBatch::kMostTransfers);
+        const size_t end = std::min(senders_.size(), done + SocketBatch::kMaxTransfers);
         send_some(done, end);
         done = end;
     }

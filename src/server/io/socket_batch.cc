@@ -14,7 +14,7 @@ namespace torc {
 namespace {
 
 /// io_uring has 32 bits for a size.
-constexpr size_t kMostTransferBytes = size_t{1} << 30;
+constexpr size_t kMaxTransferBytes = size_t{1} << 30;
 constexpr int kSendFlags = MSG_DONTWAIT | MSG_NOSIGNAL;
 
 }  // namespace
@@ -32,7 +32,7 @@ Result<void> SocketBatch::open_ring() {
     constexpr unsigned kFlags =
         IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN | IORING_SETUP_SUBMIT_ALL;
     auto ring = std::make_unique<io_uring>();
-    if (const int error = io_uring_queue_init(kMostTransfers, ring.get(), kFlags); error != 0)
+    if (const int error = io_uring_queue_init(kMaxTransfers, ring.get(), kFlags); error != 0)
         return fail(ErrorKind::refused, std::strerror(-error));
     ring_.reset(ring.release());
     return {};
@@ -50,10 +50,10 @@ void SocketBatch::run(Direction direction, std::span<SocketTransfer> transfers) 
 
 /// Returns how many of the leading transfers were done. If the kernel refuses some, the ring is given up.
 size_t SocketBatch::run_in_ring(Direction direction, std::span<SocketTransfer> transfers) {
-    TORC_CHECK(transfers.size() <= kMostTransfers);
+    TORC_CHECK(transfers.size() <= kMaxTransfers);
     for (SocketTransfer& one : transfers) {
         io_uring_sqe* const request = io_uring_get_sqe(ring_.get());
-        const size_t size = std::min(one.size, kMostTransferBytes);
+        const size_t size = std::min(one.size, kMaxTransferBytes);
         if (direction == Direction::send)
             io_uring_prep_send(request, one.fd, one.bytes, size, kSendFlags);
         else

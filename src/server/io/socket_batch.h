@@ -29,7 +29,7 @@ struct SocketTransfer {
 class SocketBatch {
   public:
     /// The most transfers of one call.
-    static constexpr size_t kMostTransfers = 32;
+    static constexpr size_t kMaxTransfers = 32;
 
     SocketBatch();
     ~SocketBatch();

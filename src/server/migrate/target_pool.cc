@@ -11,9 +11,9 @@ namespace target_pool_cc {
 
 using Failure = CommandPipe::Answers::Failure;
 
-constexpr size_t kMostIdleLinks = 64;
-constexpr std::chrono::seconds kLongestIdle{10};
-constexpr size_t kLongestTargetReplyBytes = 1 << 20;
+constexpr size_t kMaxIdleLinks = 64;
+constexpr std::chrono::seconds kMaxIdle{10};
+constexpr size_t kMaxTargetReplyBytes = 1 << 20;
 
 void add_greeting(CommandPipe& link, const MigrateRequest& request) {
     if (!request.login.empty()) {
@@ -65,8 +65,8 @@ std::expected<TargetConnection, std::string> TargetPool::connect(const MigrateRe
     auto socket = ServerSocket::connect(request.host, std::to_string(request.port),
                                         {tls_(), request.host, timeout, &stop_});
     if (!socket) return std::unexpected(no_connection);
-    TargetConnection link{CommandPipe(std::move(*socket), kLongestTargetReplyBytes), request.host,
-                          request.port, request.login};
+    TargetConnection link{CommandPipe(std::move(*socket), kMaxTargetReplyBytes), request.host, request.port,
+                          request.login};
     add_greeting(link.commands, request);
     link.commands.add({"TORC.MIGRATE", "ID"});
     auto answers = link.commands.exchange(timeout);
@@ -96,12 +96,12 @@ void TargetPool::keep(TargetConnection link) {
     link.idle_since = std::chrono::steady_clock::now();
     const std::lock_guard guard(mutex_);
     idle_.push_front(std::move(link));
-    if (idle_.size() > target_pool_cc::kMostIdleLinks) idle_.pop_back();
+    if (idle_.size() > target_pool_cc::kMaxIdleLinks) idle_.pop_back();
     idle_count_ = idle_.size();
 }
 
 void TargetPool::close_unused() {
-    const auto oldest = std::chrono::steady_clock::now() - target_pool_cc::kLongestIdle;
+    const auto oldest = std::chrono::steady_clock::now() - target_pool_cc::kMaxIdle;
     const std::lock_guard guard(mutex_);
     idle_.remove_if([oldest](const TargetConnection& link) { return link.idle_since < oldest; });
     idle_count_ = idle_.size();

@@ -40,7 +40,7 @@ ClusterFollower::~ClusterFollower() {
 void ClusterFollower::start() {
     const std::lock_guard guard(mutex_);
     if (stopping_.load()) return;
-    wish_ = node_.following().wish();
+    primary_ = node_.following().wish();
     node_.following().on_wish([this] {
         is_outdated_ = true;
         alarm_.ring();
@@ -60,27 +60,27 @@ void ClusterFollower::stop() {
 
 void ClusterFollower::run() {
     name_this_thread("torc-follow");
-    Backoff in_vain = resync_backoff();
-    for (take_wish(); !stopping_.load(); take_wish()) {
-        const Result<void> followed = wish_.host.empty() ? Result<void>() : follow();
-        if (is_outdated_.load() || attempt_.was_up) in_vain.reset();
+    Backoff resync_delay = resync_backoff();
+    for (update_primary(); !stopping_.load(); update_primary()) {
+        const Result<void> followed = primary_.host.empty() ? Result<void>() : follow();
+        if (is_outdated_.load() || attempt_.was_up) resync_delay.reset();
         if (is_outdated_.load()) continue;
         if (!followed) warn(followed.error().message);
         if (followed || followed.error().kind == ErrorKind::exists) {
             while (!is_outdated_.load()) alarm_.wait(kUntilWoken);
         } else {
-            alarm_.wait(attempt_.was_served ? in_vain.next() : kRest);
+            alarm_.wait(attempt_.was_served ? resync_delay.next() : kRest);
         }
     }
 }
 
-void ClusterFollower::take_wish() {
+void ClusterFollower::update_primary() {
     alarm_.wait(std::chrono::milliseconds(0));
     is_outdated_ = false;
-    const FollowBoard::Wish before = std::exchange(wish_, node_.following().wish());
-    if (before.number != wish_.number && !before.host.empty())
+    const FollowBoard::Wish before = std::exchange(primary_, node_.following().wish());
+    if (before.number != primary_.number && !before.host.empty())
         log_notice("Stopped replicating from {}:{}", before.host, before.port);
-    if (wish_.epoch == 0 || wish_.epoch != before.epoch) forget_position();
+    if (primary_.epoch == 0 || primary_.epoch != before.epoch) forget_position();
     attempt_ = {};
 }
 
@@ -96,7 +96,7 @@ void ClusterFollower::forget_position() {
     if (!removed) log_warning("{}", removed.error().message);
 }
 
-/// exists: only another wish can help.
+/// ErrorKind::exists means that retrying is useless until REPLICAOF changes.
 Result<void> ClusterFollower::follow() {
     const auto has_keys = cluster_has_keys();
     if (!has_keys) return fail(has_keys.error());
@@ -104,15 +104,16 @@ Result<void> ClusterFollower::follow() {
         forget_position();
     else if (!posix_disk().exists(notes_path()))
         return keeps_its_keys();
-    const auto ended = LiveImport(import_wish(), *this, is_outdated_).run();
+    const auto ended = LiveImport(import_options(), *this, is_outdated_).run();
     return ended ? Result<void>() : fail(ended.error());
 }
 
-/// Asks each node. busy: another one follows too, and each command would run twice.
+/// Asks each node. Fails with ErrorKind::busy if another node replicates too, since each command would run
+/// twice.
 Result<bool> ClusterFollower::cluster_has_keys() {
-    ClusterConnection cluster(LiveImport::with_retries(import_wish().to, *this, is_outdated_));
+    ClusterConnection cluster(LiveImport::with_retries(import_options().to, *this, is_outdated_));
     if (auto connected = cluster.connect(); !connected) return fail(connected.error());
-    // It waits for the cluster to be up, but with cluster-keyspace-scope node it tells of this node alone.
+    // DBSIZE waits for the cluster to be up, but with cluster-keyspace-scope node it counts only this node.
     const auto size = cluster.call(0, {"DBSIZE"});
     const auto members = size ? cluster.call(0, {"TORC.MEMBERS"}) : size;
     if (!members) return fail(members.error());
@@ -134,30 +135,30 @@ Result<bool> ClusterFollower::cluster_has_keys() {
             fmt::join(following, ", ")));
 }
 
-LiveImport::Wish ClusterFollower::import_wish() const {
+LiveImport::Options ClusterFollower::import_options() const {
     const Config& config = node_.config();
     const auto number = [&config](const char* name) { return std::atoi(config.text(name).c_str()); };
-    const std::string source = fmt::format("{}:{}", wish_.host, wish_.port);
+    const std::string source = fmt::format("{}:{}", primary_.host, primary_.port);
     const auto connect_source = [this](const std::string& node) {
-        return connect_to({node, tls_(), wish_.host});
+        return connect_to({node, tls_(), primary_.host});
     };
     const auto login = [&config] { return Login{config.text("masteruser"), config.text("masterauth")}; };
     const auto connect_node = [this, source](const std::string&) {
-        return connect_inside(loop_, source, wish_.epoch);
+        return connect_inside(loop_, source, primary_.epoch);
     };
     const int announced = number("replica-announce-port");
     return {.from = {source, connect_source, login, std::chrono::seconds(number("repl-timeout"))},
             .to = {"this cluster", connect_node},
             .notes = notes_path(),
             .snapshot = config.text("dir") + "/source.rdb.tmp",
-            .noted_from = "source",  // whichever: after a failover it's another
+            .noted_from = "source",  // no address, since a failover changes it
             .noted_to = "cluster",
             .own_port = announced != 0 ? announced : number(tls_() ? "tls-port" : "port"),
             .own_host = config.text("replica-announce-ip"),
             .clock = &node_.clock()};
 }
 
-// ---- what the import asks and tells
+// ---- LiveImport::Owner
 
 Result<bool> ClusterFollower::drops_data_for(const std::string& history) {
     // Each write would come back, and be written again for ever.
@@ -176,10 +177,10 @@ void ClusterFollower::show(const LiveImport::Report& report) {
     if (attempt_.left_out == 0 && report.stream.left_out != 0 && !is_outdated_.load())
         warn("left out of the replication stream: " + report.stream.first_left_out);
     const uint64_t left_out_before = std::exchange(attempt_.left_out, report.stream.left_out);
-    node_.following().report(wish_.number, [&](FollowFacts& facts) {
-        facts.stage = report.stage == Stage::apart     ? FollowFacts::Stage::connect
-                      : report.stage == Stage::follows ? FollowFacts::Stage::connected
-                                                       : FollowFacts::Stage::sync;
+    node_.following().report(primary_.number, [&](FollowFacts& facts) {
+        facts.stage = report.stage == Stage::disconnected ? FollowFacts::Stage::connect
+                      : report.stage == Stage::follows    ? FollowFacts::Stage::connected
+                                                          : FollowFacts::Stage::sync;
         facts.history = report.position.history;
         facts.offset = report.position.offset;
         facts.heard_ms = node_.clock().wall_ms() - report.silent_ms;
@@ -189,15 +190,15 @@ void ClusterFollower::show(const LiveImport::Report& report) {
     });
 }
 
-void ClusterFollower::say(const std::string& news) {
+void ClusterFollower::say(const std::string& message) {
     attempt_.was_served = true;
     trouble_.reset();
-    log_notice("{}", news);
+    log_notice("{}", message);
 }
 
 void ClusterFollower::warn(const std::string& trouble) {
     if (std::exchange(said_, trouble) != trouble || !trouble_) trouble_.emplace(system_clock());
-    trouble_->say(fmt::format("Following {}:{}: {}", wish_.host, wish_.port, trouble));
+    trouble_->say(fmt::format("Following {}:{}: {}", primary_.host, primary_.port, trouble));
 }
 
 }  // namespace torc

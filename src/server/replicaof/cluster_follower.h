@@ -1,11 +1,11 @@
-// REPLICAOF on a node of a cluster: the node follows the source for all of them, as `torc import --from` does
-// (import/live_import.h), and writes what it hears through a connection inside, as a client would.
+// REPLICAOF on a cluster. One node replicates for all, as `torc import --from` does (import/live_import.h),
+// and writes through a connection inside the process.
 //
-// The other nodes take clients' writes meanwhile, so the cluster may have become the only place of some data.
-// It's therefore emptied in one case only: this process has brought its keys, and the source still has the
-// same history, of which more has passed than its backlog holds.
+// The other nodes accept writes meanwhile, so the cluster may hold the only copy of some data. It is
+// therefore flushed only if this process has imported its keys, and the primary has the same replication id
+// but too short a backlog.
 //
-// A thread of its own, "torc-follow". All calls from the server's threads.
+// It runs the thread "torc-follow". The server's threads make all calls.
 #pragma once
 
 #include <atomic>
@@ -28,30 +28,30 @@ class Node;
 
 class ClusterFollower final : private LiveImport::Owner {
   public:
-    /// For the next connection to a source; null: a plain one.
+    /// Returns the context for the next connection, or null for plain TCP.
     using Tls = std::function<std::shared_ptr<const TlsContext>()>;
 
     /// `loop` runs what the source sends.
     ClusterFollower(Node& node, EventLoop& loop, Tls tls);
     ~ClusterFollower() override;
 
-    /// Once the data are loaded.
+    /// Call this once the data are loaded.
     void start();
-    /// What has come is applied, and no more comes. While the node still is part of the cluster.
+    /// Applies the received commands and disconnects. The node must still be part of the cluster.
     void stop();
 
   private:
     void run();
-    void take_wish();
+    void update_primary();
     Result<void> follow();
     Result<bool> cluster_has_keys();
-    LiveImport::Wish import_wish() const;
+    LiveImport::Options import_options() const;
     std::string notes_path() const;
     void forget_position();
 
     Result<bool> drops_data_for(const std::string& history) override;
     void show(const LiveImport::Report& report) override;
-    void say(const std::string& news) override;
+    void say(const std::string& message) override;
     void warn(const std::string& trouble) override;
 
     Node& node_;
@@ -61,17 +61,17 @@ class ClusterFollower final : private LiveImport::Owner {
     std::mutex mutex_;  // between start() and stop()
     std::thread thread_;
     std::atomic<bool> stopping_{false};
-    std::atomic<bool> is_outdated_{false};  // the wish below
+    std::atomic<bool> is_outdated_{false};  // REPLICAOF has changed since primary_ was read
 
-    // The thread's own while it runs.
-    FollowBoard::Wish wish_;
-    std::string history_;  // that this process has brought the cluster's keys from
+    // Only the thread uses these while it runs.
+    FollowBoard::Wish primary_;
+    std::string history_;  // the replication id from which this process imported the cluster's keys
     struct Attempt {
-        bool was_served = false;  // by the source
+        bool was_served = false;  // the primary accepted PSYNC
         bool was_up = false;
         uint64_t left_out = 0;
     } attempt_;
-    std::optional<RepeatedWarning> trouble_;  // made anew for another trouble
+    std::optional<RepeatedWarning> trouble_;  // it is replaced for each new error
     std::string said_;
 };
 

@@ -35,13 +35,13 @@ constexpr std::string_view kErrorsOfRedisToo[] = {"WRONGTYPE",
 
 /// Logs what the node refuses of an import, and counts what would lose data.
 struct ImportRefusals {
-    static constexpr uint64_t kMostLogged = 100;
+    static constexpr uint64_t kMaxLogged = 100;
 
     void note(std::string_view text) {
         const bool is_harmless = std::ranges::any_of(
             kErrorsOfRedisToo, [text](std::string_view error) { return text.starts_with(error); });
         if (!is_harmless && ++losses == 1) first_loss = text;
-        if (++all > kMostLogged) return;
+        if (++all > kMaxLogged) return;
         log_warning("{}: {}", is_harmless ? "A logged command failed and is skipped, as in Redis" : "Refused",
                     text);
     }
@@ -63,7 +63,7 @@ Result<void> import_redis_data(Node& node, EventLoop& loop, const std::string& p
     CommandPipe pipe(std::move(*ours));
     ImportRefusals refusals;
     pipe.on_refusal([&refusals](std::string_view text) { refusals.note(text); });
-    // Half of it, from a start that didn't get to the end.
+    // An interrupted start may have left a partial import.
     if (auto sent = pipe.send({"FLUSHALL"}); !sent) return sent;
     RedisImport import(pipe, [&said_ns](double part) {
         const int64_t now_ns = system_clock().monotonic_ns();

@@ -1,5 +1,5 @@
-// Data of redis-server that a new directory of ours came with: read before clients are served, through a
-// connection inside of the process.
+// Imports the Redis files in a new data directory before clients are served, through a connection inside the
+// process.
 #pragma once
 
 #include <string>
@@ -11,8 +11,8 @@ namespace torc {
 class EventLoop;
 class Node;
 
-/// Blocking, on a thread that isn't the loop's. Says in the log how far it is. After an error the next start
-/// begins anew.
+/// Blocks, so it must not run on the loop's thread. It logs its progress. After an error the next start
+/// begins again.
 Result<void> import_redis_data(Node& node, EventLoop& loop, const std::string& path);
 
 }  // namespace torc

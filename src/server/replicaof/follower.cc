@@ -19,9 +19,9 @@
 namespace torc {
 namespace {
 
-constexpr std::chrono::milliseconds kFirstWait{500}, kLongestWait{2000};
+constexpr std::chrono::milliseconds kFirstWait{500}, kMaxReconnectWait{2000};
 constexpr std::chrono::hours kForever{24};
-/// For the node to run what has come, before its answers aren't waited for any more.
+/// stop() waits this long for the node to apply the received commands.
 constexpr std::chrono::seconds kLastWait{5};
 
 }  // namespace
@@ -41,7 +41,7 @@ std::string Follower::position_path() const {
     return node_.config().text("dir") + "/source-position";
 }
 
-/// Where the last run ended. It's true once: the file goes before anything else changes.
+/// Returns the position that the last run saved. The file is removed first, since any change outdates it.
 SourcePosition Follower::take_position() {
     Disk& disk = posix_disk();
     const std::string path = position_path();
@@ -62,7 +62,8 @@ void Follower::start() {
     thread_ = std::thread([this] { run(); });
 }
 
-/// Data that came in part, before a connection or a run ended: they go, and clients are let in. False: later.
+/// Drops the data of an incomplete synchronization, and admits clients again. Returns false if it has to be
+/// retried.
 bool Follower::drop_half_replaced() {
     if (!node_.is_half_replaced()) return true;
     const auto drop = [this]() -> Result<void> {
@@ -86,15 +87,15 @@ bool Follower::drop_half_replaced() {
 
 void Follower::run() {
     name_this_thread("torc-follow");
-    Backoff backoff(kFirstWait, kLongestWait, secure_random_seed());
-    Backoff backoff_in_vain = resync_backoff();
+    Backoff backoff(kFirstWait, kMaxReconnectWait, secure_random_seed());
+    Backoff resync_delay = resync_backoff();
     while (!stopping_.load()) {
         const FollowBoard::Wish wish = node_.following().wish();
         // Between two epochs clients may have written.
         if (wish.epoch != epoch_) position_ = {};
         epoch_ = wish.epoch;
         if (!drop_half_replaced()) {
-            alarm_.wait(kLongestWait);
+            alarm_.wait(kMaxReconnectWait);
             continue;
         }
         if (wish.host.empty()) {
@@ -104,9 +105,9 @@ void Follower::run() {
         follow_once();
         const bool is_another = node_.following().wish().number != wish.number;
         if (was_up_ || is_another) backoff.reset();
-        if ((was_up_ && !was_in_vain_) || is_another) backoff_in_vain.reset();
+        if ((was_up_ && !wasted_snapshot_) || is_another) resync_delay.reset();
         if (!is_another && !stopping_.load())
-            alarm_.wait(was_in_vain_ ? backoff_in_vain.next() : backoff.next());
+            alarm_.wait(wasted_snapshot_ ? resync_delay.next() : backoff.next());
     }
     const std::lock_guard guard(mutex_);
     has_ended_ = true;
@@ -127,13 +128,14 @@ void Follower::follow_once() {
         link_ = nullptr;
     }
     was_up_ = link.was_up();
-    was_in_vain_ = link.had_snapshot() && !(was_up_ && position_.is_known());
+    wasted_snapshot_ = link.had_snapshot() && !(was_up_ && position_.is_known());
     if (stopping_.load()) return;
     if (node_.following().wish().number != wish.number)
         return log_notice("Stopped replicating from {}:{}", wish.host, wish.port);
     const std::string trouble = fmt::format("Following {}:{}: {}", wish.host, wish.port, why.message);
-    // Another one than before is news, and so is each snapshot that was sent in vain.
-    if (was_up_ || was_in_vain_ || std::exchange(said_, trouble) != trouble) trouble_.emplace(system_clock());
+    // A new error is logged at once, and so is each wasted snapshot.
+    if (was_up_ || wasted_snapshot_ || std::exchange(said_, trouble) != trouble)
+        trouble_.emplace(system_clock());
     trouble_->say(trouble);
 }
 

@@ -1,7 +1,7 @@
-// Follows another server for as long as the node wishes (REPLICAOF): connects anew when the connection is
-// lost, and knows from run to run how far it has come, where the last one ended in peace.
+// REPLICAOF on a single server. It reconnects when the connection is lost, and keeps its position over a
+// clean restart.
 //
-// A thread of its own, "torc-follow". All calls from the server's threads.
+// It runs the thread "torc-follow". The server's threads make all calls.
 #pragma once
 
 #include <atomic>
@@ -25,18 +25,18 @@ class SourceLink;
 
 class Follower {
   public:
-    /// For the next connection to a source; null: a plain one.
+    /// Returns the context for the next connection, or null for plain TCP.
     using Tls = std::function<std::shared_ptr<const TlsContext>()>;
 
     /// `loop` runs what the source sends.
     Follower(Node& node, EventLoop& loop, Tls tls);
     ~Follower();
 
-    /// Once the data are loaded.
+    /// Call this once the data are loaded.
     void start();
-    /// What has come is applied, and no more comes. While the loops still run.
+    /// Applies the received commands and disconnects. The loops must still be running.
     void stop();
-    /// After the log's clean end: the next start goes on from here.
+    /// Saves the position for the next start. Call this after the log is closed cleanly.
     void keep_position();
 
   private:
@@ -50,7 +50,7 @@ class Follower {
     EventLoop& loop_;
     const Tls tls_;
     Alarm alarm_;
-    std::optional<RepeatedWarning> trouble_;  // always there; made anew for another trouble
+    std::optional<RepeatedWarning> trouble_;  // never empty; it is replaced for each new error
     RepeatedWarning refusals_;
     std::thread thread_;
     std::atomic<bool> stopping_{false};
@@ -60,12 +60,12 @@ class Follower {
     bool has_ended_ = false;
     SourceLink* link_ = nullptr;
 
-    // The thread's own while it runs.
+    // Only the thread uses these while it runs.
     SourcePosition position_;
-    uint64_t epoch_ = 0;  // that it belongs to
+    uint64_t epoch_ = 0;  // the REPLICAOF epoch of position_
     bool was_up_ = false;
-    bool was_in_vain_ = false;  // that the source sent all its data
-    std::string said_;          // of the trouble
+    bool wasted_snapshot_ = false;  // the last attempt failed after a full snapshot
+    std::string said_;              // the last warning
 };
 
 }  // namespace torc

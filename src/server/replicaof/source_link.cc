@@ -21,11 +21,11 @@ namespace torc {
 namespace {
 
 constexpr size_t kReadBytes = 256 << 10;
-constexpr int64_t kTellEveryMs = 1000;  // as a replica of Redis does
+constexpr int64_t kAckIntervalMs = 1000;  // as a replica of Redis does
 constexpr std::chrono::seconds kPrimaryWriteTimeout{10};
 constexpr size_t kEntriesPerLook = 1024;
 
-/// Refusals that aren't about the command: the node couldn't do what it was told.
+/// These errors mean that the node has lost a valid change.
 constexpr std::string_view kLosses[] = {"MISCONF",
                                         "OOM",
                                         "INDOUBT",
@@ -37,7 +37,7 @@ constexpr std::string_view kLosses[] = {"MISCONF",
 
 SourceLink::SourceLink(const Place& place, FollowBoard::Wish wish, SourcePosition& position)
     : place_(place),
-      wish_(std::move(wish)),
+      primary_(std::move(wish)),
       position_(position),
       protocol_(introduction(), position),
       buffer_(kReadBytes),
@@ -58,7 +58,7 @@ ReplicaProtocol::Introduction SourceLink::introduction() const {
 }
 
 bool SourceLink::is_wanted() const {
-    return !place_.stopping.load() && place_.node.following().wish().number == wish_.number;
+    return !place_.stopping.load() && place_.node.following().wish().number == primary_.number;
 }
 
 int64_t SourceLink::now_ms() const {
@@ -67,23 +67,23 @@ int64_t SourceLink::now_ms() const {
 
 Result<void> SourceLink::connect() {
     const auto timeout = std::chrono::seconds(std::atoi(place_.node.config().text("repl-timeout").c_str()));
-    place_.node.following().report(wish_.number,
+    place_.node.following().report(primary_.number,
                                    [](FollowFacts& facts) { facts.stage = FollowFacts::Stage::connecting; });
-    auto made = ServerSocket::connect(wish_.host, std::to_string(wish_.port),
-                                      {place_.tls, wish_.host, timeout, &place_.alarm});
+    auto made = ServerSocket::connect(primary_.host, std::to_string(primary_.port),
+                                      {place_.tls, primary_.host, timeout, &place_.alarm});
     if (!made) return fail(made.error());
     made->set_timeout(kPrimaryWriteTimeout);
     source_.emplace(std::move(*made));
-    heard_ms_ = told_ms_ = now_ms();
-    place_.node.following().report(wish_.number,
+    heard_ms_ = acknowledged_ms_ = now_ms();
+    place_.node.following().report(primary_.number,
                                    [](FollowFacts& facts) { facts.stage = FollowFacts::Stage::handshake; });
     return {};
 }
 
 Error SourceLink::run() {
     Result<void> going = connect();
-    while (going && is_wanted()) going = hear();
-    place_.node.following().report(wish_.number,
+    while (going && is_wanted()) going = receive();
+    place_.node.following().report(primary_.number,
                                    [](FollowFacts& facts) { facts.stage = FollowFacts::Stage::connect; });
     if (going) return {ErrorKind::refused, "replication was stopped or reconfigured"};
     const std::string_view step = source_ && !step_failed_ ? protocol_.unfinished_step() : "";
@@ -91,10 +91,11 @@ Error SourceLink::run() {
     return {going.error().kind, fmt::format("{}; {}", going.error().message, step)};
 }
 
-/// One turn: what has to be said, what has come, and what follows from it.
-Result<void> SourceLink::hear() {
+/// Sends the pending output, reads once, and applies the input.
+Result<void> SourceLink::receive() {
     if (auto sent = source_->write(protocol_.take_output()); !sent) return sent;
-    const int64_t rest_ms = std::clamp<int64_t>(told_ms_ + kTellEveryMs - now_ms(), 0, kTellEveryMs);
+    const int64_t rest_ms =
+        std::clamp<int64_t>(acknowledged_ms_ + kAckIntervalMs - now_ms(), 0, kAckIntervalMs);
     const auto got = source_->try_read(buffer_, std::chrono::milliseconds(rest_ms));
     if (!got) return fail(got.error());
     if (*got == 0) {
@@ -110,14 +111,15 @@ Result<void> SourceLink::hear() {
             return taken;
         }
     }
-    if (was_up_ && now_ms() - told_ms_ >= kTellEveryMs) {
-        told_ms_ = now_ms();
+    if (was_up_ && now_ms() - acknowledged_ms_ >= kAckIntervalMs) {
+        acknowledged_ms_ = now_ms();
         acknowledge();
     }
     return {};
 }
 
-/// All that has come is applied. As in Redis, only a node with `appendonly yes` says what is on its disk.
+/// All received commands must be applied. As in Redis, only a node with `appendonly yes` reports its synced
+/// offset.
 void SourceLink::acknowledge() {
     if (!place_.node.config().live.appendonly.load()) return protocol_.acknowledge();
     const Persistence& log = place_.node.view().persistence();
@@ -129,7 +131,7 @@ Result<void> SourceLink::take_steps() {
     for (ReplicaProtocol::Step step = protocol_.next(); step != ReplicaProtocol::Step::wait;
          step = protocol_.next())
         if (auto taken = take_step(step); !taken) return taken;
-    return was_up_ ? settle() : Result<void>();
+    return was_up_ ? flush() : Result<void>();
 }
 
 Result<void> SourceLink::take_step(ReplicaProtocol::Step step) {
@@ -146,41 +148,41 @@ Result<void> SourceLink::take_step(ReplicaProtocol::Step step) {
             return replace_data();
         case ReplicaProtocol::Step::continues:
             log_notice("Replicating from {}:{} at offset {}: partial resynchronization, nothing was missed",
-                       wish_.host, wish_.port, protocol_.position().offset);
+                       primary_.host, primary_.port, protocol_.position().offset);
             if (auto opened = connect_inside(); !opened) return opened;
-            return go_on();
+            return begin_stream();
         case ReplicaProtocol::Step::command:
             return apply(protocol_.words());
         case ReplicaProtocol::Step::lacking_type:
             leave_out(protocol_.words()[1], protocol_.words()[0]);
             return {};
         case ReplicaProtocol::Step::asks:
-            if (auto settled = settle(); !settled) return settled;
+            if (auto flushed = flush(); !flushed) return flushed;
             acknowledge();
             return source_->write(protocol_.take_output());
     }
     return {};
 }
 
-/// The stream goes on, with the data as they should be there.
-Result<void> SourceLink::go_on() {
+/// Starts applying the stream. The node's data must be at its position.
+Result<void> SourceLink::begin_stream() {
     const std::string db = std::to_string(protocol_.position().db);
     if (auto sent = pipe_->send({"SELECT", db}); !sent) return sent;
     was_up_ = true;
-    if (auto settled = settle(); !settled) return settled;
+    if (auto flushed = flush(); !flushed) return flushed;
     acknowledge();  // the source may wait for it before it goes on
-    place_.trouble.over(fmt::format("Replication from {}:{} is working", wish_.host, wish_.port));
+    place_.trouble.over(fmt::format("Replication from {}:{} is working", primary_.host, primary_.port));
     return {};
 }
 
-/// What has come is applied.
-Result<void> SourceLink::settle() {
+/// Waits until the node has applied all received commands.
+Result<void> SourceLink::flush() {
     if (auto done = pipe_->flush(); !done) return done;
     if (!lost_.empty())
         return fail(ErrorKind::refused, fmt::format("its replication stream can't be applied: {}", lost_));
     position_ = protocol_.position();
     const int64_t wall_ms = place_.node.clock().wall_ms();
-    place_.node.following().report(wish_.number, [&](FollowFacts& facts) {
+    place_.node.following().report(primary_.number, [&](FollowFacts& facts) {
         facts.stage = FollowFacts::Stage::connected;
         facts.history = position_.history;
         facts.offset = position_.offset;
@@ -189,10 +191,11 @@ Result<void> SourceLink::settle() {
     return {};
 }
 
-// ---- the way into the node
+// ---- the connection to this node
 
 Result<void> SourceLink::connect_inside() {
-    auto made = torc::connect_inside(place_.loop, fmt::format("{}:{}", wish_.host, wish_.port), wish_.epoch);
+    auto made =
+        torc::connect_inside(place_.loop, fmt::format("{}:{}", primary_.host, primary_.port), primary_.epoch);
     if (!made) return fail(made.error());
     const std::lock_guard guard(inside_mutex_);
     pipe_ = std::make_unique<CommandPipe>(std::move(*made));
@@ -225,13 +228,14 @@ void SourceLink::on_refusal(std::string_view text) {
         if (lost_.empty()) lost_ = text;
         return;
     }
-    place_.refusals.say(fmt::format("A change from {}:{} is left out: {}", wish_.host, wish_.port, text));
-    place_.node.following().report(wish_.number, [](FollowFacts& facts) { ++facts.refused; });
+    place_.refusals.say(
+        fmt::format("A change from {}:{} is left out: {}", primary_.host, primary_.port, text));
+    place_.node.following().report(primary_.number, [](FollowFacts& facts) { ++facts.refused; });
 }
 
 void SourceLink::leave_out(std::string_view key, std::string_view command) {
-    place_.node.following().report(wish_.number, [](FollowFacts& facts) { ++facts.refused; });
-    if (named_.size() >= LeftOutKeys::kMostNamed || named_.contains(key)) return;
+    place_.node.following().report(primary_.number, [](FollowFacts& facts) { ++facts.refused; });
+    if (named_.size() >= LeftOutKeys::kMaxNamed || named_.contains(key)) return;
     named_.add(key, command);
     log_warning("{}", left_out_line(key, command));
 }
@@ -241,7 +245,7 @@ void SourceLink::leave_out(std::string_view key, std::string_view command) {
 Result<void> SourceLink::begin_snapshot() {
     log_notice(
         "Full synchronization with {}:{}: this node's data is replaced once the whole snapshot has arrived",
-        wish_.host, wish_.port);
+        primary_.host, primary_.port);
     Disk& disk = posix_disk();
     if (disk.exists(snapshot_path_))
         if (auto removed = disk.remove(snapshot_path_); !removed) return removed;
@@ -249,7 +253,7 @@ Result<void> SourceLink::begin_snapshot() {
     if (!made) return fail(made.error());
     snapshot_ = std::move(*made);
     snapshot_bytes_ = 0;
-    place_.node.following().report(wish_.number, [this](FollowFacts& facts) {
+    place_.node.following().report(primary_.number, [this](FollowFacts& facts) {
         facts.stage = FollowFacts::Stage::sync;
         facts.snapshot_bytes = static_cast<int64_t>(protocol_.snapshot_size());
     });
@@ -260,31 +264,31 @@ Result<void> SourceLink::keep_snapshot_bytes(std::string_view bytes) {
     if (auto written = snapshot_->write_at(snapshot_bytes_, {&bytes, 1}); !written) return written;
     snapshot_bytes_ += bytes.size();
     const int64_t wall_ms = place_.node.clock().wall_ms();
-    place_.node.following().report(wish_.number, [&](FollowFacts& facts) {
+    place_.node.following().report(primary_.number, [&](FollowFacts& facts) {
         facts.snapshot_read_bytes = static_cast<int64_t>(snapshot_bytes_);
         facts.heard_ms = wall_ms;
     });
     return {};
 }
 
-/// While a snapshot is read: the source takes who is silent for dead. When it isn't wanted any more, the
-/// node's next answer fails.
-void SourceLink::keep_in_touch() {
+/// The primary disconnects a replica that stays silent while it loads a snapshot. If the link is no longer
+/// wanted, this makes the next command to the node fail.
+void SourceLink::send_keepalive() {
     if (!is_wanted()) return break_off();
-    if (now_ms() - told_ms_ < kTellEveryMs) return;
-    told_ms_ = now_ms();
+    if (now_ms() - acknowledged_ms_ < kAckIntervalMs) return;
+    acknowledged_ms_ = now_ms();
     protocol_.keep_alive();
-    (void)source_->write(protocol_.take_output());  // its loss shows when the stream goes on
+    (void)source_->write(protocol_.take_output());  // the next read notices a lost connection
 }
 
-Result<void> SourceLink::look_through_snapshot() {
+Result<void> SourceLink::verify_snapshot() {
     const auto file = MappedFile::open(snapshot_path_);
     if (!file) return fail(file.error());
     auto reader = RdbReader::open(file->bytes());
     if (!reader) return fail(reader.error());
     const auto databases = static_cast<unsigned>(place_.node.config().live.databases.load());
     for (size_t count = 0;; ++count) {
-        if (count % kEntriesPerLook == 0) keep_in_touch();
+        if (count % kEntriesPerLook == 0) send_keepalive();
         const auto entry = reader->next();
         if (!entry) return fail(entry.error());
         if (entry->db >= databases)
@@ -300,13 +304,13 @@ Result<void> SourceLink::look_through_snapshot() {
 Result<void> SourceLink::read_snapshot() {
     if (auto sent = pipe_->send({"FLUSHALL"}); !sent) return sent;
     if (auto sent = pipe_->send({"FUNCTION", "FLUSH"}); !sent) return sent;
-    const auto report = RedisImport(*pipe_, [this](double) { keep_in_touch(); }).run(snapshot_path_);
+    const auto report = RedisImport(*pipe_, [this](double) { send_keepalive(); }).run(snapshot_path_);
     if (!report) return fail(report.error());
     if (!lost_.empty()) return fail(ErrorKind::refused, lost_);
-    log_notice("Loaded {} keys and {} libraries from {}:{}", report->keys, report->functions, wish_.host,
-               wish_.port);
+    log_notice("Loaded {} keys and {} libraries from {}:{}", report->keys, report->functions, primary_.host,
+               primary_.port);
     for (const std::string& line : report->left_out.lines()) log_warning("{}", line);
-    place_.node.following().report(wish_.number,
+    place_.node.following().report(primary_.number,
                                    [&](FollowFacts& facts) { facts.refused += report->left_out.size(); });
     return {};
 }
@@ -314,19 +318,19 @@ Result<void> SourceLink::read_snapshot() {
 Result<void> SourceLink::replace_data() {
     had_snapshot_ = true;
     snapshot_ = nullptr;
-    if (auto whole = look_through_snapshot(); !whole)
+    if (auto whole = verify_snapshot(); !whole)
         return fail(whole.error().kind, "its snapshot can't be used: " + whole.error().message);
     if (!is_wanted()) return {};
     if (auto opened = connect_inside(); !opened) return opened;
     position_ = {};
     if (auto begun = place_.node.begin_replacing(); !begun) return begun;
-    // What is half done the follower drops.
+    // After a failure, Follower drops the partial data.
     if (const auto read = read_snapshot(); !read)
         return fail(read.error().kind, "its data can't be loaded: " + read.error().message);
     protocol_.select(stream_db_);
     if (auto ended = place_.node.end_replacing(); !ended) return ended;
     (void)posix_disk().remove(snapshot_path_);
-    return go_on();
+    return begin_stream();
 }
 
 }  // namespace torc

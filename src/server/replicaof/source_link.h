@@ -1,14 +1,12 @@
-// One connection to a followed server, from the greeting to its end: what comes over it becomes this node's
-// data.
+// One connection to this node's primary, from the handshake to its end.
 //
-//   source socket -> ReplicaProtocol -> commands -> a connection inside of the process -> the node, as for a
-//   client
+//   socket -> ReplicaProtocol -> commands -> a connection inside the process -> the node
 //
-// What has come is applied whole before more is read, so the position is exact whenever nothing is under way.
-// A snapshot is kept in a file, and looked through, before anything of the old data goes.
+// All received commands are applied before more are read, so the position is exact while none is in flight. A
+// snapshot is stored in a file and verified before the old data are dropped.
 //
-// For a thread of its own, since it waits for the node, the disk and the source. Only break_off() may come
-// from another one.
+// It needs a thread of its own, since it waits for the node, the disk and the primary. Only break_off() may
+// be called from another.
 #pragma once
 
 #include <atomic>
@@ -35,19 +33,20 @@ class SourceLink {
   public:
     struct Place {
         Node& node;
-        EventLoop& loop;  // that runs what comes
-        Alarm& alarm;     // rings when there's another wish
+        EventLoop& loop;  // runs the primary's commands
+        Alarm& alarm;     // rings when REPLICAOF changes
         const std::atomic<bool>& stopping;
-        RepeatedWarning& trouble;               // with the connection
-        RepeatedWarning& refusals;              // of what the source sent
+        RepeatedWarning& trouble;               // logs connection errors
+        RepeatedWarning& refusals;              // logs commands that the node refuses
         std::shared_ptr<const TlsContext> tls;  // null: a plain connection
     };
 
-    /// `position`: where the node's data are; unknown while something is under way, and after it went wrong.
+    /// `position` is kept at that of the node's data. It is unknown while commands are in flight or have
+    /// failed.
     SourceLink(const Place& place, FollowBoard::Wish wish, SourcePosition& position);
     ~SourceLink();
 
-    /// Until the connection is lost, or not wanted any more. Tells why.
+    /// Runs until the connection is lost or no longer wanted, and returns the reason.
     Error run();
     /// Any thread: ends a wait for the node.
     void break_off();
@@ -60,13 +59,13 @@ class SourceLink {
     int64_t now_ms() const;
     ReplicaProtocol::Introduction introduction() const;
     Result<void> connect();
-    Result<void> hear();
+    Result<void> receive();
     Result<void> take_steps();
     Result<void> take_step(ReplicaProtocol::Step step);
-    Result<void> settle();
-    Result<void> go_on();
+    Result<void> flush();
+    Result<void> begin_stream();
     void acknowledge();
-    void keep_in_touch();
+    void send_keepalive();
 
     Result<void> connect_inside();
     void on_refusal(std::string_view text);
@@ -75,25 +74,25 @@ class SourceLink {
 
     Result<void> begin_snapshot();
     Result<void> keep_snapshot_bytes(std::string_view bytes);
-    Result<void> look_through_snapshot();
+    Result<void> verify_snapshot();
     Result<void> replace_data();
     Result<void> read_snapshot();
 
     Place place_;
-    const FollowBoard::Wish wish_;
+    const FollowBoard::Wish primary_;
     SourcePosition& position_;
     ReplicaProtocol protocol_;
     std::optional<ServerSocket> source_;
     std::vector<char> buffer_;
-    int64_t heard_ms_ = 0, told_ms_ = 0;  // monotonic
+    int64_t heard_ms_ = 0, acknowledged_ms_ = 0;  // monotonic
     bool was_up_ = false, had_snapshot_ = false;
-    bool step_failed_ = false;  // the link ended over what had come, not because the connection did
+    bool step_failed_ = false;  // the received data ended the link, and not a lost connection
     SyncedOffset synced_;
-    LeftOutKeys named_;  // in the log, of the stream
+    LeftOutKeys named_;  // the stream's skipped keys that have been logged
 
     std::mutex inside_mutex_;  // for break_off()
     std::unique_ptr<CommandPipe> pipe_;
-    std::string lost_;  // why something the source sent is lost here; empty: nothing is
+    std::string lost_;  // the error with which the node lost a change, or empty
 
     const std::string snapshot_path_;
     std::unique_ptr<File> snapshot_;

@@ -17,14 +17,14 @@ Advice wait(std::string why) {
     return {Act::wait, "", std::move(why)};
 }
 
-/// Why the cluster is to be left alone; empty when all is well.
-std::string why_not_well(const ClusterFacts& facts) {
-    for (const ScalingNode& node : facts.nodes)
+/// Returns why the cluster must not be changed now, or "".
+std::string why_not_well(const ScalingStatus& status) {
+    for (const ScalingNode& node : status.nodes)
         if (node.role != Role::outside && !node.alive)
             return fmt::format("{} is not responding: waiting until it returns or is replaced", node.address);
-    if (facts.moving) return "a ring change is in progress";
-    for (const ScalingNode& node : facts.nodes)
-        if (node.role != Role::outside && !node.settled)
+    if (status.moving) return "a ring change is in progress";
+    for (const ScalingNode& node : status.nodes)
+        if (node.role != Role::outside && !node.in_sync)
             return fmt::format("{} is catching up with the other replicas", node.address);
     return "";
 }
@@ -33,9 +33,9 @@ struct Means {
     double load = 0, memory = 0, disk = 0;
 };
 
-Means means_of(const ClusterFacts& facts, double nodes) {
+Means means_of(const ScalingStatus& status, double nodes) {
     Means sum;
-    for (const ScalingNode& node : facts.nodes) {
+    for (const ScalingNode& node : status.nodes) {
         if (node.role == Role::outside) continue;
         sum.load += node.load / nodes;
         sum.memory += node.memory / nodes;
@@ -44,12 +44,12 @@ Means means_of(const ClusterFacts& facts, double nodes) {
     return sum;
 }
 
-unsigned members_of(const ClusterFacts& facts) {
+unsigned members_of(const ScalingStatus& status) {
     return static_cast<unsigned>(std::ranges::count_if(
-        facts.nodes, [](const ScalingNode& node) { return node.role != Role::outside; }));
+        status.nodes, [](const ScalingNode& node) { return node.role != Role::outside; }));
 }
 
-/// What is above this part of its threshold; empty: nothing is.
+/// Describes the first measure that exceeds this fraction of its threshold, or returns "".
 std::string above(const Means& means, const ScalingRules& rules, double part) {
     if (rules.load != 0 && means.load > rules.load * part)
         return fmt::format("{:.0f} commands per second per node", means.load);
@@ -60,7 +60,7 @@ std::string above(const Means& means, const ScalingRules& rules, double part) {
     return "";
 }
 
-/// By text, but numbers by their value: torc-10 comes behind torc-9. Orchestrators end the last one first.
+/// Compares in natural order, so torc-10 follows torc-9. Orchestrators stop the last one first.
 bool comes_before(const std::string& a, const std::string& b) {
     const auto is_digit = [](char letter) { return letter >= '0' && letter <= '9'; };
     for (size_t i = 0, j = 0; i < a.size() && j < b.size();) {
@@ -96,31 +96,31 @@ std::optional<ScalingNote> ScalingNote::parse(const std::string& text) {
     return note;
 }
 
-Advice Autoscaler::look(const std::optional<ClusterFacts>& facts, bool command_runs, int64_t now_ms) {
-    if (!facts) {
+Advice Autoscaler::look(const std::optional<ScalingStatus>& status, bool command_runs, int64_t now_ms) {
+    if (!status) {
         forget_history();
         return wait("the cluster's state is unknown");
     }
-    if (facts->note) {
+    if (status->note) {
         forget_history();
-        return go_on(*facts, *facts->note, command_runs, now_ms);
+        return go_on(*status, *status->note, command_runs, now_ms);
     }
-    if (std::string why = why_not_well(*facts); !why.empty()) {
+    if (std::string why = why_not_well(*status); !why.empty()) {
         forget_history();
         return wait(std::move(why));
     }
     if (command_runs) return wait("the previous command is still running");
-    return begin(*facts, now_ms);
+    return begin(*status, now_ms);
 }
 
-Advice Autoscaler::go_on(const ClusterFacts& facts, const ScalingNote& note, bool command_runs,
+Advice Autoscaler::go_on(const ScalingStatus& status, const ScalingNote& note, bool command_runs,
                          int64_t now_ms) {
-    if (!note.grows) return go_on_shrinking(facts, note, command_runs, now_ms);
-    const std::string trouble = why_not_well(facts);
-    if (members_of(facts) > note.members)
+    if (!note.grows) return go_on_shrinking(status, note, command_runs, now_ms);
+    const std::string trouble = why_not_well(status);
+    if (members_of(status) > note.members)
         return trouble.empty() ? Advice{Act::finish, "", "the new node has its data"} : wait(trouble);
     if (command_runs) return wait("a machine is being started");
-    // A command that failed has started none; else it gets its time.
+    // Unless the command has failed, the machine gets some time to join.
     const bool failed = now_ms < not_before_ms_;
     if (!failed && now_ms - note.since_ms < rules_.appear_within_ms)
         return wait("waiting for the new machine to join");
@@ -129,17 +129,17 @@ Advice Autoscaler::go_on(const ClusterFacts& facts, const ScalingNote& note, boo
             failed ? "the start command failed" : "the machine that was started hasn't joined"};
 }
 
-Advice Autoscaler::go_on_shrinking(const ClusterFacts& facts, const ScalingNote& note, bool command_runs,
+Advice Autoscaler::go_on_shrinking(const ScalingStatus& status, const ScalingNote& note, bool command_runs,
                                    int64_t now_ms) {
-    const auto node = std::ranges::find(facts.nodes, note.node, &ScalingNode::id);
-    if (node == facts.nodes.end()) return {Act::finish, "", "the node is gone"};
+    const auto node = std::ranges::find(status.nodes, note.node, &ScalingNode::id);
+    if (node == status.nodes.end()) return {Act::finish, "", "the node is gone"};
     switch (node->role) {
         case Role::member:
         case Role::joining:
-            // Asked for again after a restart of the node, which forgets it; not when something has happened
-            // since.
-            if (std::string why = why_not_well(facts); !why.empty()) {
-                if (facts.moving) return wait(std::move(why));
+            // A node that restarts forgets its drain, so the request is repeated while the cluster is
+            // healthy.
+            if (std::string why = why_not_well(status); !why.empty()) {
+                if (status.moving) return wait(std::move(why));
                 return {Act::finish, "", "postponed: " + why};
             }
             return {Act::drain, node->id, "the other nodes can carry the load"};
@@ -152,8 +152,8 @@ Advice Autoscaler::go_on_shrinking(const ClusterFacts& facts, const ScalingNote&
     if (node->hints != 0) return wait(fmt::format("{} is delivering its remaining hints", node->address));
     if (command_runs) return wait(fmt::format("the machine of {} is being stopped", node->address));
     if (now_ms < not_before_ms_) return wait("the stop command failed and will be retried");
-    const bool loses_history = lacks_backup(facts, *node, note.since_ms);
-    if (loses_history && may_wait_for_backup(facts, note.since_ms, now_ms))
+    const bool loses_history = lacks_backup(status, *node, note.since_ms);
+    if (loses_history && may_wait_for_backup(status, note.since_ms, now_ms))
         return wait(fmt::format("waiting for torc backup to copy the log of {}", node->address));
     not_before_ms_ = now_ms + rules_.retry_after_ms;
     return {Act::end_machine, node->id,
@@ -165,7 +165,7 @@ Advice Autoscaler::go_on_shrinking(const ClusterFacts& facts, const ScalingNote&
 
 /// A drain moves the keys, but not their history. Only a backup that begins after the node has left has all
 /// of that.
-bool Autoscaler::lacks_backup(const ClusterFacts& facts, const ScalingNode& node, int64_t drained_ms) {
+bool Autoscaler::lacks_backup(const ScalingStatus& status, const ScalingNode& node, int64_t drained_ms) {
     BackupWait& state = backup_wait_;
     if (state.drained_ms != drained_ms) state = {drained_ms, node.last_backup_ms, 2};
     if (std::exchange(state.last_backup_ms, node.last_backup_ms) != node.last_backup_ms)
@@ -175,13 +175,13 @@ bool Autoscaler::lacks_backup(const ClusterFacts& facts, const ScalingNode& node
         return any.backup_runs || any.last_backup_ms > drained_ms - rules_.backup_within_ms;
     };
     return state.missing_backups > 0 && (node.retains_log || node.backup_runs) &&
-           std::ranges::any_of(facts.nodes, is_backed_up);
+           std::ranges::any_of(status.nodes, is_backed_up);
 }
 
 /// No other step can begin meanwhile, so the wait also ends when the cluster has to grow.
-bool Autoscaler::may_wait_for_backup(const ClusterFacts& facts, int64_t drained_ms, int64_t now_ms) {
+bool Autoscaler::may_wait_for_backup(const ScalingStatus& status, int64_t drained_ms, int64_t now_ms) {
     std::optional<int64_t>& busy_since_ms = backup_wait_.busy_since_ms;
-    if (above(means_of(facts, members_of(facts)), rules_, 1).empty())
+    if (above(means_of(status, members_of(status)), rules_, 1).empty())
         busy_since_ms.reset();
     else if (!busy_since_ms)
         busy_since_ms = now_ms;
@@ -189,17 +189,16 @@ bool Autoscaler::may_wait_for_backup(const ClusterFacts& facts, int64_t drained_
     return !must_grow && now_ms - drained_ms < rules_.backup_within_ms;
 }
 
-Advice Autoscaler::begin(const ClusterFacts& facts, int64_t now_ms) {
-    const unsigned members = members_of(facts);
-    const std::string busy = above(means_of(facts, members), rules_, 1);
-    const unsigned least = std::max({rules_.least_nodes, facts.replicas, 1U});
-    const bool is_calm =
-        members > least && above(means_of(facts, members - 1.0), rules_, rules_.calm).empty();
+Advice Autoscaler::begin(const ScalingStatus& status, int64_t now_ms) {
+    const unsigned members = members_of(status);
+    const std::string busy = above(means_of(status, members), rules_, 1);
+    const unsigned min = std::max({rules_.min_nodes, status.replicas, 1U});
+    const bool is_calm = members > min && above(means_of(status, members - 1.0), rules_, rules_.calm).empty();
     if (busy.empty()) busy_since_ms_ = -1;
     if (!is_calm) calm_since_ms_ = -1;
     if (!busy.empty()) {
         if (busy_since_ms_ < 0) busy_since_ms_ = now_ms;
-        if (members >= rules_.most_nodes)
+        if (members >= rules_.max_nodes)
             return wait("load is high, but no more nodes are allowed (max-nodes)");
         if (now_ms - busy_since_ms_ < rules_.grow_after_ms)
             return wait("load is high: a node will be added if it stays high");
@@ -212,7 +211,7 @@ Advice Autoscaler::begin(const ClusterFacts& facts, int64_t now_ms) {
         return wait("load is low: a node will be removed if it stays low");
     if (now_ms < not_before_ms_) return wait("load is low, but the last attempt failed: retrying later");
     const ScalingNode* last = nullptr;
-    for (const ScalingNode& node : facts.nodes)
+    for (const ScalingNode& node : status.nodes)
         if (node.role == Role::member && !node.stays &&
             (last == nullptr || comes_before(last->address, node.address)))
             last = &node;

@@ -1,9 +1,9 @@
-// Decides when a cluster gets another node and when it gives one back. A value: facts and time go in, one
-// thing to do comes out. No more than one step is under way, and what is under way is noted in the cluster
-// itself, so whoever decides next, after a restart or on another machine, goes on from there.
+// Decides when a cluster gains or loses a node. It is a state machine: it takes the cluster's status and the
+// time, and returns one action. Only one step runs at a time. It is recorded in the cluster, so any
+// autoscaler can finish it.
 //
-//   grow    note it -> start a machine -> it joins, data move -> the note goes
-//   shrink  note it -> drain a node -> it leaves -> end its machine -> forget the node -> the note goes
+//   grow    record -> start a machine -> it joins and gets data -> erase the record
+//   shrink  record -> drain a node -> await a backup -> stop its machine -> forget it -> erase the record
 #pragma once
 
 #include <cstdint>
@@ -14,17 +14,17 @@
 namespace torc {
 
 struct ScalingRules {
-    /// Beyond one of these, in the mean of all nodes, the cluster grows. 0: not asked.
-    double load = 0;    // commands a second of a node
-    double memory = 0;  // parts of what the node may use: 0.8
+    /// The cluster grows when the mean of its nodes exceeds one of these thresholds. 0 disables a threshold.
+    double load = 0;    // commands per second and node
+    double memory = 0;  // a fraction of the node's limit, such as 0.8
     double disk = 0;
-    /// It shrinks when with a node fewer all would still be below this part of them. Lower than 1, or it
-    /// would go up and down.
+    /// The cluster shrinks if, with one node fewer, it would stay below this fraction of all thresholds. A
+    /// value below 1 prevents oscillation.
     double calm = 0.6;
-    unsigned least_nodes = 3, most_nodes = 3;
-    int64_t grow_after_ms = 120'000;  // for so long without a break
+    unsigned min_nodes = 3, max_nodes = 3;
+    int64_t grow_after_ms = 120'000;  // the condition must hold for this long
     int64_t shrink_after_ms = 1'800'000;
-    int64_t appear_within_ms = 600'000;  // a started machine in the ring; a command's end
+    int64_t appear_within_ms = 600'000;  // the time for a machine to join, or a command to end
     int64_t retry_after_ms = 300'000;    // after a failure
     /// A drained node waits this long for a backup, if the cluster has had one within that time.
     int64_t backup_within_ms = 26 * 3'600'000;
@@ -34,62 +34,62 @@ struct ScalingNode {
     std::string id, address;  // HOST:PORT, or the hostname that it announces
     enum class Role : uint8_t { member, joining, leaving, outside } role = Role::member;
     bool alive = true;
-    bool settled = true;
-    bool stays = false;  // never drained, however little there is to do
+    bool in_sync = true;
+    bool stays = false;  // the node is never drained
     uint64_t hints = 0;  // keys that it keeps for others
     double load = 0, memory = 0, disk = 0;
     bool retains_log = false, backup_runs = false;
     int64_t last_backup_ms = 0;  // when the last complete backup of this node ended
 };
 
-/// A step under way, as it stands in the cluster.
+/// The record of the current step, which is stored in the cluster.
 struct ScalingNote {
     bool grows = false;
-    std::string node;      // who leaves
-    unsigned members = 0;  // when it began
+    std::string node;      // the node that leaves
+    unsigned members = 0;  // the cluster's size when the step began
     int64_t since_ms = 0;  // wall clock
 
     std::string text() const;
     static std::optional<ScalingNote> parse(const std::string& text);
 };
 
-struct ClusterFacts {
+struct ScalingStatus {
     std::vector<ScalingNode> nodes;
     unsigned replicas = 3;
-    bool moving = false;  // the ring
+    bool moving = false;  // a ring change is in progress
     std::optional<ScalingNote> note;
 };
 
 struct Advice {
     enum class Act : uint8_t {
         wait,
-        start_machine,  // note it first
-        drain,          // `node`; note it first
+        start_machine,  // record the step first
+        drain,          // drain `node`; record the step first
         end_machine,    // `node` has left
-        forget,         // `node`, by all others
-        finish,         // the note goes
+        forget,         // all other nodes forget `node`
+        finish,         // erase the record
     } act = Act::wait;
     std::string node;
-    std::string why;  // for people; changes when something does
+    std::string why;  // the reason, for the log
 };
 
 class Autoscaler {
   public:
     explicit Autoscaler(ScalingRules rules) : rules_(rules) {}
 
-    /// Every few seconds. No facts: they couldn't be had, or somebody else decides. `command_runs`: the last
-    /// machine's command hasn't ended yet.
-    Advice look(const std::optional<ClusterFacts>& facts, bool command_runs, int64_t now_ms);
+    /// Call this every few seconds. `status` is empty if it is unknown or another autoscaler is in charge.
+    /// `command_runs` says that the last start or stop command hasn't ended.
+    Advice look(const std::optional<ScalingStatus>& status, bool command_runs, int64_t now_ms);
     /// The user's command ended with an error, or was ended since it took too long.
     void command_failed(int64_t now_ms) { not_before_ms_ = now_ms + rules_.retry_after_ms; }
 
   private:
-    Advice go_on(const ClusterFacts& facts, const ScalingNote& note, bool command_runs, int64_t now_ms);
-    Advice go_on_shrinking(const ClusterFacts& facts, const ScalingNote& note, bool command_runs,
+    Advice go_on(const ScalingStatus& status, const ScalingNote& note, bool command_runs, int64_t now_ms);
+    Advice go_on_shrinking(const ScalingStatus& status, const ScalingNote& note, bool command_runs,
                            int64_t now_ms);
-    Advice begin(const ClusterFacts& facts, int64_t now_ms);
-    bool lacks_backup(const ClusterFacts& facts, const ScalingNode& node, int64_t drained_ms);
-    bool may_wait_for_backup(const ClusterFacts& facts, int64_t drained_ms, int64_t now_ms);
+    Advice begin(const ScalingStatus& status, int64_t now_ms);
+    bool lacks_backup(const ScalingStatus& status, const ScalingNode& node, int64_t drained_ms);
+    bool may_wait_for_backup(const ScalingStatus& status, int64_t drained_ms, int64_t now_ms);
     void forget_history() { busy_since_ms_ = calm_since_ms_ = -1; }
 
     ScalingRules rules_;

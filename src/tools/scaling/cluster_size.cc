@@ -8,8 +8,7 @@
 namespace torc {
 namespace {
 
-/// What an allocator holds over what it was asked for: pages of a size class that it has begun and not
-/// filled. The index leaves more of them, since its arrays grow.
+/// The allocator's overhead, from partly filled pages. The index has more of it, since its arrays grow.
 constexpr double kRecordSlack = 1.05, kIndexSlack = 1.4;
 constexpr double kHintBytes = 48;          // of a record in a sealed segment
 constexpr double kReserveBytes = 4 << 20;  // the file RESERVE
@@ -20,7 +19,7 @@ constexpr double kWrapping = 100;  // bytes around a value: the command's words,
 /// A shard is merged when its changes reach this share of its table. So a changed entry is rewritten five
 /// times.
 constexpr double kUnmerged = 0.2;
-constexpr unsigned kMostNodes = 256, kLeastNodes = 3;
+constexpr unsigned kMaxNodes = 256, kMinNodes = 3;
 
 /// The share of the records that the log and its index hold under steady writes.
 double share_in_log(double in_memory) {
@@ -31,7 +30,7 @@ double tables_of(const DataSize& data, double in_memory) {
     return in_memory == 1 ? 0 : data.table_bytes + data.table_index_bytes;
 }
 
-/// What one node of so many carries while one is missing.
+/// The load on each node while one node is down.
 struct Load {
     double share = 1;  // of one copy
     double memory = 0, disk = 0, commands = 0, network = 0, disk_writes = 0;
@@ -52,7 +51,7 @@ Load load_of(const DataSize& data, const Demand& demand, unsigned nodes) {
                 tables_of(held, demand.in_memory) + 4 * kSegmentBytes + kReserveBytes;
     const double value = data.keys == 0 ? 0 : data.value_bytes / data.keys;
     load.commands = (demand.reads * std::min(quorum, copies) + demand.writes * copies) / left;
-    // A plain client asks any node, which passes on what it hasn't got.
+    // A plain client asks any node, which forwards commands for other nodes' keys.
     const double forwarded = demand.cluster ? 1 : 0;
     load.network =
         (demand.reads * (1 + forwarded) + demand.writes * (copies + forwarded)) * (value + kWrapping) / left;
@@ -96,8 +95,8 @@ double disk_of(const DataSize& data, double in_memory) {
 
 ClusterSize size_cluster(const DataSize& data, const Demand& demand) {
     using Unit = Figure::Unit;
-    const unsigned least = demand.cluster ? std::max(kLeastNodes, demand.replicas) : 1;
-    const unsigned most = demand.cluster ? kMostNodes : 1;
+    const unsigned least = demand.cluster ? std::max(kMinNodes, demand.replicas) : 1;
+    const unsigned most = demand.cluster ? kMaxNodes : 1;
     unsigned nodes = least;
     while (nodes < most && !carries(load_of(data, demand, nodes), demand)) ++nodes;
     const Load load = load_of(data, demand, nodes);

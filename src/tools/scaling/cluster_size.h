@@ -1,5 +1,5 @@
-// How many machines of what size some data and some load need. Pure: what one copy of the data takes has been
-// measured by whoever asks.
+// Computes the number and size of the machines for some data and load. The caller measures one copy of the
+// data.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +16,7 @@ struct DataSize {
     double index_bytes = 0;
     double log_bytes = 0;          // on disk, without the hint files
     double value_bytes = 0;        // as they cross the network
-    double process_bytes = 0;      // what an empty node takes; once for each node
+    double process_bytes = 0;      // the memory of an empty node
     double table_bytes = 0;        // compressed, if all of the data were in tables
     double table_index_bytes = 0;  // their filters and block indexes, in memory and on disk
 };
@@ -24,7 +24,7 @@ struct DataSize {
 struct Demand {
     unsigned replicas = 3;  // 1 and no cluster: a single server
     bool cluster = true;
-    double reads = 0, writes = 0;  // a second
+    double reads = 0, writes = 0;  // per second
     double growth = 0;             // 0.5: room for half as much again
     double in_memory = 1;          // part of the values that memory shall hold; the others are read from disk
     double node_memory = 0;        // bytes that a machine has for Torc; 0: as many as it takes
@@ -39,8 +39,8 @@ struct Figure {
     std::string reason;
 };
 
-/// What the data take now on one node that has all of them. Resident memory, and files after the last segment
-/// was sealed and with nothing overwritten. Unless all values are in memory, all data is in tables too.
+/// These return the resident memory and the disk space of one node that holds all data, with sealed segments
+/// and nothing overwritten. Unless all values are in memory, all data is in tables too.
 double memory_of(const DataSize& data, double in_memory = 1);
 double disk_of(const DataSize& data, double in_memory = 1);
 

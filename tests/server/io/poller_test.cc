@@ -158,7 +158,7 @@ TEST_F(PollerTest, AnInnerTurnServesWhatTheOuterOneHasRead) {
 }
 
 TEST_F(PollerTest, MoreSocketsThanOneBatchAreAllServed) {
-    for (size_t i = 0; i < 2 * SocketBatch::kMostTransfers + 1; ++i) {
+    for (size_t i = 0; i < 2 * SocketBatch::kMaxTransfers + 1; ++i) {
         NotingUser& user = connect();
         user.output = "reply";
         user.after_read = [&user] { user.socket.send_soon(); };

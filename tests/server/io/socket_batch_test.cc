@@ -76,7 +76,7 @@ TEST_P(SocketBatchTest, ASendTakesWhatFitsAndRaisesNoSignal) {
 
 TEST_P(SocketBatchTest, FullBatchesFollowEachOther) {
     std::string byte = "x";
-    std::vector<SocketTransfer> transfers(SocketBatch::kMostTransfers);
+    std::vector<SocketTransfer> transfers(SocketBatch::kMaxTransfers);
     for (SocketTransfer& transfer : transfers) transfer = connected(byte);
     for (int round = 0; round < 5; ++round) batch_.send(transfers);
     for (const OwnedFd& peer : peers_) {

@@ -17,7 +17,7 @@ ScalingRules some_rules() {
     ScalingRules rules;
     rules.load = 10'000;
     rules.memory = 0.8;
-    rules.most_nodes = 5;
+    rules.max_nodes = 5;
     return rules;
 }
 
@@ -32,28 +32,30 @@ class Story {
         ScalingNode node;
         node.id = fmt::format("id{}", ++named_);
         node.address = fmt::format("torc-{}", named_);
-        facts.nodes.push_back(node);
+        status.nodes.push_back(node);
     }
     unsigned members() const {
-        return static_cast<unsigned>(std::ranges::count(facts.nodes, Role::member, &ScalingNode::role));
+        return static_cast<unsigned>(std::ranges::count(status.nodes, Role::member, &ScalingNode::role));
     }
     /// What was done in this time, a letter each: S start, D drain, E end, F forget, N the note goes.
     std::string pass(int64_t seconds) {
         std::string done;
         for (const int64_t end = now_ms + seconds * kSecond; now_ms < end; now_ms += kRound) {
-            for (ScalingNode& node : facts.nodes) {
+            for (ScalingNode& node : status.nodes) {
                 node.load = total_load / members();
                 node.memory = total_memory / members();
             }
-            last = scaler_.look(known ? std::optional(facts) : std::nullopt, command_runs, now_ms);
+            last = scaler_.look(known ? std::optional(status) : std::nullopt, command_runs, now_ms);
             done += carry_out();
         }
         return done;
     }
     void restart() { scaler_ = Autoscaler(rules_); }
-    ScalingNode& node(const std::string& id) { return *std::ranges::find(facts.nodes, id, &ScalingNode::id); }
+    ScalingNode& node(const std::string& id) {
+        return *std::ranges::find(status.nodes, id, &ScalingNode::id);
+    }
 
-    ClusterFacts facts;
+    ScalingStatus status;
     double total_load = 0, total_memory = 0;
     bool known = true, command_runs = false;
     bool machines_appear = true, command_fails = false;
@@ -66,12 +68,12 @@ class Story {
             case Act::wait:
                 return "";
             case Act::start_machine:
-                facts.note = ScalingNote{true, "", members(), now_ms};
+                status.note = ScalingNote{true, "", members(), now_ms};
                 if (command_fails) scaler_.command_failed(now_ms);
                 if (machines_appear && !command_fails) add();
                 return "S";
             case Act::drain:
-                facts.note = ScalingNote{false, last.node, members(), now_ms};
+                status.note = ScalingNote{false, last.node, members(), now_ms};
                 node(last.node).role = Role::outside;
                 return "D";
             case Act::end_machine:
@@ -79,10 +81,10 @@ class Story {
                 node(last.node).alive = false;
                 return "E";
             case Act::forget:
-                std::erase_if(facts.nodes, [&](const ScalingNode& one) { return one.id == last.node; });
+                std::erase_if(status.nodes, [&](const ScalingNode& one) { return one.id == last.node; });
                 return "F";
             case Act::finish:
-                facts.note.reset();
+                status.note.reset();
                 return "N";
         }
         return "?";
@@ -142,12 +144,12 @@ TEST(Autoscaler, AFailedNodeIsNoReasonForAnything) {
 TEST(Autoscaler, NothingWhileDataMoveOrCopiesAreCompared) {
     Story story(3);
     story.total_load = 90'000;
-    story.facts.moving = true;
+    story.status.moving = true;
     EXPECT_EQ(story.pass(3600), "");
-    story.facts.moving = false;
-    story.node("id1").settled = false;
+    story.status.moving = false;
+    story.node("id1").in_sync = false;
     EXPECT_EQ(story.pass(3600), "");
-    story.node("id1").settled = true;
+    story.node("id1").in_sync = true;
     story.known = false;
     EXPECT_EQ(story.pass(3600), "");
 }
@@ -209,7 +211,7 @@ TEST(Autoscaler, ARestartGoesOnWithTheNotedStep) {
     EXPECT_EQ(story.pass(5), "N");
 
     Story shrinking(4);
-    shrinking.facts.note = ScalingNote{false, "id4", 4, shrinking.now_ms};
+    shrinking.status.note = ScalingNote{false, "id4", 4, shrinking.now_ms};
     shrinking.node("id4").role = Role::outside;
     shrinking.node("id4").hints = 7;
     EXPECT_EQ(shrinking.pass(600), "") << "what it still has isn't with the others yet";
@@ -262,7 +264,7 @@ TEST(Autoscaler, TheWaitForABackupEndsInTimeOrUnderLoad) {
 
 TEST(Autoscaler, ANodeThatFailsBeforeADrainBeginsEndsTheStep) {
     Story story(5);
-    story.facts.note = ScalingNote{false, "id5", 5, story.now_ms};
+    story.status.note = ScalingNote{false, "id5", 5, story.now_ms};
     story.node("id2").alive = false;
     EXPECT_EQ(story.pass(5), "N");
     EXPECT_EQ(story.pass(6 * 3600), "");
@@ -273,26 +275,26 @@ TEST(Autoscaler, NeverFewerThanAskedForOrThanCopies) {
     Story copies(3);
     EXPECT_EQ(copies.pass(6 * 3600), "");
     ScalingRules rules = some_rules();
-    rules.least_nodes = 4;
+    rules.min_nodes = 4;
     Story asked(5, rules);
     EXPECT_EQ(asked.pass(6 * 3600), "DEFN");
-    Story most(5);
-    most.total_load = 900'000;
-    EXPECT_EQ(most.pass(6 * 3600), "");
+    Story max(5);
+    max.total_load = 900'000;
+    EXPECT_EQ(max.pass(6 * 3600), "");
 }
 
 TEST(Autoscaler, TheLastByNumberLeavesFirst) {
     Story story(11);
     story.pass(1830);
     EXPECT_EQ(story.members(), 10u);
-    EXPECT_EQ(std::ranges::count(story.facts.nodes, "torc-11", &ScalingNode::address), 0);
+    EXPECT_EQ(std::ranges::count(story.status.nodes, "torc-11", &ScalingNode::address), 0);
 }
 
 TEST(Autoscaler, WhoIsToStayStays) {
     Story story(5);
     for (const char* id : {"id1", "id2", "id3", "id5"}) story.node(id).stays = true;
     EXPECT_EQ(story.pass(6 * 3600), "DEFN");
-    EXPECT_EQ(std::ranges::count(story.facts.nodes, "id4", &ScalingNode::id), 0);
+    EXPECT_EQ(std::ranges::count(story.status.nodes, "id4", &ScalingNode::id), 0);
 }
 
 TEST(Autoscaler, NotesAreText) {
