@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <deque>
-#include <span>
 #include <utility>
 
 #include "base/random/secure_random.h"
+#include "cluster/wire/slots.h"
 #include "rdb/value_pieces.h"
 
 namespace torc {
@@ -17,12 +17,25 @@ constexpr const char* kPieceKeyIsBusy = "BUSYKEY Target key name already exists.
 
 }  // namespace
 
+std::string unfinished_name_of(std::string_view key, uint64_t min_id) {
+    const std::string prefix = fmt::format("{}:torc-partial-", key);
+    const auto name_with = [&](uint64_t id) { return fmt::format("{}{:016x}", prefix, id); };
+    const uint16_t slot = key_slot(key), prefix_crc = crc16(prefix);
+    if (key_slot(name_with(min_id)) == slot) return name_with(min_id);  // the key has a hash tag
+    for (uint64_t id = min_id;; ++id) {
+        // XOR into the next two bytes continues a CRC, so a long key is hashed only once.
+        std::string digits = fmt::format("{:016x}", id);
+        digits[0] = static_cast<char>(digits[0] ^ (prefix_crc >> 8));
+        digits[1] = static_cast<char>(digits[1] ^ prefix_crc);
+        if (crc16(digits) % kSlots == slot) return name_with(id);
+    }
+}
+
 PieceWriter::PieceWriter(Exchange exchange, std::string_view key, Options options)
     : exchange_(std::move(exchange)),
       options_(options),
       key_(key),
-      unfinished_key_(options.is_cluster ? key_
-                                         : fmt::format("{}:torc-partial-{:x}", key, secure_random_seed())) {}
+      unfinished_key_(unfinished_name_of(key, secure_random_seed())) {}
 
 Result<void> PieceWriter::begin() {
     // RESTORE looks at the key before it refuses these arguments. Torc's also notices a MIGRATE in the
@@ -32,8 +45,6 @@ Result<void> PieceWriter::begin() {
     const auto replies = transact({probe});
     if (!replies) return fail(replies.error());
     if (!replies->front().is_error("ERR")) return fail(ErrorKind::refused, replies->front().text);
-    if (!options_.is_cluster || !options_.replaces) return {};
-    if (const auto deleted = transact({Words{"UNLINK", key_}}); !deleted) return fail(deleted.error());
     return {};
 }
 
@@ -46,10 +57,7 @@ Result<void> PieceWriter::finish(Words expiry) {
     if (auto flushed = flush(); !flushed) return flushed;
     if (!has_created_) return fail(ErrorKind::corrupt, "ERR the value is empty or damaged");
     expiry.insert(expiry.begin() + 1, unfinished_key_);
-    std::vector<Words> commands = {std::move(expiry)};
-    if (!options_.is_cluster)
-        commands.push_back({options_.replaces ? "RENAME" : "RENAMENX", unfinished_key_, key_});
-    const auto last = change(std::move(commands));
+    const auto last = change({std::move(expiry), Words{rename_command(), unfinished_key_, key_}});
     if (!last) return fail(last.error());
     if (last->text == "0") return fail(ErrorKind::refused, kPieceKeyIsBusy);
     has_created_ = false;
@@ -57,12 +65,8 @@ Result<void> PieceWriter::finish(Words expiry) {
 }
 
 void PieceWriter::abandon() {
-    if (!std::exchange(has_created_, false)) return;
-    if (!watch_own_key()) return;
     // Redis takes no transaction while it is out of memory.
-    std::vector<Words> commands = {Words{"UNLINK", unfinished_key_}};
-    if (options_.is_cluster) commands.insert(commands.begin(), {Words{"UNWATCH"}, Words{"ASKING"}});
-    (void)exchange_(commands);
+    if (std::exchange(has_created_, false)) (void)exchange_({Words{"UNLINK", unfinished_key_}});
 }
 
 Result<void> PieceWriter::flush() {
@@ -80,28 +84,20 @@ Result<void> PieceWriter::flush() {
     unsent_.clear();
     commands.push_back({"PEXPIRE", unfinished_key_, kUnfinishedKeyTtlMs});
     if (const auto last = change(std::move(commands)); !last) return fail(last.error());
+    return options_.is_cluster ? check_rename() : Result<void>();
+}
+
+Result<void> PieceWriter::check_rename() {
+    const auto replies = exchange_({Words{rename_command(), unfinished_key_, unfinished_key_}});
+    if (!replies) return fail(replies.error());
+    if (replies->front().kind == '-') return fail(ErrorKind::refused, replies->front().text);
     return {};
 }
 
-Result<void> PieceWriter::watch_own_key() {
-    if (!options_.is_cluster) return {};
-    const auto replies =
-        exchange_({Words{"ASKING"}, Words{"WATCH", key_}, Words{"ASKING"}, Words{"PEXPIRETIME", key_}});
-    if (!replies) return fail(replies.error());
-    const ReplyTree& reply = (*replies)[1].kind == '-' ? (*replies)[1] : replies->back();
-    if (reply.kind == ':' && (reply.text == "-2" || reply.text == own_expiry_)) return {};
-    (void)exchange_({Words{"UNWATCH"}});
-    return fail(ErrorKind::refused, reply.kind == '-' ? reply.text : kPieceKeyIsBusy);
-}
-
 Result<ReplyTree> PieceWriter::change(std::vector<Words> commands) {
-    if (const auto watched = watch_own_key(); !watched) return fail(watched.error());
     commands.insert(commands.begin(), Words{"EXISTS", unfinished_key_});
-    const size_t last = commands.size() - 1;
-    if (options_.is_cluster) commands.push_back(Words{"PEXPIRETIME", key_});
     const auto replies = transact(std::move(commands));
     if (!replies) return fail(replies.error());
-    if (options_.is_cluster) own_expiry_ = replies->back().text;
     const bool existed = replies->front().number() != 0;
     if (existed && !has_created_) return fail(ErrorKind::refused, kPieceKeyIsBusy);
     if (!existed && has_created_)
@@ -111,18 +107,16 @@ Result<ReplyTree> PieceWriter::change(std::vector<Words> commands) {
         if (reply.kind == '-') return fail(ErrorKind::refused, reply.text);
         if (reply.is_null) return fail(ErrorKind::refused, "ERR a piece of the value was ignored");
     }
-    return (*replies)[last];
+    return replies->back();
 }
 
 Result<std::vector<ReplyTree>> PieceWriter::transact(std::vector<Words> commands) {
     const size_t count = commands.size();
     commands.insert(commands.begin(), Words{"MULTI"});
-    if (options_.is_cluster) commands.insert(commands.begin(), Words{"ASKING"});
     commands.push_back({"EXEC"});
     auto replies = exchange_(commands);
     if (!replies) return replies;
-    // ASKING matters only for a slot that is being imported, and there the next error tells.
-    for (const ReplyTree& reply : std::span(*replies).subspan(options_.is_cluster ? 1 : 0))
+    for (const ReplyTree& reply : *replies)
         if (reply.kind == '-') return fail(ErrorKind::refused, reply.text);
     if (replies->back().items.size() != count)
         return fail(ErrorKind::refused, "ERR the transaction did not run");

@@ -1,14 +1,15 @@
 // Builds one key on Torc, Redis or Valkey from the pieces of its value (rdb/value_pieces.h).
 //
-// The value grows under a temporary name and is renamed at the end, so clients never see a part of it. A
-// cluster can't rename a large value, and gets it under its own name. Either way the unfinished key expires
-// ten minutes after its last piece. Each piece is a transaction that checks that the key is still there, so
-// an eviction or a flush in between can't leave a value without its beginning.
+// The value grows under a temporary name in the key's slot and is renamed at the end, so clients never see a
+// part of it, and a failure leaves their key alone. The unfinished key expires ten minutes after its last
+// piece. Each piece is a transaction that checks that this key is still there, so an eviction or a flush in
+// between can't leave a value without its beginning.
 //
 // One thread, which waits for the server. An error reply is ErrorKind::refused, with the reply as its
 // message.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -18,6 +19,10 @@
 #include "resp/reply_tree.h"
 
 namespace torc {
+
+/// Returns "KEY:torc-partial-ID", with the first id from `min_id` on that keeps the name in the key's slot.
+/// The name begins with the key, so that ACL patterns and key policies cover it too.
+std::string unfinished_name_of(std::string_view key, uint64_t min_id);
 
 class PieceWriter {
   public:
@@ -44,9 +49,9 @@ class PieceWriter {
     Result<void> flush();
     /// Returns the replies within that of EXEC, including errors.
     Result<std::vector<ReplyTree>> transact(std::vector<Words> commands);
-    /// On a cluster, fails if a client has created or replaced the key, which its expiry shows. Otherwise the
-    /// next transaction runs only if the key stays unchanged.
-    Result<void> watch_own_key();
+    /// Fails once the value has outgrown what a Torc cluster renames.
+    Result<void> check_rename();
+    std::string_view rename_command() const { return options_.replaces ? "RENAME" : "RENAMENX"; }
     /// Runs commands on the unfinished key, and returns the last reply.
     Result<ReplyTree> change(std::vector<Words> commands);
 
@@ -54,7 +59,6 @@ class PieceWriter {
     const Options options_;
     const std::string key_, unfinished_key_;
     std::string unsent_;
-    std::string own_expiry_;  // on a cluster: PEXPIRETIME after the last piece
     bool has_created_ = false;
 };
 

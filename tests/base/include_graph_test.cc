@@ -29,7 +29,7 @@ const std::map<std::string, Folders> kMayInclude = {
     {"client", {"base", "tls", "resp"}},
     {"types", {"base", "resp"}},
     {"rdb", {"base", "resp", "types"}},
-    {"import", {"base", "tls", "resp", "client", "types", "rdb"}},
+    {"import", {"base", "tls", "resp", "client", "types", "rdb", "cluster"}},
     {"engine", {"base"}},
     {"cluster", {"base"}},
     {"consensus", {"base", "cluster"}},

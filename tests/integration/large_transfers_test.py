@@ -12,7 +12,7 @@ import sys
 import threading
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply
+from cluster_harness import PATIENT, Cluster, ErrorReply, wait_for
 from migrate_test import Migrations, migrate
 
 TOOL = None
@@ -70,6 +70,11 @@ class Tripwire:
 
 
 class Transfers(Migrations):
+    def cluster(self, count, *options):
+        cluster = Cluster(self.binary, self.root, [*PATIENT, *options])
+        self.addCleanup(cluster.stop)
+        return cluster.form(count).nodes
+
     def fill(self, keys, count=600):
         for key in keys:
             replies = self.connect().pipeline(list(commands_for(key, count)), chunk=50)
@@ -133,16 +138,15 @@ class Interference(Transfers):
         self.fails("BUSYKEY", *self.migrate_with(self.target, "SET", "list", "theirs"))
         self.assertEqual((self.node.call("LLEN", "list"), self.target.call("KEYS", "*")), (1200, [b"list"]))
 
-    def test_a_cluster_keeps_what_its_client_sets_between_pieces(self):
-        cluster = Cluster(self.binary, self.root, PATIENT)
-        self.addCleanup(cluster.stop)
-        self.target = cluster.form(1).nodes[0]
+    def test_a_cluster_keeps_what_its_client_writes_between_pieces(self):
+        self.target = self.cluster(1)[0]
         self.node.call(*migrate(self.target, "list", "COPY"))
         self.assertNotIn("cmdstat_rpush", self.target.info("commandstats"), "a value that fits goes whole")
         self.target.call("DEL", "list")
         self.fill(["list"], 2400)  # more than the source's memory
-        self.fails("BUSYKEY|did not run", *self.migrate_with(self.target, "SET", "list", "theirs"))
-        self.assertEqual([self.target.call(name, "list") for name in ("GET", "TTL")], [b"theirs", -1])
+        self.fails("BUSYKEY", *self.migrate_with(self.target, "RPUSH", "list", "theirs"))
+        self.assertEqual([self.target.call(name, "list") for name in ("LLEN", "TTL")], [1, -1])
+        self.assertEqual(self.target.call("KEYS", "*"), [b"list"])
         self.assertEqual(self.node.call("LLEN", "list"), 6000)
 
     def test_a_value_that_keeps_changing_is_copied_whole(self):
@@ -162,9 +166,7 @@ class Clusters(Transfers):
     def check_into_and_out_of(self, *options):
         single = self.start(*SMALL)
         self.fill(TYPES)
-        cluster = Cluster(self.binary, self.root, [*PATIENT, "--max-reply-size", "4mb", *options])
-        self.addCleanup(cluster.stop)
-        nodes = cluster.form(2).nodes
+        nodes = self.cluster(2, "--max-reply-size", "4mb", *options)
         self.check_migrated(nodes[0], TYPES)
         self.node = nodes[1]
         self.check_migrated(single, TYPES)
@@ -175,6 +177,39 @@ class Clusters(Transfers):
 
     def test_linearizable(self):
         self.check_into_and_out_of("--cluster-linearizable", "yes")
+
+    def check_replaced_at_once(self, target, keys):
+        self.start(*SMALL, "--max-reply-size", "1mb")  # so that no value goes whole
+        self.fill(keys)
+        target.call("SET", keys[0], "old")
+        seen = []
+        wire = Tripwire(target, lambda: seen.append(target.call("TYPE", keys[0])))
+        self.node.call(*migrate(wire, "", "COPY", "REPLACE", "KEYS", *keys), timeout=170)
+        self.assertEqual(seen, [b"string"])
+        self.node.call("CONFIG", "SET", "max-reply-size", "64mb")
+        self.check_copied(target, keys, lambda: None)
+
+    def test_a_sharded_cluster_shows_no_part_of_a_value(self):
+        self.check_replaced_at_once(self.cluster(2, "--cluster-coordinators", "all")[0], TYPES)
+
+    def test_linearizable_keys_show_no_part_of_a_value(self):
+        self.check_replaced_at_once(self.cluster(2, "--cluster-linearizable", "yes")[0], TYPES)
+
+    def test_a_redis_cluster_shows_no_part_of_a_value(self):
+        target = self.redis("--cluster-enabled", "yes")
+        target.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        wait_for("Redis serves its slots", lambda: b"cluster_state:ok" in target.call("CLUSTER", "INFO"))
+        self.check_replaced_at_once(target, PLAIN_TYPES)
+
+    def test_a_value_above_the_limit_of_a_cluster_changes_nothing(self):
+        self.start(*SMALL)
+        self.fill(["list"], 7000)
+        target = self.cluster(1)[0]
+        target.call("SET", "list", "old")
+        with self.assertRaisesRegex(ErrorReply, "above 24 MB"):
+            self.node.call(*migrate(target, "list", "REPLACE"), timeout=170)
+        self.assertEqual((target.call("KEYS", "*"), target.call("GET", "list")), ([b"list"], b"old"))
+        self.assertEqual(self.node.call("LLEN", "list"), 14000)
 
 
 class Memory(Transfers):

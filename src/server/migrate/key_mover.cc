@@ -168,7 +168,7 @@ bool KeyMover::transfer_pieces(Key& key, const ReplyTree& taken) {
     const auto info = ask_target({PieceWriter::Words{"INFO", "cluster"}});
     if (!info) return false;
     const bool is_cluster = info->front().text.contains("cluster_enabled:1");
-    // A cluster's clients would see the pieces arrive, so pieces are the last resort there.
+    // A cluster restores larger values than it renames, and Redis renames nothing in a slot that it imports.
     if (is_cluster && key.transfers == 1 && try_transfer_whole(key)) return !request_.copies;
     PieceWriter writer([this](const auto& commands) { return ask_target(commands); }, key.name,
                        {.replaces = request_.replaces || key.is_on_target, .is_cluster = is_cluster});
