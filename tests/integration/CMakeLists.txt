@@ -76,6 +76,8 @@ torc_test(FULL NAME process.migrate_clusters LABELS process TIMEOUT 400 COMMAND 
 set(large_transfers_test /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/large_transfers_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 torc_test(NAME process.large_transfers LABELS process TIMEOUT 180 COMMAND ${large_transfers_test} EveryType Interference)
 torc_test(FULL NAME process.large_transfers_more LABELS process TIMEOUT 600 COMMAND ${large_transfers_test} Clusters Memory)
+torc_test(FULL NAME process.large_transfers_upgrade LABELS process TIMEOUT 300 COMMAND /usr/bin/env
+  TORC_OLD_SERVER=${CMAKE_SOURCE_DIR}/build/releases/2e24f33/torc-server ${large_transfers_test} Upgrade)
 torc_test(NAME process.large_values LABELS process TIMEOUT 300 COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/large_values_test.py $<TARGET_FILE:torc-server> $<TARGET_FILE:torc>)
 
 # Tests in C++ drive the server through hiredis or plain sockets and find it through TORC_SERVER.

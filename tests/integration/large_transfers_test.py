@@ -4,6 +4,7 @@
 usage: large_transfers_test.py SERVER TORC [TEST ...]
 """
 import json
+import os
 import random
 import select
 import socket
@@ -210,6 +211,24 @@ class Clusters(Transfers):
             self.node.call(*migrate(target, "list", "REPLACE"), timeout=170)
         self.assertEqual((target.call("KEYS", "*"), target.call("GET", "list")), ([b"list"], b"old"))
         self.assertEqual(self.node.call("LLEN", "list"), 14000)
+
+
+class Upgrade(Transfers):
+    """The environment variable TORC_OLD_SERVER names the server of release 2e24f33."""
+
+    def test_each_release_migrates_the_keys_that_the_other_coordinates(self):
+        options = [*PATIENT, "--max-reply-size", "4mb", "--cluster-coordinators", "all"]
+        cluster = Cluster(os.environ["TORC_OLD_SERVER"], self.root, options)
+        self.addCleanup(cluster.stop)
+        old = cluster.add()
+        cluster.binary = self.binary
+        new, target = cluster.form(1).nodes[1], self.redis()
+        for self.node, coordinator in (old, new), (new, old):
+            key = next(key for key in range(999)
+                       if cluster.primary_of(old.call("CLUSTER", "KEYSLOT", key)) is coordinator)
+            self.connect().pipeline([("RPUSH", key, random.randbytes(25_000)) for _ in range(100)])
+            self.node.call(*migrate(target, key), timeout=170)
+            self.assertEqual((self.node.call("EXISTS", key), target.call("LLEN", key)), (0, 100))
 
 
 class Memory(Transfers):

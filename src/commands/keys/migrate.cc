@@ -143,7 +143,7 @@ void take(Call& call) {
     // Without the lease, another migration may have moved the key, and the target's copy has to stay.
     if (!value) return migrating->release(db, key, token) ? call.reply.simple(kTakeGone) : call.reply.null();
 
-    const Taken taken = read_for_transfer(call, key, is_whole);
+    const Taken taken = read_for_transfer(call, key, is_whole || !token.starts_with(kPiecesTokenPrefix));
     const int64_t expire_at_ms = value->expire_at_ms;
     const std::string digest = fmt::format("{}:{}", taken.digest, expire_at_ms);
     const bool has_changed = !sent.empty() && sent != digest;
@@ -202,7 +202,7 @@ void help(Call& call) {
         "    Return an id that all nodes with this data share.",
         "TAKE <key> <token> <digest> <timeout> [WHOLE]",
         "    Delete the key if it has this digest. Otherwise lease it, and return digest, TTL and payload.",
-        "    Without WHOLE, the payload of a large value is empty.",
+        "    Without WHOLE, a token that begins with 'pieces-' gets an empty payload for a large value.",
         "PIECE <key> <token> <cursor> <timeout>",
         "    Renew the lease, and return the next cursor, 1 for JSON, and a piece of a large value.",
         "RELEASE <key> <token>",

@@ -34,6 +34,10 @@ struct MigrateRequest {
 /// `args` has MIGRATE's arity. Returns the request, or the error reply.
 std::expected<MigrateRequest, std::string> parse_migrate(Args args);
 
+/// Only a token that begins with this gets pieces from TAKE. Nodes of release 2e24f33 know no pieces, and
+/// would refuse a further argument.
+inline constexpr std::string_view kPiecesTokenPrefix = "pieces-";
+
 /// Status replies of TORC.MIGRATE TAKE.
 inline constexpr std::string_view kTakeLeased = "LEASED";  // another migration is moving the key
 inline constexpr std::string_view kTakeGone = "GONE";      // the key was deleted since this migration read it

@@ -29,7 +29,7 @@ KeyMover::KeyMover(const MigrateRequest& request, Source source, TargetPool& tar
     : request_(request),
       source_(source),
       targets_(targets),
-      token_(std::to_string(secure_random_seed())),
+      token_(fmt::format("{}{}", kPiecesTokenPrefix, secure_random_seed())),
       timeout_(std::to_string(request.timeout_ms)) {}
 
 std::string KeyMover::run() {
