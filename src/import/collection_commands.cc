@@ -46,13 +46,15 @@ class CollectionSender {
                 send({"HPEXPIREAT", key_, std::to_string(at_ms), "FIELDS", "1", value.elements[2 * field]});
     }
 
-    void send_stream(const StreamValue& stream) {
+    void send_stream(const StreamValue& stream, bool may_set_state) {
         const std::vector<StreamGroup> groups = client_groups(stream.groups());
         size_t bytes = 0;
         for (const StreamGroup& group : groups) bytes += group.whole_size();
         const bool restores_groups = bytes <= kMaxRestoredGroupBytes;
         restore_without_entries(stream, restores_groups);
         send_entries(stream, restores_groups ? std::span<const StreamGroup>() : groups);
+        if (!restores_groups && may_set_state)
+            for (const StreamGroup& group : groups) send_consumer_times(group);
         // Redis 8 limits this count to the entries that have been added, so it comes last.
         for (const StreamGroup& group : groups)
             send({"XGROUP", "SETID", key_, group.name(), group.last_id.text(), "ENTRIESREAD",
@@ -62,7 +64,7 @@ class CollectionSender {
     Result<void> outcome;
 
   private:
-    /// Only a payload can carry the record of producers and the consumers' times.
+    /// No command of Redis but RESTORE sets the record of producers or the consumers' times.
     void restore_without_entries(const StreamValue& stream, bool with_groups) {
         std::string saved;
         for (StreamGroup& group : stream.groups().all()) {
@@ -79,7 +81,7 @@ class CollectionSender {
 
     /// Builds `groups` too, by commands.
     void send_entries(const StreamValue& stream, std::span<const StreamGroup> groups) {
-        // Only what is there can be claimed: a deleted entry that is still pending is there for a moment.
+        // XCLAIM needs the entry, so a deleted one that is still pending is added for a moment.
         std::set<StreamId> deleted;
         for (const StreamGroup& group : groups)
             group.pending().walk({}, [&](const PendingEntry& entry) {
@@ -121,13 +123,27 @@ class CollectionSender {
         });
     }
 
+    void send_consumer_times(const StreamGroup& group) {
+        group.walk_consumers([&](const StreamConsumer& consumer) {
+            send({"TORC.XSTATE", key_, "CONSUMER", group.name(), consumer.name,
+                  std::to_string(consumer.seen_ms), std::to_string(consumer.active_ms)});
+        });
+    }
+
     const CommandSink& sink_;
     std::string_view key_;
 };
 
+/// The probe names the key, because during an upgrade it depends on the key's coordinator.
+bool has_stream_state_command(const CommandSink& run, std::string_view key) {
+    const Result<void> probed = run({"TORC.XSTATE", key, "", ""});
+    return !probed && probed.error().message.contains("ERR syntax error");
+}
+
 }  // namespace
 
-std::optional<RestoredValue> large_collection_in(std::string_view payload) {
+std::optional<LargeCollection> large_collection_in(std::string_view payload, std::string_view key,
+                                                   const CommandSink& run) {
     constexpr size_t kLeastBytes = 1 << 20, kBytesPerElement = 32;
     if (payload.size() < kLeastLargePayload) return std::nullopt;
     auto value = read_payload(payload);
@@ -135,18 +151,24 @@ std::optional<RestoredValue> large_collection_in(std::string_view payload) {
     size_t bytes = value->bytes.size();
     for (const std::string& element : value->elements) bytes += element.size() + kBytesPerElement;
     if (bytes < kLeastBytes) return std::nullopt;
-    return *std::move(value);
+    const bool may_set_state = value->type == ValueType::stream && has_stream_state_command(run, key);
+    return LargeCollection{*std::move(value), may_set_state};
 }
 
-std::optional<RestoredValue> large_collection_for(CommandPipe& server, std::string_view payload) {
-    // Where the connection is gone, the next command says so.
+std::optional<LargeCollection> large_collection_for(CommandPipe& server, std::string_view key,
+                                                    std::string_view payload) {
+    // If the connection is lost, the next command reports that.
     if (payload.size() < kLeastLargePayload ||
         !server.ask({"INFO", "cluster"}).value_or("").contains("cluster_enabled:1"))
         return std::nullopt;
-    return large_collection_in(payload);
+    return large_collection_in(payload, key, [&](const auto& words) -> Result<void> {
+        const std::string reply = server.ask(words).value_or("");
+        if (reply.starts_with('-')) return fail(ErrorKind::refused, reply);
+        return {};
+    });
 }
 
-Result<void> send_collection(const CommandSink& sink, std::string_view key, const RestoredValue& value,
+Result<void> send_collection(const CommandSink& sink, std::string_view key, const LargeCollection& value,
                              int64_t expire_at_ms) {
     CollectionSender sender(sink, key);
     sender.send({"DEL", key});
@@ -154,7 +176,8 @@ Result<void> send_collection(const CommandSink& sink, std::string_view key, cons
     if (value.type == ValueType::hash) sender.send_elements("HSET", value);
     if (value.type == ValueType::set) sender.send_elements("SADD", value);
     if (value.type == ValueType::zset) sender.send_elements("ZADD", value);
-    if (value.type == ValueType::stream) sender.send_stream(StreamValue(value.bytes));
+    if (value.type == ValueType::stream)
+        sender.send_stream(StreamValue(value.bytes), value.may_set_stream_state);
     if (expire_at_ms != kNoExpiry) sender.send({"PEXPIREAT", key, std::to_string(expire_at_ms)});
     return sender.outcome;
 }

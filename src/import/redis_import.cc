@@ -161,7 +161,7 @@ Result<void> RedisImport::send_key(const RdbReader::Entry& entry) {
     std::string payload = payload_of(entry);
     if (deferred_) payload = DeferredExpiry::with_deferred_fields(std::move(payload));
     if (is_empty_collection(payload)) return {};  // Redis skips these too
-    if (const auto value = large_collection_for(to_, payload))
+    if (const auto value = large_collection_for(to_, entry.key, payload))
         return send_collection([this](const auto& words) { return to_.send(words); }, entry.key, *value,
                                entry.expire_at_ms);
     const std::string idle = std::to_string(entry.idle_seconds.value_or(0));

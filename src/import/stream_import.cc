@@ -52,8 +52,8 @@ unsigned other_db(const StreamImport::Command& command) {
 }
 
 /// Returns the first error reply, or else the last reply. `ends_ms`: 0 for never.
-Result<std::string> build_collection(CommandPipe& target, const std::string& name, const RestoredValue& value,
-                                     int64_t ends_ms) {
+Result<std::string> build_collection(CommandPipe& target, const std::string& name,
+                                     const LargeCollection& value, int64_t ends_ms) {
     Result<std::string> reply;
     const auto ask = [&](const std::vector<std::string_view>& words) -> Result<void> {
         reply = target.ask(words);
@@ -227,7 +227,7 @@ Result<void> StreamImport::copy(const Key& key, int64_t end) {
     const int64_t lives_ms = items[0].is_null ? 0 : std::atoll(at.c_str());
     const int64_t ends_ms = lives_ms == 0 || has_expiry_times_ ? lives_ms : clock_.wall_ms() + lives_ms;
     const auto stored = target_.retry(db, [&](CommandPipe& pipe) {
-        const auto large = large_collection_for(pipe, payload);
+        const auto large = large_collection_for(pipe, name, payload);
         return large ? build_collection(pipe, key.second, *large, ends_ms) : pipe.ask(words);
     });
     if (!stored) return fail(stored.error());

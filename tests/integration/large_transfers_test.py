@@ -202,6 +202,23 @@ class Clusters(Transfers):
         wait_for("Redis serves its slots", lambda: b"cluster_state:ok" in target.call("CLUSTER", "INFO"))
         self.check_replaced_at_once(target, PLAIN_TYPES)
 
+    def test_large_groups_keep_the_times_of_their_consumers(self):
+        self.start("--log-retention", "1h", "--dbfilename", "dump.rdb")
+        self.fill(["stream"], 10)
+        self.connect().pipeline([("XGROUP", "CREATECONSUMER", "stream", "group", random.randbytes(50_000))
+                                 for _ in range(90)])
+        self.node.call("SAVE")
+        dump = os.path.join(self.root, "server", "dump.rdb")
+        target, describe = self.cluster(1)[0], ("XINFO", "STREAM", "stream", "FULL")
+        self.restore(target)
+        self.assertTrue(target.call(*describe) == self.node.call(*describe))
+        target.call("DEL", "stream")
+        subprocess.run([TOOL, "import", dump, "--to", f"127.0.0.1:{target.port}"], check=True, capture_output=True)
+        self.assertTrue(target.call(*describe) == self.node.call(*describe))
+        target.call("ACL", "SETUSER", "default", "-torc.xstate")
+        self.restore(target, "--replace")
+        self.assertEqual(contents(target, "stream"), contents(self.node, "stream"))
+
     def test_a_value_above_the_limit_of_a_cluster_changes_nothing(self):
         self.start(*SMALL)
         self.fill(["list"], 7000)

@@ -18,20 +18,24 @@ namespace {
 using TargetWords = ClusterConnection::Words;
 
 /// Returns the value if it should be built by commands, since RESTORE takes several times its size in memory.
-std::optional<RestoredValue> piecewise_value(const KeyBatch::Value& value, bool is_cluster) {
+std::optional<LargeCollection> piecewise_value(ClusterConnection& link, unsigned db, const KeyBatch::Key& key,
+                                               bool is_cluster) {
     constexpr size_t kMinBytes = 2 << 20, kMaxCompression = 100;
+    const KeyBatch::Value& value = key.value;
     if (value.is_string) return std::nullopt;
-    if (is_cluster) return large_collection_in(value.bytes);
+    if (is_cluster)
+        return large_collection_in(value.bytes, key.name,
+                                   [&](const TargetWords& words) { return link.run_once(db, words); });
     if (value.bytes.size() < kMinBytes / kMaxCompression) return std::nullopt;
     auto restored = read_payload(value.bytes);
     if (!restored) return std::nullopt;
     size_t bytes = restored->bytes.size();
     for (const std::string& element : restored->elements) bytes += element.size() + sizeof(std::string);
     if (bytes < kMinBytes) return std::nullopt;
-    return *std::move(restored);
+    return LargeCollection{*std::move(restored)};
 }
 
-Result<void> add_pieces(PieceWriter& writer, const RestoredValue& value) {
+Result<void> add_pieces(PieceWriter& writer, const LargeCollection& value) {
     if (value.elements.empty())
         return send_value_pieces({value.type, value.bytes},
                                  [&](std::string_view piece) { return writer.add(piece); });
@@ -47,7 +51,7 @@ Result<void> add_pieces(PieceWriter& writer, const RestoredValue& value) {
 /// For a single server. Returns false, with the key unchanged, if the server has refused a piece. It may
 /// still take RESTORE, which needs fewer permissions and is safe to retry.
 Result<bool> write_under_draft_name(ClusterConnection& link, unsigned db, const KeyBatch::Key& key,
-                                    const RestoredValue& value, bool replaces, RestoreReport& report) {
+                                    const LargeCollection& value, bool replaces, RestoreReport& report) {
     // This waits for a server that is loading, and finds the mark that an earlier release may have left.
     const std::string mark = std::string(key.name).append(kUnfinishedSuffix);
     const auto marks = link.call(db, {"EXISTS", mark});
@@ -72,7 +76,7 @@ Result<bool> write_under_draft_name(ClusterConnection& link, unsigned db, const 
 
 /// For a cluster. Returns true unless it fails.
 Result<bool> write_in_place(ClusterConnection& link, unsigned db, const KeyBatch::Key& key,
-                            const RestoredValue& value, bool replaces, RestoreReport& report) {
+                            const LargeCollection& value, bool replaces, RestoreReport& report) {
     const std::string mark = std::string(key.name).append(kUnfinishedSuffix);
     const auto exists = link.call(db, {"EXISTS", key.name});
     if (!exists) return fail(exists.error());
@@ -147,7 +151,7 @@ Result<RestoreReport> write_batch(ClusterConnection& link, const KeyBatch& batch
     std::vector<TargetWords> commands;
     commands.reserve(batch.keys.size());
     for (const KeyBatch::Key& key : batch.keys) {
-        const auto large = piecewise_value(key.value, is_cluster);
+        const auto large = piecewise_value(link, batch.db, key, is_cluster);
         Result<bool> is_done = false;
         if (large)
             is_done = (is_cluster ? write_in_place : write_under_draft_name)(link, batch.db, key, *large,
