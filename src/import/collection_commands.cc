@@ -18,6 +18,20 @@ namespace {
 constexpr size_t kLeastLargePayload = 128 << 10;
 constexpr size_t kMaxRestoredGroupBytes = 4 << 20;
 
+/// In the order of their hashes, the first elements would all meet in a few huge pages of the target. In a
+/// random order, each would need a page from its disk. So they are taken from this many ranges in turn.
+constexpr size_t kHashTableStripes = 1024;
+
+/// Calls visit(index) once for each index below `count`. `stripes` is a power of two.
+template <class Visit>
+void visit_in_stripes(size_t count, size_t stripes, const Visit& visit) {
+    constexpr size_t kStride = 633;  // odd, and the golden section of kHashTableStripes
+    const size_t length = (count + stripes - 1) / stripes;
+    for (size_t step = 0; step < length * stripes; ++step)
+        if (const size_t index = step * kStride % stripes * length + step / stripes; index < count)
+            visit(index);
+}
+
 class CollectionSender {
   public:
     CollectionSender(const CommandSink& sink, std::string_view key) : sink_(sink), key_(key) {}
@@ -29,18 +43,21 @@ class CollectionSender {
     void send_elements(std::string_view command, const RestoredValue& value) {
         constexpr size_t kMostWords = 1000, kMostWordBytes = 256 << 10;
         const size_t per_element = value.type == ValueType::hash ? 2 : 1;
-        for (size_t next = 0; next < value.elements.size();) {
-            std::vector<std::string_view> words = {command, key_};
-            std::deque<std::string> scores;
-            for (size_t bytes = 0;
-                 next < value.elements.size() && words.size() < kMostWords && bytes < kMostWordBytes;) {
-                if (!value.scores.empty())
-                    words.emplace_back(scores.emplace_back(fmt::to_string(value.scores[next])));
-                for (size_t i = 0; i < per_element; ++i)
-                    bytes += words.emplace_back(value.elements[next++]).size();
-            }
+        const size_t count = value.elements.size() / per_element;
+        std::vector<std::string_view> words = {command, key_};
+        std::deque<std::string> scores;
+        size_t bytes = 0, added = 0;
+        visit_in_stripes(count, value.is_hash_table ? kHashTableStripes : 1, [&](size_t index) {
+            if (!value.scores.empty())
+                words.emplace_back(scores.emplace_back(fmt::to_string(value.scores[index])));
+            for (size_t i = 0; i < per_element; ++i)
+                bytes += words.emplace_back(value.elements[index * per_element + i]).size();
+            if (++added < count && words.size() < kMostWords && bytes < kMostWordBytes) return;
             send(words);
-        }
+            words.resize(2);
+            scores.clear();
+            bytes = 0;
+        });
         for (size_t field = 0; field < value.fields_expire_at.size(); ++field)
             if (const int64_t at_ms = value.fields_expire_at[field]; at_ms != kNoExpiry)
                 send({"HPEXPIREAT", key_, std::to_string(at_ms), "FIELDS", "1", value.elements[2 * field]});

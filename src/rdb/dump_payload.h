@@ -48,6 +48,7 @@ struct RestoredValue {
     std::vector<std::string> elements;  // of a collection, this and the next two as in CollectionView
     std::vector<double> scores;
     std::vector<int64_t> fields_expire_at;
+    bool is_hash_table = false;  // the elements are in the order of their hashes, which clients can't rely on
 };
 /// The value of an intact payload. An error when the format is broken or names an element twice.
 Result<RestoredValue> read_payload(std::string_view payload);

@@ -170,6 +170,8 @@ bool read_value(std::string_view payload, RestoredValue& value) {
     if (first == kModuleType) return read_module_value(in, value);
     const auto type = static_cast<PayloadType>(first);
     if (dialect == RdbDialect::valkey && type > PayloadType::hash_with_absolute_expiry) return false;
+    value.is_hash_table =
+        type == PayloadType::set || type == PayloadType::hash || type == PayloadType::hash_with_expiry;
     const auto is = [&](ValueType what) { value.type = what; };
     switch (type) {
         case PayloadType::string: {

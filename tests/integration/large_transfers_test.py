@@ -250,7 +250,7 @@ class Upgrade(Transfers):
 
 class Memory(Transfers):
     def check_peaks(self, key):
-        """Moves 80 MB between servers of 64 MB. No server may need half a copy more than for ordinary writes."""
+        """Moves 80 MB between servers of 64 MB. The manual bounds their resident sets by 110 MB."""
         source = self.start("--maxmemory", "64mb", "--log-retention", "1h")
         self.fill([key], 20_000)
         by_clients = self.peak_bytes() >> 20
@@ -262,7 +262,7 @@ class Memory(Transfers):
         for self.node in (restored, migrated, source):
             peaks.append(self.peak_bytes() >> 20)
         print(f"{key}: peaks of {peaks} MB, and {by_clients} MB when a client wrote it")
-        self.assertLess(max(peaks[:2] if key == "json" else peaks), max(by_clients, 110) + 40)
+        self.assertLessEqual(max(peaks[:2] if key == "json" else peaks), max(by_clients, 110))
 
 
 for type_name in TYPES:
