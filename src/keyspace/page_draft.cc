@@ -41,8 +41,9 @@ bool PageDraft::write() {
     Log& log = store_.log();
     store_.commit(own_batch_);
     while (!log.flush() && log.state() == Log::State::ok) std::this_thread::yield();
+    // An empty page takes hardly more memory than its entry in the index, so it isn't worth a read.
     for (Record* const record : std::exchange(unwritten_, {}))
-        if (store_.maxmemory() != 0) store_.unload(pages_of(db_), slot_, record);
+        if (store_.maxmemory() != 0 && record->value_size() != 0) store_.unload(pages_of(db_), slot_, record);
     return !store_.log_enabled() ||
            (log.state() == Log::State::ok && log.growth(kNextBytes) != Log::Growth::refused);
 }

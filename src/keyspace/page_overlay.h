@@ -94,6 +94,7 @@ class PageOverlay {
         explicit StreamedSet(PageOverlay& overlay) : overlay_(overlay) {}
 
         bool begin_stream(std::string_view changed_key) final;
+        bool begin_growth(std::string_view key, PageNumber bound, PageNumber new_bound) final;
         void end_stream() final;
         void hold(size_t bytes) final;
         void pass() final;

@@ -51,6 +51,12 @@ class PageOverlay::Stream {
         key_ = changed_key;
         if (changed_ != nullptr && overlay_.cold.fetch != nullptr) adopt_fetched_pages(set);
     }
+    /// The command stands alone.
+    void open_in_draft(StreamedSet& set, std::string_view key, PageNumber bound, PageNumber new_bound) {
+        open(set, key);
+        if (!draft_) move_to_draft(bound);
+        draft_->cover(new_bound);
+    }
     void close() { is_open_ = false; }
 
     void note_read(StreamedSet& set, PageNumber page, size_t bytes) {
@@ -109,7 +115,8 @@ class PageOverlay::Stream {
     /// Buffers grow by doubling, so they may take twice their contents.
     uint64_t undo_bytes() const {
         if (changed_ == nullptr) return 0;
-        return 2 * (overlay_.replaced_.size() + overlay_.splices_.size() * sizeof(Splice));
+        return 2 * (overlay_.replaced_.size() + overlay_.splices_.size() * sizeof(Splice)) +
+               (draft_ ? overlay_.open_changes_ * kBesideChangedPage : 0);
     }
 
     /// The pages that were fetched before streaming began leave memory with the first window.
@@ -140,13 +147,21 @@ class PageOverlay::Stream {
     /// A draft costs a copy of the whole value. A change to a small part of a huge one may fill maxmemory
     /// instead.
     void move_to_draft_if_worth() {
-        const auto moved = store_.moved_keys().find(changed_->collection_);
-        const DbId db = moved ? moved->place.db : static_cast<DbId>(changed_->db_);
-        const KeyRef key = make_key_ref(key_, store_.hash_seed());
-        const Record& root = *store_.lookup(db, key).record;
+        const Record& root = *store_.lookup(database_of_key(), make_key_ref(key_, store_.hash_seed())).record;
         PageNumber bound = page_owner(root.type(), root.value())->bound;
         if (changed_bytes_ + undo_bytes() < maxmemory_ && overlay_.open_changes_ < bound / 256) return;
         while (changed_->is_changed(bound)) ++bound;  // pages that the command has added
+        move_to_draft(bound);
+    }
+
+    DbId database_of_key() const {
+        const auto moved = store_.moved_keys().find(changed_->collection_);
+        return moved ? moved->place.db : static_cast<DbId>(changed_->db_);
+    }
+
+    void move_to_draft(PageNumber bound) {
+        const DbId db = database_of_key();
+        const KeyRef key = make_key_ref(key_, store_.hash_seed());
         const uint64_t collection = make_draft(*changed_, bound, db, key, true);
         overlay_.undo_step();  // a command that stands alone is one step
         if (overlay_.open_changes_ == 0) overlay_.forget_changes();
@@ -226,6 +241,21 @@ std::optional<uint64_t> PageOverlay::copy_in_steps(PageSet& from, PageNumber bou
 bool PageOverlay::StreamedSet::begin_stream(std::string_view changed_key) {
     if (!overlay_.start_streaming(*this)) return false;
     overlay_.stream_->open(*this, changed_key);
+    return true;
+}
+
+bool PageOverlay::StreamedSet::begin_growth(std::string_view key, PageNumber bound, PageNumber new_bound) {
+    constexpr PageNumber kMinGrowthFactor = 4;  // a draft begins with a copy of the present pages
+    const uint64_t maxmemory = overlay_.store_.maxmemory();
+    if (maxmemory == 0 || !overlay_.store_.log_enabled() || overlay_.cold.read_in_place ||
+        overlay_.is_on_cluster)
+        return false;
+    if (new_bound / kMinGrowthFactor < bound ||
+        (new_bound - bound) * kBesideChangedPage <= maxmemory / kWindowShare)
+        return false;
+    if (overlay_.cold.fetch != nullptr) overlay_.cold.fetch->reads_in_place = 0;  // those would be pinned
+    if (overlay_.stream_ == nullptr) overlay_.stream_.reset(new Stream(overlay_));
+    overlay_.stream_->open_in_draft(*this, key, bound, new_bound);
     return true;
 }
 

@@ -5,6 +5,7 @@
 #include "base/bytes/coding.h"
 #include "base/check.h"
 #include "types/common/element_journal.h"
+#include "types/common/page_stream.h"
 
 namespace torc {
 namespace {
@@ -94,6 +95,14 @@ std::string LargeString::copy(uint64_t first, uint64_t end) const {
         throw;
     }
     return bytes;
+}
+
+void LargeString::reserve(std::string_view key, uint64_t at) {
+    if (at < (uint64_t{bound_} + 1) * page_bytes_) return;
+    const auto new_bound = static_cast<PageNumber>(at / page_bytes_);
+    PageStream stream;
+    stream.begin_growth(*pages_, key, bound_, new_bound);
+    for (; stream.is_on() && bound_ < new_bound; pages_->pass()) pages_->make(bound_++);
 }
 
 void LargeString::write(uint64_t at, std::string_view bytes) {

@@ -71,6 +71,9 @@ class LargeString {
     std::string copy(uint64_t first, uint64_t end) const;
     /// Writes bytes at an offset, and fills any gap with zeros. The string must not be one in a single page.
     void write(uint64_t at, std::string_view bytes);
+    /// Comes before a write() at `at` that may lie far behind the end, and makes the pages in between within
+    /// the memory limit. Views of pages end here, and the command must then put `key`.
+    void reserve(std::string_view key, uint64_t at);
 
   private:
     static constexpr char kOnePageLayout = 3;

@@ -46,6 +46,7 @@ void setbit_in_parts(Call& call, StringInParts& large, uint64_t offset, uint64_t
     const uint64_t old = bits::read({&byte, 1}, offset % 8, 1);
     if (old != wanted || offset / 8 >= large.text.size()) {
         bits::write({&byte, 1}, offset % 8, 1, wanted);
+        large.text.reserve(call.args[1], offset / 8);
         large.text.write(offset / 8, {&byte, 1});
         store_in_parts(call, call.args[1], large);
     }

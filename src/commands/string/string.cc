@@ -207,6 +207,7 @@ void strlen(Call& call) {
 void write_large(Call& call, StringInParts& large, uint64_t at, std::string_view bytes) {
     if (!bytes.empty()) {
         if (!may_grow(call, large.text.size(), at, bytes.size())) return;
+        large.text.reserve(call.args[1], at);
         large.text.write(at, bytes);
         store_in_parts(call, call.args[1], large);
     }

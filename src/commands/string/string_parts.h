@@ -40,6 +40,7 @@ inline bool write_in_parts(Call& call, std::string_view key, std::string_view ol
     if (pages == nullptr) return false;
     StringInParts string{LargeString(*pages), expire_at_ms};
     string.text.write(0, old);
+    string.text.reserve(key, at);
     string.text.write(at, bytes);
     store_in_parts(call, key, string);
     return true;

@@ -68,6 +68,9 @@ class PageSet {
 
     // ---- for page_stream.h, which explains them
     virtual bool begin_stream(std::string_view /*changed_key*/) { return false; }
+    virtual bool begin_growth(std::string_view /*key*/, PageNumber /*bound*/, PageNumber /*new_bound*/) {
+        return false;
+    }
     virtual void end_stream() {}
     virtual void hold(size_t /*bytes*/) {}
     /// A walk or a removal calls this between two pages, when it holds no view of any. Within a PageStream,

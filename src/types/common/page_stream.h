@@ -28,6 +28,11 @@ class PageStream {
 
     /// For a command that reads several values: call it for each, before the walk.
     void include(PageSet* pages) { begin(pages, {}); }
+    /// For a command that adds the pages from `bound` to `new_bound`. If they are too many for one frame of
+    /// the log, the stream logs them as it passes them. The command must then put `key`.
+    void begin_growth(PageSet& pages, std::string_view key, PageNumber bound, PageNumber new_bound) {
+        if (pages.begin_growth(key, bound, new_bound)) pages_ = &pages;
+    }
     bool is_on() const { return pages_ != nullptr; }
     /// Views last again from here on. Call it before storing a value, which may walk pages of its own.
     void end() {
