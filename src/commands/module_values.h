@@ -24,15 +24,6 @@ inline std::string whole_bytes(std::string_view record, PageSet* pages) {
     return bytes.copy(0, bytes.size());
 }
 
-/// Fills an empty string, and leaves out the zeros at the end of each page, which then take no memory.
-inline void write_sparsely(LargeString& paged, std::string_view bytes) {
-    for (size_t at = 0; at < bytes.size(); at += LargeString::kPageBytes) {
-        const std::string_view page = bytes.substr(at, LargeString::kPageBytes);
-        const bool is_last = at + page.size() == bytes.size();
-        paged.write(at, is_last ? page : page.substr(0, page.find_last_not_of('\0') + 1));
-    }
-}
-
 /// Replaces the key's value. The first of `bytes` names the type. A cluster chooses by itself when to use
 /// pages.
 inline void put_module_value(Keyspace& keys, std::string_view key, std::string_view bytes,
@@ -42,7 +33,7 @@ inline void put_module_value(Keyspace& keys, std::string_view key, std::string_v
         bytes.size() > LargeString::kMostInRecord ? pages_of_value(keys, key, {}) : nullptr;
     if (pages == nullptr) return keys.put(key, type, bytes, expire_at_ms);
     LargeString paged = LargeString::of_type(*pages, type);
-    type == ValueType::bloom ? write_sparsely(paged, bytes) : paged.write(0, bytes);
+    paged.write(0, bytes);
     keys.put(key, type, paged.record(), expire_at_ms);
 }
 

@@ -5,31 +5,31 @@
 
 #include "rdb/module_data.h"
 #include "rdb/paged_payload.h"
-#include "types/bloom/bloom_filter.h"
 #include "types/bloom/bloom_union.h"
 
 namespace torc {
 namespace {
 
-/// Appends the layer's bits to `all_bits`.
-std::optional<BloomLayer> read_bloom_layer(PayloadReader& in, std::string& all_bits) {
+/// Adds the place of the layer's bits to `bits`.
+std::optional<BloomLayer> read_bloom_layer(PayloadReader& in, std::vector<PayloadReader>& bits) {
     const auto capacity = read_module_unsigned(in);
     const auto error_rate = read_module_double(in);
     const auto hashes = read_module_unsigned(in);
     const auto bits_per_item = read_module_double(in);
     const auto bit_count = read_module_unsigned(in);
     const auto used_bits_log2 = read_module_unsigned(in);
-    const auto bits = read_module_string(in);
+    if (!read_module_string_mark(in)) return std::nullopt;
+    bits.push_back(in);
+    const auto bytes = in.string_in_parts({});
     const auto items = read_module_unsigned(in);
-    if (!capacity || !error_rate || !hashes || !bits_per_item || !bit_count || !used_bits_log2 || !bits ||
+    if (!capacity || !error_rate || !hashes || !bits_per_item || !bit_count || !used_bits_log2 || !bytes ||
         !items)
         return std::nullopt;
     // With a power of two, the count of bits decides nothing.
     if (*hashes > UINT32_MAX || *used_bits_log2 > UINT8_MAX ||
-        (*used_bits_log2 == 0 && *bit_count != bits->size() * 8))
+        (*used_bits_log2 == 0 && *bit_count != *bytes * 8))
         return std::nullopt;
-    all_bits += *bits;
-    return BloomLayer{.bytes = bits->size(),
+    return BloomLayer{.bytes = *bytes,
                       .capacity = *capacity,
                       .items = *items,
                       .error_rate = *error_rate,
@@ -46,21 +46,40 @@ bool has_narrow_bloom_hashes(PayloadReader in) {
     return options && !BloomShape().set_options(*options, 1);
 }
 
-bool read_bloom_fields(PayloadReader& in, unsigned version, std::string& bytes) {
-    BloomShape shape;
+std::optional<PackedBloom> PackedBloom::read(PayloadReader& in, unsigned version) {
+    PackedBloom packed;
+    BloomShape& shape = packed.shape;
     const auto items = read_module_unsigned(in);
     const auto layers = read_module_unsigned(in);
     const auto options = read_module_unsigned(in);
     const auto expansion = version >= 4 ? read_module_unsigned(in) : std::optional<uint64_t>(shape.expansion);
-    if (!items || !layers || !options || !expansion || !shape.set_options(*options, *expansion)) return false;
-    std::string bits;
+    if (!items || !layers || !options || !expansion || !shape.set_options(*options, *expansion))
+        return std::nullopt;
     while (shape.layers.size() < *layers) {
-        const auto layer = read_bloom_layer(in, bits);
-        if (!layer) return false;
+        const auto layer = read_bloom_layer(in, packed.bits);
+        if (!layer) return std::nullopt;
         shape.layers.push_back(*layer);
     }
-    if (!shape.is_valid() || shape.items() != *items) return false;
-    bytes = encode_bloom_filter(shape, bits);
+    if (!shape.is_valid() || shape.items() != *items) return std::nullopt;
+    return packed;
+}
+
+void PackedBloom::fill(BloomFilter& filter) const {
+    uint64_t at = 0;
+    for (PayloadReader layer : bits)
+        layer.string_in_parts([&](std::string_view part) {
+            filter.fill_bits(at, part);
+            at += part.size();
+        });
+}
+
+bool read_bloom_fields(PayloadReader& in, unsigned version, std::string& bytes) {
+    const auto packed = PackedBloom::read(in, version);
+    if (!packed) return false;
+    BloomFilter filter(packed->shape.expansion, packed->shape.scales);
+    filter.add_layers(packed->shape.layers);
+    packed->fill(filter);
+    bytes = filter.finish();
     return true;
 }
 

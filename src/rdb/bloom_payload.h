@@ -4,16 +4,30 @@
 //   for each layer: [capacity][error rate][hashes][bits per item][bits][log2 of the used bits][bytes][items]
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "rdb/payload_codec.h"
+#include "types/bloom/bloom_filter.h"
 #include "types/common/page_set.h"
 
 namespace torc {
 
 /// Earlier versions have 32-bit hashes.
 inline constexpr unsigned kOldestBloomVersion = 3, kNewestBloomVersion = 4;
+
+/// A checked filter whose bits are still in the payload, where they may take a hundredth of their size.
+struct PackedBloom {
+    BloomShape shape;
+    std::vector<PayloadReader> bits;  // at the string of each layer
+
+    /// Returns nothing if the fields are malformed.
+    static std::optional<PackedBloom> read(PayloadReader& in, unsigned version);
+    /// Unpacks the bits part by part into a new filter of this shape.
+    void fill(BloomFilter& filter) const;
+};
 
 /// True if the fields are those of a filter with 32-bit hashes, which began its life in RedisBloom 1.
 bool has_narrow_bloom_hashes(PayloadReader in);

@@ -2,6 +2,8 @@
 
 #include <bit>
 
+#include "rdb/rdb_mark.h"
+
 namespace torc {
 namespace {
 namespace module_field {
@@ -58,7 +60,11 @@ std::optional<double> read_module_double(PayloadReader& in) {
 }
 
 std::optional<std::string> read_module_string(PayloadReader& in) {
-    return in.length() == module_field::kString ? in.string() : std::nullopt;
+    return read_module_string_mark(in) ? in.string() : std::nullopt;
+}
+
+bool read_module_string_mark(PayloadReader& in) {
+    return in.length() == module_field::kString;
 }
 
 bool read_module_end(PayloadReader& in) {
@@ -98,6 +104,12 @@ bool pass_key_metadata(PayloadReader& in) {
         if (!pass_module_data(in)) return false;
     }
     return !in.failed();
+}
+
+uint8_t read_payload_type(PayloadReader& in, RdbDialect dialect) {
+    const uint8_t first = in.byte();
+    const bool has_metadata = first == rdb_mark::kKeyMetadata && dialect == RdbDialect::redis;
+    return has_metadata && pass_key_metadata(in) ? in.byte() : first;
 }
 
 /// Nine characters of six bits each, then ten bits of version.

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "rdb/payload_codec.h"
+#include "rdb/rdb_dialect.h"
 
 namespace torc {
 
@@ -26,6 +27,8 @@ std::optional<uint64_t> read_module_unsigned(PayloadReader& in);
 std::optional<int64_t> read_module_signed(PayloadReader& in);
 std::optional<double> read_module_double(PayloadReader& in);
 std::optional<std::string> read_module_string(PayloadReader& in);
+/// Returns true if a string follows, which the caller then reads.
+bool read_module_string_mark(PayloadReader& in);
 bool read_module_end(PayloadReader& in);
 
 /// Leaves `in` behind the data's end mark. False: malformed.
@@ -34,6 +37,8 @@ bool pass_module_data(PayloadReader& in);
 /// As pass_module_data(), for the data that modules have attached to a key (Redis 8.6), behind
 /// rdb_mark::kKeyMetadata.
 bool pass_key_metadata(PayloadReader& in);
+/// Reads the type at the start of a DUMP payload, and skips such data before it.
+uint8_t read_payload_type(PayloadReader& in, RdbDialect dialect);
 
 /// The name that is packed into the id of a module's type, such as "vectorset" or "ReJSON-RL".
 std::string module_type_name(uint64_t id);

@@ -4,7 +4,6 @@
 #include <span>
 
 #include "base/check.h"
-#include "rdb/bloom_payload.h"
 #include "rdb/json_payload.h"
 #include "rdb/module_data.h"
 
@@ -50,6 +49,17 @@ bool read_module_value(PayloadReader& in, RestoredValue& value) {
     if (format == nullptr) return false;
     value.type = format->type;
     return format->read(in, module_type_version(id), value.bytes) && read_module_end(in);
+}
+
+std::optional<PackedBloom> packed_bloom_in(std::string_view payload) {
+    PayloadReader in(payload.substr(0, payload.size() - kPayloadFooterBytes));
+    if (read_payload_type(in, dialect_of_payload(payload)) != kModuleType) return std::nullopt;
+    const uint64_t id = in.length();
+    const ModuleFormat* const format = module_format(id);
+    if (format == nullptr || format->type != ValueType::bloom) return std::nullopt;
+    auto packed = PackedBloom::read(in, module_type_version(id));
+    if (!read_module_end(in)) return std::nullopt;
+    return packed;
 }
 
 std::string dump_module_value(std::string_view record, bool compress, PageSet* pages) {

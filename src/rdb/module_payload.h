@@ -5,9 +5,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
+#include "rdb/bloom_payload.h"
 #include "rdb/dump_payload.h"
 #include "rdb/payload_codec.h"
 #include "types/common/page_set.h"
@@ -19,6 +21,9 @@ bool can_read_module(uint64_t id);
 
 /// Reads what follows the byte kModuleType. Returns false if it is malformed or of another module.
 bool read_module_value(PayloadReader& in, RestoredValue& value);
+
+/// Returns nothing unless the intact payload has a sound Bloom filter. The result views the payload.
+std::optional<PackedBloom> packed_bloom_in(std::string_view payload);
 
 /// The whole payload of a value, whose first byte names its type. `pages` is null unless the record names
 /// them; their exceptions pass through.

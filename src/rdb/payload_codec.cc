@@ -53,6 +53,38 @@ void append_integer(std::string& out, int32_t value) {
     }
 }
 
+/// liblzf needs room for all of its output, so this reads its two kinds of token itself:
+///
+///   000LLLLL                                L + 1 literal bytes follow
+///   LLLDDDDD [more L, if L is 7] DDDDDDDD   repeats L + 2 bytes, from D + 1 bytes back
+std::optional<uint64_t> unpack_lzf_in_parts(PayloadReader in, const PayloadReader::PartVisit& visit) {
+    constexpr size_t kMaxDistance = 1 << 13, kPartBytes = 256 << 10;
+    std::string window;
+    uint64_t size = 0;
+    while (!in.at_end() && !in.failed()) {
+        const size_t token = in.byte();
+        if (token >> 5 == 0) {
+            const std::string_view literal = in.take(token + 1);
+            size += literal.size();
+            if (visit) window += literal;
+        } else {
+            const size_t length = (token >> 5) + (token >> 5 == 7 ? size_t{in.byte()} : 0) + 2;
+            const size_t distance = ((token & 0x1f) << 8 | in.byte()) + 1;
+            if (distance > size) return std::nullopt;
+            size += length;
+            // The repeated bytes may overlap the new ones, so each round takes only those that exist.
+            const size_t from = window.size() - distance, end = window.size() + length;
+            while (visit && window.size() < end) window.append(window, from, end - window.size());
+        }
+        if (window.size() < kPartBytes + kMaxDistance) continue;
+        visit(std::string_view(window).substr(0, kPartBytes));
+        window.erase(0, kPartBytes);
+    }
+    if (in.failed()) return std::nullopt;
+    if (visit) visit(window);
+    return size;
+}
+
 }  // namespace
 
 void append_length(std::string& out, uint64_t length) {
@@ -136,6 +168,22 @@ void PayloadReader::pass_string() {
     } else {
         failed_ = true;
     }
+}
+
+std::optional<uint64_t> PayloadReader::string_in_parts(const PartVisit& visit) {
+    const unsigned char first = PayloadReader(left_).byte();
+    if (first == (kSpecial | kLzf)) {
+        byte();
+        const uint64_t packed_size = length(), size = length();
+        const auto unpacked = unpack_lzf_in_parts(PayloadReader(take(packed_size)), visit);
+        return !failed_ && unpacked == size ? unpacked : std::nullopt;
+    }
+    const bool is_integer = (first & kSpecial) == kSpecial;
+    const std::string digits = is_integer ? string().value_or("") : "";
+    const std::string_view bytes = is_integer ? std::string_view(digits) : take(length());
+    if (failed_ || (is_integer && digits.empty())) return std::nullopt;
+    if (visit) visit(bytes);
+    return bytes.size();
 }
 
 std::optional<std::string> PayloadReader::string() {

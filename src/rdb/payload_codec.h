@@ -13,6 +13,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -77,7 +78,11 @@ class PayloadReader {
     uint64_t length() { return length(byte()); }
     /// Absent after a failure.
     std::optional<std::string> string();
-    /// The same without a look at it.
+    /// Passes a string to `visit` in parts, and returns its length, or nothing if it is malformed. An empty
+    /// `visit` only checks the string, in a time that depends on its compressed length.
+    using PartVisit = std::function<void(std::string_view part)>;
+    std::optional<uint64_t> string_in_parts(const PartVisit& visit);
+    /// Skips a string without checking its contents.
     void pass_string();
 
   private:

@@ -12,7 +12,6 @@
 #include "rdb/module_data.h"
 #include "rdb/module_payload.h"
 #include "rdb/payload_codec.h"
-#include "rdb/rdb_mark.h"
 #include "rdb/stream_payload.h"
 #include "rdb/ziplist.h"
 #include "resp/number.h"
@@ -164,9 +163,7 @@ bool read_value(std::string_view payload, RestoredValue& value) {
     if (payload.size() < kFooterSize) return false;
     const RdbDialect dialect = dialect_of_payload(payload);
     PayloadReader in(payload.substr(0, payload.size() - kFooterSize));
-    uint8_t first = in.byte();
-    if (first == rdb_mark::kKeyMetadata && dialect == RdbDialect::redis && pass_key_metadata(in))
-        first = in.byte();
+    const uint8_t first = read_payload_type(in, dialect);
     if (first == kModuleType) return read_module_value(in, value);
     const auto type = static_cast<PayloadType>(first);
     if (dialect == RdbDialect::valkey && type > PayloadType::hash_with_absolute_expiry) return false;

@@ -264,6 +264,31 @@ class Memory(Transfers):
         print(f"{key}: peaks of {peaks} MB, and {by_clients} MB when a client wrote it")
         self.assertLessEqual(max(peaks[:2] if key == "json" else peaks), max(by_clients, 110))
 
+    def test_a_huge_empty_filter(self):
+        source = self.start("--maxmemory", "64mb")
+        source.call("BF.RESERVE", "bloom", 0.01, 380_000_000, timeout=170)
+        reserved = self.peak_bytes() >> 20
+        source.call("BF.MADD", "bloom", *range(100))
+        self.node = self.other("target", "--maxmemory", "64mb")
+        self.node.call("RESTORE", "bloom", 0, source.call("DUMP", "bloom", timeout=170), timeout=170)
+        print(f"BF.RESERVE peaks at {reserved} MB, and RESTORE at {self.peak_bytes() >> 20} MB")
+        self.assertLessEqual(max(reserved, self.peak_bytes() >> 20), 110)
+        self.assertEqual(self.node.call("BF.MEXISTS", "bloom", *range(101)), [1] * 100 + [0])
+
+    def test_a_full_filter_needs_memory_only_for_its_payload(self):
+        source, chunk = self.other("source"), random.randbytes(4 << 20)
+        source.call("BF.RESERVE", "bloom", 0.01, 31_000_000)
+        for number in range(1, 11):
+            source.call("BF.LOADCHUNK", "bloom", number * len(chunk) + 1, chunk)
+        self.start("--maxmemory", "64mb")
+        self.node.call("RESTORE", "bloom", 0, source.call("DUMP", "bloom", timeout=170), timeout=170)
+        print(f"RESTORE of 40 MB peaks at {self.peak_bytes() >> 20} MB")
+        self.assertLessEqual(self.peak_bytes() >> 20, 110)
+        self.node.kill()
+        self.node.start().wait_ready()
+        for number in range(10):
+            self.assertTrue(self.node.call("BF.SCANDUMP", "bloom", number * len(chunk) + 1)[1] == chunk)
+
 
 for type_name in TYPES:
     setattr(Memory, f"test_{type_name}", lambda self, key=type_name: self.check_peaks(key))

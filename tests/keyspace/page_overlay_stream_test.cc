@@ -119,6 +119,29 @@ TEST_F(PageStreams, ADiskThatTakesNoCopyLeavesTheValueAsItWas) {
     EXPECT_EQ(call("ZINTERCARD 2 z z"), integer(kElements));
 }
 
+TEST_F(PageStreams, ValuesGrowByManyPages) {
+    call("SETRANGE s 9000 first");
+    call("RENAME s t");
+    EXPECT_EQ(call("SETRANGE t 300000 last"), integer(300'004));
+    call("BF.INSERT f CAPACITY 2 EXPANSION 30000 ITEMS a b c d");
+    crash_and_restart();
+    (void)pages_after_freeing();
+    EXPECT_EQ(call("GETRANGE t 9000 9004"), "$5\r\nfirst\r\n");
+    EXPECT_EQ(call("BITPOS t 1 9005"), integer(2'400'001));
+    EXPECT_EQ(call("BF.MEXISTS f a d e"), "*3\r\n:1\r\n:1\r\n:0\r\n");
+    call("DEL t f");
+    EXPECT_EQ(pages_after_freeing(), 0U);
+}
+
+TEST_F(PageStreams, ADiskThatTakesNoNewFilterKeepsNoPageOfIt) {
+    store().log().limit_growth({.by_disk = store().log().appended_bytes() + (1 << 20) + 10'000});
+    EXPECT_TRUE(call("BF.RESERVE f 0.01 1000000").starts_with("-OOM this command changes"));
+    ASSERT_TRUE(store().log().sync());
+    crash_and_restart();
+    EXPECT_EQ(call("EXISTS f"), integer(0));
+    EXPECT_EQ(pages_after_freeing(), 0U);
+}
+
 TEST_F(PageStreams, SetAlgebraNeedsMemoryOnlyForItsResult) {
     fill("SADD a", [this](int i) { return element(i); });
     fill("SADD b", [this](int i) { return element(i + 2); });

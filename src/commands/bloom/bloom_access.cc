@@ -5,10 +5,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "commands/collection_limit.h"
 #include "commands/errors.h"
 #include "commands/large_values.h"
 #include "types/bloom/bloom_sizing.h"
 #include "types/bloom/bloom_union.h"
+#include "types/common/page_stream.h"
 
 namespace torc {
 namespace {
@@ -62,6 +64,7 @@ std::optional<FoundBloom> create_bloom(Call& call, const BloomShape& shape) {
     }
     FoundBloom created{BloomFilter(shape.expansion, shape.scales), kNoExpiry, true};
     page_bloom_if_large(call, created.filter, shape.value_bytes());
+    created.filter.reserve(call.args[1], shape.bit_bytes());
     created.filter.add_layers(shape.layers);
     return created;
 }
@@ -70,6 +73,7 @@ bool grow_bloom(Call& call, BloomFilter& filter) {
     const auto layer = next_bloom_layer(filter.shape(), most_bloom_bytes(call));
     if (!layer) return false;
     page_bloom_if_large(call, filter, filter.shape().value_bytes() + layer->bytes);
+    filter.reserve(call.args[1], layer->bytes);
     filter.add_layers({&*layer, 1});
     return true;
 }
@@ -78,6 +82,18 @@ void store_bloom(Call& call, FoundBloom& found) {
     if (!found.is_changed) return;
     page_bloom_if_large(call, found.filter, found.filter.shape().value_bytes());
     call.keys.put(call.args[1], ValueType::bloom, found.filter.finish(), found.expire_at_ms);
+}
+
+bool restore_bloom(Call& call, const PackedBloom& packed, int64_t expire_at_ms) {
+    if (!collection_fits(call, packed.shape.value_bytes())) return false;
+    auto created = create_bloom(call, packed.shape);
+    if (!created) return false;
+    PageStream stream(created->filter.pages(), call.args[1]);
+    packed.fill(created->filter);
+    stream.end();
+    created->expire_at_ms = expire_at_ms;
+    store_bloom(call, *created);
+    return true;
 }
 
 void reply_bloom_arity_error(Call& call) {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "commands/call.h"
+#include "rdb/bloom_payload.h"
 #include "types/bloom/bloom_filter.h"
 
 namespace torc {
@@ -32,6 +33,8 @@ std::optional<FoundBloom> create_bloom(Call& call, const BloomShape& shape);
 bool grow_bloom(Call& call, BloomFilter& filter);
 /// Does nothing unless the filter is changed.
 void store_bloom(Call& call, FoundBloom& found);
+/// Replaces the key's value. Returns false if it has replied with an error instead.
+bool restore_bloom(Call& call, const PackedBloom& packed, int64_t expire_at_ms);
 
 /// For a command whose row allows more arguments than it takes, or options in place of its items.
 void reply_bloom_arity_error(Call& call);

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/config/config.h"
+#include "commands/bloom/bloom_access.h"
 #include "commands/call.h"
 #include "commands/collection_limit.h"
 #include "commands/effects/key_events.h"
@@ -16,6 +17,7 @@
 #include "commands/large_values.h"
 #include "commands/node_view.h"
 #include "rdb/dump_payload.h"
+#include "rdb/module_payload.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -79,11 +81,13 @@ void restore(Call& call) {
     const std::string_view payload = call.args[3];
     if (!payload_is_intact(payload))
         return call.reply.error("ERR DUMP payload version or checksum are wrong");
-    const auto value = read_payload(payload);
+    const auto filter = packed_bloom_in(payload);
+    const auto value = filter ? Result<RestoredValue>() : read_payload(payload);
     if (!value) return call.reply.error(fmt::format("ERR {}", value.error().message));
     const auto& live = call.node.config().live;
     const auto limit = static_cast<uint64_t>(live.max_entry_bytes.load());
-    if (value->bytes.size() > limit) return call.reply.error("ERR entry is larger than max-entry-size");
+    const uint64_t bytes = filter ? filter->shape.value_bytes() : value->bytes.size();
+    if (bytes > limit) return call.reply.error("ERR entry is larger than max-entry-size");
 
     int64_t at_ms = kNoExpiry;
     if (*ttl != 0 && __builtin_add_overflow(*ttl, options->absolute ? 0 : call.now_ms, &at_ms))
@@ -93,10 +97,13 @@ void restore(Call& call) {
         call.keys.erase(key);
         return call.reply.ok();
     }
-    if (value->type == ValueType::string)
+    if (filter) {
+        if (!restore_bloom(call, *filter, at_ms)) return;
+    } else if (value->type == ValueType::string) {
         call.keys.put(key, ValueType::string, value->bytes, at_ms);
-    else if (!put_collection(call, key, *value, at_ms))
+    } else if (!put_collection(call, key, *value, at_ms)) {
         return;
+    }
     if (!call.keys.peek(key)) return call.reply.ok();
     if (options->idle_seconds) call.keys.set_idle_seconds(key, static_cast<uint64_t>(*options->idle_seconds));
     if (options->frequency) call.keys.set_frequency(key, static_cast<unsigned>(*options->frequency));

@@ -21,7 +21,7 @@ class BloomBytes {
     explicit BloomBytes(std::string bytes) : own_(std::move(bytes)) {}
 
     uint64_t size() const { return paged_ ? paged_->size() : whole().size(); }
-    bool is_paged() const { return paged_.has_value(); }
+    PageSet* pages() const { return paged_ ? paged_->pages() : nullptr; }
 
     /// `at` and `end` lie within size().
     uint8_t byte_at(uint64_t at) const;
@@ -31,6 +31,10 @@ class BloomBytes {
 
     /// `at` may lie behind the end; zeros come between.
     void write(uint64_t at, std::string_view bytes);
+    /// As LargeString::reserve().
+    void reserve(std::string_view key, uint64_t at) {
+        if (paged_) paged_->reserve(key, at);
+    }
     /// `pages` are new.
     void move_to_pages(PageSet& pages);
     /// The bytes for the key's record. They are valid until the next call.

@@ -118,6 +118,18 @@ void BloomFilter::write_bits(uint64_t first, std::string_view bytes) {
     bytes_.write(1 + first, bytes);
 }
 
+void BloomFilter::fill_bits(uint64_t first, std::string_view bytes) {
+    while (!bytes.empty()) {
+        const std::string_view part =
+            bytes.substr(0, LargeString::kPageBytes - (1 + first) % LargeString::kPageBytes);
+        const bool is_clear = part[0] == '\0' && part.starts_with(part.substr(1));  // faster than a search
+        if (!is_clear) write_bits(first, part.substr(0, part.find_last_not_of('\0') + 1));
+        if (is_paged()) pages()->pass();
+        first += part.size();
+        bytes.remove_prefix(part.size());
+    }
+}
+
 std::string_view BloomFilter::finish() {
     if (std::exchange(has_unwritten_counts_, false)) {
         const auto write_count = [this](uint64_t at, uint64_t count) {

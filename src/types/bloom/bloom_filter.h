@@ -46,8 +46,14 @@ class BloomFilter {
     void add_layers(std::span<const BloomLayer> layers);
     /// Replaces a range of what bits() reads.
     void write_bits(uint64_t first, std::string_view bytes);
+    /// As write_bits(), for a range that is still clear. It leaves out the zeros at the end of each page,
+    /// which then take no memory, and passes the pages (PageSet::pass()).
+    void fill_bits(uint64_t first, std::string_view bytes);
 
-    bool is_paged() const { return bytes_.is_paged(); }
+    bool is_paged() const { return pages() != nullptr; }
+    PageSet* pages() const { return bytes_.pages(); }
+    /// Comes before add_layers() of so many bytes, as LargeString::reserve() does before a write.
+    void reserve(std::string_view key, uint64_t bytes) { bytes_.reserve(key, shape().bit_bytes() + bytes); }
     void move_to_pages(PageSet& pages) { bytes_.move_to_pages(pages); }
     /// Writes the counts of items, and returns the bytes for the key's record.
     std::string_view finish();
