@@ -26,7 +26,7 @@ void copy_file_access(const struct stat& from, const std::string& path) {
 RdbDraft::RdbDraft(Disk& disk, std::string path) : disk_(disk), path_(std::move(path)) {}
 
 RdbDraft::~RdbDraft() {
-    if (std::exchange(file_, nullptr) != nullptr) (void)disk_.remove(path_);
+    if (std::exchange(file_, nullptr) != nullptr && !is_unlinked_) (void)disk_.remove(path_);
 }
 
 Result<void> RdbDraft::begin(const std::string& replaced, Readers readers) {
@@ -41,6 +41,15 @@ Result<void> RdbDraft::begin(const std::string& replaced, Readers readers) {
     bytes_ = synced_bytes_ = 0;
     if (replaces) copy_file_access(old, path_);
     return {};
+}
+
+Result<void> RdbDraft::begin_unnamed() {
+    auto created = disk_.create_private(path_);
+    if (!created) return fail(created.error());
+    file_ = std::move(*created);
+    auto removed = disk_.remove(path_);
+    is_unlinked_ = removed.has_value();
+    return removed;
 }
 
 Result<void> RdbDraft::append(std::string_view bytes) {

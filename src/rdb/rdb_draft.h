@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -26,9 +27,16 @@ class RdbDraft {
     /// Begins with an empty file, in place of any earlier draft. It gets the owner and the permissions of the
     /// file `replaced`. If there is no such file, `readers` may read it.
     Result<void> begin(const std::string& replaced, Readers readers);
+    /// Begins a file that is only read back, never committed. It is unlinked at once, so no crash leaves it
+    /// behind.
+    Result<void> begin_unnamed();
+    bool has_begun() const { return file_ != nullptr; }
     Result<void> append(std::string_view bytes);
     /// Calls append().
     RdbWriter::Sink sink();
+    Result<size_t> read_at(uint64_t offset, std::span<char> into) const {
+        return file_->read_at(offset, into);
+    }
     Result<void> sync();
     /// Syncs and renames the draft. The file is durable under `final_path` on success.
     Result<void> commit(const std::string& final_path);
@@ -43,6 +51,7 @@ class RdbDraft {
     std::unique_ptr<File> file_;  // null before begin() and after the rename
     std::atomic<uint64_t> bytes_{0};
     uint64_t synced_bytes_ = 0;
+    bool is_unlinked_ = false;
 };
 
 }  // namespace torc

@@ -29,5 +29,20 @@ TEST(RdbDraft, LeavesTheOldFileOrADurableNewOneWhicheverOperationFails) {
     }
 }
 
+TEST(RdbDraft, AnUnnamedOneIsReadBackAndLeavesNoFileWhicheverOperationFails) {
+    std::string read(3, ' ');
+    for (uint64_t failing = 1; read != "new"; ++failing) {
+        ASSERT_LT(failing, 10U);
+        SimDisk disk;
+        ASSERT_TRUE(disk.make_directory("out"));
+        disk.fail_at(disk.operations() + failing, ErrorKind::io, false);
+        if (RdbDraft draft(disk, "out/draft"); draft.begin_unnamed() && draft.append("new")) {
+            EXPECT_FALSE(disk.exists("out/draft"));
+            (void)draft.read_at(0, read);
+        }
+        EXPECT_FALSE(disk.exists("out/draft"));
+    }
+}
+
 }  // namespace
 }  // namespace torc

@@ -15,6 +15,7 @@
 #include "node/local/clients/client_core.h"
 #include "node/local/core/node_core.h"
 #include "node/node.h"
+#include "rdb/rdb_draft.h"
 #include "server/clients/own_connection.h"
 #include "server/io/thread_name.h"
 
@@ -35,15 +36,6 @@ RdbOffer offer_rdb_piece(ClientRegistry& clients, uint64_t id, const std::string
         if (outcome == RdbOffer::taken) client.inbox->post(bytes);
     });
     return outcome;
-}
-
-Result<std::unique_ptr<File>> create_unnamed_rdb(NodeCore& node) {
-    const std::string path = fmt::format("{}/export-{:016x}.tmp", node.config.text("dir"),
-                                         static_cast<uint64_t>(node.environment.clock.monotonic_ns()));
-    auto file = node.environment.disk.create(path);
-    if (!file) return file;
-    if (const auto removed = node.environment.disk.remove(path); !removed) return fail(removed.error());
-    return file;
 }
 
 }  // namespace
@@ -74,14 +66,17 @@ void ClusterRdb::stop() {
 void ClusterRdb::run(const Receiver& receiver) {
     name_this_thread("torc-export");
     ClientRegistry& clients = node_.core().clients;
-    const auto file = create_unnamed_rdb(node_.core());
-    const auto bytes = file ? write_file(receiver, **file) : fail(file.error());
+    const auto& environment = node_.core().environment;
+    RdbDraft file(environment.disk, fmt::format("{}/export-{:016x}.tmp", node_.config().text("dir"),
+                                                static_cast<uint64_t>(environment.clock.monotonic_ns())));
+    const Result<void> written = write_file(receiver, file);
     Result<void> sent;
-    if (bytes) {
-        sent = send_file(receiver, **file, *bytes);
+    if (written) {
+        sent = send_file(receiver, file);
     } else {
-        log_warning("The cluster's RDB file can't be made: {}", bytes.error().message);
-        sent = send(receiver, fmt::format("-ERR the RDB file can't be made: {}\r\n", bytes.error().message));
+        log_warning("The cluster's RDB file can't be made: {}", written.error().message);
+        sent =
+            send(receiver, fmt::format("-ERR the RDB file can't be made: {}\r\n", written.error().message));
     }
     if (sent)
         clients.unblock(receiver.client, false);
@@ -90,11 +85,9 @@ void ClusterRdb::run(const Receiver& receiver) {
     is_running_ = false;
 }
 
-Result<uint64_t> ClusterRdb::write_file(const Receiver& receiver, File& file) {
-    uint64_t bytes = 0;
-    RdbWriter out([&](std::string_view piece) {
-        return file.write_at(std::exchange(bytes, bytes + piece.size()), {&piece, 1});
-    });
+Result<void> ClusterRdb::write_file(const Receiver& receiver, RdbDraft& file) {
+    if (auto begun = file.begin_unnamed(); !begun) return begun;
+    RdbWriter out(file.sink());
     ExportedCluster cluster{"this node",
                             [this](const std::string&) { return connect_inside(loop_, "export:0"); }};
     cluster.lists_all_keys = true;
@@ -117,11 +110,12 @@ Result<uint64_t> ClusterRdb::write_file(const Receiver& receiver, File& file) {
         if (!send(receiver, "\n")) has_receiver = false;
     });
     if (!exported) return fail(exported.error());
-    log_notice("RDB file of the cluster: {} keys, {} bytes", out.keys(), bytes);
-    return bytes;
+    log_notice("RDB file of the cluster: {} keys, {} bytes", out.keys(), file.bytes());
+    return {};
 }
 
-Result<void> ClusterRdb::send_file(const Receiver& receiver, const File& file, uint64_t bytes) {
+Result<void> ClusterRdb::send_file(const Receiver& receiver, const RdbDraft& file) {
+    const uint64_t bytes = file.bytes();
     Result<void> sent = send(receiver, fmt::format("${}\r\n", bytes));
     std::string piece;
     for (uint64_t at = 0; sent && at < bytes; at += piece.size()) {

@@ -12,13 +12,13 @@
 #include <string>
 #include <thread>
 
-#include "base/io/disk.h"
 #include "base/result.h"
 
 namespace torc {
 
 class EventLoop;
 class Node;
+class RdbDraft;
 class WorkerHost;
 struct ClientState;
 
@@ -40,9 +40,8 @@ class ClusterRdb {
     };
 
     void run(const Receiver& receiver);
-    /// Returns the file's size.
-    Result<uint64_t> write_file(const Receiver& receiver, File& file);
-    Result<void> send_file(const Receiver& receiver, const File& file, uint64_t bytes);
+    Result<void> write_file(const Receiver& receiver, RdbDraft& file);
+    Result<void> send_file(const Receiver& receiver, const RdbDraft& file);
     /// Waits until the client has room. Fails if it is gone, or silent for repl-timeout.
     Result<void> send(const Receiver& receiver, const std::string& bytes);
 

@@ -17,10 +17,9 @@ SnapshotJob::SnapshotJob(ReplicaSource& source, WorkerHost& host, Disk& disk, st
                          bool field_expiry, std::function<void()> on_end)
     : source_(source),
       host_(host),
-      disk_(disk),
-      path_(std::move(path)),
       field_expiry_(field_expiry),
       on_end_(std::move(on_end)),
+      draft_(disk, std::move(path)),
       out_([this](std::string_view piece) { return write(piece); }) {}
 
 void SnapshotJob::begin() {
@@ -29,16 +28,10 @@ void SnapshotJob::begin() {
 }
 
 Result<void> SnapshotJob::write(std::string_view piece) {
-    if (file_ == nullptr) {
-        auto created = disk_.create(path_);
-        if (!created) return fail(created.error());
-        file_ = std::move(*created);
-        if (auto removed = disk_.remove(path_); !removed) return removed;
-    }
-    const std::string_view pieces[] = {piece};
-    if (auto written = file_->write_at(size_, pieces); !written) return written;
-    size_ += piece.size();
-    return {};
+    // The file is created only now, because begin() runs on an I/O thread with all shards locked.
+    if (!draft_.has_begun())
+        if (auto begun = draft_.begin_unnamed(); !begun) return begun;
+    return draft_.append(piece);
 }
 
 double SnapshotJob::progress() const {
@@ -58,7 +51,7 @@ void SnapshotJob::finish(bool complete) {
         log_warning("The snapshot for replicas can't be written: {}", ended.error().message);
         complete = false;
     }
-    if (complete) log_notice("Snapshot for replicas: {} keys, {} bytes", out_.keys(), size_);
+    if (complete) log_notice("Snapshot for replicas: {} keys, {} bytes", out_.keys(), bytes());
     state_.store(complete ? State::done : State::failed, std::memory_order_release);
     on_end_();
 }

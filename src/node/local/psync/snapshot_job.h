@@ -9,7 +9,7 @@
 #include <span>
 #include <string>
 
-#include "base/io/disk.h"
+#include "rdb/rdb_draft.h"
 #include "rdb/rdb_writer.h"
 
 namespace torc {
@@ -32,10 +32,10 @@ class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
     bool has_field_expiry() const { return field_expiry_; }
     double progress() const;  // 0 to 1
     /// Of the whole; when it's done, as read_at().
-    uint64_t bytes() const { return size_; }
+    uint64_t bytes() const { return draft_.bytes(); }
     /// Blocks on the disk.
     Result<size_t> read_at(uint64_t offset, std::span<char> into) const {
-        return file_->read_at(offset, into);
+        return draft_.read_at(offset, into);
     }
 
   private:
@@ -45,13 +45,10 @@ class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
 
     ReplicaSource& source_;
     WorkerHost& host_;
-    Disk& disk_;
-    const std::string path_;
     const bool field_expiry_;
     const std::function<void()> on_end_;
     std::atomic<State> state_{State::runs};
-    std::unique_ptr<File> file_;
-    uint64_t size_ = 0;
+    RdbDraft draft_;
     RdbWriter out_;
 };
 
