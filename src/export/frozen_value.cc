@@ -84,4 +84,12 @@ void FrozenValue::release() {
     snapshots_->close(*store_, shard_of(slot_), *snapshot_);
 }
 
+std::optional<DumpedKey> dump_cell(const CellView& cell, const std::optional<FrozenValue>& pages,
+                                   bool compress) {
+    constexpr int64_t kBeforeAnyExpiry = 0;
+    const std::unique_ptr<ReadOnlyPages> all_pages = pages ? pages->pages() : nullptr;
+    ShownValue shown(cell, all_pages.get());
+    return dump_stored(shown.key(), shown.pages(), kBeforeAnyExpiry, compress);
+}
+
 }  // namespace torc

@@ -42,4 +42,10 @@ class FrozenValue {
     mutable Result<void> read_status_;
 };
 
+/// Returns the payload of a cell that exists, or nothing if a page can't be read. Expired fields are
+/// included, because a Redis replica keeps them until its primary deletes them. `pages` holds the pages of a
+/// head, and the caller then holds no shard's lock.
+std::optional<DumpedKey> dump_cell(const CellView& cell, const std::optional<FrozenValue>& pages,
+                                   bool compress);
+
 }  // namespace torc

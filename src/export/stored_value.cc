@@ -1,7 +1,9 @@
 #include "export/stored_value.h"
 
 #include "commands/keys/collection_payload.h"
+#include "repl/paged/paged_cell.h"
 #include "types/hash/hash_value.h"
+#include "types/large_string.h"
 
 namespace torc {
 namespace {
@@ -14,6 +16,13 @@ int64_t expiry_of(const StoredKey& key) {
 }
 
 }  // namespace
+
+ShownValue::ShownValue(const CellView& cell, PageSet* all_pages)
+    : key_{.type = cell.type(), .value = cell.value(scratch_), .expire_at_ms = cell.expire_at_ms()} {
+    if (all_pages == nullptr) return;
+    pages_.emplace(CellPages(*all_pages).elements);
+    if (key_.type == ValueType::string) key_.type = kLargeString;
+}
 
 std::optional<DumpedKey> dump_stored(const StoredKey& key, PageSet* pages, int64_t now_ms, bool compress) {
     try {

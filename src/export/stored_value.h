@@ -7,9 +7,12 @@
 #include <string_view>
 
 #include "base/types.h"
+#include "types/common/page_share.h"
 #include "types/common/read_only_pages.h"
 
 namespace torc {
+
+class CellView;
 
 /// As an index entry and its record say.
 struct StoredKey {
@@ -18,6 +21,24 @@ struct StoredKey {
     ValueType type{};
     std::string_view value;
     int64_t expire_at_ms = kNoExpiry;
+};
+
+/// The value that a cell shows to clients, in the form that dump_stored() takes.
+class ShownValue {
+  public:
+    /// `cell` must exist. `all_pages` is null unless it is a head. The cell's bytes and the pages outlive
+    /// this.
+    ShownValue(const CellView& cell, PageSet* all_pages);
+    ShownValue(const ShownValue&) = delete;
+    ShownValue& operator=(const ShownValue&) = delete;
+
+    const StoredKey& key() const { return key_; }
+    PageSet* pages() { return pages_ ? &*pages_ : nullptr; }
+
+  private:
+    std::string scratch_;
+    StoredKey key_;
+    std::optional<PageShare> pages_;
 };
 
 struct DumpedKey {

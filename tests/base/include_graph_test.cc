@@ -40,7 +40,7 @@ const std::map<std::string, Folders> kMayInclude = {
     {"sentinel", {"base", "resp", "cluster", "commands"}},
     {"bus", {"base", "cluster", "repl"}},
     {"keyspace", {"base", "resp", "types", "cluster", "consensus", "commands", "engine", "repl", "bus"}},
-    {"export", {"base", "types", "rdb", "cluster", "commands", "engine", "keyspace"}},
+    {"export", {"base", "types", "rdb", "cluster", "commands", "engine", "repl", "keyspace"}},
     {"control", {"base", "cluster", "consensus", "commands", "repl", "bus", "keyspace"}},
     {"script", {"base", "resp"}},
     {"node", {"base", "script", "resp", "types", "rdb", "cluster", "consensus", "commands", "engine", "repl", "stats", "bus", "keyspace", "export", "control"}},

@@ -14,16 +14,6 @@ namespace {
 
 using PastState = PastValue::State;
 
-/// The pages that a cell's value names, which alternate with those of its history.
-class PagesOfElements final : public ReadOnlyPages {
-  public:
-    explicit PagesOfElements(PageSet& all) : pages_(all) {}
-    std::string_view read(PageNumber page) override { return pages_.elements.read(page); }
-
-  private:
-    CellPages pages_;
-};
-
 std::optional<StoredPages> pages_of_copy(const KeyCopy& copy) {
     const auto owner = page_owner(copy.type, copy.value);
     if (!owner) return std::nullopt;
@@ -37,7 +27,7 @@ bool has_passed(int64_t expire_at_ms, int64_t ms) {
 }
 
 /// Throws ReadOnlyPages::Missing.
-PastValue value_of_record(const StoredKey& key, ReadOnlyPages* pages, const ValueTerms& terms) {
+PastValue value_of_record(const StoredKey& key, PageSet* pages, const ValueTerms& terms) {
     if (has_passed(key.expire_at_ms, terms.moment_ms)) return {PastState::absent};
     if (has_passed(key.expire_at_ms, terms.now_ms)) return {PastState::expired};
     if (key.type == ValueType::string)
@@ -62,12 +52,8 @@ PastValue value_of_record(const StoredKey& key, ReadOnlyPages* pages, const Valu
 PastValue value_of_cell(std::string_view cell, PageSet* pages, const ValueTerms& terms) {
     const CellView view = CellView::of_valid(cell);
     if (!view.exists()) return {PastState::absent};
-    std::string scratch;
-    StoredKey key{.type = view.type(), .value = view.value(scratch), .expire_at_ms = view.expire_at_ms()};
-    std::optional<PagesOfElements> elements;
-    if (pages != nullptr) elements.emplace(*pages);
-    if (pages != nullptr && key.type == ValueType::string) key.type = kLargeString;
-    PastValue value = value_of_record(key, elements ? &*elements : nullptr, terms);
+    ShownValue shown(view, pages);
+    PastValue value = value_of_record(shown.key(), shown.pages(), terms);
     value.expire_at_ms = view.key_expire_at_ms();
     return value;
 }

@@ -1,6 +1,5 @@
 #include "node/peers/cell_feed/batch_commands.h"
 
-#include "node/peers/cell_feed/cell_dump.h"
 #include "node/peers/cell_feed/delta_commands.h"
 #include "node/peers/cell_feed/key_commands.h"
 
@@ -15,9 +14,9 @@ bool add_whole_cell(const ChangedCell& change, KeyCommands out) {
     if (!cell.exists()) {
         out.add({"DEL"});
     } else if (cell.type() != ValueType::string || change.pages) {
-        auto payload = dump_cell(cell, change.pages, {.field_expiry = true});
-        if (!payload) return false;
-        out.add_restore(cell.key_expire_at_ms(), *std::move(payload));
+        auto dumped = dump_cell(cell, change.pages, /*compress=*/false);
+        if (!dumped) return false;
+        out.add_restore(cell.key_expire_at_ms(), std::move(dumped->payload));
     } else if (std::string scratch; expires) {
         out.add({"SET"}, {cell.value(scratch), "PXAT", at_ms});
     } else {

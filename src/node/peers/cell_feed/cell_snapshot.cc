@@ -7,6 +7,7 @@
 #include "cluster/wire/cell_name.h"
 #include "cluster/wire/slots.h"
 #include "engine/key_cursor.h"
+#include "export/field_expiry.h"
 #include "repl/paged/paged_cell.h"
 
 namespace torc {
@@ -60,14 +61,15 @@ void CellSnapshot::collect(std::string_view name, std::string_view cell, std::ve
 
 void CellSnapshot::write(const Found& key) {
     const CellView cell = CellView::of_valid(key.cell);
-    const auto payload = dump_cell(cell, key.pages, terms_);
-    if (!payload) {
+    auto dumped = dump_cell(cell, key.pages, terms_.compress);
+    if (!dumped) {
         if (key.pages) status_ = key.pages->read_status();
         if (status_) note_damage(key.name);
         return;
     }
     const DatabaseKey shown = split_cell_name(key.name);
-    out_.add_key(shown.db, shown.key, *payload, cell.key_expire_at_ms());
+    if (!terms_.field_expiry) dumped->payload = without_field_expiry(std::move(dumped->payload));
+    out_.add_key(shown.db, shown.key, dumped->payload, cell.key_expire_at_ms());
 }
 
 }  // namespace torc

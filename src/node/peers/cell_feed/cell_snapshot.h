@@ -13,11 +13,15 @@
 #include <vector>
 
 #include "base/result.h"
-#include "node/peers/cell_feed/cell_dump.h"
 #include "node/peers/cell_feed/change_journal.h"
 #include "rdb/rdb_writer.h"
 
 namespace torc {
+
+struct CellDumpTerms {
+    bool compress = false;
+    bool field_expiry = false;  // false: hash fields lose their expiry, which Redis 7.0 doesn't know
+};
 
 class CellSnapshot {
   public:
