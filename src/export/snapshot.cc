@@ -4,7 +4,7 @@
 
 #include "base/io/log.h"
 #include "cluster/wire/slots.h"
-#include "export/field_expiry.h"
+#include "rdb/portable_payload.h"
 
 namespace torc {
 namespace {

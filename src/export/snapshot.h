@@ -61,8 +61,6 @@ class Snapshot final : public PastValues {
     const Error& error() const { return status_.error(); }
     /// The corrupt keys that were left out. A lost part of a table counts as one, whatever it held.
     uint64_t unreadable() const { return unreadable_.load(std::memory_order_relaxed); }
-    /// Hashes that were written without their fields' expiry.
-    uint64_t without_expiry() const { return without_expiry_.load(std::memory_order_relaxed); }
 
     void keep(DbId physical, const KeyRef& key) override;
     void spoil() override { spoiled_ = true; }

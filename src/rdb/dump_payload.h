@@ -3,7 +3,7 @@
 //
 //   [type 1][value][RDB version 2, little-endian][CRC-64 of all before 8, little-endian]
 //
-// The value's first byte says in which of Redis' encodings the rest is (payload_codec.h, listpack.h, ziplist.h, stream_payload.h). All are
+// The value's first byte says in which of Redis' encodings the rest is (payload_codec.h, listpack.h, stream_payload.h). All are
 // read; the ones that redis-server 7.0 has are written, so that it reads them, with one exception: a hash whose fields
 // expire needs the format of 7.4.
 #pragma once

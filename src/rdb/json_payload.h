@@ -1,6 +1,6 @@
 // JSON documents in RDB files and DUMP payloads, by the version of their encoding:
 //
-//   0   the tree of nodes of RedisJSON 1 (json_nodes.h). There is no version 1
+//   0   the tree of nodes of RedisJSON 1. There is no version 1
 //   2   the text as a string; then a number, and two more strings unless it is 0
 //   3   the text as a string. Redis Stack and Redis 8 all read it
 //   4   the document in CBOR (json_cbor.h) as a string

@@ -16,4 +16,9 @@ std::string portable_payload(std::string value, RdbDialect dialect);
 /// The same for a whole payload, whose footer tells the dialect.
 std::string portable_payload(std::string_view payload);
 
+/// `payload`: as DUMP gives it, as below.
+bool has_field_expiry(std::string_view payload);
+/// The same value, all of whose fields stay; any other payload as it is.
+std::string without_field_expiry(std::string payload);
+
 }  // namespace torc

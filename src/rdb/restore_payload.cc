@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <unordered_set>
+#include <vector>
 
 #include "base/bytes/coding.h"
 #include "base/hashing/crc64.h"
@@ -13,14 +14,94 @@
 #include "rdb/module_payload.h"
 #include "rdb/payload_codec.h"
 #include "rdb/stream_payload.h"
-#include "rdb/ziplist.h"
 #include "resp/number.h"
 #include "types/list/listpack.h"
 
 namespace torc {
 namespace {
 
-constexpr size_t kFooterSize = 10;
+// ---- the ziplist of servers before 7.0, and the zipmap of those before 2.6
+
+constexpr unsigned char kZiplistEnd = 0xff;
+constexpr unsigned char kLongPrevious = 254;
+
+/// An entry's bytes after the length of the one before.
+bool read_entry(PayloadReader& in, std::string& element) {
+    const unsigned char head = in.byte();
+    switch (head >> 6) {
+        case 0:
+            element = in.take(head);
+            return !in.failed();
+        case 1:
+            element = in.take(static_cast<uint64_t>(head & 0x3f) << 8 | in.byte());
+            return !in.failed();
+        case 2:
+            element = in.take(in.big(4));
+            return !in.failed();
+        default:
+            break;
+    }
+    int64_t number = 0;
+    if (head == 0xc0) {
+        number = in.little<int16_t>();
+    } else if (head == 0xd0) {
+        number = in.little<int32_t>();
+    } else if (head == 0xe0) {
+        number = in.little<int64_t>();
+    } else if (head == 0xf0) {
+        const uint32_t low = in.little<uint16_t>();
+        number = static_cast<int8_t>(in.byte()) * 65536 + static_cast<int64_t>(low);
+    } else if (head == 0xfe) {
+        number = in.little<int8_t>();
+    } else if (head >= 0xf1 && head <= 0xfd) {
+        number = head - 0xf1;
+    } else {
+        return false;
+    }
+    element = std::to_string(number);
+    return !in.failed();
+}
+
+/// A length of a zipmap; absent at its end.
+bool read_length(PayloadReader& in, uint64_t& length) {
+    const unsigned char first = in.byte();
+    if (in.failed() || first == kZiplistEnd) return false;
+    length = first < kLongPrevious ? first : in.little<uint32_t>();
+    return !in.failed();
+}
+
+/// Appends the elements. False when the bytes are malformed: they may be anybody's.
+bool read_ziplist(std::string_view bytes, std::vector<std::string>& elements) {
+    PayloadReader in(bytes);
+    if (in.little<uint32_t>() != bytes.size()) return false;
+    in.take(6);  // where the last element is, and how many there are
+    std::string element;
+    for (;;) {
+        const unsigned char before = in.byte();
+        if (in.failed()) return false;
+        if (before == kZiplistEnd) return in.at_end();
+        if (before == kLongPrevious) in.take(4);
+        if (!read_entry(in, element)) return false;
+        elements.push_back(element);
+    }
+}
+
+/// Names and values in turn.
+bool read_zipmap(std::string_view bytes, std::vector<std::string>& elements) {
+    PayloadReader in(bytes);
+    in.take(1);  // how many there are
+    uint64_t length = 0;
+    while (read_length(in, length)) {
+        elements.emplace_back(in.take(length));
+        if (!read_length(in, length)) return false;
+        const unsigned char unused = in.byte();
+        elements.emplace_back(in.take(length));
+        in.take(unused);
+    }
+    return !in.failed() && in.at_end();
+}
+
+// ---- values
 
 bool read_listpack(std::string_view bytes, std::vector<std::string>& elements) {
     ListpackReader reader(bytes);
@@ -160,9 +241,9 @@ bool read_expiring_listpack(PayloadReader& in, RestoredValue& value) {
 }
 
 bool read_value(std::string_view payload, RestoredValue& value) {
-    if (payload.size() < kFooterSize) return false;
+    if (payload.size() < kPayloadFooterBytes) return false;
     const RdbDialect dialect = dialect_of_payload(payload);
-    PayloadReader in(payload.substr(0, payload.size() - kFooterSize));
+    PayloadReader in(payload.substr(0, payload.size() - kPayloadFooterBytes));
     const uint8_t first = read_payload_type(in, dialect);
     if (first == kModuleType) return read_module_value(in, value);
     const auto type = static_cast<PayloadType>(first);
@@ -247,8 +328,8 @@ bool is_whole(const RestoredValue& value) {
 }  // namespace
 
 bool payload_is_intact(std::string_view payload) {
-    if (payload.size() < kFooterSize) return false;
-    const char* const footer = payload.data() + payload.size() - kFooterSize;
+    if (payload.size() < kPayloadFooterBytes) return false;
+    const char* const footer = payload.data() + payload.size() - kPayloadFooterBytes;
     const auto version = load_le<uint16_t>(footer);
     if (version > kNewestRedisRdbVersion && version != kValkeyRdbVersion) return false;
     const auto checksum = load_le<uint64_t>(footer + 2);
@@ -259,7 +340,7 @@ bool payload_is_intact(std::string_view payload) {
 }
 
 RdbDialect dialect_of_payload(std::string_view payload) {
-    const auto version = load_le<uint16_t>(payload.data() + payload.size() - kFooterSize);
+    const auto version = load_le<uint16_t>(payload.data() + payload.size() - kPayloadFooterBytes);
     return version >= kValkeyRdbVersion ? RdbDialect::valkey : RdbDialect::redis;
 }
 

@@ -7,9 +7,9 @@
 
 #include "base/time.h"
 #include "export/directory_export.h"
-#include "export/field_expiry.h"
 #include "import/cluster_export.h"
 #include "rdb/mapped_file.h"
+#include "rdb/portable_payload.h"
 #include "rdb/rdb_draft.h"
 #include "rdb/rdb_reader.h"
 #include "tools/command.h"

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "export/field_expiry.h"
 #include "rdb/dump_payload.h"
+#include "rdb/portable_payload.h"
 #include "rdb/rdb_reader.h"
 
 namespace torc {

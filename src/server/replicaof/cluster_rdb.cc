@@ -10,11 +10,11 @@
 
 #include "base/io/log.h"
 #include "bus/worker_host.h"
-#include "export/field_expiry.h"
 #include "import/cluster_export.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/node_core.h"
 #include "node/node.h"
+#include "rdb/portable_payload.h"
 #include "rdb/rdb_draft.h"
 #include "server/clients/own_connection.h"
 #include "server/io/thread_name.h"

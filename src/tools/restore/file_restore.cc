@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "export/field_expiry.h"
 #include "rdb/dump_payload.h"
+#include "rdb/portable_payload.h"
 #include "rdb/rdb_draft.h"
 
 namespace torc {

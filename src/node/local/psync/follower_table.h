@@ -24,7 +24,6 @@
 #include "node/local/clients/wake_handle.h"
 #include "node/local/psync/change_draft.h"
 #include "node/local/psync/change_stream.h"
-#include "node/local/psync/replica_dialect.h"
 #include "node/local/psync/replica_source.h"
 #include "node/local/psync/snapshot_job.h"
 

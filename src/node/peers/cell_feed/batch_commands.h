@@ -9,7 +9,6 @@
 
 #include "base/time.h"
 #include "node/local/psync/change_draft.h"
-#include "node/local/psync/replica_dialect.h"
 #include "node/peers/cell_feed/change_journal.h"
 
 namespace torc {

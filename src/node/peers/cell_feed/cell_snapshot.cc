@@ -7,7 +7,7 @@
 #include "cluster/wire/cell_name.h"
 #include "cluster/wire/slots.h"
 #include "engine/key_cursor.h"
-#include "export/field_expiry.h"
+#include "rdb/portable_payload.h"
 #include "repl/paged/paged_cell.h"
 
 namespace torc {

@@ -1,21 +1,71 @@
 #include "node/peers/cell_feed/cell_source.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <mutex>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/io/log.h"
+#include "base/result.h"
 #include "bus/worker_host.h"
+#include "consensus/group_table.h"
 #include "engine/all_shards_locked.h"
 #include "keyspace/cluster_state/cluster_core.h"
+#include "keyspace/cluster_state/shard_plan.h"
 #include "node/local/core/node_core.h"
 #include "node/local/core/worker_core.h"
 #include "node/peers/cell_feed/batch_commands.h"
-#include "node/peers/cell_feed/replica_admission.h"
 
 namespace torc {
 namespace {
+
+/// On a ring with one coordinator, where all shards have the owners of the first.
+bool keeps_every_key(const ClusterCore& cluster, const RingTable& ring, NodeId node) {
+    const Copies rank = ring.rank(ring.owners(0), node);
+    return rank != kAllOwners && std::ranges::all_of(cluster.placement.kinds(), [rank](const auto& kind) {
+               return rank < kind->copies;
+           });
+}
+
+/// Fails unless one node coordinates all slots, and this node keeps a copy of every key. The message names
+/// the remedy.
+Result<void> check_keeps_all_keys(const ClusterCore& cluster) {
+    const auto topology = cluster.topology();
+    const RingTable& ring = *topology->ring;
+    if (ring.owners(0).empty()) return fail(ErrorKind::refused, "this node is not in a cluster yet");
+    if (!ring.decides_as_one())
+        return fail(
+            ErrorKind::refused,
+            "a sharded cluster can have no Redis replicas. Switch it to one coordinator with TORC.RING "
+            "COORDINATORS ONE, or write an RDB file with `torc export`");
+    if (keeps_every_key(cluster, ring, cluster.self)) return {};
+    std::vector<std::string> others;
+    for (const Peer& peer : topology->peers)
+        if (keeps_every_key(cluster, ring, peer.id))
+            others.push_back(fmt::format("{}:{}", peer.client.host, peer.client.port));
+    return fail(ErrorKind::refused,
+                fmt::format("this node doesn't keep a copy of every key. Point Redis replicas at {}",
+                            fmt::join(others, " or ")));
+}
+
+/// False while this node is catching up, and may lack acknowledged writes.
+bool is_copy_in_sync(const ClusterCore& cluster) {
+    if (!cluster.gathered() || !cluster.settled_shards().all()) return false;
+    const auto topology = cluster.topology();
+    const RingTable& ring = *topology->ring;
+    if (ring.state().linearizable.empty()) return true;
+    const auto groups = static_cast<ShardId>(ring.state().has_one_group ? 1 : kShards);
+    for (ShardId shard = 0; shard < groups; ++shard) {
+        SharedGroup* const group = group_of_shard(ring, cluster, shard);
+        if (group == nullptr) return false;
+        const GroupStatus status = group->lock()->status();
+        if (status.is_transferring || status.term.node == 0 || status.last.term != status.term) return false;
+    }
+    return true;
+}
 
 /// A replica retries every second, so this covers a broken connection. After it the journal costs nothing.
 constexpr int64_t kCellStreamLingerSeconds = 10;

@@ -8,7 +8,6 @@
 
 #include "cluster/wire/cell_name.h"
 #include "node/local/psync/change_draft.h"
-#include "node/local/psync/replica_dialect.h"
 
 namespace torc {
 
