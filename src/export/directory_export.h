@@ -1,5 +1,4 @@
-// A data directory that no server runs on, written as an RDB file. Needs memory for the index, not for the
-// values.
+// Exports the data directory of a stopped server as an RDB file. It needs memory only for the index.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +16,8 @@ struct DirectoryExport {
     uint64_t unreadable = 0;  // keys that are damaged, and left out
 };
 
-/// As a server's start does, it may end the log's last segment; no key changes. `progress`: 0 to 1. busy: a
-/// server runs there. refused: it's of a cluster's node, whose keys are shared out.
+/// Like a server's start, this may seal the log's last segment, but changes no key. `progress` gets 0 to 1.
+/// Fails with `busy` if a server uses the directory, and with `refused` if it is a cluster node's.
 Result<DirectoryExport> export_directory(Disk& disk, const std::string& directory, RdbWriter& out,
                                          const std::function<void(double)>& progress);
 

@@ -1,5 +1,5 @@
-// The libraries of functions on the disk: a small file of the data directory, `functions`, replaced as a
-// whole and durable on return (docs/internals/disk-formats.md).
+// Stores the function libraries in the file `functions` of the data directory. The file is replaced
+// atomically, and is durable on return (docs/internals/disk-formats.md).
 #pragma once
 
 #include <string>
@@ -13,9 +13,9 @@ namespace torc {
 
 inline constexpr std::string_view kFunctionFileName = "functions";
 
-/// The libraries' sources; none when there's no file. corrupt: damaged; refused: of a newer version.
+/// Returns the libraries' sources, or none without a file. ErrorKind::refused means a newer format.
 Result<std::vector<std::string>> load_function_file(Disk& disk, const std::string& directory);
-/// After an error either the old ones are there or the new ones.
+/// After an error the file has either the old libraries or the new ones.
 Result<void> store_function_file(Disk& disk, const std::string& directory,
                                  const std::vector<std::string_view>& sources);
 

@@ -9,7 +9,7 @@
 namespace torc {
 namespace {
 
-/// Of values that were written out of turn. Beyond it the thread that changes a key writes them itself.
+/// keep() buffers values up to this size. Beyond it, the thread that changes a key writes them itself.
 constexpr size_t kMostKeptBytes = 64 << 20;
 
 }  // namespace
@@ -103,7 +103,7 @@ void Snapshot::write_walked(const WalkedKey& key, Names& seen) {
                     (Store::scan_shard(cursor_) + 1) * kSlotsPerShard - 1);
 }
 
-/// One bucket of the index. False at the end of the walk.
+/// Walks one bucket of the index. Returns false at the end of the walk.
 bool Snapshot::walk_bucket() {
     const ShardId shard = Store::scan_shard(cursor_);
     ShardLock& lock = store_.shard_lock(shard);
@@ -135,7 +135,7 @@ bool Snapshot::walk_bucket() {
     cursor_ = *next;
     const bool db_ends = cursor_ == 0;
     if (db_ends || Store::scan_shard(cursor_) != shard) {
-        // From here on its keys of this database may change as they like.
+        // keep() ignores this shard of this database from now on.
         place_.store(place_of(db_, shard) + 1, std::memory_order_relaxed);
         Names().swap(seen);
     }
@@ -176,7 +176,7 @@ Snapshot::State Snapshot::step(unsigned budget) {
     return spoiled_ ? State::spoiled : State::done;
 }
 
-/// Commands that run just now may still be telling: they are waited for.
+/// Takes each shard's lock once, to wait for commands that are still in keep().
 void Snapshot::end() {
     running_ = false;
     for (unsigned shard = 0; shard < kShards; ++shard) {
@@ -195,7 +195,7 @@ void Snapshot::keep(DbId physical, const KeyRef& key) {
     if (place_of(db, key.shard()) < place_.load(std::memory_order_relaxed)) return;
     if (!names_of(db, key.shard()).emplace(key.bytes).second) return;
     const Lookup found = store_.lookup(physical, key);
-    if (found.state != Lookup::State::resident) return;  // there is none, so far
+    if (found.state != Lookup::State::resident) return;  // the key doesn't exist yet
     const Record& record = *found.record;
     const StoredKey stored{physical, key.slot, record.type(), record.value(), record.expire_at_ms()};
     if (freeze(stored, key.bytes, store_.home_of_key(physical, key))) return;

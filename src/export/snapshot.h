@@ -1,5 +1,5 @@
-// All keys as they are at one moment, written to an RDB file while commands go on: without a fork, a copy of
-// the data or a log.
+// Writes a point-in-time snapshot of all keys to an RDB file while commands go on. It needs no fork, no copy
+// of the data and no log.
 //
 //   begin()   with all shards locked: this is the moment
 //   step()    walks the index shard by shard and writes what it finds
@@ -8,10 +8,10 @@
 // A value in pages is never dumped under its shard's lock. The walk or keep() freezes it (frozen_value.h),
 // and step() dumps it afterwards.
 //
-// What was written out of turn is remembered by name until the walk has passed its shard, so that nothing is
-// written twice. Keys that expire or are evicted before the walk reaches them are left out; so are corrupt
-// keys, which are counted. A failed read fails the snapshot. A value is dumped whole: the largest one bounds
-// the memory this takes.
+// The names of written keys are remembered until the walk has passed their shard, so that no key is written
+// twice. Keys that expire or are evicted before the walk reaches them are left out. So are corrupt keys,
+// which are counted. A failed read fails the snapshot. Each value is dumped whole, so the largest one bounds
+// the memory.
 #pragma once
 
 #include <array>
@@ -36,26 +36,26 @@ class Snapshot final : public PastValues {
     Snapshot(Store& store, PageSnapshots& pages) : store_(store), pages_(pages) {}
 
     struct Terms {
-        RdbWriter* out = nullptr;  // begun; this writes keys only. Lives until the end.
+        RdbWriter* out = nullptr;  // has its header already, and outlives the snapshot
         unsigned databases = 16;
         int64_t now_ms = 0;
         bool compress = true;
         bool field_expiry = false;  // hashes whose fields expire are written as such, which 7.0 can't load
     };
-    /// All shards are locked, and no other snapshot is under way. From here until the end each change has to
-    /// be told to keep().
+    /// All shards are locked, and this object has no snapshot running. Until the end, keep() must be called
+    /// before each change.
     void begin(const Terms& terms);
 
     enum class State : uint8_t { goes_on, done, spoiled, failed };
-    /// Writes the keys of so many buckets of the index, some keys each. Blocks on the disk and on shard
-    /// locks; one thread at a time. After another answer than goes_on nothing need be told any more.
+    /// Writes the keys of `budget` buckets of the index. Any result but goes_on ends the snapshot. Blocks on
+    /// the disk and on shard locks; one thread at a time.
     State step(unsigned budget);
-    /// Instead of more steps.
+    /// Ends an unfinished snapshot.
     void give_up() {
         spoil();
         end();
     }
-    /// Of all keys that there were, 0 to 1. Any thread.
+    /// The share of the walk that is done, from 0 to 1. Any thread.
     double progress() const;
     /// The failed read, after step() has returned `failed`.
     const Error& error() const { return status_.error(); }
@@ -77,12 +77,12 @@ class Snapshot final : public PastValues {
         FrozenValue value;
     };
 
-    /// In the order of the walk; a shard that lies before it is done with.
+    /// Numbers the shards of all databases in the order of the walk.
     static uint32_t place_of(unsigned db, ShardId shard) { return db * kShards + shard; }
     Names& names_of(unsigned db, ShardId shard);
     bool walk_bucket();
     void end();
-    /// As it's to be written; nothing for what has expired or can't be read.
+    /// Returns nothing if the key has expired or can't be read.
     std::optional<DumpedKey> dump(const StoredKey& key, std::string_view name,
                                   const FrozenValue* frozen = nullptr);
     /// Returns false, and does nothing, if the value has no pages.
@@ -99,9 +99,9 @@ class Snapshot final : public PastValues {
     Terms terms_;
     std::array<unsigned, 256> logical_{};
     std::array<std::vector<Names>, kShards> seen_;  // by logical database; under the shard's lock
-    std::atomic<uint32_t> place_{0};                // where the walk is
+    std::atomic<uint32_t> place_{0};                // place_of() the shard that is being walked
     std::atomic<bool> running_{false}, spoiled_{false};
-    unsigned db_ = 0;  // logical; the walk's own, as the next two
+    unsigned db_ = 0;  // logical; only the walk uses this and the next two
     uint64_t cursor_ = 0;
     std::optional<ShardId> missed_lock_;  // of the pages of a key in the bucket that is being walked
     Result<void> status_;                 // only step() changes it

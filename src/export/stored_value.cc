@@ -8,7 +8,7 @@
 namespace torc {
 namespace {
 
-/// The record of a hash expires with its last field; what was set for the key stands in the value.
+/// The record of a hash expires with its last field, so the key's own expiry is kept in the value.
 int64_t expiry_of(const StoredKey& key) {
     if (key.expire_at_ms != kNoExpiry && key.type == ValueType::hash)
         if (const auto end = hash_end(key.value)) return end->key_expire_at_ms;

@@ -14,7 +14,7 @@ namespace torc {
 
 class CellView;
 
-/// As an index entry and its record say.
+/// A key's record and its place in the store.
 struct StoredKey {
     DbId db = 0;      // physical
     SlotId slot = 0;  // of its pages, if it has any

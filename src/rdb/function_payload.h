@@ -1,5 +1,5 @@
-// What FUNCTION DUMP gives and FUNCTION RESTORE takes: the sources of libraries in Redis' RDB format, one
-// behind the other, with DUMP's footer (dump_payload.h).
+// The payload of FUNCTION DUMP and FUNCTION RESTORE has the libraries' sources in the RDB format, and then
+// DUMP's footer (dump_payload.h).
 //
 //   [245][source, as a string]...
 #pragma once

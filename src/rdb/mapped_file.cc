@@ -18,14 +18,14 @@ Result<MappedFile> MappedFile::open(const std::string& path) {
         return fail(ErrorKind::io, fmt::format("{}: {}", path, std::strerror(errno)));
     };
     const OwnedFd file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-    struct stat facts{};
-    if (file.get() < 0 || ::fstat(file.get(), &facts) != 0) return failed();
+    struct stat status{};
+    if (file.get() < 0 || ::fstat(file.get(), &status) != 0) return failed();
     // A pipe has the size 0, and would pass for an empty file.
-    if (!S_ISREG(facts.st_mode))
+    if (!S_ISREG(status.st_mode))
         return fail(ErrorKind::invalid,
                     fmt::format("{}: not a regular file; save the data to a file first", path));
-    if (facts.st_size == 0) return MappedFile({});
-    const auto size = static_cast<size_t>(facts.st_size);
+    if (status.st_size == 0) return MappedFile({});
+    const auto size = static_cast<size_t>(status.st_size);
     void* const memory = ::mmap(nullptr, size, PROT_READ, MAP_PRIVATE, file.get(), 0);
     if (memory == MAP_FAILED) return failed();
     (void)::madvise(memory, size, MADV_SEQUENTIAL);

@@ -1,4 +1,4 @@
-// A file's bytes without reading them first: the kernel brings in what is looked at.
+// Maps a regular file into memory, read-only, for sequential reading.
 #pragma once
 
 #include <string>

@@ -16,8 +16,8 @@ constexpr uint64_t kMostCopiedBytes = 4 << 20;
 constexpr uint64_t kPieceBytes = 256 << 10;
 constexpr char kLzfMark = '\xc3';
 
-/// A command runs anew after each fetch from disk, so all pages are fetched before any is compressed. The
-/// fetches grow with the part that has been read, as in LargeString::copy().
+/// Brings all pages into memory before any is compressed, because a page that is only on disk restarts the
+/// command. Each restart fetches a quarter more pages, so there are few restarts.
 void fetch_all(PageSet& pages, uint64_t first, uint64_t end) {
     constexpr PageNumber kLeastFetched = 256;
     const auto last = static_cast<PageNumber>((end - 1) / LargeString::kPageBytes);

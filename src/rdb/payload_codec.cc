@@ -25,7 +25,7 @@ void append_be(std::string& out, T value) {
         out.push_back(static_cast<char>(value >> shift));
 }
 
-/// The integer whose only form these bytes are.
+/// Returns the integer if the bytes are its canonical decimal form.
 std::optional<int32_t> as_integer(std::string_view bytes) {
     if (bytes.empty() || bytes.size() > kIntegerMaxChars) return std::nullopt;
     int32_t value = 0;

@@ -22,8 +22,8 @@
 
 namespace torc {
 
-/// The first byte of a payload: in which encoding the rest is. Numbers are Redis'; those of modules
-/// are left out.
+/// The first byte of a payload names the encoding of the rest. The numbers are Redis', without those of
+/// modules.
 enum class PayloadType : uint8_t {
     string = 0,
     list = 1,
@@ -54,10 +54,10 @@ enum class PayloadType : uint8_t {
 };
 
 void append_length(std::string& out, uint64_t length);
-/// As redis-server stores it: as a number if it is one, compressed if that helps and is wanted.
+/// Encodes the string as Redis does: as an integer if it is one, or compressed if that is allowed and helps.
 void append_string(std::string& out, std::string_view bytes, bool compress);
 
-/// Takes pieces off the front; after the first piece that isn't there, everything is empty and failed().
+/// Reads from the front of the bytes. After one read has failed, failed() is true and all reads are empty.
 class PayloadReader {
   public:
     explicit PayloadReader(std::string_view bytes) : left_(bytes) {}
@@ -74,9 +74,9 @@ class PayloadReader {
         return piece.empty() ? T{0} : load_le<T>(piece.data());
     }
     uint64_t big(size_t size);
-    /// One of the special encodings fails.
+    /// Fails at one of the special encodings.
     uint64_t length() { return length(byte()); }
-    /// Absent after a failure.
+    /// Returns nothing after a failure.
     std::optional<std::string> string();
     /// Passes a string to `visit` in parts, and returns its length, or nothing if it is malformed. An empty
     /// `visit` only checks the string, in a time that depends on its compressed length.

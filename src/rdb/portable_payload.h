@@ -13,12 +13,12 @@ namespace torc {
 /// refuses it.
 std::string portable_payload(std::string value, RdbDialect dialect);
 
-/// The same for a whole payload, whose footer tells the dialect.
+/// Converts a whole payload, whose footer names the dialect.
 std::string portable_payload(std::string_view payload);
 
-/// `payload`: as DUMP gives it, as below.
+/// True if the payload is a hash with expiring fields, which needs Redis 7.4 or later.
 bool has_field_expiry(std::string_view payload);
-/// The same value, all of whose fields stay; any other payload as it is.
+/// Removes the expiry of a hash's fields. Returns any other payload unchanged.
 std::string without_field_expiry(std::string payload);
 
 }  // namespace torc

@@ -1,4 +1,4 @@
-// What an RDB file may have where the type of a key's value (payload_codec.h) is expected otherwise.
+// The opcodes of an RDB file. Each stands in place of a value's type (payload_codec.h).
 #pragma once
 
 #include <cstdint>
@@ -7,12 +7,12 @@ namespace torc::rdb_mark {
 
 inline constexpr uint8_t kKeyMetadata = 243;  // in Redis' files
 inline constexpr uint8_t kSlotImport = 243;   // in Valkey's
-inline constexpr uint8_t kSlotFacts = 244;
+inline constexpr uint8_t kSlotInfo = 244;
 inline constexpr uint8_t kFunction = 245;
-inline constexpr uint8_t kModuleFacts = 247;
+inline constexpr uint8_t kModuleAux = 247;
 inline constexpr uint8_t kIdle = 248;
 inline constexpr uint8_t kFrequency = 249;
-inline constexpr uint8_t kFact = 250;
+inline constexpr uint8_t kAuxField = 250;
 inline constexpr uint8_t kSizes = 251;
 inline constexpr uint8_t kExpiryMs = 252;
 inline constexpr uint8_t kExpirySeconds = 253;

@@ -47,7 +47,7 @@ std::unexpected<Error> RdbReader::damaged(std::string_view what) const {
     return fail(ErrorKind::corrupt, fmt::format("damaged near byte {}: {}", position(), what));
 }
 
-void RdbReader::read_fact(Entry& entry) {
+void RdbReader::read_aux_field(Entry& entry) {
     const auto name = in_.string();
     const auto value = in_.string();
     if (name == kStreamExtrasField && value) entry.extras = *value;
@@ -61,11 +61,11 @@ bool RdbReader::read_mark(uint8_t mark, Entry& entry) {
     switch (mark) {
         case rdb_mark::kKeyMetadata:
             return dialect_ == RdbDialect::valkey ? pass_slot_import(in_) : pass_key_metadata(in_);
-        case rdb_mark::kSlotFacts:
+        case rdb_mark::kSlotInfo:
             for (int i = 0; i < 3; ++i) in_.length();
             return true;
-        case rdb_mark::kModuleFacts:
-            in_.length();  // which module
+        case rdb_mark::kModuleAux:
+            in_.length();  // the module's id
             return pass_module_data(in_);
         case rdb_mark::kIdle:
             entry.idle_seconds = in_.length();
@@ -73,8 +73,8 @@ bool RdbReader::read_mark(uint8_t mark, Entry& entry) {
         case rdb_mark::kFrequency:
             entry.frequency = in_.byte();
             return true;
-        case rdb_mark::kFact:
-            read_fact(entry);
+        case rdb_mark::kAuxField:
+            read_aux_field(entry);
             return true;
         case rdb_mark::kSizes:
             in_.length();
@@ -99,7 +99,7 @@ Result<RdbReader::Entry> RdbReader::read_end() {
     const std::string_view checked = file_.substr(0, position());
     const auto checksum = in_.little<uint64_t>();
     if (in_.failed()) return damaged("the file is cut off");
-    // Zero: whoever wrote it was told to make none (rdbchecksum no).
+    // A file that was written with `rdbchecksum no` has the checksum 0.
     if (verifies_checksum_ && checksum != 0 && checksum != crc64(checked))
         return damaged("the checksum is wrong");
     return Entry{};

@@ -1,4 +1,5 @@
-// A dump.rdb, key by key: Redis' versions 1 to 14, Valkey's 80, and whatever later ones have that these had.
+// Reads an RDB file key by key. It knows Redis' versions 1 to 14 and Valkey's 80, and reads later versions as
+// long as they use no new type or opcode.
 //
 //   "REDIS" and four digits or "VALKEY" and three, then marks and keys, then 255 and, from version 5 on, a
 //   CRC-64 of all before it
@@ -37,15 +38,15 @@ class RdbReader {
         std::string function;    // a library's source
         std::string extras;      // of a stream (stream_payload.h)
     };
-    /// corrupt: the error names the place, and the key where it's known.
-    /// After it, and after `end`, the reader is of no more use.
+    /// ErrorKind::corrupt names the offset, and the key if it is known. Don't call it again after an error or
+    /// after `end`.
     Result<Entry> next();
-    /// Of the next entry.
+    /// The offset of the next entry.
     size_t position() const { return file_.size() - in_.left(); }
-    /// In a snapshot for a replica: the database that the stream behind it goes on with. Known when the first
-    /// key is.
+    /// The database in which the replication stream continues after this snapshot. Valid once the first key
+    /// has been read.
     unsigned stream_db() const { return stream_db_; }
-    /// The snapshot says that it begins an append-only file. Known when the first entry is.
+    /// True if the snapshot is the preamble of an append-only file. Valid once the first entry has been read.
     bool begins_append_only_file() const { return begins_append_only_file_; }
     /// The writer has left out so many damaged keys or parts of tables. Known at the end.
     uint64_t lost_keys() const { return lost_keys_; }
@@ -54,9 +55,9 @@ class RdbReader {
     explicit RdbReader(std::string_view file) : file_(file), in_(file) {}
 
     std::unexpected<Error> damaged(std::string_view what) const;
-    /// True when the byte was a mark about what follows, and has been read.
+    /// Reads an opcode that describes the file or the next key. Returns false for any other byte.
     bool read_mark(uint8_t mark, Entry& entry);
-    void read_fact(Entry& entry);
+    void read_aux_field(Entry& entry);
     Result<Entry> read_key(uint8_t type, Entry entry);
     Result<Entry> read_end();
 
@@ -70,7 +71,7 @@ class RdbReader {
     uint64_t lost_keys_ = 0;
 };
 
-/// As RESTORE takes it.
+/// Returns the entry's value as a payload for RESTORE.
 std::string payload_of(const RdbReader::Entry& entry);
 
 }  // namespace torc

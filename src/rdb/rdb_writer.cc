@@ -22,18 +22,18 @@ void RdbWriter::pass_on(size_t at_least) {
     buffer_.clear();
 }
 
-void RdbWriter::add_fact(std::string_view name, std::string_view value) {
-    buffer_.push_back(static_cast<char>(rdb_mark::kFact));
+void RdbWriter::add_aux_field(std::string_view name, std::string_view value) {
+    buffer_.push_back(static_cast<char>(rdb_mark::kAuxField));
     append_string(buffer_, name, false);
     append_string(buffer_, value, false);
 }
 
 void RdbWriter::begin(int64_t wall_ms, bool for_7_4) {
     buffer_ += for_7_4 ? "REDIS0012" : "REDIS0010";
-    add_fact("redis-ver", for_7_4 ? "7.4.0" : "7.0.15");  // whose format it is
-    add_fact("redis-bits", "64");
-    add_fact("ctime", std::to_string(wall_ms / 1000));
-    add_fact("aof-base", "0");
+    add_aux_field("redis-ver", for_7_4 ? "7.4.0" : "7.0.15");  // the release that has this format
+    add_aux_field("redis-bits", "64");
+    add_aux_field("ctime", std::to_string(wall_ms / 1000));
+    add_aux_field("aof-base", "0");
 }
 
 void RdbWriter::add_function(std::string_view source) {
@@ -49,7 +49,7 @@ void RdbWriter::add_key(unsigned db, std::string_view key, std::string_view payl
         append_length(buffer_, db);
     }
     const std::string_view extras = stream_extras(payload);
-    if (!extras.empty()) add_fact(kStreamExtrasField, extras);
+    if (!extras.empty()) add_aux_field(kStreamExtrasField, extras);
     if (expire_at_ms != kNoExpiry) {
         buffer_.push_back(static_cast<char>(rdb_mark::kExpiryMs));
         append_le(buffer_, expire_at_ms);

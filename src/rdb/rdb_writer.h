@@ -1,6 +1,6 @@
-// An RDB file of version 10, as redis-server 7.0 and all later ones load it, written key by key.
+// Writes an RDB file of version 10 key by key. Redis 7.0 and all later releases load it.
 //
-//   "REDIS0010", facts, functions, keys with their expiry behind marks of their database, 255, CRC-64
+//   "REDIS0010", auxiliary fields, functions, the keys of each database with their expiry, 255, CRC-64
 //
 // One thread at a time.
 #pragma once
@@ -21,15 +21,15 @@ class RdbWriter {
     using Sink = std::function<Result<void>(std::string_view)>;
     explicit RdbWriter(Sink sink) : sink_(std::move(sink)) {}
 
-    /// `for_7_4`: of version 12, which may have hashes whose fields expire.
+    /// `for_7_4` selects version 12, which may have hashes whose fields expire.
     void begin(int64_t wall_ms, bool for_7_4 = false);
-    /// A library's source. Before the first key.
+    /// Adds a library's source. Call it before the first key.
     void add_function(std::string_view source);
-    /// `payload`: as DUMP gives it, footer and all. Each key of a database once: redis-server refuses the
-    /// file else.
+    /// `payload` is a reply of DUMP, with its footer. Redis refuses a file that has a key twice in one
+    /// database.
     void add_key(unsigned db, std::string_view key, std::string_view payload, int64_t expire_at_ms);
     /// Records that so many damaged keys or parts of tables were left out. Redis ignores the field.
-    void add_lost_keys(uint64_t count) { add_fact("torc-lost-keys", std::to_string(count)); }
+    void add_lost_keys(uint64_t count) { add_aux_field("torc-lost-keys", std::to_string(count)); }
     Result<void> end();
 
     uint64_t keys() const { return keys_; }
@@ -37,7 +37,7 @@ class RdbWriter {
     bool failed() const { return !state_; }
 
   private:
-    void add_fact(std::string_view name, std::string_view value);
+    void add_aux_field(std::string_view name, std::string_view value);
     void pass_on(size_t at_least);
 
     Sink sink_;

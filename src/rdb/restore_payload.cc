@@ -25,7 +25,7 @@ namespace {
 constexpr unsigned char kZiplistEnd = 0xff;
 constexpr unsigned char kLongPrevious = 254;
 
-/// An entry's bytes after the length of the one before.
+/// Reads an entry, from behind the length of the previous one.
 bool read_entry(PayloadReader& in, std::string& element) {
     const unsigned char head = in.byte();
     switch (head >> 6) {
@@ -62,7 +62,7 @@ bool read_entry(PayloadReader& in, std::string& element) {
     return !in.failed();
 }
 
-/// A length of a zipmap; absent at its end.
+/// Reads a length. Returns nothing at the end of the zipmap.
 bool read_length(PayloadReader& in, uint64_t& length) {
     const unsigned char first = in.byte();
     if (in.failed() || first == kZiplistEnd) return false;
@@ -70,11 +70,11 @@ bool read_length(PayloadReader& in, uint64_t& length) {
     return !in.failed();
 }
 
-/// Appends the elements. False when the bytes are malformed: they may be anybody's.
+/// Appends the elements. Returns false if the bytes, which are untrusted, are malformed.
 bool read_ziplist(std::string_view bytes, std::vector<std::string>& elements) {
     PayloadReader in(bytes);
     if (in.little<uint32_t>() != bytes.size()) return false;
-    in.take(6);  // where the last element is, and how many there are
+    in.take(6);  // the offset of the last element, and the count
     std::string element;
     for (;;) {
         const unsigned char before = in.byte();
@@ -86,10 +86,10 @@ bool read_ziplist(std::string_view bytes, std::vector<std::string>& elements) {
     }
 }
 
-/// Names and values in turn.
+/// Appends names and values in turn.
 bool read_zipmap(std::string_view bytes, std::vector<std::string>& elements) {
     PayloadReader in(bytes);
-    in.take(1);  // how many there are
+    in.take(1);  // the count
     uint64_t length = 0;
     while (read_length(in, length)) {
         elements.emplace_back(in.take(length));
@@ -111,13 +111,13 @@ bool read_listpack(std::string_view bytes, std::vector<std::string>& elements) {
 
 using ReadPacked = bool (*)(std::string_view bytes, std::vector<std::string>& elements);
 
-/// One string that holds all elements.
+/// Reads one string that holds all elements.
 bool read_packed(PayloadReader& in, ReadPacked read, RestoredValue& value) {
     const auto bytes = in.string();
     return bytes && read(*bytes, value.elements);
 }
 
-/// `each` strings for each element that the length counts.
+/// Reads a count, and `each` strings for each counted element.
 bool read_strings(PayloadReader& in, RestoredValue& value, uint64_t each) {
     const uint64_t count = in.length();
     for (uint64_t i = 0; i < count * each; ++i) {
@@ -157,7 +157,7 @@ bool read_integers(std::string_view bytes, std::vector<std::string>& elements) {
     return true;
 }
 
-/// Of servers before 4.0: a length and digits, or a number that stands for what has none.
+/// Servers before 4.0 write a length and digits. Special lengths stand for NaN and the infinities.
 std::optional<double> read_printed_score(PayloadReader& in) {
     const unsigned char size = in.byte();
     if (size == 255) return -HUGE_VAL;
@@ -179,7 +179,7 @@ bool read_scored(PayloadReader& in, RestoredValue& value, bool printed) {
     return !in.failed();
 }
 
-/// Members and scores in turn, as packed forms have them.
+/// Separates the members and scores, which alternate in packed encodings.
 bool split_scores(RestoredValue& value) {
     if (value.elements.size() % 2 != 0) return false;
     std::vector<std::string> members;

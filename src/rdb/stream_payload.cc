@@ -19,7 +19,7 @@
 namespace torc {
 namespace {
 
-/// redis-server begins another listpack then (stream-node-max-bytes, stream-node-max-entries).
+/// Redis begins a new listpack at these limits (stream-node-max-bytes, stream-node-max-entries).
 constexpr size_t kStreamNodeBytes = 4096, kNodeEntries = 100;
 constexpr int64_t kDeleted = 1, kSameFields = 2;
 constexpr size_t kMostNameBytes = 512 << 20;
@@ -57,7 +57,7 @@ bool have_same_fields(const Words& one, const Words& other) {
     return true;
 }
 
-/// `same`: it has the fields of the node's first entry.
+/// `same` is true if the entry has the fields of the node's first entry.
 void add_entry(ListpackWriter& to, StreamId id, StreamId first, const Words& words, bool same) {
     const size_t fields = words.size() / 2;
     add_number(to, same ? kSameFields : 0);
@@ -139,7 +139,7 @@ StreamId read_raw_id(PayloadReader& in) {
     return {ms, in.big(8)};
 }
 
-/// The elements of one listpack, which fail together.
+/// Reads the elements of one listpack. After one failure, all later reads fail too.
 class NodeReader {
   public:
     explicit NodeReader(std::string_view bytes) : in_(bytes) {}
@@ -149,7 +149,7 @@ class NodeReader {
         const auto element = in_.next();
         return element ? std::optional(std::string(*element)) : std::nullopt;
     }
-    /// At most so much; a number that isn't there fails.
+    /// Fails if the number is missing or above the limit.
     uint64_t count(uint64_t most) { return static_cast<uint64_t>(number(0, static_cast<int64_t>(most))); }
     int64_t number(int64_t least = INT64_MIN, int64_t most = INT64_MAX) {
         const auto element = in_.next();
@@ -206,7 +206,7 @@ bool read_node(StreamId first, std::string_view bytes, StreamValue& stream) {
     return !in.failed();
 }
 
-/// What was given out, before it's known to whom.
+/// The payload lists the pending entries before the consumers that own them.
 using Pending = std::map<StreamId, PendingEntry>;
 constexpr uint32_t kNobody = std::numeric_limits<uint32_t>::max();
 
@@ -417,7 +417,7 @@ bool read_stream(PayloadReader& in, PayloadType type, StreamValue& stream) {
     if (last < stream.last_id()) return false;
     stream.set_last_id(last);
     if (type != PayloadType::stream_of_5_0) {
-        read_payload_id(in);  // the first, which is known
+        read_payload_id(in);  // the first id, which the entries imply
         stream.set_highest_deleted_id(read_payload_id(in));
         stream.set_entries_added(in.length());
     }
@@ -425,7 +425,7 @@ bool read_stream(PayloadReader& in, PayloadType type, StreamValue& stream) {
     return read_producers(in, type, stream) && in.at_end();
 }
 
-/// Two limits; names with what each has sent; two counts.
+/// The record has two limits, the producers with their messages, and two counts.
 bool pass_producers(PayloadReader& in) {
     in.length(), in.length();
     for (uint64_t producers = in.length(); producers > 0 && !in.failed(); --producers) {

@@ -34,7 +34,7 @@ std::string_view stream_extras(std::string_view payload);
 /// An RDB file has a stream's extras in an auxiliary field of this name, before the key. Redis ignores it.
 inline constexpr std::string_view kStreamExtrasField = "torc-stream";
 
-/// What follows the type. False when it's malformed: `stream` is of no use then.
+/// Reads the value after its type. Returns false if it is malformed, and `stream` must then be dropped.
 bool read_stream(PayloadReader& in, PayloadType type, StreamValue& stream);
 
 /// Skips the record of producers behind a stream of 8.6.

@@ -10,7 +10,7 @@
 namespace torc {
 namespace {
 
-/// Each round passes something, or fails: so counts from a broken file cost nothing.
+/// Each round consumes input or fails, so a huge count in a damaged file costs no time.
 template <class Pass>
 bool pass_each(PayloadReader& in, Pass pass) {
     for (uint64_t left = in.length(); left > 0; --left) {
@@ -26,7 +26,7 @@ bool pass_strings(PayloadReader& in, uint64_t each) {
     });
 }
 
-/// Digits behind their length; three lengths stand for what has none.
+/// A score is a length and digits. Three special lengths stand for NaN and the infinities.
 void pass_printed_score(PayloadReader& in) {
     constexpr unsigned char kFirstWithoutDigits = 253;
     const unsigned char size = in.byte();
@@ -50,7 +50,7 @@ bool pass_stream(PayloadReader& in, PayloadType type) {
             in.take(type >= PayloadType::stream_of_7_2 ? 2 * kTime : kTime);
             pass_each(in, [&] { in.take(kId); });
         });
-        if (type >= PayloadType::stream_of_8_8) pass_each(in, [&] { in.take(kId); });  // given back
+        if (type >= PayloadType::stream_of_8_8) pass_each(in, [&] { in.take(kId); });  // released by XNACK
     });
     return has_groups && (type < PayloadType::stream_of_8_6 || pass_producers(in));
 }
@@ -140,7 +140,7 @@ bool pass_value(PayloadReader& in, uint8_t type, RdbDialect dialect) {
     }
     if (type == kArrayType) return pass_array(in);
     if (type != kModuleType) return false;
-    in.length();  // which module
+    in.length();  // the module's id
     return pass_module_data(in);
 }
 

@@ -1,4 +1,4 @@
-// Where a value of an RDB file ends, without taking it apart.
+// Finds the end of a value in an RDB file without decoding it.
 #pragma once
 
 #include <string>

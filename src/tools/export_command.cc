@@ -54,7 +54,7 @@ struct Contents {
     std::string first_with_field_expiry;
 };
 
-/// Reads it from end to end, which verifies it.
+/// Reads the whole file, which verifies it. Copies its contents to `copy`, unless that is null.
 Result<Contents> look_at(const std::string& path, RdbWriter* copy, FieldExpiry field_expiry) {
     const auto file = MappedFile::open(path);
     if (!file) return fail(file.error());

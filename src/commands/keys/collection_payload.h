@@ -1,4 +1,4 @@
-// Values on their way into a DUMP payload, and collections on theirs out of one.
+// Turns values into DUMP payloads, and stores the collections that RESTORE has read.
 #pragma once
 
 #include <string>
@@ -16,8 +16,8 @@ std::string dump_value(const Value& value, PageSet* pages, int64_t now_ms, bool 
 /// The reply of DUMP for the key's value.
 std::string dump_key(Call& call, std::string_view key, const Value& value);
 
-/// Puts a collection under the key as its commands would have made it; none when all fields of a hash have
-/// expired. False: an error has been replied instead.
+/// Stores the collection in the encoding that its commands would give it. A hash whose fields have all
+/// expired leaves no key. Returns false if it has replied with an error instead.
 bool put_collection(Call& call, std::string_view key, const RestoredValue& value, int64_t expire_at_ms);
 
 }  // namespace torc

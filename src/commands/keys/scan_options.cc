@@ -12,7 +12,7 @@
 
 namespace torc {
 
-// As strtoul reads it, signs and all, but for leading space: what Redis takes for a cursor.
+// Redis reads a cursor as strtoul does, including a sign, but refuses leading space.
 std::optional<uint64_t> cursor_argument(Call& call, size_t at) {
     const std::string text(call.args[at]);
     char* end = nullptr;

@@ -1,4 +1,4 @@
-// What SCAN and its kin inside collections (HSCAN, SSCAN, ZSCAN) take and say alike: cursors, COUNT, MATCH.
+// Parses the cursor and the options of SCAN, HSCAN, SSCAN and ZSCAN.
 #pragma once
 
 #include <cstddef>
@@ -26,7 +26,7 @@ struct ScanOptions {
     bool matches(std::string_view name) const { return pattern == "*" || glob_matches(pattern, name); }
 };
 
-/// Both null when they are malformed: the error has been replied. `from`: the index of the first option.
+/// Both return nothing after replying with an error. `from` is the index of the first option.
 std::optional<uint64_t> cursor_argument(Call& call, size_t at);
 std::optional<ScanOptions> scan_options(Call& call, size_t from, ScanOf what);
 

@@ -16,15 +16,15 @@ void ScannedKeys::visit(std::string_view key, ValueType type) {
 uint64_t ScannedKeys::scan_from(uint64_t cursor) {
     constexpr uint64_t kStepsAhead = 100;
     constexpr uint64_t kKeysPerStep = 4;  // about
-    // Nearly empty tables end the walk by steps, not by keys.
+    // The steps are limited too, because a nearly empty index yields few keys.
     const auto wanted = static_cast<uint64_t>(options_.count);
     uint64_t steps_left = wanted > UINT64_MAX / 10 ? UINT64_MAX : wanted * 10;
     uint64_t before = 0;
     do {
         before = cursor;
         cursor = call_.keys.scan(before, [this](std::string_view key, ValueType type) { visit(key, type); });
-        // Names that have to be read first aren't counted above; far more than are wanted would be read in
-        // vain.
+        // Keys on disk aren't counted until their names are read, so the walk would request far too many of
+        // them.
         if (call_.keys.unfinished())
             steps_left = std::min(steps_left, std::max(kStepsAhead, wanted / kKeysPerStep));
     } while (cursor != 0 && cursor != before && visited_ < wanted && --steps_left != 0);

@@ -1,6 +1,5 @@
-// SORT: the elements of a collection in the order of themselves or of other keys, with values of other keys
-// in their place. Those keys are named by patterns, so nobody could lock them beforehand: the row says
-// kRunsCommands, and each is taken as it comes up.
+// SORT and SORT_RO. The keys that BY and GET patterns name can't be locked beforehand, so the rows have
+// kRunsCommands, and each such key is locked when it comes up.
 #include <algorithm>
 #include <cmath>
 #include <optional>
@@ -34,11 +33,11 @@ struct SortOptions {
     bool descending = false;
     bool alphabetic = false;
 
-    /// `BY nosort`: a pattern that names one key for all.
+    /// A BY pattern without `*`, such as `nosort`, turns sorting off.
     bool keeps_order() const { return by && by->find('*') == std::string_view::npos; }
 };
 
-/// Null, with the error replied.
+/// Returns nothing after replying with an error.
 std::optional<SortOptions> sort_options(Call& call, bool may_store) {
     SortOptions options;
     for (size_t i = 2; i < call.args.size(); ++i) {
@@ -73,8 +72,7 @@ std::optional<SortOptions> sort_options(Call& call, bool may_store) {
     return options;
 }
 
-/// What a pattern names for an element: the value of a key, or of a field of a hash (`key_*->field`). Absent
-/// when there's none.
+/// Returns the string or hash field (`key_*->field`) that the pattern names for the element, if it exists.
 std::optional<std::string> look_up(Call& call, std::string_view pattern, std::string_view element) {
     if (pattern == "#") return std::string(element);
     const size_t star = pattern.find('*');
@@ -93,7 +91,7 @@ std::optional<std::string> look_up(Call& call, std::string_view pattern, std::st
     return field ? std::optional<std::string>(field->value) : std::nullopt;
 }
 
-/// What LIMIT takes of so many.
+/// The elements that LIMIT selects.
 struct Range {
     size_t first, count;
 };
@@ -147,13 +145,13 @@ std::vector<std::string> in_own_order(const Value& value, PageSet* pages, const 
 struct Weighed {
     std::string element;
     double number = 0;
-    std::optional<std::string_view> text;  // what it's sorted by, if that isn't itself
+    std::optional<std::string_view> text;  // the value of the BY pattern, if there is one
 };
 
-/// Each text once: a list may hold one element, and so name one large value, any number of times.
+/// Keeps each text once, because a list may repeat an element that names a large value.
 using SortTexts = std::unordered_set<std::string>;
 
-/// False when something isn't a number.
+/// Returns false if a sort key isn't a number.
 bool weigh(Call& call, const SortOptions& options, SortTexts& texts, Weighed& item) {
     std::optional<std::string> named;
     if (options.by) {
@@ -174,10 +172,10 @@ bool weigh(Call& call, const SortOptions& options, SortTexts& texts, Weighed& it
 bool comes_before(const SortOptions& options, const Weighed& a, const Weighed& b) {
     if (!options.alphabetic) return a.number != b.number ? a.number < b.number : a.element < b.element;
     if (!options.by) return a.element < b.element;
-    return a.text != b.text ? a.text < b.text : a.element < b.element;  // what has none comes first
+    return a.text != b.text ? a.text < b.text : a.element < b.element;  // a missing text sorts first
 }
 
-/// Sorts the elements. Of those behind LIMIT, it may leave some out. Null when something isn't a number.
+/// Sorts the elements, and may leave out those beyond LIMIT. Returns nothing if a sort key isn't a number.
 std::optional<std::vector<Weighed>> sorted_items(Call& call, const Value& value, PageSet* pages,
                                                  const SortOptions& order, SortTexts& texts) {
     const auto less = [&](const Weighed& a, const Weighed& b) {
@@ -268,7 +266,7 @@ void sort_ro(Call& call) {
     sort_key(call, false);
 }
 
-/// The key, and where STORE puts the result: the last one counts.
+/// Finds the sorted key and the destination of the last STORE.
 int keys_of_sort(Args args, KeyPosition* out, int room) {
     if (room < 2) return -1;
     out[0] = {1, kKeyRO | kKeyAccess};

@@ -1,5 +1,4 @@
-// How redis-server would hold a value: what OBJECT ENCODING and DEBUG OBJECT tell. One function for each
-// type; those of collections stand beside their faces in src/types.
+// Names the encoding that Redis would use for a value, for OBJECT ENCODING and DEBUG OBJECT.
 #pragma once
 
 #include <string_view>
@@ -8,7 +7,7 @@
 
 namespace torc {
 
-/// "embstr", "listpack", "hashtable" ...: a word that lives for ever. `value`: the key's.
+/// Returns a literal such as "embstr", "listpack" or "hashtable". `value` is that of the key.
 std::string_view value_encoding(Call& call, std::string_view key, const Value& value);
 
 }  // namespace torc

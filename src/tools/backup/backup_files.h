@@ -28,7 +28,7 @@ std::string node_folder(const std::string& directory, uint64_t node);
 std::string partial_folder(const std::string& directory, uint64_t node);
 /// "<id>-<checksum>.seg", or "<id>-<checksum>-damaged.seg", for the data directory's "<id>.seg".
 std::string stored_name(std::string_view name, const FileChecksum& checksum);
-/// The reverse. Nothing for other names.
+/// Returns the name in the data directory for such a name, and nothing for other names.
 std::optional<std::pair<std::string, FileChecksum>> parse_stored_name(std::string_view stored);
 /// The chain must have a checksum for the name.
 std::string stored_path(const std::string& directory, const CatalogChain& chain, const std::string& name);

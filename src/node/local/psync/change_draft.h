@@ -1,4 +1,4 @@
-// Commands that do to a copy what one frame of the log has done here, as a server that follows gets them.
+// Collects the commands that repeat one commit on a Redis replica.
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@ namespace torc {
 
 class ChangeDraft {
   public:
-    /// `db`: that it has to run in, as SELECT counts.
+    /// `db` is the logical database in which the command has to run.
     void add(DbId db, std::span<const std::string_view> words);
     void add(DbId db, std::initializer_list<std::string_view> words) {
         add(db, std::span(words.begin(), words.size()));

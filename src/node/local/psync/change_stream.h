@@ -1,5 +1,5 @@
-// What servers that follow this one are sent: commands, one behind the other, each byte with a number of its
-// own. The last stretch is kept for who comes back after a broken connection.
+// The replication stream holds the commands for replicas, addressed by byte offset. Its tail is the backlog,
+// from which a replica resumes after a broken connection.
 //
 //   offset:  first() ............ end()        bytes [first, end) are here
 //
@@ -25,13 +25,13 @@ class ChangeStream {
 
     /// Several commands go between MULTI and EXEC.
     void append(const ChangeDraft& draft);
-    /// PING and the like, of no database.
+    /// Appends an encoded command that needs no database, such as PING.
     void append(std::string_view command);
-    /// Who begins to listen here knows of no database.
-    void begin_anew() { db_ = kNoDb; }
+    /// Makes the next command begin with SELECT, for a replica that starts at this offset.
+    void forget_database() { db_ = kNoDb; }
     /// Copies up to `most` bytes from `offset` on; first() <= offset <= end(). Returns how many.
     size_t read(uint64_t offset, size_t most, Buffer& to) const;
-    /// Bytes before `offset` may go.
+    /// Frees the blocks before `offset`.
     void trim(uint64_t offset);
 
   private:

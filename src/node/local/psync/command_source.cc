@@ -7,11 +7,11 @@
 namespace torc {
 
 void CommandSource::start(WorkerHost& /*host*/) {
-    wishes_.fetch_or(KeyNews::kFollowed);
+    listeners_.fetch_or(KeyNews::kFollowed);
 }
 
 void CommandSource::stop() {
-    wishes_.fetch_and(~static_cast<unsigned>(KeyNews::kFollowed));
+    listeners_.fetch_and(~static_cast<unsigned>(KeyNews::kFollowed));
 }
 
 void CommandSource::begin_snapshot(RdbWriter& out, bool field_expiry) {

@@ -12,9 +12,9 @@ class Snapshots;
 
 class CommandSource final : public ReplicaSource {
   public:
-    /// `wishes`: the keyspace reads there whether it has to note changes for replicas.
-    CommandSource(Snapshots& snapshots, std::atomic<unsigned>& wishes)
-        : snapshots_(snapshots), wishes_(wishes) {}
+    /// `listeners`: the keyspace reads there whether it has to note changes for replicas.
+    CommandSource(Snapshots& snapshots, std::atomic<unsigned>& listeners)
+        : snapshots_(snapshots), listeners_(listeners) {}
 
     void start(WorkerHost& host) override;
     void stop() override;
@@ -26,7 +26,7 @@ class CommandSource final : public ReplicaSource {
 
   private:
     Snapshots& snapshots_;
-    std::atomic<unsigned>& wishes_;
+    std::atomic<unsigned>& listeners_;
 };
 
 }  // namespace torc

@@ -4,8 +4,8 @@
 
 namespace torc {
 
-/// With the mutex.
-void FollowBoard::wish_anew() {
+/// The caller holds the mutex.
+void FollowBoard::announce_change() {
     ++wish_.number;
     is_linked_ = false;
     FollowFacts fresh;
@@ -15,7 +15,7 @@ void FollowBoard::wish_anew() {
     fresh.down_since_ms =
         facts_.stage == FollowFacts::Stage::connected ? clock_.wall_ms() : facts_.down_since_ms;
     facts_ = std::move(fresh);
-    if (told_) told_();
+    if (on_change_) on_change_();
 }
 
 bool FollowBoard::follow(const std::string& host, int port) {
@@ -25,7 +25,7 @@ bool FollowBoard::follow(const std::string& host, int port) {
     wish_.host = host;
     wish_.port = port;
     epoch_.store(wish_.epoch, std::memory_order_release);
-    wish_anew();
+    announce_change();
     return true;
 }
 
@@ -36,7 +36,7 @@ void FollowBoard::stop_following() {
     wish_.port = 0;
     wish_.epoch = 0;
     epoch_.store(0, std::memory_order_release);
-    wish_anew();
+    announce_change();
     facts_ = FollowFacts();
 }
 
@@ -50,9 +50,9 @@ FollowBoard::Wish FollowBoard::wish() const {
     return wish_;
 }
 
-void FollowBoard::on_wish(std::function<void()> told) {
+void FollowBoard::on_wish(std::function<void()> on_change) {
     const std::lock_guard guard(mutex_);
-    told_ = std::move(told);
+    on_change_ = std::move(on_change);
 }
 
 void FollowBoard::report(uint64_t wish_number, const std::function<void(FollowFacts&)>& change) {

@@ -1,5 +1,5 @@
-// What commands, gates and the server's follower (server/replicaof/follower.h) know of following another
-// server: commands wish, the follower reports. Any thread.
+// The shared state of this node's replication from a primary. REPLICAOF chooses the primary, and the
+// replication thread (server/replicaof/follower.h) reports the status of the link. Any thread.
 #pragma once
 
 #include <atomic>
@@ -19,33 +19,33 @@ class FollowBoard final : public Following {
     void stop_following() override;
     FollowFacts facts() const override;
 
-    /// 0: nobody is followed; else how often that has begun. What an earlier source has sent isn't to run any
-    /// more.
+    /// Counts the times that this node has become a replica, and is 0 while it is none. Commands from an
+    /// earlier epoch must not run.
     uint64_t epoch() const { return epoch_.load(std::memory_order_acquire); }
-    /// What this node has is as new as it can be.
+    /// True while the link to the primary is up and the first synchronization is done.
     bool is_linked() const { return is_linked_.load(std::memory_order_relaxed); }
 
     struct Wish {
-        std::string host;  // empty: nobody
+        std::string host;  // empty if there is no primary
         int port = 0;
         uint64_t epoch = 0;
-        uint64_t number = 0;  // differs from that of any other wish
+        uint64_t number = 0;  // grows with each change of the primary
     };
     Wish wish() const;
-    /// Called when there's another one, under locks: it must not wait.
-    void on_wish(std::function<void()> told);
-    /// Changes the facts, if the wish still is the one of this number.
+    /// Sets the callback for a change of the primary. It runs under locks, and must not wait.
+    void on_wish(std::function<void()> on_change);
+    /// Updates the status, unless the primary has changed since this number.
     void report(uint64_t wish_number, const std::function<void(FollowFacts&)>& change);
 
   private:
-    void wish_anew();
+    void announce_change();
 
     const Clock& clock_;
     mutable std::mutex mutex_;
     Wish wish_;
     uint64_t epochs_ = 0;
     FollowFacts facts_;
-    std::function<void()> told_;
+    std::function<void()> on_change_;
     std::atomic<uint64_t> epoch_{0};
     std::atomic<bool> is_linked_{false};
 };

@@ -25,11 +25,11 @@
 namespace torc {
 namespace {
 
-/// Of a connection's output: more is added when this has gone.
+/// A replica's output is refilled when it has fallen below this size.
 constexpr size_t kMostUnsent = 1 << 20;
 constexpr size_t kPieceBytes = 512 * 1024;
 constexpr int64_t kCheckMs = 1000, kOwnPauseMs = 3 * kCheckMs;
-constexpr double kSigns = 1000;  // of life, while the file is made
+constexpr double kKeepalivesPerFile = 1000;  // sent while the file is written
 
 std::string new_stream_id(std::string id = {}) {
     std::array<std::byte, 20> bytes;
@@ -57,20 +57,20 @@ void reply_with_functions(Call& call, bool by_stream) {
 }  // namespace
 
 FollowerTable::FollowerTable(const Config& config, const Clock& clock, Disk& disk, ClientRegistry& clients,
-                             const FollowBoard& own_primary, std::atomic<unsigned>& wishes)
+                             const FollowBoard& own_primary, std::atomic<unsigned>& listeners)
     : config_(config),
       clock_(clock),
       disk_(disk),
       clients_(clients),
       own_primary_(own_primary),
-      wishes_(wishes) {}
+      listeners_(listeners) {}
 
 void FollowerTable::attach(Store& store, std::unique_ptr<ReplicaSource> source) {
     store_ = &store;
     source_ = std::move(source);
 }
 
-// ---- who they are
+// ---- registration
 
 void FollowerTable::introduce(ClientState& client, const Introduction& itself) {
     ClientCore& core = clients_.core_of(client);
@@ -105,9 +105,9 @@ void FollowerTable::acknowledge(ClientState& client, uint64_t offset, uint64_t s
     follower->acknowledged_ms = clock_.wall_ms();
 }
 
-// ---- how they begin
+// ---- synchronization
 
-/// The first byte that it lacks is still here, or will be the next.
+/// True if the backlog has the first byte that the replica lacks, or that byte comes next.
 bool FollowerTable::continues(std::string_view stream, int64_t offset) const {
     if (id_.empty() || stream != id_ || offset < 1) return false;
     const auto has = static_cast<uint64_t>(offset) - 1;
@@ -119,7 +119,7 @@ void FollowerTable::begin_stream(WorkerHost& host) {
         id_ = new_stream_id(source_->stream_prefix());
         source_->start(host);
     }
-    stream_.begin_anew();
+    stream_.forget_database();
 }
 
 void FollowerTable::end_stream() {
@@ -152,7 +152,7 @@ void FollowerTable::follow(Call& call, std::string_view stream, int64_t offset) 
     ClientCore& client = clients_.core_of(call.client);
     FollowerLink& follower = *client.follower;
     const std::lock_guard guard(mutex_);
-    if (follower.state != FollowerLink::State::introduces_itself) return;  // it does already
+    if (follower.state != FollowerLink::State::introduces_itself) return;  // a repeated PSYNC
     const bool by_stream = !stream.empty();
     const bool is_torc = itself.field_expiry && !itself.only_data;
     follower.acknowledges = by_stream;
@@ -195,7 +195,7 @@ void FollowerTable::snapshot_ended() {
         if (follower->state == FollowerLink::State::waits_for_file) follower->handle->wake();
 }
 
-// ---- what they are sent
+// ---- sending
 
 ReplicaDialect FollowerTable::dialect() const {
     return {config_.text("repl-field-expiry") == "yes", has_torc_replica_.load()};
@@ -219,7 +219,7 @@ bool FollowerTable::publish_if(const ChangeDraft& draft, const std::function<boo
 }
 
 void FollowerTable::publish_removal(DbId db, std::string_view key) {
-    if ((wishes_.load(std::memory_order_relaxed) & KeyNews::kFollowed) == 0) return;
+    if ((listeners_.load(std::memory_order_relaxed) & KeyNews::kFollowed) == 0) return;
     ChangeDraft draft;
     draft.add(db, {"DEL", key});
     publish(draft);
@@ -249,12 +249,13 @@ bool FollowerTable::feed(ClientCore& client) {
 bool FollowerTable::send_file(ClientCore& client, FollowerLink& follower) {
     switch (follower.file->state()) {
         case SnapshotJob::State::runs:
-            if (!follower.wants_sign.exchange(false)) return true;
-            // One at least, and of who only copies one for each part of the work, so that it can show how far
-            // it is.
+            if (!follower.wants_keepalive.exchange(false)) return true;
+            // A client that only downloads the file gets keepalives in proportion to the progress, so that it
+            // can show a progress bar. A replica gets one.
             do {
                 client.output.push_back('\n');
-            } while (++follower.signs < follower.file->progress() * kSigns && follower.itself.only_data);
+            } while (++follower.keepalives < follower.file->progress() * kKeepalivesPerFile &&
+                     follower.itself.only_data);
             return true;
         case SnapshotJob::State::failed:
             return false;
@@ -316,7 +317,7 @@ bool FollowerTable::send_stream(ClientCore& client, FollowerLink& follower) {
     if (follower.sent < stream_.first() || client.state->close_asap) return false;
     follower.sent += stream_.read(follower.sent, kMostUnsent - client.output.size(), client.output);
     follower.is_idle = follower.sent == stream_.end();
-    // Nobody is told what a crash here could undo.
+    // A replica gets no change that a crash of this node could undo (invariant 13).
     client.seen_lsn = std::max(client.seen_lsn, store_->log().last_lsn());
     return true;
 }
@@ -334,7 +335,7 @@ void FollowerTable::disconnect_all() {
             log_notice("Replica {} is disconnected and needs a full synchronization", follower->address);
 }
 
-// ---- now and then
+// ---- timers
 
 bool FollowerTable::is_stream_awaited() const {
     return std::ranges::any_of(followers_, [this](const auto& follower) {
@@ -358,7 +359,7 @@ void FollowerTable::on_timer(int64_t now_ms) {
     backlog_bytes_ = std::stoull(config_.text("repl-backlog-size"));
     for (const auto& follower : followers_) {
         if (follower->state != FollowerLink::State::waits_for_file) continue;
-        follower->wants_sign = true;
+        follower->wants_keepalive = true;
         follower->handle->wake();
     }
     drop_slow(now_ms);
@@ -443,7 +444,7 @@ int64_t FollowerTable::count_at(uint64_t offset) const {
     });
 }
 
-/// With the mutex. Nothing if min-replicas-to-write or min-replicas-max-lag is 0.
+/// The caller holds the mutex. Returns nothing if min-replicas-to-write or min-replicas-max-lag is 0.
 std::optional<int64_t> FollowerTable::good_replicas() const {
     const int64_t most_lag_seconds = config_.live.min_replicas_max_lag_seconds.load();
     if (config_.live.min_replicas_to_write.load() == 0 || most_lag_seconds == 0) return std::nullopt;

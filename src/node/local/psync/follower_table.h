@@ -1,13 +1,12 @@
-// The servers that follow this node (commands/followers.h): what has changed since each of them got its copy,
-// and who has got how far.
+// Serves this node's Redis replicas (commands/followers.h), and tracks the offset of each.
 //
 //   PSYNC, all shards locked --> SnapshotJob: the data at this moment     --> its file, then
 //                            \-> ChangeStream: each commit since then  --> the stream, live
 //
-// A commit is added with its keys' locks held, so that each key's changes are in their order. The stream
-// keeps what a follower hasn't been sent yet, within client-output-buffer-limit's class `replica`, and
-// repl-backlog-size besides. While nobody follows nothing is written; after repl-backlog-ttl without anybody
-// it's given up. A follower that is silent for repl-timeout is disconnected.
+// A commit is added with its keys' locks held, so that each key's changes stay in order. The stream keeps the
+// bytes that some replica still needs, within client-output-buffer-limit's class `replica`, and
+// repl-backlog-size besides. It begins with the first replica, and ends repl-backlog-ttl after the last has
+// left. A replica that is silent for repl-timeout is disconnected.
 //
 // On a cluster the snapshot and the stream have another source (replica_source.h).
 #pragma once
@@ -35,7 +34,7 @@ class Config;
 class FollowBoard;
 struct ClientCore;
 
-/// One connection. Under the table's mutex but where said.
+/// A replica's connection. The table's mutex guards the fields, except where a comment names a thread.
 struct FollowerLink {
     enum class State : uint8_t { introduces_itself, waits_for_file, is_sent_file, follows };
 
@@ -47,30 +46,30 @@ struct FollowerLink {
     uint64_t sent = 0;  // offset in the stream
     uint64_t acknowledged = 0;
     uint64_t synced = 0;        // acknowledged as on its disk; 0: nothing is, or it keeps no log
-    bool acknowledges = false;  // it came by PSYNC; who comes by SYNC never does
+    bool acknowledges = false;  // true after PSYNC, false after SYNC
     const ClientState* connection = nullptr;  // valid while the link is in the table
     std::atomic<int64_t> progress_ms{0};      // when it last took a piece of the file, or began to follow
     int64_t acknowledged_ms = 0;
-    int64_t above_soft_limit_since_ms = 0;  // 0: it isn't
-    std::atomic<bool> is_idle{false};       // has been sent all there is
+    int64_t above_soft_limit_since_ms = 0;  // 0 while it is below the limit
+    std::atomic<bool> is_idle{false};       // it has been sent the whole stream
 
     // ---- its connection's thread
     std::shared_ptr<SnapshotJob> file;
     uint64_t file_sent = 0;
-    unsigned signs = 0;  // of life, sent while the file is made
-    bool reads = false;  // the next piece
-    // ---- ... and, while it reads, the one that does
+    unsigned keepalives = 0;  // sent while the file is written
+    bool reads = false;       // the disk pool is reading the next piece
+    // ---- shared with the disk pool and the timer
     std::string piece;
     std::atomic<bool> piece_is_there{false}, read_failed{false};
-    std::atomic<bool> wants_sign{false};  // of life, while it waits
+    std::atomic<bool> wants_keepalive{false};  // one is due while it waits for the file
 };
 
 class FollowerTable final : public Followers {
   public:
-    /// `own_primary`: this node's link to the server that it replicates from. `wishes`: the keyspace reads
+    /// `own_primary`: this node's link to the server that it replicates from. `listeners`: the keyspace reads
     /// there whether it has to note changes for replicas.
     FollowerTable(const Config& config, const Clock& clock, Disk& disk, ClientRegistry& clients,
-                  const FollowBoard& own_primary, std::atomic<unsigned>& wishes);
+                  const FollowBoard& own_primary, std::atomic<unsigned>& listeners);
     /// Call it once the store is open, before any client connects.
     void attach(Store& store, std::unique_ptr<ReplicaSource> source);
 
@@ -86,22 +85,22 @@ class FollowerTable final : public Followers {
     uint64_t publish(ChangeDraft& draft);
     /// Publishes unless `is_current` returns false. No snapshot begins and no stream ends in between.
     bool publish_if(const ChangeDraft& draft, const std::function<bool()>& is_current);
-    /// A key went by itself; its shard is locked.
+    /// Publishes the expiry or eviction of a key, whose shard is locked.
     void publish_removal(DbId db, std::string_view key);
-    /// Something can't be told: who follows has to begin anew.
+    /// Forces all replicas into a full resynchronization, after a change that the stream can't express.
     void break_off();
-    /// How many have acknowledged the stream up to there.
+    /// Counts the replicas that have acknowledged this offset.
     int64_t count_at(uint64_t offset) const;
-    /// How many have it on their disks up to there.
+    /// Counts the replicas that have synced the stream to disk up to this offset.
     int64_t count_synced_at(uint64_t offset) const;
     /// Whether min-replicas-to-write forbids writes now. It never does before the first replica of this run
     /// has connected, nor on a replica.
     bool lacks_replicas() const;
-    /// Has them say how far they are.
+    /// Asks all replicas to acknowledge their offsets.
     void ask_all();
 
     // ---- a connection's thread
-    /// Puts what is next into the client's output. False when it has to end.
+    /// Adds the next bytes to the replica's output. Returns false if the connection must be closed.
     bool feed(ClientCore& client);
     void remove(ClientCore& client);
 
@@ -133,7 +132,7 @@ class FollowerTable final : public Followers {
     Disk& disk_;
     ClientRegistry& clients_;
     const FollowBoard& own_primary_;
-    std::atomic<unsigned>& wishes_;
+    std::atomic<unsigned>& listeners_;
     Store* store_ = nullptr;
     std::unique_ptr<ReplicaSource> source_;
     mutable std::mutex mutex_;
@@ -141,7 +140,7 @@ class FollowerTable final : public Followers {
     ChangeStream stream_;
     std::vector<std::shared_ptr<FollowerLink>> followers_;
     std::shared_ptr<SnapshotJob> job_;
-    uint64_t job_offset_ = 0;  // its moment
+    uint64_t job_offset_ = 0;  // the stream's offset at the job's snapshot
     uint64_t full_syncs_ = 0, partial_syncs_ = 0, refused_partial_syncs_ = 0;
     int64_t checked_ms_ = 0, pinged_ms_ = 0, alone_since_ms_ = 0;
     bool has_had_replica_ = false;

@@ -24,7 +24,7 @@ SnapshotJob::SnapshotJob(ReplicaSource& source, WorkerHost& host, Disk& disk, st
 
 void SnapshotJob::begin() {
     source_.begin_snapshot(out_, field_expiry_);
-    host_.run_blocking([self = shared_from_this()] { self->go_on(); });
+    host_.run_blocking([self = shared_from_this()] { self->step(); });
 }
 
 Result<void> SnapshotJob::write(std::string_view piece) {
@@ -38,10 +38,10 @@ double SnapshotJob::progress() const {
     return source_.snapshot_progress();
 }
 
-void SnapshotJob::go_on() {
+void SnapshotJob::step() {
     const Snapshot::State state = source_.step_snapshot(kBucketsAtOnce);
     const bool has_more = state == Snapshot::State::goes_on;
-    if (has_more && !out_.failed()) return host_.run_blocking([self = shared_from_this()] { self->go_on(); });
+    if (has_more && !out_.failed()) return host_.run_blocking([self = shared_from_this()] { self->step(); });
     source_.end_snapshot(has_more);
     finish(state == Snapshot::State::done);
 }

@@ -1,6 +1,5 @@
-// The file that a full synchronisation sends: an RDB file from a ReplicaSource, made by the
-// threads that may block, and without a name, so that no crash leaves it behind. Everybody who asks while
-// it's being made gets the same one.
+// Writes the RDB file for a full synchronization from a ReplicaSource, on the disk pool. All replicas that
+// ask meanwhile share the file.
 #pragma once
 
 #include <atomic>
@@ -31,7 +30,7 @@ class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
     State state() const { return state_.load(std::memory_order_acquire); }
     bool has_field_expiry() const { return field_expiry_; }
     double progress() const;  // 0 to 1
-    /// Of the whole; when it's done, as read_at().
+    /// The file's size. Call this and read_at() only when the job is done.
     uint64_t bytes() const { return draft_.bytes(); }
     /// Blocks on the disk.
     Result<size_t> read_at(uint64_t offset, std::span<char> into) const {
@@ -40,7 +39,7 @@ class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
 
   private:
     Result<void> write(std::string_view piece);
-    void go_on();
+    void step();
     void finish(bool complete);
 
     ReplicaSource& source_;

@@ -9,13 +9,13 @@
 namespace torc {
 
 Snapshots::Snapshots(Store& store, const Config& config, const Clock& clock, const Functions& functions,
-                     std::atomic<unsigned>& wishes)
+                     std::atomic<unsigned>& listeners)
     : for_followers(store, pages),
       for_save(store, pages),
       config_(config),
       clock_(clock),
       functions_(functions),
-      wishes_(wishes) {}
+      listeners_(listeners) {}
 
 void Snapshots::begin(Snapshot& snapshot, RdbWriter& out, bool field_expiry) {
     const int64_t now_ms = clock_.wall_ms();
@@ -26,12 +26,12 @@ void Snapshots::begin(Snapshot& snapshot, RdbWriter& out, bool field_expiry) {
     snapshot.begin({&out, databases, now_ms, compress, field_expiry});
     const std::lock_guard guard(mutex_);
     ++running_;
-    wishes_.fetch_or(KeyNews::kPast);
+    listeners_.fetch_or(KeyNews::kPast);
 }
 
 void Snapshots::note_end() {
     const std::lock_guard guard(mutex_);
-    if (--running_ == 0) wishes_.fetch_and(~static_cast<unsigned>(KeyNews::kPast));
+    if (--running_ == 0) listeners_.fetch_and(~static_cast<unsigned>(KeyNews::kPast));
 }
 
 void Snapshots::keep(DbId physical, const KeyRef& key) {

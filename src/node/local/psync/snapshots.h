@@ -16,9 +16,9 @@ class Functions;
 
 class Snapshots final : public PastValues {
   public:
-    /// `wishes`: the keyspace reads there whether it has to keep the values that commands overwrite.
+    /// `listeners`: the keyspace reads there whether it has to keep the values that commands overwrite.
     Snapshots(Store& store, const Config& config, const Clock& clock, const Functions& functions,
-              std::atomic<unsigned>& wishes);
+              std::atomic<unsigned>& listeners);
 
     /// Each PageOverlay that changes values of a single server must report to it.
     PageSnapshots pages;
@@ -37,7 +37,7 @@ class Snapshots final : public PastValues {
     const Config& config_;
     const Clock& clock_;
     const Functions& functions_;
-    std::atomic<unsigned>& wishes_;
+    std::atomic<unsigned>& listeners_;
     std::mutex mutex_;
     unsigned running_ = 0;
 };

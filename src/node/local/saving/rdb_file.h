@@ -16,7 +16,7 @@ class RdbDraft;
 
 std::string rdb_path(const Config& config);
 
-/// As `rdb-on-save` says. Never on a cluster's node, which has only a part of the keys.
+/// Follows `rdb-on-save`. It is false on a cluster node, which has only a part of the keys.
 bool saves_write_rdb(Disk& disk, const Config& config);
 
 /// There is a file of that name, and it is an RDB file.

@@ -17,14 +17,14 @@ struct NodeCore;
 class RdbSave {
   public:
     explicit RdbSave(NodeCore& node);
-    /// Before the end: gives up, and leaves the old file as it is.
+    /// Abandons an unfinished save, and leaves the old file unchanged.
     ~RdbSave();
     RdbSave(const RdbSave&) = delete;
     RdbSave& operator=(const RdbSave&) = delete;
 
-    /// Some milliseconds of work. True: the file is in its place. After that or an error there's no next
-    /// step. It fails if a read fails, and while the node imports data.
-    /// FLUSHALL, FLUSHDB and SWAPDB make it begin again, up to kMostAttempts times.
+    /// Does some milliseconds of work, and returns true once the file is in place. Don't call it after that
+    /// or after an error. It fails if a read fails, and while the node imports data. FLUSHALL, FLUSHDB and
+    /// SWAPDB restart the save, up to kMostAttempts times.
     Result<bool> step();
     /// True if corrupt keys were left out. The last complete file is then kept under another name.
     bool lacks_keys() const;

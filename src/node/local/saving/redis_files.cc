@@ -25,7 +25,7 @@ std::vector<std::string> foreign_redis_files(Disk& disk, const Config& config) {
     return found;
 }
 
-/// By their content, since the directives may name anything.
+/// Recognizes the files by their contents, since the directives may name any file.
 std::vector<std::string> redis_append_only_files(Disk& disk, const Config& config) {
     const std::string name = config.text("appendfilename"), directory_name = config.text("appenddirname");
     const std::string file = config.text("dir") + "/" + name,
@@ -46,7 +46,7 @@ std::string redis_data(Disk& disk, const Config& config) {
     const std::vector<std::string> found = redis_files(disk, config);
     if (found.empty()) return {};
     const bool has_snapshot = found.front() == config.text("dir") + "/" + config.text("dbfilename");
-    // With `appendonly yes` the snapshot is of no interest, where there are append-only files.
+    // With `appendonly yes`, Redis prefers append-only files to the snapshot.
     if (has_snapshot && (found.size() == 1 || !config.live.appendonly.load())) return found[0];
     return found[has_snapshot ? 1 : 0];
 }

@@ -1,5 +1,5 @@
-// Data that redis-server left in our directory: read once, when there are none of our own
-// (import/redis_import.h), and else not passed by in silence.
+// Finds the files that redis-server has left in the data directory. A node without data of its own imports
+// them once (import/redis_import.h). Any other node warns about them.
 #pragma once
 
 #include <string>
@@ -11,25 +11,25 @@ namespace torc {
 
 class Config;
 
-/// There while such data is being read: what has come of it so far is half of it.
+/// This file exists during the import, and marks the data as incomplete.
 inline constexpr std::string_view kImportMarkName = "IMPORTING";
 
-/// Likewise, while a followed server's data take the place of ours.
+/// This file exists while a primary's snapshot replaces the node's data.
 inline constexpr std::string_view kReplacementMarkName = "REPLACING";
 
 /// Paths of the snapshot and of the append-only files, by the names that the configuration has for them.
 std::vector<std::string> redis_files(Disk& disk, const Config& config);
 
-/// The same without a snapshot that this node has written itself.
+/// As redis_files(), without a snapshot that this node has written itself.
 std::vector<std::string> foreign_redis_files(Disk& disk, const Config& config);
 
 /// Only the append-only files: a directory with a manifest, or a single file of commands.
 std::vector<std::string> redis_append_only_files(Disk& disk, const Config& config);
 
-/// The one that redis-server would read; empty when there's none.
+/// Returns the path that redis-server would load, or an empty string.
 std::string redis_data(Disk& disk, const Config& config);
 
-/// What to tell who starts a server that doesn't read them; empty when there are none.
+/// Returns the warning for a server that doesn't import these files. It is empty if there are none.
 std::string about_redis_files(const std::vector<std::string>& paths, bool on_cluster);
 
 }  // namespace torc
