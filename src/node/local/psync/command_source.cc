@@ -1,6 +1,5 @@
 #include "node/local/psync/command_source.h"
 
-#include "base/io/log.h"
 #include "keyspace/key_news.h"
 #include "node/local/psync/snapshots.h"
 
@@ -18,15 +17,12 @@ void CommandSource::begin_snapshot(RdbWriter& out, bool field_expiry) {
     snapshots_.begin(snapshots_.for_followers, out, field_expiry);
 }
 
-Snapshot::State CommandSource::step_snapshot(unsigned buckets) {
+Result<bool> CommandSource::step_snapshot(unsigned buckets) {
     const Snapshot::State state = snapshots_.for_followers.step(buckets);
     if (state == Snapshot::State::spoiled)
-        log_notice(
-            "A database was flushed or swapped while a snapshot for replicas was being made: they must "
-            "synchronize again");
-    if (state == Snapshot::State::failed)
-        log_warning("The snapshot for replicas fails: {}", snapshots_.for_followers.error().message);
-    return state;
+        return fail(ErrorKind::busy, "a database was flushed or swapped meanwhile");
+    if (state == Snapshot::State::failed) return fail(snapshots_.for_followers.error());
+    return state == Snapshot::State::goes_on;
 }
 
 void CommandSource::end_snapshot(bool gives_up) {

@@ -20,7 +20,7 @@ class CommandSource final : public ReplicaSource {
     void stop() override;
 
     void begin_snapshot(RdbWriter& out, bool field_expiry) override;
-    Snapshot::State step_snapshot(unsigned buckets) override;
+    Result<bool> step_snapshot(unsigned buckets) override;
     void end_snapshot(bool gives_up) override;
     double snapshot_progress() const override;
 

@@ -258,7 +258,11 @@ bool FollowerTable::send_file(ClientCore& client, FollowerLink& follower) {
                      follower.itself.only_data);
             return true;
         case SnapshotJob::State::failed:
-            return false;
+            if (client.pause != Pause::closing)
+                client.output.append(
+                    fmt::format("-ERR the snapshot failed: {}\r\n", follower.file->error().message));
+            client.start_closing(false);
+            return true;
         case SnapshotJob::State::done:
             break;
     }

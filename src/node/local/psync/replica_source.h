@@ -1,5 +1,6 @@
 // The origin of the snapshot and the stream that FollowerTable sends to Redis replicas. A single server
-// restates its commands (command_source.h), and a cluster node the changes of its copy (node/peers/cell_feed).
+// restates its commands (command_source.h), and a cluster node the changes of its copy
+// (node/peers/cell_feed).
 //
 // Thread rule: FollowerTable's mutex is held, except where a comment names another rule.
 #pragma once
@@ -47,9 +48,9 @@ class ReplicaSource {
     // ---- one snapshot at a time, after start()
     /// Writes the file's head and the functions. All shards are locked. `out` lives until end_snapshot().
     virtual void begin_snapshot(RdbWriter& out, bool field_expiry) = 0;
-    /// As Snapshot::step(), on a thread of the disk pool and without the mutex. It logs why it is spoiled.
-    virtual Snapshot::State step_snapshot(unsigned buckets) = 0;
-    /// Follows the last step, on its thread. `gives_up`: that step's result was `goes_on`.
+    /// Writes so many buckets, on the disk pool and without the mutex. Returns true if there are more.
+    virtual Result<bool> step_snapshot(unsigned buckets) = 0;
+    /// Follows the last step, on its thread. `gives_up`: that step returned true.
     virtual void end_snapshot(bool gives_up) = 0;
     /// From 0 to 1. Any thread.
     virtual double snapshot_progress() const = 0;

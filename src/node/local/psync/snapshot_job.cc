@@ -39,20 +39,16 @@ double SnapshotJob::progress() const {
 }
 
 void SnapshotJob::step() {
-    const Snapshot::State state = source_.step_snapshot(kBucketsAtOnce);
-    const bool has_more = state == Snapshot::State::goes_on;
+    const Result<bool> stepped = source_.step_snapshot(kBucketsAtOnce);
+    const bool has_more = stepped.value_or(false);
     if (has_more && !out_.failed()) return host_.run_blocking([self = shared_from_this()] { self->step(); });
     source_.end_snapshot(has_more);
-    finish(state == Snapshot::State::done);
-}
-
-void SnapshotJob::finish(bool complete) {
-    if (const auto ended = out_.end(); !ended) {
-        log_warning("The snapshot for replicas can't be written: {}", ended.error().message);
-        complete = false;
-    }
-    if (complete) log_notice("Snapshot for replicas: {} keys, {} bytes", out_.keys(), bytes());
-    state_.store(complete ? State::done : State::failed, std::memory_order_release);
+    outcome_ = stepped ? out_.end() : fail(stepped.error());
+    if (outcome_)
+        log_notice("Snapshot for replicas: {} keys, {} bytes", out_.keys(), bytes());
+    else
+        log_warning("The snapshot for Redis replicas fails: {}", error().message);
+    state_.store(outcome_ ? State::done : State::failed, std::memory_order_release);
     on_end_();
 }
 

@@ -28,6 +28,8 @@ class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
 
     enum class State : uint8_t { runs, done, failed };
     State state() const { return state_.load(std::memory_order_acquire); }
+    /// Call it only when the job has failed.
+    const Error& error() const { return outcome_.error(); }
     bool has_field_expiry() const { return field_expiry_; }
     double progress() const;  // 0 to 1
     /// The file's size. Call this and read_at() only when the job is done.
@@ -40,13 +42,13 @@ class SnapshotJob : public std::enable_shared_from_this<SnapshotJob> {
   private:
     Result<void> write(std::string_view piece);
     void step();
-    void finish(bool complete);
 
     ReplicaSource& source_;
     WorkerHost& host_;
     const bool field_expiry_;
     const std::function<void()> on_end_;
     std::atomic<State> state_{State::runs};
+    Result<void> outcome_;
     RdbDraft draft_;
     RdbWriter out_;
 };

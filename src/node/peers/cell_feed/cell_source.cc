@@ -215,21 +215,20 @@ void CellSource::begin_snapshot(RdbWriter& out, bool field_expiry) {
     snapshot_.emplace(*node_.store, *node_.cluster->snapshots, journal_, out, terms);
 }
 
-Snapshot::State CellSource::step_snapshot(unsigned buckets) {
+Result<bool> CellSource::step_snapshot(unsigned buckets) {
     TORC_CHECK(snapshot_.has_value());
     CellSnapshot& snapshot = *snapshot_;
     Result<bool> has_more = true;
     for (; buckets != 0 && has_more && *has_more; --buckets) has_more = snapshot.step();
     snapshot_shard_ = snapshot.shard();
     if (!has_more) {
-        log_warning("The snapshot for Redis replicas fails: {}. If this persists, point them at another node",
-                    has_more.error().message);
         if (!snapshot.damaged_key().empty()) repair(snapshot.damaged_key());
-        return Snapshot::State::spoiled;
+        return fail(has_more.error().kind,
+                    has_more.error().message + ". If this persists, replicate from another node");
     }
-    // on_timer() has logged why the stream ended, or is about to.
-    if (!is_on() || !check_keeps_all_keys(*node_.cluster)) return Snapshot::State::spoiled;
-    return *has_more ? Snapshot::State::goes_on : Snapshot::State::done;
+    if (auto keeps = check_keeps_all_keys(*node_.cluster); !keeps) return fail(keeps.error());
+    if (!is_on()) return fail(ErrorKind::refused, "the replication stream has ended");
+    return has_more;
 }
 
 void CellSource::end_snapshot(bool /*gives_up*/) {

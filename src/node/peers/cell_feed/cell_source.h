@@ -40,7 +40,7 @@ class CellSource final : public ReplicaSource {
     uint64_t unsent_bytes() const override { return journal_.bytes(); }
 
     void begin_snapshot(RdbWriter& out, bool field_expiry) override;
-    Snapshot::State step_snapshot(unsigned buckets) override;
+    Result<bool> step_snapshot(unsigned buckets) override;
     void end_snapshot(bool gives_up) override;
     double snapshot_progress() const override;
 
