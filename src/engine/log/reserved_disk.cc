@@ -4,34 +4,24 @@
 
 namespace torc {
 
-class ReservedDisk::ReservedFile final : public File {
+class ReservedDisk::ReservedFile final : public ForwardingFile {
   public:
-    ReservedFile(ReservedDisk& disk, std::unique_ptr<File> file) : disk_(disk), file_(std::move(file)) {}
+    ReservedFile(ReservedDisk& disk, std::unique_ptr<File> file)
+        : ForwardingFile(std::move(file)), disk_(disk) {}
 
     Result<void> write_at(uint64_t offset, std::span<const std::string_view> pieces) override {
         return disk_.with_reserve([&] { return file_->write_at(offset, pieces); });
     }
-    Result<size_t> read_at(uint64_t offset, std::span<char> into) const override {
-        return file_->read_at(offset, into);
-    }
-    bool try_read_at(uint64_t offset, std::span<char> into) const override {
-        return file_->try_read_at(offset, into);
-    }
-    void will_read(uint64_t offset, uint64_t bytes) const override { file_->will_read(offset, bytes); }
-    Result<void> sync() override { return file_->sync(); }
-    Result<void> truncate(uint64_t size) override { return file_->truncate(size); }
     Result<void> allocate(uint64_t size) override {
         return disk_.with_reserve([&] { return file_->allocate(size); });
     }
-    Result<uint64_t> size() const override { return file_->size(); }
 
   private:
     ReservedDisk& disk_;
-    std::unique_ptr<File> file_;
 };
 
 ReservedDisk::ReservedDisk(Disk& disk, const std::string& directory)
-    : disk_(disk), path_(directory + "/" + std::string(kReserveName)) {
+    : ForwardingDisk(disk), path_(directory + "/" + std::string(kReserveName)) {
     if (!disk_.exists(path_)) return;
     if (const auto file = disk_.open(path_, false)) reserved_bytes_ = (*file)->size().value_or(0);
 }

@@ -11,16 +11,15 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <vector>
 
-#include "base/io/disk.h"
+#include "base/io/forwarding_disk.h"
 #include "base/result.h"
 
 namespace torc {
 
 inline constexpr std::string_view kReserveName = "RESERVE";
 
-class ReservedDisk final : public Disk {
+class ReservedDisk final : public ForwardingDisk {
   public:
     /// `disk` must outlive this. A reserve that an earlier run left is taken over.
     ReservedDisk(Disk& disk, const std::string& directory);
@@ -33,23 +32,9 @@ class ReservedDisk final : public Disk {
 
     Result<std::unique_ptr<File>> create(const std::string& path) override;
     Result<std::unique_ptr<File>> open(const std::string& path, bool writable) override;
-    Result<void> remove(const std::string& path) override { return disk_.remove(path); }
     Result<void> rename(const std::string& from, const std::string& to) override;
     Result<void> hard_link(const std::string& existing, const std::string& link) override;
-    Result<std::vector<std::string>> list(const std::string& directory) override {
-        return disk_.list(directory);
-    }
     Result<void> make_directory(const std::string& path) override;
-    Result<void> sync_directory(const std::string& path) override { return disk_.sync_directory(path); }
-    bool exists(const std::string& path) override { return disk_.exists(path); }
-    Result<std::unique_ptr<DirectoryLock>> lock_directory(const std::string& path) override {
-        return disk_.lock_directory(path);
-    }
-    Result<std::unique_ptr<DirectoryLock>> lock_for_looking(const std::string& path) override {
-        return disk_.lock_for_looking(path);
-    }
-    Result<uint64_t> free_bytes(const std::string& directory) override { return disk_.free_bytes(directory); }
-    std::string boot_id() override { return disk_.boot_id(); }
 
   private:
     class ReservedFile;
@@ -64,7 +49,6 @@ class ReservedDisk final : public Disk {
         return operation();
     }
 
-    Disk& disk_;
     const std::string path_;
     std::mutex mutex_;  // around making and removing the reserve
     std::atomic<uint64_t> reserved_bytes_{0};
