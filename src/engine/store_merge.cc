@@ -316,7 +316,7 @@ uint64_t Store::table_generation(ShardId shard) const {
 
 std::shared_ptr<const Table> Store::table_reader(ShardId shard) const {
     const auto table = impl_->tables.table(shard);
-    if (table == nullptr || table->file() == nullptr) return nullptr;
+    if (table == nullptr || table->is_missing()) return nullptr;
     return table->file();
 }
 
@@ -326,7 +326,7 @@ Result<std::string> Store::table_summary(ShardId shard) const {
         const std::lock_guard guard(impl_->shards[shard].lock);
         const ShardTier& tier = impl_->tables.tier(shard);
         table = tier.table;
-        if (table == nullptr || table->file() == nullptr) return std::string();
+        if (table == nullptr || table->is_missing()) return std::string();
         for (const TableRun& run : table->file()->footer().runs)
             if (!tier.shows(run.space)) return std::string();
     }
@@ -347,7 +347,7 @@ void Store::forget_table_damage(ShardId shard) {
 }
 
 void Store::rewrite_table_soon(ShardId shard) {
-    if (const auto table = impl_->tables.table(shard); table != nullptr && table->file() != nullptr)
+    if (const auto table = impl_->tables.table(shard); table != nullptr && !table->is_missing())
         table->want_rewrite();
 }
 

@@ -97,5 +97,60 @@ TEST_F(LostBlock, DeletedKeysStayAbsentThroughLaterMerges) {
     expect_counts_of_readable_keys();
 }
 
+/// The file of a table is deleted while the store runs and has it closed.
+class DeletedTable : public ::testing::Test {
+  protected:
+    void SetUp() override {
+        t.fill(10);
+        t.merge();
+        t.fetch("key:0");
+        t.store->set_max_open_tables(0);
+        path = t.files(".table").front();
+        ASSERT_TRUE(t.disk.rename(path, "data/elsewhere"));
+    }
+
+    TieredStore t;
+    std::string path;
+};
+
+TEST_F(DeletedTable, ItsKeysAreLostUntilAStartFindsItAgain) {
+    const auto read = t.store->table_slice(0, 0).read(0, 1, [](const RecordView&, LogAddress) {});
+    ASSERT_FALSE(read);
+    EXPECT_EQ(read.error().kind, ErrorKind::corrupt);
+    EXPECT_EQ(t.get("key:1"), t.kDamaged);
+    t.set("key:2", "new");
+    t.erase("key:3");
+    t.settle();
+    t.finish_merges();
+    EXPECT_EQ(t.store->db_size(0), 2U);
+    t.unload("key:0");
+    EXPECT_NE(t.get("key:0"), t.kDamaged);
+    t.compact();
+    ASSERT_TRUE(t.disk.rename("data/elsewhere", path));
+    t.restart();
+    t.check(10);
+}
+
+TEST_F(DeletedTable, IsReplacedOnceItsKeysAreGivenUp) {
+    EXPECT_EQ(t.get("key:1"), t.kDamaged);
+    EXPECT_TRUE(t.store->is_table_damaged(0));
+    t.store->forget_table_damage(0);
+    t.settle();
+    t.merge();
+    std::erase_if(t.model, [](const auto& entry) { return entry.first.second != "key:0"; });
+    t.check(10);
+    t.restart();
+    t.check(10);
+}
+
+TEST_F(DeletedTable, IsReplacedAfterAFlush) {
+    EXPECT_EQ(t.get("key:1"), t.kDamaged);
+    t.flush_db(0);
+    t.settle();
+    t.merge();
+    EXPECT_FALSE(t.store->is_table_damaged(0));
+    t.check(10);
+}
+
 }  // namespace
 }  // namespace torc

@@ -54,11 +54,12 @@ Result<void> ShardMerge::open() {
     writer_ = std::move(*writer);
     if (context_.hook != nullptr) summary_ = context_.hook->begin(shard());
     logged_.emplace(context_.segments, context_.index, tier_, shard(), listing_.watermark, skips_unreadable_);
+    if (old_ == nullptr || old_->file() == nullptr) return {};
+    const bool has_entries = std::ranges::any_of(
+        old_->file()->footer().runs, [&](const TableRun& run) { return !flushed_[database_of(run.space)]; });
+    // A missing file fails the merge, unless its entries were flushed or given up.
     has_more_old_ =
-        old_ != nullptr && old_->file() != nullptr &&
-        (std::ranges::any_of(old_->file()->footer().runs,
-                             [&](const TableRun& run) { return !flushed_[database_of(run.space)]; }) ||
-         old_->is_damaged());
+        old_->is_missing() ? has_entries && !old_->forgets_damage() : has_entries || old_->is_damaged();
     if (has_more_old_) cursor_.emplace(old_->file());
     return {};
 }

@@ -22,6 +22,8 @@ class ShardRecount {
 
     /// Returns the ranges in which entries are missing.
     Result<std::vector<TableRange>> count_table(const ShardTable& table) {
+        if (table.is_missing())
+            return std::vector{TableRange{.first = {.slot = static_cast<SlotId>(shard_ * kSlotsPerShard)}}};
         TableCursor cursor(table.file());
         for (;;) {
             const auto next = cursor.next();

@@ -22,7 +22,7 @@ ShardTable::ShardTable(std::shared_ptr<TableFiles> files, std::shared_ptr<const 
       recount_requests_(std::move(recount_requests)) {
     if (file_ == nullptr) {
         databases_.set();
-        is_damaged_ = true;
+        is_damaged_ = is_missing_ = true;
         return;
     }
     for (const TableRun& run : file_->footer().runs) databases_.set(database_of(run.space));
@@ -66,11 +66,11 @@ StoredRecord ShardTable::absent(SpaceId space, const KeyRef& key) const {
 Result<StoredRecord> ShardTable::find(SpaceId space, const KeyRef& key, bool may_wait) const {
     static thread_local TableBuffer buffer;
     TableLookup found{.state = TableLookup::State::damaged};
-    if (file_ != nullptr && may_wait) {
+    if (!is_missing() && may_wait) {
         const auto read = file_->find(space, key, buffer);
-        if (!read) return fail(read.error());
-        found = *read;
-    } else if (file_ != nullptr) {
+        if (!read && !note_if_missing(read.error())) return fail(read.error());
+        if (read) found = *read;
+    } else if (!is_missing()) {
         const auto cached = file_->try_find(space, key, buffer);
         if (!cached) return fail(ErrorKind::busy, "not cached");
         found = *cached;
@@ -93,7 +93,7 @@ Result<StoredRecord> ShardTable::find(SpaceId space, const KeyRef& key, bool may
 }
 
 Result<bool> ShardTable::read(const TableRange& range, const Visit& visit) const {
-    if (file_ == nullptr) return forgets_damage();
+    if (is_missing()) return forgets_damage();
     TableRange from_prefix = range;  // entries are numbered from there
     from_prefix.first.position = table_prefix(range.first.position);
     TableCursor cursor(file_, from_prefix);
@@ -101,6 +101,7 @@ Result<bool> ShardTable::read(const TableRange& range, const Visit& visit) const
     unsigned number = 0;
     for (;;) {
         const auto entry = cursor.next();
+        if (!entry && note_if_missing(entry.error())) return forgets_damage();
         if (!entry) return fail(entry.error());
         if (*entry == nullptr) break;
         const TablePoint point = (*entry)->point();
@@ -154,7 +155,7 @@ void ShardTable::want_recount() const {
 }
 
 void ShardTable::set_counted_damage(std::vector<TableRange> ranges) const {
-    if (ranges != file_->footer().damage) note_damage();
+    if (!is_missing() && ranges != file_->footer().damage) note_damage();
     const std::lock_guard guard(damage_mutex_);
     counted_damage_ = std::move(ranges);
 }
@@ -165,6 +166,17 @@ void ShardTable::note_damage() const {
     if (!is_damaged_.exchange(true, std::memory_order_relaxed))
         log_warning("{} has a damaged block: reads of the keys in its range fail. See `torc check`",
                     files_->path_of(listing_.id));
+}
+
+/// No rewrite becomes due, because the operator may still put the file back.
+bool ShardTable::note_if_missing(const Error& error) const {
+    if (error.kind != ErrorKind::not_found) return false;
+    is_damaged_ = true;
+    if (is_missing_.exchange(true)) return true;
+    log_warning("{} is missing: reads of its keys fail until it is put back and the server is restarted",
+                files_->path_of(listing_.id));
+    want_recount();
+    return true;
 }
 
 Result<void> ShardTable::take_due(int64_t until_ms, size_t limit, std::vector<TableDue>& into) const {
@@ -178,6 +190,10 @@ Result<void> ShardTable::take_due(int64_t until_ms, size_t limit, std::vector<Ta
     });
     auto taken = due_->take(until_ms, limit - (into.size() - before), into);
     if (!taken && taken.error().kind == ErrorKind::corrupt) want_rewrite();  // which restores the list
+    if (!taken && note_if_missing(taken.error())) {
+        due_.reset();
+        repeated_.clear();
+    }
     update_next_due();
     return taken;
 }

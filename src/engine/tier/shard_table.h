@@ -47,6 +47,9 @@ class ShardTable {
     Result<bool> read(const TableRange& range, const Visit& visit) const;
     StoredRecord stored(const TableEntry& entry) const;
 
+    /// True if the start could not open the file, or a read has found it deleted. All entries then count as
+    /// lost until the next start.
+    bool is_missing() const { return is_missing_.load(); }
     bool is_damaged() const { return is_damaged_.load(std::memory_order_relaxed) && !forgets_damage(); }
     /// Makes a recount and a rewrite due, unless the last recount has already left the block out.
     void note_damaged_block(const TablePoint& within) const;
@@ -75,6 +78,8 @@ class ShardTable {
     static uint64_t miss_of(SpaceId space, const KeyRef& key);
     StoredRecord absent(SpaceId space, const KeyRef& key) const;
     void note_damage() const;
+    /// Returns true if the error says that the file is gone, and notes that.
+    bool note_if_missing(const Error& error) const;
     void update_next_due() const;
 
     const std::shared_ptr<TableFiles> files_;  // outlives file_
@@ -86,7 +91,7 @@ class ShardTable {
 
     mutable std::array<std::atomic<uint64_t>, kMisses> misses_{};  // recent false positives of the filter
     mutable std::atomic<bool> is_damaged_{false}, forgets_damage_{false}, wants_rewrite_{false};
-    mutable std::atomic<bool> has_damaged_block_{false}, wants_recount_{false};
+    mutable std::atomic<bool> has_damaged_block_{false}, wants_recount_{false}, is_missing_{false};
     mutable std::mutex damage_mutex_;  // of the next one
     mutable std::vector<TableRange> counted_damage_;
 

@@ -114,7 +114,7 @@ ShardLoad TableMerger::load_of(ShardId shard, std::span<const SpaceId> spaces) {
         for (unsigned db = 0; db < databases_; ++db) is_all_flushed &= !tier.shows(static_cast<SpaceId>(db));
         load.wants_rewrite |= is_all_flushed;
     }
-    if (tier.table->file() == nullptr) {
+    if (tier.table->is_missing()) {
         load.is_excluded = !load.wants_rewrite;  // the operator may still put the file back
         return load;
     }
