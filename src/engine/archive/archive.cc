@@ -94,35 +94,34 @@ Result<void> Archive::link(const Chain& chain, const ChainFile& file) {
     return linked || linked.error().kind == ErrorKind::exists ? Result<void>() : linked;
 }
 
-/// An empty file stands for a missing table. Backups and restores then treat it like any damaged table.
+/// An empty file stands for a missing one, so that backups have the other files and report the loss.
 Result<void> Archive::link_base(const Chain& chain, Manifest& manifest) {
-    for (const ManifestSegment& segment : manifest.segments)
-        if (auto linked = link(chain, {segment_file_name(segment.id), segment.bytes}); !linked) return linked;
-    for (ManifestTable& table : manifest.tables) {
-        const std::string name = table_file_name(table.id);
+    const auto link_file = [&](const std::string& name, uint64_t& bytes) -> Result<void> {
         const std::string path = path_in(archive_folder(segments_.directory(), chain.id), name);
-        auto linked = link(chain, {name, table.bytes});
+        auto linked = link(chain, {name, bytes});
         if (!linked && linked.error().kind != ErrorKind::not_found) return linked;
         if (!linked && !disk_.exists(path)) {  // an earlier base may still have the file
             log_warning("{} is missing: backups lack its keys", path_in(segments_.directory(), name));
             if (const auto created = disk_.create(path); !created) return fail(created.error());
         }
-        const auto bytes = size_of_archived(disk_, path);
-        if (!bytes) return fail(bytes.error());
-        table.bytes = *bytes;
-    }
+        const auto size = size_of_archived(disk_, path);
+        if (!size) return fail(size.error());
+        bytes = std::min(bytes, *size);
+        return {};
+    };
+    for (ManifestSegment& segment : manifest.segments)
+        if (auto linked = link_file(segment_file_name(segment.id), segment.bytes); !linked) return linked;
+    for (ManifestTable& table : manifest.tables)
+        if (auto linked = link_file(table_file_name(table.id), table.bytes); !linked) return linked;
     return {};
 }
 
-bool Archive::lacks_restored_table(const Chain& chain, const Manifest& manifest) const {
-    if (chain.bases.empty()) return false;
-    return std::ranges::any_of(chain.bases.back().manifest.tables, [&](const ManifestTable& archived) {
-        const auto listed =
-            std::ranges::lower_bound(manifest.tables, archived.shard, {}, &ManifestTable::shard);
-        return listed != manifest.tables.end() && listed->id == archived.id &&
-               listed->bytes != archived.bytes &&
-               size_of_archived(disk_, path_in(segments_.directory(), table_file_name(listed->id))) ==
-                   listed->bytes;
+bool Archive::lacks_restored_file(const Chain& chain, const Manifest& manifest) const {
+    const std::vector<ChainFile> archived = chain.files();
+    return std::ranges::any_of(files_of({0, manifest}), [&](const ChainFile& listed) {
+        const auto found = std::ranges::lower_bound(archived, listed.name, {}, &ChainFile::name);
+        return found != archived.end() && found->name == listed.name && found->bytes < listed.bytes &&
+               size_of_archived(disk_, path_in(segments_.directory(), listed.name)) == listed.bytes;
     });
 }
 
@@ -172,8 +171,8 @@ Result<void> Archive::seal(int64_t now_ms, bool with_base, bool may_renew_base) 
     if (live_chain() != nullptr && live_chain()->end().lsn != manifest->sealed_lsn)
         end_chain("a later part of the log is gone");
     // A name stands for one file within a chain.
-    if (live_chain() != nullptr && lacks_restored_table(*live_chain(), *manifest))
-        end_chain("a lost table was put back");
+    if (live_chain() != nullptr && lacks_restored_file(*live_chain(), *manifest))
+        end_chain("a lost file was put back");
     // After the clock was set back, LSNs are ahead of it.
     int64_t time_ms = std::max(now_ms, ms_of_lsn(manifest->sealed_lsn));
     if (!history_.chains.empty()) time_ms = std::max(time_ms, history_.chains.back().until_ms);

@@ -59,10 +59,10 @@ class Archive {
     Chain* growing_chain();
     Result<void> load();
     Result<void> link(const Chain& chain, const ChainFile& file);
-    /// Links the base's files, and sets the sizes of its tables to those of their links.
+    /// Links the base's files, and corrects the sizes of those that are missing or truncated.
     Result<void> link_base(const Chain& chain, Manifest& manifest);
-    /// True if the chain has a missing or truncated table of which the directory has the whole file again.
-    bool lacks_restored_table(const Chain& chain, const Manifest& manifest) const;
+    /// True if the chain has a missing or truncated file that the directory has whole again.
+    bool lacks_restored_file(const Chain& chain, const Manifest& manifest) const;
     bool follows(const Chain& chain, const SegmentInfo& segment) const;
     Result<void> add_base(int64_t time_ms, const Manifest& manifest, bool may_renew);
     void end_if_marked();

@@ -100,6 +100,21 @@ TEST_F(ArchiveTest, AChainEndsAtAMissingSegment) {
     EXPECT_EQ(node.chain().end(), end);
 }
 
+TEST_F(ArchiveTest, ABaseHasAllButAMissingSegmentUntilItIsPutBack) {
+    const MiniStore::Contents rest = node.store.contents();
+    node.store.put("victim", "in the missing segment");
+    ASSERT_TRUE(node.store.seal());
+    const std::string path = node.store.path_holding("in the missing segment");
+    ASSERT_TRUE(disk.rename(path, "data/elsewhere"));
+    ASSERT_TRUE(node.seal());
+    EXPECT_EQ(node.chain().bases.back().manifest.segments.back().bytes, 0U);
+    EXPECT_EQ(node.archived_contents(), rest);
+
+    ASSERT_TRUE(disk.rename("data/elsewhere", path));
+    ASSERT_TRUE(node.seal());
+    EXPECT_EQ(node.archived_contents(), node.store.contents());
+}
+
 TEST_F(ArchiveTest, AChainEndsAtALostRecord) {
     const uint64_t id = node.chain().id;
     node.write("second");
