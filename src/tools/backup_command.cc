@@ -213,7 +213,7 @@ void print_summary(const BackupSummary& summary) {
         summary.nodes, summary.nodes + summary.missing_nodes, megabytes(summary.counts.copied_bytes),
         summary.counts.copied_files, megabytes(summary.counts.reused_bytes));
     if (summary.removed_bytes != 0) line += fmt::format(", {} removed", megabytes(summary.removed_bytes));
-    if (summary.has_damage) line += ". It has DAMAGED records; --list names the files";
+    if (summary.has_damage) line += ". It has DAMAGED records or lacks files; --list names the files";
     fmt::print("{}\n", line);
     std::fflush(stdout);
 }

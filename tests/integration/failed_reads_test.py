@@ -3,6 +3,7 @@
     failed_reads_test.py path/to/torc-server path/to/torc [unittest's arguments]
 """
 import errno
+import glob
 import os
 import subprocess
 import sys
@@ -57,7 +58,7 @@ class FailedReads(SingleServerCase):
         os.rename(table, kept)
         self.node.start().wait_ready()
         rest = f"{KEYS - KEYS // TABLES} keys"
-        self.assertIn(os.path.basename(table), self.copy("backup", "backup", exit_code=1))
+        self.assertIn(f"{os.path.basename(table)} is missing", self.copy("backup", "backup", exit_code=1))
         self.assertIn(rest, self.tool("restore", "backup", "--to", "rest.rdb", exit_code=1))
         self.assertIn(rest, self.copy("export", "out.rdb", exit_code=1))
 
@@ -66,6 +67,18 @@ class FailedReads(SingleServerCase):
         self.node.start().wait_ready()
         self.copy("backup", "backup")
         self.assertIn(f"{KEYS} keys", self.tool("restore", "backup", "--to", "all.rdb"))
+
+    def test_a_backup_has_all_but_a_missing_segment(self):
+        self.serve_tables()
+        self.node.call("SET", "lost", "v")
+        self.node.terminate()
+        segment = max(glob.glob(os.path.join(self.node.directory, "*.seg")))
+        os.remove(segment)
+        self.node.start().wait_ready()
+        self.assertIn(f"{os.path.basename(segment)} is missing", self.copy("backup", "backup", exit_code=1))
+        restored = self.tool("restore", "backup", "--to", "rest.rdb", exit_code=1)
+        self.assertIn("it was missing on the node", restored)
+        self.assertIn(f"{KEYS} keys", restored)
 
 
 if __name__ == "__main__":

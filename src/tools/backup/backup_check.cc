@@ -49,7 +49,9 @@ BackupFindings check_backup(Disk& disk, const std::string& directory, const Cata
             bad.insert(path);
             findings.problems.push_back(intact.error().message);
         } else if (checksum.has_damage) {
-            findings.problems.push_back(path + ": some of its records were already damaged on the node");
+            findings.problems.push_back(
+                path + (bytes == 0 ? ": the file was missing on the node"
+                                   : ": some of its records were already damaged on the node"));
         }
     }
     findings.intact = {catalog.number, catalog.is_cluster, catalog.source_id, {}};

@@ -158,7 +158,11 @@ Result<FileChecksum> FileCopier::fetch(const Job& job) {
     release_cache(partial, job.file.bytes);
     if (!found) return fail(found.error());
     const std::optional<std::string>& damage = *found;
-    if (damage) context_.on_warning(fmt::format("{} has a damaged file: {}", job.chain.address, *damage));
+    if (job.file.bytes == 0)  // the node's archive has an empty file in place of a missing one
+        context_.on_warning(fmt::format("{} is missing on {}, so the backup lacks its keys", job.file.name,
+                                        job.chain.address));
+    else if (damage)
+        context_.on_warning(fmt::format("{} has a damaged file: {}", job.chain.address, *damage));
     const FileChecksum checksum{*value, damage.has_value()};
     const std::string path =
         path_in(node_folder(context_.directory, job.chain.node), stored_name(job.file.name, checksum));

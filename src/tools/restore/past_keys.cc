@@ -66,7 +66,9 @@ Result<void> PastKeys::open_part(size_t part) {
 
 void PastKeys::note_damage(const MomentFiles& files) {
     const auto note = [&](const MomentFile& file) {
-        if (file.has_damage) losses_.insert(file.path + ": it was already damaged on the node");
+        if (file.has_damage)
+            losses_.insert(file.path + (file.bytes == 0 ? ": it was missing on the node"
+                                                        : ": it was already damaged on the node"));
     };
     std::ranges::for_each(files.base_files, note);
     std::ranges::for_each(files.log, note, &MomentSegment::file);
