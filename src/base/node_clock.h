@@ -65,12 +65,23 @@ class NodeClock final : public Clock {
     /// This clock was right when the machine's clock had that offset.
     void confirm(int64_t machine_offset) { confirmed_us_ = machine_offset; }
 
+    /// After a reboot the time is only an estimate. Until release_log_time(), the log stays at `past_ms`.
+    void hold_log_time(int64_t past_ms) { max_log_ms_ = past_ms; }
+    void release_log_time() {
+        if (max_log_ms_.load() != kNone) max_log_ms_ = INT64_MAX;
+    }
+    int64_t max_log_ms() const override {
+        const int64_t held_ms = max_log_ms_.load();
+        // A writer may still have a time that it read before the estimate was corrected.
+        return held_ms == kNone ? INT64_MAX : std::min(held_ms, wall_ms());
+    }
+
   private:
     static constexpr int64_t kNone = INT64_MIN;
 
     const Clock& machine_;
     const int64_t created_us_;
-    std::atomic<int64_t> offset_us_{kNone}, floor_us_{0}, confirmed_us_{kNone};
+    std::atomic<int64_t> offset_us_{kNone}, floor_us_{0}, confirmed_us_{kNone}, max_log_ms_{kNone};
 };
 
 }  // namespace torc

@@ -12,6 +12,8 @@ class Clock {
     virtual int64_t wall_us() const = 0;
     /// Nanoseconds from an arbitrary origin; never goes back.
     virtual int64_t monotonic_ns() const = 0;
+    /// No log record may be dated later than this. LSNs never go back, so a time that is too late would stick.
+    virtual int64_t max_log_ms() const { return INT64_MAX; }
 
     int64_t wall_ms() const { return wall_us() / 1000; }
 };

@@ -32,6 +32,7 @@ int64_t ClockFile::estimate_offset_us() const {
     const int64_t saved_at_us = in.i64(), time_us = in.i64(), now_us = clock_.monotonic_us();
     if (!in.finished()) return clock_.machine_offset_us();
     if (is_same_boot(boot_id, disk_.boot_id()) && saved_at_us <= now_us) return time_us - saved_at_us;
+    clock_.hold_log_time(time_us / 1000);
     return std::max(clock_.machine_offset_us(), time_us - now_us);
 }
 

@@ -21,6 +21,8 @@ constexpr int64_t kClocksAgreeUs = 1'000'000;
 constexpr int64_t kSlewDivisor = 1000;
 /// A node that no member answers trusts its monotonic clock again after this long.
 constexpr int64_t kLagTimeoutUs = 1'000'000;
+/// A node that no member answers may still take writes, so it dates its log by its estimate after this long.
+constexpr int64_t kMaxLogHoldMs = 10'000;
 constexpr int64_t kMaxClockUs = int64_t{1} << 58;  // keeps sums from overflowing
 
 }  // namespace
@@ -70,6 +72,7 @@ void ClockSync::on_message(const RingState& ring, NodeId from, std::string_view 
         estimates_us_[from] = theirs_us;
         choose_estimate(ring);
     }
+    clock_.release_log_time();
 }
 
 void ClockSync::choose_estimate(const RingState& ring) {
@@ -114,6 +117,7 @@ void ClockSync::on_tick(const RingState& ring, int64_t reference_us) {
     } else {
         choose_estimate(ring);
     }
+    if (is_set() || follows_reference || clock_.uptime_ms() >= kMaxLogHoldMs) clock_.release_log_time();
     watch_machine_clock();
     if (now_us >= next_ask_us_) ask_next_peers();
 }

@@ -1,6 +1,7 @@
 // Wall clocks that step, under keys of both levels. Keys that begin with "lin:" are linearizable.
 #include <fmt/format.h>
 
+#include "engine/archive/chain.h"
 #include "node/local/core/node_core.h"
 #include "tests/sim/leader_clients_fixture.h"
 
@@ -81,6 +82,17 @@ TEST_F(ClockSteps, ChangeNothingWhileNodesAreDown) {
     start({c_});
     expect_all_well(a_);
     expect_machine_time(c_);
+}
+
+TEST_F(ClockSteps, ANodeThatRebootsWithItsClockAheadDatesItsLogByTheClusterTime) {
+    cluster_.power_loss(b_);
+    step({b_}, kHour);
+    start({b_});
+    const int64_t before_ms = clock(b_).wall_ms();
+    expect_locks_expire(b_);
+    const int64_t logged_ms = ms_of_lsn(cluster_.machine(b_).process->node().core().store->log().last_lsn());
+    EXPECT_GE(logged_ms, before_ms);
+    EXPECT_LE(logged_ms, clock(a_).wall_ms() + 200);
 }
 
 TEST_F(ClockSteps, AMachineThatWasPausedWithItsMonotonicClockCatchesUp) {

@@ -44,7 +44,7 @@ Result<std::unique_ptr<Log>> Log::open(SegmentSet& segments, const Clock& clock,
     log->buffer_limit_ = options.buffer_bytes;
     Core& core = *log->core_;
     // Never behind the clock's present, so that LSNs of one run don't depend on who appends first.
-    const Lsn last = std::max(first, static_cast<Lsn>(clock.wall_ms()) << 16) - 1;
+    const Lsn last = core.dated(first, clock.wall_ms()) - 1;
     const std::vector<SegmentInfo> infos = segments.list();
     for (const uint64_t id : core.segments.unsealed_log_segments()) {
         const auto info =
@@ -124,7 +124,7 @@ Lsn Log::append(LogBatch& batch, int64_t now_ms) {
     segment.records += count;
     const uint64_t buffered_from = segment.appended;
     if (__builtin_expect(segment.appended == 0, 0)) core.begin_segment();
-    const Lsn first = std::max(last + 1, static_cast<Lsn>(now_ms) << 16);
+    const Lsn first = (static_cast<Lsn>(now_ms) << 16) > last ? core.dated(last + 1, now_ms) : last + 1;
     last = first + count - 1;
     const uint64_t start = segment.appended + prefix;
     for (size_t i = 0; i < count; ++i) {

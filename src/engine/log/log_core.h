@@ -4,6 +4,7 @@
 // writer), `lock` (instructions only). No I/O under `lock`.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <deque>
 #include <functional>
@@ -22,10 +23,11 @@
 namespace torc {
 
 struct Log::Core {
-    Core(SegmentSetWriter& set, const Clock& clock, const Options& wanted)
-        : segments(set), options(wanted), refusals(clock), unsafe(clock), unsealable(clock) {}
+    Core(SegmentSetWriter& set, const Clock& time, const Options& wanted)
+        : segments(set), clock(time), options(wanted), refusals(clock), unsafe(clock), unsealable(clock) {}
 
     SegmentSetWriter& segments;
+    const Clock& clock;
     const Options options;
     std::function<void()> on_progress;
 
@@ -52,6 +54,10 @@ struct Log::Core {
     RepeatedWarning unsealable;  // segments
 
     // ---- with `lock` held
+    /// The first LSN of a new millisecond.
+    [[gnu::cold, gnu::noinline]] Lsn dated(Lsn next, int64_t now_ms) const {
+        return std::max(next, static_cast<Lsn>(std::min(now_ms, clock.max_log_ms())) << 16);
+    }
     void open_segment(Lsn base_lsn, uint64_t frame_bytes);
     void roll(Lsn last_lsn, uint64_t frame_bytes);
     /// Puts the header in front of the first frame of a segment.

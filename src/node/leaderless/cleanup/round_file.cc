@@ -67,7 +67,11 @@ Result<std::optional<RoundNotes>> RoundFile::load() const {
     if (!in.finished())
         return fail(ErrorKind::corrupt, path + ": damaged; start this node with --cluster-replace " +
                                             node_name(node_.cluster->self));
-    if (node_.store->log().last_lsn() < synced && !node_.cluster->is_empty()) notes.reached = 0;
+    // `synced` may be the time of a start that logged nothing, and after a reboot the log is behind the
+    // clock.
+    const Lsn now = static_cast<Lsn>(node_.environment.clock.wall_ms()) << 16;
+    if (std::max(node_.store->log().last_lsn(), now - 1) < synced && !node_.cluster->is_empty())
+        notes.reached = 0;
     return notes;
 }
 

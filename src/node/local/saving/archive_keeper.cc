@@ -20,7 +20,8 @@ uint64_t archive_owner(const NodeCore& node) {
 }
 
 int64_t log_clock_ms(const NodeCore& node) {
-    return node.environment.clock.wall_ms();
+    const int64_t max_ms = node.environment.clock.max_log_ms();
+    return std::min(node.environment.clock.wall_ms(), max_ms);
 }
 
 ArchiveKeeper::Parts::Parts(NodeCore& node, NodeHistory identity)
