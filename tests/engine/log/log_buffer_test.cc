@@ -5,7 +5,6 @@
 #include <string>
 #include <vector>
 
-#include "engine/log/log_segment.h"
 
 namespace torc {
 namespace {
