@@ -394,7 +394,6 @@ class Store {
     // ---- tables. Each of these takes the locks that it needs, unless it says otherwise.
     /// Before the first merge; the hook must outlive the store. With a hook, expiry in tables is its owner's job.
     void set_table_hook(TableHook* hook);
-    void set_merging(Options::Merging merging);  // any thread
     /// Does a few milliseconds of counting after a start, or of a merge that is due. Returns false when there is
     /// nothing to do now. `is_disk_short`: merges that free disk space shouldn't be put off. Blocks on the disk.
     Result<bool> merge_step(bool is_disk_short);

@@ -248,10 +248,6 @@ void Store::set_table_hook(TableHook* hook) {
     impl_->merger().set_hook(hook);
 }
 
-void Store::set_merging(Options::Merging merging) {
-    impl_->merging.store(merging, std::memory_order_relaxed);
-}
-
 Result<bool> Store::merge_step(bool is_disk_short) {
     Impl& im = *impl_;
     const MergeConditions conditions = im.merges->conditions(is_disk_short);

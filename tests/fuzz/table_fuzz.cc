@@ -41,8 +41,6 @@ void read_entries(const std::shared_ptr<Table>& table) {
     }
     for (const TableRange& range : cursor.damage()) TORC_CHECK(range.first <= range.last);
     for (const TableRun& run : table->footer().runs) {
-        TORC_CHECK(table->random_entry(run.space, run.entries, buffer).value().state !=
-                   TableLookup::State::absent);
         TORC_CHECK(table->find(run.space, {"", run.entries, run.slot}, buffer).has_value());
     }
 }

@@ -6,7 +6,6 @@
 
 #include "base/hashing/hash.h"
 #include "base/memory/allocation.h"
-#include "base/random/rng.h"
 #include "engine/table/table_frame.h"
 #include "engine/table/table_index.h"
 
@@ -120,18 +119,6 @@ uint64_t Table::entries() const {
 uint64_t Table::entries(SpaceId space) const {
     uint64_t sum = 0;
     for (const TableRun& run : footer_.runs) sum += run.space == space ? run.entries : 0;
-    return sum;
-}
-
-uint64_t Table::entries_with_ttl(SpaceId space) const {
-    uint64_t sum = 0;
-    for (const TableRun& run : footer_.runs) sum += run.space == space ? run.entries_with_ttl : 0;
-    return sum;
-}
-
-uint64_t Table::entries_expiring_by_fields(SpaceId space) const {
-    uint64_t sum = 0;
-    for (const TableRun& run : footer_.runs) sum += run.space == space ? run.entries_expiring_by_fields : 0;
     return sum;
 }
 
@@ -375,27 +362,6 @@ std::optional<TableLookup> Table::try_find(SpaceId space, const KeyRef& key, Tab
     buffer.stored.resize(block->bytes);
     if (!file->try_read_at(block->offset, buffer.stored)) return std::nullopt;
     return search(*block, space, key, buffer);
-}
-
-// Positions are uniform, so a block's share of its run's positions is about its share of the entries.
-Result<TableLookup> Table::random_entry(SpaceId space, uint64_t random, TableBuffer& buffer) const {
-    const uint64_t total = entries(space);
-    if (total == 0) return TableLookup{};
-    Rng rng(random);
-    const TableRun* run = footer_.runs.data();
-    for (uint64_t rank = rng.below(total); run->space != space || rank >= run->entries; ++run) {
-        if (run->space == space) rank -= run->entries;
-    }
-    const TablePoint point{run->slot, space, rng.next()};
-    const size_t part = part_in_run(*run, point);
-    const auto index = index_of(part);
-    if (!index) return fail(index.error());
-    const Block chosen = block_in_run(*run, part, **index, point);
-    if (auto done = read(chosen.offset, chosen.bytes, buffer.stored); !done) return fail(done.error());
-    std::vector<TableEntry> found;
-    if (!unpack(buffer.stored, chosen.offset, buffer.raw) || !parse(buffer.raw, chosen.range, found))
-        return TableLookup{.state = TableLookup::State::damaged};
-    return TableLookup{TableLookup::State::found, found[rng.below(found.size())]};
 }
 
 }  // namespace torc

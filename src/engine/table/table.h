@@ -51,8 +51,6 @@ class Table {
     const TableRun* run(SlotId slot, SpaceId space) const;
     uint64_t entries() const;  // keys and pages
     uint64_t entries(SpaceId space) const;
-    uint64_t entries_with_ttl(SpaceId space) const;
-    uint64_t entries_expiring_by_fields(SpaceId space) const;
     /// The bytes that were given to TableWriter::finish(). They are not kept in memory.
     Result<std::string> read_annex() const;
 
@@ -63,8 +61,6 @@ class Table {
     /// As find(), if the file is open, the index is loaded, and the block is small, sound and in the page
     /// cache. Otherwise nothing: call find() on a thread that may block.
     std::optional<TableLookup> try_find(SpaceId space, const KeyRef& key, TableBuffer& buffer) const;
-    /// An entry of the space, each about equally likely. `absent` only if the space has none.
-    Result<TableLookup> random_entry(SpaceId space, uint64_t random, TableBuffer& buffer) const;
 
     /// The last position up to which a cursor that starts at the point reads one block at most. It is never
     /// before the point's, and ends a SCAN position. Nothing while the index isn't loaded.

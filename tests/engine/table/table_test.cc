@@ -30,8 +30,13 @@ TEST_F(TableTest, OpeningReadsOnlyTheFooter) {
     EXPECT_EQ(table->footer().watermark, 10u);
     EXPECT_EQ(table->entries(), 600u);
     EXPECT_EQ(table->entries(5), 200u);
-    EXPECT_EQ(table->entries_with_ttl(5), 50u);
-    EXPECT_EQ(table->entries_expiring_by_fields(5), 0u);
+    uint64_t with_ttl = 0;
+    for (const TableRun& run : table->footer().runs) {
+        if (run.space != 5) continue;
+        with_ttl += run.entries_with_ttl;
+        EXPECT_EQ(run.entries_expiring_by_fields, 0u);
+    }
+    EXPECT_EQ(with_ttl, 50u);
     EXPECT_EQ(table->run(kFirstSlot, kPagesOf)->entries, 100u);
     EXPECT_EQ(table->run(kFirstSlot + 1, 0), nullptr);
     EXPECT_EQ(table->read_annex(), "annex");
@@ -107,7 +112,6 @@ TEST_F(TableTest, EntriesWithEqualPrefixesShareABlock) {
 TEST_F(TableTest, AnEmptyTableHasNothing) {
     const auto table = write(1, {});
     EXPECT_EQ(look_up(*table, {kFirstSlot, 0, "key", ""}), State::absent);
-    EXPECT_EQ(table->random_entry(0, 1, buffer_)->state, State::absent);
     EXPECT_EQ(table->block_end({kFirstSlot, 0, 0}), UINT64_MAX);
     TableCursor cursor(table);
     EXPECT_EQ(cursor.next(), nullptr);
@@ -127,18 +131,6 @@ TEST_F(TableTest, ALookupWithoutWaitingNeedsIndexFileAndPageCache) {
     disk_.set_cache_hits(1);
     files_.set_max_open_files(0);
     EXPECT_FALSE(attempt());
-}
-
-TEST_F(TableTest, RandomEntriesReachEveryKeyOfTheirSpaceAndNoOther) {
-    const auto table = write(1, some_entries(120, 500), {.part_entries = 1});
-    std::set<std::string> seen;
-    for (uint64_t i = 0; i < 1500; ++i) {
-        const TableLookup found = table->random_entry(5, i, buffer_).value();
-        ASSERT_EQ(found.state, State::found);
-        ASSERT_EQ(found.entry.space, 5);
-        seen.emplace(found.entry.key.bytes);
-    }
-    EXPECT_EQ(seen.size(), 40u);
 }
 
 TEST_F(TableTest, ManyTablesShareFewOpenFiles) {
