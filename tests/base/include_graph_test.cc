@@ -56,7 +56,7 @@ const std::map<std::string, Folders> kMayInclude = {
 const std::map<std::string, std::vector<std::string>> kLayers = {
     {"base", {"", "bytes", "text", "hashing", "random", "io", "memory", "config"}},
     {"types", {"common", "list", "zset", "hash", "stream", "", "bloom", "json"}},
-    {"engine", {"format", "table", "log", "index", "tier", "maintenance", "archive", "check", ""}},
+    {"engine", {"format", "table", "log", "index", "tier", "maintenance", "archive", "check", "store", ""}},
     {"cluster", {"wire", "ring", "gossip", "paxos", ""}},
     {"consensus", {"", "state", "election", "replication", "roles"}},
     {"repl", {"versions", "collection", "cell", "paged", "merkle"}},

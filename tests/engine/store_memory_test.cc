@@ -4,6 +4,7 @@
 #include <cstring>
 #include <string>
 
+#include "engine/index/expiry_wheel.h"
 #include "tests/engine/store_fixture.h"
 
 namespace torc {

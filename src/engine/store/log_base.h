@@ -1,0 +1,122 @@
+// Switching the log on while running: the log gets a base of everything that's there, and every change from
+// the switch on.
+//
+// Changes made while the log was off may have hidden or removed records that older segments still hold. So
+// the switch begins, under all shard locks, with a flush record per database: nothing older comes back at the
+// next start. (When no such change was made there's nothing to hide, and what is logged needs no second
+// copy.) Then each shard is gone over in short holds. A key that changes meanwhile is logged by its own
+// change; being written twice does no harm. Until OK is answered nothing more is promised than while the log
+// was off.
+//
+// The flush records hide the tables too. Their keys would not fit into the index, so each table is merged
+// once more instead, which gives it a watermark above the flush records.
+#pragma once
+
+#include "engine/store/store_index.h"
+#include "engine/tier/table_merger.h"
+
+namespace torc {
+
+class LogBase {
+  public:
+    explicit LogBase(StoreIndex& index) : index_(index) {}
+
+    /// With all shards locked: a start for the log that hides what it held, and the order of the databases.
+    void begin() {
+        everything_ = index_.unlogged_changes.exchange(false, std::memory_order_relaxed);
+        if (everything_)
+            for (unsigned db = 0; db < index_.databases; ++db) batch_.add_flush(static_cast<DbId>(db));
+        for (size_t i = 0; i < index_.physical.size(); ++i) {
+            if (index_.logged_physical[i] == index_.physical[i]) continue;
+            size_t j = i + 1;
+            while (index_.logged_physical[j] != index_.physical[i]) ++j;
+            batch_.add_swap(static_cast<DbId>(i), static_cast<DbId>(j));
+            std::swap(index_.logged_physical[i], index_.logged_physical[j]);
+        }
+        if (!batch_.empty()) index_.log->append(batch_, index_.clock.wall_ms());
+        index_.log_on.store(true, std::memory_order_relaxed);
+    }
+
+    /// Blocks on the disk and on shard locks. The caller holds the merger's mutex.
+    Result<void> copy(TableMerger& merger) {
+        for (unsigned db = 0; db < index_.spaces.size(); ++db) {
+            if (index_.space(static_cast<SpaceId>(db)) == nullptr) continue;
+            for (unsigned slot = 0; slot < kSlots; ++slot)
+                if (auto copied = copy_table(static_cast<SpaceId>(db), static_cast<SlotId>(slot)); !copied)
+                    return copied;
+        }
+        if (everything_ && index_.has_tables()) {
+            if (auto merged = merger.merge_all(TableMerger::Scope::tables); !merged) return merged;
+        }
+        index_.log->flush();
+        return index_.log->sync();
+    }
+
+  private:
+    Result<void> wait_for_room() {
+        if (index_.wait_for_log_room()) return {};
+        return fail(ErrorKind::io, index_.log->state_message());
+    }
+
+    void write(const SlotIndex& w, SpaceId db, SlotId slot, Record* record) {
+        const KeyRef key{record->key(), hash64(record->key(), index_.hash_seed), slot};
+        batch_.clear();
+        batch_.add_put(db, key, record->type(), record->value(), record->expire_at_ms());
+        const Lsn lsn = index_.log->append(batch_, index_.clock.wall_ms());
+        if (record->dirty()) index_.forget_dirty(w.shard, record);
+        if (record->address()) index_.segments->remove_live(record->address(), logged_size(record));
+        record->set_address(batch_.change(0).address);
+        index_.segments->add_live(batch_.change(0).address, batch_.change(0).size);
+        w.shard.lsn.store(lsn, std::memory_order_relaxed);
+    }
+
+    Result<void> copy_cold(SpaceId db, SlotId slot, LogAddress from) {
+        if (auto room = wait_for_room(); !room) return room;
+        const auto stored = index_.segments->read(from, 0);
+        if (!stored || stored->value_damaged) return {};  // nothing that could be copied
+        const KeyRef key{stored->key, hash64(stored->key, index_.hash_seed), slot};
+        std::lock_guard guard(index_.shards[shard_of(slot)].lock);
+        if (!index_.exists(db, slot)) return {};
+        const SlotIndex w = index_.where(db, slot);
+        const HashIndex::Place place = place_in(w.table, key.hash, from);
+        if (place == nullptr) return {};
+        batch_.clear();
+        batch_.add_put(db, key, stored->type, stored->value, stored->expire_at_ms);
+        w.shard.lsn.store(index_.log->append(batch_, index_.clock.wall_ms()), std::memory_order_relaxed);
+        HashIndex::replace(place, IndexEntry::cold(batch_.change(0).address));
+        index_.segments->add_live(batch_.change(0).address, batch_.change(0).size);
+        index_.segments->remove_live(from, stored->padded_size);
+        return {};
+    }
+
+    Result<void> copy_table(SpaceId db, SlotId slot) {
+        for (uint64_t position = 0; position < HashIndex::kEndPosition;) {
+            if (auto room = wait_for_room(); !room) return room;
+            cold_.clear();
+            {
+                std::lock_guard guard(index_.shards[shard_of(slot)].lock);
+                if (!index_.exists(db, slot)) return {};
+                const SlotIndex w = index_.where(db, slot);
+                position = w.table.walk(position, [&](IndexEntry entry, HashIndex::Place) {
+                    if (entry.is_cold()) {
+                        if (everything_) cold_.push_back(entry.address());
+                    } else if (is_table_backed(entry.record())) {
+                        return;
+                    } else if (everything_ || (!entry.record()->dirty() && !entry.record()->address())) {
+                        write(w, db, slot, entry.record());
+                    }
+                });
+            }
+            for (const LogAddress address : cold_)
+                if (auto copied = copy_cold(db, slot, address); !copied) return copied;
+        }
+        return {};
+    }
+
+    StoreIndex& index_;
+    bool everything_ = false;  // also what has a place in the log already
+    LogBatch batch_;
+    std::vector<LogAddress> cold_;
+};
+
+}  // namespace torc

@@ -1,0 +1,90 @@
+// The bound on memory, and who goes when it's reached.
+//
+// noeviction with a log: the entry becomes the record's address; nothing is lost, so nothing is asked but
+// that the record has been handed to write(). allkeys-* and volatile-* delete as a cache does; on a cluster
+// an EvictionChoice says which of the two, and deletes. All take samples into the pool and then its best
+// candidates, each looked up again under its shard's lock.
+//
+// store.h has the contracts and thread rules of the calls that Store passes on.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <optional>
+
+#include "engine/index/eviction.h"
+#include "engine/index/eviction_choice.h"
+#include "engine/index/shard_sampler.h"
+#include "engine/store/checkpointer.h"
+
+namespace torc {
+
+class StoreEviction {
+  public:
+    StoreEviction(StoreIndex& index, RecordStore& records, const Checkpointer& checkpointer, uint64_t seed)
+        : index_(index), records_(records), checkpointer_(checkpointer), rng_(seed) {}
+
+    void set_memory_policy(uint64_t maxmemory, MaxmemoryPolicy policy, unsigned samples);
+    bool eviction_rests(int64_t now_ms) const;
+    bool evict_step(WriteBatch& batch, int64_t now_ms, unsigned budget, const OnEvicted& on_evicted,
+                    EvictionChoice* choice);
+    void recall_for_eviction(int64_t now_ms, WorthMemory is_worth,
+                             const std::function<Lookup(DbId, ShardId, uint64_t)>& random_entry);
+    void note_displaced_keys(uint64_t keys);
+
+  private:
+    /// One evict_step(): by what it goes, and what stood in its way.
+    struct Pressure {
+        MaxmemoryPolicy policy = MaxmemoryPolicy::noeviction;
+        EvictionChoice* choice = nullptr;  // null: the policy alone decides
+        int64_t now_ms = 0;
+        bool unwritten = false;  // something can't be unloaded before the log is written
+        bool busy = false;       // something was locked by others, or is on its way
+        unsigned handled = 0;    // records that went, or were logged so that they can
+        bool is_even = false;    // shards and slots are sampled regardless of their sizes
+
+        bool only_volatile() const { return choice == nullptr && is_volatile(policy); }
+    };
+    enum class Sampled : uint8_t { keys, pages, cold_keys };
+    /// A pause in sampling, which would find a record in only one of many buckets.
+    struct Rest {
+        std::atomic<int64_t> since_ms{0};
+        std::atomic<uint64_t> until_used_bytes{0};
+        std::atomic<bool> has_room{false};  // the answer of evict_step() meanwhile
+    };
+    struct Recall {
+        std::vector<std::pair<DbId, ShardId>> parts;  // drawn for their keys on disk
+        std::vector<EvictionPool::Candidate> keys;    // in RAM now; `score` is their access clock
+        size_t evicted = 0;                           // of those, since the last recall
+    };
+
+    uint64_t eviction_score(const Record* record, int64_t expire_at_ms, int64_t now_ms) const;
+    uint64_t weight_of(Sampled kind, ShardSampler::Part at, const Pressure& pressure) const;
+    std::optional<ShardSampler::Part> draw_part(Sampled kind, const Pressure& pressure);
+    std::optional<ShardSampler::Part> pick_part(const Pressure& pressure);
+    bool clean_for_unloading(const SlotIndex& w, Record* record, Pressure& pressure);
+    EvictionChoice::Verdict judge(const Pressure& pressure, SlotId slot, const Record& record) const;
+    void sample(SpaceId db, ShardId shard, Pressure& pressure);
+    void note_for_recall(const Pressure& pressure);
+    bool sample_some_part(Pressure& pressure);
+    Record* find_candidate(const SlotIndex& w, uint64_t hash, HashIndex::Place& place) const;
+    bool begin_rest(const StoreStats& stats, int64_t now_ms);
+    bool evict_candidate(WriteBatch& batch, const EvictionPool::Candidate& candidate, bool is_recalled,
+                         Pressure& pressure, const OnEvicted& on_evicted);
+
+    StoreIndex& index_;
+    RecordStore& records_;
+    const Checkpointer& checkpointer_;
+    Rest rest_;
+    alignas(64) std::mutex mutex_;  // guards the following
+    unsigned samples_ = 5;
+    std::array<ShardSampler, 3> samplers_;  // by Sampled
+    EvictionPool pool_;
+    Recall recall_;
+    WriteBatch batch_;
+    Rng rng_;
+};
+
+}  // namespace torc
