@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/types.h"
-#include "engine/log/segment_set_writer.h"
+#include "engine/log/segment_table.h"
 
 namespace torc {
 

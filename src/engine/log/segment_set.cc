@@ -1,5 +1,3 @@
-// The one implementation of SegmentSet and SegmentSetWriter.
-//
 // Two locks: the table's inner one, held for instructions; and change_mutex_ around everything that alters
 // the manifest or removes files, which may take as long as the disk does. hold() shares the latter.
 #include "engine/log/segment_set.h"
@@ -7,13 +5,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
-#include <memory>
 #include <mutex>
-#include <shared_mutex>
-#include <string>
-#include <unordered_map>
-#include <vector>
 
 #include "base/check.h"
 #include "base/crash_point.h"
@@ -21,12 +13,10 @@
 #include "base/random/rng.h"
 #include "engine/format/database_map.h"
 #include "engine/format/loss_mark.h"
-#include "engine/format/manifest.h"
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scan.h"
 #include "engine/log/recovery.h"
 #include "engine/log/segment_set_writer.h"
-#include "engine/log/segment_table.h"
 #include "engine/table/table_format.h"
 
 namespace torc {
@@ -81,83 +71,6 @@ void insert_by_id(std::vector<ManifestSegment>& segments, const ManifestSegment&
 
 }  // namespace
 
-class SegmentSetImpl final : public SegmentSetWriter {
-  public:
-    SegmentSetImpl(Disk& disk, std::string directory, std::unique_ptr<DirectoryLock> lock, Manifest manifest);
-
-    /// Fills the table from the manifest and the directory's file names, and removes leftovers.
-    Result<void> load(const std::vector<std::string>& names);
-
-    uint64_t hash_seed() const override { return hash_seed_; }
-    const std::string& directory() const override { return directory_; }
-    Result<RecoveryReport> recover(const std::function<void(SlotId, SpaceId, uint64_t)>& expected,
-                                   const std::function<void(const RecoveredKey&)>& on_key,
-                                   const std::function<void(double)>& progress) override;
-    Result<StoredRecord> read(LogAddress address, uint32_t size_hint) const override;
-    Result<StoredRecord> read_cached(LogAddress address, uint32_t size_hint) const override;
-    void will_read(LogAddress address) const override;
-    void add_live(LogAddress address, uint32_t size) override { table_.add_live(address.place(), size); }
-    void remove_live(LogAddress address, uint32_t size) override {
-        table_.add_live(address.place(), -static_cast<int64_t>(size));
-    }
-    std::vector<SegmentInfo> list() const override;
-    uint64_t total_bytes() const override;
-    uint64_t live_bytes() const override;
-
-    ReservedDisk& disk() override { return disk_; }
-    uint64_t directory_id() const override { return directory_id_; }
-    std::string segment_path(uint64_t id) const override;
-    std::string hint_path(uint64_t id) const override;
-    SegmentTicket reserve(uint64_t max_bytes, format::SegmentOrigin origin) override {
-        return table_.reserve(max_bytes, origin);
-    }
-    void release(const SegmentTicket& ticket) override { table_.release(ticket); }
-    void adopt(const SegmentTicket& ticket, std::shared_ptr<File> file) override;
-    void exchange_file(uint64_t id, std::shared_ptr<File> file) override;
-    void note_written(uint64_t id, uint64_t bytes, Lsn lowest_lsn, Lsn highest_lsn) override;
-    Result<void> seal(uint64_t id) override;
-    Result<SegmentInfo> finish(uint64_t id) override;
-    Result<void> replace(std::span<const uint64_t> sources, std::span<const uint64_t> outputs) override;
-    Result<void> discard(uint64_t id) override;
-    std::vector<uint64_t> unsealed_log_segments() const override;
-    bool may_hold_older(SlotId slot, uint64_t hash, uint64_t hash2, Lsn lsn,
-                        std::span<const uint64_t> except) const override;
-    bool may_hold_older(Lsn lsn, std::span<const uint64_t> except) const override;
-    Result<std::shared_ptr<File>> segment(uint64_t id) const override;
-    Result<std::shared_ptr<HintFile>> hints(uint64_t id) const override;
-    LogAddress address_of(uint64_t id, uint64_t offset) const override;
-    Result<bool> admit_all_types() override;
-    std::vector<ManifestTable> tables() override;
-    uint64_t new_table_id() override { return next_table_id_.fetch_add(1); }
-    Result<void> list_tables(std::span<const ManifestTable> tables) override;
-    std::shared_ptr<void> hold() override;
-
-  private:
-    Result<StoredRecord> read(LogAddress address, uint32_t size_hint, bool may_wait) const;
-    Result<void> load_listed(const ManifestSegment& listed);
-    /// True when the unlisted file belongs to the log's tail and was taken in.
-    Result<bool> load_unlisted(uint64_t id);
-    /// Scans a synced segment and writes its hint file. The scan's entries are sorted on return.
-    Result<SegmentScan> close_segment(const TableSegment& segment);
-    Result<void> discard_locked(uint64_t id);
-    Result<void> store_locked(Manifest next);
-    void remove_files(uint64_t id);
-    /// Removes segments that the manifest on disk still lists.
-    Result<void> remove_unlisted(std::span<const uint64_t> ids);
-
-    mutable ReservedDisk disk_;  // a way to the disk, no state of the set
-    const std::string directory_;
-    const std::unique_ptr<DirectoryLock> lock_;
-    const uint64_t directory_id_;
-    const uint64_t hash_seed_;
-    mutable SegmentTable table_;
-    std::atomic<uint64_t> next_table_id_{1};
-    std::shared_mutex change_mutex_;
-    Manifest manifest_;                // behind change_mutex_
-    bool manifest_uncertain_ = false;  // likewise: replacing it failed, and the disk may hold either
-    std::vector<uint64_t> gone_;       // likewise: have a file that says so until the manifest does
-};
-
 Result<std::unique_ptr<SegmentSet>> SegmentSet::open(Disk& disk, const std::string& directory,
                                                      uint64_t random_seed, unsigned databases) {
     if (auto made = disk.make_directory(directory); !made) return fail(made.error());
@@ -169,15 +82,15 @@ Result<std::unique_ptr<SegmentSet>> SegmentSet::open(Disk& disk, const std::stri
     if (!manifest) return fail(manifest.error());
     names = disk.list(directory);
     if (!names) return fail(names.error());
-    auto set = std::make_unique<SegmentSetImpl>(disk, directory, std::move(*lock), std::move(*manifest));
+    auto set = std::make_unique<SegmentSetWriter>(disk, directory, std::move(*lock), std::move(*manifest));
     if (auto loaded = set->load(*names); !loaded) return fail(loaded.error());
     // A start writes some small files, not all of them through this set.
     if (const auto free = disk.free_bytes(directory); free && *free < kRoomToStart) set->disk().release();
     return set;
 }
 
-SegmentSetImpl::SegmentSetImpl(Disk& disk, std::string directory, std::unique_ptr<DirectoryLock> lock,
-                               Manifest manifest)
+SegmentSetWriter::SegmentSetWriter(Disk& disk, std::string directory, std::unique_ptr<DirectoryLock> lock,
+                                   Manifest manifest)
     : disk_(disk, directory),
       directory_(std::move(directory)),
       lock_(std::move(lock)),
@@ -185,17 +98,17 @@ SegmentSetImpl::SegmentSetImpl(Disk& disk, std::string directory, std::unique_pt
       hash_seed_(manifest.hash_seed),
       manifest_(std::move(manifest)) {}
 
-std::string SegmentSetImpl::segment_path(uint64_t id) const {
+std::string SegmentSetWriter::segment_path(uint64_t id) const {
     return path_in(directory_, segment_file_name(id));
 }
 
-std::string SegmentSetImpl::hint_path(uint64_t id) const {
+std::string SegmentSetWriter::hint_path(uint64_t id) const {
     return path_in(directory_, hint_file_name(id));
 }
 
 // ---- opening
 
-Result<void> SegmentSetImpl::load(const std::vector<std::string>& names) {
+Result<void> SegmentSetWriter::load(const std::vector<std::string>& names) {
     table_.set_next_id(manifest_.next_segment_id);
     for (const std::string& name : names)
         if (const auto id = gone_id_of(name)) gone_.push_back(*id);
@@ -231,7 +144,7 @@ Result<void> SegmentSetImpl::load(const std::vector<std::string>& names) {
     return stored || stored.error().kind == ErrorKind::no_space ? Result<void>{} : stored;
 }
 
-Result<void> SegmentSetImpl::load_listed(const ManifestSegment& listed) {
+Result<void> SegmentSetWriter::load_listed(const ManifestSegment& listed) {
     TableSegment segment;
     segment.ticket = table_.reserve_for(listed.id, listed.bytes, listed.origin);
     segment.bytes = listed.bytes;
@@ -249,7 +162,7 @@ Result<void> SegmentSetImpl::load_listed(const ManifestSegment& listed) {
     return {};
 }
 
-Result<bool> SegmentSetImpl::load_unlisted(uint64_t id) {
+Result<bool> SegmentSetWriter::load_unlisted(uint64_t id) {
     if (id < manifest_.log_tail_id) return false;
     auto file = disk_.open(segment_path(id), true);
     if (!file) return fail(file.error());
@@ -270,9 +183,9 @@ Result<bool> SegmentSetImpl::load_unlisted(uint64_t id) {
     return true;
 }
 
-Result<RecoveryReport> SegmentSetImpl::recover(const std::function<void(SlotId, SpaceId, uint64_t)>& expected,
-                                               const std::function<void(const RecoveredKey&)>& on_key,
-                                               const std::function<void(double)>& progress) {
+Result<RecoveryReport> SegmentSetWriter::recover(const std::function<void(SlotId, SpaceId, uint64_t)>& expected,
+                                                 const std::function<void(const RecoveredKey&)>& on_key,
+                                                 const std::function<void(double)>& progress) {
     const std::lock_guard guard(change_mutex_);
     auto report = Recovery(disk_, directory_, manifest_, table_)
                       .run(unsealed_log_segments(), expected, on_key, progress);
@@ -293,16 +206,16 @@ Result<RecoveryReport> SegmentSetImpl::recover(const std::function<void(SlotId, 
 
 // ---- reading
 
-Result<StoredRecord> SegmentSetImpl::read(LogAddress address, uint32_t size_hint) const {
+Result<StoredRecord> SegmentSetWriter::read(LogAddress address, uint32_t size_hint) const {
     return read(address, size_hint, true);
 }
 
-Result<StoredRecord> SegmentSetImpl::read_cached(LogAddress address, uint32_t size_hint) const {
+Result<StoredRecord> SegmentSetWriter::read_cached(LogAddress address, uint32_t size_hint) const {
     constexpr uint32_t kSmallGuess = 1024;  // a second read of cached bytes is cheap
     return read(address, size_hint != 0 ? size_hint : kSmallGuess, false);
 }
 
-void SegmentSetImpl::will_read(LogAddress address) const {
+void SegmentSetWriter::will_read(LogAddress address) const {
     constexpr uint64_t kLikelyBytes = 1024;
     TableSegment segment;
     if (!table_.find_place(address.place(), segment) || !segment.file) return;
@@ -310,7 +223,7 @@ void SegmentSetImpl::will_read(LogAddress address) const {
                             kLikelyBytes);
 }
 
-Result<StoredRecord> SegmentSetImpl::read(LogAddress address, uint32_t size_hint, bool may_wait) const {
+Result<StoredRecord> SegmentSetWriter::read(LogAddress address, uint32_t size_hint, bool may_wait) const {
     constexpr size_t kGuess = 4096;
     constexpr uint64_t kMostWithoutWaiting = 64 << 10;
     TableSegment segment;
@@ -373,33 +286,33 @@ Result<StoredRecord> SegmentSetImpl::read(LogAddress address, uint32_t size_hint
     return stored;
 }
 
-std::vector<SegmentInfo> SegmentSetImpl::list() const {
+std::vector<SegmentInfo> SegmentSetWriter::list() const {
     std::vector<SegmentInfo> infos;
     for (const TableSegment& segment : table_.all())
         infos.push_back(info_of(segment, table_.live_bytes(segment.ticket)));
     return infos;
 }
 
-uint64_t SegmentSetImpl::total_bytes() const {
+uint64_t SegmentSetWriter::total_bytes() const {
     uint64_t sum = 0;
     for (const TableSegment& segment : table_.all()) sum += segment.bytes;
     return sum;
 }
 
-uint64_t SegmentSetImpl::live_bytes() const {
+uint64_t SegmentSetWriter::live_bytes() const {
     uint64_t sum = 0;
     for (const TableSegment& segment : table_.all()) sum += table_.live_bytes(segment.ticket);
     return sum;
 }
 
-Result<std::shared_ptr<File>> SegmentSetImpl::segment(uint64_t id) const {
+Result<std::shared_ptr<File>> SegmentSetWriter::segment(uint64_t id) const {
     TableSegment segment;
     if (!table_.find(id, segment) || !segment.file)
         return fail(ErrorKind::not_found, fmt::format("{} is missing", segment_path(id)));
     return segment.file;
 }
 
-Result<std::shared_ptr<HintFile>> SegmentSetImpl::hints(uint64_t id) const {
+Result<std::shared_ptr<HintFile>> SegmentSetWriter::hints(uint64_t id) const {
     TableSegment segment;
     if (!table_.find(id, segment) || !segment.sealed)
         return fail(ErrorKind::not_found, fmt::format("{} isn't sealed", segment_path(id)));
@@ -411,14 +324,14 @@ Result<std::shared_ptr<HintFile>> SegmentSetImpl::hints(uint64_t id) const {
     return hints;
 }
 
-LogAddress SegmentSetImpl::address_of(uint64_t id, uint64_t offset) const {
+LogAddress SegmentSetWriter::address_of(uint64_t id, uint64_t offset) const {
     TableSegment segment;
     TORC_CHECK(table_.find(id, segment));
     return LogAddress::of(segment.ticket.place, offset);
 }
 
-bool SegmentSetImpl::may_hold_older(SlotId slot, uint64_t hash, uint64_t hash2, Lsn lsn,
-                                    std::span<const uint64_t> except) const {
+bool SegmentSetWriter::may_hold_older(SlotId slot, uint64_t hash, uint64_t hash2, Lsn lsn,
+                                      std::span<const uint64_t> except) const {
     for (const TableSegment& segment : table_.all()) {
         const uint64_t id = segment.ticket.id;
         if (contains(except, id) || segment.lowest_lsn >= lsn) continue;
@@ -435,7 +348,7 @@ bool SegmentSetImpl::may_hold_older(SlotId slot, uint64_t hash, uint64_t hash2, 
     return false;
 }
 
-bool SegmentSetImpl::may_hold_older(Lsn lsn, std::span<const uint64_t> except) const {
+bool SegmentSetWriter::may_hold_older(Lsn lsn, std::span<const uint64_t> except) const {
     const std::vector<TableSegment> all = table_.all();
     return std::any_of(all.begin(), all.end(), [&](const TableSegment& segment) {
         return !contains(except, segment.ticket.id) && segment.lowest_lsn != 0 && segment.lowest_lsn < lsn;
@@ -444,18 +357,18 @@ bool SegmentSetImpl::may_hold_older(Lsn lsn, std::span<const uint64_t> except) c
 
 // ---- the writing side
 
-void SegmentSetImpl::adopt(const SegmentTicket& ticket, std::shared_ptr<File> file) {
+void SegmentSetWriter::adopt(const SegmentTicket& ticket, std::shared_ptr<File> file) {
     TableSegment segment;
     segment.ticket = ticket;
     segment.file = std::move(file);
     table_.insert(std::move(segment));
 }
 
-void SegmentSetImpl::exchange_file(uint64_t id, std::shared_ptr<File> file) {
+void SegmentSetWriter::exchange_file(uint64_t id, std::shared_ptr<File> file) {
     table_.update(id, [&](TableSegment& it) { it.file = std::move(file); });
 }
 
-void SegmentSetImpl::note_written(uint64_t id, uint64_t bytes, Lsn lowest_lsn, Lsn highest_lsn) {
+void SegmentSetWriter::note_written(uint64_t id, uint64_t bytes, Lsn lowest_lsn, Lsn highest_lsn) {
     table_.update(id, [&](TableSegment& it) {
         it.bytes = bytes;
         it.lowest_lsn = lowest_lsn;
@@ -463,7 +376,7 @@ void SegmentSetImpl::note_written(uint64_t id, uint64_t bytes, Lsn lowest_lsn, L
     });
 }
 
-std::vector<uint64_t> SegmentSetImpl::unsealed_log_segments() const {
+std::vector<uint64_t> SegmentSetWriter::unsealed_log_segments() const {
     std::vector<TableSegment> segments = table_.all();
     std::erase_if(segments, [](const TableSegment& segment) {
         return segment.sealed || segment.ticket.origin != format::SegmentOrigin::log;
@@ -473,7 +386,7 @@ std::vector<uint64_t> SegmentSetImpl::unsealed_log_segments() const {
     return ids;
 }
 
-Result<SegmentScan> SegmentSetImpl::close_segment(const TableSegment& segment) {
+Result<SegmentScan> SegmentSetWriter::close_segment(const TableSegment& segment) {
     const uint64_t id = segment.ticket.id;
     const auto size = segment.file->size();
     if (!size) return fail(size.error());
@@ -494,7 +407,7 @@ Result<SegmentScan> SegmentSetImpl::close_segment(const TableSegment& segment) {
     return scan;
 }
 
-Result<void> SegmentSetImpl::seal(uint64_t id) {
+Result<void> SegmentSetWriter::seal(uint64_t id) {
     TableSegment segment;
     if (!table_.find(id, segment) || !segment.file)
         return fail(ErrorKind::not_found, fmt::format("{} is missing", segment_path(id)));
@@ -524,7 +437,7 @@ Result<void> SegmentSetImpl::seal(uint64_t id) {
     return stored;
 }
 
-Result<SegmentInfo> SegmentSetImpl::finish(uint64_t id) {
+Result<SegmentInfo> SegmentSetWriter::finish(uint64_t id) {
     TableSegment segment;
     if (!table_.find(id, segment) || !segment.file)
         return fail(ErrorKind::not_found, fmt::format("{} is missing", segment_path(id)));
@@ -541,7 +454,7 @@ Result<SegmentInfo> SegmentSetImpl::finish(uint64_t id) {
     return info_of(segment, table_.live_bytes(segment.ticket));
 }
 
-Result<void> SegmentSetImpl::replace(std::span<const uint64_t> sources, std::span<const uint64_t> outputs) {
+Result<void> SegmentSetWriter::replace(std::span<const uint64_t> sources, std::span<const uint64_t> outputs) {
     const std::lock_guard guard(change_mutex_);
     Manifest next = manifest_;
     std::erase_if(next.segments, [&](const ManifestSegment& listed) { return contains(sources, listed.id); });
@@ -567,7 +480,7 @@ Result<void> SegmentSetImpl::replace(std::span<const uint64_t> sources, std::spa
 }
 
 /// A new name for the hint file takes no room, and says that the segment isn't missed.
-Result<void> SegmentSetImpl::remove_unlisted(std::span<const uint64_t> ids) {
+Result<void> SegmentSetWriter::remove_unlisted(std::span<const uint64_t> ids) {
     for (const uint64_t id : ids) {
         const std::string gone = path_in(directory_, gone_file_name(id));
         if (disk_.exists(gone)) continue;
@@ -588,7 +501,7 @@ Result<void> SegmentSetImpl::remove_unlisted(std::span<const uint64_t> ids) {
     return {};
 }
 
-Result<void> SegmentSetImpl::discard(uint64_t id) {
+Result<void> SegmentSetWriter::discard(uint64_t id) {
     const std::lock_guard guard(change_mutex_);
     if (manifest_uncertain_) {  // the file may be listed: first a manifest without it
         if (auto stored = store_locked(manifest_); !stored) return stored;
@@ -596,21 +509,21 @@ Result<void> SegmentSetImpl::discard(uint64_t id) {
     return discard_locked(id);
 }
 
-Result<void> SegmentSetImpl::discard_locked(uint64_t id) {
+Result<void> SegmentSetWriter::discard_locked(uint64_t id) {
     table_.erase(id);
     remove_files(id);
     return disk_.sync_directory(directory_);
 }
 
 /// What can't be removed now is removed as a leftover at the next start.
-void SegmentSetImpl::remove_files(uint64_t id) {
+void SegmentSetWriter::remove_files(uint64_t id) {
     for (const std::string& path : {segment_path(id), hint_path(id)}) {
         if (!disk_.exists(path)) continue;
         if (auto removed = disk_.remove(path); !removed) log_warning("{}", removed.error().message);
     }
 }
 
-Result<void> SegmentSetImpl::store_locked(Manifest next) {
+Result<void> SegmentSetWriter::store_locked(Manifest next) {
     next.next_segment_id = table_.next_id();
     next.log_tail_id = table_.log_tail_id();
     for (const ManifestSegment& segment : next.segments)
@@ -626,7 +539,7 @@ Result<void> SegmentSetImpl::store_locked(Manifest next) {
     return {};
 }
 
-Result<bool> SegmentSetImpl::admit_all_types() {
+Result<bool> SegmentSetWriter::admit_all_types() {
     const std::lock_guard guard(change_mutex_);
     if (manifest_.version == kNewestManifest) return true;
     Manifest next = manifest_;
@@ -640,12 +553,12 @@ Result<bool> SegmentSetImpl::admit_all_types() {
     return false;
 }
 
-std::vector<ManifestTable> SegmentSetImpl::tables() {
+std::vector<ManifestTable> SegmentSetWriter::tables() {
     const std::shared_lock guard(change_mutex_);
     return manifest_.tables;
 }
 
-Result<void> SegmentSetImpl::list_tables(std::span<const ManifestTable> tables) {
+Result<void> SegmentSetWriter::list_tables(std::span<const ManifestTable> tables) {
     const std::lock_guard guard(change_mutex_);
     TORC_CHECK(manifest_.version == kNewestManifest);
     Manifest next = manifest_;
@@ -660,7 +573,7 @@ Result<void> SegmentSetImpl::list_tables(std::span<const ManifestTable> tables) 
     return store_locked(std::move(next));
 }
 
-std::shared_ptr<void> SegmentSetImpl::hold() {
+std::shared_ptr<void> SegmentSetWriter::hold() {
     return std::make_shared<std::shared_lock<std::shared_mutex>>(change_mutex_);
 }
 

@@ -1,5 +1,5 @@
-// The writing side of a SegmentSet, for the log, for compaction and for backups. There's one implementation
-// of both faces; of() gives this one.
+// The writing side of a SegmentSet, for the log, for compaction and for backups. It is the one
+// implementation of SegmentSet; of() gives it.
 //
 // Life of a log segment:         reserve -> adopt (when the file exists) -> seal.
 // Life of a compaction output:   reserve -> create its file, adopt -> write -> finish -> relocate the index
@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <shared_mutex>
 #include <span>
 #include <string>
 #include <vector>
@@ -20,82 +21,125 @@
 #include "engine/format/manifest.h"
 #include "engine/log/reserved_disk.h"
 #include "engine/log/segment_set.h"
+#include "engine/log/segment_table.h"
 
 namespace torc {
 
-/// An id and a place that nobody else has.
-struct SegmentTicket {
-    uint64_t id = 0;
-    uint32_t place = 0;
-    format::SegmentOrigin origin = format::SegmentOrigin::log;
-    uint32_t places = 1;  // more when the segment is larger than 256 MB: LogAddress::of() runs into the next
-};
+struct SegmentScan;
 
-class SegmentSetWriter : public SegmentSet {
+class SegmentSetWriter final : public SegmentSet {
   public:
     static SegmentSetWriter& of(SegmentSet& set) { return static_cast<SegmentSetWriter&>(set); }
 
-    virtual ReservedDisk& disk() = 0;
-    virtual uint64_t directory_id() const = 0;
-    virtual std::string segment_path(uint64_t id) const = 0;
-    virtual std::string hint_path(uint64_t id) const = 0;
+    SegmentSetWriter(Disk& disk, std::string directory, std::unique_ptr<DirectoryLock> lock, Manifest manifest);
+
+    /// Fills the table from the manifest and the directory's file names, and removes leftovers.
+    Result<void> load(const std::vector<std::string>& names);
+
+    uint64_t hash_seed() const override { return hash_seed_; }
+    const std::string& directory() const override { return directory_; }
+    Result<RecoveryReport> recover(const std::function<void(SlotId, SpaceId, uint64_t)>& expected,
+                                   const std::function<void(const RecoveredKey&)>& on_key,
+                                   const std::function<void(double)>& progress) override;
+    Result<StoredRecord> read(LogAddress address, uint32_t size_hint) const override;
+    Result<StoredRecord> read_cached(LogAddress address, uint32_t size_hint) const override;
+    void will_read(LogAddress address) const override;
+    void add_live(LogAddress address, uint32_t size) override { table_.add_live(address.place(), size); }
+    void remove_live(LogAddress address, uint32_t size) override {
+        table_.add_live(address.place(), -static_cast<int64_t>(size));
+    }
+    std::vector<SegmentInfo> list() const override;
+    uint64_t total_bytes() const override;
+    uint64_t live_bytes() const override;
+
+    ReservedDisk& disk() { return disk_; }
+    uint64_t directory_id() const { return directory_id_; }
+    std::string segment_path(uint64_t id) const;
+    std::string hint_path(uint64_t id) const;
 
     /// No I/O.
-    virtual SegmentTicket reserve(uint64_t max_bytes, format::SegmentOrigin origin) = 0;
+    SegmentTicket reserve(uint64_t max_bytes, format::SegmentOrigin origin) {
+        return table_.reserve(max_bytes, origin);
+    }
     /// Gives back a ticket that was never adopted.
-    virtual void release(const SegmentTicket& ticket) = 0;
+    void release(const SegmentTicket& ticket) { table_.release(ticket); }
 
     /// The file stands at segment_path(ticket.id): reads at its place work from now on.
-    virtual void adopt(const SegmentTicket& ticket, std::shared_ptr<File> file) = 0;
+    void adopt(const SegmentTicket& ticket, std::shared_ptr<File> file);
     /// Another file took this one's name (after a failed sync). Readers of the old one finish on it.
-    virtual void exchange_file(uint64_t id, std::shared_ptr<File> file) = 0;
+    void exchange_file(uint64_t id, std::shared_ptr<File> file);
     /// Appending to an adopted segment: its size and LSNs, for list(). Cheap.
-    virtual void note_written(uint64_t id, uint64_t bytes, Lsn lowest_lsn, Lsn highest_lsn) = 0;
+    void note_written(uint64_t id, uint64_t bytes, Lsn lowest_lsn, Lsn highest_lsn);
 
     /// Closes a log segment, which the log has synced: scans it, writes its hint file, lists it in the
     /// manifest. Segments of the log are sealed in the order of their LSNs. A segment without a record is
     /// removed instead.
-    virtual Result<void> seal(uint64_t id) = 0;
+    Result<void> seal(uint64_t id);
     /// Syncs a compaction's output and does the same, but doesn't list it yet: replace() does that.
-    virtual Result<SegmentInfo> finish(uint64_t id) = 0;
+    Result<SegmentInfo> finish(uint64_t id);
     /// Lists the outputs and drops the sources in one replacement of the manifest, then removes the sources'
     /// files. Before the call no index entry may refer to a source any more. Without outputs this works on a
     /// full disk, too: the sources go first, and the manifest when there's room.
-    virtual Result<void> replace(std::span<const uint64_t> sources, std::span<const uint64_t> outputs) = 0;
+    Result<void> replace(std::span<const uint64_t> sources, std::span<const uint64_t> outputs);
     /// Removes an adopted segment that isn't listed (a compaction that gave up, an empty log segment).
-    virtual Result<void> discard(uint64_t id) = 0;
+    Result<void> discard(uint64_t id);
     /// Log segments that aren't sealed, by id, which is the order of their LSNs.
-    virtual std::vector<uint64_t> unsealed_log_segments() const = 0;
+    std::vector<uint64_t> unsealed_log_segments() const;
 
     /// Invariant 9: whether a segment other than `except` may hold a record of this key older than `lsn`.
     /// True when it can't be excluded.
-    virtual bool may_hold_older(SlotId slot, uint64_t hash, uint64_t hash2, Lsn lsn,
-                                std::span<const uint64_t> except) const = 0;
+    bool may_hold_older(SlotId slot, uint64_t hash, uint64_t hash2, Lsn lsn,
+                        std::span<const uint64_t> except) const;
     /// The same for any key at all: what flush and swap records ask.
-    virtual bool may_hold_older(Lsn lsn, std::span<const uint64_t> except) const = 0;
+    bool may_hold_older(Lsn lsn, std::span<const uint64_t> except) const;
 
     /// The segment's file, for a SegmentScanner or to read entries one by one.
-    virtual Result<std::shared_ptr<File>> segment(uint64_t id) const = 0;
+    Result<std::shared_ptr<File>> segment(uint64_t id) const;
     /// A sealed segment's hints; corrupt or not_found when they can't be used.
-    virtual Result<std::shared_ptr<HintFile>> hints(uint64_t id) const = 0;
-    virtual LogAddress address_of(uint64_t id, uint64_t offset) const = 0;
+    Result<std::shared_ptr<HintFile>> hints(uint64_t id) const;
+    LogAddress address_of(uint64_t id, uint64_t offset) const;
 
     /// Marks the directory as one with records that older formats don't know, before the first is written
     /// (manifest.h). False when the disk is too full for that and the directory admits pages already: deltas must
     /// then not be written.
-    virtual Result<bool> admit_all_types() = 0;
+    Result<bool> admit_all_types();
 
     /// The tables that the manifest lists, by shard.
-    virtual std::vector<ManifestTable> tables() = 0;
+    std::vector<ManifestTable> tables();
     /// Higher than that of any table in the directory. No I/O.
-    virtual uint64_t new_table_id() = 0;
+    uint64_t new_table_id() { return next_table_id_.fetch_add(1); }
     /// Lists the tables in place of their shards' older ones, in one replacement of the manifest. After an error the
     /// disk may have either manifest.
-    virtual Result<void> list_tables(std::span<const ManifestTable> tables) = 0;
+    Result<void> list_tables(std::span<const ManifestTable> tables);
 
     /// While any holder lives, no file of the directory is removed and the manifest isn't replaced:
     /// what it says stays as it is. Keep it short (hard links); to be dropped by the thread that took it.
-    virtual std::shared_ptr<void> hold() = 0;
+    std::shared_ptr<void> hold();
+
+  private:
+    Result<StoredRecord> read(LogAddress address, uint32_t size_hint, bool may_wait) const;
+    Result<void> load_listed(const ManifestSegment& listed);
+    /// True when the unlisted file belongs to the log's tail and was taken in.
+    Result<bool> load_unlisted(uint64_t id);
+    /// Scans a synced segment and writes its hint file. The scan's entries are sorted on return.
+    Result<SegmentScan> close_segment(const TableSegment& segment);
+    Result<void> discard_locked(uint64_t id);
+    Result<void> store_locked(Manifest next);
+    void remove_files(uint64_t id);
+    /// Removes segments that the manifest on disk still lists.
+    Result<void> remove_unlisted(std::span<const uint64_t> ids);
+
+    mutable ReservedDisk disk_;  // a way to the disk, no state of the set
+    const std::string directory_;
+    const std::unique_ptr<DirectoryLock> lock_;
+    const uint64_t directory_id_;
+    const uint64_t hash_seed_;
+    mutable SegmentTable table_;
+    std::atomic<uint64_t> next_table_id_{1};
+    std::shared_mutex change_mutex_;
+    Manifest manifest_;                // behind change_mutex_
+    bool manifest_uncertain_ = false;  // likewise: replacing it failed, and the disk may hold either
+    std::vector<uint64_t> gone_;       // likewise: have a file that says so until the manifest does
 };
 
 }  // namespace torc

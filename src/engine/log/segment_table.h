@@ -16,11 +16,19 @@
 #include "base/io/disk.h"
 #include "engine/format/address.h"
 #include "engine/format/format.h"
+#include "engine/format/address.h"
 #include "engine/format/hint_file.h"
 #include "engine/log/segment_set.h"
-#include "engine/log/segment_set_writer.h"
 
 namespace torc {
+
+/// An id and a place that nobody else has.
+struct SegmentTicket {
+    uint64_t id = 0;
+    uint32_t place = 0;
+    format::SegmentOrigin origin = format::SegmentOrigin::log;
+    uint32_t places = 1;  // more when the segment is larger than 256 MB: LogAddress::of() runs into the next
+};
 
 /// One segment that stands on disk. The fields are a snapshot; the table holds the truth.
 struct TableSegment {
