@@ -235,6 +235,19 @@ TEST(StoreTables, AMissingTableFailsItsShardUntilItIsBackOrFlushed) {
     EXPECT_FALSE(t.store->is_table_damaged(0));
 }
 
+TEST(StoreTables, SwitchingTheLogOnFailsIfAColdKeyCannotBeRead) {
+    TieredStore t;
+    t.fill(2);
+    t.unload("key:0");
+    ASSERT_TRUE(t.store->set_log_enabled(false));
+    t.set("key:1", "unlogged");
+    t.disk.fail_read_at(t.disk.read_operations() + 1, ErrorKind::io, false);
+    EXPECT_FALSE(t.store->set_log_enabled(true));
+    ASSERT_TRUE(t.store->set_log_enabled(true));
+    t.restart();
+    t.check();
+}
+
 TEST(StoreTables, ADamagedLogRecordStaysDamagedUnlessRamHasIt) {
     TieredStore t;
     t.fill(2);

@@ -73,6 +73,7 @@ class LogBase {
     Result<void> copy_cold(SpaceId db, SlotId slot, LogAddress from) {
         if (auto room = wait_for_room(); !room) return room;
         const auto stored = index_.segments->read(from, 0);
+        if (!stored && stored.error().kind != ErrorKind::corrupt) return fail(stored.error());
         if (!stored || stored->value_damaged) return {};  // nothing that could be copied
         const KeyRef key{stored->key, hash64(stored->key, index_.hash_seed), slot};
         std::lock_guard guard(index_.shards[shard_of(slot)].lock);
