@@ -72,9 +72,9 @@ bool StoreExpiry::expire_one_cold(WriteBatch& batch, int64_t now_ms, const Expir
     stored.expire_at_ms = head->expire_at_ms;
     stored.padded_size = head->padded_size;
     records_.begin(batch, now_ms);
+    on_expired(ref.db(), {head->key, head->type, head->value, head->expire_at_ms});
     records_.erase_cold(batch, ref.db(), {head->key, ref.hash, ref.slot()}, address, stored,
                         RecordStore::Removal::expired);
-    on_expired(ref.db(), {head->key, head->type, head->value, head->expire_at_ms});
     records_.commit(batch);
     return true;
 }
@@ -136,12 +136,12 @@ unsigned StoreExpiry::expire_in_table(WriteBatch& batch, const ShardTable& table
             return on_expired(db, {entry.key.bytes, entry.type, entry.value, due_ms, true});
         }
         records_.begin(batch, now_ms);
+        on_expired(db, {entry.key.bytes, entry.type, entry.value, entry.expire_at_ms});
         if (Record* const copy = index_.resident(db, entry.key))
             records_.erase(batch, db, entry.key, copy, RecordStore::Removal::expired);
         else
             records_.erase_cold(batch, db, entry.key, address, table.stored(entry),
                                 RecordStore::Removal::expired);
-        on_expired(db, {entry.key.bytes, entry.type, entry.value, entry.expire_at_ms});
         records_.commit(batch);
         ++removed;
     });
