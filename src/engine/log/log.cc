@@ -207,6 +207,7 @@ Result<std::unique_ptr<Log>> Log::open(SegmentSet& segments, const Clock& clock,
 }
 
 void Log::Core::open_segment(Lsn base_lsn, uint64_t frame_bytes) {
+    TORC_CHECK(active == nullptr || base_lsn >= std::max(active->base_lsn, active->highest_lsn));  // Invariant 4
     auto segment = std::make_shared<LogSegment>();
     segment->max_bytes = std::max(options.segment_bytes, frame_bytes + kSegmentHeaderBytes);
     segment->ticket = segments.reserve(segment->max_bytes, format::SegmentOrigin::log);

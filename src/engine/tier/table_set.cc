@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace torc {
 
 TableSet::TableSet(std::atomic<int64_t>& used_bytes)
@@ -70,6 +72,7 @@ void TableSet::thaw(ShardTier& tier, const SupersededKeys& kept) {
 
 void TableSet::install(ShardTier& tier, std::shared_ptr<const Table> file, const ManifestTable& listing) {
     const std::shared_ptr<const ShardTable> old = std::move(tier.table);
+    TORC_CHECK(old == nullptr || listing.watermark >= old->listing().watermark);  // Invariant 23
     tier.table = std::make_shared<ShardTable>(files_, std::move(file), listing,
                                               old ? old->generation() + 1 : 1, recount_requests_);
     if (old != nullptr && old->file() != nullptr) old->file()->retire();
