@@ -1,4 +1,4 @@
-// For bytes that are seldom in the cache and are read out of order: each line would be waited for by itself.
+// Prefetches bytes that are read out of order, so that their cache misses overlap.
 #pragma once
 
 #include <algorithm>
@@ -18,9 +18,9 @@ namespace torc {
 /// For a buffer that is appended to between other work: the lines of about the next `bytes` behind `end`.
 /// They need not exist.
 [[gnu::always_inline]] inline void prefetch_for_append(const char* end, size_t bytes) {
-    constexpr size_t kLine = 64, kMost = 1024;
+    constexpr size_t kLine = 64, kMaxBytes = 1024;
     const auto first = reinterpret_cast<uintptr_t>(end);
-    for (size_t at = kLine; at < std::min(bytes, kMost) + kLine; at += kLine)
+    for (size_t at = kLine; at < std::min(bytes, kMaxBytes) + kLine; at += kLine)
         __builtin_prefetch(reinterpret_cast<const void*>(first + at),
                            1);  // NOLINT(performance-no-int-to-ptr)
 }

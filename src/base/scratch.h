@@ -5,8 +5,7 @@
 
 namespace torc {
 
-/// For when their contents aren't needed any more: one huge command must not take its room out of maxmemory
-/// for good.
+/// Frees oversized buffers after use, so that one huge command doesn't hold memory for ever.
 template <class... Containers>
 void release_if_large(Containers&... scratch) {
     constexpr size_t kKeptBytes = 256 << 10;

@@ -1,4 +1,4 @@
-// What scripts and functions say of themselves: `#!lua flags=...` and redis.register_function{flags=...}.
+// The flags that scripts declare: `#!lua flags=...` and redis.register_function{flags=...}.
 #pragma once
 
 #include <cstdint>

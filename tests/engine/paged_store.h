@@ -109,7 +109,7 @@ class PagedStore {
         for (const auto& entry : model) frame([&] { edit(entry.first); });
     }
 
-    /// What StoreMaintenance::step() does.
+    /// Mirrors StoreMaintenance::step().
     void maintain() {
         const bool sealing = store->log().background_step();
         const bool checkpointing = store->checkpoint_step(guard->needs_checkpoint());

@@ -1,4 +1,4 @@
-// What the log says at the start about directives that are taken, and do nothing here.
+// The startup messages about directives that are accepted but have no effect.
 #pragma once
 
 #include <string>

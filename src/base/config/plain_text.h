@@ -9,8 +9,7 @@
 
 namespace torc {
 
-/// UTF-8 or what else was there, lines ended by '\n'. invalid: bytes that no text has; the error says what to
-/// do.
+/// Converts UTF-16 to UTF-8, and all line ends to '\n'. Binary data is ErrorKind::invalid.
 Result<std::string> plain_text(std::string_view bytes);
 
 }  // namespace torc

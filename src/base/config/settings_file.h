@@ -1,4 +1,4 @@
-// Replacing a file that belongs to somebody: its owner and permissions stay, unless they expose secrets.
+// Replaces an operator's file. Its owner and permissions stay, unless they expose secrets.
 #pragma once
 
 #include <string>
@@ -8,7 +8,7 @@
 
 namespace torc {
 
-/// As a whole, durable on return. After an error the old file or the new one is there, whole, and no draft.
+/// The replacement is atomic, and durable on return. An error leaves no temporary file.
 /// `has_secrets`: others than its owner and group lose their access, and a new file is for its owner alone.
 Result<void> replace_settings_file(const std::string& path, std::string_view bytes, bool has_secrets);
 

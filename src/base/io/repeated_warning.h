@@ -1,5 +1,5 @@
-// A trouble that lasts, or comes again and again, is said in the log once, then once a minute: a line for
-// each attempt would fill the disk that may be the trouble. Its end is said when its beginning was.
+// Logs a lasting or recurring error once a minute, because a line for each attempt could fill the disk. The
+// end of the error is logged only if the error was.
 //
 // Any thread. `clock` must outlive it.
 #pragma once
@@ -16,7 +16,7 @@ class RepeatedWarning {
   public:
     explicit RepeatedWarning(const Clock& clock) : clock_(clock) {}
 
-    /// True when it went to the log.
+    /// Returns true if the message was logged.
     bool say(std::string_view trouble);
     void over(std::string_view relief);
 
@@ -25,7 +25,7 @@ class RepeatedWarning {
     std::mutex mutex_;
     int64_t said_at_ns_ = 0;
     bool ever_said_ = false;
-    bool is_open_ = false;  // the last line said the trouble, not its end
+    bool is_open_ = false;  // the last line reported the error, not its end
     uint64_t unsaid_ = 0;
 };
 

@@ -80,7 +80,7 @@ void FreePages::take(void* begin, size_t bytes) {
              });
 }
 
-void FreePages::release(size_t least_free) {
+void FreePages::release(size_t min_free) {
     for (size_t i = 0; i < kLeaves; ++i) {
         HugePage* const pages = leaves_[i].load(std::memory_order_acquire);
         for (size_t j = 0; pages != nullptr && j < kPerLeaf; ++j) {
@@ -91,7 +91,7 @@ void FreePages::release(size_t least_free) {
             };
             size_t count = 0;
             for (const uint64_t word : pages[j].free) count += static_cast<size_t>(std::popcount(word));
-            if (count < least_free || count == kPagesPerHugePage) continue;
+            if (count < min_free || count == kPagesPerHugePage) continue;
             for (size_t from = 0; from < kPagesPerHugePage; ++from) {
                 size_t to = from;
                 while (is_free(to)) ++to;

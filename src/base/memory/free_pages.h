@@ -1,9 +1,8 @@
 // Free memory that stays where it is until a whole huge page is free, and only then goes back to the kernel.
 //
-// Memory lies on huge pages, since every command touches a random record. Given free pages back one by one,
-// the kernel breaks the huge pages up, and all that is left on them costs more from then on: a cache that
-// worked for some minutes took twice the CPU time per command. So this keeps a bit for each free page of 4
-// KB, 64 bytes for each huge page that had any.
+// Memory lies on huge pages, since every command touches a random record. Returning single pages makes the
+// kernel split the huge pages, which doubled a cache's CPU time per command within minutes. So this class
+// keeps a bit for each free 4 KB page.
 //
 // Thread-safe; allocates nothing by malloc, for an allocator calls it.
 #pragma once
@@ -22,15 +21,14 @@ class FreePages {
     static constexpr size_t kPage = 4096;
     static constexpr size_t kHugePage = 2UL << 20;
 
-    /// The range isn't used any more, whatever it holds. Both ends lie on pages. False when there's no memory
-    /// to note it: then it's still the caller's.
+    /// Marks a page-aligned range as free. Returns false, and leaves it to the caller, if memory runs out.
     bool put(void* begin, size_t bytes);
     /// The range, or a part of one that was put, is used again; it's all zero.
     void take(void* begin, size_t bytes);
     /// Gives back all free pages, though it breaks huge pages up.
     void release_all() { release(1); }
-    /// As release_all(), but only in huge pages that have at least `least_free` free pages.
-    void release(size_t least_free);
+    /// As release_all(), but only in huge pages that have at least `min_free` free pages.
+    void release(size_t min_free);
 
   private:
     static constexpr size_t kPerLeaf = 8192;  // huge pages: 16 GB

@@ -6,10 +6,10 @@ namespace torc {
 namespace {
 
 constexpr uint64_t kOutsideHeapBytes = 20 << 20;  // code, stacks and the heap of an empty server
-constexpr uint64_t kLeastGapsBytes = 2 << 20;
+constexpr uint64_t kMinGapsBytes = 2 << 20;
 constexpr int64_t kLookEveryUs = 100'000;
 constexpr int64_t kLookNearLimitUs = 20'000;
-constexpr int64_t kLeastWorkUs = 10, kLeastRestUs = 200;  // a step that meets a lock ends at once
+constexpr int64_t kMinWorkUs = 10, kMinRestUs = 200;  // a step that meets a lock ends at once
 constexpr int64_t kWasteLastsUs = 3'000'000;
 // After work, the thread rests for so many times as long.
 constexpr int64_t kRestAfterRelease = 10, kRestInPass = 4, kRestAfterPass = 20;
@@ -33,7 +33,7 @@ int64_t ResidentLimit::step(uint64_t maxmemory_bytes) {
     if (is_in_pass_) return continue_pass(is_urgent);
 
     const AllocatorUse use = process_.allocator_use();
-    least_gaps_bytes_ = std::min(least_gaps_bytes_, gaps_of(use));
+    min_gaps_bytes_ = std::min(min_gaps_bytes_, gaps_of(use));
     // An allocator that doesn't tell what is in use is held only to maxmemory.
     if (use.allocated == 0 || resident <= resident_goal_for(use.allocated) + use.allocated / 8)
         wasteful_since_us_.reset();
@@ -57,21 +57,20 @@ bool ResidentLimit::is_worth_a_pass(const AllocatorUse& use) const {
     // tells, so one comes after a time that grows with its cost.
     const bool is_retry_due =
         now_us() - pass_ended_us_ > (pass_ended_us_ - pass_began_us_) * kRestAfterPass + kWasteLastsUs;
-    return gaps_of(use) >
-           (is_retry_due ? 0 : least_gaps_bytes_) + std::max(use.allocated / 16, kLeastGapsBytes);
+    return gaps_of(use) > (is_retry_due ? 0 : min_gaps_bytes_) + std::max(use.allocated / 16, kMinGapsBytes);
 }
 
 int64_t ResidentLimit::continue_pass(bool is_urgent) {
     const int64_t began_us = now_us();
     is_in_pass_ = process_.defragment_step();
     if (!is_in_pass_) {
-        least_gaps_bytes_ = gaps_of(process_.allocator_use());
+        min_gaps_bytes_ = gaps_of(process_.allocator_use());
         pass_ended_us_ = now_us();
     }
     const int64_t work_us = now_us() - began_us;
     // With rests, writers at full speed would open gaps faster than the pass closes them.
-    if (is_urgent && work_us >= kLeastWorkUs) return 0;
-    return std::clamp(work_us * kRestInPass, kLeastRestUs, kLookNearLimitUs);
+    if (is_urgent && work_us >= kMinWorkUs) return 0;
+    return std::clamp(work_us * kRestInPass, kMinRestUs, kLookNearLimitUs);
 }
 
 void ResidentLimit::release(uint64_t goal_bytes) {

@@ -43,7 +43,7 @@ class ResidentLimit {
     int64_t next_release_us_ = 0;
     bool is_in_pass_ = false;
     int64_t pass_began_us_ = 0, pass_ended_us_ = 0;
-    uint64_t least_gaps_bytes_ = 0;  // since the last pass ended
+    uint64_t min_gaps_bytes_ = 0;  // since the last pass ended
 };
 
 }  // namespace torc

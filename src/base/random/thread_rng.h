@@ -1,5 +1,5 @@
-// What a thread draws from where no Rng is handed in: SPOP's members, the ids of values in pages. The kernel
-// seeds it; the simulator seeds it anew, so that a run repeats. Not for secrets.
+// The thread's own generator, for code that is given no Rng, such as SPOP. The kernel seeds it, or the
+// simulator, so that a run repeats. It is not for secrets.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Words whose case doesn't count, whatever the locale.
+// Case-insensitive handling of ASCII text, independent of the locale.
 #pragma once
 
 #include <cstddef>

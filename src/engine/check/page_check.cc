@@ -19,7 +19,7 @@ using format::RecordKind;
 
 class PageCounter {
   public:
-    /// Pages, and keys that have had some.
+    /// The first pass notes the pages, and the keys that have ever owned pages.
     void note(const RecordView& record) {
         if (record.kind == RecordKind::flush) {
             Lsn& flushed = flushed_[record.db % flushed_.size()];
@@ -32,7 +32,7 @@ class PageCounter {
             keep_newest(owners_[name_of(record)], record);
         }
     }
-    /// What has become of those keys.
+    /// The second pass finds the newest records of those keys.
     void note_owner(const RecordView& record) {
         if (!is_of_key(record) || holds_pages(record.db)) return;
         const auto owner = owners_.find(name_of(record));

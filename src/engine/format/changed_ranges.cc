@@ -57,7 +57,7 @@ void ChangedRanges::add(const PageSplice& splice) {
         ranges_.emplace_back();
         first = ranges_.begin() + position;
         std::move_backward(first, ranges_.end() - 1, ranges_.end());
-        is_complete_ = ranges_.size() <= kMostRanges;
+        is_complete_ = ranges_.size() <= kMaxRanges;
     } else if (removed == 0 && added == 0) {
         ranges_.erase(first, last);
         return;

@@ -20,7 +20,7 @@ struct PageSplice {
 class ChangedRanges {
   public:
     /// Adding a splice takes time in proportion to the ranges. Beyond this number they aren't tracked.
-    static constexpr size_t kMostRanges = 256;
+    static constexpr size_t kMaxRanges = 256;
 
     void clear();
     /// The splice's offset counts in the page as all earlier splices have left it.

@@ -10,14 +10,14 @@ namespace {
 /// Takes a varint of at most 35 bits off the front. That holds every number of a delta, and sums can't
 /// overflow.
 inline bool take_delta_number(std::string_view& bytes, uint64_t& number) {
-    constexpr size_t kMostBytes = 5;
+    constexpr size_t kMaxBytes = 5;
     if (!bytes.empty() && static_cast<unsigned char>(bytes[0]) < 0x80) {
         number = static_cast<unsigned char>(bytes[0]);
         bytes.remove_prefix(1);
         return true;
     }
     number = 0;
-    for (size_t i = 0; i < bytes.size() && i < kMostBytes; ++i) {
+    for (size_t i = 0; i < bytes.size() && i < kMaxBytes; ++i) {
         const auto byte = static_cast<unsigned char>(bytes[i]);
         number |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);
         if (byte >= 0x80) continue;

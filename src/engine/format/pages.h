@@ -1,7 +1,6 @@
 // Pages: the parts of a value that is larger than one record should be. A page is a record as any other, in
 // an index of its own beside that of the database's keys (SpaceId: kPagesOf). So the log, recovery,
-// compaction, scrubbing, cold reads and unloading treat it as any, and what walks or counts keys never meets
-// it.
+// compaction and eviction need no special case, and walks and counts of keys never see a page.
 //
 //   page's name   [collection 8][number 4]    in the slot of the key whose value it belongs to
 //   key's record  [layout 1, bit 0 set][collection 8][bound 4]...     page numbers are below the bound
@@ -49,7 +48,7 @@ class PageName {
     std::array<char, kBytes> bytes_;
 };
 
-/// Where a key is, or its pages.
+/// The database and slot of a key or of its pages.
 struct PagePlace {
     DbId db = 0;  // physical
     SlotId slot = 0;
@@ -65,7 +64,7 @@ inline constexpr ValueType kPageType = ValueType::string;
 inline constexpr ValueType kCondemnedType = ValueType::cell;
 inline constexpr ValueType kHomeType = ValueType::list;
 
-/// What a key's record says of its pages.
+/// The reference from a key's record to its pages.
 struct PageOwner {
     uint64_t collection = 0;
     PageNumber bound = 0;
@@ -78,7 +77,7 @@ inline constexpr bool may_own_pages(ValueType type) {
     return type != ValueType::string;
 }
 
-/// By its first byte: the collected form with the flag for pages (repl/versions/cell_codec.h).
+/// The first byte of a paged cell has the flag for pages (repl/versions/cell_codec.h).
 inline bool is_paged_cell(std::string_view cell) {
     return cell.size() >= PageOwner::kBytes && (static_cast<uint8_t>(cell[0]) & 0xf2) == 0x32;
 }

@@ -1,4 +1,4 @@
-// Where a record belongs: the keys of a physical database, or the pages of its large values (pages.h).
+// A space holds the keys of a physical database, or the pages of its large values (pages.h).
 #pragma once
 
 #include <cstdint>

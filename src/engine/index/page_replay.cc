@@ -19,7 +19,7 @@ namespace {
 constexpr uint64_t kImageGapWorthReading = 8
                                            << 10;  // bytes between two images: read along rather than skipped
 constexpr uint64_t kImageBytesAtOnce = 256 << 10;
-constexpr size_t kMostPrefetchedOfPage = 2048;  // bytes
+constexpr size_t kMaxPrefetchedOfPage = 2048;  // bytes
 
 /// False when the range lies outside the page.
 bool apply_delta_range(ReplayedPage& page, const DeltaReader::Range& range) {
@@ -148,7 +148,7 @@ class PageReplay {
         for (const ReplayedPage* const page : targets_)
             if (is_changed(page)) __builtin_prefetch(page->record.get());
         for (const ReplayedPage* const page : targets_)
-            if (is_changed(page)) prefetch_rest(page->record->value(), kMostPrefetchedOfPage);
+            if (is_changed(page)) prefetch_rest(page->record->value(), kMaxPrefetchedOfPage);
         return std::ranges::any_of(targets_, is_changed);
     }
 

@@ -9,9 +9,9 @@
 namespace torc {
 namespace {
 
-constexpr uint64_t kHeadBytes = 1024;         // read of a record that has no neighbours
-constexpr uint64_t kGapBetweenHeads = 8192;   // between two records: read along rather than skipped
-constexpr uint64_t kMostAtOnce = 1ULL << 20;  // bytes of one read
+constexpr uint64_t kHeadBytes = 1024;        // read of a record that has no neighbours
+constexpr uint64_t kGapBetweenHeads = 8192;  // between two records: read along rather than skipped
+constexpr uint64_t kMaxAtOnce = 1ULL << 20;  // bytes of one read
 
 /// Holds nothing if the bytes are no record.
 using ParsedHead = Result<std::optional<RecordView>>;
@@ -75,7 +75,7 @@ Result<void> LogSnapshot::read(std::span<const LogAddress> addresses, const Visi
         uint64_t end = begin + kHeadBytes;
         size_t past = i + 1;
         while (past < addresses.size() && offset_of(past) <= end + kGapBetweenHeads &&
-               offset_of(past) + kHeadBytes - begin <= kMostAtOnce && segment_of(addresses[past]) == segment)
+               offset_of(past) + kHeadBytes - begin <= kMaxAtOnce && segment_of(addresses[past]) == segment)
             end = offset_of(past++) + kHeadBytes;
         bytes.resize(end - begin);
         const auto count = segment->file->read_at(begin, bytes);

@@ -1,6 +1,5 @@
-// Reads the heads of many records at once, for who has only their addresses: what they're called, and when
-// they expire. It goes in the order of the log, and neighbours come with one read. So a whole keyspace costs
-// no more than reading the log from end to end, and a few keys cost a few small reads.
+// Reads the keys and expiry times of many records by their addresses, in the order of the log. Neighbours
+// share a read, so a whole keyspace costs one sequential pass, and a few keys cost a few small reads.
 #pragma once
 
 #include <cstdint>
@@ -21,7 +20,7 @@ namespace torc {
 /// The views are valid during the call that shows them.
 struct RecordHead {
     std::string_view key;
-    /// Of a cell, which says whether its key exists, and of what may own pages; else perhaps empty.
+    /// The value is set for cells and for types that may own pages. For others it may be empty.
     std::string_view value;
     int64_t expire_at_ms = kNoExpiry;
     uint32_t padded_size = 0;
@@ -32,7 +31,7 @@ struct RecordHead {
     bool value_damaged = false;  // false for a string whose value wasn't read
 };
 
-/// The segments that there are when it's made. Their files stay readable for as long as it lives, whatever
+/// A snapshot of the list of segments. Their files stay readable for as long as it lives, whatever
 /// compaction removes meanwhile. No I/O but in read(); const calls from any thread.
 class LogSnapshot {
   public:

@@ -31,7 +31,7 @@ Result<void> ReservedDisk::reserve(uint64_t bytes) {
     auto file = disk_.exists(path_) ? disk_.open(path_, true) : disk_.create(path_);
     if (!file) return fail(file.error());
     const auto allocated = (*file)->allocate(bytes);
-    // What could be had of it is better than nothing.
+    // A partial reserve is still useful.
     const auto size = (*file)->size();
     if (!size) return fail(size.error());
     reserved_bytes_ = *size;

@@ -1,7 +1,6 @@
-// A disk with some room put by in a file of the data directory, RESERVE. Freeing room takes room: a deletion
-// is a record of the log, and compaction writes before it removes. So when an operation finds the disk full,
-// the reserve is given back to the file system and the operation is tried once more. Who watches over space
-// (space_guard.h) stops writers meanwhile, and fills the reserve again when there's room.
+// A disk that reserves space in the file RESERVE, because deletions and compaction write before they free
+// anything. An operation that finds the disk full releases the reserve and is retried once. SpaceGuard stops
+// writers meanwhile, and refills the reserve when there is room.
 //
 // All that the engine does in its directory goes through this one. Thread-safe as any Disk.
 #pragma once
@@ -39,7 +38,7 @@ class ReservedDisk final : public ForwardingDisk {
   private:
     class ReservedFile;
 
-    /// Runs it, and again when it found the disk full and the reserve was given back since it began.
+    /// Retries the operation if it found the disk full and the reserve was released since it began.
     template <class Operation>
     auto with_reserve(Operation operation) {
         const uint64_t before = releases_.load(std::memory_order_acquire);

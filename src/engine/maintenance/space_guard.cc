@@ -8,13 +8,13 @@ namespace torc {
 namespace {
 
 constexpr int64_t kRhythmNs = 5'000'000;
-constexpr int64_t kPatienceNs = 5'000'000'000;            // for compaction to free something
+constexpr int64_t kCompactionTimeoutNs = 5'000'000'000;   // for compaction to free something
 constexpr int64_t kTimeoutWithoutRoomNs = 1'000'000'000;  // without room even for a hint file
 constexpr uint64_t kUnlimited = 1ULL << 60;               // low enough to be added to
 constexpr uint64_t kHeadStart = 2;  // segments by which compaction begins below the bound
 constexpr uint64_t kPercentWhenShort = 120;
-constexpr uint64_t kMostReserve = 4 << 20;
-constexpr uint64_t kLeastReserve = 64 << 10;
+constexpr uint64_t kMaxReserve = 4 << 20;
+constexpr uint64_t kMinReserve = 64 << 10;
 constexpr uint64_t kDeadWorthClosing = 64 << 10;
 
 }  // namespace
@@ -59,7 +59,7 @@ CompactionLimits SpaceGuard::limits(const CompactionLimits& configured) {
     return now;
 }
 
-/// May go down only as fast as compaction frees, and up at once.
+/// The ceiling rises at once, but falls only as fast as compaction frees space.
 uint64_t SpaceGuard::room_by_bound(const Use& use, uint64_t appended, const CompactionLimits& configured) {
     balance_ +=
         static_cast<int64_t>(last_total_ + (appended - last_appended_)) - static_cast<int64_t>(use.total);
@@ -89,7 +89,7 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
     // A small delta can make a large page dirty. Until the next look, the floor covers those pages.
     is_short_ = is_short(use, configured);
     dirty_limit_bytes_ = is_short_ ? 0 : configured.checkpoint_bytes + floor / 2;
-    if (is_refusing_ && by_disk < floor / 16) by_disk = 0;  // not on and off for every deletion
+    if (is_refusing_ && by_disk < floor / 16) by_disk = 0;  // avoids flapping with each deletion
     has_room_for_checkpoint_ = use.free >= configured.checkpoint_bytes + floor / 16;
     // The checkpoint that begins with the next step lets compaction go on.
     if ((by_bound == 0 || by_disk == 0) && configured.checkpoint_bytes != 0 && has_room_for_checkpoint_)
@@ -98,7 +98,7 @@ void SpaceGuard::look(const CompactionLimits& configured, bool is_working) {
 
     is_holding_ = by_bound == 0 || by_disk == 0;
     if (!is_holding_) gained_at_ns_ = now;
-    if (now - gained_at_ns_ > (use.free < kLeastReserve ? kTimeoutWithoutRoomNs : kPatienceNs))
+    if (now - gained_at_ns_ > (use.free < kMinReserve ? kTimeoutWithoutRoomNs : kCompactionTimeoutNs))
         is_working = false;
     if (!is_working && by_bound < configured.segment_bytes) {
         by_bound = configured.segment_bytes;
@@ -132,13 +132,13 @@ bool SpaceGuard::close_dead_segment() {
 
 void SpaceGuard::keep_reserve(const Use& use, const CompactionLimits& configured) {
     ReservedDisk& disk = segments_.disk();
-    const uint64_t wanted = std::clamp(configured.segment_bytes / 4, kLeastReserve, kMostReserve);
+    const uint64_t wanted = std::clamp(configured.segment_bytes / 4, kMinReserve, kMaxReserve);
     const uint64_t have = disk.reserved_bytes();
     if (have >= wanted) return;
-    // What can't be had now comes later; it's no trouble yet.
+    // A failure is ignored, because a later call tries again.
     if (!is_short(use, configured))
         (void)disk.reserve(wanted);
-    else if (have == 0 && use.free >= kLeastReserve)
+    else if (have == 0 && use.free >= kMinReserve)
         (void)disk.reserve(std::min(wanted, use.free / 2));
 }
 

@@ -1,18 +1,17 @@
 // Keeps the log within its documented bound and off the end of the disk: tells the log how far it may grow
-// (Log::limit_growth) and compaction how keen to be.
+// (Log::limit_growth) and compaction how much to free.
 //
-//   bound    200 % of the live bytes and 4 segments. Compaction begins two segments earlier; who is faster
-//            than it waits at the bound. When the bound itself falls (many deletions), writers go on at half
+//   bound    200 % of the live bytes and 4 segments. Compaction begins two segments earlier; a faster
+//            writer waits at the bound. When the bound itself falls (many deletions), writers go on at half
 //            the rate at which compaction frees.
-//   disk     What lies below the floor is for compaction's outputs and for deletions. Writers wait there
-//   while
-//            compaction can make room, and are refused when it can't. Behind that is the reserve, for the
-//            case that somebody else has filled the disk (reserved_disk.h).
+//   disk     The space below the floor is for compaction and deletions. Writers wait at the floor while
+//            compaction can make room, and are refused when it can't. The reserve (reserved_disk.h)
+//            helps if another process has filled the disk.
 //
 // Both leave room for the next checkpoint, which doesn't wait at them: until it is complete, compaction can't
 // take the segments with page deltas. It waits only if somebody else has taken that room.
 //
-// A bound that nothing can be done about (segments that tombstones or damage pin) holds nobody up.
+// Writers don't wait for a bound that compaction can't reach, as when tombstones or damage pin segments.
 //
 // One thread, that of compaction.
 #pragma once
@@ -33,9 +32,9 @@ class SpaceGuard {
     /// All must outlive this.
     SpaceGuard(SegmentSet& segments, Log& log, const Clock& clock);
 
-    /// What compaction shall go by at the moment, given what's configured.
+    /// Adapts the configured limits of compaction to the present use of the disk.
     CompactionLimits limits(const CompactionLimits& configured);
-    /// After each of its steps. `is_working`: it, or sealing, has something under way that may free space.
+    /// Call it after each step of compaction. `is_working`: running work may still free space.
     void look(const CompactionLimits& configured, bool is_working);
 
     /// Closes the active segment if most of it is dead. Returns whether it did.
@@ -62,7 +61,7 @@ class SpaceGuard {
         uint64_t free = 0;  // of the file system, without what is buffered
     };
     Use measure() const;
-    /// What stays free for compaction, merges and deletions.
+    /// The bytes that stay free for compaction, merges and deletions.
     static uint64_t floor_of(const Use& use, const CompactionLimits& configured);
     static bool is_short(const Use& use, const CompactionLimits& configured);
     uint64_t room_by_bound(const Use& use, uint64_t appended, const CompactionLimits& configured);
@@ -75,10 +74,9 @@ class SpaceGuard {
     uint64_t ceiling_ = UINT64_MAX;  // of the total
     uint64_t last_total_ = 0;
     uint64_t last_appended_ = 0;
-    int64_t balance_ =
-        0;  // freed and not yet taken off the ceiling; below zero: outputs beside their sources
+    int64_t balance_ = 0;  // still to be taken off the ceiling; negative during a job
     int64_t looked_at_ns_ = 0;
-    int64_t gained_at_ns_ = 0;  // or: nobody was held up
+    int64_t gained_at_ns_ = 0;  // when space was last freed, or no writer waited
     uint64_t dirty_limit_bytes_ = 0;
     bool has_room_for_checkpoint_ = true;
     bool is_short_ = false;

@@ -13,8 +13,8 @@ namespace {
 
 constexpr uint64_t kSweptPerHold = 32 << 10;   // bytes, under a shard's lock
 constexpr uint64_t kSweptPerStep = 256 << 10;  // bytes, and at most 1/16 of a segment
-constexpr uint64_t kMostDirtySegments = 8;
-constexpr uint64_t kMostSegmentsBetween = 3;  // two checkpoints: less than the slack of the bound on disk use
+constexpr uint64_t kMaxDirtySegments = 8;
+constexpr uint64_t kMaxSegmentsBetween = 3;  // two checkpoints: less than the slack of the bound on disk use
 constexpr int64_t kQuietBeforeSweepNs = 10'000'000'000;
 
 /// Starts to load the pages that a sweep reaches after the one at `position`: first the header, then the
@@ -44,7 +44,7 @@ bool Checkpointer::is_checkpoint_due() {
     if (std::exchange(seen_lsn_, last) != last) seen_at_ns_ = now_ns;
     const uint64_t segment = segment_bytes_;
     const uint64_t distance = std::clamp(index_.dirty_bytes.load(std::memory_order_relaxed), segment / 4,
-                                         kMostSegmentsBetween * segment);
+                                         kMaxSegmentsBetween * segment);
     return is_wanted_.load(std::memory_order_relaxed) ||
            index_.log->appended_bytes() >= counted_from_ + distance ||
            now_ns - seen_at_ns_ >= kQuietBeforeSweepNs;
@@ -128,7 +128,7 @@ void Checkpointer::checkpoint() {
 }
 
 void Checkpointer::limit_dirty_bytes(uint64_t bytes) {
-    index_.dirty_limit.store(std::min(bytes, kMostDirtySegments * segment_bytes_), std::memory_order_relaxed);
+    index_.dirty_limit.store(std::min(bytes, kMaxDirtySegments * segment_bytes_), std::memory_order_relaxed);
 }
 
 bool Checkpointer::is_needed_for_redo(uint64_t segment_id, Lsn highest_lsn) {

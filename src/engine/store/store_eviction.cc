@@ -12,7 +12,7 @@
 namespace torc {
 namespace {
 
-constexpr size_t kMostRecalled = 4096, kLeastRecalled = 64;  // per call
+constexpr size_t kMaxRecalled = 4096, kMinRecalled = 64;  // per call
 constexpr unsigned kKeysPerNote = 2, kDrawsPerNote = 32;
 constexpr uint64_t kMaxmemoryPerNote = 1024;  // bounds the notes that wait
 constexpr uint64_t kRecalledIdleSeconds = 24 * 3600;
@@ -231,8 +231,7 @@ void StoreEviction::sample(SpaceId db, ShardId shard, Pressure& pressure) {
 /// The caller holds mutex_.
 void StoreEviction::note_for_recall(const Pressure& pressure) {
     if (pressure.policy == MaxmemoryPolicy::noeviction ||
-        recall_.parts.size() >=
-            std::max<uint64_t>(kMostRecalled, index_.maxmemory.load() / kMaxmemoryPerNote))
+        recall_.parts.size() >= std::max<uint64_t>(kMaxRecalled, index_.maxmemory.load() / kMaxmemoryPerNote))
         return;
     if (const auto drawn = draw_part(Sampled::cold_keys, pressure))
         recall_.parts.emplace_back(static_cast<DbId>(drawn->db), drawn->shard);
@@ -404,10 +403,10 @@ bool StoreEviction::evict_step(WriteBatch& batch, int64_t now_ms, unsigned budge
 void StoreEviction::recall_for_eviction(int64_t now_ms, WorthMemory is_worth,
                                         const std::function<Lookup(DbId, ShardId, uint64_t)>& random_entry) {
     std::unique_lock evicting(mutex_);
-    if (recall_.parts.empty() || recall_.keys.size() >= kLeastRecalled) return;
-    const size_t most_reads = std::min(kMostRecalled, kLeastRecalled + 4 * std::exchange(recall_.evicted, 0));
+    if (recall_.parts.empty() || recall_.keys.size() >= kMinRecalled) return;
+    const size_t max_reads = std::min(kMaxRecalled, kMinRecalled + 4 * std::exchange(recall_.evicted, 0));
     const auto first =
-        recall_.parts.end() - static_cast<ptrdiff_t>(std::min(recall_.parts.size(), kMostRecalled));
+        recall_.parts.end() - static_cast<ptrdiff_t>(std::min(recall_.parts.size(), kMaxRecalled));
     std::vector<std::pair<DbId, ShardId>> notes(first, recall_.parts.end());
     recall_.parts.erase(first, recall_.parts.end());
     Rng rng(rng_.next());
@@ -415,7 +414,7 @@ void StoreEviction::recall_for_eviction(int64_t now_ms, WorthMemory is_worth,
 
     std::vector<EvictionPool::Candidate> keys;
     size_t reads = 0, bytes = 0;
-    for (; !notes.empty() && reads < most_reads && bytes <= index_.maxmemory.load() / 32; notes.pop_back()) {
+    for (; !notes.empty() && reads < max_reads && bytes <= index_.maxmemory.load() / 32; notes.pop_back()) {
         const auto [db, shard] = notes.back();
         const size_t enough = reads + kKeysPerNote;
         for (unsigned draw = 0; draw < kDrawsPerNote && reads < enough && records_.has_cold(db, shard);

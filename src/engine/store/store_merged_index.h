@@ -136,7 +136,7 @@ class StoreMergedIndex final : public MergedIndex {
     MergeConditions conditions(TableMerging merging, bool is_disk_short) const {
         const uint64_t maxmemory = index_.maxmemory.load(std::memory_order_relaxed);
         const bool unloads =
-            maxmemory >= kLeastMemoryForTables && index_.policy.load() == MaxmemoryPolicy::noeviction;
+            maxmemory >= kMinMemoryForTables && index_.policy.load() == MaxmemoryPolicy::noeviction;
         const bool is_full =
             index_.tables.is_active() || records_.used_bytes() >= maxmemory / 100 * kFullForTablesPercent;
         const bool is_eager = merging == TableMerging::eager;
@@ -170,7 +170,7 @@ class StoreMergedIndex final : public MergedIndex {
     // Tables begin when memory is this full. Warming up after a start stops a little later.
     static constexpr uint64_t kFullForTablesPercent = 85;
     // Below this limit, the footers of 1,024 tables would take more memory than they save.
-    static constexpr uint64_t kLeastMemoryForTables = 8 << 20;
+    static constexpr uint64_t kMinMemoryForTables = 8 << 20;
 
     /// The table lists the due times of its own keys.
     bool is_needed(const ExpiryWheel::Ref& ref) const {

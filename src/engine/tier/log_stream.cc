@@ -10,7 +10,7 @@
 namespace torc {
 namespace {
 
-constexpr uint64_t kMostChunkEntries = 2048;
+constexpr uint64_t kMaxChunkEntries = 2048;
 constexpr uint64_t kChunkBytes = 1 << 20;  // aimed at; beyond twice that, only heads are kept
 
 }  // namespace
@@ -98,7 +98,7 @@ Result<bool> LogStream::read_chunk(std::vector<Item>& items) {
         if (bytes > 2 * kChunkBytes) keep_head(item);
     }
     if (bytes != 0)
-        chunk_entries_ = std::clamp<uint64_t>(kChunkBytes * items.size() / bytes, 1, kMostChunkEntries);
+        chunk_entries_ = std::clamp<uint64_t>(kChunkBytes * items.size() / bytes, 1, kMaxChunkEntries);
     return is_sound;
 }
 

@@ -8,7 +8,7 @@
 namespace torc {
 namespace {
 
-constexpr size_t kMostShardsOfAJob = 32;
+constexpr size_t kMaxShardsOfAJob = 32;
 constexpr uint64_t kBytesOfAJob = 8 << 20;
 constexpr uint64_t kBytesBetweenRoomChecks = 256 << 10;
 
@@ -36,7 +36,7 @@ bool MergeJob::is_large_enough() const {
     for (const auto& merge : merges_) bytes += merge->listing().bytes;
     if (merges_.empty()) return false;
     // The old tables give their space back only when the job ends.
-    return merges_.size() >= kMostShardsOfAJob || bytes >= kBytesOfAJob || !check_room(kBytesOfAJob);
+    return merges_.size() >= kMaxShardsOfAJob || bytes >= kBytesOfAJob || !check_room(kBytesOfAJob);
 }
 
 Result<void> MergeJob::check_room(uint64_t bytes) const {

@@ -12,24 +12,24 @@ constexpr uint64_t kIdleShare = 16;
 constexpr uint64_t kTidyShare = 128;
 constexpr uint64_t kPressedShare = 256;
 
-constexpr uint64_t kMostRewrittenPerChange = 1 << 20;  // bytes, unless a fifth of the table is dead
-constexpr uint64_t kWorthASync = 512;                  // entries of one shard, while writes go on
-constexpr uint64_t kWorthFirstTables = 16384;          // cold entries of all shards
-constexpr uint64_t kLeastIndexBudget = 256 << 10;
+constexpr uint64_t kMaxRewrittenPerChange = 1 << 20;  // bytes, unless a fifth of the table is dead
+constexpr uint64_t kWorthASync = 512;                 // entries of one shard, while writes go on
+constexpr uint64_t kWorthFirstTables = 16384;         // cold entries of all shards
+constexpr uint64_t kMinIndexBudget = 256 << 10;
 
 /// The memory that cold entries may take: a quarter of the limit, or half of what is left.
 uint64_t index_budget(const MergeConditions& conditions) {
     if (conditions.maxmemory == 0) return UINT64_MAX / 2;
     const uint64_t left = conditions.maxmemory - std::min(conditions.maxmemory, conditions.fixed_bytes);
     return std::max(std::clamp(left / 2, conditions.maxmemory / 32, conditions.maxmemory / 4),
-                    kLeastIndexBudget);
+                    kMinIndexBudget);
 }
 
 bool is_worth_merging(const ShardLoad& load, const MergeConditions& conditions) {
     if (load.wants_rewrite) return true;
     if (conditions.is_eager) return load.freeable + load.flushed_entries != 0;
     if (load.flushed_entries != 0 && load.flushed_entries >= load.table_entries / kSteadyShare) return true;
-    if (load.changes < load.table_bytes / kMostRewrittenPerChange &&
+    if (load.changes < load.table_bytes / kMaxRewrittenPerChange &&
         load.dead_entries * kSteadyShare < load.table_entries)
         return false;
     if (conditions.is_idle)

@@ -46,7 +46,7 @@ class MergedIndex {
     virtual Load load(ShardId shard, std::span<const SpaceId> spaces) = 0;
 
     /// Appends the addresses of the bucket's records that are written to the log, and returns the next
-    /// bucket's position. Dirty pages are logged anew instead, and so are records in RAM whose address is in
+    /// bucket's position. Dirty pages are logged again instead, and so are records in RAM whose address is in
     /// `damaged`.
     virtual uint64_t list_bucket(SpaceId space, SlotId slot, uint64_t position,
                                  std::span<const LogAddress> damaged, std::vector<LogAddress>& into) = 0;

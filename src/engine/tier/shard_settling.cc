@@ -7,7 +7,7 @@ namespace torc {
 namespace {
 
 constexpr unsigned kSettlingReadsPerStep = 256;
-constexpr unsigned kMostSettlingErrors = 5;
+constexpr unsigned kMaxSettlingErrors = 5;
 
 }  // namespace
 
@@ -79,7 +79,7 @@ Result<bool> ShardSettling::settle_some(const OnReplaced& on_replaced) {
 
 Result<bool> ShardSettling::step(const OnReplaced& on_replaced) {
     auto has_more = settle_some(on_replaced);
-    if (has_more ? *has_more : ++errors_ < kMostSettlingErrors) return has_more;
+    if (has_more ? *has_more : ++errors_ < kMaxSettlingErrors) return has_more;
     is_exact_ &= next_ == keys_.size();
     for (; next_ < keys_.size(); ++next_) kept_.insert(keys_[next_]);
     const std::lock_guard guard(index_.shard_lock(shard_));

@@ -14,7 +14,7 @@ constexpr int64_t kSurveyEveryNs = 50'000'000, kIdleSurveyEveryNs = 1'000'000'00
 constexpr int64_t kPauseAfterFailureNs = 1'000'000'000;  // of all merges
 constexpr int64_t kShardRetryNs = 10'000'000'000;
 constexpr int64_t kDamagedShardRetryNs = 600'000'000'000;
-constexpr uint64_t kMostSpareDiskBytes = 4 << 20;
+constexpr uint64_t kMaxSpareDiskBytes = 4 << 20;
 
 }  // namespace
 
@@ -135,8 +135,8 @@ std::vector<ShardLoad> TableMerger::survey() {
     return loads;
 }
 
-uint64_t TableMerger::least_spare_bytes() const {
-    return std::min(segment_bytes_ / 16, kMostSpareDiskBytes);
+uint64_t TableMerger::min_spare_bytes() const {
+    return std::min(segment_bytes_ / 16, kMaxSpareDiskBytes);
 }
 
 uint64_t TableMerger::free_disk_bytes() const {
@@ -167,7 +167,7 @@ void TableMerger::plan(MergeConditions conditions, int64_t now_ns) {
     if (job_ || due.shards.empty()) return;
     has_merged_under_load_ |= !conditions.is_idle;
     const bool may_grow = std::ranges::any_of(due.shards, [&](ShardId shard) { return loads[shard].grows; });
-    job_.emplace(context_, std::move(due.shards), MergeJob::Terms{may_grow ? floor : least_spare_bytes()});
+    job_.emplace(context_, std::move(due.shards), MergeJob::Terms{may_grow ? floor : min_spare_bytes()});
 }
 
 Result<bool> TableMerger::merge_step(MergeConditions conditions) {
@@ -230,7 +230,7 @@ Result<void> TableMerger::merge_all(Scope scope) {
         if (!load.is_excluded && (scope == Scope::tables ? load.has_table : has_changed))
             shards.push_back(static_cast<ShardId>(shard));
     }
-    return merge_now(std::move(shards), {least_spare_bytes(), scope == Scope::tables});
+    return merge_now(std::move(shards), {min_spare_bytes(), scope == Scope::tables});
 }
 
 /// No job may be running.

@@ -59,7 +59,7 @@ class TableMerger {
     std::vector<ShardLoad> survey();
     ShardLoad load_of(ShardId shard, std::span<const SpaceId> spaces);
     void plan(MergeConditions conditions, int64_t now_ns);
-    uint64_t least_spare_bytes() const;
+    uint64_t min_spare_bytes() const;
     uint64_t free_disk_bytes() const;
     uint64_t compaction_room(uint64_t free_bytes) const;
     Result<void> merge_now(std::vector<ShardId> shards, const MergeJob::Terms& terms);

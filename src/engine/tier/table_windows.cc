@@ -10,7 +10,7 @@ namespace torc {
 namespace {
 
 constexpr uint64_t kWindowBytes = uint64_t{16} * 1024;
-constexpr uint64_t kMostWindowEntries = 128;
+constexpr uint64_t kMaxWindowEntries = 128;
 constexpr size_t kLargestWindowValue = 4096;
 
 }  // namespace
@@ -27,7 +27,7 @@ TableRange TableWindows::range_at(const ShardTable& table, const TablePoint& poi
     const Table* const file = table.file().get();
     const uint64_t raw_bytes = file == nullptr ? 0 : file->footer().raw_bytes;
     const uint64_t entries = raw_bytes == 0 ? 1 : kWindowBytes * file->entries() / raw_bytes;
-    return range_at(table, point, std::clamp<uint64_t>(entries, 1, kMostWindowEntries));
+    return range_at(table, point, std::clamp<uint64_t>(entries, 1, kMaxWindowEntries));
 }
 
 std::shared_ptr<const TableWindow> TableWindows::cached(const ShardTable& table,

@@ -71,7 +71,7 @@ TEST_F(FreePagesTest, WhatIsTakenAgainIsZeroAndTheRestUntouched) {
     EXPECT_TRUE(is_all(1, 0, 70 * kPage));
     EXPECT_TRUE(is_all(0, 100 * kPage, 130 * kPage));
     EXPECT_TRUE(is_all(1, 370 * kPage, kHuge));
-    // What is in use again keeps its huge page.
+    // A page that is in use again keeps its huge page.
     std::memset(begin_ + 100 * kPage, 1, 130 * kPage);
     ASSERT_TRUE(free_->put(begin_, 100 * kPage));
     ASSERT_TRUE(free_->put(begin_ + 230 * kPage, kHuge - 230 * kPage));

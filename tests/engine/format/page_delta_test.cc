@@ -55,7 +55,7 @@ TEST(PageDelta, ARangeThatChangesAgainIsLoggedOnce) {
 
 TEST(PageDelta, TooManyRangesAreGivenUp) {
     ChangedRanges edits;
-    for (size_t i = 0; i < ChangedRanges::kMostRanges; ++i) edits.add({2 * i, 1, 1});
+    for (size_t i = 0; i < ChangedRanges::kMaxRanges; ++i) edits.add({2 * i, 1, 1});
     EXPECT_TRUE(edits.is_complete());
     edits.add({10'000, 1, 1});
     edits.add({0, 20'000, 1});

@@ -30,7 +30,7 @@ struct Space {
         guard = std::make_unique<SpaceGuard>(store.set(), store.log(), clock);
         maintain();
     }
-    /// What Node::maintenance_step() does.
+    /// Mirrors StoreMaintenance::step().
     void maintain() {
         const bool sealing = store.log().background_step();
         const auto step = store.compaction().step(guard->limits(limits));
