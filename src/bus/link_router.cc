@@ -46,6 +46,7 @@ void LinkRouter::on_link_up(BusLink& direct) {
     Slot& slot = slots_[{direct.peer(), direct.dialled(), direct.lane()}];
     slot.direct = &direct;
     by_direct_[&direct] = &slot;
+    finder_.on_answer(direct.peer());
     if (direct.dialled()) finder_.on_heard(direct.peer());
     if (slot.link != nullptr) return;
     slot.link = std::make_unique<RoutedLink>(*user_, direct);

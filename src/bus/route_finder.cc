@@ -29,7 +29,7 @@ void RouteFinder::on_tick() {
     for (auto& [peer, path] : paths_) {
         if (path.is_relayed)
             watch_relayed(peer, path);
-        else if (paths_.size() > 1)  // two nodes alone have no relay
+        else
             watch_direct(peer, path);
     }
 }
@@ -37,7 +37,11 @@ void RouteFinder::on_tick() {
 void RouteFinder::watch_direct(NodeId peer, Path& path) {
     const uint64_t silence = now_ - path.heard_at;
     if (now_ >= path.relay_expires_at) path.relay = 0;
-    if (silence < kPingAfterTicks) return;
+    if (silence < kPingAfterTicks) {
+        // A node that can only receive still hears its peers, so it must ask whether they hear it.
+        if (now_ - path.answered_at >= kPingAfterTicks) ping_(peer, peer, now_);
+        return;
+    }
     if (path.relay == 0 && silence > kLongSilenceTicks && silence % kSlowProbeTicks != 0) return;
     ping_(peer, peer, now_);
     if (path.relay != 0)
@@ -49,7 +53,7 @@ void RouteFinder::watch_direct(NodeId peer, Path& path) {
 void RouteFinder::watch_relayed(NodeId peer, Path& path) {
     if (now_ >= path.relay_expires_at) {
         log_notice("Bus: node {} no longer answers through node {}", node_name(peer), node_name(path.relay));
-        path = {.heard_at = path.heard_at};
+        path = {.heard_at = path.heard_at, .answered_at = path.answered_at};
         return;
     }
     ping_(peer, peer, now_);
@@ -68,10 +72,16 @@ void RouteFinder::search(NodeId peer) {
 
 void RouteFinder::on_heard(NodeId peer) {
     const auto found = paths_.find(peer);
-    if (found != paths_.end() && !found->second.is_relayed) found->second = {.heard_at = now_};
+    if (found != paths_.end() && !found->second.is_relayed)
+        found->second = {.heard_at = now_, .answered_at = found->second.answered_at};
+}
+
+void RouteFinder::on_answer(NodeId peer) {
+    if (const auto found = paths_.find(peer); found != paths_.end()) found->second.answered_at = now_;
 }
 
 void RouteFinder::on_pong(NodeId peer, NodeId last_hop, uint64_t id) {
+    on_answer(peer);
     const auto found = paths_.find(peer);
     if (found == paths_.end() || id > now_ || now_ - id >= kPongTimeoutTicks) return;
     Path& path = found->second;
@@ -93,7 +103,7 @@ void RouteFinder::on_direct_pong(NodeId peer, Path& path) {
     path.heard_at = now_;
     if (now_ - path.stable_since < kStableTicks) return;
     log_notice("Bus: the direct link to node {} works again", node_name(peer));
-    path = {.heard_at = now_};
+    path = {.heard_at = now_, .answered_at = now_};
 }
 
 void RouteFinder::on_relay_chosen(NodeId peer, NodeId relay) {
@@ -115,7 +125,7 @@ void RouteFinder::publish(RelayTable& table) const {
     std::set<NodeId> silent;
     for (const auto& [peer, path] : paths_) {
         if (path.is_relayed) routes[peer] = path.relay;
-        if (path.relay == 0 && now_ - path.heard_at >= kSilentAfterTicks) silent.insert(peer);
+        if (path.relay == 0 && now_ - path.answered_at >= kSilentAfterTicks) silent.insert(peer);
     }
     table.publish(std::move(routes), std::move(silent));
 }

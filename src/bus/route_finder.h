@@ -25,12 +25,14 @@ class RouteFinder {
 
     RouteFinder(Ping ping, Redial redial) : ping_(std::move(ping)), redial_(std::move(redial)) {}
 
-    void add(NodeId peer) { paths_.try_emplace(peer, Path{.heard_at = now_}); }
+    void add(NodeId peer) { paths_.try_emplace(peer, Path{.heard_at = now_, .answered_at = now_}); }
     void remove(NodeId peer) { paths_.erase(peer); }
 
     void on_tick();
     /// A frame has come from the peer directly.
     void on_heard(NodeId peer);
+    /// A handshake or a pong has shown that the peer hears this node.
+    void on_answer(NodeId peer);
     void on_pong(NodeId peer, NodeId last_hop, uint64_t id);
     /// The peer has chosen a relay. After a one-way cut it may be the only side that notices.
     void on_relay_chosen(NodeId peer, NodeId relay);
@@ -40,6 +42,7 @@ class RouteFinder {
   private:
     struct Path {
         uint64_t heard_at = 0;      // directly. While the peer is relayed, only pongs count
+        uint64_t answered_at = 0;   // on any route
         uint64_t stable_since = 0;  // the beginning of the latest run of direct pongs
         NodeId relay = 0;           // in use or on trial; 0: none
         bool is_relayed = false;

@@ -12,11 +12,11 @@ namespace {
 /// Gossip is too slow for readiness: a node that is cut off gets no votes, and stretches its own timeouts.
 bool is_unresponsive(const Member& member, uint16_t link_version, const RelayTable& relays, int64_t now_ms) {
     constexpr int64_t kUnheardMs = 2000;
-    // A node that only receives still hears its peers, but they answer none of its probes.
+    // An older release answers only the probes of gossip.
     if (member.liveness == Liveness::suspect && member.ping_sent_ms != 0 && now_ms - member.ping_sent_ms >= kUnheardMs)
         return true;
-    const bool is_too_old_to_ping = link_version != 0 && link_version < RelayMessage::kSince;
-    return !is_too_old_to_ping && relays.is_silent(member.facts.id) && now_ms - member.last_heard_ms >= kUnheardMs;
+    if (!relays.is_silent(member.facts.id)) return false;
+    return link_version == 0 ? now_ms - member.last_heard_ms >= kUnheardMs : link_version >= RelayMessage::kSince;
 }
 
 /// Shards that the node has to do with and doesn't coordinate alone yet.

@@ -102,8 +102,7 @@ TEST_P(CutLinks, ANodeThatIsCutOffSoonIsNotReady) {
             cluster_.net.cut(b_, other, is_mute);
             cluster_.net.cut(other, b_, is_deaf);
         }
-        // Unlike TCP, a simulated link delivers without acknowledgements, so a mute node depends on gossip.
-        cluster_.run_for(is_deaf ? 3 * kS : 8 * kS);
+        cluster_.run_for(3 * kS);
         EXPECT_NE(why_not_ready(b_), "") << "mute " << is_mute << ", deaf " << is_deaf;
         increment_through(a_);
         cluster_.net.heal();
