@@ -53,8 +53,9 @@ struct ClusterNode {
     std::optional<int64_t> clock_offset_ms;
     uint16_t sentinel_port = 0;  // 0: it has none, or hasn't said so
     bool is_relayed = false;     // this node reaches it only through another member
-    /// It has been silent for 2 s on every route, whether or not gossip has declared it down.
+    /// It has not answered for 2 s on any route, whether or not gossip has declared it down.
     bool is_unresponsive = false;
+    bool has_failing_log = false;  // its writes or syncs fail or hang; a full disk doesn't count
 };
 
 /// Slots in a row with one preference list.

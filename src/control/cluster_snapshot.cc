@@ -5,6 +5,7 @@
 
 #include "bus/relay_message.h"
 #include "control/control_plane.h"
+#include "keyspace/cluster_state/replica_disks.h"
 
 namespace torc {
 namespace {
@@ -157,6 +158,8 @@ void ControlPlane::refresh_snapshot() {
         node.last_heard_ms = wall(member->last_heard_ms);
         if (member->clock_known) node.clock_offset_ms = member->clock_offset_ms;
     }
+    const ReplicaDisks disks(*topology, cluster_);
+    for (ClusterNode& node : picture.nodes) node.has_failing_log = disks.state_of(node.id) >= DiskState::stalled;
     std::ranges::sort(picture.nodes, {}, &ClusterNode::id);
     // Only this thread ever replaces the snapshot.
     picture.ranges = pictured_ring_ == topology->ring ? snapshot_->picture.ranges : ranges_of(ring);

@@ -56,6 +56,13 @@ TEST_F(NodeSentinelTest, ThePrimaryIsNamedWhileMostSlotsHaveAQuorum) {
     EXPECT_TRUE(view().primary.is_self && view().primary.is_down && view().replicas.empty());
 }
 
+TEST_F(NodeSentinelTest, ReplicasWhoseLogsFailMakeNoQuorum) {
+    node(3).has_failing_log = true;
+    EXPECT_TRUE(view().knows_primary);
+    node(2).has_failing_log = true;
+    EXPECT_FALSE(view().knows_primary);
+}
+
 TEST_F(NodeSentinelTest, ASuspectedPrimaryCountsAsDisconnected) {
     node(2).link_up = true;
     EXPECT_TRUE(view().primary.is_linked);

@@ -161,6 +161,16 @@ TEST_P(DiskFaults, PagesThatNoReplicaCanReadAreKept) {
     EXPECT_EQ(ask(a_, count), ":600\r\n");
 }
 
+TEST_P(DiskFaults, ReadinessAndClusterStateAgreeWhenMostLogsHang) {
+    for (const unsigned machine : {b_, c_}) process(machine).set_sync_hangs(true);
+    send(a_, kLane, "INCR {t}n");
+    cluster_.run_for(3 * kS);
+    EXPECT_THAT(why_not_ready(a_), StartsWith("no quorum"));
+    EXPECT_THAT(ask(a_, "CLUSTER INFO"), testing::HasSubstr("cluster_state:fail"));
+    heal();
+    EXPECT_THAT(ask(a_, "CLUSTER INFO"), testing::HasSubstr("cluster_state:ok"));
+}
+
 TEST_P(DiskFaults, AHungSyncIsWaitedForOnlyIfAllHang) {
     const Connection client = connect(a_);
     for (const unsigned machine : {a_, b_, c_}) process(machine).set_sync_hangs(true);

@@ -20,7 +20,8 @@ bool range_is_served(const ClusterPicture& picture, const ClusterRange& range, C
     ReplicasUp everywhere, local;
     for (const NodeId owner : range.owners) {
         const ClusterNode* const node = picture.node(owner);
-        const bool is_up = node != nullptr && !is_gone(*node) && !node->is_unresponsive;
+        const bool is_up =
+            node != nullptr && !is_gone(*node) && !node->is_unresponsive && !node->has_failing_log;
         everywhere.count(is_up);
         if (node != nullptr && self != nullptr && node->datacenter == self->datacenter) local.count(is_up);
     }
