@@ -70,6 +70,11 @@ bool MemberKeys::recognizes(const BusApplicant& peer, const BusMembers& members)
     return kept == keys_.end() ? is_upgrading_ : kept->second == peer.key;
 }
 
+bool MemberKeys::has_never_met(NodeId node, const BusMembers& members) const {
+    const std::lock_guard guard(mutex_);
+    return !keys_.empty() && !keys_.contains(node) && std::ranges::count(members.in_ring, node) != 0;
+}
+
 void MemberKeys::note_admitted(const BusApplicant& peer, const BusMembers& members) {
     const std::lock_guard guard(mutex_);
     const bool joins_upgrade = peer.key ? peer.is_upgrading && members.in_ring.empty() : !members.has_ring;

@@ -37,6 +37,9 @@ class MemberKeys {
 
     /// Whether the peer is a member that was admitted before, or one that an upgrade has to let in.
     bool recognizes(const BusApplicant& peer, const BusMembers& members) const;
+    /// True for a member of the ring that has never shown its key here. False for all members if this node
+    /// has lost its file.
+    bool has_never_met(NodeId node, const BusMembers& members) const;
     /// Call for each peer that is admitted, on whatever grounds. Only members' keys are kept.
     void note_admitted(const BusApplicant& peer, const BusMembers& members);
     /// Forgets the keys of former members, and ends an upgrade that is complete.

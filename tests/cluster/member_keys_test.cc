@@ -45,6 +45,14 @@ TEST_F(MemberKeysTest, AMemberIsRecognizedByItsKeyAfterARestart) {
         EXPECT_FALSE(keys->recognizes(other, kRingOfThree));
 }
 
+TEST_F(MemberKeysTest, OnlyAMemberOfTheRingWithoutAKeyCountsAsNeverMet) {
+    start(kNewNode);
+    const BusMembers members{.has_ring = true, .in_ring = {2, 3}, .known = {2, 3, 4}};
+    EXPECT_FALSE(keys->has_never_met(3, members)) << "the file may have been lost";
+    keys->note_admitted(with_key(2, 20), members);
+    for (const NodeId node : {2, 3, 4, 9}) EXPECT_EQ(keys->has_never_met(node, members), node == 3);
+}
+
 TEST_F(MemberKeysTest, OnlyTheKeysOfMembersAreKept) {
     start(kNewNode);
     keys->note_admitted(with_key(2, 20), kNewNode);

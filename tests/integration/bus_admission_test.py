@@ -86,6 +86,20 @@ class BusAdmission(unittest.TestCase):
                     "--user", "app", "on", ">app", "~app:*", "+@read")
         check_refused(cluster, NO_PASSWORD, "--requirepass", "app", login=["app"])
 
+    def test_an_applications_password_admits_a_member_that_joined_meanwhile(self):
+        cluster = self.cluster().form(3)
+        absent = cluster.nodes[0]
+        absent.kill()
+        joiner = cluster.add()
+        keys = [pathlib.Path(node.directory, "cluster-keys") for node in (absent, joiner)]
+        wait_for("the joiner has two keys too", lambda: keys[0].stat().st_size == keys[1].stat().st_size)
+        users = [("default", "on", "nopass", "~*", "+@all", "-acl"), ("app", "on", ">app", "~app:*", "+@read")]
+        joiner.kill()
+        for node in (absent, joiner):
+            node.start("--user", *users[0], "--user", *users[1]).wait_ready()
+        wait_for("the two connect", lambda: any(joiner.id() in str(link) for link in absent.call("CLUSTER", "LINKS")),
+                 20)
+
     def test_an_acl_file_has_the_password(self):
         cluster = self.cluster()
         users = os.path.join(cluster.root, "users.acl")

@@ -34,16 +34,17 @@ AdminPasswords admin_passwords(const UserTable& users) {
 
     AdminPasswords found;
     std::set<std::string_view> seen;
-    const auto add = [&](const AccessRules& rules) {
+    const auto add = [&](const AccessRules& rules, std::vector<std::string>& hashes) {
         for (const std::string& hash : rules.passwords())
-            if (seen.insert(hash).second) found.hashes.push_back(hash);
+            if (seen.insert(hash).second) hashes.push_back(hash);
     };
     for (const auto& [name, rules] : enabled)
-        if (may_change_users(*rules)) add(*rules);
-    if (found.hashes.empty() && has_default && may_use_all_keys(*enabled[0].second)) add(*enabled[0].second);
-    found.is_open = needs_no_login && std::ranges::all_of(enabled, [](const auto& user) {
-                        return user.second->passwords().empty();
-                    });
+        if (may_change_users(*rules)) add(*rules, found.hashes);
+    if (found.hashes.empty() && has_default && may_use_all_keys(*enabled[0].second))
+        add(*enabled[0].second, found.hashes);
+    if (!found.hashes.empty()) return found;
+    for (const auto& [name, rules] : enabled) add(*rules, found.application_hashes);
+    found.is_open = needs_no_login && found.application_hashes.empty();
     return found;
 }
 

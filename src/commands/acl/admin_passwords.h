@@ -14,6 +14,8 @@ class UserTable;
 struct AdminPasswords {
     bool is_open = false;             // clients need no password, and there is none to ask for
     std::vector<std::string> hashes;  // SHA-256 in hexadecimal, each once, those of `default` first
+    /// If `hashes` is empty: those of all enabled users, by which releases before 0.4.0 admitted nodes.
+    std::vector<std::string> application_hashes = {};
 };
 
 /// The passwords of the enabled users that may run ACL SETUSER, and so can give themselves any right. With

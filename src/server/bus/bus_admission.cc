@@ -26,7 +26,9 @@ BusAdmission::BusAdmission(const Config& config, const UserTable& users, const C
 
 BusCredentials BusAdmission::credentials() const {
     BusCredentials credentials{.keys = keys_->own(), .is_upgrading = keys_->is_upgrading()};
-    if (!has_secret_) credentials.passwords = admin_passwords(users_).hashes;
+    if (has_secret_) return credentials;
+    const AdminPasswords passwords = admin_passwords(users_);
+    credentials.passwords = passwords.hashes.empty() ? passwords.application_hashes : passwords.hashes;
     return credentials;
 }
 
@@ -39,8 +41,10 @@ BusRefusal BusAdmission::admit(const BusApplicant& peer) {
 
 BusRefusal BusAdmission::judge(const BusApplicant& peer, const BusMembers& members) const {
     if (has_secret_ || keys_->recognizes(peer, members)) return BusRefusal::none;
-    if (!admin_passwords(users_).is_open)
-        return peer.knows_password ? BusRefusal::none : BusRefusal::password;
+    if (const AdminPasswords passwords = admin_passwords(users_); !passwords.is_open) {
+        const bool is_enough = !passwords.hashes.empty() || keys_->has_never_met(peer.node, members);
+        return peer.knows_password && is_enough ? BusRefusal::none : BusRefusal::password;
+    }
     return has_tls_ || peer.is_local || !config_.live.protected_mode.load() ? BusRefusal::none
                                                                             : BusRefusal::protected_mode;
 }

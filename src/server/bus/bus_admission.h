@@ -8,6 +8,9 @@
 //   protected-mode is on                       admitted if it runs on this machine
 //   otherwise                                  admitted
 //
+// If only applications have passwords, these admit no new node. They do admit a member of the ring that
+// joined while this node was down, because earlier releases let nodes join that way.
+//
 // Both ends of a link apply the rules, with the passwords and settings of that moment.
 //
 // Thread rule: as BusGate's.
