@@ -2,7 +2,7 @@
 // things that an operator may ask for. Implemented by node/; NodeView::cluster() is null on a node without a
 // cluster.
 //
-// Thread rule: any thread. Nothing here waits: an action is checked, begun, and goes on by itself; what
+// Thread rule: any thread. Only await_founding() waits: an action is checked, begun, and goes on by itself; what
 // became of it shows in the pictures to come. The message of a refused action is the whole error reply, code
 // first.
 #pragma once
@@ -204,6 +204,8 @@ class ClusterView {
     virtual Result<uint64_t> create(bool force) = 0;
     /// Nothing while the peers are being asked. The message of an error is a sentence without a code.
     virtual std::optional<Result<void>> founding_outcome(uint64_t number) const = 0;
+    /// Blocks the calling thread until that outcome is known, for about 10 s at most.
+    virtual void await_founding(uint64_t number) const = 0;
     /// Steps the cluster time to the median of the machines' clocks.
     virtual Result<void> sync_clock() = 0;
     /// Calls a node and joins its cluster, or lets it join ours.

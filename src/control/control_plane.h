@@ -110,6 +110,7 @@ class ControlPlane final : public BusControl, public BusUser {
     /// Returns the number for founding_outcome().
     uint64_t create(bool force);
     std::optional<Result<void>> founding_outcome(uint64_t number) const { return election_.outcome(number); }
+    void await_founding(uint64_t number) const { election_.await_outcome(number); }
     /// Steps the cluster time to the median of the machines' clocks.
     void sync_clock();
     bool has_cluster_time() const { return clock_sync_.is_set(); }

@@ -90,6 +90,13 @@ void FounderElection::record(uint64_t number, Result<void> outcome) {
     const std::lock_guard guard(mutex_);
     if (outcomes_.size() == kMaxFoundingOutcomes) outcomes_.erase(outcomes_.begin());
     outcomes_.emplace(number, std::move(outcome));
+    recorded_.notify_all();
+}
+
+void FounderElection::await_outcome(uint64_t number) const {
+    std::unique_lock lock(mutex_);
+    const auto timeout = std::chrono::milliseconds(kFoundingTimeoutMs) + std::chrono::seconds(1);
+    recorded_.wait_for(lock, timeout, [&] { return outcomes_.contains(number); });
 }
 
 std::optional<Result<void>> FounderElection::outcome(uint64_t number) const {

@@ -5,9 +5,10 @@
 // each other, only one can win. A consent names the candidates that its sender has consented to before, and
 // they must consent too. That covers two candidates that only have a peer in common.
 //
-// Thread rule: the control thread, except outcome().
+// Thread rule: the control thread, except outcome() and await_outcome().
 #pragma once
 
+#include <condition_variable>
 #include <cstdint>
 #include <map>
 #include <mutex>
@@ -47,6 +48,8 @@ class FounderElection {
 
     /// Nothing until the attempt has ended. The message of an error is a sentence without a code.
     std::optional<Result<void>> outcome(uint64_t number) const;
+    /// Blocks until the attempt has ended, or should have timed out.
+    void await_outcome(uint64_t number) const;
 
   private:
     enum class Kind : uint8_t { request = 1, consent = 2, refusal = 3 };
@@ -66,6 +69,7 @@ class FounderElection {
     std::set<NodeId> candidates_;  // other nodes that may have won
     std::vector<Outgoing> outgoing_;
     mutable std::mutex mutex_;  // guards outcomes_
+    mutable std::condition_variable recorded_;
     std::map<uint64_t, Result<void>> outcomes_;
 };
 

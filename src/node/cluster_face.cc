@@ -163,6 +163,10 @@ std::optional<Result<void>> ClusterFace::founding_outcome(uint64_t number) const
     return node_.control->founding_outcome(number);
 }
 
+void ClusterFace::await_founding(uint64_t number) const {
+    node_.control->await_founding(number);
+}
+
 Result<void> ClusterFace::sync_clock() {
     const std::vector<ClusterNode> nodes = picture().nodes;
     const auto known = std::ranges::count_if(nodes, [](const ClusterNode& node) {

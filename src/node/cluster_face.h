@@ -28,6 +28,7 @@ class ClusterFace final : public ClusterView {
                                                std::string_view message) override;
 
     Result<uint64_t> create(bool force) override;
+    void await_founding(uint64_t number) const override;
     std::optional<Result<void>> founding_outcome(uint64_t number) const override;
     Result<void> sync_clock() override;
     Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) override;

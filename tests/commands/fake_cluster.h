@@ -43,6 +43,7 @@ class FakeCluster final : public ClusterView {
         if (const auto noted = note(force ? "create by force" : "create"); !noted) return fail(noted.error());
         return 1;
     }
+    void await_founding(uint64_t) const override {}
     std::optional<Result<void>> founding_outcome(uint64_t) const override { return Result<void>(); }
     Result<void> sync_clock() override { return note("sync clock"); }
     Result<void> meet(const std::string& host, uint16_t port, uint16_t bus_port) override {

@@ -32,6 +32,14 @@ class Founding(unittest.TestCase):
         self.assertEqual(replies.count(b"OK"), 1, replies)
         wait_for("all join", lambda: all(len(node.ring()["members"]) == 3 for node in nodes))
 
+    def test_a_transaction_gets_the_outcome_too(self):
+        clients = [self.enterContext(node.client(timeout=30)) for node in self.start_seeds(2)]
+        commands = [("MULTI",), ("TORC.RING", "CREATE"), ("CLUSTER", "SLOTS"), ("EXEC",)]
+        for client in clients:
+            client.send(commands)
+        replies = [[client.read() for _ in commands][-1] for client in clients]
+        self.assertEqual([len(slots) for outcome, slots in replies if outcome == b"OK"], [1], replies)
+
     def test_a_node_may_be_its_only_seed(self):
         node, = self.start_seeds(1)
         self.assertEqual(node.call("TORC.RING", "CREATE"), b"OK")

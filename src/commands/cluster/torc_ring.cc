@@ -134,8 +134,10 @@ void create_cluster(Call& call, ClusterView& view) {
     if (call.args.size() > 2 && !force) return call.reply.error(errors::kSyntax);
     const auto number = view.create(force);
     if (!number) return call.reply.error(number.error().message);
-    if (const auto outcome = view.founding_outcome(*number)) return reply_founding(call, outcome);
-    if (call.client.in_multi) return call.reply.ok();  // a transaction can't wait
+    // A transaction can't pause, so its thread waits. A node without a ring serves no keys meanwhile anyway.
+    if (call.client.in_multi) view.await_founding(*number);
+    if (const auto outcome = view.founding_outcome(*number); outcome || call.client.in_multi)
+        return reply_founding(call, outcome);
     call.client.block = {.kind = Block::Kind::founding,
                          .arguments = {static_cast<int64_t>(*number), 0},
                          .finish = [](Call& later, bool) { clustered<founding_ended>(later); }};
