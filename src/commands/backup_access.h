@@ -39,6 +39,9 @@ class BackupAccess {
     virtual ~BackupAccess() = default;
 
     virtual Terms terms() const = 0;
+    /// Has a base taken for a `log-retention` that is about to be set, and keeps it for a few seconds after
+    /// each call. Returns true once that attempt has ended.
+    virtual bool prepare_retention() = 0;
     /// Returns a positive number. The lease ends `seconds` after its last use.
     virtual Result<int64_t> open_lease(int64_t seconds) = 0;
     virtual Result<void> renew_lease(int64_t lease) = 0;

@@ -8,10 +8,12 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 
 namespace torc {
 
+class NodeView;
 struct Call;
 struct Lookahead;
 class KeyEvents;
@@ -25,6 +27,9 @@ using ReplicateFn = void (*)(ReplicaFeed&);
 using KeyPatternFn = std::string_view (*)(std::span<const std::string_view> args);
 /// Names the pages of a large value that a command will need (lookahead.h). Returns true for another round.
 using PrefetchFn = bool (*)(const Lookahead&);
+/// Begins work that a queued command needs, and that it can't wait for inside EXEC. Until this returns true, EXEC
+/// waits without locks and calls it again. The transaction may still be discarded afterwards.
+using PrepareExecFn = bool (*)(NodeView& node, std::span<const std::string> words);
 
 enum CommandFlag : uint64_t {
     kWrite = 1ull << 0,
@@ -233,12 +238,18 @@ struct CommandSpec {
     ReplicateFn replicate = nullptr;  // null, as in reads and commands between nodes: replicate_values
     KeyPatternFn key_pattern = nullptr;
     PrefetchFn prefetch = nullptr;
+    PrepareExecFn prepare_exec = nullptr;
 };
 
 /// Completes the row of a command that writes. A test fails for a row with kWrite that lacks it.
 constexpr CommandSpec on_write(CommandSpec row, EventRule events, ReplicateFn replicate) {
     row.events = events;
     row.replicate = replicate;
+    return row;
+}
+
+constexpr CommandSpec before_exec(CommandSpec row, PrepareExecFn prepare) {
+    row.prepare_exec = prepare;
     return row;
 }
 

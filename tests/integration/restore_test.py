@@ -126,8 +126,15 @@ class Short(RestoreCase):
         self.run_all(node, [retain, ("FLUSHALL",)])
         self.undo_last_deletion(node, "flush")
         self.assertEqual(node.call("DBSIZE"), 100)
-        with self.node("other").client() as client:
-            self.assertEqual(client.pipeline([("MULTI",), retain, ("EXEC",)])[-1], [b"OK"])
+
+    def test_the_transaction_that_switches_retention_on_can_be_undone(self):
+        node = self.node("node")
+        self.fill(node, 100)
+        with node.client() as client:
+            commands = [("MULTI",), ("CONFIG", "SET", "log-retention", "1h"), ("FLUSHALL",), ("EXEC",)]
+            self.assertEqual(client.pipeline(commands)[-1], [b"OK", b"OK"])
+        self.undo_last_deletion(node, "flush")
+        self.assertEqual(node.call("DBSIZE"), 100)
 
     def test_new_copies_are_private_and_replaced_files_keep_their_mode(self):
         self.addCleanup(os.umask, os.umask(0o022))

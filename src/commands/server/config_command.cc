@@ -55,6 +55,18 @@ void await_first_base(Call& call) {
     call.client.block = {.kind = Block::Kind::time, .arguments = {*lease, 0}, .finish = first_base_taken};
 }
 
+/// A transaction that switches `log-retention` on gets the first base before it runs.
+bool prepare_set(NodeView& node, std::span<const std::string> words) {
+    BackupAccess* const access = node.backup_access();
+    for (size_t i = 2; access != nullptr && i + 1 < words.size(); i += 2) {
+        if (!word_is(words[i], "log-retention") || words[i + 1] == "0") continue;
+        const BackupAccess::Terms terms = access->terms();
+        return !terms.has_log || terms.retention_seconds != 0 || node.facts().persistence.loading ||
+               access->prepare_retention();
+    }
+    return true;
+}
+
 void set(Call& call) {
     if (call.args.size() % 2 != 0) return call.reply.error(errors::kSyntax);
     std::vector<std::pair<std::string, std::string>> pairs;
@@ -63,8 +75,10 @@ void set(Call& call) {
     const auto done = call.node.config().set(pairs, call.client.local);
     if (!done) return call.reply.error(done.error().message);
     // A node that is loading takes its base before it serves keys.
-    if (!has_retained && retains_log(call) && !call.client.in_multi && !call.node.facts().persistence.loading)
-        return await_first_base(call);
+    if (has_retained || !retains_log(call) || call.node.facts().persistence.loading) return call.reply.ok();
+    if (!call.client.in_multi) return await_first_base(call);
+    if (call.node.facts().persistence.retained_since_s == 0)
+        return reply_no_base(call, {ErrorKind::io, "its first base is missing"});
     call.reply.ok();
 }
 
@@ -110,7 +124,8 @@ constexpr CommandSpec kSubcommands[] = {
     {"help", 2, kLoading | kStale, kCatSlow, {}, help},
     {"resetstat", 2, kAdminAlways, kAdminSlow, {}, reset_stats},
     {"rewrite", 2, kAdminAlways, kAdminSlow, {}, rewrite},
-    with_secrets({"set", -4, kAdminAlways, kAdminSlow, {}, set}, Secrets::directive_values, 2),
+    before_exec(with_secrets({"set", -4, kAdminAlways, kAdminSlow, {}, set}, Secrets::directive_values, 2),
+                prepare_set),
 };
 
 constexpr CommandSpec kCommands[] = {

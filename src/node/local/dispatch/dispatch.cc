@@ -518,8 +518,13 @@ Outcome done_or_blocked(ClientCore& client) {
         client.pause = Pause::client_pause;
         return Outcome::again;
     }
-    if (__builtin_expect((spec.flags & (kMigrates | kRunsQueue)) != 0, 0) && has_migration(client, spec))
-        return begin_migration(worker, client, command);
+    if (__builtin_expect((spec.flags & (kMigrates | kRunsQueue)) != 0, 0)) {
+        if (!prepare_queue(*worker.node.view, state)) {
+            client.pause = Pause::client_pause;
+            return Outcome::again;
+        }
+        if (has_migration(client, spec)) return begin_migration(worker, client, command);
+    }
     if (__builtin_expect(!log_has_room(worker, client, spec, args), 0)) {
         client.pause = Pause::room;
         return Outcome::again;

@@ -46,6 +46,12 @@ void queue_command(WorkerCore& worker, ClientCore& client, const Prepared& comma
     client.reply.simple("QUEUED");
 }
 
+bool prepare_queue(NodeView& node, const ClientState& client) {
+    return client.multi_failed || std::ranges::all_of(client.queue, [&](const QueuedCommand& queued) {
+               return queued.spec->prepare_exec == nullptr || queued.spec->prepare_exec(node, queued.words);
+           });
+}
+
 bool TransactionRunner::expired_since(const ClientState& client, int64_t now_ms) const {
     return std::ranges::any_of(client.watch->keys, [&](const WatchState::Key& key) {
         return !key.expired && is_expired(node_, key.db, key.name, now_ms);

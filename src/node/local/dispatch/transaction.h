@@ -32,4 +32,7 @@ class TransactionRunner final : public Transactions {
     NodeCore& node_;
 };
 
+/// Returns false while EXEC must wait for CommandSpec::prepare_exec of a queued command.
+bool prepare_queue(NodeView& node, const ClientState& client);
+
 }  // namespace torc

@@ -21,6 +21,7 @@ namespace torc {
 namespace {
 
 constexpr std::string_view kLastBackupFileName = "last-backup";
+constexpr int64_t kKeepEarlyBaseNs = 5'000'000'000;
 
 Result<std::string> read_archived_range(Disk& disk, const std::string& directory,
                                         const BackupAccess::RangeRequest& range) {
@@ -65,6 +66,7 @@ bool BackupService::step(bool is_disk_short) {
             return awaited.second.answer && !node_.clients.visit(awaited.first, [](ClientCore&) {});
         });
     }
+    if (serve_early_base()) pinned_from = 0;
     if (keeper_.step(pinned_from, is_disk_short)) {
         const std::lock_guard guard(mutex_);
         leases_.revoke_all();
@@ -99,6 +101,20 @@ void BackupService::serve_seals() {
     }
 }
 
+/// Returns true while the base of prepare_retention() must be kept.
+bool BackupService::serve_early_base() {
+    std::unique_lock lock(mutex_);
+    const bool is_wanted = node_.environment.clock.monotonic_ns() < early_base_until_ns_;
+    if (is_wanted && !has_tried_early_base_) {
+        lock.unlock();
+        if (const auto sealed = keeper_.seal(true); !sealed)
+            log_warning("log-retention can't take a base: {}", sealed.error().message);
+        lock.lock();
+    }
+    has_tried_early_base_ = is_wanted;
+    return is_wanted;
+}
+
 void BackupService::store_done_time() {
     const int64_t done_ms = done_ms_.load();
     if (std::exchange(stored_done_ms_, done_ms) == done_ms) return;
@@ -122,6 +138,12 @@ void BackupService::add_facts(PersistenceFacts& facts) const {
 
 BackupAccess::Terms BackupService::terms() const {
     return {archive_owner(node_), node_.wants_log(), std::stoll(node_.config.text("log-retention"))};
+}
+
+bool BackupService::prepare_retention() {
+    const std::lock_guard guard(mutex_);
+    early_base_until_ns_ = node_.environment.clock.monotonic_ns() + kKeepEarlyBaseNs;
+    return has_tried_early_base_;
 }
 
 Result<int64_t> BackupService::open_lease(int64_t seconds) {

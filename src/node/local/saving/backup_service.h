@@ -37,6 +37,7 @@ class BackupService final : public BackupAccess {
     void set_rdb_sender(RdbSender sender) { rdb_sender_ = std::move(sender); }
 
     Terms terms() const override;
+    bool prepare_retention() override;
     Result<int64_t> open_lease(int64_t seconds) override;
     Result<void> renew_lease(int64_t lease) override;
     Result<void> close_lease(int64_t lease) override;
@@ -67,6 +68,7 @@ class BackupService final : public BackupAccess {
     std::string dumped_functions() const;
     void archive_functions();
     void serve_seals();
+    bool serve_early_base();
     void store_done_time();
 
     NodeCore& node_;
@@ -78,6 +80,8 @@ class BackupService final : public BackupAccess {
     mutable std::mutex mutex_;  // for all below; never held during I/O
     BackupLeases leases_;
     std::map<uint64_t, Awaited> awaited_;  // by client
+    int64_t early_base_until_ns_ = 0;      // monotonic; see prepare_retention()
+    bool has_tried_early_base_ = false;
     uint64_t tickets_ = 0;
     std::vector<WantedSeal> wanted_seals_;
     std::vector<ChainNote> function_notes_;  // that the archive doesn't have yet
