@@ -6,6 +6,8 @@
 #include "base/bytes/coding.h"
 #include "base/config/consistency.h"
 #include "cluster/gossip/member_facts.h"
+#include "repl/cell/cell_delta.h"
+#include "repl/cell/cell_edit.h"
 
 namespace torc {
 namespace {
@@ -85,6 +87,17 @@ uint8_t read_level(WireReader& reader) {
 
 /// In a forward, in place of the number of commands: the database comes first, and then that number.
 constexpr uint32_t kDatabaseFollows = UINT32_MAX;
+
+/// Returns where the cell begins.
+size_t append_key_and_cell(std::string& changes, std::string_view key, std::string_view cell) {
+    const size_t cell_at = changes.size() + 8 + key.size();
+    ByteWriter to(changes, 8 + key.size() + cell.size());
+    to.fixed(static_cast<uint32_t>(key.size()));
+    to.fixed(static_cast<uint32_t>(cell.size()));
+    to.bytes(key);
+    to.bytes(cell);
+    return cell_at;
+}
 
 }  // namespace
 
@@ -595,6 +608,41 @@ std::string_view probable_key(const BusFrameReader::Message& message) {
         default:
             return {};
     }
+}
+
+void append_change(std::string& changes, std::string_view key, std::string_view cell) {
+    const size_t at = append_key_and_cell(changes, key, cell);
+    if (!cell.empty()) changes[at] = static_cast<char>(static_cast<uint8_t>(cell[0]) & ~kCellOwn);
+}
+
+bool has_deltas(std::string_view changes) {
+    while (const auto change = next_change(changes))
+        if (is_delta(change->cell)) return true;
+    return false;
+}
+
+bool has_edits(std::string_view changes) {
+    while (const auto change = next_change(changes))
+        if (is_edit(change->cell)) return true;
+    return false;
+}
+
+void append_patched_change(std::string& changes, std::string_view key, std::string_view patch) {
+    (void)append_key_and_cell(changes, key, patch);
+}
+
+void append_message(std::string& frame, const ConsensusMessage& message) {
+    const size_t body_bytes = sizeof message.group + message.bytes.size();
+    ByteWriter to(frame, kMessageHead + body_bytes);
+    to.fixed(static_cast<uint8_t>(BusKind::consensus));
+    to.fixed(static_cast<uint32_t>(body_bytes));
+    to.fixed(message.group);
+    to.bytes(message.bytes);
+}
+
+std::optional<ConsensusMessage> decode_consensus(std::string_view body) {
+    if (body.size() < sizeof(uint16_t)) return std::nullopt;
+    return ConsensusMessage{load_le<uint16_t>(body.data()), body.substr(sizeof(uint16_t))};
 }
 
 }  // namespace torc

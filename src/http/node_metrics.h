@@ -9,7 +9,8 @@ namespace torc {
 
 class NodeView;
 
-/// `why_not_ready`: empty when the node is. `each_group`: see group_metrics.h. Any thread.
+/// `why_not_ready` is empty on a ready node. `each_group` adds series for each of many consensus groups. Any
+/// thread.
 std::string node_metrics(NodeView& node, std::string_view why_not_ready, bool each_group);
 
 }  // namespace torc

@@ -3,9 +3,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <deque>
+#include <unordered_map>
 #include <utility>
 
-#include "cluster/paxos/ring_agreement_impl.h"
+#include "base/random/rng.h"
+#include "cluster/paxos/agreement_acceptor.h"
+#include "cluster/paxos/agreement_message.h"
+#include "cluster/paxos/agreement_round.h"
+#include "cluster/paxos/step_verdict.h"
 #include "cluster/ring/level_steps.h"
 
 namespace torc {
@@ -29,6 +35,84 @@ std::string describe(const RingState& ring) {
 }
 
 }  // namespace
+
+/// Wishes wait in a queue; the first one has a round under way, or waits for its next try after rivals or
+/// silence.
+struct RingAgreement::Impl {
+    static constexpr size_t kMaxWishes = 256;
+
+    struct Wish {
+        uint64_t number = 0;
+        RingStep step;
+        int64_t deadline_ms = 0;
+        WishMemory memory;
+        std::optional<RingState> wanted;  // proposed on top of the present ring
+        std::optional<std::string>
+            refusal;  // the present ring forbids it; a round asks if there's a newer one
+    };
+
+    Impl(NodeId self, Storage& storage, Settings settings, uint64_t seed)
+        : self(self), settings(settings), rng(seed), acceptor(self, storage) {}
+
+    // ---- wishes and the proposer
+    uint64_t add_wish(const RingStep& step, int64_t now_ms);
+    void end_wish(Event::Kind kind, std::string text);  // the first one
+    void expire_wishes(int64_t now_ms);
+    /// Starts the next round, if there's a wish and none under way.
+    void pursue(int64_t now_ms);
+    /// Finishes what another proposer left half done: a ring that nobody announces would otherwise come to
+    /// light at some later step.
+    void complete(int64_t now_ms);
+    void begin_round(std::optional<RingState> own, int64_t now_ms);
+    /// Goes on as far as the answers allow.
+    void advance_round();
+    /// How long the present one may take.
+    int64_t round_ms() const;
+    void send_phase();
+    void fail_round(int64_t now_ms);
+    Result<void> adopt(RingState ring, Fork fork);
+
+    // ---- messages
+    void receive(NodeId from, const AgreementMessage& m, int64_t now_ms);
+    void on_prepare(NodeId from, const AgreementMessage& m);
+    void on_accept(NodeId from, const AgreementMessage& m, int64_t now_ms);
+    void on_refuse(NodeId from, const AgreementMessage& m, int64_t now_ms);
+    void on_announce(NodeId from, const AgreementMessage& m);
+    void on_ask(NodeId from, const AgreementMessage& m, int64_t now_ms);
+    void answer(NodeId to, const AgreementMessage& request, AgreementMessage::Kind kind);
+    void send(NodeId to, const AgreementMessage& m);
+    void announce(NodeId to);
+    void ask(NodeId to, int64_t now_ms);
+
+    const RingState& ring() const { return acceptor.ring(); }
+    bool votes() const { return round ? round->is_voter(self) : is_voter(self); }
+    bool is_voter(NodeId id) const;
+    int64_t random_ms(int64_t below) {
+        return static_cast<int64_t>(rng.below(static_cast<uint64_t>(below) + 1));
+    }
+
+    const NodeId self;
+    const Settings settings;
+    Rng rng;
+    AgreementAcceptor acceptor;
+
+    std::deque<Wish> wishes;
+    uint64_t last_wish = 0;
+    std::string obstacle;         // why the last round failed
+    std::string storage_trouble;  // of our own; empty once a save succeeded again
+
+    std::optional<AgreementRound> round;
+    int64_t round_deadline_ms = 0;  // 0: from the next tick on
+    int64_t resend_at_ms = 0;
+    unsigned failed_rounds = 0;    // since the last new ring
+    uint64_t highest_round = 0;    // of ballots seen for the next ring
+    int64_t retry_at_ms = 0;       // no round for a wish before
+    int64_t completion_at_ms = 0;  // no round for complete() before; 0: not set yet
+
+    std::unordered_map<NodeId, int64_t> asked_ms;  // when last; bounded, forgotten with a new ring
+    std::vector<Outgoing> outgoing;
+    std::vector<Event> events;
+};
 
 // ---- wishes
 
@@ -197,6 +281,127 @@ Result<void> RingAgreement::Impl::adopt(RingState next, Fork fork) {
 bool RingAgreement::Impl::is_voter(NodeId id) const {
     const auto voters = ring_voters(ring());
     return std::ranges::find(voters, id) != voters.end();
+}
+
+// ---- messages
+
+using AgreementKind = AgreementMessage::Kind;
+
+void RingAgreement::Impl::receive(NodeId from, const AgreementMessage& m, int64_t now_ms) {
+    if (m.kind == AgreementKind::announce) return on_announce(from, m);
+    if (m.kind == AgreementKind::ask) return on_ask(from, m, now_ms);
+    if (ring().cluster_id == 0 || m.cluster_id != ring().cluster_id) return;
+    const bool request = m.kind == AgreementKind::prepare || m.kind == AgreementKind::accept;
+    if (m.at < acceptor.position()) {
+        if (request) announce(from);
+        return;
+    }
+    if (m.at > acceptor.position()) return ask(from, now_ms);
+    if (request && (m.ballot.proposer != from || ring().member(from) == nullptr || !is_voter(self))) return;
+    switch (m.kind) {
+        case AgreementKind::prepare:
+            return on_prepare(from, m);
+        case AgreementKind::accept:
+            return on_accept(from, m, now_ms);
+        case AgreementKind::refuse:
+            return on_refuse(from, m, now_ms);
+        case AgreementKind::promise:
+            if (!round || m.ballot != round->ballot()) return;
+            round->on_promise(from, m.ring ? std::optional(AcceptedRing{m.other, *m.ring}) : std::nullopt);
+            return advance_round();
+        case AgreementKind::accepted:
+            if (!round || m.ballot != round->ballot()) return;
+            round->on_accepted(from);
+            return advance_round();
+        default:
+            return;
+    }
+}
+
+void RingAgreement::Impl::on_prepare(NodeId from, const AgreementMessage& m) {
+    highest_round = std::max(highest_round, m.ballot.round);
+    const auto promised = acceptor.promise(m.ballot);
+    if (promised)
+        answer(from, m, AgreementKind::promise);
+    else if (promised.error().kind == ErrorKind::refused)
+        answer(from, m, AgreementKind::refuse);
+}
+
+void RingAgreement::Impl::on_accept(NodeId from, const AgreementMessage& m, int64_t now_ms) {
+    highest_round = std::max(highest_round, m.ballot.round);
+    const auto accepted = acceptor.accept(m.ballot, *m.ring);
+    if (accepted) {
+        // Its proposer is at work; only if it falls silent does complete() step in.
+        completion_at_ms = now_ms + 2 * settings.round_timeout_ms + random_ms(2 * settings.round_timeout_ms);
+        answer(from, m, AgreementKind::accepted);
+    } else if (accepted.error().kind == ErrorKind::refused) {
+        answer(from, m, AgreementKind::refuse);
+    }
+}
+
+void RingAgreement::Impl::on_refuse(NodeId from, const AgreementMessage& m, int64_t now_ms) {
+    if (!round || m.ballot != round->ballot() || !round->is_voter(from) || m.other <= m.ballot) return;
+    highest_round = std::max(highest_round, m.other.round);
+    fail_round(now_ms);
+}
+
+void RingAgreement::Impl::on_announce(NodeId from, const AgreementMessage& m) {
+    if (adopt(*m.ring, m.at.fork)) return;
+    // Both took a step alone: whoever announced must hear of the ring that stands.
+    if (m.cluster_id == ring().cluster_id && m.at.epoch == ring().epoch && m.at < acceptor.position())
+        announce(from);
+}
+
+void RingAgreement::Impl::on_ask(NodeId from, const AgreementMessage& m, int64_t now_ms) {
+    if (ring().cluster_id == 0) return;
+    if (m.cluster_id == 0) {
+        if (ring().member(from) != nullptr) announce(from);
+        return;
+    }
+    if (m.cluster_id != ring().cluster_id) return;
+    if (m.at > acceptor.position()) return ask(from, now_ms);
+    if (m.at < acceptor.position()) announce(from);
+    // Perhaps it asks because it couldn't answer a proposal of ours.
+    if (round && m.at < acceptor.position() && round->is_voter(from)) send_phase();
+}
+
+void RingAgreement::Impl::answer(NodeId to, const AgreementMessage& request, AgreementKind kind) {
+    AgreementMessage m;
+    m.kind = kind;
+    m.cluster_id = request.cluster_id;
+    m.at = request.at;
+    m.ballot = request.ballot;
+    if (kind == AgreementKind::refuse) m.other = acceptor.promised();
+    if (kind == AgreementKind::promise && acceptor.accepted()) {
+        m.other = acceptor.accepted()->ballot;
+        m.ring = acceptor.accepted()->ring;
+    }
+    send(to, m);
+}
+
+void RingAgreement::Impl::send(NodeId to, const AgreementMessage& m) {
+    outgoing.push_back({to, encode_agreement_message(m)});
+}
+
+void RingAgreement::Impl::announce(NodeId to) {
+    if (to == self) return;
+    AgreementMessage m;
+    m.kind = AgreementKind::announce;
+    m.cluster_id = ring().cluster_id;
+    m.at = acceptor.position();
+    m.ring = ring();
+    send(to, m);
+}
+
+void RingAgreement::Impl::ask(NodeId to, int64_t now_ms) {
+    auto [at, is_new] = asked_ms.try_emplace(to, now_ms);
+    if (!is_new && now_ms - at->second < settings.round_timeout_ms) return;
+    at->second = now_ms;
+    AgreementMessage m;
+    m.kind = AgreementKind::ask;
+    m.cluster_id = ring().cluster_id;
+    m.at = acceptor.position();
+    send(to, m);
 }
 
 // ---- the public face

@@ -101,11 +101,6 @@ std::vector<Token> move_without(const RingState& ring, const std::vector<Token>&
 
 }  // namespace
 
-const RingMember* RingState::member(NodeId id) const {
-    const auto found = std::ranges::lower_bound(members, id, {}, &RingMember::id);
-    return found != members.end() && found->id == id ? &*found : nullptr;
-}
-
 RingState found_ring(uint64_t cluster_id, uint32_t replication_factor, const RingMember& founder,
                      Coordinators coordinators) {
     RingState ring;

@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "control/levels/group_survey.h"
-
 namespace torc {
 
 ShardSet moving_groups(const RingTable& ring) {

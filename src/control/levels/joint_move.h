@@ -21,7 +21,7 @@
 
 namespace torc {
 
-/// The groups whose set of owners the ring's move changes (as in group_survey.h).
+/// The groups whose set of owners the ring's move changes (as in groups_where()).
 ShardSet moving_groups(const RingTable& ring);
 
 /// Those of `candidates` that this node leads, and that are ready for the move's next step.

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "control/levels/group_survey.h"
-
 namespace torc {
 
 unsigned LeaderReach::count_unreachable(const LevelHost& host, NodeId self, const Topology& topology,

@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 
+#include "cluster/ring/ring.h"
 #include "cluster/wire/shard_set.h"
 #include "consensus/group.h"
 
@@ -48,5 +49,20 @@ class LevelHost {
     /// This node's copies are ready for the switch that began with the ring of that epoch.
     virtual void note_prepared(uint64_t epoch) = 0;
 };
+
+/// Returns the ring's groups among `candidates` for which `test(one of its shards, GroupSight)` holds. A set
+/// of groups is given as the set of their shards, so the group of all shards is the full set.
+ShardSet groups_where(const LevelHost& host, const RingTable& ring, const ShardSet& candidates,
+                      const auto& test) {
+    ShardSet passed;
+    if (ring.state().linearizable.empty() || candidates.none()) return passed;
+    const auto passes = [&](GroupId id, ShardId shard) {
+        const std::optional<GroupSight> group = host.look_at(id);
+        return group && test(shard, *group);
+    };
+    if (ring.state().has_one_group) return passes(kGroupOfAllShards, 0) ? passed.set() : passed;
+    for_each_shard(candidates, [&](ShardId shard) { passed[shard] = passes(shard, shard); });
+    return passed;
+}
 
 }  // namespace torc

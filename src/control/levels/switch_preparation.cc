@@ -4,7 +4,6 @@
 
 #include "cluster/ring/level_steps.h"
 #include "control/levels/admission_terms.h"
-#include "control/levels/group_survey.h"
 
 namespace torc {
 

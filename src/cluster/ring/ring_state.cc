@@ -1,4 +1,4 @@
-// The questions that a ring answers about spares and about switching to one coordinator.
+// The member functions of RingState (ring.h).
 #include <algorithm>
 #include <map>
 #include <set>
@@ -23,6 +23,11 @@ bool each_owner_holds_all(const RingState& ring, const std::vector<Token>& token
 }
 
 }  // namespace
+
+const RingMember* RingState::member(NodeId id) const {
+    const auto found = std::ranges::lower_bound(members, id, {}, &RingMember::id);
+    return found != members.end() && found->id == id ? &*found : nullptr;
+}
 
 bool RingState::is_spare(NodeId id) const {
     const bool arrives = move && move->kind != RingMove::Kind::leave && move->subject == id;
