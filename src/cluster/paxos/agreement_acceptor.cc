@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace torc {
 
 Result<void> AgreementAcceptor::open() {
@@ -65,6 +67,9 @@ Result<void> AgreementAcceptor::leave_cluster() {
 }
 
 Result<void> AgreementAcceptor::replace(AgreementState next) {
+    const bool stays_in_cluster = ring().cluster_id != 0 && next.ring.cluster_id == ring().cluster_id;
+    // Invariant 15: neither the ring nor a promise about its successor ever goes back.
+    TORC_CHECK(!stays_in_cluster || std::pair(next.position(), next.promised) >= std::pair(position(), promised()));
     if (auto saved = storage_.save(encode_agreement_state(next)); !saved) return saved;
     state_ = std::move(next);
     return {};

@@ -7,6 +7,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "base/check.h"
 #include "base/random/rng.h"
 #include "cluster/paxos/agreement_acceptor.h"
 #include "cluster/paxos/agreement_message.h"
@@ -184,6 +185,8 @@ void RingAgreement::Impl::complete(int64_t now_ms) {
 // ---- the proposer
 
 void RingAgreement::Impl::begin_round(std::optional<RingState> own, int64_t now_ms) {
+    // Invariant 15: a proposal is one step from the present ring.
+    TORC_CHECK(!own || (own->cluster_id == ring().cluster_id && own->epoch == ring().epoch + 1));
     highest_round = std::max(highest_round, acceptor.promised().round) + 1;
     const Ballot ballot{highest_round, self};
     // Voter or not, the own ballot is saved: after a restart it must not be used for another ring.
@@ -216,6 +219,8 @@ void RingAgreement::Impl::advance_round() {
         send_phase();
         if (!round->has_majority()) return;
     }
+    // Invariant 15: a majority of the present ring has accepted the step.
+    TORC_CHECK(round->has_majority() && std::ranges::equal(round->voters(), ring_voters(ring())));
     const RingState before = ring();
     const RingState chosen = round->value();
     // Without the save it isn't known here yet; the next round finds it accepted.

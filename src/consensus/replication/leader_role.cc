@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/mutant.h"
 
 namespace torc::consensus {
@@ -141,7 +142,10 @@ void LeaderRole::count_acknowledgements(const Outlet& out) {
     const bool is_first = !has_committed();
     state_.learn_committed(term_, reached);
     committed_offset_ = state_.copy.backlog.offset_after(reached);
-    if (is_first) announce_committed(out);
+    if (!is_first) return;
+    // Invariant 21: a leader serves only after it has committed an entry of its own term.
+    TORC_CHECK(state_.copy.backlog.position_at(reached).term == term_);
+    announce_committed(out);
 }
 
 void LeaderRole::on_tick(const Outlet& out) {

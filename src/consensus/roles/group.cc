@@ -127,7 +127,7 @@ Position Group::next_position() const {
 
 void Group::append(std::initializer_list<std::string_view> parts, Lsn lsn) {
     LocalCopy& copy = impl_->state.copy;
-    TORC_CHECK(copy.changes != 0);
+    TORC_CHECK(copy.changes != 0);  // Invariant 21: only a command that the leader admitted makes an entry
     copy.append(next_position().term, parts, lsn);
 }
 
@@ -184,6 +184,7 @@ void Group::peek(std::vector<Entry>& into, size_t most) const {
 
 void Group::finish_apply(Lsn lsn) {
     LocalCopy& copy = impl_->state.copy;
+    // Invariant 21: a copy skips no entry.
     TORC_CHECK(copy.applying && copy.applying->position.number == copy.last().number + 1);
     copy.append(copy.applying->position.term, {copy.applying->payload}, lsn);
     if (copy.is_applying_queue) copy.queue.pop();

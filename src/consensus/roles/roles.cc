@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
+
 namespace torc::consensus {
 
 Leadership Roles::leadership() const {
@@ -56,6 +58,7 @@ void Roles::resign() {
 }
 
 void Roles::promise(const Term& term) {
+    TORC_CHECK(term > state_.promise.term);  // Invariant 21: promises only rise
     end_roles();
     state_.promise.term = term;
     is_vote_due_ = false;
@@ -207,6 +210,8 @@ void Roles::advance_campaign(const Outlet& out) {
         case Campaign::Outcome::open:
             return;
         case Campaign::Outcome::won:
+            // Invariant 21: a leader is a voter that has synced its term, and promised no later one.
+            TORC_CHECK(is_voter_ && state_.is_promise_stored() && campaign_->term() == state_.promise.term);
             leader_.emplace(state_, *campaign_, out);
             campaign_.reset();
             campaign_timeouts_ = 0;
