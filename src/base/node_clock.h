@@ -1,6 +1,6 @@
 // The clock that all parts of a node read. A single server shows its machine's wall clock, as Redis does. A
-// cluster node shows the cluster time: the monotonic clock plus an offset, which control/clock_sync.h keeps.
-// A step of the machine's wall clock doesn't move that time.
+// cluster node shows the cluster time: the monotonic clock plus an offset, which control/peers/clock_sync.h
+// keeps. A step of the machine's wall clock doesn't move that time.
 //
 // Thread rule: any thread may read. One thread at a time sets the offset and confirms.
 #pragma once

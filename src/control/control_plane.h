@@ -11,7 +11,7 @@
 //   9 databases are enabled
 //   10 step report (control/levels/step_reports.h)
 //   11 the reason for refusing a request to join, as text
-//   20 the state of the sender's disk (control/disk_reports.h)
+//   20 the state of the sender's disk (control/peers/disk_reports.h)
 //
 // Thread rule: the control thread, except submit(), identity(), members() and status().
 #pragma once
@@ -33,23 +33,23 @@
 #include "cluster/gossip/membership.h"
 #include "cluster/paxos/cluster_file.h"
 #include "cluster/paxos/ring_agreement.h"
-#include "control/busy_watch.h"
-#include "control/clock_sync.h"
-#include "control/database_gate.h"
-#include "control/disk_reports.h"
-#include "control/founder_election.h"
+#include "control/peers/busy_watch.h"
+#include "control/peers/clock_sync.h"
+#include "control/peers/database_gate.h"
+#include "control/peers/disk_reports.h"
+#include "control/ring/founder_election.h"
 #include "control/levels/admission_terms.h"
 #include "control/levels/leader_reach.h"
 #include "control/levels/level_switcher.h"
 #include "control/levels/step_reports.h"
-#include "control/member_file.h"
-#include "control/order_file.h"
+#include "control/peers/member_file.h"
+#include "control/ring/order_file.h"
 #include "control/primary_choice.h"
 #include "control/readiness.h"
 #include "control/sentinel_ports.h"
-#include "control/step_down.h"
-#include "control/take_over.h"
-#include "control/tombstone_limit.h"
+#include "control/peers/step_down.h"
+#include "control/peers/take_over.h"
+#include "control/ring/tombstone_limit.h"
 #include "keyspace/cluster_state/cluster_core.h"
 
 namespace torc {

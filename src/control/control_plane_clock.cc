@@ -1,4 +1,4 @@
-// The control plane's work for the cluster time (control/clock_sync.h).
+// The control plane's work for the cluster time (control/peers/clock_sync.h).
 #include "control/control_plane.h"
 
 namespace torc {

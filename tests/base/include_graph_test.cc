@@ -59,6 +59,7 @@ const std::map<std::string, std::vector<std::string>> kLayers = {
     {"engine", {"format", "table", "log", "index", "tier", "maintenance", "archive", "check", "store", ""}},
     {"cluster", {"wire", "ring", "gossip", "paxos", ""}},
     {"consensus", {"", "state", "election", "replication", "roles"}},
+    {"control", {"levels", "peers", "ring", ""}},
     {"repl", {"versions", "collection", "cell", "paged", "merkle"}},
     {"keyspace", {"walks", "", "cluster_state", "cells", "entries"}},
     {"node",

@@ -70,7 +70,7 @@ struct Peer {
 /// Who hasn't been heard of by then, after a start, is down; before, this node may just not know yet.
 inline constexpr int64_t kStrangerMs = 5'000;
 
-/// How far this node has got in handing its shards over (control/step_down.h), in this order.
+/// How far this node has got in handing its shards over (control/peers/step_down.h), in this order.
 enum class HandoverStage : uint8_t {
     none,
     finishing_writes,  // new writes wait until those in flight are acknowledged
@@ -153,7 +153,7 @@ class ClusterCore {
     ClusterCounters counters;
     /// The `databases` directive. Set before the data is loaded.
     unsigned databases = 1;
-    /// May clients use databases other than 0 (control/database_gate.h)?
+    /// May clients use databases other than 0 (control/peers/database_gate.h)?
     std::atomic<bool> databases_enabled{false};
     /// Of a cell of so many bytes replicas are sent what a write has changed in it. Set before the node serves.
     size_t least_patched = 2048;

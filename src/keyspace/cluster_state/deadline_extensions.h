@@ -2,8 +2,8 @@
 //
 // A forwarded command must not start after its sender has given up on it (invariant 3). A sender that waits
 // longer therefore promises so, and the coordinator starts a late command only under such a promise. The
-// control plane grants the extensions and exchanges the promises (control/busy_watch.h). Workers read them
-// only for a request whose deadline has passed.
+// control plane grants the extensions and exchanges the promises (control/peers/busy_watch.h). Workers read
+// them only for a request whose deadline has passed.
 //
 // Thread rule: any thread.
 #pragma once

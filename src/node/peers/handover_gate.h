@@ -1,6 +1,6 @@
-// One worker's part in moving coordination between live nodes (control/take_over.h, control/step_down.h).
-// The old and the new coordinator must not have writes to one key in flight at once, or the replicas would
-// acknowledge at most one of them (invariant 2). So the gate
+// One worker's part in moving coordination between live nodes (control/peers/take_over.h,
+// control/peers/step_down.h). The old and the new coordinator must not have writes to one key in flight at
+// once, or the replicas would acknowledge at most one of them (invariant 2). So the gate
 //
 //   - reports a topology as seen only when the work begun under older ones has finished, and
 //   - pauses the commands that must not begin before the other side has finished.

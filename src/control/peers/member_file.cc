@@ -1,4 +1,4 @@
-#include "control/member_file.h"
+#include "control/peers/member_file.h"
 
 #include "base/io/log.h"
 #include "cluster/paxos/cluster_file.h"

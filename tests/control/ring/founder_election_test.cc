@@ -1,4 +1,4 @@
-#include "control/founder_election.h"
+#include "control/ring/founder_election.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "control/busy_watch.h"
+#include "control/peers/busy_watch.h"
 
 #include "cluster/wire/wire.h"
 

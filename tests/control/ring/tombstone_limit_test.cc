@@ -1,4 +1,4 @@
-#include "control/tombstone_limit.h"
+#include "control/ring/tombstone_limit.h"
 
 #include <gmock/gmock.h>
 

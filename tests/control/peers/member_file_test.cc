@@ -1,4 +1,4 @@
-#include "control/member_file.h"
+#include "control/peers/member_file.h"
 
 #include <gtest/gtest.h>
 

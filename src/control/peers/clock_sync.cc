@@ -1,4 +1,4 @@
-#include "control/clock_sync.h"
+#include "control/peers/clock_sync.h"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "control/database_gate.h"
+#include "control/peers/database_gate.h"
 
 #include <algorithm>
 #include <utility>

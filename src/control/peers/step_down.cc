@@ -1,4 +1,4 @@
-#include "control/step_down.h"
+#include "control/peers/step_down.h"
 
 #include <algorithm>
 

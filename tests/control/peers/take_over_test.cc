@@ -1,4 +1,4 @@
-#include "control/take_over.h"
+#include "control/peers/take_over.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "control/disk_reports.h"
+#include "control/peers/disk_reports.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "control/order_file.h"
+#include "control/ring/order_file.h"
 
 #include <utility>
 
