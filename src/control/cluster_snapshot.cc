@@ -4,7 +4,7 @@
 #include <bit>
 
 #include "bus/relay_message.h"
-#include "control/control_plane.h"
+#include "control/ring/ring_joiner.h"
 #include "keyspace/cluster_state/replica_disks.h"
 
 namespace torc {
@@ -77,13 +77,13 @@ std::string ClusterSnapshot::why_not_ready(bool has_gathered, bool can_store) co
     return catch_up.blocks_clients(can_store) ? "catching up with the other replicas" : "";
 }
 
-std::shared_ptr<const ClusterSnapshot> ControlPlane::snapshot() const {
+std::shared_ptr<const ClusterSnapshot> SnapshotMaker::snapshot() const {
     std::lock_guard guard(mutex_);
     return snapshot_;
 }
 
 /// How far the shards that change hands have got, as far as their takers say.
-ClusterMove ControlPlane::move_progress(const RingTable& table) const {
+ClusterMove SnapshotMaker::move_progress(const RingTable& table) const {
     const RingMove& ring_move = *table.state().move;
     ClusterMove move;
     move.kind = ring_move.kind;
@@ -91,8 +91,8 @@ ClusterMove ControlPlane::move_progress(const RingTable& table) const {
     move.replaced = ring_move.replaced;
     move.started_ms = move_started_ms_;
     for (const RingMember& member : table.state().members) {
-        const bool self = member.id == settings_.self.id;
-        const Member* known = self ? nullptr : membership_->find(member.id);
+        const bool self = member.id == cluster_.self;
+        const Member* known = self ? nullptr : state_.membership.find(member.id);
         const ShardSet unsettled = known == nullptr ? ShardSet() : shard_set_of(known->facts.unsettled);
         for (const ShardId shard : table.gained(member.id)) {
             ++move.shards_total;
@@ -112,14 +112,42 @@ ClusterMove ControlPlane::move_progress(const RingTable& table) const {
     return move;
 }
 
-void ControlPlane::refresh_snapshot() {
-    const auto topology = cluster_.topology();
-    const RingTable& ring = *topology->ring;
-    const RingState& state = ring.state();
-    const Membership::Now at = cluster_now();
+void SnapshotMaker::add_nodes(ClusterPicture& picture, const Topology& topology, bool is_draining) const {
+    const RingTable& ring = *topology.ring;
+    const Membership::Now at = state_.cluster_now();
     const auto wall = [&](int64_t monotonic_ms) {
         return monotonic_ms == 0 ? 0 : at.wall_ms - (at.monotonic_ms - monotonic_ms);
     };
+    MemberFacts own = state_.membership.self();
+    own.ring_epoch = ring.epoch();
+    ClusterNode& self = picture.nodes.emplace_back(node_of(own, ~cluster_.taken_shards(), ring));
+    self.link_up = true;
+    self.sentinel_port = state_.settings.sentinel_port;
+    self.leaving |= is_draining;
+    self.clock_offset_ms = 0;
+    const RelayTable::Routes routes = relays_.routes();
+    for (const Member* member : state_.membership.members()) {
+        ClusterNode& node =
+            picture.nodes.emplace_back(node_of(member->facts, shard_set_of(member->facts.unsettled), ring));
+        node.liveness = member->liveness;
+        node.link_up = state_.links.has(node.id);
+        node.is_relayed = routes.contains(node.id);
+        node.is_unresponsive = is_unresponsive(*member, state_.links.version(node.id), relays_, at.monotonic_ms);
+        node.sentinel_port = state_.links.sentinel_port(node.id);
+        node.ping_sent_ms = wall(member->ping_sent_ms);
+        node.last_heard_ms = wall(member->last_heard_ms);
+        if (member->clock_known) node.clock_offset_ms = member->clock_offset_ms;
+    }
+    const ReplicaDisks disks(topology, cluster_);
+    for (ClusterNode& node : picture.nodes) node.has_failing_log = disks.state_of(node.id) >= DiskState::stalled;
+    std::ranges::sort(picture.nodes, {}, &ClusterNode::id);
+}
+
+void SnapshotMaker::refresh(int64_t clock_skew_ms, bool is_draining) {
+    const auto topology = cluster_.topology();
+    const RingTable& ring = *topology->ring;
+    const RingState& state = ring.state();
+    const Membership::Now at = state_.cluster_now();
     if (!state.move)
         move_started_ms_ = 0;
     else if (move_started_ms_ == 0)
@@ -128,48 +156,26 @@ void ControlPlane::refresh_snapshot() {
     auto next = std::make_shared<ClusterSnapshot>();
     next->made_ms = at.monotonic_ms;
     ClusterPicture& picture = next->picture;
-    picture.self = settings_.self.id;
+    picture.self = cluster_.self;
     picture.cluster_id = state.cluster_id;
     picture.epoch = state.epoch;
-    picture.clock_skew_ms = clock_sync_.skew_ms();
+    picture.clock_skew_ms = clock_skew_ms;
     picture.replication_factor =
-        state.cluster_id != 0 ? state.replication_factor : settings_.replication_factor;
+        state.cluster_id != 0 ? state.replication_factor : state_.settings.replication_factor;
     picture.coordinators = state.coordinators;
     picture.decides_as_one = ring.decides_as_one();
     picture.shards_without_leader =
-        leader_reach_.count_unreachable(*settings_.level_host, picture.self, *topology, at.monotonic_ms);
-    MemberFacts own = membership_->self();
-    own.ring_epoch = state.epoch;
-    ClusterNode& self = picture.nodes.emplace_back(node_of(own, ~cluster_.taken_shards(), ring));
-    self.link_up = true;
-    self.sentinel_port = settings_.sentinel_port;
-    self.leaving |= draining_;
-    self.clock_offset_ms = 0;
-    const RelayTable::Routes routes = relays().routes();
-    for (const Member* member : membership_->members()) {
-        ClusterNode& node =
-            picture.nodes.emplace_back(node_of(member->facts, shard_set_of(member->facts.unsettled), ring));
-        node.liveness = member->liveness;
-        node.link_up = links_.contains(node.id);
-        node.is_relayed = routes.contains(node.id);
-        node.is_unresponsive = is_unresponsive(*member, link_version(node.id), relays(), at.monotonic_ms);
-        node.sentinel_port = sentinel_ports_.of(node.id);
-        node.ping_sent_ms = wall(member->ping_sent_ms);
-        node.last_heard_ms = wall(member->last_heard_ms);
-        if (member->clock_known) node.clock_offset_ms = member->clock_offset_ms;
-    }
-    const ReplicaDisks disks(*topology, cluster_);
-    for (ClusterNode& node : picture.nodes) node.has_failing_log = disks.state_of(node.id) >= DiskState::stalled;
-    std::ranges::sort(picture.nodes, {}, &ClusterNode::id);
+        leader_reach_.count_unreachable(*state_.settings.level_host, picture.self, *topology, at.monotonic_ms);
+    add_nodes(picture, *topology, is_draining);
     // Only this thread ever replaces the snapshot.
     picture.ranges = pictured_ring_ == topology->ring ? snapshot_->picture.ranges : ranges_of(ring);
     pictured_ring_ = topology->ring;
     if (state.move) picture.move = move_progress(ring);
     primary_choice_.fill(picture, *topology, cluster_, at.monotonic_ms);
     next->catch_up = readiness_.judge(picture, cluster_.taken_shards());
-    next->obstacle_to_founding = obstacle_to_founding(false);
-    next->obstacle_to_forced_founding = obstacle_to_founding(true);
-    for (const auto& [peer, links] : links_)
+    next->obstacle_to_founding = joiner_.obstacle_to_founding(false);
+    next->obstacle_to_forced_founding = joiner_.obstacle_to_founding(true);
+    for (const auto& [peer, links] : state_.links.all())
         for (const BusLink* link : {links.dialled, links.accepted}) {
             if (link == nullptr) continue;
             ClusterLink& shown = next->links.emplace_back();
@@ -181,28 +187,6 @@ void ControlPlane::refresh_snapshot() {
         }
     std::lock_guard guard(mutex_);
     snapshot_ = std::move(next);
-}
-
-/// Since when there has been data here that belongs to others: hints that wait for their home.
-void ControlPlane::note_foreign_data() {
-    const auto topology = cluster_.topology();
-    const int64_t at_ms = clock_.wall_ms();
-    const NodeId self = settings_.self.id;
-    const ShardSet own = topology->ring->owned(self) | topology->ring->next_owned(self);
-    int64_t in_own = 0;
-    for (unsigned s = 0; s < kShards; ++s) {
-        ShardCells& cells = cluster_.cells[s];
-        int64_t bytes = 0;
-        if (!own[s])
-            bytes = cells.bytes.load(std::memory_order_relaxed);
-        else if (!cluster_.placement.is_plain())
-            in_own += bytes = cluster_.foreign(*topology->ring, static_cast<ShardId>(s)).bytes;
-        if (bytes <= 0)
-            cells.foreign_since_ms.store(0, std::memory_order_relaxed);
-        else if (cells.foreign_since_ms.load(std::memory_order_relaxed) == 0)
-            cells.foreign_since_ms.store(at_ms, std::memory_order_relaxed);
-    }
-    cluster_.note_foreign_in_own(in_own);
 }
 
 }  // namespace torc

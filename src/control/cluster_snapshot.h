@@ -3,13 +3,21 @@
 // changes.
 #pragma once
 
+#include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
 #include "commands/cluster_view.h"
+#include "control/levels/leader_reach.h"
+#include "control/primary_choice.h"
 #include "control/readiness.h"
 
 namespace torc {
+
+class RelayTable;
+class RingJoiner;
+struct ControlState;
 
 struct ClusterSnapshot {
     int64_t made_ms = 0;  // monotonic
@@ -21,6 +29,35 @@ struct ClusterSnapshot {
 
     /// Why clients shouldn't be sent to this node; empty: they may. `has_gathered`: ClusterCore::gathered().
     std::string why_not_ready(bool has_gathered, bool can_store) const;
+};
+
+/// Thread rule: the control thread, except snapshot().
+class SnapshotMaker {
+  public:
+    SnapshotMaker(const ClusterCore& cluster, const ControlState& state, const RingJoiner& joiner,
+                  const RelayTable& relays)
+        : cluster_(cluster), state_(state), joiner_(joiner), relays_(relays) {}
+
+    Readiness& readiness() { return readiness_; }
+    void refresh(int64_t clock_skew_ms, bool is_draining);
+    /// Null until the first refresh().
+    std::shared_ptr<const ClusterSnapshot> snapshot() const;
+
+  private:
+    ClusterMove move_progress(const RingTable& table) const;
+    void add_nodes(ClusterPicture& picture, const Topology& topology, bool is_draining) const;
+
+    const ClusterCore& cluster_;
+    const ControlState& state_;
+    const RingJoiner& joiner_;
+    const RelayTable& relays_;
+    Readiness readiness_;
+    PrimaryChoice primary_choice_;
+    LeaderReach leader_reach_;
+    int64_t move_started_ms_ = 0;                     // wall clock, when this node first saw it
+    std::shared_ptr<const RingTable> pictured_ring_;  // that snapshot_ shows
+    mutable std::mutex mutex_;                        // guards snapshot_
+    std::shared_ptr<const ClusterSnapshot> snapshot_;
 };
 
 /// Runs of shards with equal preference lists, in slot order. Empty without a ring.

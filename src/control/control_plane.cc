@@ -1,7 +1,5 @@
 #include "control/control_plane.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "base/io/log.h"
@@ -11,16 +9,10 @@
 namespace torc {
 namespace {
 
-constexpr uint8_t kMembership = 1, kAgreement = 2, kTakeOver = 4, kStepDown = 5, kBusyWatch = 6,
-                  kDatabasesEnabled = 9;
-constexpr int64_t kSeekMs = 500;
-constexpr int64_t kTendMs = 250;
 constexpr int64_t kSaveMs = 1000;
 constexpr int64_t kSnapshotMs = 250;
 /// A node that was started waits so long to hear from the others before clients hear from it.
 constexpr int64_t kGatherMs = 3000;
-/// A joiner that's down for so long is given up.
-constexpr int64_t kGiveUpJoinerMs = 30'000;
 
 MemberFacts facts_of(const ControlPlane::Settings& settings, uint64_t actor, int64_t started_ms) {
     MemberFacts facts;
@@ -53,31 +45,27 @@ bool is_doubted(const RingTable& before, const RingTable& after, ShardId shard, 
 
 }  // namespace
 
-ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, NodeClock& clock, Settings settings)
+ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, NodeClock& clock, const Settings& settings)
     : cluster_(cluster),
-      disk_(disk),
-      clock_(clock),
-      settings_(std::move(settings)),
-      ring_file_(disk, settings_.directory),
-      agreement_(settings_.self.id, ring_file_, {}, settings_.random_seed ^ 0x5eed0001),
-      membership_(std::make_unique<Membership>(facts_of(settings_, cluster.actor, clock.wall_ms()),
-                                               Membership::Settings{}, settings_.random_seed ^ 0x5eed0002)),
-      take_over_(cluster) {
-    cluster_.switch_request.allow(settings_.coordinators != Coordinators::all);
-}
-
-ControlPlane::~ControlPlane() = default;
-
-Membership::Now ControlPlane::now() const {
-    return {clock_.monotonic_ns() / 1'000'000, clock_.machine().wall_ms()};
+      state_{.settings = settings,
+             .clock = clock,
+             .membership = Membership(facts_of(settings, cluster.actor, clock.wall_ms()), {},
+                                      settings.random_seed ^ 0x5eed0002),
+             .links = ControlLinks(cluster.counters, settings.sentinel_port),
+             .keeper = RingKeeper(disk, settings.directory, clock, cluster.self, settings.random_seed ^ 0x5eed0001,
+                                  [this] { on_ring_adopted(); })},
+      database_gate_(disk, settings.directory, cluster.self),
+      member_file_(disk, settings.directory),
+      order_file_(disk, settings.directory, cluster.self) {
+    cluster_.switch_request.allow(settings.coordinators != Coordinators::all);
 }
 
 Result<void> ControlPlane::open() {
     if (auto opened = order_file_.open(); !opened) return opened;
-    if (auto opened = agreement_.open(); !opened) return opened;
+    if (auto opened = state_.keeper.open(); !opened) return opened;
     for (const MemberFacts& facts : member_file_.load())
-        if (facts.id != settings_.self.id) membership_->remember(facts, now());
-    seen_incarnation_ = membership_->self().incarnation;
+        if (facts.id != cluster_.self) state_.membership.remember(facts, state_.now());
+    seen_incarnation_ = state_.membership.self().incarnation;
     cluster_.set_incarnation(seen_incarnation_);
     on_ring_adopted();
     publish();
@@ -85,7 +73,7 @@ Result<void> ControlPlane::open() {
 }
 
 BusIdentity ControlPlane::identity() {
-    return {settings_.self.id, cluster_id_.load(), settings_.secret, gate()};
+    return {cluster_.self, cluster_id_.load(), state_.settings.secret, gate()};
 }
 
 BusMembers ControlPlane::members() const {
@@ -93,7 +81,7 @@ BusMembers ControlPlane::members() const {
     const RingState& ring = topology->ring->state();
     BusMembers others{.has_ring = ring.cluster_id != 0};
     for (const RingMember& member : ring.members)
-        if (member.id != settings_.self.id) others.in_ring.push_back(member.id);
+        if (member.id != cluster_.self) others.in_ring.push_back(member.id);
     others.known = others.in_ring;
     for (const Peer& peer : topology->peers)
         if (ring.member(peer.id) == nullptr) others.known.push_back(peer.id);
@@ -101,104 +89,113 @@ BusMembers ControlPlane::members() const {
 }
 
 void ControlPlane::start(BusDialer& dialer, WorkerHost& host) {
-    dialer_ = &dialer;
+    state_.links.start(dialer);
     host_ = &host;
 }
 
 void ControlPlane::begin() {
     begun_ = true;
-    if (agreement_.ring().cluster_id == 0 && settings_.seeds.empty()) (void)found_cluster();
-    on_ring_adopted();
+    if (state_.ring().cluster_id == 0 && state_.settings.seeds.empty()) (void)joiner_.found_cluster();
     // Before anything is said: facts without unsettled shards would make others leave deciding to this node.
     refresh_facts();
-    for (const auto& [peer, links] : links_) membership_->on_contact(peer, now());
+    for (const auto& [peer, links] : state_.links.all()) state_.membership.on_contact(peer, state_.now());
     pump();
 }
 
-// ---- frames
+// ---- links and frames
 
-void ControlPlane::send(NodeId to, uint8_t what, std::string_view payload) {
-    const auto at = links_.find(to);
-    if (at == links_.end()) return;
-    std::string frame(1, static_cast<char>(what));
-    frame += payload;
-    ClusterCounters::add(cluster_.counters.frames_sent);
-    ClusterCounters::add(cluster_.counters.bytes_sent, frame.size());
-    at->second.any()->send(frame);
+/// Where others reach this node, when nobody said so: as it's known at its end of a link. An address that
+/// other machines can use is better than one of this machine's own.
+void ControlPlane::learn_own_host(const BusLink& link) {
+    const std::string host = host_to_announce(link.own_host(), state_.settings.bind);
+    MemberFacts facts = state_.membership.self();
+    const auto is_loopback = [](std::string_view text) { return text.starts_with("127.") || text == "::1"; };
+    const auto better = [&](const std::string& known) {
+        return known.empty() || (is_loopback(known) && !is_loopback(host));
+    };
+    if (host.empty() || !state_.settings.bus.host.empty() || !better(facts.bus.host)) return;
+    facts.bus.host = facts.client.host = host;
+    state_.membership.update_self(facts);
+}
+
+void ControlPlane::on_link_up(BusLink& link) {
+    state_.links.on_link_up(link, state_.clock.wall_ms());
+    learn_own_host(link);
+    database_gate_.on_link_up(link.peer(), link.version());
+    clock_sync_.on_link_up(link.peer(), link.version());
+    state_.links.send(ControlFrame::clock, clock_sync_.take_outgoing());
+    if (!begun_) return;
+    state_.membership.on_contact(link.peer(), state_.now());
+    joiner_.on_link_up(link);
+    pump();
+}
+
+void ControlPlane::on_link_down(BusLink& link) {
+    if (!state_.links.on_link_down(link)) return;
+    clock_sync_.on_peer_lost(link.peer());
+    // Sentinel clients lose their connections to a killed node at this same moment, and ask about it at once.
+    if (begun_ && state_.settings.sentinel_port != 0) refresh_snapshot();
 }
 
 void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
+    if (payload.empty()) return;
+    const auto what = static_cast<ControlFrame>(payload.front());
+    const NodeId from = link.peer();
+    const std::string_view body = payload.substr(1);
     // The announcement comes only once per link, so a node that is still loading must hear it too.
-    if (payload.starts_with(static_cast<char>(kDatabasesEnabled)))
-        database_gate_.on_announcement(link.peer());
-    if (sentinel_ports_.on_frame(link.peer(), payload)) return;
-    if (payload.starts_with(static_cast<char>(kClock)))
-        return on_clock_message(link.peer(), payload.substr(1));
-    if (payload.empty() || !begun_) return;
+    if (what == ControlFrame::databases_enabled) database_gate_.on_announcement(from);
+    if (what == ControlFrame::sentinel_port) return state_.links.on_sentinel_port(from, body);
+    if (what == ControlFrame::clock) {
+        clock_sync_.on_message(state_.ring(), from, body);
+        return state_.links.send(ControlFrame::clock, clock_sync_.take_outgoing());
+    }
+    if (!begun_) return;
     ClusterCounters::add(cluster_.counters.frames_received);
     ClusterCounters::add(cluster_.counters.bytes_received, payload.size());
-    const auto what = static_cast<uint8_t>(payload.front());
-    const std::string_view body = payload.substr(1);
-    if (what == kMembership) {
-        membership_->on_message(link.peer(), body, now());
+    if (what == ControlFrame::membership) {
+        state_.membership.on_message(from, body, state_.now());
         // Taken for dead, and about to say otherwise: workers are told before anybody hears of it.
-        if (membership_->self().incarnation != seen_incarnation_) refresh_facts();
+        if (state_.membership.self().incarnation != seen_incarnation_) refresh_facts();
     }
-    if (what == kAgreement) agreement_.on_message(link.peer(), body, now().monotonic_ms);
-    if (what == kRequest) on_request(link.peer(), body);
-    if (what == kFounding) election_.on_message(link.peer(), body, agreement_.ring().cluster_id != 0);
-    if (what == kStepReport) step_reports_.on_message(agreement_.ring(), link.peer(), body);
-    if (what == kJoinRefusal) on_join_refusal(link.peer(), body);
-    if (what == DiskReports::kFrameKind) disk_reports_.on_message(link.peer(), body, now().monotonic_ms);
-    if (what == kTakeOver) take_over_.on_message(link.peer(), body, now().monotonic_ms);
-    if (what == kStepDown) step_down_.on_message(link.peer(), body);
-    if (what == kBusyWatch) busy_watch_.on_message(link.peer(), body, now());
+    if (what == ControlFrame::agreement) state_.keeper.agreement().on_message(from, body, state_.now_ms());
+    if (what == ControlFrame::request) joiner_.on_request(from, body);
+    if (what == ControlFrame::founding) election_.on_message(from, body, state_.ring().cluster_id != 0);
+    if (what == ControlFrame::step_report) driver_.on_step_report(from, body);
+    if (what == ControlFrame::join_refusal) joiner_.on_join_refusal(from, body);
+    if (what == ControlFrame::disk_report) disk_reports_.on_message(from, body, state_.now_ms());
+    if (what == ControlFrame::take_over) take_over_.on_message(from, body, state_.now_ms());
+    if (what == ControlFrame::step_down) step_down_.on_message(from, body);
+    if (what == ControlFrame::busy_watch) busy_watch_.on_message(from, body, state_.now());
     pump();
-}
-
-uint16_t ControlPlane::link_version(NodeId peer) const {
-    const auto at = links_.find(peer);
-    return at == links_.end() ? 0 : at->second.any()->version();
 }
 
 // ---- turning
 
 void ControlPlane::on_tick() {
     if (!begun_) {
-        if (!ready_ || dialer_ == nullptr) return;
+        if (!ready_ || host_ == nullptr) return;
         begin();
     }
     poll_orders();
     run_submitted();
-    switch_if_wanted();
-    if (cluster_.heard_doubt_of() >= membership_->self().incarnation) refute(cluster_.heard_doubt_of());
-    const Membership::Now at = now();
-    membership_->on_tick(at);
+    if (cluster_.heard_doubt_of() >= state_.membership.self().incarnation) refute(cluster_.heard_doubt_of());
+    const Membership::Now at = state_.now();
+    state_.membership.on_tick(at);
     tick_clock(at);
-    tick_election();
-    agreement_.on_tick(now().monotonic_ms);
-    readiness_.note_shards(cluster_.topology()->ring->owned(settings_.self.id), cluster_.taken_shards());
-    take_over_.on_tick(now().monotonic_ms);
-    step_down_.on_tick(now().monotonic_ms);
+    state_.keeper.agreement().on_tick(state_.now_ms());
+    snapshots_.readiness().note_shards(cluster_.topology()->ring->owned(cluster_.self), cluster_.taken_shards());
+    take_over_.on_tick(state_.now_ms());
+    step_down_.on_tick(state_.now_ms());
     // A command that was forwarded here as a switch of levels began waits for the end of that switch.
     const bool is_switching = cluster_.topology()->ring->state().level_switch.has_value();
-    busy_watch_.on_tick(cluster_now(), step_down_.is_relaying() || is_switching);
+    busy_watch_.on_tick(state_.cluster_now(), step_down_.is_relaying() || is_switching);
     refresh_facts();
-    const int64_t ms = now().monotonic_ms;
-    keep_links();
+    const int64_t ms = state_.now_ms();
+    state_.links.keep(state_.membership);
     tend_databases();
     report_disk();
-    tend_meetings();
-    tend_levels();
-    if (ms >= next_seek_ms_) {
-        next_seek_ms_ = ms + kSeekMs;
-        seek_ring();
-    }
-    if (ms >= next_tend_ms_) {
-        next_tend_ms_ = ms + kTendMs;
-        tend_move();
-        tend_tombstones();
-    }
+    joiner_.on_tick();
+    driver_.on_tick();
     pump();
     if (ms >= next_snapshot_ms_) {
         next_snapshot_ms_ = ms + kSnapshotMs;
@@ -212,54 +209,50 @@ void ControlPlane::on_tick() {
     }
 }
 
+/// `at` is the time that the membership was last given, to which its offsets refer.
+void ControlPlane::tick_clock(Membership::Now at) {
+    const int64_t median_ms = at.wall_ms + state_.membership.cluster_clock_offset_ms();
+    clock_sync_.on_tick(state_.ring(), (median_ms - at.monotonic_ms) * 1000);
+    state_.links.send(ControlFrame::clock, clock_sync_.take_outgoing());
+}
+
 void ControlPlane::tend_databases() {
-    cluster_.databases_enabled.store(database_gate_.decide(agreement_.ring()));
-    for (const NodeId peer : database_gate_.take_peers_to_tell(agreement_.ring()))
-        send(peer, kDatabasesEnabled, {});
+    cluster_.databases_enabled.store(database_gate_.decide(state_.ring()));
+    for (const NodeId peer : database_gate_.take_peers_to_tell(state_.ring()))
+        state_.links.send(peer, ControlFrame::databases_enabled, {});
 }
 
 void ControlPlane::report_disk() {
-    const auto report = disk_reports_.on_tick(cluster_.disk.load(), now().monotonic_ms);
+    const auto report = disk_reports_.on_tick(cluster_.disk.load(), state_.now_ms());
     if (!report) return;
-    for (const Member* member : membership_->members())
-        if (link_version(member->facts.id) >= DiskReports::kSince)
-            send(member->facts.id, DiskReports::kFrameKind, *report);
+    for (const Member* member : state_.membership.members())
+        if (state_.links.version(member->facts.id) >= DiskReports::kSince)
+            state_.links.send(member->facts.id, ControlFrame::disk_report, *report);
 }
 
 void ControlPlane::gather() {
-    const RingState& ring = agreement_.ring();
+    const RingState& ring = state_.ring();
     size_t here = 0;
-    for (const RingMember& member : ring.members) {
-        const Member* known = membership_->find(member.id);
-        if (member.id == settings_.self.id || (known != nullptr && known->liveness == Liveness::alive))
-            ++here;
-    }
-    if (gather_until_ms_ == 0) gather_until_ms_ = now().monotonic_ms + kGatherMs;
-    if (2 * here > ring.members.size() || ring.members.empty() || now().monotonic_ms >= gather_until_ms_)
+    for (const RingMember& member : ring.members) here += state_.is_alive(member.id) ? 1 : 0;
+    if (gather_until_ms_ == 0) gather_until_ms_ = state_.now_ms() + kGatherMs;
+    if (2 * here > ring.members.size() || ring.members.empty() || state_.now_ms() >= gather_until_ms_)
         cluster_.set_gathered();
 }
 
 void ControlPlane::pump() {
-    for (const MembershipEvent& event : membership_->take_events()) on_member_event(event);
-    for (const RingAgreement::Event& event : agreement_.take_events()) {
-        if (event.kind == RingAgreement::Event::Kind::adopted) {
-            on_ring_adopted();
-            continue;
-        }
-        if (event.wish == wish_) wish_ = 0;
-        if (event.kind != RingAgreement::Event::Kind::done) note(event.text);
-    }
-    for (const Outgoing& out : membership_->take_outgoing()) send(out.to, kMembership, out.payload);
-    for (const Outgoing& out : agreement_.take_outgoing()) send(out.to, kAgreement, out.payload);
-    for (const Outgoing& out : election_.take_outgoing()) send(out.to, kFounding, out.payload);
-    for (const Outgoing& out : take_over_.take_outgoing()) send(out.to, kTakeOver, out.payload);
-    for (const Outgoing& out : step_down_.take_outgoing()) send(out.to, kStepDown, out.payload);
-    for (const Outgoing& out : busy_watch_.take_outgoing()) send(out.to, kBusyWatch, out.payload);
+    for (const MembershipEvent& event : state_.membership.take_events()) on_member_event(event);
+    state_.keeper.poll();
+    state_.links.send(ControlFrame::membership, state_.membership.take_outgoing());
+    state_.links.send(ControlFrame::agreement, state_.keeper.agreement().take_outgoing());
+    state_.links.send(ControlFrame::founding, election_.take_outgoing());
+    state_.links.send(ControlFrame::take_over, take_over_.take_outgoing());
+    state_.links.send(ControlFrame::step_down, step_down_.take_outgoing());
+    state_.links.send(ControlFrame::busy_watch, busy_watch_.take_outgoing());
     changed_ |= take_over_.take_changed();
     changed_ |= disk_reports_.take_changed();
     changed_ |= step_down_.take_changed();
     if (!changed_) return;
-    keep_links();
+    state_.links.keep(state_.membership);
     publish();
 }
 
@@ -271,16 +264,8 @@ void ControlPlane::on_member_event(const MembershipEvent& event) {
 }
 
 void ControlPlane::on_ring_adopted() {
-    const RingState& ring = agreement_.ring();
-    // Where steps were forced, another ring may have the same epoch.
-    if (dialer_ != nullptr && ring.cluster_id == cluster_id_ && ring == cluster_.topology()->ring->state())
-        return;
-    if (was_given_up(ring)) {
-        const auto gone = agreement_.dissolve();
-        note(gone ? "The move that was adding this node was aborted; asking to join again"
-                  : gone.error().message);
-        next_seek_ms_ = 0;
-    }
+    if (joiner_.restart_aborted_join()) return;
+    const RingState& ring = state_.ring();
     const RingTable table(ring);
     const bool same_cluster = ring.cluster_id == cluster_id_;
     const std::shared_ptr<const RingTable> before =
@@ -289,163 +274,44 @@ void ControlPlane::on_ring_adopted() {
     std::map<NodeId, ShardSet> doubted;
     for (unsigned s = 0; s < kShards; ++s) {
         const auto shard = static_cast<ShardId>(s);
-        if (is_doubted(*before, table, shard, settings_.self.id, plain)) cluster_.unsettle(shard);
+        if (is_doubted(*before, table, shard, cluster_.self, plain)) cluster_.unsettle(shard);
         // Alone there's nobody whose writes could have been missed.
-        if (ring.members.size() == 1 && table.owns(settings_.self.id, shard)) {
+        if (ring.members.size() == 1 && table.owns(cluster_.self, shard)) {
             cluster_.settle(shard);
-            cluster_.take(shard, now().monotonic_ms, cluster_.unsettle_count());
+            cluster_.take(shard, state_.now_ms(), cluster_.unsettle_count());
         }
         for (const NodeId owner : table.owners(shard))
-            if (same_cluster && owner != settings_.self.id && is_doubted(*before, table, shard, owner, plain))
+            if (same_cluster && owner != cluster_.self && is_doubted(*before, table, shard, owner, plain))
                 doubted[owner].set(shard);
     }
     for (const auto& [id, shards] : doubted) {
         doubted_[id] |= shards;
         take_over_.doubt(id, shards);
     }
-    if (ring.cluster_id != 0)
-        log_notice("Ring epoch {}: {} members{}", ring.epoch, ring.members.size(),
-                   ring.move ? ", moving" : "");
-    log_levels(before->state(), ring);
-    if (same_cluster) log_coordination(before->state(), ring);
+    driver_.on_ring_adopted(before->state());
     cluster_id_ = ring.cluster_id;
-    adopted_epoch_ = ring.epoch;
-    if (draining_ && ring.cluster_id != 0 && ring.member(settings_.self.id) == nullptr) {
-        draining_ = false;
-        log_notice("This node is drained: it no longer holds any shard");
-        note("drained");
-    }
-    std::lock_guard guard(mutex_);
-    status_.in_ring = ring.member(settings_.self.id) != nullptr;
     changed_ = true;
 }
 
 void ControlPlane::refresh_facts() {
     // Others took this node for dead, or its loops stood still: what was written meanwhile isn't here.
-    if (membership_->self().incarnation != seen_incarnation_) {
-        seen_incarnation_ = membership_->self().incarnation;
+    if (state_.membership.self().incarnation != seen_incarnation_) {
+        seen_incarnation_ = state_.membership.self().incarnation;
         cluster_.set_incarnation(seen_incarnation_);
     }
-    cluster_.distrust_after_pauses(counters().pauses.load(), agreement_.ring().members.size());
-    MemberFacts facts = membership_->self();
-    // What is unsettled goes by the ring last adopted; another may have been agreed on this moment.
+    cluster_.distrust_after_pauses(counters().pauses.load(), state_.ring().members.size());
+    MemberFacts facts = state_.membership.self();
+    const uint64_t epoch = state_.ring().epoch;
     std::string unsettled = cluster_.unsettled_bits();
-    if (facts.cluster_id != cluster_id_ || facts.ring_epoch != adopted_epoch_ ||
-        facts.unsettled != unsettled) {
+    if (facts.cluster_id != cluster_id_ || facts.ring_epoch != epoch || facts.unsettled != unsettled) {
         facts.cluster_id = cluster_id_;
-        facts.ring_epoch = adopted_epoch_;
+        facts.ring_epoch = epoch;
         facts.unsettled = std::move(unsettled);
-        membership_->update_self(facts);
+        state_.membership.update_self(facts);
     }
-    for (const Member* member : membership_->members())
-        agreement_.on_epoch_heard(member->facts.id, member->facts.cluster_id, member->facts.ring_epoch,
-                                  now().monotonic_ms);
-}
-
-bool ControlPlane::leads() const {
-    const RingState& ring = agreement_.ring();
-    for (const RingMember& member : ring.members) {
-        if (member.id == settings_.self.id) return true;
-        const Member* known = membership_->find(member.id);
-        // Not who comes, and not who can't take the present ring, as when its disk is full.
-        const bool comes =
-            ring.move && ring.move->kind != RingMove::Kind::leave && ring.move->subject == member.id;
-        if (known != nullptr && known->liveness == Liveness::alive && !comes &&
-            known->facts.ring_epoch >= ring.epoch)
-            return false;
-    }
-    return false;
-}
-
-/// Shards of which that member has to get data before the move may end: those it will own, and those of which
-/// it will keep more keys than now (key_placement.h). The latter only while it's there: who has the keys
-/// hands them over when it's back.
-std::vector<ShardId> ControlPlane::to_be_filled(const RingTable& table, NodeId member) const {
-    std::vector<ShardId> shards = table.gained(member);
-    const Member* const known = membership_->find(member);
-    const bool is_here =
-        member == settings_.self.id || (known != nullptr && known->liveness != Liveness::down);
-    if (cluster_.placement.is_plain() || !is_here) return shards;
-    for_each_shard(table.owned(member) & table.next_owned(member), [&](ShardId shard) {
-        if (table.rank(table.next_owners(shard), member) < table.rank(table.owners(shard), member))
-            shards.push_back(shard);
-    });
-    return shards;
-}
-
-bool ControlPlane::move_is_complete(const RingState& ring) const {
-    const RingTable& table = *cluster_.topology()->ring;
-    if (table.epoch() != ring.epoch || !groups_have_moved(table)) return false;
-    for (const RingMember& member : ring.members) {
-        const std::vector<ShardId> gained = to_be_filled(table, member.id);
-        if (gained.empty()) continue;
-        if (member.id == settings_.self.id) {
-            if (!std::ranges::all_of(gained, [&](ShardId shard) { return cluster_.settled(shard); }))
-                return false;
-            continue;
-        }
-        const Member* known = membership_->find(member.id);
-        if (known == nullptr || known->facts.ring_epoch != ring.epoch) return false;
-        const ShardSet unsettled = shard_set_of(known->facts.unsettled);
-        if (std::ranges::any_of(gained, [&](ShardId shard) { return unsettled[shard]; })) return false;
-    }
-    return true;
-}
-
-/// One of the members sees to it that a move ends: finished when every gained shard is filled, aborted when
-/// the one who comes is gone.
-void ControlPlane::tend_move() {
-    const RingState& ring = agreement_.ring();
-    if (ring.cluster_id == 0 || ring.level_switch || wish_ != 0 || stop_stranded_move(ring)) return;
-    if (draining_ && !ring.move && ring.member(settings_.self.id) != nullptr) {
-        wish_ = agreement_.propose(drain_step(), now().monotonic_ms);
-        return;
-    }
-    if (!leads()) return;
-    if (!ring.move) return promote_spare();
-    RingStep step;
-    step.of_epoch = ring.epoch;
-    const int64_t ms = now().monotonic_ms;
-    const Member* subject = membership_->find(ring.move->subject);
-    // One that was forgotten isn't listened to, whatever it does.
-    if (subject != nullptr || unknown_in_epoch_ != ring.epoch) unknown_since_ms_ = ms;
-    if (subject == nullptr) unknown_in_epoch_ = ring.epoch;
-    const bool is_down = subject != nullptr && subject->liveness == Liveness::down;
-    const int64_t gone_since_ms = is_down ? subject->since_ms : unknown_since_ms_;
-    const bool is_complete = move_is_complete(ring);
-    if (is_complete && !ring.linearizable.empty() && !ring.move->is_joint) {
-        step.kind = RingStep::Kind::make_joint;
-        log_notice("The coming owners are in sync: they get a vote in their groups");
-    } else if (is_complete) {
-        step.kind = RingStep::Kind::finish;
-        log_notice("All moving shards have been transferred: finishing epoch {}", ring.epoch);
-    } else if (ring.move->kind != RingMove::Kind::leave && ms - gone_since_ms > kGiveUpJoinerMs) {
-        step.kind = RingStep::Kind::abort;
-        log_warning("Node {} went down while shards were being moved to it: aborting",
-                    node_name(ring.move->subject));
-    } else {
-        return;
-    }
-    wish_ = agreement_.propose(step, now().monotonic_ms);
-}
-
-void ControlPlane::tend_tombstones() {
-    const auto excess = tombstone_limit_.look();
-    if (!excess || wish_ != 0) return;
-    const std::string trouble = fmt::format("{} bytes of tombstones wait for node {}, which is down (tombstone-limit)",
-                                            excess->bytes, node_name(excess->absent));
-    if (!excess->obstacle.empty()) {
-        tombstones_stay_.say(fmt::format("{}. It stays a member, because {}: start it or replace it", trouble,
-                                         excess->obstacle));
-        return;
-    }
-    log_warning("{}: removing it from the ring. It can come back with its own id in cluster-replace",
-                trouble);
-    RingStep step;
-    step.kind = RingStep::Kind::leave;
-    step.node = excess->absent;
-    step.of_epoch = agreement_.ring().epoch;
-    wish_ = agreement_.propose(step, now().monotonic_ms);
+    for (const Member* member : state_.membership.members())
+        state_.keeper.agreement().on_epoch_heard(member->facts.id, member->facts.cluster_id,
+                                                 member->facts.ring_epoch, state_.now_ms());
 }
 
 /// Somebody held this node for down, and has said so ahead of gossip: it's answered as gossip would be.
@@ -455,10 +321,10 @@ void ControlPlane::refute(uint64_t incarnation) {
     message.kind = MembershipMessage::Kind::want;
     MemberUpdate accusation;
     accusation.kind = MemberUpdate::Kind::vote;
-    accusation.facts.id = settings_.self.id;
+    accusation.facts.id = cluster_.self;
     accusation.facts.incarnation = incarnation;
     accusation.voter = kSomebody;
-    membership_->on_message(kSomebody, encode_message(message) + encode_update(accusation), now());
+    state_.membership.on_message(kSomebody, encode_message(message) + encode_update(accusation), state_.now());
 }
 
 /// Others decide in the place of whom this node takes for away. One that it only knows of from its last run
@@ -475,9 +341,9 @@ void ControlPlane::publish() {
     tend_databases();
     auto topology = std::make_shared<Topology>();
     const std::shared_ptr<const Topology> before = cluster_.topology();
-    const RingState& ring = agreement_.ring();
+    const RingState& ring = state_.ring();
     topology->ring = before->ring->state() == ring ? before->ring : std::make_shared<const RingTable>(ring);
-    for (const Member* member : membership_->members()) {
+    for (const Member* member : state_.membership.members()) {
         Peer peer;
         peer.id = member->facts.id;
         peer.liveness = member->liveness;
@@ -510,14 +376,36 @@ void ControlPlane::publish() {
     std::ranges::sort(topology->peers, {}, &Peer::id);
     std::vector<ActorId> actors = {cluster_.actor};
     for (const Peer& peer : topology->peers) actors.push_back(peer.actor);
-    cluster_.actors.see(actors, now().monotonic_ms);
+    cluster_.actors.see(actors, state_.now_ms());
     cluster_.publish(std::move(topology));
     refresh_snapshot();
 }
 
+/// Since when there has been data here that belongs to others: hints that wait for their home.
+void ControlPlane::note_foreign_data() {
+    const auto topology = cluster_.topology();
+    const int64_t at_ms = state_.clock.wall_ms();
+    const NodeId self = cluster_.self;
+    const ShardSet own = topology->ring->owned(self) | topology->ring->next_owned(self);
+    int64_t in_own = 0;
+    for (unsigned s = 0; s < kShards; ++s) {
+        ShardCells& cells = cluster_.cells[s];
+        int64_t bytes = 0;
+        if (!own[s])
+            bytes = cells.bytes.load(std::memory_order_relaxed);
+        else if (!cluster_.placement.is_plain())
+            in_own += bytes = cluster_.foreign(*topology->ring, static_cast<ShardId>(s)).bytes;
+        if (bytes <= 0)
+            cells.foreign_since_ms.store(0, std::memory_order_relaxed);
+        else if (cells.foreign_since_ms.load(std::memory_order_relaxed) == 0)
+            cells.foreign_since_ms.store(at_ms, std::memory_order_relaxed);
+    }
+    cluster_.note_foreign_in_own(in_own);
+}
+
 void ControlPlane::save_members() {
     std::vector<MemberFacts> facts;
-    for (const Member* member : membership_->members()) facts.push_back(member->facts);
+    for (const Member* member : state_.membership.members()) facts.push_back(member->facts);
     members_changed_ = !member_file_.save(*host_, std::move(facts));
 }
 
@@ -526,13 +414,6 @@ void ControlPlane::save_members() {
 void ControlPlane::submit(std::function<void()> task) {
     std::lock_guard guard(mutex_);
     submitted_.push_back(std::move(task));
-}
-
-void ControlPlane::leave(int64_t timeout_ms, std::function<void()> stop) {
-    if (!ready_) return stop();  // no peer has heard of this run
-    submit([this, timeout_ms, stop = std::move(stop)] {
-        step_down_.leave(now().monotonic_ms, timeout_ms, stop);
-    });
 }
 
 void ControlPlane::run_submitted() {
@@ -544,15 +425,123 @@ void ControlPlane::run_submitted() {
     for (const auto& task : tasks) task();
 }
 
-void ControlPlane::note(std::string text) {
-    log_notice("{}", text);
-    std::lock_guard guard(mutex_);
-    status_.last = std::move(text);
+void ControlPlane::leave(int64_t timeout_ms, std::function<void()> stop) {
+    if (!ready_) return stop();  // no peer has heard of this run
+    submit([this, timeout_ms, stop = std::move(stop)] {
+        step_down_.leave(state_.now_ms(), timeout_ms, stop);
+    });
+}
+
+uint64_t ControlPlane::create(bool force) {
+    const uint64_t number = ++founding_attempts_;
+    submit([this, number, force] { election_.begin(number, force, state_.now_ms()); });
+    return number;
 }
 
 ControlPlane::Status ControlPlane::status() const {
-    std::lock_guard guard(mutex_);
-    return status_;
+    return {state_.keeper.last_note(), cluster_.topology()->ring->is_member(cluster_.self), driver_.is_draining()};
+}
+
+Result<void> ControlPlane::give_order(ClusterOrder::Kind kind, uint64_t argument) {
+    const ClusterOrder order{kind, argument, cluster_id_.load()};
+    const auto stored = order_file_.add(order);
+    start_order(order);
+    if (stored) return {};
+    return fail(stored.error().kind,
+                "ERR The change has begun, but a restart may undo it: " + stored.error().message);
+}
+
+void ControlPlane::start_order(const ClusterOrder& order) {
+    switch (order.kind) {
+        case ClusterOrder::Kind::drain:
+            drain();
+            break;
+        case ClusterOrder::Kind::forget:
+            forget(order.argument);
+            break;
+        case ClusterOrder::Kind::force_remove:
+            force_remove(order.argument);
+            break;
+        case ClusterOrder::Kind::reset:
+            reset(order.argument != 0);
+            break;
+        case ClusterOrder::Kind::set_coordinators:
+            set_coordinators(static_cast<Coordinators>(order.argument));
+            break;
+    }
+    submit([this, order] {
+        std::erase(started_orders_, order);
+        started_orders_.push_back(order);
+        next_save_ms_ = 0;
+    });
+}
+
+/// True until the result of a started order is in the file of the ring or of the members, or until the
+/// node has given the order up.
+bool ControlPlane::is_pending(const ClusterOrder& order) const {
+    if (order.kind == ClusterOrder::Kind::drain)
+        return driver_.is_draining() && state_.ring().member(cluster_.self) != nullptr;
+    // The other orders end within the tick that starts them.
+    return order.kind == ClusterOrder::Kind::set_coordinators && state_.keeper.is_busy();
+}
+
+void ControlPlane::poll_orders() {
+    const auto retire = [this](const ClusterOrder& order) {
+        if (const auto removed = order_file_.remove(order); !removed)
+            log_warning("{}", removed.error().message);
+    };
+    std::erase_if(started_orders_, [&](const ClusterOrder& order) {
+        if (is_pending(order)) return false;
+        retire(order);
+        return true;
+    });
+    if (!cluster_.gathered()) return;  // a proposal needs the other members
+    for (const ClusterOrder& order : order_file_.take_restored()) {
+        const bool is_drained =
+            order.kind == ClusterOrder::Kind::drain && state_.ring().member(cluster_.self) == nullptr;
+        if (order.cluster_id == state_.ring().cluster_id && !is_drained)
+            start_order(order);
+        else
+            retire(order);
+    }
+}
+
+void ControlPlane::forget(NodeId id) {
+    submit([this, id] {
+        state_.membership.forget(id, state_.now());
+        changed_ = members_changed_ = true;
+    });
+}
+
+void ControlPlane::force_remove(NodeId id) {
+    submit([this, id] {
+        RingStep step;
+        step.kind = RingStep::Kind::force_remove;
+        step.node = id;
+        if (auto forced = state_.keeper.agreement().force(step); !forced)
+            return state_.keeper.note(forced.error().message);
+        log_warning("Node {} was removed by force, at an operator's request", node_name(id));
+        // It stays a member of the gossip: should it live behind a partition, both sides have to hear of each
+        // other's rings when that is over. CLUSTER FORGET takes it out of the list.
+        state_.keeper.poll();
+    });
+}
+
+void ControlPlane::reset(bool hard) {
+    submit([this, hard] {
+        const RingState& ring = state_.ring();
+        if (ring.cluster_id != 0 && ring.member(cluster_.self) != nullptr && ring.members.size() > 1)
+            return state_.keeper.note("a member of a ring of several nodes can't be reset: drain it first");
+        if (!state_.keeper.dissolve()) return;
+        if (hard) {
+            std::vector<NodeId> others;
+            for (const Member* member : state_.membership.members()) others.push_back(member->facts.id);
+            for (const NodeId id : others) state_.membership.forget(id, state_.now());
+        }
+        changed_ = members_changed_ = true;
+        state_.keeper.note(hard ? "reset: this node belongs to no ring and knows no other node"
+                                : "reset: this node has no ring");
+    });
 }
 
 }  // namespace torc

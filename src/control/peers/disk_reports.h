@@ -19,7 +19,6 @@ namespace torc {
 
 class DiskReports {
   public:
-    static constexpr uint8_t kFrameKind = 20;
     static constexpr uint16_t kSince = 10;  // the bus version
 
     /// Returns the message for all peers, if one is due.

@@ -1,4 +1,4 @@
-#include "control/bound_hosts.h"
+#include "control/peers/control_links.h"
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,312 @@
+#include "control/ring/ring_driver.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/io/log.h"
+#include "control/levels/joint_move.h"
+
+namespace torc {
+namespace {
+
+constexpr int64_t kTendMs = 250;
+/// A joiner that's down for so long is given up.
+constexpr int64_t kGiveUpJoinerMs = 30'000;
+
+void log_coordination(const RingState& before, const RingState& after) {
+    const bool has_one = after.coordinators == Coordinators::one;
+    if (has_one && before.coordinators != Coordinators::one)
+        log_notice(
+            "The ring has switched to one coordinator for all slots. TORC.RING COORDINATORS ALL undoes that");
+    for (const RingMember& member : after.members)
+        if (has_one && after.is_spare(member.id) && !before.is_spare(member.id))
+            log_warning("Node {} has joined as a spare. {}", node_name(member.id), kHowToShard);
+    if (has_one && after.move && after.move->kind == RingMove::Kind::join && !before.move &&
+        before.takes_spares(after.member(after.move->subject)->datacenter)) {
+        log_warning(
+            "Node {} can't join as a spare, because a node runs an older release. Commands over several "
+            "slots will get CROSSSLOT until it is drained",
+            node_name(after.move->subject));
+    }
+}
+
+void log_levels(const RingState& before, const RingState& after) {
+    if (after.level_switch && !before.level_switch)
+        log_notice("Commands wait while their keys change their level or their group");
+    if (after.linearizable == before.linearizable && after.has_one_group == before.has_one_group) return;
+    if (after.linearizable.empty()) return log_notice("No keys are linearizable any more");
+    log_notice("Linearizable prefixes: {}, in {}", after.linearizable.prefixes.size(),
+               after.has_one_group ? "one group" : "one group per shard");
+}
+
+}  // namespace
+
+void RingDriver::on_tick() {
+    switch_if_wanted();
+    poll_levels();
+    if (state_.now_ms() < next_tend_ms_) return;
+    next_tend_ms_ = state_.now_ms() + kTendMs;
+    tend_move();
+    tend_tombstones();
+}
+
+void RingDriver::on_ring_adopted(const RingState& before) {
+    const RingState& ring = state_.ring();
+    if (ring.cluster_id != 0)
+        log_notice("Ring epoch {}: {} members{}", ring.epoch, ring.members.size(),
+                   ring.move ? ", moving" : "");
+    log_levels(before, ring);
+    if (before.cluster_id == ring.cluster_id) log_coordination(before, ring);
+    if (draining_ && ring.cluster_id != 0 && ring.member(cluster_.self) == nullptr) {
+        draining_ = false;
+        log_notice("This node is drained: it no longer holds any shard");
+        state_.keeper.note("drained");
+    }
+}
+
+// ---- moves
+
+bool RingDriver::leads() const {
+    const RingState& ring = state_.ring();
+    for (const RingMember& member : ring.members) {
+        if (member.id == cluster_.self) return true;
+        const Member* known = state_.membership.find(member.id);
+        // Not who comes, and not who can't take the present ring, as when its disk is full.
+        const bool comes =
+            ring.move && ring.move->kind != RingMove::Kind::leave && ring.move->subject == member.id;
+        if (known != nullptr && known->liveness == Liveness::alive && !comes &&
+            known->facts.ring_epoch >= ring.epoch)
+            return false;
+    }
+    return false;
+}
+
+/// Shards of which that member has to get data before the move may end: those it will own, and those of which
+/// it will keep more keys than now (key_placement.h). The latter only while it's there: who has the keys
+/// hands them over when it's back.
+std::vector<ShardId> RingDriver::to_be_filled(const RingTable& table, NodeId member) const {
+    std::vector<ShardId> shards = table.gained(member);
+    const Member* const known = state_.membership.find(member);
+    const bool is_here = member == cluster_.self || (known != nullptr && known->liveness != Liveness::down);
+    if (cluster_.placement.is_plain() || !is_here) return shards;
+    for_each_shard(table.owned(member) & table.next_owned(member), [&](ShardId shard) {
+        if (table.rank(table.next_owners(shard), member) < table.rank(table.owners(shard), member))
+            shards.push_back(shard);
+    });
+    return shards;
+}
+
+bool RingDriver::move_is_complete(const RingState& ring) const {
+    const RingTable& table = *cluster_.topology()->ring;
+    if (table.epoch() != ring.epoch || !groups_have_moved(table)) return false;
+    for (const RingMember& member : ring.members) {
+        const std::vector<ShardId> gained = to_be_filled(table, member.id);
+        if (gained.empty()) continue;
+        if (member.id == cluster_.self) {
+            if (!std::ranges::all_of(gained, [&](ShardId shard) { return cluster_.settled(shard); }))
+                return false;
+            continue;
+        }
+        const Member* known = state_.membership.find(member.id);
+        if (known == nullptr || known->facts.ring_epoch != ring.epoch) return false;
+        const ShardSet unsettled = shard_set_of(known->facts.unsettled);
+        if (std::ranges::any_of(gained, [&](ShardId shard) { return unsettled[shard]; })) return false;
+    }
+    return true;
+}
+
+/// One of the members sees to it that a move ends: finished when every gained shard is filled, aborted when
+/// the one who comes is gone.
+void RingDriver::tend_move() {
+    const RingState& ring = state_.ring();
+    if (ring.cluster_id == 0 || ring.level_switch || state_.keeper.is_busy() || stop_stranded_move(ring))
+        return;
+    if (draining_ && !ring.move && ring.member(cluster_.self) != nullptr) {
+        state_.keeper.propose(drain_step());
+        return;
+    }
+    if (!leads()) return;
+    if (!ring.move) return promote_spare();
+    RingStep step;
+    step.of_epoch = ring.epoch;
+    const int64_t ms = state_.now_ms();
+    const Member* subject = state_.membership.find(ring.move->subject);
+    // One that was forgotten isn't listened to, whatever it does.
+    if (subject != nullptr || unknown_in_epoch_ != ring.epoch) unknown_since_ms_ = ms;
+    if (subject == nullptr) unknown_in_epoch_ = ring.epoch;
+    const bool is_down = subject != nullptr && subject->liveness == Liveness::down;
+    const int64_t gone_since_ms = is_down ? subject->since_ms : unknown_since_ms_;
+    const bool is_complete = move_is_complete(ring);
+    if (is_complete && !ring.linearizable.empty() && !ring.move->is_joint) {
+        step.kind = RingStep::Kind::make_joint;
+        log_notice("The coming owners are in sync: they get a vote in their groups");
+    } else if (is_complete) {
+        step.kind = RingStep::Kind::finish;
+        log_notice("All moving shards have been transferred: finishing epoch {}", ring.epoch);
+    } else if (ring.move->kind != RingMove::Kind::leave && ms - gone_since_ms > kGiveUpJoinerMs) {
+        step.kind = RingStep::Kind::abort;
+        log_warning("Node {} went down while shards were being moved to it: aborting",
+                    node_name(ring.move->subject));
+    } else {
+        return;
+    }
+    state_.keeper.propose(step);
+}
+
+void RingDriver::tend_tombstones() {
+    const auto excess = tombstone_limit_.look();
+    if (!excess || state_.keeper.is_busy()) return;
+    const std::string trouble =
+        fmt::format("{} bytes of tombstones wait for node {}, which is down (tombstone-limit)", excess->bytes,
+                    node_name(excess->absent));
+    if (!excess->obstacle.empty()) {
+        tombstones_stay_.say(fmt::format("{}. It stays a member, because {}: start it or replace it", trouble,
+                                         excess->obstacle));
+        return;
+    }
+    log_warning("{}: removing it from the ring. It can come back with its own id in cluster-replace",
+                trouble);
+    RingStep step;
+    step.kind = RingStep::Kind::leave;
+    step.node = excess->absent;
+    step.of_epoch = state_.ring().epoch;
+    state_.keeper.propose(step);
+}
+
+// ---- coordinators and spares
+
+void RingDriver::set_coordinators(Coordinators coordinators) {
+    RingStep step;
+    step.kind = RingStep::Kind::set_coordination;
+    step.coordinators = coordinators;
+    if (const Member* const old = state_.member_older_than(kBusVersionOneCoordinator);
+        old != nullptr && coordinators == Coordinators::one) {
+        return state_.keeper.note(fmt::format("node {} has to be upgraded before one node can coordinate",
+                                              node_name(old->facts.id)));
+    }
+    if (coordinators == Coordinators::all && state_.member_older_than(kBusVersionSpares) != nullptr) {
+        step.coordinators = Coordinators::automatic;
+        state_.keeper.note(
+            "An older node can't store the choice of ALL: repeat it when all nodes are upgraded");
+    }
+    state_.keeper.propose(step);
+}
+
+void RingDriver::make_primary(NodeId id) {
+    log_notice("Manual failover to node {}", node_name(id));
+    RingStep step;
+    step.kind = RingStep::Kind::make_first;
+    step.node = id;
+    state_.keeper.propose(step);
+}
+
+void RingDriver::switch_if_wanted() {
+    // With linearizable keys the LevelSwitcher takes the request.
+    if (state_.keeper.is_busy() || cluster_.topology()->ring->has_levels()) return;
+    const std::string command = cluster_.switch_request.take();
+    if (command.empty() || !state_.ring().may_switch() ||
+        state_.member_older_than(kBusVersionSpares) != nullptr)
+        return;
+    log_notice("A client's {} needs keys of several slots (cluster-coordinators auto)", command);
+    RingStep step;
+    step.kind = RingStep::Kind::switch_to_one;
+    state_.keeper.propose(step);
+}
+
+const RingMember* RingDriver::live_spare(const std::function<bool(const RingMember&)>& fits) const {
+    const RingState& ring = state_.ring();
+    for (const RingMember& member : ring.members) {
+        if (state_.is_alive(member.id) && ring.is_spare(member.id) && fits(member)) return &member;
+    }
+    return nullptr;
+}
+
+/// A spare takes this node's place if there is one, so that no key has fewer copies meanwhile.
+RingStep RingDriver::drain_step() const {
+    const RingState& ring = state_.ring();
+    RingStep step;
+    step.kind = RingStep::Kind::leave;
+    step.node = cluster_.self;
+    if (ring.is_spare(step.node)) return step;
+    const std::string& datacenter = ring.member(step.node)->datacenter;
+    if (const RingMember* const spare =
+            live_spare([&](const RingMember& member) { return member.datacenter == datacenter; })) {
+        step.kind = RingStep::Kind::replace;
+        step.member = *spare;
+    }
+    return step;
+}
+
+/// A spare gets its share when an owner has left the ring, or when the ring is to be sharded.
+void RingDriver::promote_spare() {
+    const RingState& ring = state_.ring();
+    const RingMember* const spare =
+        live_spare([&](const RingMember& member) { return !ring.takes_spares(member.datacenter); });
+    if (spare == nullptr) return;
+    log_notice("Spare node {} is given a share of the keys", node_name(spare->id));
+    RingStep step;
+    step.kind = RingStep::Kind::join;
+    step.member = *spare;
+    state_.keeper.propose(step);
+}
+
+// ---- linearizable keys
+
+void RingDriver::poll_levels() {
+    const int64_t now_ms = state_.now_ms();
+    std::optional<RingStep> step = level_switcher_.on_tick(now_ms, !state_.keeper.is_busy());
+    const std::shared_ptr<const RingTable> table = cluster_.topology()->ring;
+    const RingState& ring = table->state();
+    if (ring.member(cluster_.self) == nullptr) return;
+    check_level_directive(ring);
+    const bool moves_groups = ring.move && !ring.linearizable.empty();
+    if (moves_groups) {
+        ShardSet& ready = step_reports_.own(ring).groups;
+        ready |= groups_ready_to_move(*state_.settings.level_host, *table, moving_groups(*table) & ~ready);
+    }
+    // The report goes first, so that a failure is known by the time of the abort.
+    if (moves_groups || ring.level_switch)
+        state_.links.send(ControlFrame::step_report, step_reports_.take_outgoing(ring, now_ms));
+    if (!step) return;
+    step->now_ms = state_.clock.wall_ms();
+    state_.keeper.propose(*step);
+}
+
+/// Aborts a move, or ends a drain, that a stranded shard would hold up for good. Returns false if there is
+/// none.
+bool RingDriver::stop_stranded_move(const RingState& ring) {
+    if ((!ring.move && !draining_) || cluster_.topology()->ring->epoch() != ring.epoch) return false;
+    const std::string obstacle = obstacle_to_moving(cluster_, state_.now_ms());
+    if (obstacle.empty()) return false;
+    if (!ring.move) {
+        state_.keeper.note("This node can't be drained: " + obstacle);
+        draining_ = false;
+        return true;
+    }
+    state_.keeper.note_once("The move is aborted: " + obstacle);
+    if (ring.move->kind != RingMove::Kind::leave)
+        state_.links.send(ring.move->subject, ControlFrame::join_refusal, obstacle);
+    RingStep step;
+    step.kind = RingStep::Kind::abort;
+    step.of_epoch = ring.epoch;
+    state_.keeper.propose(step);
+    return true;
+}
+
+void RingDriver::check_level_directive(const RingState& ring) {
+    if (std::exchange(checked_cluster_id_, ring.cluster_id) == ring.cluster_id) return;
+    if (!state_.settings.is_linearizable || ring.linearizable.covers_all()) return;
+    log_notice(
+        "cluster-linearizable is ignored, because this cluster exists already and has leaderless keys. Use "
+        "TORC.RING LINEARIZABLE ADD");
+}
+
+/// True if the consensus groups allow the move's next step.
+bool RingDriver::groups_have_moved(const RingTable& table) const {
+    const RingState& ring = table.state();
+    return ring.linearizable.empty() || (moving_groups(table) & ~step_reports_.ready_groups(ring)).none();
+}
+
+}  // namespace torc
