@@ -93,6 +93,11 @@ void MemberKeys::update(const BusMembers& members) {
     log_notice("Bus: all members have presented their keys, so nodes are no longer admitted by id alone");
 }
 
+bool MemberKeys::is_saved() const {
+    const std::lock_guard guard(mutex_);
+    return changes_ == saved_changes_;
+}
+
 Result<void> MemberKeys::save() {
     std::unique_lock lock(mutex_);
     const uint64_t changes = changes_;

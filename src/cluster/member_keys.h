@@ -44,6 +44,7 @@ class MemberKeys {
     void note_admitted(const BusApplicant& peer, const BusMembers& members);
     /// Forgets the keys of former members, and ends an upgrade that is complete.
     void update(const BusMembers& members);
+    bool is_saved() const;
     /// Writes the file if something has changed. After an error the next call tries again.
     Result<void> save();
 

@@ -10,6 +10,7 @@ namespace torc {
 namespace {
 
 constexpr int64_t kSaveMs = 1000;
+constexpr int64_t kStalledMs = 10'000;
 constexpr int64_t kSnapshotMs = 250;
 /// A node that was started waits so long to hear from the others before clients hear from it.
 constexpr int64_t kGatherMs = 3000;
@@ -27,6 +28,16 @@ MemberFacts facts_of(const ControlPlane::Settings& settings, uint64_t actor, int
     facts.vnodes = settings.self.vnodes;
     facts.started_ms = started_ms;
     return facts;
+}
+
+/// Leaves out the facts that change all the time, and aren't worth a write.
+std::string encode_addresses(std::vector<MemberFacts> members) {
+    for (MemberFacts& facts : members) {
+        facts.incarnation = facts.version = facts.ring_epoch = facts.actor = 0;
+        facts.started_ms = 0;
+        facts.unsettled.clear();
+    }
+    return encode_members(members);
 }
 
 /// Does this change of the ring make a member prove its copy of a shard anew? All nodes judge alike.
@@ -55,7 +66,7 @@ ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, NodeClock& clock, c
              .keeper = RingKeeper(disk, settings.directory, clock, cluster.self, settings.random_seed ^ 0x5eed0001,
                                   [this] { on_ring_adopted(); })},
       database_gate_(disk, settings.directory, cluster.self),
-      member_file_(disk, settings.directory),
+      member_file_(disk, settings.directory, "cluster-members"),
       order_file_(disk, settings.directory, cluster.self) {
     cluster_.switch_request.allow(settings.coordinators != Coordinators::all);
 }
@@ -63,7 +74,9 @@ ControlPlane::ControlPlane(ClusterCore& cluster, Disk& disk, NodeClock& clock, c
 Result<void> ControlPlane::open() {
     if (auto opened = order_file_.open(); !opened) return opened;
     if (auto opened = state_.keeper.open(); !opened) return opened;
-    for (const MemberFacts& facts : member_file_.load())
+    const auto saved = member_file_.load();  // without it, the node asks its seeds again
+    if (!saved && saved.error().kind != ErrorKind::not_found) log_warning("{}", saved.error().message);
+    for (const MemberFacts& facts : decode_members(saved.value_or("")).value_or(std::vector<MemberFacts>()))
         if (facts.id != cluster_.self) state_.membership.remember(facts, state_.now());
     seen_incarnation_ = state_.membership.self().incarnation;
     cluster_.set_incarnation(seen_incarnation_);
@@ -207,6 +220,8 @@ void ControlPlane::on_tick() {
         next_save_ms_ = ms + kSaveMs;
         save_members();
     }
+    member_file_.poll(*host_, ms);
+    database_gate_.file().poll(*host_, ms);
 }
 
 /// `at` is the time that the membership was last given, to which its offsets refer.
@@ -223,7 +238,10 @@ void ControlPlane::tend_databases() {
 }
 
 void ControlPlane::report_disk() {
-    const auto report = disk_reports_.on_tick(cluster_.disk.load(), state_.now_ms());
+    DiskState disk = cluster_.disk.load();
+    // An idle log doesn't notice that syncs hang, and the others must not leave the ring's next step to this node.
+    if (state_.keeper.file().writing_for_ms(state_.now_ms()) >= kStalledMs) disk = std::max(disk, DiskState::stalled);
+    const auto report = disk_reports_.on_tick(disk, state_.now_ms());
     if (!report) return;
     for (const Member* member : state_.membership.members())
         if (state_.links.version(member->facts.id) >= DiskReports::kSince)
@@ -241,7 +259,9 @@ void ControlPlane::gather() {
 
 void ControlPlane::pump() {
     for (const MembershipEvent& event : state_.membership.take_events()) on_member_event(event);
+    state_.keeper.file().poll(*host_, state_.now_ms(), [this] { pump(); });
     state_.keeper.poll();
+    take_over_.hold_claims(state_.keeper.uses_unsynced_ring());
     state_.links.send(ControlFrame::membership, state_.membership.take_outgoing());
     state_.links.send(ControlFrame::agreement, state_.keeper.agreement().take_outgoing());
     state_.links.send(ControlFrame::founding, election_.take_outgoing());
@@ -301,7 +321,7 @@ void ControlPlane::refresh_facts() {
     }
     cluster_.distrust_after_pauses(counters().pauses.load(), state_.ring().members.size());
     MemberFacts facts = state_.membership.self();
-    const uint64_t epoch = state_.ring().epoch;
+    const uint64_t epoch = state_.keeper.synced_epoch();
     std::string unsettled = cluster_.unsettled_bits();
     if (facts.cluster_id != cluster_id_ || facts.ring_epoch != epoch || facts.unsettled != unsettled) {
         facts.cluster_id = cluster_id_;
@@ -406,7 +426,9 @@ void ControlPlane::note_foreign_data() {
 void ControlPlane::save_members() {
     std::vector<MemberFacts> facts;
     for (const Member* member : state_.membership.members()) facts.push_back(member->facts);
-    members_changed_ = !member_file_.save(*host_, std::move(facts));
+    members_changed_ = false;
+    const std::string addresses = encode_addresses(facts);
+    if (std::exchange(saved_addresses_, addresses) != addresses) member_file_.set(encode_members(facts));
 }
 
 // ---- from other threads
@@ -481,14 +503,15 @@ void ControlPlane::start_order(const ClusterOrder& order) {
 bool ControlPlane::is_pending(const ClusterOrder& order) const {
     if (order.kind == ClusterOrder::Kind::drain)
         return driver_.is_draining() && state_.ring().member(cluster_.self) != nullptr;
-    // The other orders end within the tick that starts them.
-    return order.kind == ClusterOrder::Kind::set_coordinators && state_.keeper.is_busy();
+    if (order.kind == ClusterOrder::Kind::set_coordinators) return state_.keeper.is_busy();
+    return !member_file_.is_synced();  // the other orders have ended within the tick that started them
 }
 
 void ControlPlane::poll_orders() {
     const auto retire = [this](const ClusterOrder& order) {
-        if (const auto removed = order_file_.remove(order); !removed)
-            log_warning("{}", removed.error().message);
+        host_->run_blocking([this, order] {
+            if (const auto removed = order_file_.remove(order); !removed) log_warning("{}", removed.error().message);
+        });
     };
     std::erase_if(started_orders_, [&](const ClusterOrder& order) {
         if (is_pending(order)) return false;

@@ -22,7 +22,6 @@
 #include "control/peers/clock_sync.h"
 #include "control/peers/database_gate.h"
 #include "control/peers/disk_reports.h"
-#include "control/peers/member_file.h"
 #include "control/peers/step_down.h"
 #include "control/peers/take_over.h"
 #include "control/ring/order_file.h"
@@ -117,7 +116,8 @@ class ControlPlane final : public BusControl, public BusUser {
     ClusterCore& cluster_;
     ControlState state_;
     DatabaseGate database_gate_;
-    MemberFile member_file_;
+    BackgroundFile member_file_;  // tells a restarted node its peers' addresses
+    std::string saved_addresses_;
     OrderFile order_file_;
     FounderElection election_{cluster_.self};
     RingJoiner joiner_{cluster_, state_, election_, [this] {

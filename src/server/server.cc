@@ -197,7 +197,7 @@ Result<void> Server::open_bus() {
     fill_secure_random(std::as_writable_bytes(std::span(fresh_key)));
     auto keys = MemberKeys::open(posix_disk(), config_.text("dir"), control->members(), fresh_key);
     if (!keys) return fail(keys.error());
-    bus_admission_ = std::make_unique<BusAdmission>(config_, node_->view().users(), system_clock(),
+    bus_admission_ = std::make_unique<BusAdmission>(config_, node_->view().users(), system_clock(), *disk_pool_,
                                                     std::move(*keys), [control] { return control->members(); });
     control->set_gate(*bus_admission_);
     control_loop_ =

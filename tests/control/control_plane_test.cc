@@ -178,11 +178,13 @@ TEST_F(Planes, WhoCantTakeTheRingDoesntHoldUpItsMove) {
     full.fail_at(full.operations() + 1, ErrorKind::no_space, true);
     add(4, {2});
     run_ms(15'000);
-    EXPECT_LT(ring(1).epoch, ring(2).epoch);
+    EXPECT_EQ(ring(1), ring(2));
+    EXPECT_LT(nodes_.at(2).plane->snapshot()->picture.node(1)->ring_epoch, ring(2).epoch);
     EXPECT_EQ(ring(2).members.size(), 4u);
     EXPECT_FALSE(ring(2).move);
     full.clear_faults();
     run_ms(10'000);
+    kill(1), start_again(1, {});
     EXPECT_EQ(ring(1), ring(2));
 }
 

@@ -16,10 +16,21 @@
 
 namespace torc {
 
-class NoHost final : public WorkerHost {
+/// Runs blocking tasks at once, unless the disk hangs.
+class PlaneHost final : public WorkerHost {
   public:
     void post(std::function<void()>) override {}
-    void run_blocking(std::function<void()> task) override { task(); }
+    void run_blocking(std::function<void()> task) override {
+        hangs_ ? waiting_.push_back(std::move(task)) : task();
+    }
+    void set_hangs(bool hangs) {
+        hangs_ = hangs;
+        for (auto& task : std::exchange(waiting_, {})) run_blocking(std::move(task));
+    }
+
+  private:
+    bool hangs_ = false;
+    std::vector<std::function<void()>> waiting_;
 };
 
 /// Several control planes whose dialled links are pairs of queues.
@@ -33,6 +44,7 @@ class Planes : public testing::Test {
         std::shared_ptr<FakeLevelHost> levels;
         std::unique_ptr<ControlPlane> plane;
         std::unique_ptr<BusDialer> dialer;
+        PlaneHost host;
         Endpoint bus;
         NodeId id = 0;
         bool up = true;
@@ -99,7 +111,7 @@ class Planes : public testing::Test {
         const auto opened = one.plane->open();
         ASSERT_TRUE(opened) << opened.error().message;
         one.dialer = std::make_unique<Dialer>(*this, id);
-        one.plane->start(*one.dialer, host_);
+        one.plane->start(*one.dialer, one.host);
         one.plane->set_ready();
     }
     static Endpoint endpoint(NodeId id) { return {"10.0.0." + std::to_string(id), 17000}; }
@@ -193,7 +205,6 @@ class Planes : public testing::Test {
     }
 
     SimClock clock_;
-    NoHost host_;
     std::map<NodeId, One> nodes_;
     std::vector<Pair> links_, dead_;
     std::vector<std::pair<NodeId, NodeId>> wanted_;

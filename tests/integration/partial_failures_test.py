@@ -32,6 +32,7 @@ INJECTED = {
     "slow_writes": {"write_delay_ms": 20},
     "hung_fsync": {"sync_delay_ms": FOREVER_MS},
     "hung_fsync_always": {"sync_delay_ms": FOREVER_MS},
+    "hung_fsync_ring_change": {"sync_delay_ms": FOREVER_MS},
     "clock_ahead": {"clock_offset_s": 3600},
     "clock_back": {"clock_offset_s": -3600},
 }
@@ -47,7 +48,8 @@ Operation = collections.namedtuple("Operation", "command reply sent ended")
 def all_cases():
     alone = [Case(fault, "all", "alone", 1) for fault in FAULTS if fault not in CUTS]
     clusters = itertools.product(FAULTS, ("first", "other", "all"), ("quorum", "linearizable"), (3, 5))
-    return alone + [Case(*values) for values in clusters]
+    cases = alone + [Case(*values) for values in clusters]
+    return [case for case in cases if (case.fault, case.place) != ("hung_fsync_ring_change", "all")]
 
 
 def name_of(case):
@@ -161,11 +163,17 @@ class Trial:
     def inject_fault(self):
         if self.case.fault in CUTS:
             return self.cut_links()
-        for machine in self.machines if self.case.place == "all" else [self.replicas()[self.case.place == "other"]]:
+        faulty = self.machines if self.case.place == "all" else [self.replicas()[self.case.place == "other"]]
+        for machine in faulty:
             if self.case.fault == "full_disk":
                 machine.fill_disk()
             else:
                 machine.faults.set(**INJECTED[self.case.fault])
+        if self.case.fault == "hung_fsync_ring_change":
+            self.join_a_node(next(machine for machine in self.machines if machine not in faulty))
+
+    def join_a_node(self, beside):
+        self.cluster.add("--http-port", "0", host=beside.place.host, port=6380, prefix=beside.place.prefix)
 
     def is_served_during_fault(self, kind):
         if self.case.place != "all" or self.case.fault in ("slow_writes", "clock_ahead", "clock_back"):

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cluster/paxos/step_verdict.h"
 
 namespace torc {
 
@@ -70,7 +71,11 @@ Result<void> AgreementAcceptor::replace(AgreementState next) {
     const bool stays_in_cluster = ring().cluster_id != 0 && next.ring.cluster_id == ring().cluster_id;
     // Invariant 15: neither the ring nor a promise about its successor ever goes back.
     TORC_CHECK(!stays_in_cluster || std::pair(next.position(), next.promised) >= std::pair(position(), promised()));
-    if (auto saved = storage_.save(encode_agreement_state(next)); !saved) return saved;
+    // No other node's disk backs a step that this node takes alone, so that must be durable before it counts.
+    const bool is_forced_here = next.fork != state_.fork && next.fork.by == self_;
+    const bool acts_alone = !stays_in_cluster || is_forced_here || ring_voters(ring()) == std::vector{self_};
+    const std::string bytes = encode_agreement_state(next);
+    if (auto saved = acts_alone ? storage_.save(bytes) : storage_.save_soon(bytes); !saved) return saved;
     state_ = std::move(next);
     return {};
 }

@@ -24,6 +24,8 @@ class AgreementAcceptor {
     const std::optional<AcceptedRing>& accepted() const { return state_.accepted; }
     const std::vector<LeftCluster>& left() const { return state_.left; }
 
+    bool is_synced() const { return storage_.is_synced(); }
+
     // Each: ErrorKind::refused by the rules, else the storage's error; nothing changed then.
 
     /// Nothing below `ballot` will be accepted. Refused below what was promised.

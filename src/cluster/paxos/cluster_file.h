@@ -27,7 +27,7 @@ Result<void> store_cluster_file(Disk& disk, const std::string& directory, std::s
 Error cluster_file_lost(const std::string& directory, std::string_view name, std::string_view what);
 
 /// cluster-ring. open_node_identity() comes first: it makes the file.
-class RingFile final : public RingAgreement::Storage {
+class RingFile : public RingAgreement::Storage {
   public:
     RingFile(Disk& disk, std::string directory) : disk_(disk), directory_(std::move(directory)) {}
     Result<std::string> load() override;

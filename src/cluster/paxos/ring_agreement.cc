@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <unordered_map>
 #include <utility>
 
@@ -112,6 +113,8 @@ struct RingAgreement::Impl {
 
     std::unordered_map<NodeId, int64_t> asked_ms;  // when last; bounded, forgotten with a new ring
     std::vector<Outgoing> outgoing;
+    /// The latest message of each kind to each node that waits for the sync of the acceptor's state.
+    std::map<std::pair<NodeId, AgreementMessage::Kind>, std::string> unsynced;
     std::vector<Event> events;
 };
 
@@ -385,7 +388,11 @@ void RingAgreement::Impl::answer(NodeId to, const AgreementMessage& request, Agr
 }
 
 void RingAgreement::Impl::send(NodeId to, const AgreementMessage& m) {
-    outgoing.push_back({to, encode_agreement_message(m)});
+    // Holding `accept` back also keeps the proposer's own vote from counting before it is durable.
+    if (acceptor.is_synced() || m.kind == AgreementKind::ask || m.kind == AgreementKind::announce)
+        outgoing.push_back({to, encode_agreement_message(m)});
+    else
+        unsynced[{to, m.kind}] = encode_agreement_message(m);
 }
 
 void RingAgreement::Impl::announce(NodeId to) {
@@ -484,9 +491,11 @@ void RingAgreement::on_message(NodeId from, std::string_view payload, int64_t no
 
 void RingAgreement::on_tick(int64_t now_ms) {
     Impl& impl = *impl_;
-    // From the first tick on: before, it was our own save that took its time.
-    if (impl.round && impl.round_deadline_ms == 0) impl.round_deadline_ms = now_ms + impl.round_ms();
-    if (impl.round && now_ms >= impl.round_deadline_ms) impl.fail_round(now_ms);
+    // The sync of this node's own ballot doesn't count against the round.
+    const bool has_expired = !impl.wishes.empty() && now_ms >= impl.wishes.front().deadline_ms;
+    if (impl.round && impl.round_deadline_ms == 0 && (impl.acceptor.is_synced() || has_expired))
+        impl.round_deadline_ms = now_ms + impl.round_ms();
+    if (impl.round && impl.round_deadline_ms != 0 && now_ms >= impl.round_deadline_ms) impl.fail_round(now_ms);
     if (impl.round && now_ms >= impl.resend_at_ms) {
         impl.resend_at_ms = now_ms + impl.settings.round_timeout_ms / 3;
         impl.send_phase();
@@ -508,6 +517,9 @@ void RingAgreement::on_epoch_heard(NodeId peer, uint64_t cluster_id, uint64_t ep
 }
 
 std::vector<Outgoing> RingAgreement::take_outgoing() {
+    if (impl_->acceptor.is_synced())
+        for (auto& [key, payload] : std::exchange(impl_->unsynced, {}))
+            impl_->outgoing.push_back({key.first, std::move(payload)});
     return std::exchange(impl_->outgoing, {});
 }
 

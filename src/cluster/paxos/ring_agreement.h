@@ -17,7 +17,7 @@
 // Where force() was used, two different rings may have one epoch until their holders hear of each other; then
 // the later force stands, or the higher node's (agreement_state.h: Fork).
 //
-// A value that you feed: no thread, clock, socket; the disk is written through `Storage`, which blocks.
+// A value that you feed: no thread, clock, socket; the disk is written through `Storage`.
 // Thread rule: one thread, or the caller's lock.
 #pragma once
 
@@ -73,6 +73,10 @@ class RingAgreement {
         virtual ~Storage() = default;
         virtual Result<std::string> load() = 0;  // empty: nothing yet
         virtual Result<void> save(std::string_view bytes) = 0;
+        /// May return before the sync. No ballot or vote is then sent until is_synced(), and ring() may be a
+        /// chosen ring that a crash would take from this node.
+        virtual Result<void> save_soon(std::string_view bytes) { return save(bytes); }
+        virtual bool is_synced() const { return true; }
     };
     struct Event {
         enum class Kind : uint8_t {

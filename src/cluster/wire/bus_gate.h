@@ -44,7 +44,7 @@ class BusGate {
     virtual BusCredentials credentials() const = 0;
     /// BusRefusal::none lets the peer in.
     virtual BusRefusal admit(const BusApplicant& peer) = 0;
-    /// Every 25 ms, on the control thread only. May wait for the disk.
+    /// Every 25 ms, on the control thread only.
     virtual void on_tick() = 0;
 };
 

@@ -53,6 +53,7 @@ std::optional<RingStep> LevelSwitcher::tend_switch(const Topology& topology, int
     if (!preparation_) {
         preparation_.emplace(cluster_, host_, topology);
         switch_since_ms_ = now_ms;
+        all_propose_ms_ = now_ms + kLongestSwitchMs + kProposerGraceMs;
         trouble_.clear();
         // It may have lost entries or hints that the others have counted on.
         if (!has_ticked_) reports_.own(ring).failure = "has restarted";
@@ -66,10 +67,12 @@ std::optional<RingStep> LevelSwitcher::tend_switch(const Topology& topology, int
         next_regrouping_ms_ = now_ms + kRegroupingPauseMs;
         log_warning("The change of the linearizable keys has to be aborted: {}", trouble_);
     }
+    // The member that has failed may be the proposer.
+    if (!reports_.failure(ring).empty())
+        all_propose_ms_ = std::min(all_propose_ms_, now_ms + kProposerGraceMs);
     const auto proposer = std::ranges::find_if(
         ring.members, [&](const RingMember& member) { return is_reachable(topology, member.id); });
-    if (proposer->id != cluster_.self && now_ms - switch_since_ms_ < kLongestSwitchMs + kProposerGraceMs)
-        return std::nullopt;
+    if (proposer->id != cluster_.self && now_ms < all_propose_ms_) return std::nullopt;
     return level_step(trouble_.empty() ? RingStep::Kind::finish_switch : RingStep::Kind::abort_switch, ring);
 }
 

@@ -88,7 +88,8 @@ class LevelSwitcher {
 
     std::optional<SwitchPreparation> preparation_;
     int64_t switch_since_ms_ = 0;
-    std::string trouble_;  // the first reason seen for aborting the latest switch
+    int64_t all_propose_ms_ = 0;  // from then on, no member waits for the first one to end the switch
+    std::string trouble_;         // the first reason seen for aborting the latest switch
 
     std::optional<Attempt> attempt_;
     int64_t next_regrouping_ms_ = 0;

@@ -4,19 +4,13 @@
 #include <utility>
 
 #include "base/io/log.h"
-#include "cluster/paxos/cluster_file.h"
 #include "cluster/wire/cell_name.h"
 
 namespace torc {
-namespace {
-
-constexpr std::string_view kDatabasesFile = "cluster-databases";
-
-}  // namespace
 
 DatabaseGate::DatabaseGate(Disk& disk, std::string directory, NodeId self)
-    : disk_(disk), directory_(std::move(directory)), self_(self) {
-    const auto saved = load_cluster_file(disk_, directory_, kDatabasesFile);
+    : file_(disk, std::move(directory), "cluster-databases"), self_(self) {
+    const auto saved = file_.load();
     enabled_ = saved && *saved == "1";
 }
 
@@ -43,7 +37,7 @@ bool DatabaseGate::decide(const RingState& ring) {
     if (std::exchange(enabled_, enabled) == enabled) return enabled;
     if (!enabled)
         log_warning("A member runs an older release: only database 0 is available until it is upgraded");
-    save();
+    file_.set(enabled ? "1" : "0");
     return enabled;
 }
 
@@ -51,11 +45,6 @@ std::vector<NodeId> DatabaseGate::take_peers_to_tell(const RingState& ring) {
     if (!enabled_ || ring.member(self_) == nullptr) return {};
     const std::set<NodeId> peers = std::exchange(untold_, {});
     return {peers.begin(), peers.end()};
-}
-
-void DatabaseGate::save() {
-    const auto saved = store_cluster_file(disk_, directory_, kDatabasesFile, enabled_ ? "1" : "0");
-    if (!saved) log_warning("{}", saved.error().message);
 }
 
 }  // namespace torc

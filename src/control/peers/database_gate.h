@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "base/io/disk.h"
 #include "cluster/ring/ring.h"
+#include "control/peers/background_file.h"
 
 namespace torc {
 
@@ -33,12 +33,11 @@ class DatabaseGate {
     /// The peers that must be sent an announcement: each once per link. A peer that is about to join is told
     /// too, so that it never refuses a database between adopting the ring and meeting all members.
     std::vector<NodeId> take_peers_to_tell(const RingState& ring);
+    /// The caller polls it.
+    BackgroundFile& file() { return file_; }
 
   private:
-    void save();
-
-    Disk& disk_;
-    const std::string directory_;
+    BackgroundFile file_;
     const NodeId self_;
     bool enabled_ = false;
     std::map<NodeId, uint16_t> versions_;  // of each peer's latest link

@@ -114,7 +114,7 @@ void TakeOver::claim(const Topology& topology, int64_t now_ms) {
     const ShardSet proven = settled & owned;
     // Where one node decides about all keys it takes all shards at once: else commands of several would find none.
     const bool takes_all = !topology.ring->decides_as_one() || proven == owned;
-    const ShardSet wanted = takes_all ? fresh & owned : ShardSet();
+    const ShardSet wanted = takes_all && !is_held_ ? fresh & owned : ShardSet();
     // Of what isn't its own yet, a node decides nothing.
     for_each_shard(fresh & ~owned, [&](ShardId shard) { cluster_.take(shard, now_ms, unsettles); });
     const uint64_t epoch = topology.ring->epoch();

@@ -47,6 +47,8 @@ class TakeOver {
     explicit TakeOver(ClusterCore& cluster) : cluster_(cluster) {}
 
     void on_tick(int64_t now_ms);
+    /// While held, this node claims no further shards, and their present coordinators carry on.
+    void hold_claims(bool is_held) { is_held_ = is_held; }
     /// A malformed one is ignored.
     void on_message(NodeId from, std::string_view payload, int64_t now_ms);
     std::vector<Outgoing> take_outgoing() { return std::exchange(outgoing_, {}); }
@@ -96,6 +98,7 @@ class TakeOver {
     std::vector<Answer> answers_;
     std::vector<Outgoing> outgoing_;
     bool changed_ = false;
+    bool is_held_ = false;
 };
 
 }  // namespace torc

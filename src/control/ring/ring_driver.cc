@@ -7,6 +7,7 @@
 
 #include "base/io/log.h"
 #include "control/levels/joint_move.h"
+#include "keyspace/cluster_state/replica_disks.h"
 
 namespace torc {
 namespace {
@@ -69,10 +70,13 @@ void RingDriver::on_ring_adopted(const RingState& before) {
 // ---- moves
 
 bool RingDriver::leads() const {
+    const auto topology = cluster_.topology();
+    const ReplicaDisks disks(*topology, cluster_);
     const RingState& ring = state_.ring();
     for (const RingMember& member : ring.members) {
         if (member.id == cluster_.self) return true;
         const Member* known = state_.membership.find(member.id);
+        if (disks.state_of(member.id) >= DiskState::stalled) continue;  // it can't sync a proposal
         // Not who comes, and not who can't take the present ring, as when its disk is full.
         const bool comes =
             ring.move && ring.move->kind != RingMove::Kind::leave && ring.move->subject == member.id;
@@ -256,6 +260,8 @@ void RingDriver::promote_spare() {
 
 void RingDriver::poll_levels() {
     const int64_t now_ms = state_.now_ms();
+    if (state_.ring().level_switch && state_.keeper.uses_unsynced_ring())
+        step_reports_.own(state_.ring()).failure = "can't sync the ring to its disk";
     std::optional<RingStep> step = level_switcher_.on_tick(now_ms, !state_.keeper.is_busy());
     const std::shared_ptr<const RingTable> table = cluster_.topology()->ring;
     const RingState& ring = table->state();

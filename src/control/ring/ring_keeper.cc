@@ -3,17 +3,31 @@
 #include "base/io/log.h"
 
 namespace torc {
+namespace {
+
+constexpr int64_t kRingSyncTimeoutMs = 1000;
+
+/// A forced removal makes replicas without asking them, and a switch changes what the stored keys and
+/// positions mean. A node must never return to the ring from before such a step.
+bool may_be_used_unsynced(const RingState& next, const RingState& present) {
+    return next.epoch > present.epoch && next.barred == present.barred &&
+           next.linearizable == present.linearizable && next.groups_since == present.groups_since &&
+           next.released_ms == present.released_ms;
+}
+
+}  // namespace
 
 RingKeeper::RingKeeper(Disk& disk, const std::string& directory, const Clock& clock, NodeId self,
                        uint64_t seed, std::function<void()> on_adopted)
     : clock_(clock),
       on_adopted_(std::move(on_adopted)),
-      file_(disk, directory),
-      agreement_(self, file_, {}, seed) {}
+      storage_(disk, directory),
+      agreement_(self, storage_, {}, seed) {}
 
 Result<void> RingKeeper::open() {
     auto opened = agreement_.open();
     ring_ = agreement_.ring();
+    synced_epoch_ = ring_.epoch;
     return opened;
 }
 
@@ -23,6 +37,17 @@ void RingKeeper::poll() {
         has_next_ring_ |= event.kind == Kind::adopted;
         if (event.wish == proposal_) proposal_ = 0;
         if (event.kind == Kind::refused || event.kind == Kind::gave_up) note(event.text);
+    }
+    if (storage_.is_synced()) {
+        synced_epoch_ = agreement_.ring().epoch;
+        unsynced_since_ms_.reset();
+    } else if (has_next_ring_) {
+        if (!unsynced_since_ms_) unsynced_since_ms_ = now_ms();
+        if (now_ms() - *unsynced_since_ms_ < kRingSyncTimeoutMs ||
+            !may_be_used_unsynced(agreement_.ring(), ring_))
+            return;
+        log_warning("Ring epoch {} is used although {} can't be synced. Check the disk",
+                    agreement_.ring().epoch, kRingFileName);
     }
     if (!std::exchange(has_next_ring_, false)) return;
     ring_ = agreement_.ring();

@@ -4,6 +4,7 @@
 
 #include "base/config/config.h"
 #include "commands/acl/admin_passwords.h"
+#include "server/io/disk_pool.h"
 
 namespace torc {
 namespace {
@@ -13,10 +14,12 @@ constexpr int64_t kSaveKeysAgainNs = 1'000'000'000;
 }  // namespace
 
 BusAdmission::BusAdmission(const Config& config, const UserTable& users, const Clock& clock,
-                           std::unique_ptr<MemberKeys> keys, std::function<BusMembers()> members)
+                           DiskPool& disk_pool, std::unique_ptr<MemberKeys> keys,
+                           std::function<BusMembers()> members)
     : config_(config),
       users_(users),
       clock_(clock),
+      disk_pool_(disk_pool),
       keys_(std::move(keys)),
       members_(std::move(members)),
       has_secret_(!config.text("cluster-secret").empty()),
@@ -51,7 +54,15 @@ BusRefusal BusAdmission::judge(const BusApplicant& peer, const BusMembers& membe
 
 void BusAdmission::on_tick() {
     keys_->update(members_());
-    if (clock_.monotonic_ns() < next_save_ns_) return;
+    if (is_saving_ || keys_->is_saved() || clock_.monotonic_ns() < next_save_ns_) return;
+    is_saving_ = true;
+    disk_pool_.submit([this] {
+        save_keys();
+        is_saving_ = false;
+    });
+}
+
+void BusAdmission::save_keys() {
     const auto saved = keys_->save();
     if (saved) return unsaved_.over("The members' keys can be written again");
     unsaved_.say("The members' keys can't be written: " + saved.error().message);

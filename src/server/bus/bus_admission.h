@@ -16,6 +16,7 @@
 // Thread rule: as BusGate's.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 
@@ -27,12 +28,13 @@
 namespace torc {
 
 class Config;
+class DiskPool;
 class UserTable;
 
 class BusAdmission final : public BusGate {
   public:
     /// `members` is called from any thread. The references outlive this.
-    BusAdmission(const Config& config, const UserTable& users, const Clock& clock,
+    BusAdmission(const Config& config, const UserTable& users, const Clock& clock, DiskPool& disk_pool,
                  std::unique_ptr<MemberKeys> keys, std::function<BusMembers()> members);
 
     BusCredentials credentials() const override;
@@ -41,13 +43,16 @@ class BusAdmission final : public BusGate {
 
   private:
     BusRefusal judge(const BusApplicant& peer, const BusMembers& members) const;
+    void save_keys();
 
     const Config& config_;
     const UserTable& users_;
     const Clock& clock_;
+    DiskPool& disk_pool_;
     const std::unique_ptr<MemberKeys> keys_;
     const std::function<BusMembers()> members_;
     const bool has_secret_, has_tls_;
+    std::atomic<bool> is_saving_{false};  // while set, the fields below belong to the disk pool
     RepeatedWarning unsaved_{clock_};
     int64_t next_save_ns_ = 0;
 };

@@ -47,9 +47,11 @@ TEST_F(GateOfDatabases, ARestartKeepsTheDecision) {
     DatabaseGate gate = started_gate();
     gate.on_announcement(kB);
     ASSERT_TRUE(gate.decide(ring));
+    ASSERT_TRUE(gate.file().flush());
     EXPECT_TRUE(started_gate().decide(ring));
     gate.on_link_up(kC, kOld);
     EXPECT_FALSE(gate.decide(ring));
+    ASSERT_TRUE(gate.file().flush());
     EXPECT_FALSE(started_gate().decide(ring));
 }
 

@@ -1,4 +1,4 @@
-#include "control/peers/member_file.h"
+#include "control/peers/background_file.h"
 
 #include <gtest/gtest.h>
 
@@ -14,22 +14,28 @@ struct DeferringHost final : WorkerHost {
     std::vector<std::function<void()>> tasks;
 };
 
-TEST(MemberFile, IsWrittenInTheBackgroundAndAgainAfterAnyFailure) {
+TEST(BackgroundFile, IsWrittenInTheBackgroundAndAgainAfterAnyFailure) {
     for (uint64_t nth = 1;; ++nth) {
         SimDisk disk;
         ASSERT_TRUE(disk.make_directory("data"));
         DeferringHost host;
-        MemberFile file(disk, "data");
+        BackgroundFile file(disk, "data", "name");
         const uint64_t before = disk.operations();
         disk.fail_at(before + nth, ErrorKind::io, false);
-        EXPECT_TRUE(file.save(host, {}));
-        EXPECT_FALSE(file.save(host, {}));
+        for (const char* bytes : {"old", "new"}) {
+            file.set(bytes);
+            file.poll(host, 0);
+        }
         EXPECT_EQ(disk.operations(), before);
+        EXPECT_FALSE(file.is_synced());
         host.tasks.at(0)();
         const bool has_failed = disk.operations() >= before + nth;
-        EXPECT_TRUE(file.save(host, {}));
+        file.poll(host, BackgroundFile::kRetryMs);
         if (host.tasks.size() == 2) host.tasks.back()();
-        EXPECT_TRUE(disk.exists("data/cluster-members"));
+        EXPECT_TRUE(file.is_synced());
+        disk.clear_faults();
+        disk.power_loss(nth);
+        EXPECT_EQ(file.load().value_or(""), "new");
         if (has_failed) continue;
         EXPECT_EQ(host.tasks.size(), 1U);
         break;
