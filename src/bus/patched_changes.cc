@@ -11,7 +11,7 @@ namespace torc {
 bool apply_patches(std::string& whole, std::string_view changes,
                    const std::function<std::string_view(std::string_view key)>& cell_of) {
     std::string made;
-    std::unordered_map<std::string_view, std::string> latest;  // of those before the last one
+    std::unordered_map<std::string_view, std::string> latest;  // each key's cell after the earlier changes
     while (const auto change = next_change(changes)) {
         const bool is_last = changes.empty();
         const auto known = latest.find(change->key);

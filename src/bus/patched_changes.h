@@ -1,4 +1,4 @@
-// Changes with patches among them (PatchMessage), as their receiver makes whole cells of them.
+// Turns the patches of a PatchMessage into whole cells, on the receiving node.
 #pragma once
 
 #include <functional>
@@ -7,10 +7,9 @@
 
 namespace torc {
 
-/// Appends the changes with whole cells; of a key that was changed several times the last one alone.
-/// `cell_of`: this copy's cell, empty when there's none; the view need only live until the next call. False,
-/// and `whole` is unspecified behind its end, when they're malformed or a patch isn't of the cell that is
-/// here.
+/// Appends the last change of each key to `whole`, as a whole cell. `cell_of` returns the local cell or
+/// nothing; its view must live until the next call. Returns false, and may have appended garbage, if the
+/// changes are malformed or a patch was made for another cell.
 bool apply_patches(std::string& whole, std::string_view changes,
                    const std::function<std::string_view(std::string_view key)>& cell_of);
 

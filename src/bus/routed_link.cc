@@ -8,7 +8,7 @@ namespace {
 
 constexpr unsigned kMaxSilentTicks = 10;
 constexpr unsigned kMaxMoveTicks = 20;
-/// The same bound as that of a TCP link.
+/// A tunnel is reset when more than this waits to be sent, as a TCP link is.
 constexpr size_t kMaxTunnelQueueBytes = size_t{128} << 20;
 
 }  // namespace

@@ -1,5 +1,4 @@
-// The loop that a worker lives on, as the node sees it. The server makes it of an Asio loop, the simulator of
-// a queue of events.
+// The event loop of a worker: an Asio loop in the server, and a queue of events in the simulator.
 #pragma once
 
 #include <functional>
@@ -15,12 +14,10 @@ class WorkerHost {
     virtual void post(std::function<void()> task) = 0;
     /// Any thread: run this on a thread that may block (the disk pool), soon.
     virtual void run_blocking(std::function<void()> task) = 0;
-    /// The loop's own thread: dials the data lane's links. Null without a cluster; else there from before the
-    /// worker is made until after its end.
+    /// Returns the dialer of data links, which outlives the worker; null without a cluster. Loop thread only.
     virtual BusDialer* bus_dialer() { return nullptr; }
-    /// The loop's own thread, inside a turn: another turn within it, of what is ready now. For a script that
-    /// takes long; false when it has to end, since the loop does. On a cluster that turn serves connections
-    /// of clients only: posted tasks and the bus wait until the script has ended.
+    /// Runs a nested loop iteration during a long script. Returns false if the loop is stopping, so that the
+    /// script must end. On a cluster it serves only clients: posted tasks and the bus wait. Loop thread only.
     virtual bool serve_meanwhile() { return true; }
 };
 

@@ -123,9 +123,9 @@ class Group {
     /// The next such entry, if there is one. The caller then calls finish_apply() or cancel_apply(); the
     /// entry's view stays valid, and the group doesn't vote or campaign, until then.
     std::optional<Entry> begin_apply();
-    /// Appends up to `most` entries that begin_apply() will return next, if nothing else is called but it and
-    /// finish_apply(). Only right after it has returned an entry.
-    void peek(std::vector<Entry>& into, size_t most) const;
+    /// Appends up to `max_count` entries that begin_apply() will return next, if nothing else is called but
+    /// it and finish_apply(). Only right after it has returned an entry.
+    void peek(std::vector<Entry>& into, size_t max_count) const;
     void finish_apply(Lsn lsn);
     void cancel_apply();
 

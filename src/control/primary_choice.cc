@@ -6,7 +6,7 @@
 namespace torc {
 namespace {
 
-/// For a large ring that has lost all owners of shard 0.
+/// This is the fallback for a large ring that has lost all owners of shard 0.
 NodeId first_live_member(const Topology& topology, NodeId self) {
     for (const RingMember& member : topology.ring->state().members) {
         const Peer* const peer = topology.peer(member.id);

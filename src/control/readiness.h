@@ -1,4 +1,4 @@
-// Whether this node is still catching up on writes that it missed, for the readiness probe.
+// Tracks whether this node is still catching up on missed writes, for the readiness probe.
 //
 // A node catches up after its start, after its join, and whenever it distrusts all of its copies (it stood
 // still, or peers declared it down). The shards that a change of the ring unsettles don't count: that happens

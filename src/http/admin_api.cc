@@ -32,24 +32,24 @@ HttpResponse refusal(const std::string& reply, const std::string& json) {
     return response;
 }
 
-/// One command, whose reply is the answer.
+/// Runs one command, and answers with its reply.
 HttpOutcome ask(Words command) {
-    return HttpErrand{{std::move(command)}, [](const std::vector<std::string>& replies) -> HttpOutcome {
-                          const auto reply = reply_as_json(replies[0]);
-                          if (reply->is_error) return refusal(replies[0], reply->json);
-                          return json_answer(reply->json);
-                      }};
+    return HttpCommands{{std::move(command)}, [](const std::vector<std::string>& replies) -> HttpOutcome {
+                            const auto reply = reply_as_json(replies[0]);
+                            if (reply->is_error) return refusal(replies[0], reply->json);
+                            return json_answer(reply->json);
+                        }};
 }
 
-/// Several: an object with a field for each; null, and `problem`, where one is refused.
+/// Runs several commands, and answers with a field for each. A refused one gives null and sets `problem`.
 HttpOutcome ask_all(std::vector<std::pair<std::string, Words>> named) {
-    HttpErrand errand;
+    HttpCommands batch;
     std::vector<std::string> names;
     for (auto& [name, words] : named) {
         names.push_back(name);
-        errand.commands.push_back(std::move(words));
+        batch.commands.push_back(std::move(words));
     }
-    errand.finish = [names = std::move(names)](const std::vector<std::string>& replies) -> HttpOutcome {
+    batch.finish = [names = std::move(names)](const std::vector<std::string>& replies) -> HttpOutcome {
         std::string json = "{", problem = "null";
         for (size_t i = 0; i < names.size(); ++i) {
             const auto reply = reply_as_json(replies[i]);
@@ -58,7 +58,7 @@ HttpOutcome ask_all(std::vector<std::pair<std::string, Words>> named) {
         }
         return json_answer(json + "\"problem\":" + problem + "}");
     };
-    return errand;
+    return batch;
 }
 
 HttpOutcome overview(const Form&) {
@@ -141,8 +141,8 @@ HttpOutcome keep_largest(const std::shared_ptr<KeyStep>& step, const std::vector
     std::erase_if(step->keys, [](const SizedKey& key) { return key.bytes == 0; });
     std::ranges::sort(step->keys, std::greater(), &SizedKey::bytes);
     if (step->keys.size() > kLargestKept) step->keys.resize(kLargestKept);
-    HttpErrand types{{{"SELECT", step->db}},
-                     [step](const std::vector<std::string>& replies) { return show_keys(*step, replies); }};
+    HttpCommands types{{{"SELECT", step->db}},
+                       [step](const std::vector<std::string>& replies) { return show_keys(*step, replies); }};
     for (const SizedKey& key : step->keys) types.commands.push_back({"TYPE", key.name});
     return types;
 }
@@ -157,8 +157,9 @@ HttpOutcome keys(const Form& form) {
         const std::string_view scanned = std::string_view(replies[1]).substr(4);
         const auto cursor = reply_as_json(scanned);
         step->cursor = cursor->json.substr(1, cursor->json.size() - 2);
-        HttpErrand sizes{{{"SELECT", step->db}},
-                         [step](const std::vector<std::string>& usage) { return keep_largest(step, usage); }};
+        HttpCommands sizes{{{"SELECT", step->db}}, [step](const std::vector<std::string>& usage) {
+                               return keep_largest(step, usage);
+                           }};
         for (const std::string_view key : strings_of(scanned.substr(cursor->size))) {
             step->keys.push_back({std::string(key)});
             sizes.commands.push_back({"MEMORY", "USAGE", std::string(key)});
@@ -166,9 +167,9 @@ HttpOutcome keys(const Form& form) {
         step->looked_at = step->keys.size();
         return sizes;
     };
-    return HttpErrand{{{"SELECT", step->db},
-                       {"SCAN", value_of(form, "cursor", "0"), "COUNT", std::to_string(kKeysPerStep)}},
-                      measure};
+    return HttpCommands{{{"SELECT", step->db},
+                         {"SCAN", value_of(form, "cursor", "0"), "COUNT", std::to_string(kKeysPerStep)}},
+                        measure};
 }
 
 constexpr ApiCall kCalls[] = {

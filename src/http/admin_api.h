@@ -1,14 +1,13 @@
-// What the admin page asks for and has done, as commands: whoever is signed in gets what these users may run
-// anywhere. Answers are JSON. What changes something is a POST.
+// The JSON API of the admin page. Each call runs commands with the rights of the signed-in user.
 //
-//   GET  /api/overview                             ring, members, who holds which slots
-//   GET  /api/node?id=                             a node's INFO, last hour and slow commands; without id
-//   this one's GET  /api/keys?db=&cursor=                     the largest keys of a step through the
-//   keyspace, and the next cursor GET  /api/hot-keys?id=                         a node's HOTKEYS GET GET
-//   /api/plan?kind=join|leave|replace&node=   what would move POST /api/drain node=      /api/meet
-//   host=&port=      /api/forget node=&at=      /api/track-hot-keys id=&seconds=
+//   GET  /api/overview                             the ring, its members and their slots
+//   GET  /api/node?id=                             a node's INFO, last hour and slow log; default: this node
+//   GET  /api/keys?db=&cursor=                     the largest keys of one SCAN step, and the next cursor
+//   GET  /api/hot-keys?id=                         a node's HOTKEYS GET
+//   GET  /api/plan?kind=join|leave|replace&node=   the shards that would move
+//   POST /api/drain node=   /api/meet host=&port=   /api/forget node=&at=   /api/track-hot-keys id=&seconds=
 //
-// What is refused answers 409 (403 where the user may not) and {"error": ...}.
+// A refused call answers 409, or 403 if the user lacks the right, with {"error": ...}.
 #pragma once
 
 #include <optional>
@@ -24,7 +23,7 @@ struct ApiCall {
     HttpOutcome (*begin)(const Form& form);
 };
 
-/// Null when there's none.
+/// Returns null for an unknown path.
 const ApiCall* find_api_call(std::string_view path);
 
 }  // namespace torc

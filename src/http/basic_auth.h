@@ -12,7 +12,7 @@ struct BasicCredentials {
     std::string password;
 };
 
-/// Of the header's value, "Basic dXNlcjpwYXNz". Nothing when it's another scheme or malformed.
+/// Parses a header value such as "Basic dXNlcjpwYXNz". Returns nothing for another scheme or a malformed one.
 std::optional<BasicCredentials> parse_basic_auth(std::string_view header);
 
 }  // namespace torc

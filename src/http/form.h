@@ -1,5 +1,4 @@
-// Names and values as browsers send them, in a path behind '?' or as a body
-// (application/x-www-form-urlencoded).
+// Parses a query string or a form body (application/x-www-form-urlencoded).
 #pragma once
 
 #include <map>
@@ -10,7 +9,7 @@ namespace torc {
 
 using Form = std::map<std::string, std::string, std::less<>>;
 
-/// Of a name that stands twice the last counts. A '%' that no two digits follow stays one.
+/// The last value of a repeated name counts. A '%' without two hex digits stands for itself.
 Form parse_form(std::string_view text);
 
 }  // namespace torc

@@ -1,5 +1,4 @@
-// One HTTP request and its answer, without a socket: src/server moves the bytes, and runs the commands that
-// an answer needs.
+// HTTP requests and responses as values. src/server moves the bytes and runs the commands.
 #pragma once
 
 #include <functional>
@@ -13,7 +12,7 @@ namespace torc {
 struct HttpRequest {
     std::string method;         // "GET"; HEAD comes as GET, its body is left out by the server
     std::string target;         // "/metrics?x=1", as it was sent
-    std::string host;           // these: the headers' values, empty without
+    std::string host;           // this and the next three are headers; empty if absent
     std::string origin;         // the page that sends it
     std::string authorization;  // "Basic ..."
     std::string token;          // X-Torc-Token
@@ -27,17 +26,17 @@ struct HttpResponse {
     std::vector<std::pair<std::string, std::string>> headers;  // beyond Content-Type and -Length
 };
 
-struct HttpErrand;
-using HttpOutcome = std::variant<HttpResponse, HttpErrand>;
+struct HttpCommands;
+using HttpOutcome = std::variant<HttpResponse, HttpCommands>;
 
-/// Commands to be run first, on a connection of their own, as any client's are. `finish` gets a reply for
-/// each (RESP3), and may have more to ask.
-struct HttpErrand {
+/// Commands that a response needs. They run on a client connection of their own. `finish` gets their RESP3
+/// replies, and may ask for more commands.
+struct HttpCommands {
     std::vector<std::vector<std::string>> commands;
     std::function<HttpOutcome(const std::vector<std::string>& replies)> finish;
 };
 
-/// An answer that says one line.
+/// Makes a response with one line of text.
 inline HttpResponse plain_answer(unsigned status, std::string line) {
     HttpResponse response;
     response.status = status;

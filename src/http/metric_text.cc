@@ -9,7 +9,7 @@
 namespace torc {
 namespace {
 
-/// readable() leaves no line feed over.
+/// Line feeds need no escape here, because readable() has replaced them.
 std::string escaped(std::string_view bytes) {
     std::string text;
     for (const char c : readable(bytes)) {

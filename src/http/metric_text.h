@@ -17,11 +17,10 @@ class MetricText {
     /// Values may be any bytes.
     using Labels = std::vector<std::pair<std::string_view, std::string_view>>;
 
-    /// The values that follow are this metric's. Each name once.
+    /// Begins a metric, to which the following values belong. Each name may be used once.
     void begin(std::string_view name, Kind kind, std::string_view help);
     void value(double value, const Labels& labels = {}) { line("", labels, value); }
-    /// Of a histogram: its buckets, ascending, with how many were at most so large (not only in this bucket),
-    /// how many there were, and their sum.
+    /// Writes a histogram: its cumulative buckets in ascending order, its count and its sum.
     void histogram(const std::vector<std::pair<double, uint64_t>>& buckets, uint64_t count, double sum,
                    const Labels& labels);
 

@@ -18,7 +18,7 @@ namespace {
 
 using Kind = MetricText::Kind;
 
-/// Gathered once for all metrics.
+/// The figures of one scrape, which all metrics share.
 struct MetricSource {
     NodeView& node;
     const NodeFacts facts;
@@ -260,7 +260,7 @@ void write_commands(const MetricSource& from, MetricText& out) {
          [](const CommandUse& use) { return as_double(use.rejected); });
 }
 
-/// The fine buckets of one command in a few coarse ones.
+/// Merges one command's latency buckets into a few coarse ones.
 void write_durations(const MetricSource& from, MetricText& out) {
     constexpr std::array<int64_t, 12> kUptoNs = {1'000,      5'000,       25'000,      100'000,
                                                  500'000,    1'000'000,   5'000'000,   10'000'000,

@@ -1,5 +1,4 @@
-// /metrics: what INFO tells, by the names and units that Prometheus' users expect. Every figure comes from
-// the faces that INFO reads, so there is one count of each.
+// /metrics shows the counters of INFO under Prometheus' conventions for names and units.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// Guards of the admin page against other sites' pages that a browser on this network has open.
+// Protects the admin page from other sites that are open in a browser on this network.
 #pragma once
 
 #include <string_view>
@@ -7,11 +7,10 @@
 
 namespace torc {
 
-/// Does the Host header name this machine by an address, or as localhost? Another site's name can be made to
-/// lead here (DNS rebinding), an address can't.
+/// True if the Host header is an IP address or localhost, which DNS rebinding can't fake.
 bool is_named_by_address(std::string_view host);
 
-/// Was the request sent by a page that this server gave out? Browsers tell a page's origin with every POST.
+/// True if a page of this server sent the request. Browsers name the origin in every POST.
 bool is_from_own_page(const HttpRequest& request, std::string_view token);
 
 }  // namespace torc

@@ -1,4 +1,4 @@
-// Clients' bytes as text that people and parsers can read: what is UTF-8 stays, all else is written out.
+// Turns arbitrary bytes into printable text.
 #pragma once
 
 #include <string>
@@ -6,8 +6,8 @@
 
 namespace torc {
 
-/// Always valid UTF-8. Bytes that aren't become \xNN, control characters \xNN or \u{NNNN}, and so do those
-/// that turn the direction of text around, with which a name could look like another.
+/// Returns valid UTF-8. Invalid bytes become \xNN. Control characters become \xNN or \u{NNNN}, and so do
+/// bidirectional marks, which could make one name look like another.
 std::string readable(std::string_view bytes);
 
 }  // namespace torc

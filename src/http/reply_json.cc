@@ -13,7 +13,7 @@ namespace {
 
 constexpr unsigned kDeepest = 32;
 
-/// Of a text that the server made: its lines stay lines.
+/// Quotes a text of the server, and keeps its line breaks.
 std::string json_lines(std::string_view text) {
     std::string lines = "\"";
     while (!text.empty()) {

@@ -1,5 +1,5 @@
-// Replies of commands (RESP3) as JSON, for the admin page: maps as objects, all lists as arrays, clients'
-// bytes as readable(), texts of the server (INFO) with their line ends.
+// Converts RESP3 replies to JSON for the admin page. Maps become objects, and other aggregates arrays.
+// Clients' bytes pass through readable(), while the server's texts, such as INFO, keep their line breaks.
 #pragma once
 
 #include <cstddef>
@@ -13,17 +13,17 @@ namespace torc {
 struct ShownReply {
     size_t size = 0;  // bytes of the reply in the input
     bool is_error = false;
-    std::string json;  // of an error: its text as a string
+    std::string json;  // an error becomes a string
 };
 
-/// The first reply in `bytes`; nothing while a part of it is still to come. What no server sends counts as an
-/// error that takes all of it.
+/// Converts the first reply in `bytes`. Returns nothing while it is incomplete. Malformed input counts as one
+/// error reply that takes all bytes.
 std::optional<ShownReply> reply_as_json(std::string_view bytes);
 
-/// With its quotes.
+/// Returns a JSON string, including its quotes.
 std::string json_string(std::string_view bytes);
 
-/// The elements of a reply that is a list of strings, as they are (views into it). Empty for any other.
+/// Returns views of the strings in an array reply, and nothing for any other reply.
 std::vector<std::string_view> strings_of(std::string_view reply);
 
 }  // namespace torc

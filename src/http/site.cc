@@ -18,7 +18,7 @@
 namespace torc {
 namespace {
 
-/// Scripts, styles and data from this server only, and no other page may show this one in a frame.
+/// The page may load only from this server, and no other page may show it in a frame.
 constexpr std::string_view kPolicy =
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; base-uri "
     "'none'; "
@@ -48,7 +48,7 @@ std::vector<std::string> HttpSite::sign_in(const HttpRequest& request) {
     return command;
 }
 
-/// Signs the client in by what the request brings along, or as `default` where that needs no password.
+/// Signs the client in with the request's credentials, or as `default` if that needs no password.
 bool HttpSite::knows(const HttpRequest& request, ClientState& client) const {
     client.authenticated = false;
     client.access_generation = 0;
@@ -70,13 +70,13 @@ bool HttpSite::knows(const HttpRequest& request, ClientState& client) const {
     return false;
 }
 
-/// Of a client that is signed in. A user without a password accepts any, so the header alone proves nothing.
+/// The client must be signed in. A user without a password accepts any, so the header proves nothing.
 bool HttpSite::has_given_password(const ClientState& client) const {
     const auto rules = node_.users().find(client.user);
     return rules != nullptr && !rules->needs_no_password();
 }
 
-/// Nothing when the client may see what INFO tells.
+/// Returns the refusal, or nothing if the client may run INFO.
 std::optional<HttpResponse> HttpSite::refuse(const HttpRequest& request, ClientState& client) const {
     const bool is_open = node_.users().find(kDefaultUser)->needs_no_password();
     if (!client.local && is_open && node_.config().live.protected_mode.load())
@@ -112,7 +112,7 @@ HttpOutcome HttpSite::answer(const HttpRequest& request, ClientState& client) {
     if (request.method != method) return wrong_method(method);
     if (auto refusal = refuse(request, client)) return std::move(*refusal);
     if (path == "/metrics") return metrics(request.target);
-    // Without a password nothing else would tell a stranger's page from a person.
+    // Without a password, only this check keeps other sites' pages out.
     if (!has_given_password(client) && !is_named_by_address(request.host))
         return plain_answer(
             403,

@@ -1,17 +1,13 @@
-// What the server answers over HTTP: which paths there are, who may ask, and what they say. No sockets: a
-// request comes in as a value, the answer goes out as one, or as commands to be run first
-// (src/server/clients/http_loop.h does both).
+// The HTTP routes and their access rules. It has no sockets: server/clients/http_loop.h feeds it requests.
 //
-//   /health    200 while the process runs                               | for probes: they need no password,
-//   /ready     200 when it's good to send clients here, 503 and why not | and tell nothing of the data
-//   /metrics   for Prometheus                                           | who may run INFO
-//   /          the admin page, its files, and /api/ (admin_api.h)       | who may run INFO, then who may run
-//   the command
+//   /health    200 while the process runs                           open to all
+//   /ready     200 if clients may be sent here, else 503 and why    open to all
+//   /metrics   for Prometheus                                       needs the right to INFO
+//   /          the admin page, its files, and /api/ (admin_api.h)   needs INFO and each command that it runs
 //
-// Users are those of the clients (ACL, requirepass), by HTTP Basic. Where clients need no password, nobody
-// does.
+// Clients' users (ACL, requirepass) sign in by HTTP Basic, unless clients need no password either.
 //
-// Thread rule: one thread. Waits for nothing but the short locks of the faces that INFO reads.
+// Thread rule: one thread. It waits only for the short locks that INFO takes.
 #pragma once
 
 #include <functional>
@@ -28,15 +24,13 @@ class NodeView;
 
 class HttpSite {
   public:
-    /// `why_not_ready`: empty when the node is ready. `token`: nobody can guess it; the page proves itself by
-    /// it.
+    /// `why_not_ready` is empty on a ready node. `token` is random, and guards the page against CSRF.
     HttpSite(NodeView& node, std::function<std::string()> why_not_ready, std::string token);
 
-    /// `client`: the connection that asks, as the listener describes it. Who it is, is found out anew each
-    /// time. Commands that come back are to be run as that user: sign_in() says how.
+    /// Each request authenticates `client` again. Returned commands must run after that of sign_in().
     HttpOutcome answer(const HttpRequest& request, ClientState& client);
 
-    /// The first command of a connection that runs what this request needs.
+    /// Returns the command that authenticates a connection as the request's user.
     static std::vector<std::string> sign_in(const HttpRequest& request);
 
   private:

@@ -15,9 +15,9 @@ namespace {
 namespace connection_commands_cc {
 
 /// A Sentinel has about 40 channels, with short names. The bounds keep a connection small.
-constexpr size_t kMostSubscriptions = 128, kLongestChannel = 256;
+constexpr size_t kMaxSubscriptions = 128, kLongestChannel = 256;
 
-/// False: the error has been replied.
+/// Returns false after it has replied with the error.
 bool log_in(SentinelCall& call, std::string_view user, std::string_view guess) {
     const std::string password = call.host.password();
     if (user != "default" || (!password.empty() && !secrets_equal(password, guess))) {
@@ -133,11 +133,11 @@ void subscribe(SentinelCall& call) {
     const Args names = call.args.subspan(1);
     size_t total = call.client.subscriptions();
     for (const std::string_view name : names) total += (call.client.*kNames).contains(name) ? 0 : 1;
-    if (total > kMostSubscriptions ||
+    if (total > kMaxSubscriptions ||
         std::ranges::any_of(names, [](std::string_view name) { return name.size() > kLongestChannel; }))
         return call.reply.error(
             fmt::format("ERR a Sentinel connection may have {} subscriptions of {} bytes each",
-                        kMostSubscriptions, kLongestChannel));
+                        kMaxSubscriptions, kLongestChannel));
     for (const std::string_view name : names) {
         (call.client.*kNames).emplace(name);
         confirm(call, name);

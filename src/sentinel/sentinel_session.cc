@@ -54,13 +54,13 @@ void SentinelSession::receive(Buffer& input) {
     std::vector<std::string_view> args;
     while (!client_.is_closing && !input.empty()) {
         args.clear();
-        const ParseLimits limits{kMostRequestBytes, client_.is_authenticated};
+        const ParseLimits limits{kMaxRequestBytes, client_.is_authenticated};
         const ParseResult parsed = parser_.parse({input.data(), input.size()}, limits, args);
         if (parsed.status == ParseStatus::error) return close_with(parser_.error());
         if (parsed.status == ParseStatus::command) run(args);
         input.consume(parsed.consumed);
         if (parsed.status == ParseStatus::incomplete) {
-            if (input.size() > kMostRequestBytes) close_with("ERR Protocol error: the request is too large");
+            if (input.size() > kMaxRequestBytes) close_with("ERR Protocol error: the request is too large");
             return;
         }
     }

@@ -11,7 +11,7 @@ namespace torc {
 class SentinelSession {
   public:
     /// A longer request gets an error, which ends the connection.
-    static constexpr size_t kMostRequestBytes = 64 << 10;
+    static constexpr size_t kMaxRequestBytes = 64 << 10;
 
     SentinelSession(SentinelHost& host, SentinelClient client);
 

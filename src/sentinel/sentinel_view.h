@@ -1,7 +1,7 @@
 // The cluster in Sentinel's terms: one primary, its replicas, and a Sentinel on each node.
 //
 // This folder answers what client libraries ask of a Redis Sentinel. It watches nothing and elects nobody,
-// since the cluster does both (control/primary_choice.h). It has no sockets: server/clients/sentinel_loop.h
+// since the cluster does both (control/primary_choice.h). It has no sockets: server/sentinel/sentinel_loop.h
 // feeds it bytes and ticks.
 #pragma once
 

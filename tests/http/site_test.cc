@@ -25,12 +25,12 @@ class HttpSiteTest : public ::testing::Test {
         request.authorization = std::move(authorization);
         HttpOutcome outcome = site.answer(request, client);
         if (auto* response = std::get_if<HttpResponse>(&outcome)) return *response;
-        asked = std::get<HttpErrand>(outcome);
+        asked = std::get<HttpCommands>(outcome);
         return plain_answer(0, "commands are asked for");
     }
 
     HttpRequest request;
-    HttpErrand asked;
+    HttpCommands asked;
     MeasuredNode node;
     std::string why_not;
     ClientState client;
@@ -211,11 +211,11 @@ TEST_F(HttpSiteTest, TheLargestKeysAreFoundStepByStep) {
     EXPECT_EQ(asked.commands[1], (std::vector<std::string>{"SCAN", "17", "COUNT", "500"}));
     HttpOutcome next =
         asked.finish({"+OK\r\n", "*2\r\n$2\r\n99\r\n*3\r\n$1\r\na\r\n$2\r\n\"\n\r\n$1\r\nc\r\n"});
-    asked = std::get<HttpErrand>(next);
+    asked = std::get<HttpCommands>(next);
     ASSERT_EQ(asked.commands.size(), 4u);
     EXPECT_EQ(asked.commands[2], (std::vector<std::string>{"MEMORY", "USAGE", "\"\n"}));
     next = asked.finish({"+OK\r\n", ":5\r\n", ":70\r\n", "_\r\n"});  // the third has gone
-    asked = std::get<HttpErrand>(next);
+    asked = std::get<HttpCommands>(next);
     ASSERT_EQ(asked.commands.size(), 3u);
     next = asked.finish({"+OK\r\n", "+string\r\n", "+hash\r\n"});
     EXPECT_EQ(

@@ -124,7 +124,7 @@ TEST_F(SentinelSessionTest, BadCommandsGetAnErrorAndChangeNothing) {
 
 TEST_F(SentinelSessionTest, SomeInputEndsTheConnection) {
     std::string endless = "*1000000\r\n";
-    while (endless.size() <= SentinelSession::kMostRequestBytes) endless += "$1\r\na\r\n";
+    while (endless.size() <= SentinelSession::kMaxRequestBytes) endless += "$1\r\na\r\n";
     for (const std::string& bytes : std::vector<std::string>{endless, "*1\r\n$100000\r\n", "*x\r\n",
                                                              "POST / HTTP/1.1\r\nSENTINEL FAILOVER jobs\r\n",
                                                              "QUIT\r\nSENTINEL FAILOVER jobs\r\n"}) {

@@ -1,5 +1,4 @@
-// What a change of the ring would move, before anybody is asked for it. It's the same reckoning by which the
-// ring then changes (ring.h), so it's exact while no other change comes first.
+// Computes which shards a ring change would move. The result is exact unless another change comes first.
 #pragma once
 
 #include <vector>
@@ -8,15 +7,14 @@
 
 namespace torc {
 
-struct ShareChange {  // of a member, in shards of which it holds a copy
+struct ShareChange {  // counts the shards of which a member holds a copy
     NodeId id = 0;
     unsigned now = 0;
     unsigned then = 0;
     unsigned gained = 0;  // to be copied to it
 };
 
-/// `begun`: a ring whose move has begun (begin_join and its kin). By id; who comes and who goes are among
-/// them.
+/// `begun` is a ring with a move. The result is sorted by id, and includes the nodes that join or leave.
 std::vector<ShareChange> preview_move(const RingState& begun);
 
 }  // namespace torc

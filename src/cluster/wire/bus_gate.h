@@ -1,5 +1,5 @@
-// What the bus handshake asks of its node to decide whether a peer may have a link. The handshake checks the
-// proofs; the gate (server/bus/bus_admission.h) has the policy.
+// Decides whether a peer may have a bus link. The handshake checks the proofs, and the gate
+// (server/bus/bus_admission.h) has the policy.
 //
 // Thread rule: any thread.
 #pragma once
@@ -14,7 +14,7 @@
 
 namespace torc {
 
-/// What a handshake has found out about a peer whose cluster-secret (or lack of one) matches ours.
+/// A peer whose cluster-secret, or lack of one, matches this node's.
 struct BusApplicant {
     NodeId node = 0;
     std::optional<BusKey> key = {};  // public; the peer has the private one. None: a release without keys
@@ -24,7 +24,7 @@ struct BusApplicant {
     bool is_upgrading = false;       // it says that its cluster may still have members without keys
 };
 
-/// What this node proves and tells in one handshake.
+/// This node's secrets and claims for one handshake.
 struct BusCredentials {
     BusKeyPair keys;
     std::vector<std::string> passwords = {};  // SHA-256, in hexadecimal

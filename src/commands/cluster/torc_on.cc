@@ -20,7 +20,7 @@ std::string commands_for_named_node() {
     return fmt::format("{}", fmt::join(names, ", "));
 }
 
-/// Without a cluster; else the coordinator has taken the command.
+/// This runs only on a single server, because a cluster routes the command before.
 void on(Call& call, ClusterView&) {
     const auto prefix = parse_on(call.args);
     call.reply.error(prefix ? "ERR TORC.ON isn't allowed in a transaction or a script" : prefix.error());

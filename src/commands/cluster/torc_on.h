@@ -1,5 +1,4 @@
-// TORC.ON node-id command ...: asks one certain node, so that whoever reaches one node can look after all of
-// them. The coordinator sends it there (Coordinator::route_to_node); here is told what may be asked.
+// TORC.ON node-id command ... runs a command on the named node, so that one connection can manage all nodes.
 #pragma once
 
 #include <expected>
@@ -13,12 +12,12 @@ namespace torc {
 
 struct OnPrefix {
     NodeId node = 0;
-    const CommandSpec* command = nullptr;  // of what's behind the prefix, a subcommand's own
+    const CommandSpec* command = nullptr;  // the row of the inner command or subcommand
     Args words;
 };
 
-/// `args` from TORC.ON on. The error reply when the command isn't one of those that speak of a node and need
-/// nothing of the connection or of keys. Whether the node exists isn't looked at.
+/// `args` begins with TORC.ON. Fails with an error reply if the inner command lacks kRunsOnNamedNode. It
+/// doesn't check that the node exists.
 std::expected<OnPrefix, std::string> parse_on(Args args);
 
 }  // namespace torc

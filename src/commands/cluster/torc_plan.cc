@@ -1,4 +1,4 @@
-// TORC.PLAN: what would move if a node came, left or were replaced. Changes nothing.
+// TORC.PLAN shows which shards would move if a node joined, left or were replaced. It changes nothing.
 #include <fmt/format.h>
 
 #include "cluster/ring/ring_preview.h"
@@ -15,7 +15,7 @@ namespace torc_plan_cc {
 
 constexpr uint32_t kUsualVnodes = 16;
 
-/// A node that isn't there yet: any id that the ring doesn't know.
+/// Returns an id that the ring doesn't use, for the planned node.
 NodeId unknown_id(const RingState& ring) {
     NodeId id = UINT64_MAX;
     while (ring.member(id) != nullptr || std::ranges::find(ring.barred, id) != ring.barred.end()) --id;
@@ -41,7 +41,7 @@ void reply_plan(Call& call, const Result<RingState>& begun, NodeId newcomer) {
     }
 }
 
-/// JOIN [vnodes [rack [datacenter]]]; what isn't said is as with the node that is asked.
+/// JOIN [vnodes [rack [datacenter]]]. The defaults are this node's values.
 void join(Call& call, ClusterView& view) {
     if (call.args.size() > 5)
         return call.reply.error("ERR wrong number of arguments for 'torc.plan|join' command");

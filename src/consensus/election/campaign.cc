@@ -25,7 +25,7 @@ void Campaign::on_vote(NodeId from, const Vote& vote) {
     if (vote.term == term_ && ballot != ballots_.end()) ballot->vote = vote;
 }
 
-bool Campaign::is_elected(bool hopes, const Outlet& out) const {
+bool Campaign::is_elected(bool is_optimistic, const Outlet& out) const {
     const auto vote_of = [&](NodeId node) -> const std::optional<Vote>& {
         return std::ranges::find(ballots_, node, &Ballot::node)->vote;
     };
@@ -34,7 +34,8 @@ bool Campaign::is_elected(bool hopes, const Outlet& out) const {
         [&](NodeId node) {
             const auto& vote = vote_of(node);
             if (vote && mutant("vote-for-lower-position")) return true;
-            return vote ? state_.quorum.may_vote_for(candidate, node, *vote) : hopes && out.reaches(node);
+            return vote ? state_.quorum.may_vote_for(candidate, node, *vote)
+                        : is_optimistic && out.reaches(node);
         },
         [&](NodeId node) {
             const auto& vote = vote_of(node);

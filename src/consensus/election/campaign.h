@@ -19,7 +19,7 @@ class Campaign {
         std::optional<Vote> vote;
     };
 
-    /// `timeouts`: of the campaigns just before. Each doubles the time allowed, for the sake of slow disks.
+    /// `timeouts` counts the preceding campaigns that timed out. Each doubles the time, for slow disks.
     Campaign(const GroupState& state, unsigned timeouts, const Outlet& out);
 
     const Term& term() const { return term_; }
@@ -30,8 +30,8 @@ class Campaign {
     Outcome advance(const Outlet& out);
 
   private:
-    /// With `hopes`, reachable voters that haven't voted count as in favour.
-    bool is_elected(bool hopes, const Outlet& out) const;
+    /// With `is_optimistic`, reachable voters that haven't voted count as in favour.
+    bool is_elected(bool is_optimistic, const Outlet& out) const;
 
     const GroupState& state_;
     const Term term_;

@@ -18,7 +18,7 @@ class Handover {
 
     bool is_under_way() const { return successor_ != 0; }
 
-    /// Both only once the term's first entry, which has the number `first`, is committed.
+    /// The next two calls require that the term's first entry, number `first`, is committed.
     void on_tick(std::span<const ReplicaStream> streams, uint64_t first, const Outlet& out);
     /// `is_drained`: no command is running or waits for a commit or a confirmation.
     void advance(std::span<const ReplicaStream> streams, uint64_t first, bool is_drained, const Outlet& out);

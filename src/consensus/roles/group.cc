@@ -178,8 +178,8 @@ std::optional<Group::Entry> Group::begin_apply() {
     return copy.applying;
 }
 
-void Group::peek(std::vector<Entry>& into, size_t most) const {
-    if (impl_->state.copy.is_applying_queue) impl_->state.copy.queue.peek(into, most);
+void Group::peek(std::vector<Entry>& into, size_t max_count) const {
+    if (impl_->state.copy.is_applying_queue) impl_->state.copy.queue.peek(into, max_count);
 }
 
 void Group::finish_apply(Lsn lsn) {

@@ -56,9 +56,9 @@ Group::Entry EntryQueue::front() {
     return {run_.first, {at, size}};
 }
 
-void EntryQueue::peek(std::vector<Group::Entry>& into, size_t most) const {
+void EntryQueue::peek(std::vector<Group::Entry>& into, size_t max_count) const {
     const char* at = reading_.data() + front_end_;
-    for (uint64_t n = 1; n < run_.count && n <= most; ++n) {
+    for (uint64_t n = 1; n < run_.count && n <= max_count; ++n) {
         const size_t size = read_varint(at);
         into.push_back({{run_.first.term, run_.first.number + n}, {at, size}});
         at += size;

@@ -24,8 +24,8 @@ class EntryQueue {
     void push(const Append& append);
     /// Only if not empty. The view stays valid until the next front() or release_memory(), also over clear().
     Group::Entry front();
-    /// Appends up to `most` entries that follow front() and came in the same message.
-    void peek(std::vector<Group::Entry>& into, size_t most) const;
+    /// Appends up to `max_count` entries that follow front() and came in the same message.
+    void peek(std::vector<Group::Entry>& into, size_t max_count) const;
     /// Removes the entry that front() returned.
     void pop();
     void clear();

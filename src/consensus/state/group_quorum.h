@@ -24,7 +24,7 @@ class GroupQuorum {
 
     const GroupMembers& members() const { return members_; }
     uint64_t epoch() const { return members_.epoch; }
-    /// Both in the order of preference. Replicas are the voters and the learners.
+    /// Both lists are in the order of preference. Replicas are the voters and the learners.
     const std::vector<NodeId>& voters() const { return voters_; }
     const std::vector<NodeId>& replicas() const { return replicas_; }
     bool is_owner(NodeId node) const { return has(members_.owners, node); }

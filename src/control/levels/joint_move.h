@@ -1,4 +1,4 @@
-// When the consensus groups let a move take its next step. A move of linearizable keys has three:
+// Decides when the consensus groups allow the next step of a move. A move of linearizable keys has three:
 //
 //   begin    the coming owners get the groups' entries, but don't vote
 //   joint    once they are in sync; a majority of the present owners and one of the next are now needed

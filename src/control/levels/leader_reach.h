@@ -1,4 +1,4 @@
-// Whether this node can reach the leaders of the consensus groups, for the readiness probe and CLUSTER INFO.
+// Tracks which groups' leaders this node can reach, for the readiness probe and CLUSTER INFO.
 //
 // Every ring step and every failover leaves groups without a leader for a moment, during which commands wait
 // and don't fail. So a group counts as unreachable only after a while, or if it has had no leader in this

@@ -36,17 +36,17 @@ std::unexpected<Error> unchanged(std::string_view why) {
 
 std::optional<RingStep> LevelSwitcher::on_tick(int64_t now_ms, bool may_propose) {
     const std::shared_ptr<const Topology> topology = cluster_.topology();
-    const std::optional<RingStep> ending = tend_switch(*topology, now_ms);
+    const std::optional<RingStep> ending = poll_switch(*topology, now_ms);
     has_ticked_ = true;
     regroup_if_wanted(*topology, now_ms);
-    const std::optional<RingStep> beginning = tend_change(*topology, now_ms, may_propose);
+    const std::optional<RingStep> beginning = poll_change(*topology, now_ms, may_propose);
     if (!may_propose) return std::nullopt;
     return ending ? ending : beginning;
 }
 
 // ---- the ring's switch
 
-std::optional<RingStep> LevelSwitcher::tend_switch(const Topology& topology, int64_t now_ms) {
+std::optional<RingStep> LevelSwitcher::poll_switch(const Topology& topology, int64_t now_ms) {
     const RingState& ring = topology.ring->state();
     if (preparation_ && preparation_->ring() != ring) preparation_.reset();
     if (!ring.level_switch || ring.member(cluster_.self) == nullptr) return std::nullopt;
@@ -101,7 +101,7 @@ bool LevelSwitcher::is_reachable(const Topology& topology, NodeId member) const 
 
 // ---- the changes that this node was asked for
 
-std::optional<RingStep> LevelSwitcher::tend_change(const Topology& topology, int64_t now_ms,
+std::optional<RingStep> LevelSwitcher::poll_change(const Topology& topology, int64_t now_ms,
                                                    bool may_propose) {
     const std::optional<LevelChange> change = changes_.current();
     if (!change) return std::nullopt;
@@ -185,7 +185,7 @@ void LevelSwitcher::regroup_if_wanted(const Topology& topology, int64_t now_ms) 
 
 std::optional<uint64_t> LevelChangeQueue::add(LevelChange change) {
     const std::lock_guard guard(mutex_);
-    if (waiting_.size() >= kMostWaiting) return std::nullopt;
+    if (waiting_.size() >= kMaxWaiting) return std::nullopt;
     waiting_.push_back(std::move(change));
     return ended_ + waiting_.size();
 }

@@ -23,7 +23,7 @@ namespace torc {
 /// their outcome. They are served one after another. Any thread.
 class LevelChangeQueue {
   public:
-    static constexpr size_t kMostWaiting = 64;
+    static constexpr size_t kMaxWaiting = 64;
     static constexpr size_t kKeptOutcomes = 256;
 
     /// Returns the request's number; nothing while too many are waiting.
@@ -71,10 +71,10 @@ class LevelSwitcher {
         bool has_begun = false;  // the ring has shown its switch
     };
 
-    std::optional<RingStep> tend_switch(const Topology& topology, int64_t now_ms);
+    std::optional<RingStep> poll_switch(const Topology& topology, int64_t now_ms);
     std::string trouble_of_switch(const Topology& topology, int64_t now_ms) const;
     bool is_reachable(const Topology& topology, NodeId member) const;
-    std::optional<RingStep> tend_change(const Topology& topology, int64_t now_ms, bool may_propose);
+    std::optional<RingStep> poll_change(const Topology& topology, int64_t now_ms, bool may_propose);
     Obstacle obstacle_to(const Topology& topology, const LevelSwitch& wanted) const;
     std::nullopt_t end_change(Result<void> outcome);
     void regroup_if_wanted(const Topology& topology, int64_t now_ms);

@@ -10,7 +10,7 @@ namespace torc {
 std::optional<TombstoneLimit::Excess> TombstoneLimit::look() {
     const auto topology = cluster_.topology();
     const RingState& ring = topology->ring->state();
-    const auto before = std::exchange(least_bytes_, {});
+    const auto before = std::exchange(min_bytes_, {});
     const int64_t limit = limit_bytes_.load();
     std::optional<Excess> excess;
     for (const RingMember& member : ring.members) {
@@ -19,10 +19,10 @@ std::optional<TombstoneLimit::Excess> TombstoneLimit::look() {
         if (ring.move && (ring.move->subject == member.id || ring.move->replaced == member.id)) continue;
         const int64_t bytes = tombstone_bytes();
         const auto known = before.find(member.id);
-        const int64_t least = known == before.end() ? bytes : std::min(known->second, bytes);
-        least_bytes_[member.id] = least;
-        if (limit != 0 && bytes - least > limit)
-            excess = Excess{member.id, bytes - least, obstacle(*topology, member)};
+        const int64_t minimum = known == before.end() ? bytes : std::min(known->second, bytes);
+        min_bytes_[member.id] = minimum;
+        if (limit != 0 && bytes - minimum > limit)
+            excess = Excess{member.id, bytes - minimum, obstacle(*topology, member)};
     }
     return excess;
 }

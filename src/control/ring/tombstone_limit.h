@@ -1,8 +1,8 @@
-// When to stop waiting for a member that is down, and that keeps all tombstones alive (`tombstone-limit`).
+// Decides when to remove a dead member that keeps tombstones from being purged (`tombstone-limit`).
 //
-// It is written off by the ring's ordinary step for leaving, so a majority agrees, its shards are filled
-// elsewhere, and it is a stranger when it returns. That is done only while all other members are there: then
-// a write that two nodes have acknowledged is on one that stays (tests/repl/cell/reaping_model_test.cc).
+// An ordinary leave step removes it, so a majority agrees and its shards get new replicas. All other members
+// must be up: then one of them has each write that two nodes acknowledged
+// (tests/repl/cell/reaping_model_test.cc).
 //
 // Thread rule: the control thread, but for set().
 #pragma once
@@ -22,14 +22,14 @@ class TombstoneLimit {
     struct Excess {
         NodeId absent = 0;
         int64_t bytes = 0;          // of tombstones that have come since it went down
-        std::string_view obstacle;  // to writing it off; empty: none
+        std::string_view obstacle;  // to its removal; empty: none
     };
 
     explicit TombstoneLimit(const ClusterCore& cluster) : cluster_(cluster) {}
 
     /// 0: no limit.
     void set(int64_t bytes) { limit_bytes_ = bytes; }
-    /// A few times a second. Nothing while no member's absence has cost more than the limit.
+    /// Call it a few times a second. It returns nothing unless a member's absence has exceeded the limit.
     std::optional<Excess> look();
 
   private:
@@ -38,8 +38,8 @@ class TombstoneLimit {
 
     const ClusterCore& cluster_;
     std::atomic<int64_t> limit_bytes_{0};
-    /// The fewest since each member went down. Only growth counts, or a restart behind a FLUSHALL would do.
-    std::map<NodeId, int64_t> least_bytes_;
+    /// The minimum since each member went down. Only growth counts, so an earlier FLUSHALL removes no member.
+    std::map<NodeId, int64_t> min_bytes_;
 };
 
 }  // namespace torc

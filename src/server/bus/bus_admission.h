@@ -1,5 +1,4 @@
-// Which peers may have a bus link. The handshake has compared cluster-secret already; then the first rule
-// that applies decides:
+// Admits peers to the bus. The handshake has compared cluster-secret. Then the first matching rule decides:
 //
 //   cluster-secret is set                      admitted: the secret was the proof
 //   a member that this node recognizes         admitted (cluster/member_keys.h)

@@ -113,10 +113,10 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
         const HttpRequest request = plain_request(parser_->get());
         HttpOutcome outcome = loop_.site_.answer(request, *client_);
         if (auto* response = std::get_if<HttpResponse>(&outcome)) return send(std::move(*response));
-        run_errand(request, std::get<HttpErrand>(std::move(outcome)));
+        run_commands(request, std::get<HttpCommands>(std::move(outcome)));
     }
 
-    void run_errand(const HttpRequest& request, HttpErrand errand) {
+    void run_commands(const HttpRequest& request, HttpCommands batch) {
         if (loop_.errands_ >= kMostErrands)
             return send(plain_answer(503, "Too many requests are under way: try again"));
         stop_waiting();
@@ -125,8 +125,8 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
             --self->loop_.errands_;
             self->send(std::move(response));
         };
-        std::make_shared<HttpErrandRun>(loop_.context_, done)
-            ->start(loop_.adopt_, *client_, HttpSite::sign_in(request), std::move(errand));
+        std::make_shared<HttpCommandRun>(loop_.context_, done)
+            ->start(loop_.adopt_, *client_, HttpSite::sign_in(request), std::move(batch));
     }
 
     void send(HttpResponse answer) {
@@ -176,7 +176,7 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
     char rest_[1024];
 };
 
-HttpLoop::HttpLoop(Node& node, HttpErrandRun::Adopt adopt)
+HttpLoop::HttpLoop(Node& node, HttpCommandRun::Adopt adopt)
     : site_(
           node.view(), [&node] { return node.why_not_ready(); }, random_token()),
       adopt_(std::move(adopt)),

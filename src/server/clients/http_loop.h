@@ -1,5 +1,5 @@
 // The thread that answers HTTP ("torc-http"), for metrics, probes and the admin page. It runs no commands
-// itself (http_errand.h) and no command waits for it.
+// itself (http_command_run.h) and no command waits for it.
 //
 // Bounds: kMostConnections at once, a request of kMostHeaderBytes and kMostBodyBytes, and kPatience to send
 // it or to take the answer. A connection beyond the bound takes the place of one that keeps the server
@@ -14,7 +14,7 @@
 
 #include "base/result.h"
 #include "http/site.h"
-#include "server/clients/http_errand.h"
+#include "server/clients/http_command_run.h"
 #include "server/io/asio.h"
 #include "server/io/listener.h"
 
@@ -32,7 +32,7 @@ class HttpLoop {
     static constexpr std::chrono::seconds kPatience{20};
 
     /// `adopt`: for the commands that the admin page needs.
-    HttpLoop(Node& node, HttpErrandRun::Adopt adopt);
+    HttpLoop(Node& node, HttpCommandRun::Adopt adopt);
     ~HttpLoop();
 
     /// Binds the port.
@@ -53,7 +53,7 @@ class HttpLoop {
     size_t errands_ = 0;         // the other connections, which wait for commands
     asio::io_context context_{1};
     HttpSite site_;
-    HttpErrandRun::Adopt adopt_;
+    HttpCommandRun::Adopt adopt_;
     Listener listener_;
 };
 

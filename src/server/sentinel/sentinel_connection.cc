@@ -22,7 +22,7 @@ void SentinelConnection::close() {
 
 void SentinelConnection::publish(const SentinelEvent& event) {
     session_.publish(event);
-    if (session_.output().size() > kMostUnsentBytes) return close();
+    if (session_.output().size() > kMaxUnsentBytes) return close();
     proceed();
 }
 

@@ -1,7 +1,7 @@
 // The socket of one Sentinel connection, plain or TLS. It lives as long as a read or a write is under way.
 //
 // It doesn't read while it writes, so a client that takes no replies can't make it buffer more than those of
-// one read. A subscriber with kMostUnsentBytes of messages waiting is disconnected.
+// one read. A subscriber with kMaxUnsentBytes of messages waiting is disconnected.
 //
 // Thread rule: the Sentinel loop's thread.
 #pragma once
@@ -18,7 +18,7 @@ namespace torc {
 
 class SentinelConnection : public std::enable_shared_from_this<SentinelConnection> {
   public:
-    static constexpr size_t kMostUnsentBytes = 1 << 20;
+    static constexpr size_t kMaxUnsentBytes = 1 << 20;
 
     /// `tls`: null for a plain connection. It counts itself in `living`, which must outlive it.
     SentinelConnection(StreamSocket socket, std::unique_ptr<TlsChannel> tls, SentinelHost& host,

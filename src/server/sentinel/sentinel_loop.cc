@@ -69,7 +69,7 @@ void SentinelLoop::stop() {
         if (const auto connection = one.connection.lock()) connection->close();
 }
 
-/// Empty: the client may come in.
+/// Returns the reason for refusing the client, or an empty text.
 std::string_view SentinelLoop::refusal_of(const ClientState& state) const {
     if (places_left_() <= 0) return "-ERR max number of clients reached\r\n";
     if (!state.local && node_.config().live.protected_mode.load() && sentinel_.password().empty() &&
@@ -122,7 +122,7 @@ void SentinelLoop::sweep(Time now) {
     next_sweep_ = now + kSweepInterval;
     std::erase_if(accepted_, [now](const Accepted& one) {
         const auto connection = one.connection.lock();
-        if (connection && !connection->is_admitted() && now - one.when > kLoginPatience) connection->close();
+        if (connection && !connection->is_admitted() && now - one.when > kLoginTimeout) connection->close();
         return connection == nullptr;
     });
     if (sentinel_.disconnect_stranded_clients() != 0)

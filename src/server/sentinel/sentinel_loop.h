@@ -2,7 +2,7 @@
 // I/O threads are busy or paused.
 //
 // The port speaks TLS if the node's clients must: with `port 0`. Its connections count towards `maxclients`.
-// One that hasn't authenticated within kLoginPatience is closed.
+// One that hasn't authenticated within kLoginTimeout is closed.
 //
 // Thread rule: the main thread, except connections().
 #pragma once
@@ -29,7 +29,7 @@ class SentinelConnection;
 class SentinelLoop {
   public:
     static constexpr std::chrono::milliseconds kTick{50};
-    static constexpr std::chrono::seconds kSweepInterval{1}, kLoginPatience{20};
+    static constexpr std::chrono::seconds kSweepInterval{1}, kLoginTimeout{20};
 
     /// `places_left`: how many more connections `maxclients` allows; called on the loop's thread.
     SentinelLoop(NodeView& node, const TlsContexts& tls, std::function<int64_t()> places_left);

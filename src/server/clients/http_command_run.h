@@ -16,7 +16,7 @@
 
 namespace torc {
 
-class HttpErrandRun : public std::enable_shared_from_this<HttpErrandRun> {
+class HttpCommandRun : public std::enable_shared_from_this<HttpCommandRun> {
   public:
     static constexpr std::chrono::seconds kPatience{15};
     static constexpr size_t kMostReplyBytes = 16 << 20;
@@ -24,11 +24,11 @@ class HttpErrandRun : public std::enable_shared_from_this<HttpErrandRun> {
     using Adopt = std::function<void(int fd, std::unique_ptr<ClientState> client)>;
     using Done = std::function<void(HttpResponse response)>;
 
-    HttpErrandRun(asio::io_context& context, Done done);
+    HttpCommandRun(asio::io_context& context, Done done);
 
     /// `sign_in`: the connection's first command. `visitor`: for whom it is.
     void start(const Adopt& adopt, const ClientState& visitor, const std::vector<std::string>& sign_in,
-               HttpErrand errand);
+               HttpCommands batch);
 
   private:
     void send(const std::vector<std::string>& sign_in);
@@ -40,7 +40,7 @@ class HttpErrandRun : public std::enable_shared_from_this<HttpErrandRun> {
     StreamSocket socket_;
     LoopTimer timer_;
     Done done_;
-    HttpErrand errand_;
+    HttpCommands batch_;
     std::string output_, input_;
     std::vector<std::string> replies_;
     size_t unasked_ = 0;  // replies to what signs in

@@ -1,4 +1,4 @@
-#include "server/clients/http_errand.h"
+#include "server/clients/http_command_run.h"
 
 #include <sys/socket.h>
 
@@ -9,11 +9,11 @@
 
 namespace torc {
 
-HttpErrandRun::HttpErrandRun(asio::io_context& context, Done done)
+HttpCommandRun::HttpCommandRun(asio::io_context& context, Done done)
     : socket_(context.get_executor()), timer_(context.get_executor()), done_(std::move(done)) {}
 
-void HttpErrandRun::start(const Adopt& adopt, const ClientState& visitor,
-                          const std::vector<std::string>& sign_in, HttpErrand errand) {
+void HttpCommandRun::start(const Adopt& adopt, const ClientState& visitor,
+                           const std::vector<std::string>& sign_in, HttpCommands batch) {
     int ends[2];
     if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0)
         return finish(plain_answer(503, "Can't open an internal connection: too many open files"));
@@ -30,12 +30,12 @@ void HttpErrandRun::start(const Adopt& adopt, const ClientState& visitor,
     timer_.async_wait([self = shared_from_this()](const IoError& error) {
         if (!error) self->finish(plain_answer(504, "The commands for this page timed out"));
     });
-    errand_ = std::move(errand);
+    batch_ = std::move(batch);
     send(sign_in);
     read();
 }
 
-void HttpErrandRun::send(const std::vector<std::string>& sign_in) {
+void HttpCommandRun::send(const std::vector<std::string>& sign_in) {
     output_.clear();
     if (!sign_in.empty()) {
         append_command(output_, sign_in);
@@ -43,11 +43,11 @@ void HttpErrandRun::send(const std::vector<std::string>& sign_in) {
                        {"CLIENT", "NO-TOUCH", "ON"});  // looking at keys keeps none of them in memory
         unasked_ = 2;
     }
-    for (const auto& words : errand_.commands) append_command(output_, words);
+    for (const auto& words : batch_.commands) append_command(output_, words);
     asio::async_write(socket_, asio::buffer(output_), [self = shared_from_this()](const IoError&, size_t) {});
 }
 
-void HttpErrandRun::read() {
+void HttpCommandRun::read() {
     socket_.async_read_some(asio::buffer(chunk_), [self = shared_from_this()](const IoError& error,
                                                                               size_t size) {
         if (self->ended_) return;
@@ -59,10 +59,10 @@ void HttpErrandRun::read() {
     });
 }
 
-void HttpErrandRun::on_input() {
+void HttpCommandRun::on_input() {
     if (input_.size() > kMostReplyBytes)
         return finish(plain_answer(500, "The reply is too large for this page"));
-    while (replies_.size() < errand_.commands.size()) {
+    while (replies_.size() < batch_.commands.size()) {
         const auto reply = reply_as_json(std::string_view(input_).substr(read_));
         if (!reply) return;
         std::string bytes = input_.substr(read_, reply->size);
@@ -74,16 +74,16 @@ void HttpErrandRun::on_input() {
     }
     input_.clear();
     read_ = 0;
-    next(errand_.finish(std::exchange(replies_, {})));
+    next(batch_.finish(std::exchange(replies_, {})));
 }
 
-void HttpErrandRun::next(HttpOutcome outcome) {
+void HttpCommandRun::next(HttpOutcome outcome) {
     if (auto* response = std::get_if<HttpResponse>(&outcome)) return finish(std::move(*response));
-    errand_ = std::get<HttpErrand>(std::move(outcome));
+    batch_ = std::get<HttpCommands>(std::move(outcome));
     send({});
 }
 
-void HttpErrandRun::finish(HttpResponse response) {
+void HttpCommandRun::finish(HttpResponse response) {
     if (std::exchange(ended_, true)) return;
     timer_.cancel();
     IoError ignored;
