@@ -76,7 +76,7 @@ class ControlPlane final : public BusControl, public BusUser {
     void set_tombstone_limit(int64_t bytes) { driver_.set_tombstone_limit(bytes); }
     void set_coordinators(Coordinators choice) { submit([this, choice] { driver_.set_coordinators(choice); }); }
     LevelChangeQueue& level_changes() { return driver_.level_changes(); }
-    /// Proposes a ring in which that node comes first (cluster/ring/first_owner_change.h).
+    /// Proposes a ring in which that node comes first (make_first_owner()).
     void make_primary(NodeId id) { submit([this, id] { driver_.make_primary(id); }); }
     /// Leaves a ring of one; hard: and forgets the other nodes.
     void reset(bool hard);

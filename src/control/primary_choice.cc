@@ -1,6 +1,6 @@
 #include "control/primary_choice.h"
 
-#include "cluster/ring/first_owner_change.h"
+#include "cluster/ring/ring.h"
 #include "keyspace/cluster_state/shard_plan.h"
 
 namespace torc {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/ring/level_change.h"
+#include "cluster/ring/level_steps.h"
 #include "commands/cluster_view.h"
 
 namespace torc::testing {

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cluster/ring/first_owner_change.h"
+#include "cluster/ring/ring.h"
 #include "control/cluster_snapshot.h"
 
 namespace torc {

@@ -46,7 +46,7 @@ struct RingStep {
         set_replication,
         set_coordination,  // an operator's choice
         switch_to_one,     // for a command that needs several slots; only if RingState::may_switch()
-        make_first,        // a manual failover (cluster/ring/first_owner_change.h)
+        make_first,        // a manual failover (make_first_owner())
         make_joint,        // this and the following: cluster/ring/level_steps.h
         begin_switch,
         finish_switch,

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/ring/first_owner_change.h"
 #include "cluster/ring/level_steps.h"
+#include "cluster/ring/ring.h"
 #include "cluster/wire/node_id.h"
 
 namespace torc {

@@ -137,6 +137,12 @@ RingState found_ring(uint64_t cluster_id, uint32_t replication_factor, const Rin
 Result<RingState> begin_join(const RingState&, const RingMember& joiner);
 /// Takes effect at once, since no data moves.
 Result<RingState> add_spare(const RingState&, const RingMember& spare);
+/// The ring of the next epoch, in which `id` is the first owner of shard 0, and so of all shards under one
+/// coordinator. It trades tokens with the present first owner, which needs no new ring format.
+///
+/// Refused if any data would have to move: during a move, in a sharded ring, and for a node that holds no
+/// data or is in another datacenter than the first owner.
+Result<RingState> make_first_owner(const RingState& ring, NodeId id);
 Result<RingState> begin_leave(const RingState&, NodeId leaver);
 /// The replacement is a new node or a spare.
 Result<RingState> begin_replace(const RingState&, const RingMember& replacement, NodeId dead);

@@ -26,4 +26,9 @@ void write_cluster_state(const ClusterMap& map, bool has_quorum, const ClusterFi
 void write_cluster_figures(const ClusterPicture& picture, const ClusterFigures& figures, int64_t now_ms,
                            InfoText& out);
 
+/// Writes sums over all groups, and the line of a ring's only group. Writes nothing if there is no group.
+void write_linearizable_section(const ConsensusFigures& figures, InfoText& out);
+/// Writes one line for each group, and nothing if there is none.
+void write_groups_section(const ConsensusFigures& figures, InfoText& out);
+
 }  // namespace torc

@@ -7,7 +7,7 @@
 #include <map>
 
 #include "base/types.h"
-#include "cluster/ring/level_change.h"
+#include "cluster/ring/level_steps.h"
 #include "commands/cluster/cluster_map.h"
 #include "commands/cluster/clustered.h"
 #include "commands/errors.h"

@@ -12,7 +12,6 @@
 #include "commands/acl/user_table.h"
 #include "commands/call.h"
 #include "commands/cluster/cluster_info.h"
-#include "commands/cluster/group_info.h"
 #include "commands/cluster/shown_role.h"
 #include "commands/cluster_view.h"
 #include "commands/diagnostics.h"

@@ -14,7 +14,7 @@
 #include <string>
 
 #include "cluster/paxos/ring_agreement.h"
-#include "cluster/ring/level_change.h"
+#include "cluster/ring/level_steps.h"
 #include "control/levels/switch_preparation.h"
 
 namespace torc {
