@@ -1,4 +1,4 @@
-// What listeners are told of a key whose time has passed.
+// Builds the keyspace event of an expired key.
 #pragma once
 
 #include <optional>

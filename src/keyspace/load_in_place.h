@@ -1,5 +1,5 @@
-// Reads a key's record from disk under the shard's lock, for commands inside others, which can't be run anew:
-// their keys weren't named beforehand. The thread waits for the disk; what names its keys doesn't come here.
+// Reads a key's record from disk under the shard's lock, and blocks the thread. This is for the undeclared
+// keys of scripts and transactions, which can't run again.
 #pragma once
 
 #include <optional>
@@ -16,7 +16,7 @@ bool load_in_place(Store& store, SpaceId physical, const KeyRef& key);
 Lookup look_up_cached(Store& store, SpaceId physical, const KeyRef& key);
 /// A damaged record that may be the key's counts as the key's. The record stays where it is.
 bool is_stored(Store& store, SpaceId physical, const KeyRef& key);
-/// The record stays where it is. Nothing when there's none, or it can't be read.
+/// Copies the value without loading its record. Returns nothing if it is absent or unreadable.
 std::optional<std::string> copy_of_value(Store& store, SpaceId space, const KeyRef& key);
 
 }  // namespace torc

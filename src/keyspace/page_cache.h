@@ -28,7 +28,7 @@ struct PageChange {
     bool erased = false;
     bool copied = false;  // `bytes` count, else the record's value does
     std::string bytes;
-    // As it was before this step of an EXEC.
+    // The page's state before this step of an EXEC.
     unsigned step = 0;
     uint32_t splice_before = kNoSplice;
     bool was_there = false, was_erased = false, was_copied = false;

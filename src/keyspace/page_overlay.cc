@@ -19,10 +19,10 @@
 namespace torc {
 namespace {
 
-constexpr size_t kFewChanges = 8;          // searched one by one
-constexpr size_t kKeptChanges = 64;        // with their memory, after a large command
-constexpr size_t kKeptBytes = 1 << 14;     // of each
-constexpr size_t kMostReplaced = 1 << 16;  // by whole pages of one EXEC; then they're copies
+constexpr size_t kFewChanges = 8;          // up to this many are searched linearly
+constexpr size_t kKeptChanges = 64;        // their memory is kept after a large command
+constexpr size_t kKeptBytes = 1 << 14;     // for each kept change
+constexpr size_t kMostReplaced = 1 << 16;  // bytes in one EXEC; beyond it, pages are copied
 constexpr size_t kMostSearched = 1024;     // bytes of a page; larger ones are of lists, and walked
 constexpr PageNumber kPagesAhead = 256;    // fetched together when all are copied
 constexpr size_t kMostPrefetched = 128;    // pages at a time
@@ -136,7 +136,7 @@ class PageOverlay::Set final : public StreamedSet {
         const PageChange* const change = find(page);
         if (change != nullptr) return !change->erased;
         const Lookup found = look_up(page);
-        // A table's filter may be wrong. A command that can run anew learns that from its fetch.
+        // A table's filter may be wrong. A command that can run again learns that from its fetch.
         if (!found.address.is_in_table() || overlay_.may_run_anew())
             return found.state != Lookup::State::absent;
         return is_stored(overlay_.store_, db_, PageName(collection_, page).ref(slot_, seed_));

@@ -1,10 +1,9 @@
-// What the running command does to pages of large values (engine/format/pages.h), until the command, or the
-// EXEC around it, ends: store() then puts each changed page into the batch, once. A command that finds out
-// half-way that a page is only on disk can drop everything and run anew: small changes are made in the page's
-// record, which nobody else sees meanwhile, and can be taken back; a page that is changed as a whole is a
-// copy so far.
+// The running command's changes to the pages of large values (engine/format/pages.h). When the command or its
+// EXEC ends, store() puts each changed page into the batch, once. A command that meets a page on disk halfway
+// can drop all changes and run again: small changes are made in the locked record and can be undone, and
+// larger ones are made in a copy.
 //
-// On the worker's thread, under the command's locks.
+// Thread rule: the worker's thread, under the command's locks.
 #pragma once
 
 #include <cstdint>
@@ -25,54 +24,53 @@ namespace torc {
 class ColdFetch;
 class PageSnapshots;
 
-/// Thrown for a page that has to be fetched first; caught by the dispatcher alone. Nothing has happened yet.
+/// Thrown for a page that must be fetched first, before anything has changed. Only the dispatcher catches it.
 struct PageIsCold {};
 /// Thrown for a page that can't be read any more.
 struct PageIsDamaged {};
 
 class PageOverlay {
   public:
-    /// `now_ms`: when the running command runs.
+    /// `now_ms` refers to the time of the running command.
     PageOverlay(Store& store, WriteBatch& batch, const int64_t& now_ms);
     ~PageOverlay();
 
-    /// How pages that are only on disk are dealt with. Inside EXEC, where nothing can be run again, they're
-    /// read at once.
+    /// The treatment of pages that are only on disk. An EXEC can't run again, so it reads them at once.
     struct Cold {
         bool read_in_place = false;
-        ColdFetch* fetch = nullptr;  // of a command that runs anew
+        ColdFetch* fetch = nullptr;  // of a command that runs again
         bool is_skipped = false;     // while prefetching: PageIsCold is thrown, and nothing is `wanted`
     };
     Cold cold;
-    /// What chance decides by (PageSet::luck()); 0: nothing has asked yet.
+    /// The command's random seed (PageSet::luck()), or 0 until it is needed.
     uint64_t luck = 0;
     /// Told before a page changes; may be null.
     PageSnapshots* snapshots = nullptr;
     bool is_on_cluster = false;
 
-    /// `db`: of the key. Valid until the command ends.
+    /// `db` is the key's database. The result is valid until the command ends.
     PageSet& open(SpaceId db, SlotId slot, uint64_t collection);
     PageSet& create(SpaceId db, SlotId slot);
-    /// All pages with numbers below the bound.
+    /// Copies all pages with numbers below the bound.
     void copy(PageSet& from, PageNumber bound, PageSet& to);
     /// Copies pages that don't fit into memory to a new collection, which the command must then give to `key`
     /// of database `db`. Returns nothing if copy() has to do it.
     std::optional<uint64_t> copy_in_steps(PageSet& from, PageNumber bound, DbId db, const KeyRef& key);
-    /// Has those that are only on disk fetched together, for who is going to read them all.
+    /// Fetches all cold pages together, for a caller that will read them all.
     void fetch_all(PageSet& pages, PageNumber bound);
 
     bool empty() const { return sets_in_use_ == 0; }
     /// Whether some page has been changed and isn't stored yet.
     bool has_changes() const { return open_changes_ != 0; }
     void store();
-    /// What was done to these so far, which can't be taken back then.
+    /// Stores the changes to these pages, which then can't be undone.
     void store(PageSet& pages);
     void drop();
     /// For commands of an EXEC: what was changed since begin_step() can be undone.
     void begin_step() { ++step_; }
     void undo_step();
 
-    /// What PageIsCold was thrown for.
+    /// A page for which PageIsCold was thrown.
     struct Wanted {
         SpaceId db;
         SlotId slot;
@@ -138,18 +136,18 @@ class PageOverlay {
     Store& store_;
     WriteBatch& batch_;
     const int64_t& now_ms_;
-    std::vector<std::unique_ptr<Set>> sets_;  // used again and again, as the changes are
+    std::vector<std::unique_ptr<Set>> sets_;  // reused, like changes_
     size_t sets_in_use_ = 0;
     std::vector<std::unique_ptr<PageChange>> changes_;
     size_t changes_in_use_ = 0;
     size_t open_changes_ = 0;  // those in use that are neither stored nor undone
     bool has_copies_ = false;  // some of those in use hold a copy of their page
     std::vector<Splice> splices_;
-    std::vector<PageSplice> splices_of_page_;  // of the one that is being stored, in their order
+    std::vector<PageSplice> splices_of_page_;  // scratch: those of the page being stored, in order
     Buffer replaced_;
     unsigned step_ = 0;
     PageCache cache_;
-    std::unique_ptr<Stream, StreamDeleter> stream_;  // from a command's first stream that is on, to its end
+    std::unique_ptr<Stream, StreamDeleter> stream_;  // set once the command streams, until it ends
 };
 
 }  // namespace torc

@@ -38,10 +38,10 @@ class PageSnapshots {
     /// Null when it has been closed.
     PageSnapshot* find(ShardId shard, uint64_t number);
     void close(Store& store, ShardId shard, const PageSnapshot& snapshot);
-    /// Closes the idle ones. Any thread; it passes by shards that are locked.
+    /// Closes idle snapshots, and skips locked shards. Any thread.
     void expire(Store& store, int64_t now_ms);
 
-    /// Before a page is changed, made or erased.
+    /// Call this before a page is changed, created or erased.
     void preserve(Store& store, SlotId slot, uint64_t collection, PageNumber page) {
         if (!shards_[shard_of(slot)].empty()) copy_page(store, slot, collection, page);
     }

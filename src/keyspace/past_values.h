@@ -1,5 +1,5 @@
-// Who copies the data as it is at one moment while commands go on (export/snapshot.h), as the keyspace sees
-// it: it's told before a key changes. Asked for by KeyNews::kPast, so that it costs nothing else.
+// The keyspace's interface to a running snapshot (export/snapshot.h), which is told before a key changes. It
+// is called only while KeyNews::kPast is set.
 #pragma once
 
 #include "base/types.h"
@@ -10,8 +10,7 @@ class PastValues {
   public:
     virtual ~PastValues() = default;
 
-    /// The key is about to come, change or go; it and its pages are locked. `physical`: as the store counts
-    /// databases.
+    /// The key is about to be created, changed or removed. It and its pages are locked.
     virtual void keep(DbId physical, const KeyRef& key) = 0;
     /// Whole databases are about to be emptied or exchanged; all shards are locked.
     virtual void spoil() = 0;

@@ -15,7 +15,7 @@ PageCopy StoredPages::copy(PageNumber page) const {
         const Lookup found = store_.lookup_except(pages_of(db_), key, of_others);
         if (found.state == Lookup::State::absent) return {};
         if (found.record != nullptr) return {PageCopy::State::found, std::string(found.record->value())};
-        // One that shows no name may be this page.
+        // A record without a readable name may be this page.
         const auto stored = store_.read(pages_of(db_), key, found.address);
         if (!stored && stored.error().kind != ErrorKind::corrupt) return {PageCopy::State::damaged, {}, true};
         if (!stored || (stored->key == key.bytes && stored->value_damaged)) return {PageCopy::State::damaged};

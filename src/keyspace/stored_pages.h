@@ -24,7 +24,8 @@ using PageCopies = std::unordered_map<PageNumber, PageCopy>;
 /// For one hold of the lock: it keeps what read() has returned.
 class StoredPages final : public ReadOnlyPages {
   public:
-    /// `earlier`: count instead of what the store has; may be null. `db`: the physical database of the key.
+    /// The pages in `earlier`, which may be null, override those of the store. `db` is the key's physical
+    /// database.
     StoredPages(Store& store, SlotId slot, uint64_t collection, const PageCopies* earlier = nullptr,
                 DbId db = 0)
         : store_(store), slot_(slot), collection_(collection), earlier_(earlier), db_(db) {}
@@ -43,7 +44,7 @@ class StoredPages final : public ReadOnlyPages {
     bool has_met_io_error_ = false;  // in read()
 };
 
-/// Whether all pages of a collection's head can be read, and are what it says.
+/// True if all pages of the collection can be read and match its head.
 bool has_sound_pages(Store& store, SlotId slot, std::string_view head);
 /// True only if the damage is certain, so that the key may be dropped. A read that fails proves nothing.
 bool has_damaged_pages(Store& store, SlotId slot, std::string_view head);

@@ -1,5 +1,5 @@
-// CellKeyspace, where a cell is in pages (repl/paged/paged_cell.h). Each change of a head takes its pages
-// into the batch at once: whatever becomes of the rest of the command, the two agree.
+// Cells in pages (repl/paged/paged_cell.h). Each change of a head puts its pages into the batch at once, so
+// head and pages agree even if the rest of the command fails.
 #include <algorithm>
 #include <unordered_set>
 #include <utility>
@@ -21,7 +21,7 @@ namespace {
 
 using DeltaRun = Few<CellDelta, kLongestDeltaRun>;
 
-/// Adds those of `pairs` that follow the first one: of its key, and each made of the one before.
+/// Appends the following deltas of the same key, as long as each builds on the one before.
 void extend_run(DeltaRun& run, std::span<const std::string_view> pairs) {
     for (size_t i = 2; i < pairs.size() && pairs[i] == pairs[0] && run.size() < kLongestDeltaRun; i += 2) {
         const auto next = read_delta(pairs[i + 1]);
@@ -49,7 +49,7 @@ CellKeyspace::Opened& CellKeyspace::open(const KeyRef& key, uint64_t collection)
 
 PageSet* CellKeyspace::pages(std::string_view key, std::string_view record) {
     const auto owner = page_owner(ValueType::list, record);
-    wants_pages_ |= !owner;  // it goes into them as a cell, once it has been put
+    wants_pages_ |= !owner;  // the cell moves into pages after put()
     return owner ? &open(ref(key), owner->collection).pages->elements : nullptr;
 }
 
@@ -98,20 +98,21 @@ void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t
     note(KeyChange::What::changed, key.bytes);
 }
 
-/// One of which a part was changed just now. Up to 16 KB a patch and the whole record cost little more.
+/// Moves a string into pages after a partial change. Up to 16 KB, a patch and the whole record cost little
+/// more than pages.
 void CellKeyspace::page_string(const KeyRef& key) {
     if (run_.cells->may_page_strings && bytes_of(key).size() > 8 * run_.cells->cluster().least_paged)
         cached_record_ = run_.cells->force_into_pages(run_.batch, key, record(key));
 }
 
-/// `out_`, of which `after` is a view, becomes the key's cell: whole again where little is left.
+/// Stores the head in `out_`, of which `after` is a view. A cell that has shrunk enough leaves its pages.
 void CellKeyspace::store_head(const KeyRef& key, PageSet& pages, const CellView& before,
                               const CellView& after) {
     Record* const old = record(key);
     std::optional<std::string> whole;
     if (cell_weight(out_) < run_.cells->cluster().least_kept_paged()) whole = whole_cell(out_, pages);
     run_.pages.store(pages);
-    // Also on the way to a whole one: its bound says which pages are to be freed.
+    // The head is stored even if a whole cell follows, because its bound says which pages to free.
     cached_record_ = run_.cells->replace(run_.batch, key, old, out_, after, &before);
     if (whole)
         cached_record_ =
@@ -120,7 +121,7 @@ void CellKeyspace::store_head(const KeyRef& key, PageSet& pages, const CellView&
     note_ready(key.bytes);
 }
 
-/// For a write that stores a value in the place of all that the key has.
+/// Returns the cell without its paged value, for a write that replaces the value.
 std::string_view CellKeyspace::without_pages(std::string_view cell) {
     if (!is_paged_cell(cell)) return cell;
     Cell rest = decode_valid_cell(cell);
@@ -144,8 +145,8 @@ void CellKeyspace::rename(std::string_view from, std::string_view to) {
 
 // ---- other replicas' writes
 
-/// The first of `pairs`, a delta, and those that build on it. Returns how many the cell has now; 0: it's
-/// unlike.
+/// Applies the first of `pairs`, a delta, and those that build on it. Returns how many the cell now has, or 0
+/// if the delta was made for another version.
 size_t CellKeyspace::take_deltas(std::span<const std::string_view> pairs) {
     const KeyRef key = ref(pairs[0]);
     if (bytes_of(key).empty()) return 0;
@@ -174,7 +175,7 @@ size_t CellKeyspace::take_deltas(std::span<const std::string_view> pairs) {
     return deltas.size();
 }
 
-/// As far as that can be told beforehand: what follows a key's first new change is made of it.
+/// Checks only each key's first new change. Its later changes are assumed to build on that one.
 bool CellKeyspace::deltas_fit(std::span<const std::string_view> pairs) {
     std::unordered_set<std::string_view> changed;
     for (size_t i = 0; i < pairs.size(); i += 2) {
@@ -210,7 +211,7 @@ bool CellKeyspace::is_heavy(std::string_view cell) const {
     return is_heavy_collection(cell, run_.cells->cluster().most_light_weight());
 }
 
-/// Into `out_`, which the caller stores.
+/// Leaves the result in `out_`, which the caller stores.
 Merged CellKeyspace::join_heavy(const KeyRef& key, std::string_view whole, size_t& dropped) {
     const std::string_view head = bytes_of(key);
     PageSet& pages = pages_of_head(key, head);

@@ -25,7 +25,7 @@ auto refuse_fetch() {
     return fail(ErrorKind::refused, "the collection can't be fetched now");
 }
 
-/// None until all are checked: the asker stores them unseen.
+/// Sends no page until all are checked, because the receiver stores them without a check.
 FetchAnswer answer_pages(PageSnapshot& snapshot, StoredPages& pages, PageNumber next, uint64_t step_bytes) {
     if (!snapshot.check.is_done()) snapshot.check.step(snapshot.head, pages, 2 * step_bytes);
     if (!snapshot.check.is_done()) return {};
@@ -44,7 +44,7 @@ std::string released_head(CellStore& cells, const LockedCell& mine) {
     if (CellView::of_valid(head).type() != ValueType::stream) return std::string(head);
     const uint64_t collection = page_owner(ValueType::cell, head)->collection;
     StoredPages pages(cells.store(), mine.key().slot, collection);
-    // Pages that are only read don't tell their collection's number.
+    // Read-only pages don't know their collection's number.
     return renamed_head(PagedAtoms(head, pages).released_head(), collection);
 }
 
@@ -61,7 +61,7 @@ Result<std::string> answer_locked(CellStore& cells, const LockedCell& mine, Byte
         append_replicated(answer, head);
         return answer;
     }
-    // Pages that the key names no more are freed without a word to the snapshot.
+    // The snapshot isn't told when the key's former pages are freed.
     const uint64_t collection = page_owner(ValueType::cell, mine.bytes())->collection;
     PageSnapshot* const snapshot = cluster.snapshots->find(shard, from.fixed<uint64_t>());
     if (snapshot == nullptr || snapshot->owner().collection != collection) return refuse_fetch();
@@ -172,9 +172,9 @@ Result<std::string> CollectionFetch::compare(LockedCell& mine, std::optional<std
     if (!comparison_->holds_for(head)) return begin_anew();
     StoredPages pages(cells_.store(), mine.key().slot, page_owner(ValueType::cell, head)->collection);
     PagedAtoms atoms(head, pages);
-    if (answer && !comparison_->take(atoms, *answer)) return copy_instead();  // the peer checks itself then
-    // The difference waits in memory, and is joined in one hold of the lock. But what is written during a
-    // copy must fit, or a busy key would be copied for ever.
+    if (answer && !comparison_->take(atoms, *answer)) return copy_instead();  // the peer checks its pages
+    // The difference waits in memory, and is merged in one hold of the lock. The limit must allow for the
+    // writes during a copy, or a busy key would be copied for ever.
     const CopyDifference difference = comparison_->difference();
     const uint64_t step_bytes = fetch_step_bytes(cells_.cluster());
     const uint64_t most = std::clamp(cell_weight(theirs_) / 2, 16 * step_bytes, 1024 * step_bytes);
@@ -182,7 +182,8 @@ Result<std::string> CollectionFetch::compare(LockedCell& mine, std::optional<std
     if (is_behind && difference.added.size() + difference.removed.size() > most) return copy_instead();
     if (!comparison_->is_done()) return ranges_question(snapshot_, comparison_->ask(atoms));
     const PagedJoin joined = join_difference(head, mine.pages_of_head(head), difference, limits_);
-    // The peer's next deltas fit its very cell only, and the cap on siblings may have left another here.
+    // The peer's next deltas fit only its exact cell, and the cap on siblings may have left a different one
+    // here.
     if (is_behind && CellView::of_valid(joined.cell).digest() != CellView::of_valid(theirs_).digest())
         return copy_instead();
     mine.store(joined, watches_);
@@ -206,7 +207,7 @@ Result<std::string> CollectionFetch::copy(LockedCell& mine, std::string_view ans
 Result<std::string> CollectionFetch::take_copy(LockedCell& mine) {
     Store& store = cells_.store();
     const std::string_view cell = mine.bytes();
-    mine.commit();  // the overlay takes pages for logged
+    mine.commit();  // the overlay assumes that pages are logged
     PagedJoin joined{renamed_head(theirs_, copied_->collection)};
     if (!has_all_of(theirs_, cell) || has_all_of(cell, theirs_)) {
         if (is_comparable(cell)) return begin_anew();

@@ -1,10 +1,9 @@
-// Joins another replica's copy of a heavy collection into this node's, by questions and answers of bounded
+// Merges another replica's copy of a heavy collection into this node's, by questions and answers of bounded
 // size. The peer answers from a snapshot (page_snapshots.h), and both copies may be written meanwhile.
 //
-// Where this node has the collection, ranges are compared (repl/paged/range_comparison.h) and the difference
-// is joined at the end. Where it hasn't, or is far behind, the peer checks its pages and sends them as they
-// are; they are stored under a number that no key names until the last has come. Either way the key changes
-// in one frame of the log.
+// If this node has the collection, ranges are compared (repl/paged/range_comparison.h) and the difference is
+// merged at the end. If it lacks it or is far behind, the peer checks its pages and sends them unchanged. No
+// key refers to them until the last has arrived. Either way the key changes in one frame of the log.
 //
 //   question                                 answer
 //   [0][1: knows paged groups]               [snapshot 8][head]
@@ -35,10 +34,11 @@ class CollectionFetch {
     CollectionFetch(CellStore cells, WatchTable& watches, std::string_view key, std::string_view wanted,
                     size_t most_siblings);
 
-    /// Returns the next question; empty: done. `answer`: to the last one; nothing at first, and when the peer
-    /// has refused. `refused`: it can't be fetched now. `corrupt`: this copy can't be read.
+    /// Returns the next question, or "" at the end. `answer` is the peer's last answer, and is absent at
+    /// first and after a refusal. Errors: `refused` if the fetch is impossible now, `corrupt` if this copy
+    /// can't be read.
     Result<std::string> step(std::optional<std::string_view> answer, int64_t now_ms);
-    /// Has the pages freed that no key has come to name. It doesn't block; a restart does the same.
+    /// Frees the copied pages that no key refers to, without blocking. A restart frees them too.
     void abandon();
 
   private:
@@ -57,13 +57,13 @@ class CollectionFetch {
     unsigned tries_ = 0;
     bool must_copy_ = false;
     uint64_t snapshot_ = 0;
-    std::string theirs_;  // its head
+    std::string theirs_;  // the snapshot's head
     std::optional<RangeComparison> comparison_;
     std::optional<PageOwner> copied_;  // pages that no key names yet
     PageNumber next_page_ = 0;
 };
 
-/// About how much a question makes each side read.
+/// The approximate number of bytes that each side reads for one question.
 uint64_t fetch_step_bytes(const ClusterCore& cluster);
 /// The three questions, for a caller that stores the result itself.
 std::string snapshot_question();

@@ -9,14 +9,14 @@
 namespace torc {
 namespace {
 
-/// Null: there's no such key.
+/// Returns null if the key is absent.
 Record* resident_record(Store& store, const KeyRef& key) {
     load_in_place(store, 0, key);
     for (std::vector<LogAddress> of_others;;) {
         const Lookup found = store.lookup_except(0, key, of_others);
         if (found.state != Lookup::State::cold) return found.record;
         const auto stored = store.read(0, key, found.address);
-        // One whose head is damaged shows no key, and stays in the index for good.
+        // A record with a damaged header has no name, and stays in the index.
         if (stored ? stored->key == key.bytes : stored.error().kind != ErrorKind::corrupt)
             throw PageIsDamaged{};
         of_others.push_back(found.address);

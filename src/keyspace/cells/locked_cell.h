@@ -1,5 +1,5 @@
-// One key's cell for repair outside of a command: its shard is locked while this lives, and what is changed
-// goes into one frame of the log.
+// One key's cell, for repair outside of a command. The object holds the shard's lock, and logs its changes in
+// one frame.
 //
 // Thread rule: on a thread that may block; it waits for the lock and for the disk.
 #pragma once
@@ -30,11 +30,11 @@ class LockedCell {
     /// Empty when there's no such key.
     std::string_view bytes() const { return record_ == nullptr ? std::string_view() : record_->value(); }
     WriteBatch& batch() { return batch_; }
-    /// To be changed. The changes count once a head is stored.
+    /// Opens the pages for writing. The changes take effect when a head is stored.
     PageSet& pages_of_head(std::string_view head);
 
     void store(const PagedJoin& joined, WatchTable& watches);
-    /// If it's a collection that wants them.
+    /// Does nothing unless wants_pages() holds for the cell.
     void move_to_pages();
     /// Ends the frame, and begins another.
     void commit();
@@ -49,7 +49,7 @@ class LockedCell {
     PageOverlay overlay_;
 };
 
-/// What `work` returns, a Result; or `corrupt` when it meets a record or page that can't be read.
+/// Returns the Result of `work`, or `corrupt` if it meets an unreadable record or page.
 template <class Work>
 auto unless_damaged(const Work& work) -> decltype(work()) {
     constexpr const char* kUnreadable = "this node's copy of the key can't be read";

@@ -36,7 +36,7 @@ class CopiedCell {
     std::vector<std::optional<std::string>> pages_;
 };
 
-/// Nothing when this copy has it all.
+/// Returns nothing if this copy already has all of the incoming cell.
 std::optional<PagedJoin> joined_with(CellStore& cells, LockedCell& locked, const WholeCell& incoming) {
     const std::string_view mine = locked.bytes();
     const ClusterCore& cluster = cells.cluster();

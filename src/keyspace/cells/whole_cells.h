@@ -1,5 +1,5 @@
-// Makes a whole cell of one in pages, and joins one. For a large collection either takes seconds, for which
-// an I/O thread's other clients would have to wait.
+// Reads and merges paged cells as wholes. For a large collection either takes seconds, so no I/O thread may
+// do it.
 //
 // Thread rule: on a thread that may block; these wait for the shard's lock and for the disk.
 #pragma once
@@ -19,11 +19,11 @@ namespace torc {
 
 struct MissingTerms {
     uint64_t digest = 0;  // of the replica's cell; 0: no deltas
-    /// Of a collection that is sent whole; by default a heavy one isn't.
+    /// The largest weight of a collection that is sent whole. By default heavy ones aren't.
     std::optional<uint64_t> most_weight = std::nullopt;
 };
-/// What a replica lacks, as changes (bus/bus_message.h): deltas, or else the whole cell, or a head for it to
-/// fetch. Empty when there's no such key. `corrupt`: this copy can't be read.
+/// Returns the changes (bus/bus_message.h) that a replica lacks: deltas, or else the whole cell, or a head
+/// for it to fetch. The result is empty if the key is absent, and `corrupt` if this copy can't be read.
 Result<std::string> read_missing(CellStore cells, std::string_view key, const MissingTerms& terms);
 
 struct WholeCell {
@@ -37,7 +37,7 @@ struct WholeCell {
 Result<void> join_whole(CellStore cells, WatchTable& watches, const WholeCell& incoming,
                         const std::function<void()>& on_stored);
 
-/// Moves the key's collection into pages, if it's still one that wants them.
+/// Moves the key's collection into pages, if wants_pages() still holds for it.
 void page_whole(CellStore cells, std::string_view key, int64_t now_ms);
 
 }  // namespace torc

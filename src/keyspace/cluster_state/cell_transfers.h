@@ -1,4 +1,5 @@
-// Which large cells are on their way between this node and another: each I/O thread would send its own else.
+// The large cells in transit between this node and its peers. Without this list each I/O thread would send
+// its own copy.
 //
 // Thread rule: safe from any thread; a claim belongs to one.
 #pragma once
@@ -24,7 +25,7 @@ class CellTransfers {
         Claim& operator=(const Claim&) = delete;
         ~Claim() { release(); }
 
-        /// Of one that holds nothing. False when another has it.
+        /// The object must hold no claim yet. Returns false if the transfer is claimed already.
         bool take(CellTransfers& all, NodeId peer, std::string_view key) {
             const std::lock_guard guard(all.mutex_);
             const auto [place, is_new] = all.claimed_.emplace(peer, key);

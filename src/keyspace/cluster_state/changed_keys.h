@@ -1,5 +1,5 @@
-// The keys whose cells have changed on this node, by a write or by joining another node's, gathered while a
-// client of the cluster caches what it reads. Any thread.
+// The keys that writes and merges have changed on this node. They are collected only while some client of the
+// cluster uses client-side caching. Thread-safe.
 #pragma once
 
 #include <atomic>

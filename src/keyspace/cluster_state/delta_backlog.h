@@ -1,6 +1,5 @@
-// The deltas (repl/cell/cell_delta.h) that this node has made or taken in the last seconds: a replica that is
-// a few writes behind is sent these, and not the whole collection. In memory only; nothing is lost without
-// it.
+// The deltas (repl/cell/cell_delta.h) that this node has made or applied in the last seconds. A replica that
+// is a few writes behind gets these instead of the whole collection. The backlog is only a cache in memory.
 //
 // Thread rule: safe from any thread. A shard's deltas are added under its lock, so in their order.
 #pragma once
@@ -21,26 +20,26 @@ namespace torc {
 class DeltaBacklog {
   public:
     static constexpr int64_t kKeptMs = 30'000;
-    /// For so long what another thread has sent may not have arrived.
+    /// A delta that another thread has sent is assumed to be in flight for this long.
     static constexpr int64_t kUnderWayMs = 20;
 
     struct Origin {
-        const void* thread = nullptr;  // that has made it; null: another node
+        const void* thread = nullptr;  // the thread that made the delta; null for another node's
         int64_t now_ms = 0;
     };
     void add(ShardId shard, std::string_view key, std::string_view delta, const Origin& origin);
 
-    /// Each thread has links of its own, on which its next delta could overtake the key's last ones that
-    /// others have made. Appends these to `changes` (bus/bus_message.h).
+    /// Appends the key's recent deltas of other threads to `changes` (bus/bus_message.h). Each thread has its
+    /// own links, so this thread's next delta could overtake them.
     void append_under_way(std::string& changes, ShardId shard, std::string_view key,
                           const Origin& next) const;
-    /// Appends those that lead from the cell of one digest to that of the other, and what has followed.
-    /// False, and nothing appended, when they aren't all here.
+    /// Appends the deltas that lead from the one digest to the other, and all later ones. Returns false and
+    /// appends nothing if one is missing.
     bool append_since(std::string& changes, ShardId shard, std::string_view key, uint64_t from,
                       uint64_t to) const;
 
-    /// Drops the old ones, and the oldest beyond `most_bytes`; until the next call no shard keeps more than
-    /// that. Returns the bytes of memory that are left.
+    /// Drops expired deltas, and the oldest beyond `most_bytes`. Until the next call no shard keeps more than
+    /// that. Returns the bytes still in use.
     size_t trim(int64_t now_ms, size_t most_bytes);
 
   private:
@@ -48,7 +47,7 @@ class DeltaBacklog {
         size_t offset = 0;  // in its block
         Origin origin;
     };
-    /// Deltas go a block at a time.
+    /// Deltas are dropped a block at a time.
     struct Block {
         std::string changes;
         std::vector<Entry> entries;
@@ -60,10 +59,11 @@ class DeltaBacklog {
         mutable SpinLock lock;
         std::vector<Block> blocks;  // the oldest first, none empty
         std::atomic<size_t> bytes{0};
-        Origin run;  // who has made the last ones, and since when
+        Origin run;  // the thread of the latest deltas, and when its run began
 
         void drop_first();
-        /// visit(delta, origin) for the key's, the latest first, until it's false or they're older than that.
+        /// Calls visit(delta, origin) for the key's deltas, newest first, until it returns false or the
+        /// deltas are too old.
         template <class Visit>
         void walk_back(std::string_view key, int64_t oldest_ms, const Visit& visit) const;
     };

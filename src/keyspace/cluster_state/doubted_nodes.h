@@ -1,10 +1,10 @@
-// Who was held for down, and needn't know it: a process that stood still with its whole machine goes on as if
-// no time had passed, and would decide by what has long been decided otherwise (invariant 2).
+// The fenced nodes: those that were declared down and may not know it. A process whose whole machine was
+// paused goes on as if no time had passed, and would coordinate from a stale copy (invariant 2).
 //
-// Who decides in another node's place says so to everybody before it asks them for anything ("doubt": the
-// node and its incarnation). From then on nobody acknowledges that node's writes, until it says by a later
-// incarnation that it knows. So of two who decide about one key at once only one finds a majority: the
-// replica that both need has either shown the one's write to the other, or refuses it.
+// Before a fallback coordinator sends any request, it tells all peers which node and incarnation it replaces.
+// They then acknowledge no write of that node until it announces a later incarnation. So only one of two
+// concurrent coordinators finds a majority: the replica that both need either shows the first write to the
+// second coordinator, or refuses it.
 //
 // Thread rule: any thread.
 #pragma once
@@ -20,7 +20,7 @@ namespace torc {
 
 class DoubtedNodes {
   public:
-    /// Raised with every change: who has looked since needn't look again.
+    /// Rises with every change.
     uint64_t version() const { return version_.load(std::memory_order_acquire); }
     void doubt(NodeId node, uint64_t incarnation) {
         std::lock_guard guard(mutex_);
@@ -29,7 +29,7 @@ class DoubtedNodes {
         known = incarnation;
         version_.fetch_add(1, std::memory_order_acq_rel);
     }
-    /// The latest incarnation in which somebody held it for down; 0: none did.
+    /// The latest incarnation in which the node was declared down, or 0.
     uint64_t doubted_in(NodeId node) const {
         std::lock_guard guard(mutex_);
         const auto at = incarnations_.find(node);

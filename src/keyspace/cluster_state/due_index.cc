@@ -5,8 +5,8 @@
 namespace torc {
 namespace {
 
-constexpr size_t kSmallTable = 64;  // isn't worth making smaller
-/// Without a bound nothing would come of a set that grows by more than one a millisecond.
+constexpr size_t kSmallTable = 64;  // a table of this size never shrinks
+/// Without this bound, a set that grows by more than one key a millisecond would never be scanned.
 constexpr size_t kMostLateMs = 5'000;
 
 }  // namespace
@@ -59,7 +59,7 @@ void DueIndex::take(ShardId shard, int64_t now_ms, size_t limit, int64_t again_m
     int64_t next = INT64_MAX;
     for (const Entry& entry : entries_) {
         if (entry.at_ms() <= now_ms) {
-            // More than was asked for: the time of the first stays, and with it the next look is soon.
+            // At the limit next_ms() stays as it is, so the next scan comes soon.
             if (limit-- == 0) return;
             into.push_back(ref_of(shard, entry));
             entry.set_at_ms(again_ms);

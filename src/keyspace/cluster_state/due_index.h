@@ -1,12 +1,12 @@
-// Which cells of a shard have something to come: tombstones to be forgotten, keys to expire. So a cell that
-// lies on the disk is read when its time has come, and no other is.
+// The due times of a shard's cells: when tombstones are purged, or keys expire. A cell on disk is therefore
+// read only when it is due.
 //
-// A set of references, one per key: 50 bits of the key's hash, its slot, and a time. 12 bytes each, and the
-// table's room to grow. A reference goes when its key changes; one whose key has gone otherwise (a damaged
-// record) shows when it's due.
+// The index has one reference of 12 bytes per key: 50 bits of the key's hash, its slot, and a time. A
+// reference is removed when its key changes. If the key is lost to a damaged record, the reference is dropped
+// when it is due.
 //
-// What is due is found by going over the set, at most once in as many milliseconds as it has references, or
-// in 5 s: of many keys some are found later than their time, and a million in all cost milliseconds a second.
+// Due keys are found by a scan. With n references it runs at most every n ms, and at least every 5 s. So some
+// keys are found late, and a million keys cost a few milliseconds a second.
 //
 // Under the shard's lock, except next_ms().
 #pragma once
@@ -24,7 +24,7 @@ namespace torc {
 
 class DueIndex {
   public:
-    /// As much of a key as finds it: Store::match_hash().
+    /// Identifies a key for Store::match_hash().
     struct Ref {
         uint64_t hash = 0;  // its lowest kHashBits
         SlotId slot = 0;
@@ -34,21 +34,21 @@ class DueIndex {
     static constexpr unsigned kHashBits = 50;
     static constexpr uint64_t kHashMask = (1ULL << kHashBits) - 1;
     static constexpr int64_t kLatestMs =
-        (int64_t{1} << 42) - 1;  // of the year 2109; what is later never comes
+        (int64_t{1} << 42) - 1;  // in the year 2109; later times are never due
 
     static Ref ref_of(const KeyRef& key) { return {key.hash & kHashMask, key.slot}; }
 
-    /// Notes the key for this time (wall clock, ms), instead of any other.
+    /// Sets the key's due time, in ms of the wall clock.
     void note(const KeyRef& key, int64_t at_ms);
     void drop(const Ref& ref);
     /// `shard` is the one that this index belongs to.
     void drop_if(ShardId shard, const std::function<bool(const Ref&)>& is_dropped);
     void clear();
 
-    /// Nothing is due before; INT64_MAX: there is nothing. Any thread.
+    /// No key is due before this time. INT64_MAX if the index is empty. Any thread.
     int64_t next_ms() const { return next_ms_.load(std::memory_order_relaxed); }
-    /// Appends up to `limit` references, of this shard, that were noted for `now_ms` or before, and notes
-    /// them for `again_ms`: what hasn't changed by then comes again.
+    /// Appends up to `limit` references that are due at `now_ms`, and reschedules them for `again_ms` in case
+    /// their keys don't change.
     void take(ShardId shard, int64_t now_ms, size_t limit, int64_t again_ms, std::vector<Ref>& into);
 
     size_t size() const { return entries_.size(); }

@@ -8,7 +8,7 @@ namespace {
 
 /// See the table in the header.
 constexpr Round kGraceRounds = 4, kFenceLag = 2;
-/// An older copy of a directory that the fence lets pass lacks so many rounds at most.
+/// An old copy of a directory that passes the fence lacks at most this many rounds.
 constexpr Round kMostForgotten = kFenceLag + 1;
 
 uint64_t epoch_of_round(Round round) {
@@ -48,8 +48,8 @@ void ReapingRounds::adopt(const RingState& ring, bool is_empty) {
     held_in_ = {};
     under_way_ = 0;
     wanted_ = round_zero(ring.epoch);
-    if (ring.cluster_id == 0) return;  // a joiner that was given up still has what it was sent
-    // Rounds of another cluster, or of the side of a fork that has lost, say nothing here.
+    if (ring.cluster_id == 0) return;  // a node whose join was aborted keeps what it was sent
+    // The rounds of another cluster, or of the losing side of a fork, don't count.
     const bool continues = ring.cluster_id == cluster_id_ && std::ranges::includes(ring.barred, barred_);
     if (!continues) reached_ = fence_ = opened_at_ = 0;
     if (continues ? enters && is_empty : is_member) reached_ = std::max(reached(), round_zero(ring.epoch));
@@ -99,7 +99,7 @@ bool ReapingRounds::is_behind() const {
 
 ProgressMessage ReapingRounds::progress() const {
     const std::lock_guard guard(mutex_);
-    // Of two rounds: another member may miss the word of one, but nobody gets further without it.
+    // The message covers two rounds: a member may miss one report, but no member gets further without it.
     return {actor_, reached(), wanted_, takes_part_ && reached() >= fence(), held_[1] | held_[2]};
 }
 
@@ -175,7 +175,7 @@ void ReapingRounds::saved(const RoundNotes& notes, const std::function<ShardSet(
     const std::lock_guard guard(mutex_);
     saved_ = notes;
     if (under_way_ == 0 || notes.reached != under_way_ || !is_drained_) return;
-    // Under the lock: a cell that goes meanwhile is either seen here, or noted for the next round.
+    // Under the lock, a cell that is dropped meanwhile is either seen here or noted for the next round.
     const ShardSet now = foreign();
     held_ = {now, held_[0] | now, held_[1]};
     note_held(held_[1], under_way_);
@@ -193,7 +193,7 @@ std::optional<ReapingRounds::Grace> ReapingRounds::begin_grace() const {
 
 void ReapingRounds::confirmed(Grace& grace) {
     const std::lock_guard guard(mutex_);
-    // The others may go by what an earlier run of this node has told them.
+    // The other members may rely on a report from an earlier run of this node.
     const Round perhaps_told = std::max(opened_at_, round_zero(ring_.epoch)) + kMostForgotten;
     grace.until = std::max(reached(), perhaps_told) + kGraceRounds;
     wanted_ = std::max(wanted_, grace.until);

@@ -1,5 +1,6 @@
-// Rounds that all members go through in step, so that a tombstone need not outlast older copies of its key
-// by age (`early-reaping`; docs/internals/repair.md). They are grace periods, as in epoch-based reclamation.
+// GC epochs, called rounds in the code. All members pass through them in step, so that tombstones can be
+// purged before the horizon (`early-reaping`; docs/internals/repair.md). They are grace periods, as in
+// epoch-based reclamation.
 //
 // A member begins round n when all have reached n - 1. It has reached n when the work that its threads had
 // under way at the beginning has ended, its log is synced, and a file says so. Each frame bears the round
@@ -8,12 +9,13 @@
 //
 // When all members have confirmed a tombstone to a node that has reached c, none has begun c + 2 yet:
 //
-//   c + 2   whoever has reached it has the tombstone on its disk, and sends no older copy any more
-//   c + 3   whoever has reached it waits for no answer that was sent below c + 2
-//   c + 4   the fence is c + 2, on the disk too, and what was let in before is joined. The tombstone may go
+//   c + 2   a member at this round has the tombstone on its disk, and sends no older copy any more
+//   c + 3   a member at this round waits for no answer that was sent below c + 2
+//   c + 4   the fence is c + 2, on the disk too, and what was let in before is merged. The tombstone may go
 //
-// A member that doesn't own the key has no tombstone to cover a late copy, and may pass it on. So members
-// tell of which shards they have held foreign cells, and such a shard's tombstones are confirmed anew.
+// A member that doesn't own the key has no tombstone to cover a late copy, and may pass that copy on. So
+// members report the shards of which they have held foreign cells, and the tombstones of those shards are
+// confirmed again.
 //
 // Thread rule: any thread.
 #pragma once
@@ -36,12 +38,12 @@ namespace torc {
 /// The ring's epoch in the upper half, a count within it in the lower.
 using Round = uint64_t;
 
-/// Where a ring's members stand before its first round.
+/// The round that a ring's members have reached before its first round begins.
 constexpr Round round_zero(uint64_t epoch) {
     return epoch << 32;
 }
 
-/// What a node keeps of the rounds over a restart.
+/// The state that survives a restart.
 struct RoundNotes {
     uint64_t cluster_id = 0;
     Round reached = 0;
@@ -52,22 +54,22 @@ struct RoundNotes {
 
 class ReapingRounds {
   public:
-    /// From the beginning of one round to that of the next. Each costs a member three syncs.
+    /// The shortest time between the beginnings of two rounds. Each round costs a member three syncs.
     static constexpr int64_t kLeastRoundMs = 400;
     /// See wait_for_leaver(). Longer than the pauses of a hand-off.
     static constexpr int64_t kLeaverMs = 5'000;
 
     ReapingRounds(NodeId self, uint64_t actor) : self_(self), actor_(actor) {}
 
-    /// Once, when the data is loaded. `is_empty`: this node has no cell, so none that was deleted.
+    /// Call this once, after loading. `is_empty` says that this node has no cells, and thus no deleted ones.
     void open(const std::optional<RoundNotes>& saved, const RingState& ring, bool is_empty);
-    /// Before any thread goes by this ring. Does nothing before open().
+    /// Call this before any thread uses the ring. It does nothing before open().
     void see(const RingState& ring, bool is_empty);
     /// `early-reaping`. Rounds go on while all members take part.
     void take_part(bool takes_part);
-    /// Would rounds go on if that member left the ring?
+    /// True if rounds would go on after that member has left the ring.
     bool takes_part_with_all_but(NodeId absent) const;
-    /// Has this node ever taken part, or heard of a fence? Until then it sends and saves nothing.
+    /// True once this node has taken part or heard of a fence. Until then it sends and saves nothing.
     bool in_use() const { return in_use_.load(); }
 
     // ---- the fence
@@ -80,30 +82,33 @@ class ReapingRounds {
     // ---- going through rounds
     ProgressMessage progress() const;
     void hear(NodeId from, const ProgressMessage& progress);
-    /// The round that this node is in, begun now if it's time; 0: none. `now_ms` is monotonic.
+    /// Returns the current round, or 0. Begins the next one if it is due. `now_ms` is monotonic.
     Round under_way(int64_t now_ms);
-    /// A node that has left the ring is handing over what it has. No round begins for kLeaverMs: below the
-    /// fence it would be left with all that was deleted meanwhile, and its drain would never end.
+    /// Delays the next round by kLeaverMs, because a node that has left the ring is handing off its keys.
+    /// Below the fence it would have to keep the keys that were deleted meanwhile, and its drain would never
+    /// end.
     void wait_for_leaver();
-    /// Once by each of so many threads: what it had under way when it learned of the round has ended.
+    /// Each thread calls this once, when the work that it had in flight at the round's beginning has ended.
     void drained(Round round, unsigned threads);
-    /// Before a cell goes that isn't this node's to keep.
+    /// Call this before dropping a foreign cell.
     void note_foreign(ShardId shard);
-    /// What is to be written now, behind a sync of the log; with `anyway` also when nothing is new.
+    /// Returns the state to save after a sync of the log. Returns nothing if it is unchanged, unless `anyway`
+    /// is set.
     std::optional<RoundNotes> to_save(bool anyway = false) const;
     /// `foreign`: the shards of which this node holds foreign cells. It must not call this object.
     void saved(const RoundNotes& notes, const std::function<ShardSet()>& foreign);
 
     // ---- for the reaper
-    /// What tombstones wait for.
+    /// The grace period of a batch of tombstones.
     struct Grace {
         uint64_t era = 0;
         Round from = 0, until = 0;
     };
     enum class Verdict : uint8_t { wait, reap, ask_anew };
-    /// Before the members are asked for tombstones. Nothing unless all take part and the ring stands still.
+    /// Call this before the members are asked for tombstones. Returns nothing unless all take part and the
+    /// ring isn't moving.
     std::optional<Grace> begin_grace() const;
-    /// All have confirmed them: has the rounds run that it takes.
+    /// Schedules the rounds that the tombstones need, once all members have confirmed them.
     void confirmed(Grace& grace);
     Verdict verdict(const Grace& grace, ShardId shard) const;
 
@@ -116,16 +121,16 @@ class ReapingRounds {
 
     const NodeId self_;
     const uint64_t actor_;
-    mutable std::mutex mutex_;  // also of changes to the atomics
+    mutable std::mutex mutex_;  // also guards changes to the atomics
     std::atomic<bool> in_use_{false};
     std::atomic<Round> reached_{0}, fence_{0};
     bool is_open_ = false, takes_part_ = false;
     RingState ring_;
-    uint64_t cluster_id_ = 0;  // of the last ring that was one, as the next
+    uint64_t cluster_id_ = 0;  // of the last ring that belonged to a cluster
     std::vector<NodeId> barred_;
     RoundNotes saved_;
 
-    uint64_t era_ = 0;  // raised by another ring, and by another run of a member
+    uint64_t era_ = 0;  // rises when the ring changes or a member restarts
     Round opened_at_ = 0, wanted_ = 0, under_way_ = 0;
     int64_t next_begin_ms_ = 0;
     unsigned drained_threads_ = 0;
@@ -134,7 +139,7 @@ class ReapingRounds {
 
     /// Shards of which this node has held foreign cells: since its last round, in it, and in the one before.
     std::array<ShardSet, 3> held_{};
-    std::array<Round, kShards> held_in_{};  // the last round in which any member has
+    std::array<Round, kShards> held_in_{};  // the last round in which any member held foreign cells
 };
 
 }  // namespace torc

@@ -17,7 +17,7 @@ void TrackingPeers::update_wish() {
 uint64_t TrackingPeers::asked(NodeId peer, bool wants, int64_t now_ms) {
     const std::lock_guard guard(mutex_);
     Asker& asker = askers_[peer];
-    // Never a number of an earlier run of this node.
+    // The number must differ from those of this node's earlier runs.
     if (asker.since == 0) asker.since = last_ = std::max(last_ + 1, static_cast<uint64_t>(now_ms));
     asker.asked_ms = now_ms;
     const uint64_t since = asker.since;

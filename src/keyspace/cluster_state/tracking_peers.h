@@ -1,6 +1,5 @@
-// CLIENT TRACKING on a cluster: whoever changes its copy of a key, by a write or by joining one, tells the
-// nodes with clients that cache. So a client hears of a change again when the last copy has it that could
-// still have been read as it was.
+// CLIENT TRACKING on a cluster. Each node that changes its copy of a key, by a write or a merge, notifies the
+// nodes with caching clients. So a client is also notified when the last stale copy changes.
 //
 //   node with such clients --tracking, every second--> all others   "tell me"
 //   the others             --telling, a number-->      that node    "told everything since then"
@@ -25,19 +24,17 @@ class TrackingPeers {
   public:
     explicit TrackingPeers(ChangedKeys& changed) : changed_(changed) {}
 
-    // ---- who is to be told
-    /// The peer has asked, or has clients no more. Since when it has been told everything.
+    /// Records whether the peer wants notifications. Returns the number of its unbroken series of them.
     uint64_t asked(NodeId peer, bool wants, int64_t now_ms);
-    /// Something may not have reached it.
+    /// Records that a notification may not have reached the peer.
     void missed(NodeId peer);
     std::vector<NodeId> to_tell() const;
 
-    // ---- who is told
-    /// This node has clients that cache, or has none.
+    /// Records whether this node has caching clients.
     void has_clients(bool any);
-    /// Ends what is owed to peers that ask no more.
+    /// Drops the peers that have stopped asking.
     void forget_silent(int64_t now_ms);
-    /// A peer's answer. True: it has told everything since its last one.
+    /// Takes a peer's answer. Returns true if no notification was lost since its last one.
     bool goes_on(NodeId peer, uint64_t since);
 
   private:

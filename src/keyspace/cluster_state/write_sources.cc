@@ -35,7 +35,7 @@ bool WriteSources::has_answered(NodeId peer, uint64_t question, int64_t asked_ms
     if (at == peers_.end()) return false;
     const auto& [threads, links] = at->second;
     if (std::ranges::none_of(links, &Link::answers)) {
-        // The first link shows that it had found this node by then.
+        // The first link shows when the peer knew of this node.
         const int64_t first_ms = std::ranges::min_element(links, {}, &Link::up_ms)->up_ms;
         return now_ms - std::max(first_ms, asked_ms) >= kLongestRedialMs;
     }

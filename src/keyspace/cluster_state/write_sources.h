@@ -1,10 +1,10 @@
-// Whose writes reach this node: of every other node, which of its I/O threads have said, and over which link,
-// that they send this one its share of what they write (invariant 2).
+// Tracks which peers' writes reach this node: each I/O thread of a peer confirms, over its link, that it
+// replicates to this node (invariant 2).
 //
-// Who can't reach a replica acknowledges writes without it, and nobody sends them later. So a comparison with
-// another node proves something only when all of that node's threads have answered "I send to you" before it
-// began, to a question that was asked after the copy had come into doubt. One link that stands says nothing
-// of the others: each thread dials for itself, and again after up to kLongestRedialMs.
+// A coordinator that can't reach a replica acknowledges writes without it, and doesn't send them later. So an
+// anti-entropy session brings a copy in sync only if all threads of the peer confirmed before it began, and
+// after the copy fell out of sync. One working link says nothing of the others: each thread dials for itself,
+// and redials after up to kLongestRedialMs.
 //
 // Thread rule: any thread.
 #pragma once
@@ -20,19 +20,19 @@ namespace torc {
 
 class WriteSources {
   public:
-    /// Longer than any thread of a node waits before it dials a node again that is there
-    /// (server/bus/bus_dialer.h), with some time for dialling.
+    /// Exceeds the longest delay before a thread redials a live node (server/bus/bus_dialer.h), plus the time
+    /// for dialling.
     static constexpr int64_t kLongestRedialMs = 2'300;
 
-    /// A link that the peer dialled. Links are told apart by their addresses. `answers`: it speaks a version
-    /// with this question.
+    /// Registers a link that the peer has dialled, by its address. `answers` says that its bus version knows
+    /// the question.
     void link_up(NodeId peer, const void* link, bool answers, int64_t now_ms);
     void link_down(NodeId peer, const void* link);
-    /// The question's number, and which of how many threads the answer is of.
+    /// Records the answer of one of the peer's threads to the question with that number.
     void on_answer(NodeId peer, const void* link, uint64_t question, unsigned thread, unsigned threads);
 
-    /// Does each thread of that node send to this one, as it has said since this question was asked? One that
-    /// doesn't know the question is given the time to dial, from `asked_ms` on.
+    /// True if every thread of the peer has answered this question or a later one. An older release can't
+    /// answer, and instead gets the time to redial after `asked_ms`.
     bool has_answered(NodeId peer, uint64_t question, int64_t asked_ms, int64_t now_ms) const;
 
   private:

@@ -15,7 +15,7 @@ struct ColdName {
     ValueType type = ValueType::string;
     int64_t expire_at_ms = kNoExpiry;
     WalkedKey::State state = WalkedKey::State::sound;
-    std::string cell;  // of a clustered node's record: whether the key exists, only that says
+    std::string cell;  // on a cluster; only the cell tells whether the key exists
 };
 using ColdNames = std::unordered_map<uint64_t, ColdName>;  // by LogAddress::units
 

@@ -1,6 +1,6 @@
-// The names in some slots as they were at one moment, for KEYS. Those in RAM are added while the shards are
-// locked. The others are read afterwards, from the segments and tables as they were then. So nobody waits for
-// the disk, and the answer is of that one moment all the same.
+// The names that walks read from disk. KeyListing is a snapshot of the names in some slots, for KEYS. Names
+// in memory are added under the shard locks. The others are read afterwards, from the segments and tables of
+// that moment, so no lock is held during a read.
 #pragma once
 
 #include <functional>
@@ -14,7 +14,7 @@
 
 namespace torc {
 
-/// What a listing needs to know of a key. For a cell, the type and expiry are those of its value.
+/// A key's name, type and expiry. For a cell, the type and expiry are those of its value.
 struct NamedKey {
     std::string_view name;
     int64_t expire_at_ms = kNoExpiry;
@@ -45,7 +45,7 @@ class NameList {
     };
 
     std::vector<Name> names_;
-    std::string text_;  // of all names, one behind the other
+    std::string text_;  // all names, concatenated
 };
 
 class KeyListing {

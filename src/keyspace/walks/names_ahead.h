@@ -1,6 +1,6 @@
-// Names of cold keys that were read for a walk and not shown yet. A SCAN in small steps goes on among them,
-// so that it waits for the disk once in a hundred buckets instead of at every step. An entry of the index
-// whose record was moved or changed has another address, so what is kept here can't be wrong, only of no use.
+// A cache of the names that earlier walks have read from disk. With it, a SCAN in small steps waits for the
+// disk once in a hundred buckets. An entry can't be stale, because a record that moves or changes gets a new
+// address.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace torc {
 
 class NamesAhead {
   public:
-    static constexpr size_t kMost = 8192;  // of the recent ones, and as many older ones
+    static constexpr size_t kMost = 8192;  // names in each of the two generations
 
     void keep(ColdNames names) {
         if (recent_.size() + names.size() > kMost) older_ = std::exchange(recent_, {});
@@ -23,7 +23,7 @@ class NamesAhead {
             if (const auto found = names->find(units); found != names->end()) return &found->second;
         return nullptr;
     }
-    /// What nobody has added to for a second or two goes.
+    /// Drops the names that are one to two seconds old.
     void age(int64_t now_ms) {
         if (now_ms - aged_ms_ < kAgeMs) return;
         aged_ms_ = now_ms;

@@ -11,7 +11,7 @@ namespace {
 using ChangeKind = ElementChange::Kind;
 
 constexpr size_t kDeltaHead = 1 + kDotSize + 2 * sizeof(uint64_t);
-/// No longer text is a number that amounts are added to (decimal.h).
+/// A longer text is never a number that can be incremented (decimal.h).
 constexpr size_t kLongestNumber = 64;
 
 size_t most_bytes_of(const Element& element) {

@@ -1,6 +1,6 @@
-// A delta: what one write has done to a cell in pages (paged_cell.h), element by element. It names the cell
-// that it was made of, and only who has that one takes it; so a context never covers a write whose
-// predecessors are missing (the causal delta-merging condition of Almeida, Shoker and Baquero 2018).
+// A delta lists one write's changes to a paged cell (paged_cell.h), element by element. It names its base
+// version, and applies only to that. So a context never covers a write whose predecessors are missing (the
+// causal delta-merging condition of Almeida, Shoker and Baquero 2018).
 //
 //   [0x50][dot 24][digest before 8][digest after 8][varint: the key's expiry plus one][changes]
 //
@@ -34,7 +34,7 @@
 
 namespace torc {
 
-/// No cell begins with it.
+/// The first byte of a delta. No cell begins with it.
 inline constexpr uint8_t kDeltaForm = 0x50;
 inline bool is_delta(std::string_view cell) {
     return !cell.empty() && static_cast<uint8_t>(cell.front()) == kDeltaForm;
@@ -46,7 +46,7 @@ struct CellDelta {
     int64_t expire_at_ms = kNoExpiry;
     std::string_view changes;
 };
-/// Nothing when it's malformed. The changes aren't looked at.
+/// Returns nothing if the header is malformed. The changes aren't checked.
 std::optional<CellDelta> read_delta(std::string_view bytes);
 /// Replaces `out`.
 void write_delta(std::string& out, const CellDelta& delta);
@@ -61,10 +61,10 @@ struct ElementChange {
 
     bool is_of_groups() const { return kind == Kind::groups || kind == Kind::group_edits; }
 };
-/// False at the end, and when it's malformed: then `from` says so.
+/// Returns false at the end or for malformed bytes; `from` tells which.
 bool read_change(ByteReader& from, ElementChange& change);
 
-/// Writes down the changes that it's told.
+/// Encodes a command's changes for a delta.
 class DeltaRecorder final : public ElementJournal {
   public:
     void put(const Element& element, const std::optional<Element>& before) override;
@@ -78,7 +78,7 @@ class DeltaRecorder final : public ElementJournal {
     /// recorded.
     bool uses_all_kinds = false;
 
-    /// The last put, if there was any, has added a number to its element.
+    /// Marks the last put, if there is one, as an increment.
     void mark_increment();
     /// Ends a write to a stream: adds its counters if they differ, and the changes of its groups.
     void compare_streams(const StreamValue& before, const StreamValue& now);
@@ -90,8 +90,8 @@ class DeltaRecorder final : public ElementJournal {
     std::string changes_;
     GroupChanges group_changes_;
     GroupEdits group_edits_;
-    size_t put_begin_ = 0, put_end_ = 0;  // of the last one, if it may be an increment
-    std::string replaced_;                // what it would have to say then
+    size_t put_begin_ = 0, put_end_ = 0;  // the last put's bytes, if it may be an increment
+    std::string replaced_;                // the previous value, which an increment carries
 };
 
 }  // namespace torc

@@ -18,7 +18,7 @@ namespace torc {
 
 class SingleChange;
 
-/// No cell begins with it.
+/// The first byte of an edit. No cell begins with it.
 inline constexpr uint8_t kEditForm = 0x60;
 inline bool is_edit(std::string_view cell) {
     return !cell.empty() && static_cast<uint8_t>(cell.front()) == kEditForm;

@@ -22,7 +22,7 @@ bool has_collections(std::string_view cell) {
     return (form_of(cell) & ~(kCellHasFloor | kCellTyped)) == kCollectedForm;
 }
 
-/// Of each sorted set in the cell. False when the cell is malformed.
+/// Calls `turn` for each sorted set in the cell. Returns false if the cell is malformed.
 bool turn_zsets(std::string& cell, void (*turn)(std::span<char>)) {
     const auto parts = decode_cell(cell);
     if (!parts) return false;
@@ -43,7 +43,7 @@ bool has_zset(std::string_view cell) {
            });
 }
 
-/// A cell as it's compared. Most are compared as they are.
+/// A cell in the form in which patches compare it. Most cells need no conversion.
 class Comparable {
   public:
     explicit Comparable(std::string_view cell) : bytes_(cell) {

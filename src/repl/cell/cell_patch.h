@@ -1,10 +1,11 @@
-// What a write has changed in a large cell, for replicas that have the cell as it was before it. They make
-// the cell after it of the two and join it as if it had been sent whole. A patch says what the result hashes
-// to: who holds anything else but the cell before finds that out, and asks for the whole.
+// A patch holds the bytes that a write has changed in a large cell. A replica applies it to the previous
+// version, and merges the result as if it had been sent whole. The patch carries the result's hash, so a
+// replica with another version notices, and asks for the whole cell.
 //
 //   [0x40][hash of the cell after 8][its first byte][varint: how many follow that][steps] byte_difference.h
 //
-// Both cells without the local flag; of sorted sets with lengths in place of ends (types/zset/zset_ends.h).
+// Both cells are compared without the local flag, and sorted sets with lengths in place of end offsets
+// (types/zset/zset_ends.h).
 //
 // Pure functions of bytes; thread-safe.
 #pragma once
@@ -18,7 +19,7 @@
 
 namespace torc {
 
-/// No cell begins with it.
+/// The first byte of a patch. No cell begins with it.
 inline constexpr uint8_t kPatchForm = 0x40;
 /// An edit (cell_edit.h) is a patch too.
 inline bool is_patch(std::string_view cell) {
@@ -28,11 +29,12 @@ inline bool is_patch(std::string_view cell) {
 /// The hash of all bytes of a cell but its local flag.
 uint64_t hash_of_cell(std::string_view cell);
 
-/// Both valid. False, and `to` as it was, when it would be half as large as the cell itself, or larger.
+/// Both cells must be valid. Returns false and appends nothing if the patch would take half the cell's size
+/// or more.
 bool append_patch(std::string& to, std::string_view before, std::string_view after);
 
-/// `cell`: this copy's, with or without the local flag; empty: there's none. Replaces `out` by the cell after
-/// the write. False, and `out` is unspecified, when the patch isn't of this cell, or malformed.
+/// `cell` is this node's copy, or empty. Replaces `out` by the cell after the write. Returns false, with
+/// `out` unspecified, if the patch is malformed or was made for another version.
 bool apply_patch(std::string& out, std::string_view cell, std::string_view patch);
 
 }  // namespace torc

@@ -10,13 +10,14 @@
 
 namespace torc {
 
-/// Times before 1970 have passed whatever they are.
+/// Clamps an expiry to the range that a cell can store. Times before 1970 have passed anyway.
 int64_t stored_expiry(int64_t at_ms);
 
 /// Extends the cell's context by a new dot.
 Dot issue_dot(Cell& cell, WriteStamp stamp);
 
-/// What a write to the collection does to the rest: strings go, and the expiry stays if it's this one.
+/// Applies a collection's write to the rest of the cell: it removes strings, and sets the expiry if that
+/// differs.
 void cover_all_but_collection(Cell& cell, const Dot& dot, int64_t expire_at_ms);
 
 }  // namespace torc

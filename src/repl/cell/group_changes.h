@@ -9,7 +9,7 @@
 //   [1][id 16][given out at 8][times given out 8][consumer 4]
 //   [2][id 16]                                                   is pending no more
 //
-// On the thread of the stream's pages, whose exceptions pass through.
+// Thread rule: the thread of the stream's pages, whose exceptions pass through.
 #pragma once
 
 #include <optional>

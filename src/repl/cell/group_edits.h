@@ -12,7 +12,7 @@
 //
 // Numbers without a size are varints, and an id is two of them.
 //
-// On the thread of the stream's pages, whose exceptions pass through.
+// Thread rule: the thread of the stream's pages, whose exceptions pass through.
 #pragma once
 
 #include <cstdint>

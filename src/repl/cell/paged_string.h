@@ -1,13 +1,14 @@
-// paged_cell.h for a string that is changed in parts (types/large_string.h). It has one dot as ever, and
-// whole values race; so there's no history, and a delta's changes are `insert`s of bytes over those at an
-// offset.
+// The counterpart of paged_cell.h for a string that is changed in parts (types/large_string.h). The string
+// keeps a single dot, and concurrent versions are siblings. So it has no history, and a delta's changes are
+// `insert`s that overwrite the bytes at an offset.
 //
 // A module value is kept in the same way. In the head the value is empty, and in the place of a collection
 // stands
 //
 //   [7][digest of the whole cell 8][record of the string]
 //
-// On the thread of the pages, whose exceptions pass through. Each function leaves `cell` unspecified.
+// Thread rule: the thread of the pages, whose exceptions pass through. Each function leaves `cell`
+// unspecified.
 #pragma once
 
 #include <cstdint>
@@ -25,10 +26,10 @@ struct StringHead {
     uint64_t digest = 0;
     std::string_view record;
 };
-/// Nothing when the cell is anything else.
+/// Returns nothing unless the cell is the head of a string.
 std::optional<StringHead> read_string_head(const Cell& cell);
 
-/// False when the cell is more or less than one string or module value.
+/// True if the cell holds exactly one string or module value.
 bool can_move_string_to_pages(const Cell& cell);
 /// Returns can_move_string_to_pages().
 bool move_string_to_pages(std::string& out, Cell& cell, PageSet& pages);

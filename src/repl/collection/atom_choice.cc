@@ -9,7 +9,7 @@
 namespace torc {
 namespace {
 
-/// Into the order that the record has made of them.
+/// Sorts the atoms into the record's order.
 std::vector<Atom> as_in_record(ValueType type, std::string_view record, std::vector<Atom> atoms) {
     const Elements elements(type, record);
     std::unordered_map<std::string_view, const Atom*> by_name;
@@ -33,7 +33,7 @@ AtomChoice::AtomChoice(ValueType type, size_t most, std::vector<Atom> all)
         choose(all);
 }
 
-/// Of each name the last one ranks first.
+/// Among the atoms of one name, the last one wins.
 void AtomChoice::choose(std::span<const Atom> all) {
     std::span<const Atom> sights;
     for (size_t first = 0; first < all.size();) {
@@ -47,7 +47,7 @@ void AtomChoice::choose(std::span<const Atom> all) {
         first = end;
     }
     if (type_ == ValueType::stream) unite_groups(shown, beside, sights, texts_);
-    // Oldest first, as who adds them one by one would have them.
+    // The oldest comes first, as if they had been added one by one.
     std::ranges::sort(shown, [](const Atom& a, const Atom& b) {
         return std::tie(a.dot.stamp, a.dot.actor, a.dot.birth, a.element.name) <
                std::tie(b.dot.stamp, b.dot.actor, b.dot.birth, b.element.name);
@@ -79,7 +79,7 @@ void AtomChoice::show(std::span<const Atom> parts) {
         });
         shown.push_back({*total, latest->dot, 0, Atom::Role::total});
     } else {
-        shown.push_back(parts.front());  // what no number is, nothing adds to
+        shown.push_back(parts.front());  // increments don't apply to a value that is no number
         parts = parts.subspan(1);
     }
     beside.insert(beside.end(), parts.begin(), parts.end());

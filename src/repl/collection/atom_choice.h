@@ -1,4 +1,4 @@
-// What a collection shows of the atoms (collection.h) that a merge has left.
+// Chooses a collection's visible elements from the atoms (collection.h) that a merge has left.
 //
 // Pure; a choice belongs to one thread.
 #pragma once
@@ -15,29 +15,29 @@
 
 namespace torc {
 
-/// The order in which two replicas compare their atoms. Of a list it's also that of its elements.
+/// The order in which two replicas compare their atoms. For a list it is also the order of the elements.
 inline bool stands_before(const Atom& a, const Atom& b) {
     return std::tie(a.place, a.element.name, a.dot.stamp, a.dot.actor, a.dot.birth) <
            std::tie(b.place, b.element.name, b.dot.stamp, b.dot.actor, b.dot.birth);
 }
-/// The same order, in which the atoms of one element are equal.
+/// Like stands_before(), but the atoms of one element are equal.
 inline bool element_before(ValueType type, const Atom& a, const Atom& b) {
     return type == ValueType::list ? stands_before(a, b) : a.element.name < b.element.name;
 }
 
-/// From now on the atom views copies of its name and value.
+/// Copies the atom's name and value into `texts`, and points the atom at the copies.
 inline void keep_texts(Atom& atom, Texts& texts) {
     for (std::string_view* const text : {&atom.element.name, &atom.element.value})
         if (!text->empty()) *text = texts.emplace_front(*text);
 }
 
-/// Chooses what is shown of each name's atoms. The others go beside it, of beaten ones as many as may stay.
+/// Chooses the visible atom of each name. The others are kept beside the record, up to the cap on siblings.
 class AtomChoice {
   public:
     /// `all`: sorted by stands_before(), without totals. `most`: values that one element may keep.
     AtomChoice(ValueType type, size_t most, std::vector<Atom> all);
 
-    /// The whole collection, of one atom or more. `outgrown`: see record_of_elements().
+    /// Encodes the collection, which must have an atom. For `outgrown` see record_of_elements().
     std::string collection(bool outgrown) &&;
 
     std::vector<Atom> shown, beside;

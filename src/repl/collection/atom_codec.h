@@ -15,13 +15,13 @@
 namespace torc {
 
 void append_atom(std::string& to, const Atom& atom);
-/// They view `bytes`. Nothing when these are malformed.
+/// The atoms point into `bytes`. Returns nothing if the bytes are malformed.
 std::optional<std::vector<Atom>> read_atoms(std::string_view bytes);
-/// Could a collection of this type have it?
+/// True if the atom is valid in a collection of this type.
 bool is_sound_atom(ValueType type, const Atom& atom);
 /// The names and values of a stream's entry. Nothing when they are malformed.
 std::optional<std::vector<std::string_view>> words_of_entry(const Element& entry);
-/// Of the value of Elements::kGroups.
+/// Validates the value of the element Elements::kGroups.
 bool are_sound_groups(std::string_view groups);
 
 }  // namespace torc

@@ -39,7 +39,7 @@ void read_dots(Reader& from, PackedDots& dots) {
     dots.at = bytes.data();
 }
 
-/// False when it's of another kind, or its lengths don't fit.
+/// Returns false if the cell has another form, or its lengths are inconsistent.
 template <class Reader>
 bool read_parts(std::string_view bytes, CollectedCell& cell) {
     const int flags = take_paged_tail(bytes).empty() ? kCellOwn : kCellOwn | kCellPaged;

@@ -1,5 +1,5 @@
-// A cell that is one collection and nothing else, as most collections' cells are, read in place: what
-// read_plain() (cell_codec.h) is for one string.
+// Reads in place a cell that holds only one collection, as most collections' cells do. It is the counterpart
+// of read_plain() (cell_codec.h) for strings.
 //
 // Pure functions of bytes; thread-safe.
 #pragma once
@@ -24,7 +24,7 @@ struct PackedDots {
 
     Dot operator[](size_t index) const { return load_dot(at + index * kDotSize); }
     std::string_view bytes() const { return {at, count * kDotSize}; }
-    /// Writes their number and them. The one at `index`, if there is one, gets that stamp.
+    /// Writes the count and the dots. The dot at `index`, if there is one, gets that stamp.
     [[gnu::always_inline]] void write_with_stamp(ByteWriter& to, size_t index, Stamp stamp) const {
         to.varint(count);
         for (size_t i = 0; i < count; ++i) {
@@ -51,8 +51,8 @@ struct CollectedCell {
 
     bool own = false;
     PackedDots context;
-    size_t expiry_entry = 0;  // of the context: who has set the expiry, ...
-    Stamp expiry_back = 0;    // ... and how far below the entry's stamp
+    size_t expiry_entry = 0;  // the context's entry that has set the expiry
+    Stamp expiry_back = 0;    // the expiry's stamp, as a distance below that entry's
     int64_t expire_at_ms = kNoExpiry;
     size_t head_size = 0;  // where the collection begins, with its length
 
@@ -70,7 +70,7 @@ struct CollectedCell {
 /// Nothing when the cell is of another kind, or malformed: decode_cell() knows which. The elements aren't
 /// looked at.
 std::optional<CollectedCell> read_collected(std::string_view bytes);
-/// The same of bytes that were validated before, or of none.
+/// Like read_collected(), for bytes that are empty or were validated before.
 std::optional<CollectedCell> read_valid_collected(std::string_view bytes);
 
 /// A write that continues an entry of a cell's context.

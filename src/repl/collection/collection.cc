@@ -26,7 +26,7 @@ bool is_collection(ValueType type) {
 
 // ---- bytes
 
-/// The writers' table, and where each stands in it.
+/// The table of a collection's writers.
 class Writers {
   public:
     void add(const Dot& dot) {
@@ -40,7 +40,7 @@ class Writers {
     const std::vector<Dot>& all() const { return all_; }
 
   private:
-    /// Neighbours mostly have the same one.
+    /// Neighbouring elements usually have the same writer.
     Dot* find(const Dot& dot) {
         if (last_ < all_.size() && same_entry(all_[last_], dot)) return &all_[last_];
         const auto at = std::ranges::lower_bound(all_, dot, entry_before);
@@ -52,7 +52,7 @@ class Writers {
     size_t last_ = 0;
 };
 
-/// A collection taken apart. Of no bytes: an empty one.
+/// A decoded collection. Empty bytes give an empty one.
 struct Atoms {
     CollectionHead head;
     Elements elements{ValueType::list, {}};
@@ -72,7 +72,7 @@ struct Atoms {
 
 // ---- a write
 
-/// Elements that are as they were keep their dots. `before` and `now` are mostly the same but for one place.
+/// Unchanged elements keep their dots. `before` and `now` usually differ in one place.
 std::vector<Atom> match_names(std::span<const Atom> before, std::span<const Element> now, const Dot& dot) {
     std::vector<Atom> atoms;
     atoms.reserve(now.size());
@@ -88,7 +88,7 @@ std::vector<Atom> match_names(std::span<const Atom> before, std::span<const Elem
     for (; last > first && last_before > first && before[last_before - 1].element.name == now[last - 1].name;)
         match(before[--last_before], atoms[--last]);
     if (first == last || first == last_before) return atoms;
-    // Or for two: some have gone at one end and others have come at the other, as in a stream with MAXLEN.
+    // They may also differ at both ends, as in a stream with MAXLEN.
     size_t run = first, next = first;
     while (run < last_before && before[run].element.name != now[first].name) ++run;
     size_t run_end = run;
@@ -102,7 +102,7 @@ std::vector<Atom> match_names(std::span<const Atom> before, std::span<const Elem
     return atoms;
 }
 
-/// What stands beside an element stays until that is written again.
+/// The atoms beside an element stay until the element is written again.
 std::vector<Atom> still_beside(const Atoms& before, std::span<const Atom> now, const Dot& dot) {
     std::vector<Atom> left = before.beside;
     if (left.empty()) return left;
@@ -119,7 +119,7 @@ std::vector<Atom> still_beside(const Atoms& before, std::span<const Atom> now, c
 void divide_incremented(const Atoms& before, ValueType type, std::string_view name, const Dot& dot,
                         std::vector<Atom>& shown, std::vector<Atom>& beside, Texts& texts) {
     const auto now = std::ranges::find(shown, name, [](const Atom& atom) { return atom.element.name; });
-    if (now == shown.end() || now->dot != dot) return;  // it is as it was
+    if (now == shown.end() || now->dot != dot) return;  // the element is unchanged
     std::vector<Atom> of_name;
     for (const auto* atoms : {&before.shown, &before.beside})
         std::ranges::copy_if(*atoms, std::back_inserter(of_name),
@@ -246,8 +246,7 @@ std::optional<CollectionHead> read_collection(std::string_view bytes) {
     return head;
 }
 
-/// is_sound_collection() for what most are, without totals: one look at each. Nothing where
-/// there's more to it.
+/// A single pass of is_sound_collection(), for collections without totals. Returns nothing for others.
 [[gnu::flatten]] static std::optional<bool> is_sound_alone(const CollectionHead& head) {
     const Elements elements(head.type, head.record);
     if (elements.size() != head.elements) return false;

@@ -1,12 +1,12 @@
-// A collection in a cell: the record that commands see, and of each element the dot of the write that put it
-// there. An element stays when both replicas hold its dot, or the one without it doesn't cover it (an
-// observed-remove set: Bieniusa et al. 2012, with the cell's context as its clock). What was removed leaves
-// nothing behind.
+// A collection in a cell: the record that commands see, and for each element the dot of the write that put it
+// there. An element survives a merge if both replicas hold its dot, or the one without it doesn't cover it
+// (an observed-remove set: Bieniusa et al. 2012, with the cell's context as its clock). Removed elements
+// leave no tombstones.
 //
-// An element that racing writes have given different values has one of them in the record, that of the later
-// stamp, and the others beside it until somebody who has seen them writes the element again. Numbers that
-// several writers have incremented have their parts there (element_total.h). Elements of a list have places
-// instead of names: pushes that race stay both, in the same order everywhere.
+// If concurrent writes give an element different values, the record has the one with the later stamp. The
+// others stay beside the record until a write that has seen them replaces the element. So do the parts of a
+// number that several writers have incremented (element_total.h). List elements have places instead of names,
+// so concurrent pushes all survive, in the same order everywhere.
 //
 // Bytes (docs/internals/cell-formats.md):
 //
@@ -36,9 +36,9 @@ namespace torc {
 struct Atom {
     enum class Role : uint8_t {
         stored,  // as it was written
-        added,   // what increments of one writer have come to
+        added,   // the sum of one writer's increments
         beaten,  // stored, and lost a race; only beside the record
-        total,   // what parts beside the record come to, with the dot of the latest; only in the record
+        total,   // the sum of the parts beside the record, with their latest dot; only in the record
     };
     Element element;
     Dot dot;
@@ -46,15 +46,15 @@ struct Atom {
     Role role = Role::stored;
 };
 
-/// Does it count for what its element shows?
+/// True if the atom contributes to its element's visible value.
 inline bool is_part(const Atom& atom) {
     return atom.role == Atom::Role::stored || atom.role == Atom::Role::added;
 }
 
-/// What is found without looking at the elements.
+/// The fields of a collection that can be read without decoding its elements.
 struct CollectionHead {
     ValueType type = ValueType::list;
-    /// Of all elements with their dots, in any order: equal where these are.
+    /// A hash of all elements with their dots, independent of their order.
     uint64_t sum = 0;
     DotList writers;
     size_t elements = 0, beside = 0;
@@ -66,11 +66,10 @@ struct CollectionHead {
 /// Nothing when malformed. Elements are not looked at.
 std::optional<CollectionHead> read_collection(std::string_view bytes);
 
-/// Whether all of it is as this code would have written it: for bytes of others. Costs a look at each
-/// element.
+/// Validates a peer's bytes, element by element. True only if this code could have written them.
 bool is_sound_collection(std::string_view bytes);
 
-/// The element that a write has incremented, if any. All others that it has changed it has stored.
+/// The element that a write has incremented, if any. The write's other changes count as stored values.
 using Incremented = std::optional<std::string_view>;
 
 /// The collection after a write with this dot, which has seen all of `old` (empty: there was none of this
@@ -78,17 +77,17 @@ using Incremented = std::optional<std::string_view>;
 void write_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
                       const Dot& dot, const Incremented& incremented = {});
 
-/// Stores anew, by this dot, what parts of ended writers alone come to. Appends to `out`; false, and nothing
-/// appended, when there's no such element. `has_ended`: whether a writer adds nothing any more, and all that
-/// it has added is here.
+/// Rewrites under `dot` each total whose parts all come from ended writers, and appends the collection to
+/// `out`. Returns false and appends nothing if there is no such total. `has_ended` is true for a writer that
+/// adds no more, and whose increments have all arrived.
 bool store_totals(std::string& out, std::string_view collection, const Dot& dot,
                   const std::function<bool(const Dot&)>& has_ended);
 
-/// All but totals, in no order.
+/// Visits all atoms except totals, in any order.
 void visit_atoms(std::string_view collection, const std::function<void(const Atom&)>& visit);
-/// Empty when it has none.
+/// Returns "" if the cell has no collection of that type.
 std::string_view collection_of_type(const Cell& cell, ValueType type);
-/// What is left of a cell, or of a head, without that one.
+/// Returns the cell or head without its collection of that type.
 std::string without_collection(std::string_view cell, ValueType type);
 
 /// One side of a merge: its collection (empty: none), and which dots its context covers.
@@ -100,7 +99,7 @@ struct JoinedCollection {
     std::string bytes;  // empty when no element is left
     bool differs_from_local = false, differs_from_incoming = false;
 };
-/// Of one type. At most `most` values of an element are kept; `dropped` counts what went for it.
+/// Both sides must have the same type. An element keeps at most `most` values, and `dropped` counts the rest.
 JoinedCollection join_collections(const CollectionSide& local, const CollectionSide& incoming, size_t most,
                                   size_t* dropped);
 

@@ -11,10 +11,11 @@
 namespace torc {
 namespace {
 
-/// Elements that a change may add and take together. Beyond, taking all apart costs little more.
+/// The most elements that an edit adds and removes. Beyond that, decoding the whole collection costs little
+/// more.
 constexpr size_t kMostChanged = 64;
 
-/// What the two records have in common at both ends; between them lies the change.
+/// The range in which two records differ, between their common prefix and suffix.
 struct Change {
     size_t first = 0;
     size_t old_end = 0, end = 0;
@@ -65,18 +66,18 @@ class Edit {
     const Elements before_, now_;
     const Change change_;
 
-    Few<Stamp, 4> latest_;          // of each writer's dots that stay where they are; 0: it has none
-    Few<Atom, 2> gone_;             // those between first and old_end
-    Few<Atom, 2> come_;             // what's there now
+    Few<Stamp, 4> latest_;          // each writer's latest unchanged dot, or 0
+    Few<Atom, 2> gone_;             // the atoms between first and old_end
+    Few<Atom, 2> come_;             // the atoms that replace them
     Atom left_, right_;             // the neighbours of the change, where it has any
-    std::string_view head_, tail_;  // dots that stay; of a list the tail is without its first one
+    std::string_view head_, tail_;  // unchanged dots; a list's tail omits its first one
     DotList writers_;
     std::vector<Atom> beside_;
-    uint64_t sum_of_sights_ = 0;  // that came and went
+    uint64_t sum_of_sights_ = 0;  // of the added and removed sights
     Texts texts_;
 };
 
-/// Goes over the dots, once.
+/// Reads the dots in one pass.
 [[gnu::flatten]] bool Edit::read() {
     latest_.assign(old_.writers.size(), 0);
     ByteReader from(old_.dots);
@@ -103,7 +104,7 @@ class Edit {
     return from.ok() && from.left() == 0 && before_.size() == old_.elements;
 }
 
-/// What stands beside the record stays there. False when the change is about some of it.
+/// Keeps the atoms beside the record. Returns false if the change affects one of them.
 bool Edit::read_others() {
     if (old_.beside != 0 && !read_beside(old_, beside_)) return false;
     if (old_.type == ValueType::stream) renew_sight();
@@ -118,7 +119,7 @@ bool Edit::read_others() {
     });
 }
 
-/// It comes and goes with the groups, which are a stream's last element.
+/// The sight is replaced together with the groups, which are a stream's last element.
 void Edit::renew_sight() {
     const Element& groups = now_.all().back();
     if (groups == before_.all().back()) return;
@@ -148,7 +149,8 @@ bool Edit::choose_atoms() {
     return true;
 }
 
-/// Places between the neighbours. False when there's no room: then all elements get new ones.
+/// Assigns places between the neighbours. Returns false if there is no room, so that all elements need new
+/// places.
 bool Edit::place_atoms() {
     const bool has_left = change_.first != 0, has_right = change_.old_end != before_.size();
     std::vector<Atom> old;
@@ -180,7 +182,7 @@ size_t Edit::writer_of(const Dot& dot) const {
         std::ranges::find_if(writers_, [&](const Dot& w) { return same_entry(w, dot); }) - writers_.begin());
 }
 
-/// The table as it is now. False when somebody's place in it would change.
+/// Updates the table of writers. Returns false if a writer's index would change.
 bool Edit::find_writers() {
     writers_.assign(old_.writers.begin(), old_.writers.end());
     for (const Atom& atom : come_) {

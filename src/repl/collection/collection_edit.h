@@ -1,5 +1,5 @@
-// write_collection() for what commands mostly do: a change at one place of a large collection. The dots
-// before and behind it are copied as bytes.
+// The fast path of write_collection(), for a change at one place of a large collection. The dots before and
+// after it are copied as bytes.
 //
 // A pure function of bytes; thread-safe.
 #pragma once
@@ -11,9 +11,8 @@
 
 namespace torc {
 
-/// The bytes that write_collection() would append. False, and nothing appended, where much has changed, where
-/// something stands beside a changed element or is to, or where the change adds or ends a writer and so
-/// renumbers the others.
+/// Appends the same bytes as write_collection(). Returns false and appends nothing if the change is large,
+/// involves atoms beside the record, or renumbers the writers.
 bool edit_collection(std::string& out, const CollectionHead& old, std::string_view record, const Dot& dot,
                      const Incremented& incremented = {});
 

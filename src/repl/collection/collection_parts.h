@@ -1,4 +1,4 @@
-// The bytes of a collection's parts, for those who read and write them.
+// Encodes and decodes the parts of a collection.
 #pragma once
 
 #include <bit>
@@ -24,8 +24,8 @@ inline uint64_t sum_of(const Atom& atom) {
 
 inline constexpr size_t kMostWriteBytes = 2 * kLongestVarint;
 
-/// The atom's dot and role. `writer`: its place in the table. The distance to the writer's latest would
-/// change with each write. Returns the position behind them.
+/// Writes the atom's dot and role, and returns the position after them. `writer` is its index in the table.
+/// The stamp isn't relative to the writer's latest, which changes with each write.
 [[gnu::always_inline]] inline char* store_write(char* to, size_t writer, const Atom& atom) {
     return write_varint(write_varint(to, writer << 2 | static_cast<size_t>(atom.role)),
                         atom.dot.stamp - atom.dot.birth);
@@ -35,7 +35,7 @@ inline void append_write(std::string& to, size_t writer, const Atom& atom) {
     to.append(bytes, static_cast<size_t>(store_write(bytes, writer, atom) - bytes));
 }
 
-/// Also: which writer it is.
+/// Reads the bytes of store_write(), including the writer's index.
 inline void read_write(ByteReader& from, std::span<const Dot> writers, uint64_t& writer, Atom& into) {
     const uint64_t first = from.varint(), since_birth = from.varint();
     writer = first >> 2;
@@ -49,12 +49,12 @@ inline void read_write(ByteReader& from, std::span<const Dot> writers, uint64_t&
     into.dot.stamp = into.dot.birth + since_birth;
 }
 
-/// One that stands beside the record. `writer`: as for append_write().
+/// Appends an atom that is kept beside the record. `writer` is its index in the table.
 void append_beside(std::string& to, size_t writer, const Atom& atom);
 Atom read_one_beside(ByteReader& from, std::span<const Dot> writers);
-/// `elements`: of the record.
+/// Pairs the record's `elements` with their dots.
 std::vector<Atom> read_shown(const CollectionHead& head, std::span<const Element> elements);
-/// What stands beside the record. False when it's malformed.
+/// Reads the atoms beside the record. Returns false if they are malformed.
 bool read_beside(const CollectionHead& head, std::vector<Atom>& into);
 
 /// An element's place in a list, as the distance to the one before.
@@ -69,7 +69,7 @@ inline int64_t read_place(ByteReader& from, int64_t before) {
     return before + static_cast<int64_t>(unzigzag(from.varint()));
 }
 
-/// All but the elements.
+/// All fields of a collection except its elements.
 struct CollectionFrame {
     ValueType type = ValueType::list;
     uint64_t sum = 0;
@@ -77,13 +77,13 @@ struct CollectionFrame {
     size_t elements = 0, beside = 0;
     std::string_view beside_bytes = {}, record = {};
 };
-/// write_collection() without edit_collection(): takes all of it apart.
+/// The slow path of write_collection(), which decodes all elements.
 void write_whole_collection(std::string& out, std::string_view old, ValueType type, std::string_view record,
                             const Dot& dot, const Incremented& incremented = {});
 /// `shown`: in the order of the record.
 void append_collection(std::string& out, ValueType type, std::span<const Atom> shown,
                        std::span<const Atom> beside, std::string_view record);
-/// `dots`: one behind the other.
+/// The pieces of `dots` are concatenated.
 void append_frame(std::string& out, const CollectionFrame& frame, std::span<const std::string_view> dots);
 
 }  // namespace torc

@@ -46,7 +46,7 @@ std::optional<Element> add_up_numbers(std::span<const Atom> parts, Texts& texts)
     return total;
 }
 
-/// What has to be added to the other parts for them to come to `now`.
+/// Returns the amount that the other parts lack to reach `now`.
 template <class Number>
 std::optional<Element> missing_amount(std::span<const Atom> others, const Element& now, Texts& texts) {
     auto amount = Number::read(now);

@@ -6,14 +6,14 @@
 namespace torc {
 namespace {
 
-/// Between neighbours at most: room for some twenty insertions at one point, and for 2^35 pushes at either
-/// end.
+/// The largest distance between neighbours. It allows about twenty insertions at one point, and 2^35 pushes
+/// at either end.
 constexpr int64_t kGap = 1 << 26;
 constexpr int64_t kFarthest = int64_t{1} << 61;
-/// How far a moved element is looked for.
+/// The search for a moved element passes at most this many others.
 constexpr size_t kMostPassed = 64;
 
-/// For each element of `now` the one of `before` that it is; null: it's new.
+/// Returns for each element of `now` its atom in `before`, or null if it is new.
 std::vector<const Atom*> find_kept(std::span<const Atom> before, std::span<const Element> now) {
     std::vector<const Atom*> kept(now.size());
     const auto same = [&](size_t old, size_t element) {

@@ -1,6 +1,5 @@
-// Places of a list's elements: numbers by which all replicas have them in one order. A command leaves a new
-// list; which of its elements are those from before is found by comparing, since commands change one place or
-// one end.
+// Places are the numbers that give a list's elements the same order on all replicas. The elements that a
+// command has kept are found by comparing the old and new list, since commands change one place or one end.
 #pragma once
 
 #include <cstddef>
@@ -14,15 +13,15 @@
 
 namespace torc {
 
-/// Places for a run of new elements. Each is drawn by its write from half of the room that it has, so that
-/// racing writers seldom take the same one: nothing could go between them.
+/// Chooses places for a run of new elements. Each is drawn at random from half of its room, so concurrent
+/// writers seldom take the same place, which would leave no room between their elements.
 class PlaceRoom {
   public:
-    /// Between these places; none: that's an end of the list.
+    /// The run lies between these places. An absent one stands for an end of the list.
     PlaceRoom(std::optional<int64_t> before, std::optional<int64_t> behind, size_t count);
 
     bool is_enough() const { return step_ >= 2; }
-    /// For ten more insertions at any point, too.
+    /// True if there is also room for ten more insertions at any point.
     bool is_ample() const { return step_ >= 1 << 12; }
     int64_t next(Rng& draw);
 

@@ -31,27 +31,26 @@ inline std::string_view owning_name(ValueType type, const Atom& atom) {
     return is_sight(type, atom) ? Elements::kGroups : atom.element.name;
 }
 
-/// Of groups that are written now, into a collection with these writers. Null where there's no group or no
-/// other writer.
+/// Returns the sight for groups that are written now, or nothing if there is no group or no other writer.
 std::optional<Atom> sight_of(const Atom& groups, std::span<const Dot> writers, Texts& texts);
 
-/// After a merge has chosen what is shown. Shown are then the groups of all racing writes, each in its latest
-/// state and with the entries that it has missed (StreamGroup::add_late); what was written goes beside them,
-/// as the sights do.
+/// Call this after a merge has chosen the visible atoms. It makes the groups of all concurrent writes
+/// visible, each in its latest state and with the entries that it has missed (StreamGroup::add_late). The
+/// written atoms and their sights move beside the record.
 void unite_groups(std::vector<Atom>& shown, std::vector<Atom>& beside, std::span<const Atom> sights,
                   Texts& texts);
 
-/// The entries that unite_groups() needs, for who can't give it all.
+/// Selects the entries that unite_groups() needs, for callers that can't pass the whole stream.
 class LateEntries {
   public:
-    /// Those of groups and sights count, and their texts must outlive this.
+    /// Uses only the atoms of groups and sights, whose texts must outlive this.
     explicit LateEntries(std::span<const Atom> atoms);
 
     StreamId last_id() const { return last_id_; }
     bool may_have(const Dot& entry) const;
 
   private:
-    std::vector<std::pair<Dot, std::string_view>> sights_;  // of each write of some groups
+    std::vector<std::pair<Dot, std::string_view>> sights_;  // one for each write of groups
     StreamId last_id_;
 };
 

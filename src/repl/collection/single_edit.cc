@@ -114,7 +114,7 @@ class SingleEdit {
     const bool increments_;
     Atom::Role role_ = increments_ ? Atom::Role::added : Atom::Role::stored;  // of the element that comes
     uint64_t sum_;
-    size_t writer_ = SIZE_MAX;  // of the element that comes, in the table
+    size_t writer_ = SIZE_MAX;  // the table index of the new element's writer
     std::array<char, 2 * (kMostWriteBytes + kLongestVarint)>
         fresh_{};  // dots that aren't copied: two, with their places
     char* fresh_end_ = fresh_.data();
@@ -188,7 +188,7 @@ bool SingleEdit::edit_named() {
     return true;
 }
 
-/// Places are distances, so the next element's is written anew.
+/// Places are distances, so the next element's is written again.
 bool SingleEdit::edit_list() {
     const size_t index = change_.gone ? change_.gone->index : change_.come->index;
     const std::string_view dots = old_.dots;
@@ -237,7 +237,7 @@ bool follows_by_single_edit(const CollectedCell& sound, const CollectedCell& nex
         return false;
     const SingleChange change(sound.type, sound.record, next.record, SingleChange::Source::peer);
     if (!change.is_found()) return false;
-    size_t writer = 0;  // whose latest dot is another; of a removal any will do
+    size_t writer = 0;  // the writer whose latest dot changes; any for a removal
     while (writer + 1 < next.writers.count && next.writers[writer] == sound.writers[writer]) ++writer;
     static thread_local std::string made;
     const auto comes_to_next = [&](bool increments) {

@@ -149,7 +149,7 @@ bool replay_changes(std::string& out, ValueType type, std::string_view record, P
     if (type == kLargeString) return replay_all(out, LargeString(pages, record), deltas);
     if (is_module_type(type))
         return replay_all(out, LargeString(pages, record), deltas) && keeps_layout(type, deltas);
-    // No field has expired here: which go, the coordinator has said.
+    // No field counts as expired here, because the coordinator's delta names those to remove.
     if (type == ValueType::hash) return replay_all(out, HashValue(record, 0, &pages), deltas);
     if (type == ValueType::set) return replay_all(out, SetValue(record, &pages), deltas);
     if (type == ValueType::zset) return replay_all(out, ZsetValue(record, &pages), deltas);

@@ -1,6 +1,6 @@
-// Does to a replica's collection what a command has done to the coordinator's.
+// Repeats a command's changes on a replica's collection.
 //
-// On the thread of the pages.
+// Thread rule: the thread of the pages.
 #pragma once
 
 #include <span>
@@ -13,12 +13,12 @@
 
 namespace torc {
 
-/// Deltas that are applied together. More would save little, and change more pages than a thread keeps room
-/// for.
+/// The most deltas that are applied together. More would save little, and change more pages than a thread
+/// keeps room for.
 inline constexpr size_t kLongestDeltaRun = 16;
 
-/// `record` names `pages`; the deltas' changes are not trusted. Replaces `out` by the record after them.
-/// False when they're malformed or don't fit this collection: what was done to the pages has to be dropped.
+/// `record` names `pages`. Replaces `out` by the record after the deltas. Returns false if their changes are
+/// malformed or don't fit this collection; the pages' changes must then be dropped.
 bool replay_changes(std::string& out, ValueType type, std::string_view record, PageSet& pages,
                     std::span<const CellDelta> deltas);
 

@@ -208,8 +208,8 @@ bool ElementHistory::insert(const ElementChange& change, const Dot& dot, Rng& dr
     return true;
 }
 
-/// Where there's no room between its neighbours, they get new places as well, and with them its dot: twice as
-/// many until there's room to spare (as in order maintenance, Bender et al. 2002).
+/// If there is no room between the neighbours, they get new places and the new dot too. The range doubles
+/// until there is room to spare (as in order maintenance, Bender et al. 2002).
 void ElementHistory::insert_into_list(size_t index, const HistoryEntry& added, Rng& draw) {
     const size_t size = in_order_.size();
     const auto entry_at = [&](size_t at) { return ledger_.read(in_order_.from(at).element(), {}); };

@@ -2,13 +2,13 @@
 // (history_ledger.h). Those of a hash, a set or a sorted set are the values of a hash with the same names;
 // those of a list or a stream are a list in the same order. So a change costs a page here, too.
 //
-// The rules are those of a whole collection (collection.h), but that what is stored gets a new dot even when
-// it's the same as before. They go by a delta's changes alone: so a replica comes to the same dots and places
-// as its coordinator.
+// The rules are those of a whole collection (collection.h), except that a stored value gets a new dot even if
+// it is unchanged. They depend only on a delta's changes, so a replica computes the same dots and places as
+// its coordinator.
 //
 //   state   [ledger][a stream's entries for counters and groups, as texts][record of the entries]
 //
-// On the thread of the pages, whose exceptions pass through.
+// Thread rule: the thread of the pages, whose exceptions pass through.
 #pragma once
 
 #include <cstddef>
@@ -31,7 +31,7 @@ namespace torc {
 
 class ElementHistory {
   public:
-    /// Of no elements, in new pages.
+    /// Creates an empty history in new pages.
     ElementHistory(ValueType type, PageSet& pages);
     /// `head`: has the state in the place of its dots, and must outlive this.
     ElementHistory(const CollectionHead& head, uint64_t weight, PageSet& pages);
@@ -40,26 +40,26 @@ class ElementHistory {
     /// for other types. `head` has the state in the place of its dots.
     static void prefetch(const CollectedCell& head, PageSet& pages, std::string_view name);
 
-    /// Of the collection's next element.
+    /// Appends the entry of the collection's next element.
     void add(const HistoryEntry& entry);
-    /// `changes`: that a write with this dot has made. False when they don't fit what is here.
+    /// Applies the changes of the write with this dot. Returns false if they don't fit the history.
     bool apply(std::string_view changes, const Dot& dot);
 
     struct Atoms {
         std::vector<Atom> shown, beside;
         Texts texts;
     };
-    /// Of all elements of the collection. Nothing when they aren't those that are known here.
+    /// Pairs all elements of the collection with their dots. Returns nothing if they don't match the history.
     std::optional<Atoms> atoms_of(std::span<const Element> elements);
 
-    // Single entries, for repair (paged_atoms.h). What stands beside an entry views its page.
+    // Single entries, for repair (paged_atoms.h). The atoms beside an entry point into its page.
 
     /// The entries' bytes: of a hash, set or sorted set, and of a list or stream.
     const HashValue& by_name() const { return *by_name_; }
     const ListValue& in_order() const { return in_order_; }
-    /// Nothing when they are malformed.
+    /// Returns nothing if the bytes are malformed.
     std::optional<HistoryEntry> read(std::string_view bytes, std::string_view name);
-    /// By name; of a stream, its counters and groups.
+    /// Finds an entry by name. In a stream, only the counters and groups have names.
     std::optional<HistoryEntry> find(std::string_view name);
     void replace(const HistoryEntry& entry);
     void insert_at(size_t index, const HistoryEntry& entry);
@@ -68,7 +68,7 @@ class ElementHistory {
     bool erase_run(size_t index, size_t count);
 
     const HistoryLedger& ledger() const { return ledger_; }
-    /// That names the pages of the entries.
+    /// The record that names the pages of the entries.
     std::string_view record() { return by_name_ ? by_name_->bytes() : in_order_.bytes(); }
     /// Replaces `out` by the collection as a cell has it, around the record that commands see.
     void write(std::string& out, std::string_view elements_record);

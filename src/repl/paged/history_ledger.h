@@ -1,5 +1,5 @@
-// What the entries of a history (element_history.h) come to: the sum that a digest takes, their weight, and
-// who has written them. Entries become bytes through it, for they name writers by its numbers.
+// The totals of a history (element_history.h): its sum for the digest, its weight, and its writers. The
+// ledger also encodes the entries, because they refer to writers by its numbers.
 //
 //   entry    [write][varint: bytes of the element][of a list: place][of a stream: its part of the sum 8]
 //            [what stands beside it]...             as in a whole collection (collection_parts.h)
@@ -19,10 +19,10 @@
 
 namespace torc {
 
-/// Added to an element's bytes: taking a collection apart costs by the element.
+/// Each element weighs this much beyond its bytes, because decoding takes time per element.
 inline constexpr uint64_t kElementWeight = 32;
 
-/// All that is known of one element but what it shows.
+/// The metadata of one element, without its visible value.
 struct HistoryEntry {
     Atom shown;
     uint64_t bytes = 0;
@@ -37,25 +37,26 @@ class HistoryLedger {
 
     /// Counts the entry, and replaces `out` by its bytes.
     void enter(std::string& out, const HistoryEntry& entry);
-    /// What stands beside views `bytes`. `name`: of the element.
+    /// `name` is the element's name. The result's atoms beside the record point into `bytes`.
     HistoryEntry read(std::string_view bytes, std::string_view name) {
         uint64_t unused = 0;
         return read(bytes, name, unused);
     }
-    /// The same, and counts it no more. A stream's entries need no name.
+    /// Like read(), and subtracts the entry from the totals. A stream's entries need no name.
     HistoryEntry remove(std::string_view bytes, std::string_view name);
 
     /// False once bytes were met that enter() can't have written.
     bool is_sound() const { return is_sound_; }
     uint64_t sum() const { return sum_; }
     uint64_t weight() const { return weight_; }
-    /// Who has an atom here, by (actor, birth); each with the latest dot that it ever had here.
+    /// The writers that have an atom here, sorted by (actor, birth), each with the latest dot that it ever
+    /// had here.
     DotList writers() const;
     void save(std::string& to, const DotList& writers) const;
 
   private:
     HistoryEntry read(std::string_view bytes, std::string_view name, uint64_t& sum_of_shown);
-    /// Beyond all when it has none.
+    /// Returns an index past the end for an unknown writer.
     size_t number_of(const Dot& dot) const;
     size_t enroll(const Dot& dot);
 

@@ -53,7 +53,7 @@ HistoryEntry PagedAtoms::entry_at(size_t index) {
     return present(history_.read(history_.in_order().from(index).element(), name));
 }
 
-/// In growing steps: a run of changes costs one look each.
+/// A galloping search, so that consecutive changes cost one probe each.
 size_t PagedAtoms::search(size_t first, const std::function<bool(const Atom&)>& is_before) {
     size_t end = history_.in_order().size();
     for (size_t reach = 0; first < end; reach = std::min(2 * reach + 1, end)) {

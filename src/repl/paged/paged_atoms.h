@@ -5,8 +5,8 @@
 //   entry's
 //              id; its counters and groups are at 0. Several elements may share one
 //
-// On the thread of the pages, whose exceptions pass through. Throws ReadOnlyPages::Missing when elements and
-// dots don't match.
+// Thread rule: the thread of the pages, whose exceptions pass through. Throws ReadOnlyPages::Missing when
+// elements and dots don't match.
 #pragma once
 
 #include <cstddef>
@@ -28,7 +28,7 @@ inline constexpr AtomPosition kLastAtomPosition = ~AtomPosition{0};
 
 AtomPosition position_of(ValueType type, const Atom& atom);
 
-/// visit(const Atom&) for each that a write has made: a total only follows from those beside it.
+/// Calls visit(const Atom&) for each written atom. Totals are left out, since they are derived.
 template <class Visit>
 void for_each_atom(const HistoryEntry& entry, const Visit& visit) {
     if (entry.shown.role != Atom::Role::total) visit(entry.shown);
@@ -42,12 +42,13 @@ class PagedAtoms {
 
     ValueType type() const { return collection_.type; }
     const Cell& cell() const { return cell_; }
-    /// As the head says.
+    /// The sum that the head records.
     uint64_t sum() const { return collection_.sum; }
 
-    /// Until `visit` returns false. The entry is valid during the call, and what it shows has no value yet.
+    /// Visits entries until `visit` returns false. An entry is valid during the call, and has no value before
+    /// read_value().
     void walk(AtomPosition from, const std::function<bool(AtomPosition, HistoryEntry&)>& visit);
-    /// Of the entry that is being visited.
+    /// Reads the value of the entry that is being visited.
     void read_value(HistoryEntry& entry);
     /// Visits whole positions from `from` on, until about `most_bytes` have been read. `visit` returns the
     /// bytes that it has read itself. Returns the last position that is done with.
@@ -60,10 +61,10 @@ class PagedAtoms {
     /// The element that this atom belongs to, with its value; valid until the next find(). The entries of a
     /// list or stream must be asked for in their order, and before any walk.
     std::optional<HistoryEntry> find(const Atom& atom);
-    /// The same of a stream's groups, without the value: that alone may lie in pages.
+    /// Like find() for a stream's groups, but without the value, which may lie in pages.
     HistoryEntry entry_of_groups();
     std::string groups() const { return stream_->groups().whole(); }
-    /// Each in the place of what was last looked for. A stream's counters and groups can't be erased.
+    /// These replace or erase the entry of the last find(). A stream's counters and groups can't be erased.
     void put(const HistoryEntry& entry);
     void erase(std::string_view name);
 
@@ -86,7 +87,7 @@ class PagedAtoms {
     CollectionHead collection_;
     CellPages pages_;
     ElementHistory history_;
-    // The one of its type.
+    // Only the member of the collection's type is set.
     std::optional<HashValue> hash_;
     std::optional<SetValue> set_;
     std::optional<ZsetValue> zset_;
@@ -102,7 +103,7 @@ class PagedAtoms {
     Texts found_;
 };
 
-/// Finds out step by step whether a collection's pages are what its head says.
+/// Checks in steps that a collection's pages match its head.
 class PageCheck {
   public:
     /// Reads about `most_bytes`. Throws as PagedAtoms does.

@@ -166,7 +166,7 @@ std::string renamed_head(std::string_view head, uint64_t collection) {
     ViewedPages pages(none);
     const size_t history_bytes = ElementHistory(paged, cell_weight(head), pages).record().size();
     std::string renamed(head);
-    // Each has the number behind its first byte.
+    // Both records hold the collection's number after their first byte.
     for (const char* const owner :
          {paged.record.data(), paged.dots.end() - history_bytes, head.end() - PageOwner::kBytes})
         store_le(renamed.data() + (owner - head.data()) + 1, collection);
@@ -213,10 +213,10 @@ std::optional<std::string> whole_cell(std::string_view head, PageSet& pages) {
     if (read_string_head(cell)) return whole_string_cell(cell, shares.elements);
     const CollectionHead paged = *read_collection(cell.collections[0]);
     const ValueType type = paged.type;
-    // A list's next change finds out what redis-server would call it.
+    // A list's next change determines the encoding that redis-server would report.
     const std::string record = record_of_elements(type, Elements(type, paged.record, &shares.elements).all(),
                                                   type != ValueType::list);
-    const Elements elements(type, record);  // in their order there
+    const Elements elements(type, record);  // in the record's order
     ElementHistory history(paged, cell_weight(head), shares.history);
     const auto atoms = history.atoms_of(elements.all());
     if (!atoms) return std::nullopt;

@@ -127,7 +127,7 @@ class Joiner {
 
     // ---- a stream's counters and groups
 
-    /// The rest stands in the head: none of that copy's pages is read.
+    /// The rest of the state is in the head, so none of that copy's pages is read.
     void take_state(std::string_view groups) {
         PagedAtoms theirs(theirs_, pages_);
         if (const auto counters = theirs.find({{Elements::kCounters}, {}})) atoms_.put(*counters);
@@ -136,7 +136,7 @@ class Joiner {
         atoms_.put(entry);
     }
 
-    /// False when one of the two has gone with a racing DEL.
+    /// Returns false if a concurrent DEL has removed the counters or the groups.
     bool choose_state(std::vector<Atom> state) {
         const auto name_of = [](const Atom& atom) { return atom.element.name; };
         for (const std::string_view name : {Elements::kCounters, Elements::kGroups})
@@ -163,7 +163,7 @@ class Joiner {
     PageSet& pages_;
     PagedAtoms atoms_;
     PagedJoinLimits limits_;
-    std::string rest_;  // the result, but for the collection
+    std::string rest_;  // the resulting cell without its collection
     size_t dropped_ = 0;
     Texts texts_;
 };
@@ -201,7 +201,7 @@ PagedJoin join_into_pages(std::string_view head, PageSet& pages, std::string_vie
         return true;
     });
     Joiner joiner(head, pages, whole, limits);
-    // After a racing DEL, what stays is less work than what goes.
+    // After a concurrent DEL, collecting the survivors is cheaper than erasing the rest.
     if (going > all - all / 4)
         return joiner.whole(joiner.collect(*read_atoms(added), 0, kLastAtomPosition, goes));
     return joiner.in_place({whole, added, removed});

@@ -1,7 +1,7 @@
-// Joins another copy into a collection in pages (paged_cell.h) by changing only the elements that differ. The
-// result is that of merge_cells() on the whole cells.
+// Merges another copy into a collection in pages (paged_cell.h) by changing only the elements that differ.
+// The result is that of merge_cells() on the whole cells.
 //
-// On the thread of the pages; throws as PagedAtoms does (paged_atoms.h).
+// Thread rule: the thread of the pages; throws as PagedAtoms does (paged_atoms.h).
 #pragma once
 
 #include <cstddef>
@@ -13,7 +13,7 @@
 
 namespace torc {
 
-/// What another copy knows better. Atoms are encoded (atom_codec.h).
+/// The changes that another copy has and this one lacks. Atoms are encoded (atom_codec.h).
 struct CopyDifference {
     std::string_view cell;         // its head, or all of it
     std::string_view added;        // its atoms that this copy hasn't seen
@@ -27,16 +27,16 @@ struct PagedJoinLimits {
 };
 
 struct PagedJoin {
-    /// The next head. Or a whole cell: then the pages' changes have to be dropped.
+    /// The next head, or a whole cell. With a whole cell the pages' changes must be dropped.
     std::string cell;
     size_t dropped = 0;  // for the cap on siblings
 };
 
-/// Costs by the difference. Where both sides have changed a stream, also by the entries that its groups have
-/// passed.
+/// The cost is proportional to the difference. If both sides have changed a stream, it also grows with the
+/// entries that its groups have passed.
 PagedJoin join_difference(std::string_view head, PageSet& pages, const CopyDifference& difference,
                           const PagedJoinLimits& limits);
-/// The same with a sound whole cell; the difference takes a look at each dot.
+/// Like join_difference() for a sound whole cell. Finding the difference reads every dot.
 PagedJoin join_into_pages(std::string_view head, PageSet& pages, std::string_view whole,
                           const PagedJoinLimits& limits);
 

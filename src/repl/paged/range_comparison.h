@@ -1,8 +1,9 @@
-// Finds what another replica's copy of a collection in pages knows better than this one's, in bounded steps.
+// Finds, in bounded steps, the changes that a peer's copy of a paged collection has and this node's lacks.
 //
-// What the peer has added, the asker's context tells. What it has removed has left no trace: so the asker
-// sends a sum for each range of positions (paged_atoms.h), and where the peer's is another, it lists what it
-// still has. Both read all their dots; the bus carries an eighth of a byte for each, and the difference.
+// The asker's context identifies the elements that the peer has added. Removed elements leave no trace, so
+// the asker sends a sum for each range of positions (paged_atoms.h). Where the peer's sum differs, it lists
+// the elements that it still has. Both sides read all their dots. The bus carries an eighth of a byte for
+// each, plus the difference.
 //
 //   question   [text: the asker's cell without elements][first position], then for each range
 //              [its last position less its first][sum 8]
@@ -12,7 +13,7 @@
 //
 // Positions are varints. The peer answers from one snapshot; the asker's copy may be written meanwhile.
 //
-// On the thread of the pages; throws as PagedAtoms does.
+// Thread rule: the thread of the pages; throws as PagedAtoms does.
 #pragma once
 
 #include <cstdint>
@@ -38,7 +39,7 @@ class RangeComparison {
     bool take(PagedAtoms& mine, std::string_view answer);
 
     bool is_done() const { return is_done_; }
-    /// So far. It views this.
+    /// The difference found so far. It points into this object.
     CopyDifference difference() const { return {theirs_, added_, removed_, groups_}; }
 
   private:

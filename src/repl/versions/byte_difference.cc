@@ -1,6 +1,6 @@
-// Both runs are walked side by side. Where they part, the next place is sought at which they go on together:
-// first at the same distance, then within windows that grow with what was changed. Texts of collections
-// repeat themselves, so the longest common run decides, not the nearest.
+// Both byte strings are walked side by side. At a mismatch, the next common run is sought first at the same
+// offset, then within windows that grow with the change. Collections repeat themselves, so the longest common
+// run wins, not the nearest.
 #include "repl/versions/byte_difference.h"
 
 #include <algorithm>
@@ -16,15 +16,15 @@ namespace {
 
 /// A shorter common run isn't worth its step.
 constexpr size_t kLeastRun = 16;
-/// So long a run is no accident.
+/// A common run of this length is no coincidence.
 constexpr size_t kLongRun = 1024;
-/// How far bytes that were written over others are looked past.
+/// The search at the same offset passes this many overwritten bytes.
 constexpr size_t kNear = 24;
 constexpr size_t kFirstWindow = 128, kWidestWindow = 4096;
-/// In bytes of windows: what is changed all over isn't worth the search.
+/// The search budget, in bytes of windows. Data that has changed everywhere isn't worth more.
 constexpr size_t kLeastEffort = 4096;
 
-/// Of both, at most `most`.
+/// The length of the common prefix, up to `most`.
 size_t common_run(std::string_view a, std::string_view b, size_t most = SIZE_MAX) {
     const size_t end = std::min({a.size(), b.size(), most});
     size_t at = 0;
@@ -47,10 +47,10 @@ size_t common_end(std::string_view a, std::string_view b) {
     return at;
 }
 
-/// Where both go on together: behind so many bytes of either.
+/// The offsets in both strings at which a common run begins.
 struct Meeting {
     size_t left_out = 0, added = 0;
-    size_t run = 0;  // at least so long; 0: they never meet again
+    size_t run = 0;  // the run's minimum length; 0 if there is none
 };
 
 class Comparison {
@@ -106,7 +106,7 @@ class Comparison {
             look_within(std::min(window_, kWidestWindow), best);
             if (best.run >= 2 * kLeastRun || all || window_ >= kWidestWindow || effort_left_ == 0) break;
         }
-        // Short runs may be by accident, of elements that are like each other: then it pays to look further.
+        // A short run may be a coincidence of similar elements, so it pays to look further.
         window_ = 2 * best.run >= window_ ? kFirstWindow : std::min(window_ * 2, kWidestWindow);
         return best;
     }
@@ -128,7 +128,7 @@ class Comparison {
         const size_t places = std::bit_ceil(2 * window);
         constexpr uint16_t kNone = UINT16_MAX;
         std::fill_n(places_.begin(), places, kNone);
-        // From the end, so that the first of several stays.
+        // Going backwards keeps the first of equal positions.
         for (size_t at = old_end; at-- > 0;)
             if (at + kGram <= before_.size())
                 places_[place_of(before_.data() + at, places)] = static_cast<uint16_t>(at);
@@ -142,7 +142,7 @@ class Comparison {
         }
     }
 
-    std::string_view before_, after_;  // what is left of them
+    std::string_view before_, after_;  // the parts not yet compared
     const ChangeShape shape_;
     size_t window_ = kFirstWindow, effort_left_;
     std::array<uint16_t, 2 * kWidestWindow> places_;

@@ -16,7 +16,7 @@ namespace {
 constexpr size_t kKeysPerTick = 4096;
 constexpr size_t kKeysAtOnce = 512;  // of one shard
 constexpr size_t kMostReading = 64;  // shards
-/// What can't be read, or was refused, comes again.
+/// A key is tried again after this time if its read or its deletion has failed.
 constexpr int64_t kAgainMs = 5'000;
 
 /// For a cell that is due: true if the key itself stays.
@@ -89,7 +89,7 @@ bool Expirer::take_due(Batch& batch) {
     return !batch.refs.empty();
 }
 
-/// Deletes what is there of the batch. True when nothing is left to wait for.
+/// Deletes the batch's keys that have been read. Returns true when none is left.
 bool Expirer::expire(Batch& batch) {
     const RingTable& ring = peers_.plans.ring();
     std::vector<std::string> leaderless = {"expire"}, linearizable = {"expire"};

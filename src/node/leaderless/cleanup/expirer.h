@@ -1,9 +1,8 @@
-// Keys whose time has passed are deleted, on a cluster, by the node that decides for them: a write that the
-// other replicas are sent. Which keys, an index tells (keyspace/cluster_state/due_index.h): those on the disk
-// are read when their time has come, and nothing else is. Linearizable keys are deleted by their group's
-// leader, in an entry. The index also lists hashes by their first field's time; field_expirer.h gets those.
+// Active expiry on a cluster. A key's coordinator deletes it with a replicated write, and a linearizable
+// key's leader with an entry. An index (keyspace/cluster_state/due_index.h) names the due keys, so no others
+// are read from disk. It also lists hashes by their first field's expiry, and those go to field_expirer.h.
 //
-// On its worker's thread.
+// Thread rule: its worker's thread.
 #pragma once
 
 #include <cstdint>

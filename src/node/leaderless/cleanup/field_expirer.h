@@ -30,7 +30,7 @@ class FieldExpirer final : public DueHashes {
 
     void add(DbId db, std::string_view key) override;
     bool is_full() const override;
-    /// Goes on after whatever has held the steps up.
+    /// Resumes the steps if something has stalled them.
     void on_timer() { run_soon(); }
 
   private:
@@ -45,7 +45,7 @@ class FieldExpirer final : public DueHashes {
     Hashes hashes_;  // queued, or waiting for the reply to a step
     std::deque<Hashes::iterator> queue_;
     bool is_posted_ = false;
-    std::shared_ptr<bool> lives_ = std::make_shared<bool>();  // for what was posted
+    std::shared_ptr<bool> lives_ = std::make_shared<bool>();  // guards posted tasks
     std::unique_ptr<BusExecutor> executor_;                   // null until it is needed
 };
 

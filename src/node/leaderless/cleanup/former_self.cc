@@ -50,7 +50,7 @@ Result<void> move_node(Disk& disk, const std::string& directory, const std::stri
     if (auto made = disk.make_directory(aside); !made) return made;
     if (auto marked = replace_file(disk, path_in(aside, kReplacedMarkName), ""); !marked) return marked;
     if (auto moved = move_durably(disk, directory, aside, *names); !moved) return moved;
-    // Last: data that stayed without it would pass for a new node's.
+    // The identity moves last, because data without it would be taken for a new node's.
     return move_durably(disk, directory, aside, {std::string(kNodeFileName)});
 }
 

@@ -1,7 +1,7 @@
-// `cluster-replace` with the directory's own id: how a node that early reaping has left behind comes back.
-// Its log and identity move to `replaced-<id>`, so that it starts empty and under a new id. Nothing is
-// erased, for an acknowledged write may be nowhere else. A server that is started on that folder is the old
-// node as a stranger: it offers what it has, and is left with what no owner knows.
+// Brings back a node that is below the minimum GC epoch, through `cluster-replace` with its own id. Its log
+// and identity move to `replaced-<id>`, so it starts empty and under a new id. Nothing is erased, because an
+// acknowledged write may exist nowhere else. A server that is started on that folder offers its keys as a
+// non-member, and keeps those that no owner knows.
 //
 // Blocks on the disk.
 #pragma once
@@ -15,7 +15,8 @@
 
 namespace torc {
 
-/// In the folder, until its node has learned that it is out of the ring. It may start although it is behind.
+/// This file lets the old node start although it is behind. It stays until that node learns that it has left
+/// the ring.
 inline constexpr std::string_view kReplacedMarkName = "REPLACED";
 
 std::string former_self_path(const std::string& directory, NodeId id);

@@ -13,7 +13,7 @@
 namespace torc {
 namespace {
 
-/// No log reaches so far: whatever the directory holds is from before the log was switched off.
+/// No log reaches this LSN. It marks a directory whose data predates switching the log off.
 constexpr Lsn kUnlogged = UINT64_MAX;
 
 }  // namespace
@@ -30,13 +30,15 @@ Result<void> RoundFile::open(bool has_gaps) {
     Disk& disk = node_.environment.disk;
     const std::string loss_mark = fmt::format("{}/{}", directory_, kLossMarkName);
     const bool is_marked = disk.exists(loss_mark);
-    // Without a fence in the file nothing was reaped early: the others have the tombstones that it has lost.
+    // Without a fence in the file nothing was purged early, so the other members still have the lost
+    // tombstones.
     if ((has_gaps || is_marked) && *notes && (*notes)->fence != 0) (*notes)->reached = 0;
     rounds_.open(*notes, node_.cluster->topology()->ring->state(), node_.cluster->is_empty());
     is_replaced_ = disk.exists(fmt::format("{}/{}", directory_, kReplacedMarkName));
     if (has_to_stop()) return fail(ErrorKind::refused, remedy());
     if (is_marked && rounds_.reached() >= rounds_.fence()) (void)disk.remove(loss_mark);
-    // Now, for a log that was too short grows, and a newer ring makes a directory without notes look new.
+    // Save at once: a log that was too short will grow, and under a newer ring a directory without the file
+    // looks new.
     step();
     return {};
 }

@@ -27,7 +27,7 @@ class RoundFile {
     /// When the cells are loaded, and before the node talks to others. Refuses a directory that is behind.
     /// `has_gaps`: recovery has missed records. That counts as behind, and so does engine/format/loss_mark.h.
     Result<void> open(bool has_gaps = false);
-    /// Saves what the rounds want saved; what fails is tried again by the next call.
+    /// Saves the state of the rounds if it has changed. The next call retries after a failure.
     void step();
 
   private:
@@ -41,7 +41,7 @@ class RoundFile {
     const std::string directory_;
     RepeatedWarning trouble_;
     bool is_replaced_ = false;  // kReplacedMarkName is there
-    bool is_outdated_ = true;   // what the file says of the log
+    bool is_outdated_ = true;   // the file's LSN needs an update
 };
 
 }  // namespace torc

@@ -8,9 +8,10 @@
 namespace torc {
 namespace {
 
-/// Work hands its cells on once at most: a group of writes to single ones, a join to its command.
+/// An operation passes its cells on at most once: a batch of writes to single writes, a quorum read to its
+/// command.
 constexpr unsigned kWaitsPerRound = 2;
-/// For who had no link, or another ring.
+/// The report is repeated for members that had no link or another ring.
 constexpr int64_t kTellAgainMs = 1'000;
 
 }  // namespace

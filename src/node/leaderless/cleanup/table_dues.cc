@@ -70,7 +70,8 @@ void TableDues::on_timer() {
     });
 }
 
-/// The cursors start anew whenever references are dropped, so each dropped key's time is still ahead of them.
+/// The cursors start again whenever references are dropped, so each dropped key's time is still ahead of
+/// them.
 void TableDues::follow_merges() {
     const LocalReplica& local = peers_.local;
     Store& store = local.store();

@@ -39,7 +39,7 @@ class TableRepair {
 
     void repair(ShardId shard);
     void start_forgetting(ShardId shard);
-    /// Has some of the collections fetched anew. Returns true when none is left.
+    /// Fetches some of the collections again. Returns true when none is left.
     bool finish(Progress& progress);
 
     PeerLayer& peers_;

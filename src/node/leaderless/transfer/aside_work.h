@@ -13,13 +13,14 @@
 
 namespace torc {
 
-/// It ends when the work does, however long that takes.
+/// Keeps the background work among the pending operations. It has no deadline.
 struct AsideOp final : BusOp {
     std::shared_ptr<bool> lives = std::make_shared<bool>();
     bool on_deadline() override { return false; }
 };
 
-/// A function by which any thread has then(outcome) run on the coordinator's. Only its first call counts.
+/// Returns a function that any thread may call to run then(outcome) on the worker. Only its first call
+/// counts. A corrupt copy is repaired from the other replicas.
 template <class Outcome, class Then>
 auto way_back(PeerLayer& peers, std::string_view key, Then then) {
     const AsideOp& op = peers.ops.add(std::make_unique<AsideOp>(), peers.clock.request_timeout_ms());
@@ -35,12 +36,12 @@ auto way_back(PeerLayer& peers, std::string_view key, Then then) {
     };
 }
 
-/// One of its own, for another thread.
+/// Returns a separate CellStore for use on another thread.
 inline CellStore cell_store_of(PeerLayer& peers) {
     return {peers.local.store(), peers.cluster};
 }
 
-/// The key may have got elements that commands are blocked for.
+/// Wakes the commands that are blocked on the key, which may have got elements.
 inline void wake_waiters(const LocalReplica& local, const std::string& key) {
     if (local.run().has_waiting()) local.run().ready.emplace_back(0, key);
     local.wake_blocked();

@@ -11,11 +11,11 @@ namespace torc {
 namespace {
 
 constexpr size_t kMostPerhaps = 4096;
-/// They are kept for so long, or twice, after they were last asked for: longer than who was told "later"
-/// takes to come back.
+/// A record is kept for one to two of these periods after its last use, which is longer than a caller waits
+/// to retry.
 constexpr int64_t kKeptMs = 2000;
 
-/// A record is read with what lies behind it.
+/// Frees the bytes that were read beyond the record's end.
 void shrink(StoredRecord& stored) {
     const size_t key_size = stored.key.size(), size = key_size + stored.value.size();
     std::string bytes;
@@ -105,7 +105,7 @@ void ColdRecords::read_on() {
             if (reading->records.contains(units)) continue;
             auto stored =
                 store.read(asked.space, make_key_ref(asked.name, asked.slot, store.hash_seed()), {units});
-            // What the disk refuses at the moment is asked for again; what is damaged won't get better.
+            // A failed read is retried later. A damaged record is reported, because a retry won't help.
             if (!stored && stored.error().kind != ErrorKind::corrupt) continue;
             Kept& kept = reading->records[units];
             kept.asked = asked;

@@ -1,10 +1,10 @@
-// Records that background work wants from the disk: read on a thread that may block, in the log's order, and
-// kept until they're used, or until nobody has asked for them for a while. Counted as the store's memory.
+// A cache of records for background work. They are read on a thread that may block, in the log's order, and
+// kept until they are used or have been idle for a while. They count as the store's memory.
 //
-// Somebody who can't go on without a record gets it. What is only likely to be needed is read while all that
-// is kept stays below a bound; who doesn't find it there asks again.
+// A record that is needed now is always read. One that is only likely to be needed is read while the cache is
+// below its bound.
 //
-// On its worker's thread.
+// Thread rule: its worker's thread.
 #pragma once
 
 #include <atomic>
@@ -29,20 +29,19 @@ class ColdRecords {
 
     void set_bound(size_t bytes) { bound_ = bytes; }
     enum class Need : uint8_t { now, perhaps };
-    /// Null: not read yet, and wanted from now on. One that can't be read is `value_damaged`, and has no key
-    /// when not even that can be.
-    /// This call takes an address of the log.
+    /// Takes an address in the log. Returns null, and schedules the read, if the record isn't cached. A
+    /// damaged record has `value_damaged` set, and an empty key if its header is damaged too.
     const StoredRecord* find(LogAddress address, Need need);
     /// Takes any address that a lookup of the key gave.
     const StoredRecord* find(SpaceId space, const KeyRef& key, LogAddress address, Need need);
-    /// It has been used.
+    /// Drops a record that has been used.
     void drop(LogAddress address);
-    /// Takes what the disk has given since.
+    /// Adds the records of a finished read to the cache.
     void take_read();
-    /// The same, and has it read all that is wanted by now, if it has nothing to do: to be called when all
-    /// who want something have said so, since one after the other would cost each a tick.
+    /// Calls take_read(), and starts reading all wanted records unless a read is running. Call it after a
+    /// batch of find() calls, because each read takes a tick.
     void read_on();
-    /// Now and then.
+    /// Drops idle records. Call it at each tick.
     void age(int64_t now_ms);
 
   private:
@@ -72,7 +71,7 @@ class ColdRecords {
     size_t bound_ = 1 << 20;
     size_t bytes_ = 0;
     std::shared_ptr<Reading> reading_ = std::make_shared<Reading>();
-    Records recent_, older_;  // asked for lately; not since
+    Records recent_, older_;  // used in this period; in the one before
     Wanted wanted_, perhaps_;
     int64_t aged_ms_ = 0;
 };

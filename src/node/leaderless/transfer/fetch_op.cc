@@ -25,9 +25,9 @@ class FetchOp final : public BusOp {
           fetch_(std::make_shared<CollectionFetch>(cell_store_of(peers), local_.watches(), head.key,
                                                    head.cell, local_.run().siblings.most(head.key))) {}
 
-    /// Has the next step run, unless something is in its way.
+    /// Starts the next step, unless it has to wait.
     void go_on() {
-        // The shard may have been proven by an earlier head of this key.
+        // The shard may count as in sync because of an earlier head of this key.
         peers_.cluster.prolong_take_over(shard_of(key_slot(key_)), peers_.clock.now_ms());
         if (phase_ != Phase::waiting || !may_go_on()) return;
         phase_ = Phase::running;
@@ -77,7 +77,7 @@ class FetchOp final : public BusOp {
         deadline_ms = peers_.clock.now_ms() + PageSnapshots::kIdleMs;
         ReadMessage message{number, true, {key_}};
         message.question = *question;
-        // On a new link the peer may be a new process, which numbers its snapshots anew.
+        // On a new link the peer may be a new process, which numbers its snapshots again.
         return (is_lost_ || !peers_.links.send(peer_, message)) && end(false);
     }
 
@@ -96,7 +96,7 @@ class FetchOp final : public BusOp {
     const NodeId peer_;
     const std::string key_;
     const std::function<void(bool)> done_;
-    const std::shared_ptr<CollectionFetch> fetch_;  // another thread's while it's running
+    const std::shared_ptr<CollectionFetch> fetch_;  // a running step uses it on another thread
     Phase phase_ = Phase::waiting;
     std::optional<std::string> answer_;
     bool is_lost_ = false;

@@ -1,5 +1,5 @@
-// Runs a fetch of a heavy collection (keyspace/cells/collection_fetch.h) over the bus: one at a time for a
-// key, within `transfer-rate`, and for as long as the peer goes on answering.
+// Fetches a heavy collection (keyspace/cells/collection_fetch.h) over the bus, within `transfer-rate`. A key
+// has one fetch at a time, which lasts as long as the peer answers.
 //
 // Thread rule: the coordinator's. `done` is called there, later, unless the coordinator has stopped.
 #pragma once
@@ -14,11 +14,12 @@ namespace torc {
 
 struct PeerLayer;
 
-/// `head`: a valid one that the peer has sent. True: this copy has all of it, though the log may not yet.
+/// `head` is a valid head from the peer. `done` gets true if this copy now covers it; the log may not have
+/// been written yet.
 void fetch_collection(PeerLayer& peers, NodeId peer, const Change& head,
                       std::function<void(bool joined)> done);
 
-/// The peer's side. `answer` is null when it's refused.
+/// Answers a question of a peer's fetch. `answer` is null for a refusal.
 void answer_fetch_aside(PeerLayer& peers, std::string_view key, std::string_view question,
                         std::function<void(const std::string* answer)> done);
 

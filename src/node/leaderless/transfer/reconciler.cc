@@ -14,7 +14,7 @@ namespace torc {
 namespace {
 
 constexpr int64_t kReconcileMs = 30'000;
-/// After a failure: who refuses a whole cell isn't sent it with each write.
+/// The pause after a failure, so that a peer that refuses a whole cell isn't sent it with each write.
 constexpr int64_t kRestMs = 1000;
 
 std::string first_cell(std::string_view changes) {
@@ -70,7 +70,7 @@ class Reconciler::Op final : public BusOp {
         phase_ = phase;
         return !peers_.links.send(peer_, message) && fail();
     }
-    /// For who comes back with a result, when this may be over.
+    /// Returns a callback that does nothing once this operation has ended.
     template <class Outcome>
     std::function<void(Outcome)> then(bool (Op::*next)(Outcome)) {
         phase_ = Phase::running;
@@ -88,7 +88,7 @@ class Reconciler::Op final : public BusOp {
         digest_ = cell_digest(mine);
         if (digest_ == cell_digest(theirs_)) return succeed();
         const bool has_all = has_all_of(mine, theirs_);
-        // With equal contexts, too: the cap on siblings may have left each with others.
+        // This includes equal contexts: the cap on siblings may have left different values on each side.
         both_lack_ = has_all == has_all_of(theirs_, mine);
         if (both_lack_) return pull(0);
         return has_all ? push() : pull(digest_);
@@ -122,7 +122,7 @@ class Reconciler::Op final : public BusOp {
         return both_lack_ ? push_whole() : succeed();
     }
 
-    /// Deltas are sent as they're found, up to the last: this thread's next write then fits.
+    /// Sends all deltas up to the newest, so that this thread's next write fits.
     bool push() {
         std::string changes;
         if (!peers_.cluster.deltas.append_since(changes, shard_of(key_slot(key_)), key_, cell_digest(theirs_),
@@ -139,7 +139,7 @@ class Reconciler::Op final : public BusOp {
                                : send(Phase::pushing, MergeMessage{number, MergeReason::repair, changes});
     }
 
-    /// False when another thread is at the same: this one looks again afterwards.
+    /// Returns false if another thread is transferring the same cell. This one then checks again later.
     bool take_turn() {
         if (!claim_ && !claim_.take(peers_.cluster.transfers, peer_, key_)) phase_ = Phase::yielding;
         return static_cast<bool>(claim_);
@@ -166,8 +166,8 @@ class Reconciler::Op final : public BusOp {
     const NodeId peer_;
     const std::string key_;
     Phase phase_ = Phase::asking;
-    std::vector<Done> served_, waiting_;  // by this round; for the next
-    bool is_new_ = false;                 // who has begun it is still to be noted
+    std::vector<Done> served_, waiting_;  // callers of this round; of the next
+    bool is_new_ = false;                 // the first caller isn't registered yet
     std::string theirs_;
     uint64_t digest_ = 0;
     bool both_lack_ = false;

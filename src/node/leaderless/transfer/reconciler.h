@@ -1,9 +1,9 @@
-// Brings two replicas' copies of a cell in pages (repl/paged/paged_cell.h) together, when a delta didn't fit
-// or their heads differ. Both heads are read; who lacks something gets the deltas since its own copy, or,
-// where the backlog hasn't got them, the whole cell. A heavy collection it fetches (fetch_op.h).
+// Reconciles two replicas' copies of a paged cell (repl/paged/paged_cell.h), when a delta didn't fit or their
+// heads differ. A side that is behind gets the missing deltas, or the whole cell if the backlog lacks them. A
+// heavy collection is fetched in steps (whole_cell_ops.h).
 //
-// That may be expensive, and all who use a busy key want it at once. So there's one round at a time for a key
-// and a peer, and the next serves all who came meanwhile.
+// That may be expensive, and all commands on a busy key need it at once. So a key and a peer have one round
+// at a time, and the next round serves all callers that arrived meanwhile.
 //
 // Thread rule: its worker's.
 #pragma once
@@ -25,17 +25,17 @@ class Reconciler {
   public:
     explicit Reconciler(PeerLayer& peers) : peers_(peers) {}
 
-    /// True: each side has all that the other had at the call.
+    /// `good` means that each side has all that the other had at the call.
     using Done = std::function<void(bool good)>;
-    /// `done` is called once, and later. False, and it never is, when there's no link to the peer or one of
-    /// the keys has failed within the last second.
+    /// Calls `done` once, later. Returns false instead if there is no link to the peer, or one of the keys
+    /// has failed within the last second.
     bool reconcile(NodeId peer, std::span<const std::string_view> keys, Done done);
-    /// For who looks again by itself: nothing happens while a round is under way.
+    /// Begins a round without a callback, unless one is running.
     void want(NodeId peer, std::string_view key);
 
   private:
     class Op;
-    /// Null when it can't be begun.
+    /// Returns null if no round can begin.
     Op* op_for(NodeId peer, std::string_view key);
 
     PeerLayer& peers_;

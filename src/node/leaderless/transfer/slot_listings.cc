@@ -9,10 +9,10 @@
 namespace torc {
 namespace {
 
-/// Of one key, with the table's share. Longer keys are few, and seldom much longer.
+/// The estimated memory of one key, including its share of the hash table.
 constexpr size_t kKeyBytes = sizeof(SlotListings::Keys::value_type) + 64;
-/// Who was told "later" comes back with the next tick. What isn't asked for for so long may make room, and
-/// for so long goes.
+/// A listing may be evicted after the first of these idle times, and is dropped after the second. Callers
+/// retry at each tick.
 constexpr int64_t kLeftMs = 500;
 constexpr int64_t kListingKeptMs = 2000;
 

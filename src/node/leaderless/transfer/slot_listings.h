@@ -1,10 +1,10 @@
-// What the disk holds of a slot, as far as comparing copies needs it: each cold key with its cell's digest.
-// The values are read on a thread that may block, and dropped there. A table's part is read as one range.
+// Lists a slot's cold keys with the digests of their cells, for anti-entropy. The values are read on a thread
+// that may block, and dropped there. A table's part is read as one range.
 //
-// A slot is listed whole or not at all, so room is given by slot: those that are begun get done, others wait
-// until one hasn't been asked for for a while. One always gets room. Counted as the store's memory.
+// A slot is listed whole or not at all. At the memory bound, new listings wait until an old one is idle, but
+// one listing always fits. They count as the store's memory.
 //
-// On its worker's thread; what takes a slot's entries under the slot's lock.
+// Thread rule: its worker's thread. Calls that take a slot need its shard's lock.
 #pragma once
 
 #include <array>
@@ -31,7 +31,7 @@ namespace torc {
 class SlotListings {
   public:
     struct ColdKey {
-        std::string key;  // "": its head is damaged
+        std::string key;  // empty if the record's header is damaged
         uint64_t digest = 0;
         bool damaged = false;
         uint32_t value_length = 0, padded_size = 0;
@@ -43,16 +43,16 @@ class SlotListings {
     SlotListings(const SlotListings&) = delete;
     SlotListings& operator=(const SlotListings&) = delete;
 
-    /// Of all that is kept.
+    /// Bounds the memory of all listings.
     void set_bound(size_t bytes) { bound_ = bytes; }
     using Visit = std::function<void(const ColdKey& key, LogAddress address)>;
     /// Visits the slot's keys that are on disk only, or those of one Merkle leaf. `visit` may erase its key.
     /// Returns false, without a visit, if they haven't all been read yet.
     bool visit_cold(SlotId slot, std::optional<unsigned> leaf, const Visit& visit);
-    /// As of ColdRecords.
+    /// These two work like those of ColdRecords.
     void take_read();
     void read_on();
-    /// Now and then.
+    /// Drops idle listings. Call it at each tick.
     void age(int64_t now_ms);
 
   private:
@@ -81,7 +81,7 @@ class SlotListings {
         Keys keys;                             // only touched by the worker while not busy
         std::vector<TableRead> tables;         // likewise
     };
-    /// Null: not yet.
+    /// Returns null until all of the slot has been read.
     const Listing* find(SlotId slot, std::span<const LogAddress> cold);
     void visit_if_current(SlotId slot, const ColdKey& key, const Keys& logged, const Visit& visit);
     static void read_table(TableRead& read);

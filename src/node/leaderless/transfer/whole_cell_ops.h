@@ -1,6 +1,6 @@
-// What keyspace/cells/whole_cells.h does, as operations of a worker: it's done on a thread that may block,
-// and the worker is told afterwards. Joining and paging hold the shard's lock, so the node counts as busy
-// while they take long (docs/internals/busy-nodes.md).
+// Runs the functions of keyspace/cells/whole_cells.h and collection_fetch.h on a thread that may block, and
+// reports back to the worker. Merging and paging hold the shard's lock, so the node counts as busy while they
+// take long (docs/internals/busy-nodes.md).
 //
 // Thread rule: the coordinator's. `done` is called there, later, unless the coordinator has stopped.
 #pragma once
@@ -19,12 +19,12 @@ struct PeerLayer;
 void read_missing_aside(PeerLayer& peers, std::string_view key, const MissingTerms& terms,
                         std::function<void(std::string_view changes)> done);
 
-/// See join_whole(). Not while the log has no room or writes are paused; the log needn't have been written by
-/// `done`. What a collection's head stands for is fetched from the peer (fetch_op.h).
+/// See join_whole(). Don't call it while the log has no room or writes are paused. `done` may come before the
+/// log is written. For a collection's head, the elements are fetched from the peer.
 void join_whole_aside(PeerLayer& peers, NodeId peer, const Change& change,
                       std::function<void(bool joined)> done);
 
-/// See page_whole(). Nobody waits for it.
+/// See page_whole(). There is no callback.
 void page_whole_aside(PeerLayer& peers, std::string_view key);
 
 }  // namespace torc

@@ -45,7 +45,7 @@ class GroupDriver final : private GroupHost {
     void set_transfer(StateTransfer& transfer) { transfer_ = &transfer; }
     /// The promises that are on disk.
     const Promises& stored_promises() const { return promises_.stored(); }
-    /// Has the group looked at in this iteration. Call it after changing a group on this thread.
+    /// Schedules the group for this iteration. Call it after changing a group on this thread.
     void touch(GroupId group);
 
     // ---- the worker's loop, in this order

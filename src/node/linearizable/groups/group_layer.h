@@ -25,7 +25,7 @@ class GroupLayer {
     }
     /// Null on all workers but the first, and until the ring has had linearizable keys.
     GroupDriver* driver() const { return driver_.get(); }
-    /// Has the driver look at a group that this thread has changed.
+    /// Tells the driver that this thread has changed the group.
     void mark_dirty(GroupId group);
     /// Ends the driver and its transfers.
     void stop();

@@ -15,7 +15,7 @@
 
 namespace torc {
 
-/// By the node's present settings.
+/// Returns the durability that the node's present settings give.
 AckDurability durability_of(const NodeCore& node);
 
 class PromiseKeeper {

@@ -223,7 +223,7 @@ void IncomingTransfer::resume() {
     retry_ = &IncomingTransfer::apply_step;
 }
 
-/// The ring has begun its groups anew since the term, with equal copies.
+/// The ring has begun its groups again since the term, with equal copies.
 bool IncomingTransfer::is_outdated() const {
     const RingState& ring = context_.ring().state();
     return !is_in_use(ring, group_) || term_.epoch < ring.groups_since;

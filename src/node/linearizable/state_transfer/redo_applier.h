@@ -37,13 +37,13 @@ class RedoApplier {
     Result<bool> step(const RedoFile& file, int64_t now_ms);
     /// Afterwards: applies about a megabyte of the entries that follow, as one frame with their position.
     Result<void> step_tail(const RedoFile& tail, int64_t now_ms);
-    /// Has the pages freed that no key has come to name. It doesn't block.
+    /// Frees the pages that no key refers to, without blocking.
     void free_unnamed_pages();
 
     /// Rises with the entries of the tail.
     const RedoTarget& target() const { return target_; }
     uint64_t tail_offset() const { return tail_offset_; }
-    /// Of the last position that was stored.
+    /// The LSN of the last position that was stored.
     Lsn lsn() const { return lsn_; }
 
   private:

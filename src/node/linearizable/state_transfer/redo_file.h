@@ -87,7 +87,7 @@ class RedoFile {
     const GroupId group_;
     const size_t memory_bytes_;
 
-    mutable std::mutex mutex_;  // of all below
+    mutable std::mutex mutex_;  // guards the rest
     std::string path_;
     std::unique_ptr<File> file_;  // null while all records are in memory
     uint64_t written_ = kBegin;

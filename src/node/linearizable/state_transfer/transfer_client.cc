@@ -66,7 +66,7 @@ void TransferClient::on_reply(NodeId from, const TransferReply& reply) {
     if (pending.question.is_paced) rate_.spend(reply.piece.size());
     pending.answer += reply.piece;
     if (!reply.is_refused && pending.answer.size() < reply.answer_bytes) return send(pending);
-    // The checksum fails if the leader has read the answer anew between two pieces.
+    // The checksum fails if the leader has read the answer again between two pieces.
     if (reply.is_refused || (reply.offset != 0 && checksum32(pending.answer) != reply.answer_checksum)) {
         pending.answer.clear();
         pending.sequence = next_number_++;
