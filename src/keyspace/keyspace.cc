@@ -377,8 +377,10 @@ Keyspace& StoreKeyspace::in_db(unsigned db) {
     return other;
 }
 
-uint64_t StoreKeyspace::expires() const {
-    return run_.store.db_expires(physical_);
+std::optional<Result<void>> StoreKeyspace::move_to_tables() {
+    if (run_.walk.read_in_place) return fail(ErrorKind::refused, "not allowed inside a transaction");
+    if (!run_.walk.task_result) run_.walk.task = [&store = run_.store] { return store.merge_all(true); };
+    return run_.walk.task_result;
 }
 
 bool StoreKeyspace::holds(DbId physical, std::string_view key) const {

@@ -18,14 +18,11 @@
 #include "engine/store.h"
 #include "keyspace/key_news.h"
 #include "keyspace/key_refused.h"
+#include "keyspace/key_walk.h"
 #include "keyspace/lock_plan.h"
 #include "keyspace/page_overlay.h"
 #include "keyspace/past_values.h"
 #include "keyspace/sibling_rules.h"
-#include "keyspace/walks/cold_names.h"
-#include "keyspace/walks/key_listing.h"
-#include "keyspace/walks/names_ahead.h"
-#include "keyspace/walks/steps_ahead.h"
 #include "keyspace/watch.h"
 
 namespace torc {
@@ -198,14 +195,14 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     unsigned db() const override { return db_; }
     unsigned databases() const override { return static_cast<unsigned>(siblings_.size()); }
     Keyspace& in_db(unsigned db) override;
-    uint64_t size() const override;
-    uint64_t expires() const override;
+    uint64_t size() const override { return walk().size(); }
+    uint64_t expires() const override { return walk().expires(); }
     void flush(bool lazily) override;
     void swap(unsigned a, unsigned b) override;
 
-    uint64_t scan(uint64_t cursor, const Visit& visit) override;
-    void scan_slot(SlotId slot, size_t most, const Visit& visit) override;
-    std::optional<std::string_view> random_key() override;
+    uint64_t scan(uint64_t cursor, const Visit& visit) override { return walk().scan(cursor, visit); }
+    void scan_slot(SlotId slot, size_t most, const Visit& visit) override { walk().scan_slot(slot, most, visit); }
+    std::optional<std::string_view> random_key() override { return walk().random_key(); }
     bool unfinished() const override { return run_.walk.is_unfinished(); }
     void narrow_walk(std::string_view pattern) override { run_.walk.listed_pattern = pattern; }
     std::optional<Result<void>> move_to_tables() override;
@@ -261,38 +258,10 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     void tell_past(const KeyRef& key);
     /// The pages of a key's value, wherever they are.
     PageSet& open_pages(const KeyRef& key, uint64_t collection);
-    /// A cursor over the walked database. It leaves the log's records unread unless the command can't run again.
-    KeyCursor key_cursor() const;
-    /// Throws KeyRefused if a read has failed.
-    void check_read(const Result<void>& read) const;
-    /// Throws KeyRefused if a read has failed that an earlier run of the command asked for.
-    void check_earlier_reads() const;
-    /// Ends the walk with this error, by throwing it.
-    [[noreturn]] void refuse_walk(KeyRefused refused) const;
-    /// Called for each corrupt key or block that a walk meets. Throws KeyRefused if the walk must not go on.
-    virtual void check_damage(const NamedKey& /*key*/) const {}
-    /// Visits the key if it is a live one of the walked database. An unread one may leave the command unfinished().
-    void visit_key(const WalkedKey& key, const Visit& visit);
-    void visit_listed(const NamedKey& key, const Visit& visit) const;
-    /// Makes some random draws in a locked shard. Returns nothing if they meet no live key.
-    std::optional<std::string_view> draw_key(ShardId shard);
-    /// KEYS, which has all locks, needs one step; EXEC has them too, but can't wait for the disk.
-    bool lists_at_once() const { return run_.locks.holds_all() && !run_.walk.read_in_place; }
-    /// KEYS: all names as they are now. Those on disk are read with all locks given back.
-    void list(const Visit& visit);
-    /// True if a walk over the shard must go through step_ahead(), because it would wait for a table.
-    bool walks_ahead(ShardId shard) const {
-        return !run_.walk.read_in_place && run_.store.table_generation(shard) != 0;
+    virtual KeyWalk& walk() const {
+        walk_.select(watch_db(), physical_);
+        return walk_;
     }
-    /// Null if the step must be read first. The command is then unfinished().
-    const StepsAhead::Step* step_ahead(StepsAhead::Unit unit, uint64_t cursor);
-    /// Visits the keys of the walked database, without their cell names' headers.
-    void visit_names(const NameList& names, const Visit& visit) const;
-    /// Visits a slot's keys, or leaves the command unfinished().
-    void visit_slot(SlotId slot, const Visit& visit, size_t most = SIZE_MAX);
-    virtual DbId walked_db() const { return watch_db(); }
-    /// Are the shard's keys among those that list() visits?
-    virtual bool lists(ShardId) const { return true; }
 
     RunningCommand& run_;
     std::vector<std::unique_ptr<StoreKeyspace>>& siblings_;
@@ -300,7 +269,7 @@ class StoreKeyspace : public Keyspace, public LargeValues {
     DbId physical_ = 0;
     KeyRef cached_;
     Record* cached_record_ = nullptr;
-    std::string random_name_;
+    mutable KeyWalk walk_{run_};
 };
 
 /// Frees this thread's copies of paged strings that were read whole. Between the commands of an EXEC or a

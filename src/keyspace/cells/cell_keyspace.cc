@@ -8,7 +8,9 @@
 #include "base/mutant.h"
 #include "base/prefetch.h"
 #include "bus/bus_message.h"
+#include "cluster/ring/cell_levels.h"
 #include "keyspace/cells/cell_store.h"
+#include "keyspace/cells/flush_change.h"
 #include "keyspace/cluster_state/shard_plan.h"
 #include "repl/cell/cell_patch.h"
 #include "repl/cell/cell_trim.h"
@@ -41,7 +43,8 @@ void CellKeyspace::begin() {
     if (!edits_.empty()) finish_edits();
     StoreKeyspace::begin();
     if (!shown_.empty()) shown_.clear();  // of a deque it's no trifle
-    scanning_ = wants_pages_ = false;
+    cell_walk_.begin();
+    wants_pages_ = false;
     opened_in_use_ = 0;
 }
 
@@ -499,6 +502,68 @@ void CellKeyspace::log_again(std::string_view key) {
     }
     out_ = found->value();
     cached_record_ = run_.store.put(run_.batch, 0, at, found, ValueType::cell, out_, kNoExpiry);
+}
+
+// ---- whole databases
+
+unsigned CellKeyspace::databases() const {
+    const ClusterCore& cluster = run_.cells->cluster();
+    return cluster.databases_enabled.load(std::memory_order_relaxed) ? cluster.databases : 1;
+}
+
+ClusterDatabase& CellKeyspace::other_database(DbId db) {
+    return others_.try_emplace(db, *this, db).first->second;
+}
+
+void CellKeyspace::flush_database(DbId db) {
+    if (!all_have_own_level()) throw KeyRefused{kKeyOfOtherLevel};
+    for (unsigned shard = 0; shard < kShards; ++shard)
+        if (walk_of(db).lists(static_cast<ShardId>(shard))) flush_shard(static_cast<ShardId>(shard), db);
+}
+
+void CellKeyspace::flush_shard(ShardId shard, std::optional<DbId> db) {
+    if (!cell_walk_.lock(shard)) return;
+    if (db && run_.cells->cluster().cells[shard].by_db.keys(*db) == 0) return;
+    const size_t earlier_changes = run_.changes.size();
+    for (const std::string& name : load_flushed(shard, db)) {
+        run_.walk.count_flush_step();
+        if (!expire(name)) (void)erase(name);
+    }
+    if (run_.is_linearizable && all_have_own_level() && run_.changes.size() != earlier_changes) {
+        run_.changes.resize(earlier_changes);
+        append_flush(run_.changes, shard, db);
+    }
+}
+
+/// Brings the keys that a flush deletes into memory, and returns their names.
+std::vector<std::string> CellKeyspace::load_flushed(ShardId shard, std::optional<DbId> db) {
+    const auto is_flushed = [&](std::string_view name) {
+        if (db && split_cell_name(name).db != *db) return false;
+        if (is_switching_cell(*run_.topology->ring, name)) throw KeyRefused{kKeyIsSwitching};
+        return has_own_level(name);
+    };
+    const KeyCursor cursor(run_.store);
+    std::vector<std::string> names;
+    cell_walk_.check_read(cursor.walk_shard(shard, [&](const WalkedKey& key) {
+        run_.walk.count_flush_step();
+        if (key.has_name() && !is_flushed(key.key)) return;
+        if (key.is_sound()) {
+            if (cursor.load(key) != nullptr) names.emplace_back(key.key);
+            return;
+        }
+        // An entry deletes a key by its name. A tombstone needs the context, which is in the damaged value.
+        if (!key.has_name() || !run_.is_linearizable)
+            cell_walk_.check_damage({.name = key.key, .state = key.state, .slot = key.slot});
+        if (!key.has_name()) return;
+        const KeyRef damaged = make_key_ref(key.key, run_.store.hash_seed());
+        if (run_.cells->lose(run_.batch, damaged, key.address, *key.stored) && run_.is_linearizable)
+            append_change(run_.changes, key.key, {});
+    }));
+    return names;
+}
+
+void CellKeyspace::swap(unsigned, unsigned) {
+    TORC_CHECK(!"the router refuses SWAPDB on a cluster");
 }
 
 }  // namespace torc

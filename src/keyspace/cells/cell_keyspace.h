@@ -3,11 +3,6 @@
 //
 // It holds all databases, and its keys are cell names (cluster/wire/cell_name.h). Clients' commands reach it
 // through in_db().
-//
-// A walk (SCAN, KEYS, RANDOMKEY, DBSIZE) covers the shards that this node answers for: those
-// of which it's the shown_owner(); the coordinator puts the nodes' answers together, unless
-// cluster-keyspace-scope says that each node speaks for itself. SCAN's cursor is a slot, since the order
-// within a slot differs between replicas.
 #pragma once
 
 #include <deque>
@@ -21,6 +16,7 @@
 
 #include "base/scratch.h"
 #include "cluster/wire/node_id.h"
+#include "keyspace/cells/cell_walk.h"
 #include "keyspace/cells/cluster_database.h"
 #include "keyspace/cluster_state/actor_history.h"
 #include "keyspace/keyspace.h"
@@ -76,18 +72,15 @@ class CellKeyspace final : public StoreKeyspace {
     Keyspace& in_db(unsigned db) override { return database(static_cast<DbId>(db)); }
     ClusterDatabase& database(DbId db) { return db == 0 ? first_ : other_database(db); }
 
-    /// Chooses the database that the calls below count, flush and walk. Walks show keys, not cell names.
-    CellKeyspace& walking(DbId db) {
-        walked_ = db;
-        return *this;
+    /// Walks show keys, not cell names.
+    CellWalk& walk_of(DbId db) const {
+        cell_walk_.select(db, physical_);
+        return cell_walk_;
     }
-    uint64_t size() const override;
-    uint64_t expires() const override;
     /// Throws KeyRefused unless all keys have the running command's level.
-    void flush(bool lazily) override;
+    void flush_database(DbId db);
+    void flush(bool /*lazily*/) override { flush_database(0); }
     void swap(unsigned a, unsigned b) override;
-    uint64_t scan(uint64_t cursor, const Visit& visit) override;
-    std::optional<std::string_view> random_key() override;
 
     // ---- what only a cluster's node does
     /// The key's cell, or its head; empty when there's none.
@@ -135,13 +128,8 @@ class CellKeyspace final : public StoreKeyspace {
     void flush_shard(ShardId shard, std::optional<DbId> db);
 
   private:
-    void check_damage(const NamedKey& key) const override;
-    DbId walked_db() const override { return walked_; }
-    bool lists(ShardId shard) const override { return mine(shard) && keys_in(shard) != 0; }
+    KeyWalk& walk() const override { return walk_of(0); }
     ClusterDatabase& other_database(DbId db);
-    uint64_t keys_in(ShardId shard) const;  // of the walked database
-    /// A key of the walked database, for a shard in which random draws have met none.
-    std::optional<std::string_view> search_random_key(ShardId shard);
     /// The cell that an increment goes on from: an expired one is deleted first.
     std::string_view countable(const KeyRef& key);
     /// What the command sees of the key: nothing when it's absent, deleted or expired.
@@ -165,11 +153,7 @@ class CellKeyspace final : public StoreKeyspace {
     bool hidden(const CellView& view) const;
     /// For a write that follows `old`, above all that was ever stamped there.
     WriteStamp stamp(std::string_view old);
-    bool mine(ShardId shard) const;  // to show in a walk
     bool decides_alone(ShardId shard) const;
-    /// The first slot from here on that a walk has to look at: shards of ours without keys are passed by, and
-    /// all others where `passes_others`. kSlots: none.
-    unsigned next_to_walk(unsigned slot, bool passes_others) const;
 
     void note_long_context(const KeyRef& key, std::string_view cell);
     std::vector<std::string> load_flushed(ShardId shard, std::optional<DbId> db);
@@ -224,7 +208,7 @@ class CellKeyspace final : public StoreKeyspace {
 
     ClusterDatabase first_{*this, 0};
     std::map<DbId, ClusterDatabase> others_;
-    DbId walked_ = 0;
+    mutable CellWalk cell_walk_{run_};
     std::vector<Draft> drafts_;  // the oldest one first
     std::vector<std::unique_ptr<Opened>> opened_;  // used again and again
     size_t opened_in_use_ = 0;
@@ -234,7 +218,6 @@ class CellKeyspace final : public StoreKeyspace {
     std::string edit_;
     std::deque<std::string> shown_;  // counters' sums and whole cells, as views of them were given out
     std::deque<Edit> edits_;
-    bool scanning_ = false;  // scan() was called since begin()
 };
 
 }  // namespace torc

@@ -129,15 +129,15 @@ Keyspace& ClusterDatabase::in_db(unsigned db) {
 }
 
 uint64_t ClusterDatabase::size() const {
-    return cells_.walking(db_).size();
+    return cells_.walk_of(db_).size();
 }
 
 uint64_t ClusterDatabase::expires() const {
-    return cells_.walking(db_).expires();
+    return cells_.walk_of(db_).expires();
 }
 
-void ClusterDatabase::flush(bool lazily) {
-    cells_.walking(db_).flush(lazily);
+void ClusterDatabase::flush(bool /*lazily*/) {
+    cells_.flush_database(db_);
 }
 
 void ClusterDatabase::swap(unsigned a, unsigned b) {
@@ -145,15 +145,15 @@ void ClusterDatabase::swap(unsigned a, unsigned b) {
 }
 
 uint64_t ClusterDatabase::scan(uint64_t cursor, const Visit& visit) {
-    return cells_.walking(db_).scan(cursor, visit);
+    return cells_.walk_of(db_).scan(cursor, visit);
 }
 
 void ClusterDatabase::scan_slot(SlotId slot, size_t most, const Visit& visit) {
-    cells_.walking(db_).scan_slot(slot, most, visit);
+    cells_.walk_of(db_).scan_slot(slot, most, visit);
 }
 
 std::optional<std::string_view> ClusterDatabase::random_key() {
-    return cells_.walking(db_).random_key();
+    return cells_.walk_of(db_).random_key();
 }
 
 bool ClusterDatabase::unfinished() const {

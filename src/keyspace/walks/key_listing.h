@@ -3,10 +3,13 @@
 // that moment, so no lock is held during a read.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/types.h"
@@ -63,6 +66,46 @@ class KeyListing {
 
   private:
     KeyCursor cursor_;
+};
+
+/// A record of the log, as read for a walk.
+struct ColdName {
+    std::string key;
+    ValueType type = ValueType::string;
+    int64_t expire_at_ms = kNoExpiry;
+    WalkedKey::State state = WalkedKey::State::sound;
+    std::string cell;  // on a cluster; only the cell tells whether the key exists
+};
+using ColdNames = std::unordered_map<uint64_t, ColdName>;  // by LogAddress::units
+
+/// A cache of the names that earlier walks have read from disk. With it, a SCAN in small steps waits for the
+/// disk once in a hundred buckets. An entry can't be stale, because a record that moves or changes gets a new
+/// address.
+class NamesAhead {
+  public:
+    static constexpr size_t kMaxNames = 8192;  // names in each of the two generations
+
+    void keep(ColdNames names) {
+        if (recent_.size() + names.size() > kMaxNames) older_ = std::exchange(recent_, {});
+        if (names.size() <= kMaxNames) recent_.merge(std::move(names));
+    }
+    const ColdName* find(uint64_t units) const {
+        for (const ColdNames* names : {&recent_, &older_})
+            if (const auto found = names->find(units); found != names->end()) return &found->second;
+        return nullptr;
+    }
+    /// Drops the names that are one to two seconds old.
+    void age(int64_t now_ms) {
+        if (now_ms - aged_ms_ < kAgeMs) return;
+        aged_ms_ = now_ms;
+        older_ = std::exchange(recent_, {});
+    }
+
+  private:
+    static constexpr int64_t kAgeMs = 1000;
+
+    ColdNames recent_, older_;
+    int64_t aged_ms_ = 0;
 };
 
 }  // namespace torc

@@ -1,4 +1,5 @@
-// StoreKeyspace's calls on whole databases: counting and walking.
+#include "keyspace/key_walk.h"
+
 #include <memory>
 #include <utility>
 
@@ -7,7 +8,7 @@
 
 namespace torc {
 
-uint64_t StoreKeyspace::size() const {
+uint64_t KeyWalk::size() const {
     Store& store = run_.store;
     if (store.has_exact_counts() || !run_.locks.holds(Store::kUndeclaredKeys))
         return store.db_size(physical_);
@@ -22,13 +23,27 @@ uint64_t StoreKeyspace::size() const {
     return keys;
 }
 
-std::optional<Result<void>> StoreKeyspace::move_to_tables() {
-    if (run_.walk.read_in_place) return fail(ErrorKind::refused, "not allowed inside a transaction");
-    if (!run_.walk.task_result) run_.walk.task = [&store = run_.store] { return store.merge_all(true); };
-    return run_.walk.task_result;
+uint64_t KeyWalk::expires() const {
+    return run_.store.db_expires(physical_);
 }
 
-const StepsAhead::Step* StoreKeyspace::step_ahead(StepsAhead::Unit unit, uint64_t cursor) {
+uint64_t KeyWalk::keys_in(ShardId shard) const {
+    return run_.store.shard_size(physical_, shard);
+}
+
+bool KeyWalk::lock(ShardId shard) {
+    if (run_.locks.holds_all() || run_.locks.try_take_one(shard)) return true;
+    run_.walk.lock_missed = true;
+    return false;
+}
+
+/// True if a walk over the shard must go through step_ahead(), because it would wait for a table.
+bool KeyWalk::walks_ahead(ShardId shard) const {
+    return !run_.walk.read_in_place && run_.store.table_generation(shard) != 0;
+}
+
+/// Returns null if the step must be read first.
+const StepsAhead::Step* KeyWalk::step_ahead(StepsAhead::Unit unit, uint64_t cursor) {
     check_earlier_reads();
     if (run_.walk.steps == nullptr) run_.walk.steps = std::make_shared<StepsAhead>();
     const StepsAhead::Place place{unit, physical_, cursor};
@@ -40,13 +55,13 @@ const StepsAhead::Step* StoreKeyspace::step_ahead(StepsAhead::Unit unit, uint64_
     return step;
 }
 
-KeyCursor StoreKeyspace::key_cursor() const {
+KeyCursor KeyWalk::key_cursor() const {
     using LogReads = KeyCursor::LogReads;
     return KeyCursor(run_.store, physical_,
                      run_.walk.read_in_place ? LogReads::in_place : LogReads::deferred);
 }
 
-void StoreKeyspace::refuse_walk(KeyRefused refused) const {
+void KeyWalk::refuse(KeyRefused refused) const {
     // The dispatcher would run an unfinished command again.
     run_.walk.wanted.clear();
     run_.walk.listing = nullptr;
@@ -54,30 +69,31 @@ void StoreKeyspace::refuse_walk(KeyRefused refused) const {
     throw std::move(refused);
 }
 
-void StoreKeyspace::check_read(const Result<void>& read) const {
+void KeyWalk::check_read(const Result<void>& read) const {
     if (read) return;
     run_.walk_error = std::string(kWalkReadFailed) + read.error().message;
-    refuse_walk({run_.walk_error});
+    refuse({run_.walk_error});
 }
 
-void StoreKeyspace::check_earlier_reads() const {
+void KeyWalk::check_earlier_reads() const {
     if (run_.walk.task_result) check_read(*run_.walk.task_result);
 }
 
-void StoreKeyspace::visit_listed(const NamedKey& key, const Visit& visit) const {
+void KeyWalk::visit_listed(const NamedKey& key, const Visit& visit) const {
     if (key.state != WalkedKey::State::sound) {
         check_damage(key);
         if (key.state != WalkedKey::State::damaged) return;
     }
     if (key.expire_at_ms != kNoExpiry && key.expire_at_ms <= run_.now_ms) return;
-    if (const DatabaseKey name = shown(key.name); name.db == walked_db()) visit(name.key, key.type);
+    const DatabaseKey name = run_.cells != nullptr ? split_cell_name(key.name) : DatabaseKey{db_, key.name};
+    if (name.db == db_) visit(name.key, key.type);
 }
 
-void StoreKeyspace::visit_names(const NameList& names, const Visit& visit) const {
+void KeyWalk::visit_names(const NameList& names, const Visit& visit) const {
     names.visit([&](const NamedKey& key) { visit_listed(key, visit); });
 }
 
-void StoreKeyspace::visit_key(const WalkedKey& key, const Visit& visit) {
+void KeyWalk::visit_key(const WalkedKey& key, const Visit& visit) {
     if (key.state != WalkedKey::State::unread) {
         if (const auto listed = NamedKey::of(key)) visit_listed(*listed, visit);
         return;
@@ -98,38 +114,34 @@ void StoreKeyspace::visit_key(const WalkedKey& key, const Visit& visit) {
     if (const auto listed = NamedKey::of(read)) visit_listed(*listed, visit);
 }
 
-uint64_t StoreKeyspace::scan(uint64_t cursor, const Visit& visit) {
-    if (lists_at_once()) {
-        list(visit);
-        return 0;
-    }
+uint64_t KeyWalk::scan(uint64_t cursor, const Visit& visit) {
+    // KEYS has all locks, and needs one step. EXEC has them too, but can't wait for the disk.
+    if (!run_.locks.holds_all() || run_.walk.read_in_place) return scan_step(cursor, visit);
+    list(visit);
+    return 0;
+}
+
+uint64_t KeyWalk::scan_step(uint64_t cursor, const Visit& visit) {
     const ShardId shard = Store::scan_shard(cursor);
     if (walks_ahead(shard)) {
         const StepsAhead::Step* const step = step_ahead(StepsAhead::Unit::bucket, cursor);
         if (step != nullptr) visit_names(step->names, visit);
         return step != nullptr ? step->next : 0;
     }
-    if (!run_.locks.holds_all() && !run_.locks.try_take_one(shard)) {
-        run_.walk.lock_missed = true;
-        return 0;
-    }
+    if (!lock(shard)) return 0;
     const auto next = key_cursor().walk_bucket(cursor, [&](const WalkedKey& key) { visit_key(key, visit); });
     if (!next) check_read(fail(next.error()));
     return *next;
 }
 
-void StoreKeyspace::scan_slot(SlotId slot, size_t most, const Visit& visit) {
-    if (!run_.locks.holds_all() && !run_.locks.try_take_one(shard_of(slot))) {
-        run_.walk.lock_missed = true;
-        return;
-    }
-    visit_slot(slot, visit, most);
+void KeyWalk::scan_slot(SlotId slot, size_t limit, const Visit& visit) {
+    if (lock(shard_of(slot))) visit_slot(slot, visit, limit);
 }
 
-void StoreKeyspace::visit_slot(SlotId slot, const Visit& visit, size_t most) {
+void KeyWalk::visit_slot(SlotId slot, const Visit& visit, size_t limit) {
     size_t visited = 0;
     const Visit visit_some = [&](std::string_view key, ValueType type) {
-        if (visited++ < most) visit(key, type);
+        if (visited++ < limit) visit(key, type);
     };
     if (walks_ahead(shard_of(slot))) {
         if (const StepsAhead::Step* const step = step_ahead(StepsAhead::Unit::slot, slot))
@@ -138,11 +150,12 @@ void StoreKeyspace::visit_slot(SlotId slot, const Visit& visit, size_t most) {
     }
     check_read(key_cursor().walk_slot(slot, [&](const WalkedKey& key) {
         // A name that must be read first may turn out to be one of them.
-        if (visited + run_.walk.wanted.size() < most) visit_key(key, visit_some);
+        if (visited + run_.walk.wanted.size() < limit) visit_key(key, visit_some);
     }));
 }
 
-void StoreKeyspace::list(const Visit& visit) {
+/// Visits all names as they are now. Those on disk are read without locks, between two runs of the command.
+void KeyWalk::list(const Visit& visit) {
     check_earlier_reads();
     if (run_.walk.listing == nullptr) {
         run_.walk.listing = std::make_shared<KeyListing>(run_.store, physical_);
@@ -160,38 +173,38 @@ void StoreKeyspace::list(const Visit& visit) {
     run_.walk.listing = nullptr;
 }
 
-std::optional<std::string_view> StoreKeyspace::random_key() {
-    const uint64_t total = run_.store.db_size(physical_);
+std::optional<std::string_view> KeyWalk::random_key() {
+    return draw_among(run_.store.db_size(physical_));
+}
+
+std::optional<std::string_view> KeyWalk::draw_among(uint64_t total) {
     if (total == 0) return std::nullopt;
     // The n-th key over all shards, so that a full shard is met more often than one that's nearly empty.
     uint64_t n = run_.walk.random % total;
     unsigned shard = 0;
     while (shard < kShards) {
-        const uint64_t here = run_.store.shard_size(physical_, static_cast<ShardId>(shard));
+        const uint64_t here = keys_in(static_cast<ShardId>(shard));
         if (n < here) break;
         n -= here;
         ++shard;
     }
     for (unsigned step = 0; step < kShards; ++step) {
         const ShardId at = static_cast<ShardId>((shard + step) % kShards);
-        if (run_.store.shard_size(physical_, at) == 0) continue;
-        if (!run_.locks.holds_all() && !run_.locks.try_take_one(at)) {
-            run_.walk.lock_missed = true;
-            return std::nullopt;
-        }
-        if (const auto drawn = draw_key(at); drawn || unfinished()) return drawn;
+        if (keys_in(at) == 0) continue;
+        if (!lock(at)) return std::nullopt;
+        if (const auto drawn = draw_key(at); drawn || run_.walk.is_unfinished()) return drawn;
     }
     return std::nullopt;
 }
 
-std::optional<std::string_view> StoreKeyspace::draw_key(ShardId shard) {
+std::optional<std::string_view> KeyWalk::draw_key(ShardId shard) {
     // A shard that has the keys of many shards, by a hash tag, also gets their draws.
     constexpr uint64_t kDrawsPerShard = 16;
     const uint64_t mean_keys = run_.store.db_size(physical_) / kShards + 1;
     const uint64_t draws = kDrawsPerShard * (run_.store.shard_size(physical_, shard) / mean_keys + 1);
     std::optional<std::string_view> drawn;
     const Visit keep = [&](std::string_view key, ValueType) { drawn = random_name_ = key; };
-    for (uint64_t draw = 0; draw < draws && !drawn && !unfinished(); ++draw)
+    for (uint64_t draw = 0; draw < draws && !drawn && !run_.walk.is_unfinished(); ++draw)
         check_read(key_cursor().walk_random(shard, run_.walk.random + draw * 0x9e3779b97f4a7c15ULL,
                                             [&](const WalkedKey& key) { visit_key(key, keep); }));
     return drawn;

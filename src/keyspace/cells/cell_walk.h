@@ -1,0 +1,34 @@
+// The walks of a cluster node. They cover the shards that the client's node has assigned to this one, or else
+// those of which this node is the shown_owner(). SCAN's cursor is a slot, since the order within a slot
+// differs between replicas.
+//
+// Thread rule: the worker's thread.
+#pragma once
+
+#include "keyspace/key_walk.h"
+
+namespace torc {
+
+class CellWalk final : public KeyWalk {
+  public:
+    using KeyWalk::KeyWalk;
+
+    /// Call this before each command.
+    void begin() { is_scanning_ = false; }
+    uint64_t size() const override;
+    uint64_t expires() const override;
+    std::optional<std::string_view> random_key() override { return draw_among(size()); }
+    bool lists(ShardId shard) const override { return keys_in(shard) != 0; }
+    void check_damage(const NamedKey& key) const override;
+
+  private:
+    uint64_t keys_in(ShardId shard) const override;
+    uint64_t scan_step(uint64_t cursor, const Visit& visit) override;
+    std::optional<std::string_view> draw_key(ShardId shard) override;
+    bool covers(ShardId shard) const;
+    unsigned next_to_walk(unsigned slot, bool passes_others) const;
+
+    bool is_scanning_ = false;  // the command has made a step
+};
+
+}  // namespace torc
