@@ -82,36 +82,6 @@ class PageOverlay {
   private:
     class Set;
     class Stream;
-    struct StreamDeleter {
-        void operator()(Stream* stream) const;
-    };
-
-    /// The part of a Set that streams (types/common/page_stream.h), in page_overlay_stream.cc.
-    class StreamedSet : public PageSet {
-      public:
-        explicit StreamedSet(PageOverlay& overlay) : overlay_(overlay) {}
-
-        bool begin_stream(std::string_view changed_key) final;
-        bool begin_growth(std::string_view key, PageNumber bound, PageNumber new_bound) final;
-        void end_stream() final;
-        void hold(size_t bytes) final;
-        void pass() final;
-
-        /// Also drops cached pages whose records may have gone.
-        virtual void aim(SpaceId db, SlotId slot, uint64_t collection) = 0;
-        virtual bool is_changed(PageNumber page) = 0;
-        /// Undoes all changes, and returns the pages as they were with them; an erased one has no bytes.
-        using Changes = std::map<PageNumber, std::optional<std::string>>;
-        virtual Changes take_changes() = 0;
-
-      protected:
-        friend class PageOverlay;
-        friend class Stream;
-        PageOverlay& overlay_;
-        SpaceId db_ = 0;  // of the pages
-        SlotId slot_ = 0;
-        uint64_t collection_ = 0;
-    };
 
     /// A change in a record, and how to take it back.
     struct Splice {
@@ -127,9 +97,8 @@ class PageOverlay {
     bool may_run_anew() const;
     void renew_caches();
 
-    // page_overlay_stream.cc
-    bool start_streaming(const StreamedSet& set);
-    void note_streamed(StreamedSet& set, PageNumber page, size_t bytes);
+    bool start_streaming(const Set& set);
+    void note_streamed(Set& set, PageNumber page, size_t bytes);
     /// `is_stored`: the command's changes count.
     void finish_streaming(bool is_stored);
 
@@ -147,7 +116,7 @@ class PageOverlay {
     Buffer replaced_;
     unsigned step_ = 0;
     PageCache cache_;
-    std::unique_ptr<Stream, StreamDeleter> stream_;  // set once the command streams, until it ends
+    std::unique_ptr<Stream> stream_;  // set once the command streams, until it ends
 };
 
 }  // namespace torc

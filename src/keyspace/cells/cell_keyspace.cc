@@ -1,21 +1,32 @@
 #include "keyspace/cells/cell_keyspace.h"
 
 #include <algorithm>
+#include <unordered_set>
 #include <utility>
 
 #include "base/check.h"
 #include "base/config/config.h"
+#include "base/io/log.h"
 #include "base/mutant.h"
 #include "base/prefetch.h"
 #include "bus/bus_message.h"
 #include "cluster/ring/cell_levels.h"
+#include "cluster/wire/slots.h"
 #include "keyspace/cells/cell_store.h"
 #include "keyspace/cells/flush_change.h"
+#include "keyspace/cells/merge_guard.h"
 #include "keyspace/cluster_state/shard_plan.h"
+#include "keyspace/key_refused.h"
+#include "keyspace/stored_pages.h"
 #include "repl/cell/cell_patch.h"
 #include "repl/cell/cell_trim.h"
+#include "repl/cell/paged_string.h"
+#include "repl/paged/delta_replay.h"
+#include "repl/paged/paged_join.h"
+#include "repl/versions/cell_codec.h"
 #include "types/hash/hash_value.h"
 #include "types/large_string.h"
+#include "types/stream/stream_value.h"
 
 namespace torc {
 namespace {
@@ -377,6 +388,10 @@ std::string_view CellKeyspace::cell(std::string_view key) {
     return bytes_of(ref(key));
 }
 
+MergeGuard CellKeyspace::merge_guard() const {
+    return {run_.cells->cluster(), *run_.topology};
+}
+
 Merged CellKeyspace::merge(const KeyRef& key, const CellView& incoming) {
     ClusterCounters& counters = run_.cells->cluster().counters;
     size_t dropped = 0;
@@ -564,6 +579,340 @@ std::vector<std::string> CellKeyspace::load_flushed(ShardId shard, std::optional
 
 void CellKeyspace::swap(unsigned, unsigned) {
     TORC_CHECK(!"the router refuses SWAPDB on a cluster");
+}
+
+// ---- On a ring with linearizable keys: a command stays with the keys of its own level, and the
+// leader trims contexts by itself (docs/internals/linearizable.md).
+
+namespace {
+
+/// True for a command that was sent to the leader before the ring's level switch began. The switch waits for
+/// its reply. A later command would have waited at its origin, as one of its keys is switching or all are.
+bool predates_switch(const RingTable& ring, const RunningCommand& run) {
+    if (!run.is_linearizable) return false;
+    const RingState& state = ring.state();
+    const LinearizableKeys& next = state.level_switch->keys;
+    const bool regroups = next == state.linearizable && !next.empty() &&
+                          ring.level_of(next.prefixes.front()) == KeyLevel::switching;
+    return next.empty() || regroups || std::ranges::any_of(run.known, [&](const KeyRef& key) {
+               return is_switching_cell(ring, key.bytes);
+           });
+}
+
+}  // namespace
+
+bool CellKeyspace::has_own_level(std::string_view key) const {
+    const RingTable& ring = *run_.topology->ring;
+    if (!ring.has_levels()) return true;
+    return !is_switching_cell(ring, key) && is_linearizable_cell(ring, key) == run_.is_linearizable;
+}
+
+bool CellKeyspace::all_have_own_level() const {
+    const RingTable& ring = *run_.topology->ring;
+    if (!ring.has_levels()) return true;
+    return run_.is_linearizable && has_only_linearizable_cells(ring) && !ring.state().level_switch;
+}
+
+std::string_view CellKeyspace::refusal_of_undeclared(std::string_view key, bool writes) const {
+    const RingTable& ring = *run_.topology->ring;
+    if (!ring.has_levels()) return {};
+    if (is_switching_cell(ring, key) && !(is_linearizable_cell(ring, key) && predates_switch(ring, run_)))
+        return kKeyIsSwitching;
+    if (!is_linearizable_cell(ring, key)) return run_.is_linearizable ? kKeyOfOtherLevel : std::string_view();
+    if (!run_.is_linearizable) {
+        // A client that accepts stale values reads linearizable keys on a follower.
+        const bool reads_stale =
+            !writes && (has_only_linearizable_cells(ring) ||
+                        (!run_.known.empty() && is_linearizable_cell(ring, run_.known.front().bytes)));
+        if (!reads_stale) return kKeyOfOtherLevel;
+    }
+    const bool is_in_group = ring.state().has_one_group ||
+                             (!run_.known.empty() && run_.known.front().shard() == shard_of(key_slot(key)));
+    return is_in_group ? std::string_view() : kKeyOfOtherGroup;
+}
+
+std::string_view CellKeyspace::refusal_of_own_copy(std::string_view key) const {
+    if (run_.is_linearizable) return {};
+    const RingTable& ring = *run_.topology->ring;
+    const ClusterCore& cluster = run_.cells->cluster();
+    const SlotId slot = key_slot(key);
+    const ShardId shard = shard_of(slot);
+    if (!ring.decides_as_one() && std::ranges::find(run_.known, slot, &KeyRef::slot) == run_.known.end()) {
+        if (ring.owners(shard).size() < ring.state().members.size()) return kPatternOfOtherSlot;
+        if (!cluster.settled(shard)) return kKeyIsCatchingUp;
+    }
+    // The router has fetched the declared keys from their replicas.
+    const bool has_copy = ring.rank(cluster.self, shard) < cluster.placement.copies(key) ||
+                          std::ranges::find(run_.known, key, &KeyRef::bytes) != run_.known.end();
+    return has_copy ? std::string_view() : kKeyWithoutCopy;
+}
+
+void CellKeyspace::take(std::string_view key) {
+    if (const std::string_view refusal = refusal_of_undeclared(key, false); !refusal.empty())
+        throw KeyRefused{refusal};
+    if (const std::string_view refusal = refusal_of_own_copy(key); !refusal.empty())
+        throw KeyRefused{refusal};
+    StoreKeyspace::take(key);
+}
+
+/// A trim sends the whole cell. So a heavy one is trimmed only at a leader's first write, and only once in as
+/// many terms as it has multiples of kMostTrimmed.
+bool CellKeyspace::is_due_for_trim(std::string_view heavy_cell) {
+    if (listed_entries(heavy_cell) % (cell_weight(heavy_cell) / kMostTrimmed) != 0) return false;
+    const CellView view = CellView::of_valid(heavy_cell);
+    return std::ranges::count(view.context().entries, view.newest(), &Dot::birth) != 0;
+}
+
+/// No other copy is ever merged into this one, so every entry of the context that names nothing can go.
+bool CellKeyspace::trim_linearizable(const KeyRef& key) {
+    const auto any = [](const Dot&) { return true; };
+    const std::string_view head = bytes_of(key);
+    if (head.empty() || hidden(CellView::of_valid(head))) return false;
+    const size_t before = listed_entries(head);
+    if (!trim_cell(out_, whole_of(key), any)) return false;
+    ClusterCounters::add(run_.cells->cluster().counters.entries_retired, before - listed_entries(out_));
+    replace(key, out_);
+    return true;
+}
+
+// ---- Cells in pages (repl/paged/paged_cell.h). Each change of a head puts its pages into the batch at once, so
+// head and pages agree even if the rest of the command fails.
+
+namespace {
+
+using DeltaRun = Few<CellDelta, kLongestDeltaRun>;
+
+/// Appends the following deltas of the same key, as long as each builds on the one before.
+void extend_run(DeltaRun& run, std::span<const std::string_view> pairs) {
+    for (size_t i = 2; i < pairs.size() && pairs[i] == pairs[0] && run.size() < kLongestDeltaRun; i += 2) {
+        const auto next = read_delta(pairs[i + 1]);
+        if (!next || next->digest_before != run.back().digest_after) return;
+        run.push_back(*next);
+    }
+}
+
+}  // namespace
+
+PageSet& CellKeyspace::pages_of_head(const KeyRef& key, std::string_view head) {
+    return run_.pages.open(0, key.slot, page_owner(ValueType::cell, head)->collection);
+}
+
+CellKeyspace::Opened& CellKeyspace::open(const KeyRef& key, uint64_t collection) {
+    for (size_t i = 0; i < opened_in_use_; ++i)
+        if (opened_[i]->pages->all.collection() == collection) return *opened_[i];
+    if (opened_in_use_ == opened_.size()) opened_.push_back(std::make_unique<Opened>());
+    Opened& opened = *opened_[opened_in_use_++];
+    opened.recorder.clear();
+    opened.recorder.uses_all_kinds = run_.cells->may_send_group_edits || run_.is_linearizable;
+    opened.pages.emplace(run_.pages.open(0, key.slot, collection)).elements.journal = &opened.recorder;
+    return opened;
+}
+
+PageSet* CellKeyspace::pages(std::string_view key, std::string_view record) {
+    const auto owner = page_owner(ValueType::list, record);
+    wants_pages_ |= !owner;  // the cell moves into pages after put()
+    return owner ? &open(ref(key), owner->collection).pages->elements : nullptr;
+}
+
+std::string_view CellKeyspace::whole_of(const KeyRef& key) {
+    const std::string_view cell = bytes_of(key);
+    if (!is_paged_cell(cell)) return cell;
+    PageSet& pages = pages_of_head(key, cell);
+    run_.pages.fetch_all(pages, page_owner(ValueType::cell, cell)->bound);
+    auto whole = whole_cell(cell, pages);
+    if (!whole) throw PageIsDamaged{};
+    return shown_.emplace_back(*std::move(whole));
+}
+
+// ---- own writes
+
+void CellKeyspace::put_paged(const KeyRef& key, std::string_view record, int64_t expire_at_ms,
+                             bool increments) {
+    CellView head = CellView::of_valid(bytes_of(key));
+    head.keep_digest();
+    const uint64_t collection = page_owner(ValueType::list, record)->collection;
+    TORC_CHECK(is_paged_cell(head.bytes()) &&
+               page_owner(ValueType::cell, head.bytes())->collection == collection);
+    Opened& opened = open(key, collection);
+    if (increments) opened.recorder.mark_increment();
+    if (PageSet* const pages = &opened.pages->elements; head.type() == ValueType::stream)
+        opened.recorder.compare_streams(StreamValue(*head.plain_value(), pages), StreamValue(record, pages));
+    const PagedWrite write{stamp(head.bytes()), record, expire_at_ms, opened.recorder.changes()};
+    CellView next;
+    const auto delta = write_paged(out_, head, *opened.pages, write, &next);
+    if (!delta) throw PageIsDamaged{};
+    write_delta(patch_, *delta);
+    opened.recorder.clear();
+    store_head(key, opened.pages->all, head, next);
+    run_.cells->note_delta(key, patch_);
+
+    if (!run_.is_linearizable) {
+        DeltaBacklog& backlog = run_.cells->cluster().deltas;
+        CellUndo& undo = run_.cells->undo;
+        const DeltaBacklog::Origin origin{&run_, run_.now_ms};
+        if (!undo.holds_deltas_of(key.bytes))
+            backlog.append_under_way(run_.changes, key.shard(), key.bytes, origin);
+        if (!undo.hold_delta(key.bytes, patch_, origin)) backlog.add(key.shard(), key.bytes, patch_, origin);
+    }
+    append_change(run_.changes, key.bytes, patch_);
+    note_long_context(key, out_);
+    note(KeyChange::What::changed, key.bytes);
+}
+
+/// Moves a string into pages after a partial change. Up to 16 KB, a patch and the whole record cost little
+/// more than pages.
+void CellKeyspace::page_string(const KeyRef& key) {
+    if (run_.cells->may_page_strings && bytes_of(key).size() > 8 * run_.cells->cluster().least_paged)
+        cached_record_ = run_.cells->force_into_pages(run_.batch, key, record(key));
+}
+
+/// Stores the head in `out_`, of which `after` is a view. A cell that has shrunk enough leaves its pages.
+void CellKeyspace::store_head(const KeyRef& key, PageSet& pages, const CellView& before,
+                              const CellView& after) {
+    Record* const old = record(key);
+    std::optional<std::string> whole;
+    if (cell_weight(out_) < run_.cells->cluster().least_kept_paged()) whole = whole_cell(out_, pages);
+    run_.pages.store(pages);
+    // The head is stored even if a whole cell follows, because its bound says which pages to free.
+    cached_record_ = run_.cells->replace(run_.batch, key, old, out_, after, &before);
+    if (whole)
+        cached_record_ =
+            run_.cells->replace(run_.batch, key, cached_record_, *whole, CellView::of_valid(*whole));
+    changed(key);
+    note_ready(key.bytes);
+}
+
+/// Returns the cell without its paged value, for a write that replaces the value.
+std::string_view CellKeyspace::without_pages(std::string_view cell) {
+    if (!is_paged_cell(cell)) return cell;
+    Cell rest = decode_valid_cell(cell);
+    if (read_string_head(rest)) rest.siblings[0].type = ValueType::string;  // it has no layout byte
+    rest.collections.clear();
+    encode_cell(shown_.emplace_back(), rest);
+    return shown_.back();
+}
+
+void CellKeyspace::copy(std::string_view from, Keyspace& target, std::string_view to) {
+    Value value = *peek(from);
+    if (value.type != ValueType::string && names_pages(value.bytes))
+        value.bytes = *CellView::of_valid(whole_of(ref(from))).plain_value();
+    target.put(to, value.type, value.bytes, value.expire_at_ms);
+}
+
+void CellKeyspace::rename(std::string_view from, std::string_view to) {
+    copy(from, *this, to);
+    erase(from);
+}
+
+// ---- other replicas' writes
+
+/// Applies the first of `pairs`, a delta, and those that build on it. Returns how many the cell now has, or 0
+/// if the delta was made for another version.
+size_t CellKeyspace::take_deltas(std::span<const std::string_view> pairs) {
+    const KeyRef key = ref(pairs[0]);
+    if (bytes_of(key).empty()) return 0;
+    DeltaRun deltas{*read_delta(pairs[1])};
+    CellView head = CellView::of_valid(bytes_of(key));
+    if (const DeltaFit fit = fit_of(deltas[0], head); fit != DeltaFit::next)
+        return fit == DeltaFit::known ? 1 : 0;
+    if (!is_paged_cell(head.bytes())) {
+        cached_record_ = run_.cells->force_into_pages(run_.batch, key, record(key));
+        head = CellView::of_valid(bytes_of(key));
+        if (!is_paged_cell(head.bytes())) return 0;
+    }
+    extend_run(deltas, pairs);
+    PageSet& pages = pages_of_head(key, head.bytes());
+    if (!apply_deltas(out_, head, pages, deltas)) {
+        run_.pages.drop();
+        return 0;
+    }
+    store_head(key, pages, head, CellView::of_valid(out_));
+    ClusterCore& cluster = run_.cells->cluster();
+    for (size_t i = 0; i < deltas.size(); ++i) {
+        cluster.stamps.observe(deltas[i].dot.stamp, run_.now_ms + StampClock::kObserveAheadMs);
+        cluster.deltas.add(key.shard(), key.bytes, pairs[2 * i + 1], {nullptr, run_.now_ms});
+        run_.cells->note_delta(key, pairs[2 * i + 1]);
+    }
+    return deltas.size();
+}
+
+/// Checks only each key's first new change. Its later changes are assumed to build on that one.
+bool CellKeyspace::deltas_fit(std::span<const std::string_view> pairs) {
+    std::unordered_set<std::string_view> changed;
+    for (size_t i = 0; i < pairs.size(); i += 2) {
+        if (changed.contains(pairs[i])) continue;
+        const auto delta = read_delta(pairs[i + 1]);
+        const DeltaFit fit = delta ? fit_of(*delta, CellView::parse(cell(pairs[i]))) : DeltaFit::next;
+        if (fit == DeltaFit::unlike) return false;
+        if (fit == DeltaFit::next) changed.insert(pairs[i]);
+    }
+    return true;
+}
+
+bool CellKeyspace::merge_all(std::span<const std::string_view> pairs) {
+    bool has_deltas = false, has_several_keys = false;
+    for (size_t i = 0; i < pairs.size(); i += 2) {
+        has_deltas |= is_delta(pairs[i + 1]);
+        has_several_keys |= pairs[i] != pairs[0];
+    }
+    if (has_deltas && has_several_keys && !deltas_fit(pairs)) return false;
+    while (!pairs.empty()) {
+        size_t taken = 1;
+        if (is_delta(pairs[1]))
+            taken = take_deltas(pairs);
+        else if (!pairs[1].empty())
+            (void)merge(pairs[0], pairs[1]);
+        if (taken == 0) return false;
+        pairs = pairs.subspan(2 * taken);
+    }
+    return true;
+}
+
+bool CellKeyspace::is_heavy(std::string_view cell) const {
+    return is_heavy_collection(cell, run_.cells->cluster().most_light_weight());
+}
+
+/// Leaves the result in `out_`, which the caller stores.
+Merged CellKeyspace::join_heavy(const KeyRef& key, std::string_view whole, size_t& dropped) {
+    const std::string_view head = bytes_of(key);
+    PageSet& pages = pages_of_head(key, head);
+    const PagedJoinLimits limits{run_.siblings.most(key.bytes), run_.cells->cluster().least_kept_paged()};
+    try {
+        PagedJoin joined = join_into_pages(head, pages, whole, limits);
+        out_ = std::move(joined.cell);
+        dropped = joined.dropped;
+    } catch (const StoredPages::Missing&) {
+        throw PageIsDamaged{};
+    }
+    is_paged_cell(out_) ? run_.pages.store(pages) : run_.pages.drop();
+    return Merged::joined;
+}
+
+// ---- damage
+
+std::string_view CellKeyspace::sound_or_lost(std::string_view key) {
+    const KeyRef at = ref(key);
+    const bool read_in_place = std::exchange(run_.pages.cold.read_in_place, true);
+    std::string_view cell;
+    try {
+        cell = is_heavy(bytes_of(at)) ? bytes_of(at) : whole_of(at);
+        if (is_paged_cell(cell) && !has_sound_pages(run_.store, at.slot, cell)) throw PageIsDamaged{};
+    } catch (const PageIsDamaged&) {
+        cell = {};
+        ClusterCore& cluster = run_.cells->cluster();
+        const auto owners = run_.topology->ring->owners(at.shard());
+        const bool is_only_copy =
+            cluster.placement.copies(key) == 1 ||
+            std::ranges::all_of(owners, [&](NodeId owner) { return owner == cluster.self; });
+        if (!is_only_copy && has_damaged_pages(run_.store, at.slot, bytes_of(at))) {
+            log_warning("A value in slot {} has a damaged page: it is being restored from the other replicas",
+                        at.slot);
+            forget(key);
+            cluster.unsettle(at.shard());
+        }
+    }
+    run_.pages.cold.read_in_place = read_in_place;
+    return cell;
 }
 
 }  // namespace torc

@@ -158,7 +158,7 @@ class CellKeyspace final : public StoreKeyspace {
     void note_long_context(const KeyRef& key, std::string_view cell);
     std::vector<std::string> load_flushed(ShardId shard, std::optional<DbId> db);
 
-    // ---- cell_keyspace_levels.cc
+    // ---- levels
     /// True if the key has the running command's level, and isn't being switched.
     bool has_own_level(std::string_view key) const;
     bool all_have_own_level() const;
@@ -167,7 +167,7 @@ class CellKeyspace final : public StoreKeyspace {
     bool trim_linearizable(const KeyRef& key);
     static bool is_due_for_trim(std::string_view heavy_cell);
 
-    // ---- cell_keyspace_pages.cc
+    // ---- cells in pages
     /// The pages of a cell that the running command has asked for, and what it has done to its elements.
     struct Opened {
         std::optional<CellPages> pages;

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "cluster/ring/cell_levels.h"
+#include "cluster/wire/slots.h"
 #include "keyspace/cluster_state/cluster_core.h"
 
 namespace torc {
@@ -37,7 +38,12 @@ class MergeGuard {
     int64_t released_ms() const { return ring_->state().released_ms; }
     /// True if no purge or handoff may drop the cell: it is a live key in this node's copy of a group, or one
     /// that a waiting command has fetched.
-    bool keeps(std::string_view name, std::string_view cell) const;
+    bool keeps(std::string_view name, std::string_view cell) const {
+        if (!CellView::of_valid(cell).exists()) return false;
+        if (!refuses(name)) return pinned_.is_pinned(name);
+        const ShardId shard = shard_of(key_slot(name));
+        return ring_->owns(self_, shard) || ring_->will_own(self_, shard);
+    }
 
   private:
     const PinnedCopies& pinned_;

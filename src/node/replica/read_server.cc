@@ -5,7 +5,6 @@
 #include "base/bytes/coding.h"
 #include "keyspace/cells/internal_commands.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
-#include "node/leaderless/transfer/fetch_op.h"
 #include "node/leaderless/transfer/whole_cell_ops.h"
 
 namespace torc {

@@ -27,4 +27,8 @@ void join_whole_aside(PeerLayer& peers, NodeId peer, const Change& change,
 /// See page_whole(). There is no callback.
 void page_whole_aside(PeerLayer& peers, std::string_view key);
 
+/// Answers a question of a peer's fetch. `answer` is null for a refusal.
+void answer_fetch_aside(PeerLayer& peers, std::string_view key, std::string_view question,
+                        std::function<void(const std::string* answer)> done);
+
 }  // namespace torc

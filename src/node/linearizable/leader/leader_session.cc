@@ -9,7 +9,6 @@
 #include "commands/transactions.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/linearizable/leader/leader_gates.h"
-#include "node/linearizable/leader/replica_counts.h"
 #include "node/local/clients/key_waits.h"
 #include "node/local/clients/paused_clients.h"
 
@@ -40,6 +39,21 @@ bool comes_from_this_machine(const PeerLink* link) {
     if (link == nullptr) return true;
     const std::string host = link->socket->peer_host();
     return host.starts_with("127.") || host.starts_with("::ffff:127.") || host == "::1";
+}
+
+/// Adds the followers that have acknowledged the awaited entry to `acks`, for WAIT and WAITAOF. Returns true
+/// if it added any.
+bool count_replicas(GroupViews& views, const PeerLinks& links, const Awaited& entry, ReplicaAcks& acks) {
+    const GroupStatus status = views.table()[entry.group].lock()->status();
+    const uint32_t before = acks.count();
+    for (const GroupStatus::Follower& follower : status.followers) {
+        const PeerLink* const link = links.dialled(follower.node);
+        const bool has_entry = follower.is_in_sync && status.last.number >= entry.number + follower.lag;
+        if (has_entry && link != nullptr && status.term == entry.term &&
+            std::ranges::count(acks.replicas, follower.node, &ReplicaAcks::Replica::node) == 0)
+            acks.replicas.push_back({follower.node, link->number});
+    }
+    return acks.count() != before;
 }
 
 }  // namespace
