@@ -439,18 +439,18 @@ namespace {
 
 // A value within these limits is copied to the key's new place, which saves later commands a look-up and a
 // lock.
-constexpr PageNumber kMostPagesCopied = 16;
-constexpr size_t kMostBytesCopied = size_t{128} * 1024;
+constexpr PageNumber kMaxPagesCopied = 16;
+constexpr size_t kMaxBytesCopied = size_t{128} * 1024;
 
 constexpr uint64_t kCopiedWindowBytes = 1 << 20;  // logged in one frame
 
 /// Pages that are only on disk don't count.
 bool is_cheap_to_copy(PageSet& pages, PageNumber bound) {
-    if (bound > kMostPagesCopied) return false;
+    if (bound > kMaxPagesCopied) return false;
     size_t bytes = 0;
     for (PageNumber page = 0; page < bound; ++page)
         if (pages.is_at_hand(page)) bytes += pages.read(page).size();
-    return bytes <= kMostBytesCopied;
+    return bytes <= kMaxBytesCopied;
 }
 
 std::unexpected<Error> unreadable_moved_key(const MovedKey& moved) {
@@ -532,7 +532,7 @@ bool StoreKeyspace::hand_over(std::string_view from, StoreKeyspace& target, std:
     const Record* const source = existing(from);
     const KeyRef at = ref(from);
     const PagePlace old_place{physical_, at.slot}, new_place{target.physical_, ref(to).slot};
-    if (source->type() == ValueType::string && source->value_size() > kMostBytesCopied) {
+    if (source->type() == ValueType::string && source->value_size() > kMaxBytesCopied) {
         // Its record holds the old name, so it is copied this once: into a page, which needn't move again.
         target.put(to, kLargeString, LargeString::store_in_one_page(*target.pages(to, {}), source->value()),
                    source->expire_at_ms());

@@ -25,18 +25,18 @@
 namespace torc {
 namespace {
 
-constexpr size_t kFewChanges = 8;          // up to this many are searched linearly
-constexpr size_t kKeptChanges = 64;        // their memory is kept after a large command
-constexpr size_t kKeptBytes = 1 << 14;     // for each kept change
-constexpr size_t kMostReplaced = 1 << 16;  // bytes in one EXEC; beyond it, pages are copied
-constexpr size_t kMostSearched = 1024;     // bytes of a page; larger ones are of lists, and walked
-constexpr PageNumber kPagesAhead = 256;    // fetched together when all are copied
-constexpr size_t kMostPrefetched = 128;    // pages at a time
+constexpr size_t kFewChanges = 8;         // up to this many are searched linearly
+constexpr size_t kKeptChanges = 64;       // their memory is kept after a large command
+constexpr size_t kKeptBytes = 1 << 14;    // for each kept change
+constexpr size_t kMaxReplaced = 1 << 16;  // bytes in one EXEC; beyond it, pages are copied
+constexpr size_t kMaxSearched = 1024;     // bytes of a page; larger ones are of lists, and walked
+constexpr PageNumber kPagesAhead = 256;   // fetched together when all are copied
+constexpr size_t kMaxPrefetched = 128;    // pages at a time
 constexpr uint32_t kNoSplice = PageChange::kNoSplice;
 
 // As parts of maxmemory: the pages that are fetched before streaming begins, and those of one window.
 constexpr uint64_t kFetchedShare = 8, kWindowShare = 32;
-constexpr uint64_t kMostWindowBytes = 16 << 20;
+constexpr uint64_t kMaxWindowBytes = 16 << 20;
 constexpr uint64_t kBesideStreamedPage = 64;  // its record's header, its name and the note of it
 constexpr uint64_t kBesideChangedPage = 512;  // what it takes to undo its changes, about
 
@@ -105,7 +105,7 @@ class PageOverlay::Set final : public PageSet {
     void write(PageNumber page, std::string_view bytes) override {
         const PageChange* const change = find(page);
         const bool in_place = (change != nullptr ? !change->copied : resident(page) != nullptr) &&
-                              overlay_.replaced_.size() < kMostReplaced;
+                              overlay_.replaced_.size() < kMaxReplaced;
         if (!in_place) return PageSet::write(page, bytes);
         const std::string_view old = read(page);
         // Finding the difference takes longer than copying, so it pays only by a shorter log.
@@ -160,20 +160,20 @@ class PageOverlay::Set final : public PageSet {
         if (change != nullptr) return !change->erased;
         const Lookup found = look_up(page);
         // A table's filter may be wrong. A command that can run again learns that from its fetch.
-        if (!found.address.is_in_table() || overlay_.may_run_anew())
+        if (!found.address.is_in_table() || overlay_.may_run_again())
             return found.state != Lookup::State::absent;
         return is_stored(overlay_.store_, db_, PageName(collection_, page).ref(slot_, seed_));
     }
 
     void fetch_too(PageNumber page) override {
-        if (overlay_.cold.is_skipped || !overlay_.may_run_anew() || find(page) != nullptr) return;
+        if (overlay_.cold.is_skipped || !overlay_.may_run_again() || find(page) != nullptr) return;
         const Lookup found = look_up(page);
         if (found.state == Lookup::State::cold) want(page, found.address);
     }
 
     void prefetch(PageNumber page) override {
         if (const Entry* const entry = cached(page)) return __builtin_prefetch(entry->record);
-        if (table_ == nullptr || prefetched_.size() == kMostPrefetched) return;
+        if (table_ == nullptr || prefetched_.size() == kMaxPrefetched) return;
         const uint64_t hash = hash_of(page);
         table_->prefetch_bucket(hash);
         prefetched_.push_back({page, hash, nullptr});
@@ -427,7 +427,7 @@ class PageOverlay::Set final : public PageSet {
     }
 
     Entry& cache(PageNumber page, Record* record, uint64_t hash) {
-        prefetch_rest(record->value(), kMostSearched);
+        prefetch_rest(record->value(), kMaxSearched);
         overlay_.store_.touch(record, overlay_.now_ms_);
         return overlay_.cache_.put(epoch_, page, record, hash);
     }
@@ -469,7 +469,7 @@ class PageOverlay::Set final : public PageSet {
 
     Record* fetch(PageNumber page, LogAddress address) {
         if (overlay_.cold.is_skipped) throw PageIsCold{};
-        if (overlay_.may_run_anew()) {
+        if (overlay_.may_run_again()) {
             want(page, address);
             throw PageIsCold{};
         }
@@ -550,7 +550,7 @@ class PageOverlay::Stream {
         : overlay_(overlay),
           store_(overlay.store_),
           maxmemory_(store_.maxmemory()),
-          window_bytes_(std::min(maxmemory_ / kWindowShare, kMostWindowBytes)) {}
+          window_bytes_(std::min(maxmemory_ / kWindowShare, kMaxWindowBytes)) {}
 
     /// True for a command that runs by itself on a single server. The changes of an EXEC or a script must
     /// stay undoable step by step, and a cluster's replicas repeat changes in the same pages.
@@ -583,12 +583,12 @@ class PageOverlay::Stream {
     }
 
     void pass() {
-        const uint64_t most_changed_bytes = draft_ ? window_bytes_ : maxmemory_ / kFetchedShare;
-        if (!is_open_ || (read_bytes_ <= window_bytes_ && undo_bytes() <= most_changed_bytes)) return;
+        const uint64_t max_changed_bytes = draft_ ? window_bytes_ : maxmemory_ / kFetchedShare;
+        if (!is_open_ || (read_bytes_ <= window_bytes_ && undo_bytes() <= max_changed_bytes)) return;
         unload_read_pages();
         if (changed_ != nullptr && draft_)
             write_changes(changed_->take_changes());
-        else if (changed_ != nullptr && changed_bytes_ + undo_bytes() > most_changed_bytes)
+        else if (changed_ != nullptr && changed_bytes_ + undo_bytes() > max_changed_bytes)
             move_to_draft_if_worth();
         overlay_.renew_caches();
     }
@@ -785,7 +785,7 @@ void PageOverlay::forget_changes() {
 /// Frees what a large command has left.
 [[gnu::noinline]] void PageOverlay::release_scratch() {
     has_copies_ = false;
-    if (replaced_.capacity() > 2 * kMostReplaced) replaced_.release();
+    if (replaced_.capacity() > 2 * kMaxReplaced) replaced_.release();
     release_if_large(splices_, splices_of_page_);
     if (changes_.size() > kKeptChanges) {
         changes_.resize(kKeptChanges);
@@ -803,7 +803,7 @@ bool PageOverlay::reads_some_in_place() const {
 }
 
 /// Nothing of the command has reached the store so far.
-bool PageOverlay::may_run_anew() const {
+bool PageOverlay::may_run_again() const {
     return !cold.read_in_place && !batch_.is_touched() && !reads_some_in_place() && stream_ == nullptr;
 }
 

@@ -94,7 +94,7 @@ class PageOverlay {
     void forget_changes();
     void release_scratch();
     bool reads_some_in_place() const;
-    bool may_run_anew() const;
+    bool may_run_again() const;
     void renew_caches();
 
     bool start_streaming(const Set& set);

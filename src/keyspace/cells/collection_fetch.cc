@@ -13,7 +13,7 @@ namespace {
 
 enum class FetchQuestion : uint8_t { open, ranges, pages };
 
-constexpr unsigned kMostFetchTries = 4;
+constexpr unsigned kMaxFetchTries = 4;
 
 std::string question_about(FetchQuestion what, uint64_t snapshot) {
     std::string question(1, static_cast<char>(what));
@@ -136,7 +136,7 @@ void CollectionFetch::abandon() {
 Result<std::string> CollectionFetch::begin_anew() {
     abandon();
     comparison_.reset();
-    if (++tries_ > kMostFetchTries) return refuse_fetch();
+    if (++tries_ > kMaxFetchTries) return refuse_fetch();
     return snapshot_question();
 }
 

@@ -7,7 +7,7 @@ namespace {
 
 constexpr size_t kSmallTable = 64;  // a table of this size never shrinks
 /// Without this bound, a set that grows by more than one key a millisecond would never be scanned.
-constexpr size_t kMostLateMs = 5'000;
+constexpr size_t kMaxLateMs = 5'000;
 
 }  // namespace
 
@@ -54,7 +54,7 @@ void DueIndex::clear() {
 }
 
 void DueIndex::take(ShardId shard, int64_t now_ms, size_t limit, int64_t again_ms, std::vector<Ref>& into) {
-    const auto late_ms = static_cast<int64_t>(std::min(entries_.size(), kMostLateMs));
+    const auto late_ms = static_cast<int64_t>(std::min(entries_.size(), kMaxLateMs));
     if (next_ms() > now_ms || now_ms - next_ms() < late_ms) return;
     int64_t next = INT64_MAX;
     for (const Entry& entry : entries_) {

@@ -9,7 +9,7 @@ namespace {
 /// See the table in the header.
 constexpr Round kGraceRounds = 4, kFenceLag = 2;
 /// An old copy of a directory that passes the fence lacks at most this many rounds.
-constexpr Round kMostForgotten = kFenceLag + 1;
+constexpr Round kMaxMissingRounds = kFenceLag + 1;
 
 uint64_t epoch_of_round(Round round) {
     return round >> 32;
@@ -138,7 +138,7 @@ Round ReapingRounds::under_way(int64_t now_ms) {
     const Round next = reached_by_all() + 1;
     if (next <= reached() || next > wanted_) return 0;
     if (next > round_zero(ring_.epoch) + kFenceLag) fence_ = std::max(fence(), next - kFenceLag);
-    next_begin_ms_ = now_ms + kLeastRoundMs;
+    next_begin_ms_ = now_ms + kMinRoundMs;
     drained_threads_ = 0;
     is_drained_ = false;
     return under_way_ = next;
@@ -194,14 +194,14 @@ std::optional<ReapingRounds::Grace> ReapingRounds::begin_grace() const {
 void ReapingRounds::confirmed(Grace& grace) {
     const std::lock_guard guard(mutex_);
     // The other members may rely on a report from an earlier run of this node.
-    const Round perhaps_told = std::max(opened_at_, round_zero(ring_.epoch)) + kMostForgotten;
+    const Round perhaps_told = std::max(opened_at_, round_zero(ring_.epoch)) + kMaxMissingRounds;
     grace.until = std::max(reached(), perhaps_told) + kGraceRounds;
     wanted_ = std::max(wanted_, grace.until);
 }
 
 ReapingRounds::Verdict ReapingRounds::verdict(const Grace& grace, ShardId shard) const {
     const std::lock_guard guard(mutex_);
-    if (grace.era != era_ || held_in_[shard] >= grace.from || !all_take_part()) return Verdict::ask_anew;
+    if (grace.era != era_ || held_in_[shard] >= grace.from || !all_take_part()) return Verdict::ask_again;
     return reached_by_all() >= grace.until ? Verdict::reap : Verdict::wait;
 }
 

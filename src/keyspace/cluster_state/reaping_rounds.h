@@ -55,7 +55,7 @@ struct RoundNotes {
 class ReapingRounds {
   public:
     /// The shortest time between the beginnings of two rounds. Each round costs a member three syncs.
-    static constexpr int64_t kLeastRoundMs = 400;
+    static constexpr int64_t kMinRoundMs = 400;
     /// See wait_for_leaver(). Longer than the pauses of a hand-off.
     static constexpr int64_t kLeaverMs = 5'000;
 
@@ -104,7 +104,7 @@ class ReapingRounds {
         uint64_t era = 0;
         Round from = 0, until = 0;
     };
-    enum class Verdict : uint8_t { wait, reap, ask_anew };
+    enum class Verdict : uint8_t { wait, reap, ask_again };
     /// Call this before the members are asked for tombstones. Returns nothing unless all take part and the
     /// ring isn't moving.
     std::optional<Grace> begin_grace() const;

@@ -10,7 +10,7 @@ constexpr int64_t kForgottenMs = 10'000;
 
 }  // namespace
 
-void TrackingPeers::update_wish() {
+void TrackingPeers::update_wanted() {
     changed_.want(has_clients_ || !askers_.empty());
 }
 
@@ -22,7 +22,7 @@ uint64_t TrackingPeers::asked(NodeId peer, bool wants, int64_t now_ms) {
     asker.asked_ms = now_ms;
     const uint64_t since = asker.since;
     if (!wants) askers_.erase(peer);
-    update_wish();
+    update_wanted();
     return since;
 }
 
@@ -43,13 +43,13 @@ void TrackingPeers::has_clients(bool any) {
     const std::lock_guard guard(mutex_);
     has_clients_ = any;
     if (!any) told_since_.clear();
-    update_wish();
+    update_wanted();
 }
 
 void TrackingPeers::forget_silent(int64_t now_ms) {
     const std::lock_guard guard(mutex_);
     std::erase_if(askers_, [&](const auto& asker) { return asker.second.asked_ms + kForgottenMs < now_ms; });
-    update_wish();
+    update_wanted();
 }
 
 bool TrackingPeers::goes_on(NodeId peer, uint64_t since) {

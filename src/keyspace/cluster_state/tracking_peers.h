@@ -42,7 +42,7 @@ class TrackingPeers {
         uint64_t since = 0;
         int64_t asked_ms = 0;
     };
-    void update_wish();  // mutex_ is held
+    void update_wanted();  // mutex_ is held
 
     ChangedKeys& changed_;
     mutable std::mutex mutex_;

@@ -140,7 +140,7 @@ void MergeServer::merge_in_background(const Sender& from, const Merge& merge) {
         else
             answer(*link, op, BusStatus::refused);
     };
-    join_whole_aside(peers_, from.link.peer, merge.first, std::move(done));
+    merge_whole_in_background(peers_, from.link.peer, merge.first, std::move(done));
 }
 
 /// Acknowledges an offer, with one bit for each cell that was not taken.

@@ -44,7 +44,7 @@ void ReadServer::serve(PeerLink& link, const ReadMessage& message, const KeyRef&
 void ReadServer::serve_in_background(const ReadMessage& message, const Answer& answer) {
     const std::string_view key = message.keys.front();
     if (!message.question.empty()) {
-        return answer_fetch_aside(peers_, key, message.question, [answer](const std::string* bytes) {
+        return answer_fetch_in_background(peers_, key, message.question, [answer](const std::string* bytes) {
             answer.send(bytes == nullptr ? std::nullopt : std::optional<std::string_view>(*bytes));
         });
     }

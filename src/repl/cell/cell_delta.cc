@@ -14,7 +14,7 @@ constexpr size_t kDeltaHead = 1 + kDotSize + 2 * sizeof(uint64_t);
 /// A longer text is never a number that can be incremented (decimal.h).
 constexpr size_t kLongestNumber = 64;
 
-size_t most_bytes_of(const Element& element) {
+size_t max_bytes_of(const Element& element) {
     return 3 * kLongestVarint + element.name.size() + element.value.size();
 }
 
@@ -102,7 +102,7 @@ void write_delta(std::string& out, const CellDelta& delta) {
 void DeltaRecorder::put(const Element& element, const std::optional<Element>& before) {
     put_begin_ = changes_.size();
     {
-        ByteWriter to(changes_, 1 + most_bytes_of(element));
+        ByteWriter to(changes_, 1 + max_bytes_of(element));
         to.fixed(static_cast<uint8_t>(ChangeKind::put));
         to.text(element.name);
         write_contents(to, element);
@@ -111,7 +111,7 @@ void DeltaRecorder::put(const Element& element, const std::optional<Element>& be
     if (before && before->value.size() > kLongestNumber) return;
     put_end_ = changes_.size();
     replaced_.clear();
-    ByteWriter to(replaced_, 1 + (before ? most_bytes_of(*before) : 0));
+    ByteWriter to(replaced_, 1 + (before ? max_bytes_of(*before) : 0));
     to.fixed(static_cast<uint8_t>(before.has_value()));
     if (before) write_contents(to, *before);
 }
@@ -141,7 +141,7 @@ void DeltaRecorder::erase(std::string_view name) {
 }
 
 void DeltaRecorder::insert(size_t index, const Element& element) {
-    ByteWriter to(changes_, 1 + most_bytes_of(element));
+    ByteWriter to(changes_, 1 + max_bytes_of(element));
     to.fixed(static_cast<uint8_t>(ChangeKind::insert));
     to.varint(index);
     to.text(element.name);

@@ -10,9 +10,9 @@ namespace torc {
 
 void write_edit(std::string& out, const CollectedCell& old, const NextWrite& write,
                 const SingleChange& change, bool increments, std::string_view cell) {
-    constexpr size_t kMostHeadBytes = 2 + sizeof(uint64_t) + 3 * kLongestVarint;
+    constexpr size_t kMaxHeadBytes = 2 + sizeof(uint64_t) + 3 * kLongestVarint;
     out.clear();
-    ByteWriter to(out, kMostHeadBytes + change.most_description_bytes());
+    ByteWriter to(out, kMaxHeadBytes + change.most_description_bytes());
     to.fixed(kEditForm);
     to.fixed(hash_of_cell(cell));
     to.varint(write.entry);

@@ -131,7 +131,7 @@ void write_cell_head(ByteWriter& to, const CollectedCell& old, const NextWrite& 
 void write_collected(std::string& out, const CollectedCell& old, const NextWrite& write,
                      std::string_view collection) {
     out.clear();
-    ByteWriter to(out, most_head_bytes(old) + collection.size());
+    ByteWriter to(out, max_head_bytes(old) + collection.size());
     write_cell_head(to, old, write, kCellOwn);
     to.text(collection);
 }

@@ -87,7 +87,7 @@ struct NextWrite {
 std::optional<size_t> continued_entry(const CollectedCell& cell, ActorId actor, Stamp stamp);
 
 /// A bound on what write_cell_head() writes, and on the collection's length behind it.
-inline size_t most_head_bytes(const CollectedCell& old) {
+inline size_t max_head_bytes(const CollectedCell& old) {
     return old.head_size + 4 * kLongestVarint;
 }
 /// The cell that follows `old`, up to its collection's length. `flags`: kCellOwn and kCellPaged.

@@ -200,8 +200,8 @@ std::vector<Atom> read_shown(const CollectionHead& head, std::span<const Element
 void append_frame(std::string& out, const CollectionFrame& frame, std::span<const std::string_view> dots) {
     size_t size = 0;
     for (const std::string_view part : dots) size += part.size();
-    constexpr size_t kMostNumberBytes = 1 + sizeof frame.sum + 5 * kLongestVarint;
-    ByteWriter to(out, kMostNumberBytes + frame.writers.size() * kDotSize + size + frame.beside_bytes.size() +
+    constexpr size_t kMaxNumberBytes = 1 + sizeof frame.sum + 5 * kLongestVarint;
+    ByteWriter to(out, kMaxNumberBytes + frame.writers.size() * kDotSize + size + frame.beside_bytes.size() +
                            frame.record.size());
     to.fixed(static_cast<uint8_t>(frame.type));
     to.fixed(frame.sum);

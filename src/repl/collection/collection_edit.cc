@@ -13,7 +13,7 @@ namespace {
 
 /// The most elements that an edit adds and removes. Beyond that, decoding the whole collection costs little
 /// more.
-constexpr size_t kMostChanged = 64;
+constexpr size_t kMaxChanged = 64;
 
 /// The range in which two records differ, between their common prefix and suffix.
 struct Change {
@@ -42,7 +42,7 @@ class Edit {
           change_(before_, now_) {}
 
     bool run(std::string& out) {
-        if (change_.size() > kMostChanged || !read() || !read_others() || !choose_atoms() || !find_writers())
+        if (change_.size() > kMaxChanged || !read() || !read_others() || !choose_atoms() || !find_writers())
             return false;
         write(out);
         return true;

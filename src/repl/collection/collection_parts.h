@@ -22,7 +22,7 @@ inline uint64_t sum_of(const Atom& atom) {
     return hash64(atom.element.name, write ^ static_cast<uint64_t>(atom.place) * kOdd);
 }
 
-inline constexpr size_t kMostWriteBytes = 2 * kLongestVarint;
+inline constexpr size_t kMaxEncodedWriteBytes = 2 * kLongestVarint;
 
 /// Writes the atom's dot and role, and returns the position after them. `writer` is its index in the table.
 /// The stamp isn't relative to the writer's latest, which changes with each write.
@@ -31,7 +31,7 @@ inline constexpr size_t kMostWriteBytes = 2 * kLongestVarint;
                         atom.dot.stamp - atom.dot.birth);
 }
 inline void append_write(std::string& to, size_t writer, const Atom& atom) {
-    char bytes[kMostWriteBytes];
+    char bytes[kMaxEncodedWriteBytes];
     to.append(bytes, static_cast<size_t>(store_write(bytes, writer, atom) - bytes));
 }
 

@@ -11,7 +11,7 @@ namespace {
 constexpr int64_t kGap = 1 << 26;
 constexpr int64_t kFarthest = int64_t{1} << 61;
 /// The search for a moved element passes at most this many others.
-constexpr size_t kMostPassed = 64;
+constexpr size_t kMaxPassed = 64;
 
 /// Returns for each element of `now` its atom in `before`, or null if it is new.
 std::vector<const Atom*> find_kept(std::span<const Atom> before, std::span<const Element> now) {
@@ -27,14 +27,14 @@ std::vector<const Atom*> find_kept(std::span<const Atom> before, std::span<const
             kept[element++] = &before[old++];
             continue;
         }
-        const size_t most_gone = std::min(kMostPassed, old_end - old),
-                     most_new = std::min(kMostPassed, end - element);
+        const size_t max_gone = std::min(kMaxPassed, old_end - old),
+                     max_new = std::min(kMaxPassed, end - element);
         size_t gone = 1, added = 1;
-        while (gone < most_gone && !same(old + gone, element)) ++gone;
-        while (added < most_new && !same(old, element + added)) ++added;
-        if (gone < most_gone && gone <= added) {
+        while (gone < max_gone && !same(old + gone, element)) ++gone;
+        while (added < max_new && !same(old, element + added)) ++added;
+        if (gone < max_gone && gone <= added) {
             old += gone;
-        } else if (added < most_new) {
+        } else if (added < max_new) {
             element += added;
         } else {
             ++old;

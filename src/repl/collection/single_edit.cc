@@ -48,13 +48,13 @@ struct ListDots {
     /// Passes up to `most` dots whose write has varints as long as those of `model`, and whose distance is
     /// that of a push. Their offsets don't depend on each other, and their distances are added up undecoded.
     [[gnu::always_inline]] size_t pass_alike(std::string_view model, size_t most) {
-        constexpr size_t kMostRead = 12, kMostAdded = 512;  // more would overflow a sum of 16 bits
+        constexpr size_t kMostRead = 12, kMaxAdded = 512;  // more would overflow a sum of 16 bits
         if (model.size() > 8 || at + kMostRead > dots.size()) return 0;
         const uint64_t mask = uint64_t{0x8080808080808080} >> 8 * (8 - model.size());
         const uint64_t shape = load_le<uint64_t>(model.data()) & mask;
         uint32_t even = 0, odd = 0;  // two sums each: of the distances' bytes 0 and 2, and 1 and 3
         size_t passed = 0;
-        for (most = std::min(most, kMostAdded); passed != most && at + kMostRead <= dots.size(); ++passed) {
+        for (most = std::min(most, kMaxAdded); passed != most && at + kMostRead <= dots.size(); ++passed) {
             const auto distance = load_le<uint32_t>(&dots[at + model.size()]);
             if ((load_le<uint64_t>(&dots[at]) & mask) != shape || (distance & 0x80808081) != 0x00808080)
                 break;
@@ -115,7 +115,7 @@ class SingleEdit {
     Atom::Role role_ = increments_ ? Atom::Role::added : Atom::Role::stored;  // of the element that comes
     uint64_t sum_;
     size_t writer_ = SIZE_MAX;  // the table index of the new element's writer
-    std::array<char, 2 * (kMostWriteBytes + kLongestVarint)>
+    std::array<char, 2 * (kMaxEncodedWriteBytes + kLongestVarint)>
         fresh_{};  // dots that aren't copied: two, with their places
     char* fresh_end_ = fresh_.data();
     std::array<std::string_view, 4> dots_;  // the result
@@ -225,7 +225,7 @@ bool SingleEdit::edit_list() {
     if (!edit.run()) return false;
     const size_t size = edit.size(record);
     out.clear();
-    ByteWriter to(out, most_head_bytes(old) + size);
+    ByteWriter to(out, max_head_bytes(old) + size);
     write_cell_head(to, old, write, old.own ? kCellOwn : 0);
     to.varint(size);
     edit.write(to, record);

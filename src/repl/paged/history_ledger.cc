@@ -53,7 +53,7 @@ void HistoryLedger::enter(std::string& out, const HistoryEntry& entry) {
         sum_ ^= sum_of(atom);
         return number;
     };
-    char bytes[kMostWriteBytes + 2 * kLongestVarint];
+    char bytes[kMaxEncodedWriteBytes + 2 * kLongestVarint];
     char* end = write_varint(store_write(bytes, count(entry.shown), entry.shown), entry.bytes);
     if (type_ == ValueType::list) end = store_place(end, entry.shown.place, 0);
     out.clear();

@@ -71,7 +71,7 @@ bool advance_collected_head(std::string& out, std::string_view head, const Colle
     std::array<char, kPagedTailSize> tail{};
     write_paged_tail(tail.data(), history.ledger().weight(), pages_of_both(record, history));
     out.clear();
-    ByteWriter to(out, most_head_bytes(old) + collection.size() + tail.size());
+    ByteWriter to(out, max_head_bytes(old) + collection.size() + tail.size());
     write_cell_head(to, old, {entry, deltas.back().dot.stamp, deltas.back().expire_at_ms},
                     old.own ? kCellPaged | kCellOwn : kCellPaged);
     to.text(collection);
@@ -134,8 +134,8 @@ void add_all(ElementHistory& history, const CollectionHead& whole) {
 }
 
 /// Each addition to a Bloom filter would log its whole cell, whereas a document is mostly read whole.
-bool module_value_wants_pages(const CellView& view, uint64_t least_weight) {
-    const uint64_t least = view.type() == ValueType::bloom ? least_weight / 2 : least_weight * 4;
+bool module_value_wants_pages(const CellView& view, uint64_t min_weight) {
+    const uint64_t least = view.type() == ValueType::bloom ? min_weight / 2 : min_weight * 4;
     if (view.siblings() != 1 || view.bytes().size() < least || is_paged_cell(view.bytes())) return false;
     return can_move_string_to_pages(decode_valid_cell(view.bytes()));
 }
@@ -173,16 +173,16 @@ std::string renamed_head(std::string_view head, uint64_t collection) {
     return renamed;
 }
 
-bool wants_pages(const CellView& view, uint64_t least_weight) {
-    if (is_module_type(view.type())) return module_value_wants_pages(view, least_weight);
-    constexpr size_t kLeastElementBytes = 4;  // with its dot
-    const uint64_t most = view.bytes().size() * (1 + kElementWeight / kLeastElementBytes);
-    if (view.type() == ValueType::string || most < least_weight || is_paged_cell(view.bytes())) return false;
+bool wants_pages(const CellView& view, uint64_t min_weight) {
+    if (is_module_type(view.type())) return module_value_wants_pages(view, min_weight);
+    constexpr size_t kMinElementBytes = 4;  // with its dot
+    const uint64_t most = view.bytes().size() * (1 + kElementWeight / kMinElementBytes);
+    if (view.type() == ValueType::string || most < min_weight || is_paged_cell(view.bytes())) return false;
     const bool keeps_order = view.type() == ValueType::list || view.type() == ValueType::stream;
-    if (least_weight != 0 && !keeps_order && !has_outgrown(view.type(), *view.plain_value())) return false;
+    if (min_weight != 0 && !keeps_order && !has_outgrown(view.type(), *view.plain_value())) return false;
     const auto is_heavy = [&](size_t elements, std::string_view record) {
-        if (least_weight == 0) return true;
-        if (record.size() + elements * kElementWeight < least_weight) return false;
+        if (min_weight == 0) return true;
+        if (record.size() + elements * kElementWeight < min_weight) return false;
         // A single element changes only as a whole, unless it is a field with an expiry.
         return elements > 1 || (view.type() == ValueType::hash && has_expiring_fields(record));
     };

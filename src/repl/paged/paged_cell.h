@@ -62,7 +62,7 @@ inline bool is_heavy_collection(std::string_view cell, uint64_t weight) {
 bool is_one_collection(const Cell& cell);
 /// True for a single collection of at least this weight, if pages would keep the order of its elements; at
 /// weight 0 the order is ignored. Also true for a large module value without siblings.
-bool wants_pages(const CellView& cell, uint64_t least_weight);
+bool wants_pages(const CellView& cell, uint64_t min_weight);
 
 /// Fills new pages, and replaces `out` by the head. Returns false unless the cell holds exactly one value;
 /// the pages must then be dropped.

@@ -65,7 +65,7 @@ class Joiner {
         }
         Cell cell = decode_valid_cell(rest_);
         cell.collections.emplace_back();
-        if (!is_one_collection(cell) || atoms_.weight() <= limits_.least_weight) return whole(collect({}, 0));
+        if (!is_one_collection(cell) || atoms_.weight() <= limits_.min_weight) return whole(collect({}, 0));
         return {atoms_.head_of(std::move(cell)), dropped_};
     }
 

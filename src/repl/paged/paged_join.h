@@ -23,7 +23,7 @@ struct CopyDifference {
 
 struct PagedJoinLimits {
     size_t most_siblings = SIZE_MAX;
-    uint64_t least_weight = 0;  // of a result that stays in pages
+    uint64_t min_weight = 0;  // of a result that stays in pages
 };
 
 struct PagedJoin {

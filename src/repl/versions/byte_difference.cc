@@ -15,14 +15,14 @@ namespace torc {
 namespace {
 
 /// A shorter common run isn't worth its step.
-constexpr size_t kLeastRun = 16;
+constexpr size_t kMinRun = 16;
 /// A common run of this length is no coincidence.
 constexpr size_t kLongRun = 1024;
 /// The search at the same offset passes this many overwritten bytes.
 constexpr size_t kNear = 24;
 constexpr size_t kFirstWindow = 128, kWidestWindow = 4096;
 /// The search budget, in bytes of windows. Data that has changed everywhere isn't worth more.
-constexpr size_t kLeastEffort = 4096;
+constexpr size_t kMinEffort = 4096;
 
 /// The length of the common prefix, up to `most`.
 size_t common_run(std::string_view a, std::string_view b, size_t most = SIZE_MAX) {
@@ -56,7 +56,7 @@ struct Meeting {
 class Comparison {
   public:
     Comparison(std::string_view before, std::string_view after, ChangeShape shape)
-        : before_(before), after_(after), shape_(shape), effort_left_(kLeastEffort + after.size()) {}
+        : before_(before), after_(after), shape_(shape), effort_left_(kMinEffort + after.size()) {}
 
     bool run(std::string& to, size_t most) {
         const size_t begin = to.size();
@@ -86,16 +86,16 @@ class Comparison {
             best = find_written_over();
         else
             best = search();
-        if (best.run >= kLeastRun) return best;
+        if (best.run >= kMinRun) return best;
         const size_t end = common_end(before_, after_);
         return {before_.size() - end, after_.size() - end, end};
     }
 
     Meeting find_written_over() const {
         const size_t shorter = std::min(before_.size(), after_.size());
-        for (size_t past = 1; past <= kNear && past + kLeastRun <= shorter; ++past)
-            if (std::memcmp(before_.data() + past, after_.data() + past, kLeastRun) == 0)
-                return {past, past, kLeastRun};
+        for (size_t past = 1; past <= kNear && past + kMinRun <= shorter; ++past)
+            if (std::memcmp(before_.data() + past, after_.data() + past, kMinRun) == 0)
+                return {past, past, kMinRun};
         return {};
     }
 
@@ -104,7 +104,7 @@ class Comparison {
         for (;; window_ *= 4) {
             const bool all = window_ >= std::max(before_.size(), after_.size());
             look_within(std::min(window_, kWidestWindow), best);
-            if (best.run >= 2 * kLeastRun || all || window_ >= kWidestWindow || effort_left_ == 0) break;
+            if (best.run >= 2 * kMinRun || all || window_ >= kWidestWindow || effort_left_ == 0) break;
         }
         // A short run may be a coincidence of similar elements, so it pays to look further.
         window_ = 2 * best.run >= window_ ? kFirstWindow : std::min(window_ * 2, kWidestWindow);

@@ -26,7 +26,7 @@ class Rounds : public testing::Test {
         b.hear(kA, a.progress());
     }
     void work(ReapingRounds& node, unsigned threads = 2) {
-        const Round round = node.under_way(now_ms += ReapingRounds::kLeastRoundMs);
+        const Round round = node.under_way(now_ms += ReapingRounds::kMinRoundMs);
         for (unsigned i = 0; i < threads && round != 0; ++i) node.drained(round, 2);
         if (const auto notes = node.to_save()) node.saved(*notes, [] { return ShardSet(); });
     }
@@ -100,7 +100,7 @@ TEST_F(Rounds, AnotherRunOfAMemberHasToConfirmAnew) {
     ProgressMessage progress = b.progress();
     ++progress.actor;
     a.hear(kB, progress);
-    EXPECT_EQ(a.verdict(grace, kShard), Verdict::ask_anew);
+    EXPECT_EQ(a.verdict(grace, kShard), Verdict::ask_again);
 }
 
 TEST_F(Rounds, AForeignCellHoldsUpItsShardAlthoughAWordWasMissed) {
@@ -110,7 +110,7 @@ TEST_F(Rounds, AForeignCellHoldsUpItsShardAlthoughAWordWasMissed) {
     work(b);
     b.hear(kA, a.progress());
     go();
-    EXPECT_EQ(a.verdict(grace, kShard), Verdict::ask_anew);
+    EXPECT_EQ(a.verdict(grace, kShard), Verdict::ask_again);
     EXPECT_EQ(a.verdict(grace, kShard + 1), Verdict::reap);
     reap();
 }

@@ -15,7 +15,7 @@ namespace {
 
 constexpr size_t kKeysPerTick = 4096;
 constexpr size_t kKeysAtOnce = 512;  // of one shard
-constexpr size_t kMostReading = 64;  // shards
+constexpr size_t kMaxReading = 64;   // shards
 /// A key is tried again after this time if its read or its deletion has failed.
 constexpr int64_t kAgainMs = 5'000;
 
@@ -47,7 +47,7 @@ void Expirer::on_timer() {
     const unsigned own_shards = (kShards - local.thread() + local.threads() - 1) / local.threads();
     for (unsigned idle = 0; idle < own_shards;) {
         ++idle;
-        if (taken >= kKeysPerTick || reading_.size() >= kMostReading || fields_.is_full()) return;
+        if (taken >= kKeysPerTick || reading_.size() >= kMaxReading || fields_.is_full()) return;
         Batch batch{static_cast<ShardId>(next_shard_), peers_.clock.now_ms(), {}};
         next_shard_ += local.threads();
         if (next_shard_ >= kShards) next_shard_ = local.thread();

@@ -6,8 +6,8 @@
 namespace torc {
 namespace {
 
-constexpr size_t kMostQueuedHashes = 8192;
-constexpr size_t kMostUnansweredSteps = 256;
+constexpr size_t kMaxQueuedHashes = 8192;
+constexpr size_t kMaxUnansweredSteps = 256;
 /// The work of one loop iteration, about a millisecond. A step costs as much as a few fields.
 constexpr uint64_t kFieldsPerTurn = 256, kFieldsPerStep = 2;
 
@@ -23,7 +23,7 @@ void FieldExpirer::add(DbId db, std::string_view key) {
 }
 
 bool FieldExpirer::is_full() const {
-    return queue_.size() >= kMostQueuedHashes;
+    return queue_.size() >= kMaxQueuedHashes;
 }
 
 void FieldExpirer::run_soon() {
@@ -44,7 +44,7 @@ void FieldExpirer::run_steps() {
     const uint64_t removed_before = removed();
     for (uint64_t steps = 0; steps * kFieldsPerStep + removed() - removed_before < kFieldsPerTurn; ++steps) {
         // The next reply calls run_soon().
-        if (queue_.empty() || executor_->has_work() || hashes_.size() - queue_.size() >= kMostUnansweredSteps)
+        if (queue_.empty() || executor_->has_work() || hashes_.size() - queue_.size() >= kMaxUnansweredSteps)
             return;
         const auto hash = queue_.front();
         queue_.pop_front();

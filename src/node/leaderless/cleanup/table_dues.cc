@@ -13,7 +13,7 @@ namespace {
 constexpr size_t kDuesPerReading = 512;
 constexpr size_t kDuesPerJob = 4096;
 constexpr size_t kDueBytesPerJob = size_t{1} << 20;
-constexpr size_t kMostDueReadings = 64;
+constexpr size_t kMaxDueReadings = 64;
 
 /// Notes the due time of the key's present cell, unless the log has that cell and so it is noted already.
 /// Returns the bytes that it has brought into memory, which it does only if `may_load`.
@@ -44,7 +44,7 @@ bool TableDues::has_due(ShardId shard, Kind kind, int64_t until_ms) const {
 }
 
 void TableDues::want(ShardId shard, Kind kind, int64_t until_ms) {
-    if (wanted_.size() >= kMostDueReadings || !has_due(shard, kind, until_ms)) return;
+    if (wanted_.size() >= kMaxDueReadings || !has_due(shard, kind, until_ms)) return;
     Cursors& cursors = shards_[shard];
     wanted_.push_back({shard, kind, until_ms, cursors.generation, std::move(*cursors.of_kind[kind])});
     cursors.of_kind[kind].reset();

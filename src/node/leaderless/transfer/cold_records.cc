@@ -10,7 +10,7 @@
 namespace torc {
 namespace {
 
-constexpr size_t kMostPerhaps = 4096;
+constexpr size_t kMaxSpeculativeReads = 4096;
 /// A record is kept for one to two of these periods after its last use, which is longer than a caller waits
 /// to retry.
 constexpr int64_t kKeptMs = 2000;
@@ -49,7 +49,7 @@ const StoredRecord* ColdRecords::find(LogAddress address, const Asked& asked, Ne
     }
     if (need == Need::now)
         wanted_.try_emplace(address.units, asked);
-    else if (perhaps_.size() < kMostPerhaps)
+    else if (perhaps_.size() < kMaxSpeculativeReads)
         perhaps_.try_emplace(address.units, asked);
     return nullptr;
 }

@@ -17,7 +17,7 @@ namespace torc {
 namespace {
 
 /// Keeps the background work among the pending operations. It has no deadline.
-struct AsideOp final : BusOp {
+struct BackgroundOp final : BusOp {
     std::shared_ptr<bool> lives = std::make_shared<bool>();
     bool on_deadline() override { return false; }
 };
@@ -25,8 +25,9 @@ struct AsideOp final : BusOp {
 /// Returns a function that any thread may call to run then(outcome) on the worker. Only its first call
 /// counts. A corrupt copy is repaired from the other replicas.
 template <class Outcome, class Then>
-auto way_back(PeerLayer& peers, std::string_view key, Then then) {
-    const AsideOp& op = peers.ops.add(std::make_unique<AsideOp>(), peers.clock.request_timeout_ms());
+auto callback_on_worker(PeerLayer& peers, std::string_view key, Then then) {
+    const BackgroundOp& op =
+        peers.ops.add(std::make_unique<BackgroundOp>(), peers.clock.request_timeout_ms());
     auto end = [&peers, number = op.number, lives = std::weak_ptr(op.lives), name = std::string(key),
                 then = std::move(then)](const Outcome& outcome) {
         if (lives.expired()) return;
@@ -69,7 +70,7 @@ class FetchOp final : public BusOp {
         peers_.cluster.prolong_take_over(shard_of(key_slot(key_)), peers_.clock.now_ms());
         if (phase_ != Phase::waiting || !may_go_on()) return;
         phase_ = Phase::running;
-        const auto tell = way_back<Result<std::string>>(
+        const auto tell = callback_on_worker<Result<std::string>>(
             peers_, key_, [&peers = peers_, op = number, this](const auto& question) {
                 peers.ops.step(op, [&](BusOp&) { return ask(question); });
             });
@@ -143,9 +144,9 @@ class FetchOp final : public BusOp {
 
 }  // namespace
 
-void answer_fetch_aside(PeerLayer& peers, std::string_view key, std::string_view question,
-                        std::function<void(const std::string* answer)> done) {
-    const auto tell = way_back<Result<std::string>>(
+void answer_fetch_in_background(PeerLayer& peers, std::string_view key, std::string_view question,
+                                std::function<void(const std::string* answer)> done) {
+    const auto tell = callback_on_worker<Result<std::string>>(
         peers, key, [done = std::move(done)](const auto& answer) { done(answer ? &*answer : nullptr); });
     const LocalReplica& local = peers.local;
     local.host().run_blocking([tell, cells = cell_store_of(peers), name = std::string(key),
@@ -155,7 +156,7 @@ void answer_fetch_aside(PeerLayer& peers, std::string_view key, std::string_view
 
 void read_missing_aside(PeerLayer& peers, std::string_view key, const MissingTerms& terms,
                         std::function<void(std::string_view changes)> done) {
-    const auto tell = way_back<Result<std::string>>(
+    const auto tell = callback_on_worker<Result<std::string>>(
         peers, key,
         [done = std::move(done)](const auto& changes) { done(changes ? *changes : std::string_view()); });
     peers.local.host().run_blocking([tell, cells = cell_store_of(peers), name = std::string(key), terms] {
@@ -163,14 +164,14 @@ void read_missing_aside(PeerLayer& peers, std::string_view key, const MissingTer
     });
 }
 
-void join_whole_aside(PeerLayer& peers, NodeId peer, const Change& change,
-                      std::function<void(bool joined)> done) {
+void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& change,
+                               std::function<void(bool joined)> done) {
     if (is_heavy_collection(change.cell, 0)) {
         auto op = std::make_unique<FetchOp>(peers, peer, change, std::move(done));
         return peers.ops.add(std::move(op), PageSnapshots::kIdleMs).go_on();
     }
     const LocalReplica& local = peers.local;
-    const auto tell = way_back<Result<void>>(
+    const auto tell = callback_on_worker<Result<void>>(
         peers, change.key,
         [&local, key = std::string(change.key), done = std::move(done)](const auto& joined) {
             wake_waiters(local, key);

@@ -21,14 +21,14 @@ void read_missing_aside(PeerLayer& peers, std::string_view key, const MissingTer
 
 /// See join_whole(). Don't call it while the log has no room or writes are paused. `done` may come before the
 /// log is written. For a collection's head, the elements are fetched from the peer.
-void join_whole_aside(PeerLayer& peers, NodeId peer, const Change& change,
-                      std::function<void(bool joined)> done);
+void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& change,
+                               std::function<void(bool joined)> done);
 
 /// See page_whole(). There is no callback.
 void page_whole_aside(PeerLayer& peers, std::string_view key);
 
 /// Answers a question of a peer's fetch. `answer` is null for a refusal.
-void answer_fetch_aside(PeerLayer& peers, std::string_view key, std::string_view question,
-                        std::function<void(const std::string* answer)> done);
+void answer_fetch_in_background(PeerLayer& peers, std::string_view key, std::string_view question,
+                                std::function<void(const std::string* answer)> done);
 
 }  // namespace torc

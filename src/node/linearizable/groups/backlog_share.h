@@ -24,13 +24,13 @@ class BacklogShare {
         const size_t budget =
             maxmemory_bytes == 0 ? kMostBytes : std::clamp(maxmemory_bytes / 16, kLeastBytes, kMostBytes);
         const size_t wanted = total_ > budget ? largest_ * budget / total_ : share_ + share_ / 8;
-        share_ = std::clamp(wanted, kLeastShareBytes, budget);
+        share_ = std::clamp(wanted, kMinShareBytes, budget);
         total_ = largest_ = 0;
     }
 
   private:
     static constexpr size_t kMostBytes = size_t{64} << 20, kLeastBytes = size_t{256} << 10;
-    static constexpr size_t kLeastShareBytes = 1024;
+    static constexpr size_t kMinShareBytes = 1024;
 
     size_t share_ = kMostBytes;
     size_t total_ = 0, largest_ = 0;

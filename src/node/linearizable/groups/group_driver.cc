@@ -89,9 +89,9 @@ void GroupDriver::end_turn() {
     take_marked();
     if (touched_.empty()) return;
     apply_entries();
-    bool any_news = false;
-    for (const GroupId id : touched_) any_news |= has_news(id);
-    if (any_news) table_.wake_waiting(false);
+    bool any_progress = false;
+    for (const GroupId id : touched_) any_progress |= has_news(id);
+    if (any_progress) table_.wake_waiting(false);
 }
 
 void GroupDriver::apply_entries() {
@@ -107,15 +107,15 @@ void GroupDriver::before_frames() {
     take_marked();
     if (!touched_.empty()) {
         const Lsn durable = promises_.make_durable();
-        bool any_news = false;
+        bool any_progress = false;
         walked_.swap(touched_);
         for (const GroupId id : walked_) seen_[id].is_touched = false;
         for (const GroupId id : walked_) {
             flush(id, durable);
-            any_news |= has_news(id);
+            any_progress |= has_news(id);
         }
         walked_.clear();
-        if (any_news) table_.wake_waiting(true);
+        if (any_progress) table_.wake_waiting(true);
         if (!touched_.empty()) {
             table_.await_log();
             // Another thread may have been writing during the first flush, and have finished since.

@@ -25,13 +25,13 @@ class Fifo {
     Item& push(Item item) { return items_.emplace_back(std::move(item)); }
     void pop() {
         ++first_;
-        if (first_ < items_.size() && (first_ < kLeastMoved || first_ < items_.size() / 2)) return;
+        if (first_ < items_.size() && (first_ < kMinMoved || first_ < items_.size() / 2)) return;
         items_.erase(items_.begin(), begin());
         first_ = 0;
     }
 
   private:
-    static constexpr size_t kLeastMoved = 64;
+    static constexpr size_t kMinMoved = 64;
 
     std::vector<Item> items_;
     size_t first_ = 0;  // the items before it were popped

@@ -48,7 +48,7 @@ void EntryPuller::take(const LeaderState& leader, std::string answer) {
     if (last <= last_) return on_progress_();
     is_writing_ = true;
     context_.groups.counters.transferred_bytes.fetch_add(answer.size(), std::memory_order_relaxed);
-    context_.run_aside(
+    context_.run_in_background(
         owner_,
         [&node = context_.worker.node, &file = *file_, last, time_ms = leader.time_ms,
          bytes = std::move(answer)]() -> Result<void> {

@@ -70,7 +70,7 @@ void FormerCopies::delete_next() {
     deleting_ = group_of(shard);
     GroupCopy copy = context_.copy_of(*deleting_);
     copy.on_lost_key = [] {};
-    context_.run_aside(
+    context_.run_in_background(
         lives_,
         [copy, shard, now_ms = context_.worker.now_ms] {
             return delete_linearizable_keys(copy, shard, now_ms);

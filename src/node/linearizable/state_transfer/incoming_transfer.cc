@@ -12,13 +12,13 @@ namespace {
 /// ask for less each.
 constexpr unsigned kLanesOfAllShards = 4;
 constexpr size_t kShardAnswerBytes = size_t{256} << 10;
-constexpr size_t kLeastPacedAnswerBytes = 4096;
+constexpr size_t kMinPacedAnswerBytes = 4096;
 constexpr int64_t kPacedAnswersPerSecond = 32;
 /// A broken link makes the group forget its leader for a moment.
 constexpr int64_t kUnwantedTransferMs = 5000;
 /// The backlog needn't hold more than the leader writes while so much of the tail is applied.
 constexpr uint64_t kLastTailBytes = uint64_t{256} << 10;
-constexpr unsigned kMostFailedRedoSteps = 20;
+constexpr unsigned kMaxFailedRedoSteps = 20;
 
 size_t largest_answer_bytes(GroupId group) {
     return group == kGroupOfAllShards ? CopyReader::kLargestAnswerBytes : kShardAnswerBytes;
@@ -43,11 +43,12 @@ IncomingTransfer::IncomingTransfer(const TransferContext& context, TransferClien
 template <class Work, class Then>
 void IncomingTransfer::aside(Work work, Then then) {
     ++tasks_;
-    context_.run_aside(weak_from_this(), std::move(work), [this, then = std::move(then)](auto result) {
-        --tasks_;
-        if (stage_ == Stage::ending) return end_when_idle();
-        then(std::move(result));
-    });
+    context_.run_in_background(weak_from_this(), std::move(work),
+                               [this, then = std::move(then)](auto result) {
+                                   --tasks_;
+                                   if (stage_ == Stage::ending) return end_when_idle();
+                                   then(std::move(result));
+                               });
 }
 
 void IncomingTransfer::begin(const Term& term) {
@@ -77,7 +78,7 @@ void IncomingTransfer::step_lane(Lane& lane, std::string answer) {
     size_t answer_bytes = largest_answer_bytes(group_);
     const int64_t rate = node_.config.live.transfer_bytes_per_second.load();
     if (!leader_.lacks_majority)
-        answer_bytes = std::clamp(static_cast<size_t>(rate / kPacedAnswersPerSecond), kLeastPacedAnswerBytes,
+        answer_bytes = std::clamp(static_cast<size_t>(rate / kPacedAnswersPerSecond), kMinPacedAnswerBytes,
                                   answer_bytes);
     aside(
         [this, &lane, answer_bytes, bytes = std::move(answer)]() -> Result<CopyComparison::Step> {
@@ -196,7 +197,7 @@ void IncomingTransfer::seal() {
         },
         [this](const Result<void>& sealed) {
             // After an error the next start may find the file, so there is no way back.
-            if (!sealed && ++failed_steps_ > kMostFailedRedoSteps) return give_up(sealed.error());
+            if (!sealed && ++failed_steps_ > kMaxFailedRedoSteps) return give_up(sealed.error());
             if (!sealed) {
                 retry_ = &IncomingTransfer::seal;
                 return;
@@ -262,7 +263,7 @@ void IncomingTransfer::apply_step() {
                 failed_steps_ = 0;
                 return *is_done ? settle() : apply_step();
             }
-            if (is_done.error().kind == ErrorKind::corrupt || ++failed_steps_ > kMostFailedRedoSteps)
+            if (is_done.error().kind == ErrorKind::corrupt || ++failed_steps_ > kMaxFailedRedoSteps)
                 return give_up(is_done.error());
             retry_ = &IncomingTransfer::apply_step;
         });
@@ -354,7 +355,7 @@ void IncomingTransfer::end_when_idle() {
     }
     is_removing_ = true;
     if (applier_) applier_->free_unnamed_pages();
-    context_.run_aside(
+    context_.run_in_background(
         weak_from_this(),
         [this] {
             // The position that makes a file obsolete may not be synced yet. The next start removes what

@@ -11,7 +11,7 @@ namespace torc {
 namespace {
 
 /// Each holds up to a few megabytes.
-constexpr size_t kMostIncomingTransfers = 32;
+constexpr size_t kMaxIncomingTransfers = 32;
 constexpr int64_t kFailedTransferPauseMs = 500;
 /// A disk stays full for a while, and each attempt fetches as much as fits.
 constexpr int64_t kFullDiskTransferPauseMs = 5000;
@@ -67,8 +67,8 @@ void StateTransfers::begin_waiting() {
 
 bool StateTransfers::try_begin(GroupId id) {
     // A group that may have stopped doesn't wait for transfers that `transfer-rate` holds back.
-    if (running_.size() >= 2 * kMostIncomingTransfers || former_copies_.is_deleting(id) ||
-        (running_.size() >= kMostIncomingTransfers && !misses_an_owner(id)))
+    if (running_.size() >= 2 * kMaxIncomingTransfers || former_copies_.is_deleting(id) ||
+        (running_.size() >= kMaxIncomingTransfers && !misses_an_owner(id)))
         return false;
     std::optional<Term> term;
     {

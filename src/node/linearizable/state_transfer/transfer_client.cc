@@ -11,8 +11,8 @@ namespace torc {
 namespace {
 
 /// A leader that is still starting or changing its ring drops a request without an answer.
-constexpr int64_t kFirstTransferPatienceMs = 1000;
-constexpr int64_t kLastTransferPatienceMs = 16'000;
+constexpr int64_t kFirstTransferTimeoutMs = 1000;
+constexpr int64_t kLastTransferTimeoutMs = 16'000;
 
 }  // namespace
 
@@ -23,7 +23,7 @@ TransferClient::TransferClient(const TransferContext& context)
 void TransferClient::ask(Question question, OnAnswer on_answer) {
     const uint64_t channel = question.channel;
     Pending& pending = pending_[channel] = {std::move(question), std::move(on_answer), next_number_++};
-    pending.patience_ms = kFirstTransferPatienceMs;
+    pending.timeout_ms = kFirstTransferTimeoutMs;
     if (!pending.question.is_paced) return send(pending);
     // The leader closes a snapshot that nobody asks for, so a question for pages waits only so long.
     const bool has_snapshot = pending.question.bytes.front() == static_cast<char>(TransferQuestion::pages);
@@ -47,8 +47,8 @@ void TransferClient::send(Pending& pending) {
     PeerLinks& links = context_.peers.links;
     if (links.version_of(question.term.node) < kTransfersSince) return;
     if (!links.send(question.term.node, request)) return;
-    pending.send_at_ms = context_.now_ms() + pending.patience_ms;
-    pending.patience_ms = std::min(2 * pending.patience_ms, kLastTransferPatienceMs);
+    pending.send_at_ms = context_.now_ms() + pending.timeout_ms;
+    pending.timeout_ms = std::min(2 * pending.timeout_ms, kLastTransferTimeoutMs);
 }
 
 void TransferClient::cancel(GroupId group) {
@@ -62,7 +62,7 @@ void TransferClient::on_reply(NodeId from, const TransferReply& reply) {
     Pending& pending = found->second;
     if (pending.sequence != reply.sequence || pending.question.term.node != from) return;
     if (!reply.is_refused && reply.offset != pending.answer.size()) return;  // a piece came twice
-    pending.patience_ms = kFirstTransferPatienceMs;
+    pending.timeout_ms = kFirstTransferTimeoutMs;
     if (pending.question.is_paced) rate_.spend(reply.piece.size());
     pending.answer += reply.piece;
     if (!reply.is_refused && pending.answer.size() < reply.answer_bytes) return send(pending);

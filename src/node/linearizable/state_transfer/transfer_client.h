@@ -45,7 +45,7 @@ class TransferClient {
         uint64_t sequence = 0;
         std::string answer = {};  // the pieces so far
         int64_t send_at_ms = 0;
-        int64_t patience_ms = 0;  // how long the next request waits for its reply
+        int64_t timeout_ms = 0;  // how long the next request waits for its reply
     };
 
     void send(Pending& pending);

@@ -19,7 +19,7 @@ struct TransferContext {
     /// during work(), which may use only it and what the whole node shares. Neither runs once `owner` or this
     /// context has ended.
     template <class Work, class Then>
-    void run_aside(std::weak_ptr<void> owner, Work work, Then then) const {
+    void run_in_background(std::weak_ptr<void> owner, Work work, Then then) const {
         worker.host.run_blocking([&host = worker.host, context = std::weak_ptr(lives),
                                   owner = std::move(owner), work = std::move(work),
                                   then = std::move(then)]() mutable {

@@ -101,7 +101,7 @@ Result<std::string> TransferServer::read_entries(GroupId group, std::string_view
 void TransferServer::read_aside(const std::shared_ptr<Channel>& channel, std::string_view question) {
     if (!channel->reader) channel->reader.emplace(context_.copy_of(channel->request.group));
     channel->is_reading = true;
-    context_.run_aside(
+    context_.run_in_background(
         channel,
         [&reader = *channel->reader, asked = std::string(question), now_ms = context_.worker.now_ms] {
             return reader.answer(asked, now_ms);
