@@ -84,7 +84,7 @@ void ColdFetch::start(Store& store, WorkerHost& host, std::function<void()> done
 
 std::vector<ColdFetch::Key> ColdFetch::take_keys() {
     if (job_ == nullptr) return {};
-    TORC_CHECK(!running());
+    TORC_CHECK(!running());  // Invariant 7
     const std::shared_ptr<Job> job = std::move(job_);
     names_.merge(job->name_results);
     listing_ = std::move(job->listing);

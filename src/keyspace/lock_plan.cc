@@ -4,6 +4,8 @@
 #include <thread>
 #include <utility>
 
+#include "base/check.h"
+
 namespace torc {
 
 void LockPlan::settle() {
@@ -22,6 +24,7 @@ void LockPlan::settle() {
 bool HeldLocks::try_take(const LockPlan& plan) {
     release();
     for (const ShardId shard : plan.shards()) {
+        TORC_CHECK(several_.empty() || several_.back() < shard);  // Invariant 6
         if (!store_.shard_lock(shard).try_lock()) {
             release();
             blocked_by_ = shard;

@@ -459,6 +459,7 @@ bool CellKeyspace::evict(std::string_view key, std::string_view mark) {
     if (hidden(*view)) return expire(key);
     write_delete(out_, found->value(), stamp(found->value()));
     replace(at, out_);
+    TORC_CHECK(!run_.changes.empty());  // Invariant 18
     changed(at);
     KeyspaceCounters::add(run_.counters.evicted);
     note(KeyChange::What::evicted, key);

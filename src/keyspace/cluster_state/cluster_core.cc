@@ -2,9 +2,10 @@
 
 #include <algorithm>
 
-#include "keyspace/page_snapshots.h"
+#include "base/check.h"
 #include "consensus/group_table.h"
 #include "keyspace/cluster_state/reaping_rounds.h"
+#include "keyspace/page_snapshots.h"
 
 namespace torc {
 
@@ -123,6 +124,7 @@ void ClusterCore::take(ShardId shard, int64_t now_ms, uint64_t unsettle_count) {
     if (unsettles_.load(std::memory_order_acquire) != unsettle_count || !settled(shard)) return;
     if (!taken(shard)) since_ms_[shard].store(now_ms, std::memory_order_relaxed);
     taken_[shard / 64].fetch_or(1ULL << (shard % 64), std::memory_order_acq_rel);
+    TORC_CHECK((taken_[shard / 64] & ~settled_[shard / 64]) == 0);  // Invariant 2
 }
 
 void ClusterCore::unsettle(ShardId shard) {

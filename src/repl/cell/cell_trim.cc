@@ -2,10 +2,11 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "repl/cell/cell.h"
-#include "repl/versions/cell_codec.h"
 #include "repl/collection/cell_value.h"
 #include "repl/collection/collection.h"
+#include "repl/versions/cell_codec.h"
 
 namespace torc {
 namespace {
@@ -84,6 +85,7 @@ bool trim_cell(std::string& out, std::string_view cell_bytes, const EntryTest& m
     };
     erase_from(cell.context, retires);
     if (cell.context.size() == before) return false;
+    TORC_CHECK(!cell.context.empty());  // Invariant 16
     cell.floor = floor;
     drop_retired_totals(cell, cell.context);
     encode_cell(out, cell);

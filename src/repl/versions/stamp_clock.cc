@@ -24,7 +24,7 @@ Stamp StampClock::next(int64_t cluster_now_ms) {
     Stamp issued;
     do {
         // The counter's overflow is the millisecond's increment.
-        TORC_CHECK(last != UINT64_MAX);
+        TORC_CHECK(last != UINT64_MAX);  // Invariant 1
         issued = std::max(last + 1, now);
     } while (!last_.compare_exchange_weak(last, issued, std::memory_order_relaxed));
     return issued;

@@ -5,6 +5,7 @@
 #include <optional>
 
 #include "base/bytes/coding.h"
+#include "base/check.h"
 #include "base/config/config.h"
 #include "base/mutant.h"
 #include "cluster/ring/cell_levels.h"
@@ -86,6 +87,7 @@ class Reaper::ReapOp final : public BusOp {
         return true;
     }
     bool reap() {
+        TORC_CHECK(waiting_.empty());  // Invariant 10
         if (grace_)
             reaper_.await_rounds(shard_, std::move(keys_), *grace_);
         else

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/leaderless/transfer/reconciler.h"
@@ -210,6 +211,7 @@ void JoinOp::end_for_disk_fault() {
 
 /// As merge(), and what is damaged here and nobody else has is gone.
 void JoinOp::heal(std::vector<std::string> words) {
+    TORC_CHECK(met() && (plan_->self < 0 || !quorum_.counted(static_cast<size_t>(plan_->self))));  // Invariant 11
     const auto has = [](std::string_view changes, std::string_view key) {
         while (const auto change = next_change(changes))
             if (change->key == key) return !is_paged_cell(change->cell);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/mutant.h"
 #include "node/leaderless/transfer/reconciler.h"
 #include "node/local/clients/cluster_client.h"
@@ -183,6 +184,7 @@ bool WriteOp::on_reconciled(NodeId node, bool good) {
 void WriteOp::on_race(Target& target) {
     constexpr size_t kMostFetched = 64;
     target.raced = true;
+    TORC_CHECK(target.stand_in || !owners_.counted(target.place));  // Invariant 2
     std::string_view rest = changes_;
     for (size_t n = 0; n < kMostFetched; ++n)
         if (const auto change = next_change(rest)) reconciler_.want(target.node, change->key);
@@ -207,6 +209,7 @@ bool WriteOp::on_ack(NodeId from, const AckMessage& ack) {
     // Decided by a node that was held for down: others may have decided otherwise.
     if (!answered_ && begun_.doubts != peers_.fencing.times_fenced()) return false;
     if (ack.status == BusStatus::done) {
+        TORC_CHECK(answered_ || !is_of_older_ring());  // Invariant 15
         count(place, stand_in);
         if (!stand_in && acks_ != nullptr)
             acks_->replicas.push_back({.node = from, .link = peers_.ops.answering_link()});

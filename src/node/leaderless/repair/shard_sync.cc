@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bytes/coding.h"
+#include "base/check.h"
 #include "base/config/config.h"
 #include "base/io/log.h"
 #include "base/mutant.h"
@@ -487,6 +488,7 @@ class ShardSync::HandOffOp final : public BusOp {
           epoch_(sync.peers_.plans.topology().ring->epoch()),
           keys_(std::move(keys)) {
         for (const NodeId owner : owners) targets_.push_back({owner, true});
+        TORC_CHECK(!targets_.empty());  // Invariant 10
         std::vector<uint64_t> digests;
         for (const Key& key : keys_) digests.push_back(key.digest);
         digest_ = combined_digest(digests);

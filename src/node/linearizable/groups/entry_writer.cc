@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <mutex>
 
+#include "base/check.h"
 #include "base/mutant.h"
 #include "bus/bus_message.h"
 #include "cluster/wire/slots.h"
@@ -144,6 +145,7 @@ ShardId EntryWriter::note_changed_shards(const Prepared& command, uint64_t numbe
         shard = shard_of(key_slot(change->key));
         table_.last_numbers[shard] = number;
     }
+    TORC_CHECK(run.locks.holds(shard));  // Invariant 21
     return shard;
 }
 
