@@ -90,10 +90,12 @@ void KeyWalk::visit_listed(const NamedKey& key, const Visit& visit) const {
 }
 
 void KeyWalk::visit_names(const NameList& names, const Visit& visit) const {
+    check_lost(names.lost_records());
     names.visit([&](const NamedKey& key) { visit_listed(key, visit); });
 }
 
 void KeyWalk::visit_key(const WalkedKey& key, const Visit& visit) {
+    if (key.state == WalkedKey::State::lost_record) return check_lost({&key.address, 1});
     if (key.state != WalkedKey::State::unread) {
         if (const auto listed = NamedKey::of(key)) visit_listed(*listed, visit);
         return;
@@ -111,7 +113,8 @@ void KeyWalk::visit_key(const WalkedKey& key, const Visit& visit) {
     read.expire_at_ms = name->expire_at_ms;
     read.type = name->type;
     read.state = name->state;
-    if (const auto listed = NamedKey::of(read)) visit_listed(*listed, visit);
+    read.address = key.address;
+    visit_key(read, visit);
 }
 
 uint64_t KeyWalk::scan(uint64_t cursor, const Visit& visit) {

@@ -36,8 +36,10 @@ class KeyWalk {
     /// Returns false, and leaves the walk unfinished, if another thread has the shard's lock.
     bool lock(ShardId shard);
     void check_read(const Result<void>& read) const;
-    /// Called for each corrupt key or block. Throws KeyRefused if the walk must not go on.
+    /// These are called for corrupt keys, blocks and records. They throw KeyRefused if the walk must not go
+    /// on.
     virtual void check_damage(const NamedKey& /*key*/) const {}
+    virtual void check_lost(std::span<const LogAddress> /*records*/) const {}
 
   protected:
     /// False for a shard that KEYS skips.

@@ -277,6 +277,24 @@ TEST_P(FailedClusterReads, AWalkOverADamagedBlockFailsUntilItIsRepaired) {
     EXPECT_TRUE(run_until([&] { return lists(call(1, "KEYS *"), all_); }));
 }
 
+TEST_P(FailedClusterReads, AWalkOverADamagedNameFailsUntilItIsRepaired) {
+    fill();
+    const unsigned machine = coordinator();
+    const std::vector<std::string> files = disk(machine).list("/data").value();
+    for (const std::string& file : files) {
+        const size_t at = read_file(disk(machine), "/data/" + file).value_or("").rfind("{a}log");
+        if (at != std::string::npos) disk(machine).flip_bit("/data/" + file, at + 4, 0);
+    }
+    EXPECT_THAT(call(1, "KEYS *"), testing::StartsWith("-CORRUPT"));
+    EXPECT_TRUE(run_until([&] { return lists(scan(1), all_); }));
+    cluster_.run_for(kS);
+    await_equal_copies();
+    EXPECT_TRUE(
+        lists(call(machine, fmt::format("CLUSTER GETKEYSINSLOT {} 9", slot_)), {"{a}table", "{a}log"}));
+    EXPECT_EQ(call(machine, "DBSIZE\r\nGET {a}log"), ":3\r\n$1\r\n1\r\n");
+    EXPECT_EQ(call(machine, "FLUSHALL\r\nKEYS *"), "+OK\r\n*0\r\n");
+}
+
 INSTANTIATE_TEST_SUITE_P(Levels, FailedClusterReads, testing::Bool());
 
 }  // namespace

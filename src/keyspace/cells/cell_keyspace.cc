@@ -562,6 +562,7 @@ std::vector<std::string> CellKeyspace::load_flushed(ShardId shard, std::optional
     std::vector<std::string> names;
     cell_walk_.check_read(cursor.walk_shard(shard, [&](const WalkedKey& key) {
         run_.walk.count_flush_step();
+        if (key.state == WalkedKey::State::lost_record) return cell_walk_.check_lost({&key.address, 1});
         if (key.has_name() && !is_flushed(key.key)) return;
         if (key.is_sound()) {
             if (cursor.load(key) != nullptr) names.emplace_back(key.key);

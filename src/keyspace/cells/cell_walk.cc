@@ -39,14 +39,20 @@ bool CellWalk::covers(ShardId shard) const {
     return shown_owner(*run_.topology, cluster, shard) == cluster.self;
 }
 
-/// Other replicas still have the keys that are damaged here, so an answer without them would be wrong. A lost
-/// record is passed over, because it stays in the index after anti-entropy has brought its key back.
+/// Other replicas still have the keys that are damaged here, so an answer without them would be wrong.
 void CellWalk::check_damage(const NamedKey& key) const {
-    if (key.state == WalkedKey::State::lost_record) return;
     const bool has_name = key.state == WalkedKey::State::damaged;
     const ShardId shard = shard_of(has_name ? key_slot(key.name) : key.slot);
     if (run_.topology->ring->owners(shard).size() > 1)
         refuse({kWalkMetDamage, has_name ? std::optional<std::string>(key.name) : std::nullopt});
+}
+
+void CellWalk::check_lost(std::span<const LogAddress> records) const {
+    if (run_.topology->ring->owners(0).size() < 2) return;  // all shards have equally many owners
+    bool is_missed = false;
+    for (const LogAddress record : records)
+        is_missed |= run_.cells->cluster().lost_records.report(record.units);
+    if (is_missed) refuse({kWalkMetDamage});
 }
 
 /// Skips covered shards without keys, and with `passes_others` those of other nodes. Returns kSlots at the

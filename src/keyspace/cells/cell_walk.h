@@ -20,6 +20,7 @@ class CellWalk final : public KeyWalk {
     std::optional<std::string_view> random_key() override { return draw_among(size()); }
     bool lists(ShardId shard) const override { return keys_in(shard) != 0; }
     void check_damage(const NamedKey& key) const override;
+    void check_lost(std::span<const LogAddress> records) const override;
 
   private:
     uint64_t keys_in(ShardId shard) const override;

@@ -29,6 +29,7 @@
 #include "keyspace/cluster_state/evictions_under_way.h"
 #include "keyspace/cluster_state/key_placement.h"
 #include "keyspace/cluster_state/loop_activity.h"
+#include "keyspace/cluster_state/lost_records.h"
 #include "keyspace/cluster_state/pinned_copies.h"
 #include "keyspace/cluster_state/tracking_peers.h"
 #include "keyspace/cluster_state/write_sources.h"
@@ -183,6 +184,7 @@ class ClusterCore {
     SwitchRequest switch_request;
     ChangedKeys changed_keys;
     PinnedCopies pinned_copies;
+    LostRecords lost_records;
     /// Set with all shards locked, and cleared at any time. The observer outlives all writes.
     std::atomic<CellObserver*> observer{nullptr};
     TrackingPeers tracking_peers{changed_keys};

@@ -92,6 +92,20 @@ bool recount_shard(CellStore& cells, ShardId shard, std::vector<std::string>* la
     return true;
 }
 
+/// Makes the shard fetch its missing keys of both levels from the other replicas.
+void catch_up_after_loss(CellStore& cells, ShardId shard, int64_t now_ms) {
+    ClusterCore& cluster = cells.cluster();
+    const auto topology = cluster.topology();
+    const RingTable& ring = *topology->ring;
+    if (!ring.owns(cluster.self, shard) && !ring.will_own(cluster.self, shard)) return;
+    cluster.unsettle(shard);
+    if (!has_linearizable_cells(ring)) return;
+    WriteBatch batch;
+    cells.store().begin(batch, now_ms);
+    give_up_group(cells, batch, ring.state().has_one_group ? kGroupOfAllShards : shard, shard);
+    cells.store().commit(batch);
+}
+
 }  // namespace
 
 void give_up_if_damaged(CellStore cells, std::string_view name, int64_t now_ms) {
@@ -125,23 +139,29 @@ void uncount_lost_cells(CellStore cells, ShardId shard) {
 
 std::vector<std::string> forget_table_damage(CellStore cells, ShardId shard, int64_t now_ms) {
     Store& store = cells.store();
-    ClusterCore& cluster = cells.cluster();
     const std::lock_guard guard(store.shard_lock(shard));
     std::vector<std::string> lacking_pages;
     if (!recount_shard(cells, shard, &lacking_pages)) return {};
-    const auto topology = cluster.topology();
-    const RingTable& ring = *topology->ring;
-    if (ring.owns(cluster.self, shard) || ring.will_own(cluster.self, shard)) {
-        cluster.unsettle(shard);
-        if (has_linearizable_cells(ring)) {
-            WriteBatch batch;
-            store.begin(batch, now_ms);
-            give_up_group(cells, batch, ring.state().has_one_group ? kGroupOfAllShards : shard, shard);
-            store.commit(batch);
-        }
-    }
+    catch_up_after_loss(cells, shard, now_ms);
     store.forget_table_damage(shard);
     return lacking_pages;
+}
+
+void write_off_lost_records(CellStore cells, const LostRecords::Addresses& reported, int64_t now_ms) {
+    Store& store = cells.store();
+    for (ShardId shard = 0; shard < kShards; ++shard) {
+        const std::lock_guard guard(store.shard_lock(shard));
+        std::vector<uint64_t> lost;
+        for (unsigned slot = shard * kSlotsPerShard; slot < (shard + 1U) * kSlotsPerShard; ++slot)
+            KeyCursor(store).walk_index(static_cast<SlotId>(slot), [&](const WalkedKey& key) {
+                if (reported.contains(key.address.units)) lost.push_back(key.address.units);
+            });
+        if (lost.empty() || !recount_shard(cells, shard, nullptr)) continue;
+        log_warning("Shard {} has records with a damaged key: it catches up from the other replicas", shard);
+        if (store.is_table_damaged(shard)) spoil_all_leaves(cells.cluster(), shard);
+        catch_up_after_loss(cells, shard, now_ms);
+        for (const uint64_t address : lost) cells.cluster().lost_records.write_off(address);
+    }
 }
 
 }  // namespace torc

@@ -26,4 +26,8 @@ void uncount_lost_cells(CellStore cells, ShardId shard);
 /// there. Returns the collections that have lost pages. Changes nothing if the disk fails.
 std::vector<std::string> forget_table_damage(CellStore cells, ShardId shard, int64_t now_ms);
 
+/// Recounts each shard that has one of these records, and makes it catch up. After a failed read the shard
+/// stays as it is, and the next walk reports its records again.
+void write_off_lost_records(CellStore cells, const LostRecords::Addresses& reported, int64_t now_ms);
+
 }  // namespace torc

@@ -14,6 +14,7 @@ std::optional<NamedKey> NamedKey::of(const WalkedKey& key) {
 }
 
 void NameList::add(const WalkedKey& key) {
+    if (key.state == WalkedKey::State::lost_record) return lost_records_.push_back(key.address);
     if (key.has_name() && filter && !filter(key.key)) return;
     const auto listed = NamedKey::of(key);
     if (!listed) return;

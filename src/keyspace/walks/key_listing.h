@@ -34,6 +34,8 @@ class NameList {
     void add(const WalkedKey& key);
     size_t size() const { return names_.size(); }
     void visit(const std::function<void(const NamedKey&)>& visit) const;
+    /// The records without a readable name, which visit() leaves out.
+    const std::vector<LogAddress>& lost_records() const { return lost_records_; }
 
     /// If set, add() keeps only the names that pass.
     std::function<bool(std::string_view name)> filter;
@@ -47,6 +49,7 @@ class NameList {
         SlotId slot;
     };
 
+    std::vector<LogAddress> lost_records_;
     std::vector<Name> names_;
     std::string text_;  // all names, concatenated
 };

@@ -20,12 +20,28 @@ constexpr unsigned kCollectionsPerLook = 4;
 void TableRepair::on_timer() {
     const LocalReplica& local = peers_.local;
     const int64_t now_ms = peers_.clock.now_ms();
-    if (now_ms < next_look_ms_ || local.is_loading() || !local.store().has_tables()) return;
+    if (now_ms < next_look_ms_ || local.is_loading()) return;
     next_look_ms_ = now_ms + kLookForDamageMs;
+    if (local.thread() == 0) repair_lost_records();
+    if (!local.store().has_tables()) return;
     std::erase_if(under_way_, [this](const auto& entry) { return finish(*entry.second); });
     local.release_locks();
     for (unsigned shard = local.thread(); shard < kShards; shard += local.threads())
         if (local.store().is_table_damaged(static_cast<ShardId>(shard))) repair(static_cast<ShardId>(shard));
+}
+
+/// The key of a lost record may be on only one other replica, so all members must be up.
+void TableRepair::repair_lost_records() {
+    if (!write_off_task_.expired() || !peers_.plans.topology().everybody_is_up(peers_.cluster.self) ||
+        !peers_.local.log_takes_more())
+        return;
+    const auto reported =
+        std::make_shared<LostRecords::Addresses>(peers_.cluster.lost_records.take_reported());
+    if (reported->empty()) return;
+    write_off_task_ = reported;
+    peers_.local.host().run_blocking(
+        [&store = peers_.local.store(), &cluster = peers_.cluster, reported,
+         now_ms = peers_.local.wall_ms()] { write_off_lost_records({store, cluster}, *reported, now_ms); });
 }
 
 void TableRepair::repair(ShardId shard) {

@@ -3,6 +3,8 @@
 // damaged, and not as absent, so no quorum relies on this copy. Then the damage is forgotten and the shard
 // recounted. A shard without another owner is marked as stranded instead (control/levels/joint_move.h).
 //
+// It also starts the repair of the log records that walks have found without a readable key.
+//
 // Thread rule: its worker's, with no shard lock held. It serves that worker's share of the shards.
 #pragma once
 
@@ -37,6 +39,7 @@ class TableRepair {
         std::vector<std::string> lacking_pages;  // the worker's once the flag is set
     };
 
+    void repair_lost_records();
     void repair(ShardId shard);
     void start_forgetting(ShardId shard);
     /// Fetches some of the collections again. Returns true when none is left.
@@ -45,6 +48,7 @@ class TableRepair {
     PeerLayer& peers_;
     const CompareWithAll compare_;
     std::map<ShardId, std::shared_ptr<Progress>> under_way_;
+    std::weak_ptr<void> write_off_task_;  // expires when the task has ended
     int64_t next_look_ms_ = 0;
 };
 
