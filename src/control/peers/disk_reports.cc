@@ -20,7 +20,7 @@ std::optional<std::string> DiskReports::on_tick(DiskState own, int64_t now_ms) {
 void DiskReports::on_message(NodeId from, std::string_view payload, int64_t now_ms) {
     if (payload.size() != 1) return;
     const auto state = static_cast<DiskState>(static_cast<uint8_t>(payload.front()));
-    if (state > DiskState::unwritable) return;
+    if (state > DiskState::hung) return;
     has_changed_ |= state != state_of(from);
     if (state == DiskState::healthy)
         faults_.erase(from);

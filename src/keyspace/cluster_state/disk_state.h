@@ -11,8 +11,9 @@ enum class DiskState : uint8_t {
     nearly_full = 1,  // a large write didn't fit lately
     unreadable = 2,   // reads fail
     full = 3,         // only deletions are logged
-    stalled = 4,      // a sync of the log doesn't return
+    stalled = 4,      // a read, a write or a sync of the log doesn't return
     unwritable = 5,   // nothing is logged
+    hung = 6,         // a read or write doesn't return, and the peers are to treat this node as a suspect
 };
 
 inline bool refuses_data(DiskState state) {

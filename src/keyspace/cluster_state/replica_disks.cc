@@ -23,8 +23,10 @@ bool ReplicaDisks::has_better_peer(ShardId shard, DiskState than) const {
     return count_live(shard, [&](NodeId node) { return node != self_ && state_of(node) < than; }) != 0;
 }
 
-bool ReplicaDisks::has_healthy_majority(ShardId shard) const {
-    const auto is_healthy = [this](NodeId node) { return state_of(node) == DiskState::healthy; };
+bool ReplicaDisks::has_healthy_majority(ShardId shard, NodeId without) const {
+    const auto is_healthy = [&](NodeId node) {
+        return node != without && state_of(node) == DiskState::healthy;
+    };
     return 2 * count_live(shard, is_healthy) > topology_.ring->owners(shard).size();
 }
 

@@ -19,7 +19,7 @@ TEST(DiskReports, AFaultIsRepeatedAndItsEndIsToldOnce) {
 
 TEST(DiskReports, AReportExpiresAndAMalformedOneIsIgnored) {
     DiskReports reports;
-    for (const char* payload : {"\3", "", "\6", "\xff", "\1\1"}) reports.on_message(7, payload, 0);
+    for (const char* payload : {"\3", "", "\7", "\xff", "\1\1"}) reports.on_message(7, payload, 0);
     EXPECT_EQ(reports.state_of(7), DiskState::full);
     EXPECT_TRUE(reports.take_changed());
     (void)reports.on_tick(DiskState::healthy, 2000);

@@ -17,6 +17,7 @@ constexpr int kAwaitedSyncTicks = 10;
 constexpr int kBackgroundSyncTicks = 100;
 /// Peers whose disks are just as slow have said so by then, and their requests have not yet timed out.
 constexpr int kAbandonLogTicks = 8;
+constexpr int64_t kAbandonLogAfterCallMs = 1000;
 /// The refusal of a write above that size counts only for so long, since all others may fit for days.
 constexpr uint64_t kUsualWriteBytes = 1 << 20;
 constexpr int kRefusalTicks = 50;
@@ -35,6 +36,8 @@ std::string_view text_of_disk_state(DiskState state) {
             return "a sync does not return";
         case DiskState::unwritable:
             return "the log can't be written";
+        case DiskState::hung:
+            return "a read or write does not return";
     }
     return {};
 }
@@ -51,6 +54,12 @@ void DiskHealth::on_tick(WorkerHost& host) {
     set_state(measure());
 }
 
+void DiskHealth::check_for_hung_call() {
+    if (!node_.store_disk->has_overdue_call()) return;
+    const std::lock_guard guard(mutex_);
+    set_state(measure());
+}
+
 void DiskHealth::note_refusal(uint64_t bytes) {
     const std::lock_guard guard(mutex_);
     refused_bytes_ = bytes;
@@ -63,7 +72,21 @@ bool DiskHealth::is_sync_overdue(int further_ticks) const {
     return sync_ticks_ >= (is_awaited ? kAwaitedSyncTicks : kBackgroundSyncTicks) + further_ticks;
 }
 
+/// True if the other replicas of some shard are a healthy majority.
+bool DiskHealth::is_replaceable() const {
+    if (node_.cluster == nullptr) return false;
+    const std::shared_ptr<const Topology> topology = node_.cluster->topology();
+    const ReplicaDisks disks(*topology, *node_.cluster);
+    const NodeId self = node_.cluster->self;
+    bool has_majority = false;
+    for_each_shard(topology->ring->owned(self) | topology->ring->next_owned(self), [&](ShardId shard) {
+        has_majority = has_majority || disks.has_healthy_majority(shard, self);
+    });
+    return has_majority;
+}
+
 DiskState DiskHealth::measure() const {
+    if (node_.store_disk->has_overdue_call()) return is_replaceable() ? DiskState::hung : DiskState::stalled;
     if (node_.store->log_enabled() && node_.store->log().state() != Log::State::ok)
         return DiskState::unwritable;
     if (is_sync_overdue(0)) return DiskState::stalled;
@@ -78,7 +101,9 @@ void DiskHealth::set_state(DiskState state) {
     const DiskState before = std::exchange(state_, state);
     if (state == DiskState::healthy && before == state) return;
     // The log and the space guard report the other faults themselves.
-    if (state != before && (state == DiskState::unreadable || state == DiskState::stalled))
+    if (state != before && node_.store_disk->has_overdue_call())
+        log_warning("Disk fault: {}", text_of_disk_state(DiskState::hung));
+    else if (state != before && (state == DiskState::unreadable || state == DiskState::stalled))
         log_warning("Disk fault: {}", text_of_disk_state(state));
     if (state < DiskState::full) borrowed_bytes_ = 0;
     if (node_.cluster == nullptr) return;
@@ -91,18 +116,15 @@ void DiskHealth::yield_shards() {
     const std::shared_ptr<const Topology> topology = cluster.topology();
     const ReplicaDisks disks(*topology, cluster);
     const ShardSet before = std::exchange(yielded_, {});
-    bool is_replaceable = false;
     for_each_shard(topology->ring->owned(cluster.self) | topology->ring->next_owned(cluster.self),
-                   [&](ShardId shard) {
-                       yielded_[shard] = disks.yields(shard);
-                       is_replaceable = is_replaceable || disks.has_healthy_majority(shard);
-                   });
+                   [&](ShardId shard) { yielded_[shard] = disks.yields(shard); });
     // Unsettling a shard that is no longer yielded voids the comparisons that began while it missed writes.
     for_each_shard((yielded_ & cluster.settled_shards()) | (before & ~yielded_),
                    [&](ShardId shard) { cluster.unsettle(shard); });
     if ((yielded_ & ~before).any()) ++times_yielded_;
     node_.log_is_abandoned =
-        state_ == DiskState::stalled && is_replaceable && is_sync_overdue(kAbandonLogTicks);
+        (is_sync_overdue(kAbandonLogTicks) || node_.store_disk->has_overdue_call(kAbandonLogAfterCallMs)) &&
+        state_ >= DiskState::stalled && is_replaceable();
 }
 
 bool DiskHealth::borrow_space(uint64_t bytes) {
@@ -121,6 +143,8 @@ std::string DiskHealth::why_not_ready() const {
     const auto reason = [](DiskState state) {
         return "disk fault: " + std::string(text_of_disk_state(state));
     };
+    if (node_.store_disk->has_overdue_call(yielded_.any() ? 0 : kAbandonLogAfterCallMs))
+        return reason(DiskState::hung);
     if (yielded_.any() || state_ == DiskState::unwritable) return reason(state_);
     if (is_sync_overdue(kAbandonLogTicks)) return reason(DiskState::stalled);
     if (node_.store_disk->reads() == WatchedDisk::Reads::many_fail) return reason(DiskState::unreadable);

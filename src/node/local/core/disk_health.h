@@ -1,5 +1,5 @@
-// Judges the node's disk by its log, its syncs and its reads. On a cluster, the node then yields each shard
-// that has a replica with a better disk (docs/internals/disk-faults.md).
+// Judges the node's disk by its log, its syncs, its reads and its writes. On a cluster, the node then yields
+// each shard that has a replica with a better disk (docs/internals/disk-faults.md).
 //
 // Thread rule: any thread, once the data is loaded.
 #pragma once
@@ -21,9 +21,11 @@ class DiskHealth {
   public:
     explicit DiskHealth(NodeCore& node) : node_(node) {}
 
-    /// Every 100 ms, by one worker. Durations are counted in these ticks, so that a pause of the whole
+    /// Every 100 ms, by one worker. Syncs are timed in these ticks, so that a pause of the whole
     /// process doesn't look like a slow disk.
     void on_tick(WorkerHost& host);
+    /// The control thread calls this at each of its ticks, because a hung write stops the worker's.
+    void check_for_hung_call();
     /// The sync thread calls these around its work.
     void begin_sync() { sync_ticks_ = 0; }
     void end_sync() { sync_ticks_ = kNoSync; }
@@ -44,6 +46,7 @@ class DiskHealth {
 
     // ---- with mutex_ held
     bool is_sync_overdue(int further_ticks) const;
+    bool is_replaceable() const;
     DiskState measure() const;
     void set_state(DiskState state);
     void yield_shards();

@@ -10,41 +10,57 @@ constexpr int64_t kReadProbeIntervalNs = 500'000'000;
 constexpr int64_t kFailedReadLifetimeNs = 60'000'000'000;
 constexpr size_t kDiskBlockBytes = 4096;
 constexpr size_t kManyFailedBlocks = 4;
+/// Peers wait 2 s longer for a busy node, and their clients must be served within 3 s.
+constexpr int64_t kDiskCallNs = 700'000'000;
+/// A large call gets the time of a disk that moves 1 MB a second.
+constexpr int64_t kDiskCallNsPerByte = 1000;
 
 }  // namespace
 
-class WatchedDisk::WatchedFile final : public File {
+class WatchedDisk::WatchedFile final : public ForwardingFile {
   public:
-    WatchedFile(WatchedDisk& disk, std::unique_ptr<File> file) : disk_(disk), file_(std::move(file)) {}
+    WatchedFile(WatchedDisk& disk, std::unique_ptr<File> file)
+        : ForwardingFile(std::move(file)), disk_(disk) {}
 
     Result<size_t> read_at(uint64_t offset, std::span<char> into) const override {
+        const TimedCall call(disk_, into.size());
         auto read = file_->read_at(offset, into);
         if (!read) disk_.note({file_, offset, into.size(), disk_.clock_.monotonic_ns()});
         return read;
     }
     Result<void> write_at(uint64_t offset, std::span<const std::string_view> pieces) override {
+        size_t bytes = 0;
+        for (const std::string_view piece : pieces) bytes += piece.size();
+        const TimedCall call(disk_, bytes);
         return file_->write_at(offset, pieces);
     }
-    bool try_read_at(uint64_t offset, std::span<char> into) const override {
-        return file_->try_read_at(offset, into);
-    }
-    void will_read(uint64_t offset, uint64_t bytes) const override { file_->will_read(offset, bytes); }
-    void will_not_read(uint64_t offset, uint64_t bytes) const override {
-        file_->will_not_read(offset, bytes);
-    }
-    Result<void> sync() override { return file_->sync(); }
-    Result<void> truncate(uint64_t size) override { return file_->truncate(size); }
-    Result<void> allocate(uint64_t size) override { return file_->allocate(size); }
-    Result<uint64_t> size() const override { return file_->size(); }
 
   private:
     WatchedDisk& disk_;
-    const std::shared_ptr<File> file_;
 };
 
 Result<std::unique_ptr<File>> WatchedDisk::watch(Result<std::unique_ptr<File>> file) {
     if (!file) return file;
     return std::make_unique<WatchedFile>(*this, std::move(*file));
+}
+
+WatchedDisk::TimedCall::TimedCall(WatchedDisk& disk, size_t bytes)
+    : disk_(disk),
+      deadline_ns_(disk.clock_.monotonic_ns() + kDiskCallNs +
+                   static_cast<int64_t>(bytes) * kDiskCallNsPerByte) {
+    const std::lock_guard guard(disk_.mutex_);
+    disk_.deadlines_ns_.push_back(deadline_ns_);
+}
+
+WatchedDisk::TimedCall::~TimedCall() {
+    const std::lock_guard guard(disk_.mutex_);
+    disk_.deadlines_ns_.erase(std::ranges::find(disk_.deadlines_ns_, deadline_ns_));
+}
+
+bool WatchedDisk::has_overdue_call(int64_t further_ms) {
+    const std::lock_guard guard(mutex_);
+    return !deadlines_ns_.empty() &&
+           std::ranges::min(deadlines_ns_) + further_ms * 1'000'000 < clock_.monotonic_ns();
 }
 
 void WatchedDisk::note(FailedRead read) {

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 
 #include "node/local/core/node_core.h"
+#include "node/local/core/watched_disk.h"
 #include "tests/node/node_fixture.h"
 
 namespace torc {
@@ -49,6 +50,19 @@ TEST_F(DiskHealthTest, AHungSyncMakesTheServerUnreadyAndFailsNoWrite) {
     node->sync_step();
     tick(1);
     EXPECT_EQ(c.take(), "+OK\r\n");
+    EXPECT_EQ(node->why_not_ready(), "");
+}
+
+TEST_F(DiskHealthTest, AHungCallMakesTheServerUnreadyUntilItReturns) {
+    start();
+    const WatchedDisk::TimedCall large(*node->core().store_disk, 10 << 20);
+    {
+        const WatchedDisk::TimedCall small(*node->core().store_disk, 100);
+        pass_ms(1000);
+        EXPECT_EQ(node->why_not_ready(), "");
+        pass_ms(1000);
+        EXPECT_EQ(node->why_not_ready(), "disk fault: a read or write does not return");
+    }
     EXPECT_EQ(node->why_not_ready(), "");
 }
 
