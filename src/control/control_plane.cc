@@ -238,6 +238,7 @@ void ControlPlane::tend_databases() {
 }
 
 void ControlPlane::report_disk() {
+    if (state_.settings.check_disk) state_.settings.check_disk();
     DiskState disk = cluster_.disk.load();
     // An idle log doesn't notice that syncs hang, and the others must not leave the ring's next step to this node.
     if (state_.keeper.file().writing_for_ms(state_.now_ms()) >= kStalledMs) disk = std::max(disk, DiskState::stalled);
@@ -373,6 +374,8 @@ void ControlPlane::publish() {
         peer.datacenter = member->facts.datacenter;
         peer.rack = member->facts.rack;
         peer.disk = disk_reports_.state_of(peer.id);
+        // Such a peer answers probes, but its stuck threads can't even hand over.
+        if (peer.disk == DiskState::hung && peer.liveness == Liveness::alive) peer.liveness = Liveness::suspect;
         topology->has_disk_faults |= peer.disk != DiskState::healthy;
         peer.actor = member->facts.actor;
         peer.incarnation = member->facts.incarnation;

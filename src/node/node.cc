@@ -531,6 +531,7 @@ Result<void> Node::open_cluster() {
     core_->shared_functions = parts_->shared_functions.get();
     if (auto opened = core_->shared_functions->open(); !opened) return opened;
     settings->level_host = make_level_host(*core_);
+    settings->check_disk = [this] { core_->disk_health->check_for_hung_call(); };
     core_->control = std::make_unique<ControlPlane>(*core_->cluster, environment.disk, environment.clock,
                                                     std::move(*settings));
     keep_applied(config, {"early-reaping", "tombstone-limit"}, [this] {

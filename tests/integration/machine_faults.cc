@@ -27,6 +27,7 @@ struct Faults {
     std::atomic<int64_t> sync_errno;
     std::atomic<int64_t> write_delay_ms;
     std::atomic<int64_t> sync_delay_ms;
+    std::atomic<int64_t> read_delay_ms;
     char path_prefix[1024];
     char path_part[256];
 };
@@ -53,7 +54,7 @@ bool is_affected(int fd) {
     return path.starts_with(faults->path_prefix) && path.contains(faults->path_part);
 }
 
-bool fails(int fd, const std::atomic<int64_t>& error) {
+bool fails(int fd, int64_t error) {
     const int number = static_cast<int>(error);
     if (number == 0 || !is_affected(fd)) return false;
     errno = number;
@@ -82,11 +83,14 @@ int clock_gettime(clockid_t clock, timespec* time) noexcept {
 
 ssize_t pread(int fd, void* into, size_t size, off_t offset) {
     REAL(pread);
+    delay(fd, faults->read_delay_ms);
     return fails(fd, faults->read_errno) ? -1 : real(fd, into, size, offset);
 }
 
 ssize_t preadv2(int fd, const iovec* pieces, int count, off_t offset, int flags) {
     REAL(preadv2);
+    // The server calls this with RWF_NOWAIT, which gives up where a read would wait.
+    if (fails(fd, faults->read_delay_ms != 0 ? EAGAIN : 0)) return -1;
     return fails(fd, faults->read_errno) ? -1 : real(fd, pieces, count, offset, flags);
 }
 

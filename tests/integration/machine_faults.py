@@ -12,7 +12,8 @@ import os
 import struct
 import tempfile
 
-NUMBERS = ("clock_offset_s", "read_errno", "write_errno", "sync_errno", "write_delay_ms", "sync_delay_ms")
+NUMBERS = ("clock_offset_s", "read_errno", "write_errno", "sync_errno", "write_delay_ms", "sync_delay_ms",
+           "read_delay_ms")
 LAYOUT = struct.Struct(f"{len(NUMBERS)}q1024s256s")
 FOREVER_MS = 1 << 40  # a delay that lasts until heal()
 

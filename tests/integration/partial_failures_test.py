@@ -33,9 +33,12 @@ INJECTED = {
     "hung_fsync": {"sync_delay_ms": FOREVER_MS},
     "hung_fsync_always": {"sync_delay_ms": FOREVER_MS},
     "hung_fsync_ring_change": {"sync_delay_ms": FOREVER_MS},
+    "hung_reads": {"read_delay_ms": FOREVER_MS},
+    "hung_writes": {"write_delay_ms": FOREVER_MS},
     "clock_ahead": {"clock_offset_s": 3600},
     "clock_back": {"clock_offset_s": -3600},
 }
+HUNG_CALLS = ("hung_reads", "hung_writes")  # they hold the commands of the node's own clients
 CUTS = ("link_cut", "one_way_cut")
 FAULTS = ("full_disk", *INJECTED, *CUTS)
 HTTP_PORT = 8080
@@ -127,7 +130,7 @@ class Trial:
         founder = ["--cluster-linearizable", "yes"] * (case.level == "linearizable")
         self.machines = [Machine(cleanup, self.cluster, network, [] if i else founder) for i in range(case.nodes)]
         self.node = self.machines[0].node
-        self.callers = []
+        self.callers, self.hung = [], []
 
     def start_load(self):
         if self.case.nodes > 1:
@@ -169,6 +172,8 @@ class Trial:
                 machine.fill_disk()
             else:
                 machine.faults.set(**INJECTED[self.case.fault])
+            if self.case.fault in HUNG_CALLS:
+                self.hung.append(machine)
         if self.case.fault == "hung_fsync_ring_change":
             self.join_a_node(next(machine for machine in self.machines if machine not in faulty))
 
@@ -223,7 +228,9 @@ class Trial:
         self.start_load()
         self.inject_fault()
         # The fault lasts longer than it takes to declare a node down.
-        self.expect_service([one for one in self.callers if self.is_served_during_fault(one.kind)], 6, "in the fault")
+        served = [one for one in self.callers if self.is_served_during_fault(one.kind) and one.machine not in self.hung]
+        self.expect_service(served, 6, "in the fault")
+        assert not self.hung or not all(machine.is_ready() for machine in self.hung), "no hung node says so"
         self.expect_ready_nodes_to_serve()
         for machine in self.machines:
             machine.heal()

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "node/local/core/node_core.h"
+#include "node/local/core/watched_disk.h"
 #include "tests/sim/leader_clients_fixture.h"
 
 namespace torc {
@@ -190,6 +191,24 @@ TEST_P(DiskFaults, ANodeWhoseControlThreadHangsIsNotReady) {
     EXPECT_EQ(why_not_ready(a_), "");
     cluster_.machine(a_).clock.advance_ms(3000);
     EXPECT_THAT(why_not_ready(a_), StartsWith("disk fault"));
+}
+
+TEST_P(DiskFaults, ANodeThatHangsInAWriteIsReplaced) {
+    {
+        const WatchedDisk::TimedCall call(*process(a_).node().core().store_disk, 100);
+        process(a_).keep_busy(5 * kS);
+        const Reply in_flight = send(b_, kLane, "SET {t}k v");
+        cluster_.run_for(1500 * kMs);
+        const Reply later = send(c_, kLane, "INCR {t}n");
+        cluster_.run_for(1500 * kMs);
+        EXPECT_THAT(*in_flight, StartsWith(GetParam() ? "+OK" : "-INDOUBT"));
+        EXPECT_EQ(*later, ":1\r\n");
+        EXPECT_EQ(why_not_ready(a_), "disk fault: a read or write does not return");
+        EXPECT_EQ(why_not_ready(b_), "");
+        cluster_.run_for(2 * kS);
+    }
+    heal();
+    EXPECT_EQ(ask(a_, "INCR {t}n"), ":2\r\n");
 }
 
 INSTANTIATE_TEST_SUITE_P(Levels, DiskFaults, testing::Bool(),

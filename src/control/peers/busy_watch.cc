@@ -19,7 +19,8 @@ constexpr int64_t kPromiseMarginMs = 100;
 void BusyWatch::on_tick(Membership::Now now, bool is_slow) {
     const bool is_stuck = cluster_.loops.look() >= kBusyAfterTicks;
     if (now.monotonic_ms < next_extension_ms_) return;
-    const bool is_busy = cluster_.loops.take_backlog() || is_stuck || is_slow;
+    const bool is_busy =
+        (cluster_.loops.take_backlog() || is_stuck || is_slow) && cluster_.disk != DiskState::hung;
     if (!is_busy && now.monotonic_ms >= peer_busy_until_ms_) return;
     next_extension_ms_ = now.monotonic_ms + kExtendEveryMs;
     cluster_.extensions.extend(DeadlineExtensions::kAnyPeer, now.monotonic_ms + kExtensionMs);

@@ -31,7 +31,8 @@ struct ControlSettings {
     std::string bind;            // the directive
     uint16_t sentinel_port = 0;  // as announced; 0: none
     uint64_t random_seed = 0;
-    std::shared_ptr<LevelHost> level_host;  // required
+    std::shared_ptr<LevelHost> level_host;       // required
+    std::function<void()> check_disk = nullptr;  // updates ClusterCore::disk
 };
 
 struct ControlState {
