@@ -175,7 +175,9 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     if (what == ControlFrame::founding) election_.on_message(from, body, state_.ring().cluster_id != 0);
     if (what == ControlFrame::step_report) driver_.on_step_report(from, body);
     if (what == ControlFrame::join_refusal) joiner_.on_join_refusal(from, body);
-    if (what == ControlFrame::disk_report) disk_reports_.on_message(from, body, state_.now_ms());
+    if (what == ControlFrame::disk_report)
+        if (const Member* const sender = state_.membership.find(from))
+            disk_reports_.on_message(from, sender->facts.actor, body, state_.now_ms());
     if (what == ControlFrame::take_over) take_over_.on_message(from, body, state_.now_ms());
     if (what == ControlFrame::step_down) step_down_.on_message(from, body);
     if (what == ControlFrame::busy_watch) busy_watch_.on_message(from, body, state_.now());
@@ -373,7 +375,7 @@ void ControlPlane::publish() {
         peer.hostname = member->facts.hostname;
         peer.datacenter = member->facts.datacenter;
         peer.rack = member->facts.rack;
-        peer.disk = disk_reports_.state_of(peer.id);
+        peer.disk = disk_reports_.state_of(peer.id, member->facts.actor);
         // Such a peer answers probes, but its stuck threads can't even hand over.
         if (peer.disk == DiskState::hung && peer.liveness == Liveness::alive) peer.liveness = Liveness::suspect;
         topology->has_disk_faults |= peer.disk != DiskState::healthy;

@@ -139,19 +139,17 @@ class LinearizableTrial {
             availability_.excuse(fault->machine, until_us);
             if (fault->is_silent) availability_.note_silent_fault(until_us);
         } else if (staged_faults_.is_active() || (calm_ == 0 && setup_.mix != FaultMix::single) ||
-                   (has_faults(FaultMix::overlapping) && sees_disk_fault())) {
+                   (has_faults(FaultMix::overlapping) && sees_full_disk())) {
             for (unsigned i = 0; i < cluster_.size(); ++i) availability_.excuse(i, until_us);
         }
     }
 
-    /// A node notices that its disk works again only at its next maintenance step or retry. Its peers learn
-    /// that from its next report.
-    bool sees_disk_fault() {
+    /// A node notices that its disk has room again only at its next maintenance step, up to 200 ms later.
+    bool sees_full_disk() {
         for (unsigned i = 0; i < cluster_.size(); ++i) {
             SimProcess* const process = cluster_.machine(i).process.get();
-            if (process == nullptr || process->node().loading()) continue;
-            if (process->node().core().store->log().growth(1) == Log::Growth::refused ||
-                process->cluster().topology()->has_disk_faults)
+            if (process != nullptr && !process->node().loading() &&
+                process->node().core().store->log().growth(1) == Log::Growth::refused)
                 return true;
         }
         return false;

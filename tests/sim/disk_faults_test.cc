@@ -43,6 +43,9 @@ class DiskFaults : public LeaderClientsFixture, public testing::WithParamInterfa
     void fail_reads(unsigned machine) {
         disk(machine).fail_read_at(disk(machine).read_operations() + 1, ErrorKind::io, true);
     }
+    void fail_writes(unsigned machine) {
+        disk(machine).fail_at(disk(machine).operations() + 1, ErrorKind::no_space, true);
+    }
     void move_keys_to_tables() {
         for (const unsigned machine : {a_, b_, c_}) ASSERT_EQ(ask(machine, "DEBUG MERGE-TABLES"), kOk);
     }
@@ -209,6 +212,17 @@ TEST_P(DiskFaults, ANodeThatHangsInAWriteIsReplaced) {
     }
     heal();
     EXPECT_EQ(ask(a_, "INCR {t}n"), ":2\r\n");
+}
+
+TEST_P(DiskFaults, ARestartEndsTheReportOfAFault) {
+    const auto sees_fault = [this] { return core(a_).topology()->has_disk_faults; };
+    fail_writes(b_);
+    EXPECT_EQ(ask(a_, "SET {t}k v"), kOk);
+    ASSERT_TRUE(run_until(kS, sees_fault));
+    cluster_.crash(b_);
+    disk(b_).clear_faults();
+    ASSERT_TRUE(cluster_.start(b_));
+    EXPECT_TRUE(run_until(kS, [&] { return !sees_fault(); }));
 }
 
 INSTANTIATE_TEST_SUITE_P(Levels, DiskFaults, testing::Bool(),

@@ -17,20 +17,20 @@ std::optional<std::string> DiskReports::on_tick(DiskState own, int64_t now_ms) {
     return std::string(1, static_cast<char>(own));
 }
 
-void DiskReports::on_message(NodeId from, std::string_view payload, int64_t now_ms) {
+void DiskReports::on_message(NodeId from, uint64_t actor, std::string_view payload, int64_t now_ms) {
     if (payload.size() != 1) return;
     const auto state = static_cast<DiskState>(static_cast<uint8_t>(payload.front()));
     if (state > DiskState::hung) return;
-    has_changed_ |= state != state_of(from);
+    has_changed_ |= state != state_of(from, actor);
     if (state == DiskState::healthy)
         faults_.erase(from);
     else
-        faults_[from] = {state, now_ms + kDiskReportLifetimeMs};
+        faults_[from] = {state, actor, now_ms + kDiskReportLifetimeMs};
 }
 
-DiskState DiskReports::state_of(NodeId peer) const {
+DiskState DiskReports::state_of(NodeId peer, uint64_t actor) const {
     const auto found = faults_.find(peer);
-    return found == faults_.end() ? DiskState::healthy : found->second.state;
+    return found == faults_.end() || found->second.actor != actor ? DiskState::healthy : found->second.state;
 }
 
 }  // namespace torc

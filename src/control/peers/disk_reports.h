@@ -1,6 +1,5 @@
 // Tells the peers of a fault of this node's disk, and keeps what they tell of theirs. A report is repeated
-// while the fault lasts and expires otherwise, so neither a lost message nor a restart leaves a wrong state
-// behind.
+// while the fault lasts. It expires otherwise, and holds only for the run of the peer that has sent it.
 //
 // Thread rule: the control thread. Times are monotonic milliseconds.
 #pragma once
@@ -23,16 +22,17 @@ class DiskReports {
 
     /// Returns the message for all peers, if one is due.
     std::optional<std::string> on_tick(DiskState own, int64_t now_ms);
-    /// Ignores a malformed message.
-    void on_message(NodeId from, std::string_view payload, int64_t now_ms);
+    /// `actor` names the sender's present run. Ignores a malformed message.
+    void on_message(NodeId from, uint64_t actor, std::string_view payload, int64_t now_ms);
 
-    DiskState state_of(NodeId peer) const;
+    DiskState state_of(NodeId peer, uint64_t actor) const;
     /// True if the state of this node or of a peer has changed since the last call.
     bool take_changed() { return std::exchange(has_changed_, false); }
 
   private:
     struct Report {
         DiskState state = DiskState::healthy;
+        uint64_t actor = 0;
         int64_t expires_ms = 0;
     };
 

@@ -19,11 +19,12 @@ TEST(DiskReports, AFaultIsRepeatedAndItsEndIsToldOnce) {
 
 TEST(DiskReports, AReportExpiresAndAMalformedOneIsIgnored) {
     DiskReports reports;
-    for (const char* payload : {"\3", "", "\7", "\xff", "\1\1"}) reports.on_message(7, payload, 0);
-    EXPECT_EQ(reports.state_of(7), DiskState::full);
+    for (const char* payload : {"\3", "", "\7", "\xff", "\1\1"}) reports.on_message(7, 1, payload, 0);
+    EXPECT_EQ(reports.state_of(7, 1), DiskState::full);
+    EXPECT_EQ(reports.state_of(7, 2), DiskState::healthy) << "after a restart";
     EXPECT_TRUE(reports.take_changed());
     (void)reports.on_tick(DiskState::healthy, 2000);
-    EXPECT_EQ(reports.state_of(7), DiskState::healthy);
+    EXPECT_EQ(reports.state_of(7, 1), DiskState::healthy);
     EXPECT_TRUE(reports.take_changed());
 }
 
