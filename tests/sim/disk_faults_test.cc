@@ -225,6 +225,26 @@ TEST_P(DiskFaults, ARestartEndsTheReportOfAFault) {
     EXPECT_TRUE(run_until(kS, [&] { return !sees_fault(); }));
 }
 
+TEST_P(DiskFaults, LogsThatFailInTurnStillServeQuorumReads) {
+    if (GetParam()) GTEST_SKIP() << "a group without a log has no leader";
+    ask(a_, "EVAL \"for i = 1, 600 do redis.call('HSET', KEYS[1], i, ('v'):rep(100)) end\" 1 {t}h");
+    fail_writes(a_);
+    ask(b_, "SET {t}missed old");
+    cluster_.run_for(kS);
+    ASSERT_EQ(ask(b_, "SET {t}missed new"), kOk);
+    ASSERT_EQ(ask(b_, "HSET {t}h 1 new"), ":0\r\n");
+    for (const unsigned machine : {b_, c_}) fail_writes(machine);
+    ask(b_, "SET {t}last v");
+    // Each yields to the other if their reports cross.
+    for (const unsigned machine : {b_, c_}) core(machine).unsettle_all();
+    cluster_.run_for(kS);
+    for (const unsigned machine : {a_, b_, c_}) {
+        ASSERT_EQ(core(machine).disk, DiskState::unwritable);
+        EXPECT_EQ(ask(machine, "GET {t}missed"), bulk("new"));
+        EXPECT_EQ(ask(machine, "HGET {t}h 1"), bulk("new"));
+    }
+}
+
 INSTANTIATE_TEST_SUITE_P(Levels, DiskFaults, testing::Bool(),
                          [](const auto& level) { return level.param ? "Linearizable" : "Quorum"; });
 

@@ -111,10 +111,21 @@ bool KeyRouter::admit(const RouteInput& in, const ShardPlan& plan, bool write) {
     return __builtin_expect(peers_.levels.policies() == nullptr, 1) || apply_policies(in, write);
 }
 
-/// For a command whose quorum read this node couldn't merge into its copy.
+/// For a command whose quorum read this node couldn't merge into its copy. If no disk is better, a read goes
+/// to a replica that has less to merge.
 Routed KeyRouter::wait_or_refuse_for_disk(const RouteInput& in, ShardId shard) {
     const DiskState fault = std::max(peers_.cluster.disk.load(), DiskState::unreadable);
     if (peers_.local.waits_for_better_disk(in.client, shard, fault)) return Routed::wait;
+    ClusterClient& state = in.client.cluster;
+    if (state.newer_replica != 0 && (in.spec().flags & kReadonly) != 0 && !may_wait_for_elements(in.spec()) &&
+        state.command.other_shards == nullptr) {
+        ForwardedRequest request;
+        packer_.pack(request.commands, *in.client.state, in.spec(), in.args);
+        request.shard = shard;
+        request.node = state.newer_replica;
+        state.forwards_astray = true;
+        return forwarder_.forward(in.client, std::move(request));
+    }
     return peers_.local.log_refuses_data() ? in.refuse(rules_.log_error()) : in.refuse(kKeyReadFailed);
 }
 

@@ -182,9 +182,22 @@ void JoinOp::read_own_cells(Then then) {
         if (!peers->ops.has(op)) return;
         if (mine.starts_with(kDamaged) && !terms_.own_damaged) return ask_others();
         if (is_disk_error(mine)) return end_for_disk_fault();
-        then(cells_by_key(raw_reply(mine).value_or(std::string_view())));
+        const Cells cells = cells_by_key(raw_reply(mine).value_or(std::string_view()));
+        if (peers_.cluster.disk != DiskState::healthy || peers_.local.log_refuses_data()) find_newer_replica(cells);
+        then(cells);
     };
     peers_.runner.run(&kCellsCommand, words, {}, std::move(on_reply));
+}
+
+/// The replica must be strictly ahead, so that a read which moves there can't come back.
+void JoinOp::find_newer_replica(const Cells& mine) {
+    const auto covers = [](const Cells& cells, const Cells& others) {
+        return std::ranges::all_of(
+            others, [&](const auto& other) { return has_all_of(cell_in(cells, other.first), other.second); });
+    };
+    for (const Answer& answer : answers_)
+        if (const Cells theirs = cells_by_key(answer.changes); covers(theirs, mine) && !covers(mine, theirs))
+            newer_replica_ = answer.node;
 }
 
 /// Only the cells that this node lacks need space, and usually there are none.
@@ -203,6 +216,7 @@ void JoinOp::merge_without_room(std::vector<std::string> words) {
 void JoinOp::end_for_disk_fault() {
     if (ClientCore* const client = client_->client()) {
         client->cluster.attempt.join_met_disk_fault = true;
+        client->cluster.newer_replica = newer_replica_;
         client->cluster.attempt.joined = false;
         resume_routing(*client);
     }

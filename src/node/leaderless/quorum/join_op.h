@@ -83,6 +83,7 @@ class JoinOp final : public BusOp {
     void merged();
     void not_merged();
     using Cells = std::map<std::string_view, std::string_view>;  // by key
+    void find_newer_replica(const Cells& mine);
     /// False when there's nothing to be fetched.
     bool fetch_behind_heads(const Cells& mine);
     void repair(const Cells& mine);
@@ -103,6 +104,7 @@ class JoinOp final : public BusOp {
     Phase phase_ = Phase::reading;
     std::vector<Answer> answers_;
     bool has_fetched_ = false;  // what stands behind heads
+    NodeId newer_replica_ = 0;
     unsigned fetching_ = 0;
     bool fetch_failed_ = false, lacks_heavy_ = false;
 };

@@ -123,6 +123,7 @@ struct ClusterClient {
         bool join_met_disk_fault = false;  // this node's disk kept it from merging their answers
         bool caught_up = false;            // its scripts have waited for their shards (catch_up.h)
     } attempt;
+    NodeId newer_replica = 0;  // set with join_met_disk_fault: its copy is ahead of this node's; 0: none is
 
     /// The keys that a command reads from other shards than the one that it is routed by.
     struct OtherShards {
