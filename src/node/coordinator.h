@@ -28,6 +28,7 @@
 #include "node/peers/peer_layer.h"
 #include "node/replica/replica_server.h"
 #include "node/routing/router.h"
+#include "node/routing/walk_admission.h"
 
 namespace torc {
 
@@ -85,6 +86,9 @@ class Coordinator final : public ClusterHooks, public BusUser {
 
     bool may_switch() const override { return router_.coordinator_switch().may_switch(); }
     std::string_view several_slots_remedy() const override { return router_.coordinator_switch().remedy(); }
+    std::string_view refusal_of_walk(const ClientCore& client, const CommandSpec& spec, Args args) override {
+        return refusal_of_own_walk(peers_, client, spec, args);
+    }
 
     void end_watch(ClientCore& client) override;
     void forget(ClientCore& client) override;

@@ -18,10 +18,11 @@ class ClusterWalks : public SimClusterFixture {
   protected:
     using Names = std::set<std::string>;
 
-    explicit ClusterWalks(std::vector<std::string> founder_directives = {})
+    explicit ClusterWalks(std::vector<std::string> founder_directives = {},
+                          std::vector<std::string> directives = {"--scrub-rate", "0"})
         : SimClusterFixture({.anti_entropy_seconds = 600,
                              .varies_paging = false,
-                             .directives = {"--scrub-rate", "0"},
+                             .directives = std::move(directives),
                              .founder_directives = std::move(founder_directives)}) {}
 
     bool run_until(const std::function<bool()>& is_done) {
@@ -92,12 +93,14 @@ TEST_F(ClusterWalks, WalksWaitForAReplicaThatIsInSync) {
     for (unsigned machine = 1; machine < 3; ++machine) cluster_.crash(machine);
     for (unsigned machine = 0; machine < 3; ++machine) ASSERT_TRUE(cluster_.start(machine));
     ASSERT_TRUE(run_until([this] { return core(0).gathered(); }));
+    const Reply size = send(0, 1, "DBSIZE");
     std::string keys;
     run_until([&] {
         if (!keys.starts_with('*')) keys = call(0, "KEYS *");
         return keys.starts_with('*');
     });
     EXPECT_THAT(keys, testing::StartsWith("*60\r\n"));
+    EXPECT_TRUE(run_until([&] { return *size == ":60\r\n"; })) << *size;
 }
 
 TEST_F(ClusterWalks, KeysOfOtherNodesStayUntilTheCommandHasRun) {
@@ -153,6 +156,47 @@ TEST_F(ClusterWalks, ALargeFlushGoesInStepsAndBeforeTheClientsNextWrite) {
     EXPECT_GT(count_keys(), all / 2);
     EXPECT_TRUE(run_until([&] { return *reply == "+OK\r\n+OK\r\n"; })) << *reply;
     EXPECT_EQ(count_keys(), 1);
+}
+
+class PartialCopies : public ClusterWalks {
+  protected:
+    PartialCopies()
+        : ClusterWalks({"--cluster-coordinators", "one"}, {"--key-policy", "page: replication-factor=1"}) {
+        form(3);
+        call(0, "SET page:1 1\r\nSET user:1 1");
+        while (cluster_.machine(first_).id != core(0).topology()->ring->owners(0)[0]) ++first_;
+        cluster_.crash(first_);
+        cluster_.run_for(5 * kS);
+    }
+    void expect_walks_to_fail(unsigned machine) {
+        for (const char* const command :
+             {"KEYS *", "KEYS page:1*", "SCAN 0 MATCH p*", "DBSIZE", "RANDOMKEY", "FLUSHALL",
+              "MULTI\r\nDBSIZE\r\nEXEC", "EVAL \"return redis.call('KEYS', '*')\" 0"})
+            EXPECT_THAT(call(machine, command),
+                        testing::HasSubstr("NOREPLICAS too few replicas of some keys"))
+                << command;
+    }
+
+    unsigned first_ = 0;
+};
+
+TEST_F(PartialCopies, WalksFailIfTheyMayMatchKeysWhoseHoldersAreDown) {
+    const unsigned machine = (first_ + 1) % 3;
+    expect_walks_to_fail(machine);
+    for (const char* const command : {"KEYS user:*", "SCAN 0 COUNT 100 MATCH u*", "READONLY\r\nKEYS *"})
+        EXPECT_THAT(call(machine, command), testing::EndsWith("*1\r\n$6\r\nuser:1\r\n")) << command;
+    ASSERT_TRUE(cluster_.start(first_));
+    cluster_.run_for(kS);
+    EXPECT_EQ(call(machine, "DBSIZE"), ":2\r\n");
+}
+
+TEST_F(PartialCopies, WalksFailOnALoneReplicaThatIsBehind) {
+    ASSERT_EQ(call((first_ + 1) % 3, "SET user:2 1"), "+OK\r\n");
+    for (const unsigned other : {1U, 2U}) cluster_.crash((first_ + other) % 3);
+    ASSERT_TRUE(cluster_.start(first_));
+    cluster_.run_for(6 * kS);
+    expect_walks_to_fail(first_);
+    EXPECT_EQ(call(first_, "READONLY\r\nDBSIZE"), "+OK\r\n:2\r\n");
 }
 
 /// The parameter says whether the keys are linearizable. One node coordinates or leads all of them.

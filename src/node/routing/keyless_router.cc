@@ -56,11 +56,14 @@ Routed KeylessRouter::route_by_cursor(const RouteInput& in) {
     const ShardId shard = shard_of(static_cast<SlotId>(slot % kSlots));
     const NodeId owner = shown_owner(peers_.plans.topology(), peers_.cluster, shard);
     if (owner == 0) return refuse_without_replica(in, shard);
-    if (has_linearizable_cells(peers_.plans.ring())) {
+    // The coordinator serves the step unless its copy may lack keys that the shown owner has.
+    const ShardPlan& plan = peers_.plans.plan(shard);
+    if (has_linearizable_cells(peers_.plans.ring()) || !peers_.cluster.placement.is_plain() ||
+        plan.best < 0 || !plan.replicas[static_cast<size_t>(plan.best)].settled) {
         if (owner == peers_.cluster.self) return Routed::here;
         return forwarder_.forward(in.client, read_request(in.args, shard, owner));
     }
-    if (remote_coordinator_of(peers_.plans.plan(shard)) == 0) return Routed::here;
+    if (remote_coordinator_of(plan) == 0) return Routed::here;
     return forwarder_.forward(in.client, read_request(in.args, shard, 0));
 }
 

@@ -5,12 +5,12 @@
 #include <algorithm>
 
 #include "base/mutant.h"
-#include "cluster/ring/cell_levels.h"
 #include "cluster/wire/slots.h"
 #include "commands/db_argument.h"
 #include "keyspace/key_refused.h"
 #include "node/leaderless/quorum/join_op.h"
 #include "node/local/clients/key_waits.h"
+#include "node/routing/walk_admission.h"
 
 namespace torc {
 namespace {
@@ -25,39 +25,6 @@ bool uses_data(const CommandSpec& spec) {
 
 KeyRouter::Access read_or_write(bool write) {
     return write ? KeyRouter::Access::write : KeyRouter::Access::read;
-}
-
-/// True if some shard has several replicas up, and none of them is in sync yet. False if a shard has no
-/// replica up, since a walk then fails anyway.
-bool has_unmerged_shard(PeerLayer& peers) {
-    const RingTable& ring = peers.plans.ring();
-    ShardSet in_sync = ring.owned(peers.cluster.self) & peers.cluster.taken_shards();
-    for (const Peer& peer : peers.plans.topology().peers)
-        if (peer.usable()) in_sync |= ring.owned(peer.id) & ~peer.unsettled;
-    bool is_unmerged = false, is_down = false;
-    for_each_shard(~in_sync, [&](ShardId shard) {
-        const size_t replicas = peers.plans.plan(shard).usable_owners();
-        is_unmerged |= replicas > 1;
-        is_down |= replicas == 0;
-    });
-    return is_unmerged && !is_down;
-}
-
-/// KEYS, SCAN and flushes take one replica's keys for all keys of a shard, so they wait for one that is in
-/// sync. Returns Routed::here if the command may be routed now.
-Routed admit_walk(PeerLayer& peers, const RouteInput& in) {
-    constexpr int64_t kMaxWaitMs = 10'000;
-    const Spread spread = in.spec().spread;
-    const bool flushes = spread == Spread::flush;
-    if (!flushes && spread != Spread::to_nodes && spread != Spread::by_cursor) return Routed::here;
-    if (!in.is_from_client() || peers.plans.ring().state().members.size() < 2 ||
-        has_only_linearizable_cells(peers.plans.ring()) ||
-        peers.levels.level(in.client, flushes) == Consistency::one || !has_unmerged_shard(peers))
-        return Routed::here;
-    if (peers.paused.pause(in.client, PauseReason::replica, nullptr, kMaxWaitMs)) return Routed::wait;
-    return in.refuse(
-        "TRYAGAIN All replicas of some slots are catching up. At consistency level ONE the command runs "
-        "anyway, and may miss keys");
 }
 
 }  // namespace
@@ -80,8 +47,9 @@ Routed Router::route(const RouteInput& in) {
         if (const auto routed = levels_->route_unadmitted(in)) return *routed;
     if ((spec.flags & kInternal) != 0) return Routed::here;
     if (const Routed admitted = admit(in); __builtin_expect(admitted != Routed::here, 0)) return admitted;
-    if (__builtin_expect((spec.flags & (kLocksAll | kLocksScan)) != 0, 0))
-        if (const Routed admitted = admit_walk(peers_, in); admitted != Routed::here) return admitted;
+    if (__builtin_expect(
+            (spec.flags & (kLocksAll | kLocksScan | kLocksRandom | kCountsKeys | kRunsQueue)) != 0, 0))
+        if (const Routed admitted = admit_walks(peers_, in); admitted != Routed::here) return admitted;
     if (__builtin_expect(has_levels, 0))
         if (const auto routed = levels_->route(in)) return *routed;
     if (__builtin_expect(in.command.one_key && spec.spread != Spread::watch, 1))

@@ -15,6 +15,7 @@
 namespace torc {
 
 struct ClientCore;
+struct CommandSpec;
 struct KeyEvent;
 struct Peer;
 struct Prepared;
@@ -83,6 +84,9 @@ class ClusterHooks {
     virtual bool may_switch() const = 0;
     /// A sentence that tells the client how its command can get several slots.
     virtual std::string_view several_slots_remedy() const = 0;
+    /// The error of a script's KEYS or the like, if this node's copy may lack keys; else empty.
+    virtual std::string_view refusal_of_walk(const ClientCore& client, const CommandSpec& spec,
+                                             Args args) = 0;
 
     // ---- a connection
     /// Ends the connection's WATCH, also on another node.

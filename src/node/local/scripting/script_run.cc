@@ -126,7 +126,8 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
         if (!walks_keys(spec)) return kWalks;
         const bool has_all_keys =
             client_.worker.run.is_linearizable ? ring.state().has_one_group : ring.decides_as_one();
-        return has_all_keys ? "" : refuse_other_slots(kWalks);
+        if (!has_all_keys) return refuse_other_slots(kWalks);
+        return std::string(client_.worker.coordinator->refusal_of_walk(client_, spec, words));
     }
     std::vector<KeyPosition>& positions = client_.worker.key_positions;
     positions.clear();

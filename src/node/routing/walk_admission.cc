@@ -1,0 +1,96 @@
+#include "node/routing/walk_admission.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "cluster/ring/cell_levels.h"
+#include "node/local/dispatch/key_walks.h"
+
+namespace torc {
+namespace {
+
+constexpr std::string_view kWalkIsEarly =
+    "TRYAGAIN All replicas of some slots are catching up. At consistency level ONE the command runs anyway, "
+    "and may miss keys";
+constexpr std::string_view kWalkLacksReplicas =
+    "NOREPLICAS too few replicas of some keys are up. At consistency level ONE the command runs anyway, and "
+    "may miss keys";
+
+bool needs_whole_copies(PeerLayer& peers, const ClientCore& client, const CommandSpec& spec) {
+    const RingTable& ring = peers.plans.ring();
+    return walks_keys(spec) && ring.owners(0).size() > 1 && !has_only_linearizable_cells(ring) &&
+           peers.levels.level(client, spec.spread == Spread::flush) != Consistency::one;
+}
+
+/// The lowest replication factor among the keys that the walk's pattern may match.
+Copies min_copies_of_walk(const KeyPlacement& placement, const CommandSpec& spec, Args args) {
+    std::string_view pattern = spec.spread == Spread::to_nodes && args.size() == 2 ? args[1] : "";
+    for (size_t i = 2; spec.spread == Spread::by_cursor && i + 1 < args.size(); i += 2)
+        if (word_is(args[i], "match")) pattern = args[i + 1];
+    const std::string_view literal = pattern.substr(0, pattern.find_first_of("*?[\\"));
+    Copies copies = kAllOwners;
+    for (const auto& [prefix, factor] : placement.factors())
+        if (prefix.starts_with(literal) || literal.starts_with(prefix))
+            copies = std::min(copies, static_cast<Copies>(factor));
+    return copies;
+}
+
+/// The error of a walk for which these shards lack a whole copy.
+std::string_view refusal_for_shards(PeerLayer& peers, const ShardSet& lacking, Copies copies) {
+    bool can_catch_up = true;
+    for_each_shard(lacking, [&](ShardId shard) {
+        for (const Copies each : {kAllOwners, copies}) {
+            const ShardPlan& plan = peers.plans.plan(shard, each);
+            can_catch_up &= 2 * plan.usable_owners() >= plan.owners;
+        }
+    });
+    return lacking.none() ? "" : can_catch_up ? kWalkIsEarly : kWalkLacksReplicas;
+}
+
+std::string_view refusal_of_walk(PeerLayer& peers, const ClientCore& client, const CommandSpec& spec,
+                                 Args args) {
+    if (!needs_whole_copies(peers, client, spec)) return {};
+    const Topology& topology = peers.plans.topology();
+    const RingTable& ring = *topology.ring;
+    ShardSet up = ring.owned(peers.cluster.self), whole = up & peers.cluster.taken_shards();
+    for (const Peer& peer : topology.peers) {
+        if (!peer.usable()) continue;
+        up |= ring.owned(peer.id);
+        whole |= ring.owned(peer.id) & ~peer.unsettled;
+    }
+    if (!up.all()) return {};  // the walk's own error names the slots
+    const Copies copies = min_copies_of_walk(peers.cluster.placement, spec, args);
+    for (ShardId shard = 0; copies != kAllOwners && shard < kShards; ++shard)
+        if (ring.rank(ring.owners(shard), shown_owner(topology, peers.cluster, shard)) >= copies)
+            whole.reset(shard);
+    return refusal_for_shards(peers, ~whole, copies);
+}
+
+}  // namespace
+
+Routed admit_walks(PeerLayer& peers, const RouteInput& in) {
+    constexpr int64_t kMaxWaitMs = 10'000;
+    if (!in.is_from_client() || in.client.state->multi_failed) return Routed::here;
+    std::string_view refusal = refusal_of_walk(peers, in.client, in.spec(), in.args);
+    for (const QueuedCommand& queued : in.client.state->queue) {
+        if (!refusal.empty() || !walks_keys(*queued.spec)) continue;
+        const std::vector<std::string_view> words(queued.words.begin(), queued.words.end());
+        refusal = refusal_of_walk(peers, in.client, *queued.spec, words);
+    }
+    if (refusal.empty()) return Routed::here;
+    const bool waits =
+        refusal == kWalkIsEarly && peers.paused.pause(in.client, PauseReason::replica, nullptr, kMaxWaitMs);
+    return waits ? Routed::wait : in.refuse(refusal);
+}
+
+std::string_view refusal_of_own_walk(PeerLayer& peers, const ClientCore& client, const CommandSpec& spec,
+                                     Args args) {
+    if (!needs_whole_copies(peers, client, spec)) return {};
+    // With one coordinator, all shards have the same owners.
+    const RingTable& ring = peers.plans.ring();
+    const Copies copies = min_copies_of_walk(peers.cluster.placement, spec, args);
+    const bool keeps_all = ring.rank(ring.owners(0), peers.cluster.self) < copies;
+    return refusal_for_shards(peers, keeps_all ? ~peers.cluster.settled_shards() : ~ShardSet(), copies);
+}
+
+}  // namespace torc

@@ -1,0 +1,21 @@
+// KEYS, SCAN, DBSIZE, RANDOMKEY and the flushes take one replica's keys for all keys of a shard. Above level
+// ONE, that replica must be in sync, and must also keep the keys that have a reduced replication factor.
+//
+// Thread rule: the worker's thread.
+#pragma once
+
+#include "node/peers/peer_layer.h"
+#include "node/routing/route_input.h"
+
+namespace torc {
+
+/// Returns Routed::here if the walk, or each walk of the transaction, may be routed now. The command waits up
+/// to 10 s for replicas that are catching up.
+Routed admit_walks(PeerLayer& peers, const RouteInput& in);
+
+/// The error of a walk inside a script, which uses this node's copy and can't wait. Empty if the walk may
+/// run.
+std::string_view refusal_of_own_walk(PeerLayer& peers, const ClientCore& client, const CommandSpec& spec,
+                                     Args args);
+
+}  // namespace torc
