@@ -15,7 +15,7 @@ namespace torc {
 namespace {
 
 /// No shorter payload unpacks to more than a cluster takes at once.
-constexpr size_t kLeastLargePayload = 128 << 10;
+constexpr size_t kMinLargePayload = 128 << 10;
 constexpr size_t kMaxRestoredGroupBytes = 4 << 20;
 
 /// In the order of their hashes, the first elements would all meet in a few huge pages of the target. In a
@@ -162,7 +162,7 @@ bool has_stream_state_command(const CommandSink& run, std::string_view key) {
 std::optional<LargeCollection> large_collection_in(std::string_view payload, std::string_view key,
                                                    const CommandSink& run) {
     constexpr size_t kLeastBytes = 1 << 20, kBytesPerElement = 32;
-    if (payload.size() < kLeastLargePayload) return std::nullopt;
+    if (payload.size() < kMinLargePayload) return std::nullopt;
     auto value = read_payload(payload);
     if (!value || value->type == ValueType::string || is_module_type(value->type)) return std::nullopt;
     size_t bytes = value->bytes.size();
@@ -175,7 +175,7 @@ std::optional<LargeCollection> large_collection_in(std::string_view payload, std
 std::optional<LargeCollection> large_collection_for(CommandPipe& server, std::string_view key,
                                                     std::string_view payload) {
     // If the connection is lost, the next command reports that.
-    if (payload.size() < kLeastLargePayload ||
+    if (payload.size() < kMinLargePayload ||
         !server.ask({"INFO", "cluster"}).value_or("").contains("cluster_enabled:1"))
         return std::nullopt;
     return large_collection_in(payload, key, [&](const auto& words) -> Result<void> {

@@ -37,7 +37,7 @@ Coordinator::Coordinator(WorkerCore& worker)
       linearizable_(std::make_unique<LinearizableLayer>(LinearizableLayer::Parts{
           worker, peers_, groups_, rules_, packer_, forwarder_, router_, make_executor_})),
       server_(peers_, sync_, make_executor_, worker.node.renamed) {
-    cells_.page_later = [this](std::string_view key) { page_whole_aside(peers_, key); };
+    cells_.page_later = [this](std::string_view key) { page_whole_in_background(peers_, key); };
     worker.run.cells = &cells_;
     worker.run.pages.snapshots = peers_.cluster.snapshots.get();
     worker.run.pages.is_on_cluster = true;

@@ -74,7 +74,7 @@ class CborReader {
 
     bool value(size_t depth) {
         const auto item = head();
-        if (!item || depth > kMostStoredJsonDepth) return false;
+        if (!item || depth > kMaxStoredJsonDepth) return false;
         switch (item->major) {
             case Major::positive:
                 out_ += std::to_string(item->argument);

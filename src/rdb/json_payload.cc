@@ -73,7 +73,7 @@ class NodeReader {
 
     bool container(bool is_object, size_t depth) {
         const auto count = read_module_unsigned(in_);
-        if (!count || depth >= kMostStoredJsonDepth) return false;
+        if (!count || depth >= kMaxStoredJsonDepth) return false;
         out_ += is_object ? '{' : '[';
         for (uint64_t i = 0; i < *count; ++i) {
             if (i != 0) out_ += ',';
@@ -114,7 +114,7 @@ bool read_json_fields(PayloadReader& in, unsigned version, std::string& bytes) {
     if (text && version == kJsonCborEncoding) text = json_of_cbor(*text);
     if (!text || (version == kJsonIndexedEncoding && !pass_json_index(in))) return false;
     std::string canonical;
-    if (!append_canonical_json(canonical, *text, kMostStoredJsonDepth)) return false;
+    if (!append_canonical_json(canonical, *text, kMaxStoredJsonDepth)) return false;
     try {
         bytes = stored_json(canonical);
         return true;

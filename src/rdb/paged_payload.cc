@@ -12,20 +12,20 @@ namespace {
 namespace paged_payload_cc {
 
 /// Up to this size a string is copied, and gets the same bytes as in Redis.
-constexpr uint64_t kMostCopiedBytes = 4 << 20;
+constexpr uint64_t kMaxCopiedBytes = 4 << 20;
 constexpr uint64_t kPieceBytes = 256 << 10;
 constexpr char kLzfMark = '\xc3';
 
 /// Brings all pages into memory before any is compressed, because a page that is only on disk restarts the
 /// command. Each restart fetches a quarter more pages, so there are few restarts.
 void fetch_all(PageSet& pages, uint64_t first, uint64_t end) {
-    constexpr PageNumber kLeastFetched = 256;
+    constexpr PageNumber kMinFetched = 256;
     const auto last = static_cast<PageNumber>((end - 1) / LargeString::kPageBytes);
     auto page = static_cast<PageNumber>(first / LargeString::kPageBytes);
     try {
         for (; page <= last; ++page) pages.read(page);
     } catch (...) {
-        const PageNumber until = std::min(last, page + std::max(kLeastFetched, page / 4));
+        const PageNumber until = std::min(last, page + std::max(kMinFetched, page / 4));
         while (++page <= until) pages.fetch_too(page);
         throw;
     }
@@ -57,7 +57,7 @@ bool append_compressed(std::string& out, const LargeString& text, uint64_t first
 
 void append_paged_string(std::string& out, const LargeString& text, uint64_t first, uint64_t end,
                          bool compress) {
-    if (end - first <= paged_payload_cc::kMostCopiedBytes)
+    if (end - first <= paged_payload_cc::kMaxCopiedBytes)
         return append_string(out, text.copy(first, end), compress);
     paged_payload_cc::fetch_all(*text.pages(), first, end);
     if (paged_payload_cc::append_compressed(out, text, first, end)) return;

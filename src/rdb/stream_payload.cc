@@ -22,7 +22,7 @@ namespace {
 /// Redis begins a new listpack at these limits (stream-node-max-bytes, stream-node-max-entries).
 constexpr size_t kStreamNodeBytes = 4096, kNodeEntries = 100;
 constexpr int64_t kDeleted = 1, kSameFields = 2;
-constexpr size_t kMostNameBytes = 512 << 20;
+constexpr size_t kMaxNameBytes = 512 << 20;
 /// Redis writes this for every stream that has never used IDMP.
 constexpr ProducerSettings kUnusedProducers{100, 100};
 
@@ -239,7 +239,7 @@ bool read_consumers(PayloadReader& in, PayloadType type, Pending& pending, Strea
                     NameList& names) {
     for (uint64_t left = in.length(); left > 0 && !in.failed(); --left) {
         auto name = in.string();
-        if (!name || name->size() > kMostNameBytes) return false;
+        if (!name || name->size() > kMaxNameBytes) return false;
         auto [consumer, is_new] = group.consumer(names.emplace_front(std::move(*name)));
         if (!is_new) return false;
         consumer.seen_ms = in.little<int64_t>();
@@ -282,10 +282,10 @@ std::optional<ProducerRecord> read_producer_record(PayloadReader& in, bool has_h
     };
     ProducerRecord record;
     record.settings.duration_s = number(1, INT32_MAX);
-    record.settings.most_messages = number(1, INT32_MAX);
+    record.settings.max_messages = number(1, INT32_MAX);
     for (uint64_t producers = in.length(); producers > 0 && !in.failed(); --producers) {
         auto name = in.string();
-        if (!name || name->size() > kMostNameBytes) return std::nullopt;
+        if (!name || name->size() > kMaxNameBytes) return std::nullopt;
         auto& messages =
             record.producers.emplace_back(ProducerRecord::Producer{std::move(*name), {}}).messages;
         for (uint64_t left = in.length(); left > 0 && !in.failed(); --left) {
@@ -371,7 +371,7 @@ std::string dump_stream_with_extras(const StreamValue& stream, bool compress) {
     if (!record) return payload;
     payload.resize(payload.size() - kPayloadFooterBytes);
     append_length(payload, static_cast<uint64_t>(record->settings.duration_s));
-    append_length(payload, static_cast<uint64_t>(record->settings.most_messages));
+    append_length(payload, static_cast<uint64_t>(record->settings.max_messages));
     append_length(payload, record->producers.size());
     for (const ProducerRecord::Producer& producer : record->producers) {
         append_string(payload, producer.name, false);

@@ -102,7 +102,7 @@ Result<void> send_json_pieces(const PieceSource& value, const PieceSink& sink) {
     try {
         JsonDocument document(value.record, value.pages);
         // Each level of nesting weighs its contents again.
-        document.budget().allow_for(document.stored_bytes() * kMostJsonDepth);
+        document.budget().allow_for(document.stored_bytes() * kMaxJsonDepth);
         return JsonSplitter(document, sink).run();
     } catch (const JsonError& error) {
         return fail(ErrorKind::corrupt, error.reply);

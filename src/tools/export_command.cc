@@ -22,14 +22,14 @@ namespace {
 
 enum class FieldExpiry : uint8_t { refuse, drop, keep };
 
-struct ExportWish {
+struct ExportOptions {
     std::string path, from = "127.0.0.1:6379", user;
     FieldExpiry field_expiry = FieldExpiry::refuse;
     ServerOptions server;
 };
 
-Result<ExportWish> parse_export_wish(const std::vector<std::string>& arguments) {
-    ExportWish wish;
+Result<ExportOptions> parse_export_options(const std::vector<std::string>& arguments) {
+    ExportOptions wish;
     CommandLine line = torc_command_line();
     line.option("--from", wish.from);
     line.option("--user", wish.user);
@@ -88,7 +88,8 @@ Result<Contents> look_at(const std::string& path, RdbWriter* copy, FieldExpiry f
 }
 
 /// Writes the final file from a draft that has hashes whose fields expire.
-Result<void> convert_field_expiry(const ExportWish& wish, const RdbDraft& fetched, const Contents& contents) {
+Result<void> convert_field_expiry(const ExportOptions& wish, const RdbDraft& fetched,
+                                  const Contents& contents) {
     const std::string which = fmt::format("{} hashes have fields that expire, such as {:?}",
                                           contents.with_field_expiry, contents.first_with_field_expiry);
     if (wish.field_expiry == FieldExpiry::refuse)
@@ -117,7 +118,7 @@ Result<bool> is_torc_cluster(const Source& server) {
     return info->contains("cluster_enabled:1") && info->contains("# Torc");
 }
 
-Result<void> fetch_from_server(const ExportWish& wish, RdbDraft& draft) {
+Result<void> fetch_from_server(const ExportOptions& wish, RdbDraft& draft) {
     const auto address = wish.server.address(wish.from);
     if (!address) return fail(address.error());
     const Source server{*address, wish.user};
@@ -140,7 +141,7 @@ Result<void> fetch_from_server(const ExportWish& wish, RdbDraft& draft) {
         [&bar](double part) { bar.show(0.8 + 0.2 * part); });
 }
 
-Result<void> fetch(const ExportWish& wish, RdbDraft& draft) {
+Result<void> fetch(const ExportOptions& wish, RdbDraft& draft) {
     if (posix_disk().exists(wish.from)) {
         if (const auto lock = lock_at_rest(wish.from); !lock) return fail(lock.error());
         ProgressBar bar("export");
@@ -152,7 +153,7 @@ Result<void> fetch(const ExportWish& wish, RdbDraft& draft) {
     return fetch_from_server(wish, draft);
 }
 
-Result<int> export_file(const ExportWish& wish) {
+Result<int> export_file(const ExportOptions& wish) {
     RdbDraft draft(posix_disk(), wish.path + ".part");
     if (const auto begun = draft.begin(wish.path, Readers::owner); !begun) return fail(begun.error());
     if (const auto fetched = fetch(wish, draft); !fetched) return fail(fetched.error());
@@ -170,7 +171,7 @@ Result<int> export_file(const ExportWish& wish) {
 }  // namespace
 
 int run_export(const std::vector<std::string>& arguments) {
-    const auto wish = parse_export_wish(arguments);
+    const auto wish = parse_export_options(arguments);
     const auto done = wish ? export_file(*wish) : Result<int>(fail(wish.error()));
     if (done) return *done;
     report_failure("export", done.error());

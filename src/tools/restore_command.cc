@@ -22,7 +22,7 @@
 namespace torc {
 namespace {
 
-constexpr uint64_t kDefaultRestoreMemory = 512 << 20, kMostRestoreQueueBytes = 16 << 20;
+constexpr uint64_t kDefaultRestoreMemory = 512 << 20, kMaxRestoreQueueBytes = 16 << 20;
 constexpr std::chrono::seconds kTargetTimeout{300}, kTargetRetryTimeout{30};
 
 class RestoreCommand {
@@ -213,7 +213,7 @@ Result<RestoreReport> RestoreCommand::write(PastKeys& keys, const RestorePlan& p
     if (is_to_file())
         return restore_into_file(
             keys, {to_, filter_, plan.functions, field_expiry_, rules_.is_dry_run, now_ms_}, show);
-    const size_t queue_bytes = std::min(kMostRestoreQueueBytes, memory_bytes_ / 8);
+    const size_t queue_bytes = std::min(kMaxRestoreQueueBytes, memory_bytes_ / 8);
     auto report = restore_into_server(
         keys, {target_, filter_, rules_, plan.functions, source_.scratch(), queue_bytes}, show);
     if (!report && !rules_.is_dry_run)

@@ -15,9 +15,9 @@ namespace torc {
 namespace {
 
 std::vector<std::string_view> lines_of(std::string_view text) {
-    constexpr size_t kMostLines = 24;
+    constexpr size_t kMaxLines = 24;
     std::vector<std::string_view> lines;
-    while (!text.empty() && lines.size() < kMostLines) {
+    while (!text.empty() && lines.size() < kMaxLines) {
         lines.push_back(text.substr(0, text.find('\n')));
         text.remove_prefix(std::min(lines.back().size() + 1, text.size()));
     }

@@ -11,7 +11,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     using namespace torc;
     static const std::string stored =
         stored_json(R"({"a":[1,2.5,"x\n",null,[true,{"a":1}]],"b":{"a":"^x","":-1},"c":[")" +
-                    std::string(JsonDocument::kMostRootText, 'x') + R"(",{"a":[]},3]})");
+                    std::string(JsonDocument::kMaxRootText, 'x') + R"(",{"a":[]},3]})");
     const auto path = parse_json_path({reinterpret_cast<const char*>(data), size});
     if (!path) return 0;
     JsonDocument document(stored);

@@ -13,12 +13,12 @@ namespace {
 void check_text(std::string_view input) {
     using namespace torc;
     std::string text, again, unspaced;
-    if (!append_canonical_json(text, input, kMostJsonDepth - 1)) return;
+    if (!append_canonical_json(text, input, kMaxJsonDepth - 1)) return;
     TORC_CHECK(append_canonical_json(again, text) && again == text);
     TORC_CHECK(append_canonical_json(unspaced, spaced_json(text, {" ", "\n", " "}, SIZE_MAX)) &&
                unspaced == text);
     // With the padding it is large enough for a heap.
-    const std::string large = "[" + text + ",\"" + std::string(JsonDocument::kMostRootText, 'x') + "\"]";
+    const std::string large = "[" + text + ",\"" + std::string(JsonDocument::kMaxRootText, 'x') + "\"]";
     TORC_CHECK(text_of_stored_json(stored_json(large)) == large);
 }
 

@@ -32,7 +32,7 @@ void ReapingModel::sync(size_t machine) {
 
 void ReapingModel::write(size_t machine, size_t key, bool deletes) {
     const size_t id = covers_.size();
-    if (id == kMostWrites) return;
+    if (id == kMaxWrites) return;
     Directory next = machines_[machine].now();
     Copy& copy = next.copies[key];
     const WriteStamp stamp{machines_[machine].actor, ++clock_};

@@ -36,7 +36,7 @@ struct ReapingRules {
 
 class ReapingModel {
   public:
-    static constexpr size_t kThreads = 2, kKeys = 2, kMostWrites = 96;
+    static constexpr size_t kThreads = 2, kKeys = 2, kMaxWrites = 96;
 
     /// The first `owners` machines own the shard; the others may stand in.
     ReapingModel(const ReapingRules& rules, size_t machines, size_t owners, uint64_t seed = 1);
@@ -93,7 +93,7 @@ class ReapingModel {
 
   private:
     static constexpr uint64_t kRoundsPerRing = 1'000'000;
-    using Set = std::bitset<kMostWrites>;
+    using Set = std::bitset<kMaxWrites>;
     struct Copy {
         std::string cell = {};
         Set known = {};

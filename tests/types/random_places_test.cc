@@ -22,13 +22,13 @@ double unevenness(const std::vector<uint64_t>& counts) {
 }
 
 // With 99 degrees of freedom one fair run in a million is above this; the seeds are fixed.
-constexpr double kMostUneven = 180;
+constexpr double kMaxUneven = 180;
 
 TEST(RandomPlacesTest, EachPlaceIsAsLikely) {
     Rng rng(1);
     std::vector<uint64_t> counts(100);
     for (const uint64_t place : random_places(rng, 100, 100'000)) ++counts.at(place);
-    EXPECT_LT(unevenness(counts), kMostUneven);
+    EXPECT_LT(unevenness(counts), kMaxUneven);
 }
 
 TEST(RandomPlacesTest, DifferentPlacesAreAsLikelyHoweverMany) {
@@ -42,7 +42,7 @@ TEST(RandomPlacesTest, DifferentPlacesAreAsLikelyHoweverMany) {
             ASSERT_EQ(std::adjacent_find(places.begin(), places.end()), places.end());
             for (const uint64_t place : places) ++counts.at(place);
         }
-        EXPECT_LT(unevenness(counts), kMostUneven) << wanted;
+        EXPECT_LT(unevenness(counts), kMaxUneven) << wanted;
     }
 }
 

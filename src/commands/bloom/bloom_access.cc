@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::string_view kMalformedBloomFilter = "CORRUPT the Bloom filter is malformed";
 
-uint64_t most_bloom_bytes(const Call& call) {
+uint64_t max_bloom_bytes(const Call& call) {
     return static_cast<uint64_t>(std::min(call.max_collection_bytes, call.max_entry_bytes));
 }
 
@@ -57,9 +57,9 @@ std::optional<FoundBloom> find_bloom(Call& call) {
 }
 
 std::optional<FoundBloom> create_bloom(Call& call, const BloomShape& shape) {
-    if (shape.value_bytes() > most_bloom_bytes(call)) {
+    if (shape.value_bytes() > max_bloom_bytes(call)) {
         call.reply.error(fmt::format("ERR the filter would take {} bytes, and the limit is {}",
-                                     shape.value_bytes(), most_bloom_bytes(call)));
+                                     shape.value_bytes(), max_bloom_bytes(call)));
         return std::nullopt;
     }
     FoundBloom created{BloomFilter(shape.expansion, shape.scales), kNoExpiry, true};
@@ -70,7 +70,7 @@ std::optional<FoundBloom> create_bloom(Call& call, const BloomShape& shape) {
 }
 
 bool grow_bloom(Call& call, BloomFilter& filter) {
-    const auto layer = next_bloom_layer(filter.shape(), most_bloom_bytes(call));
+    const auto layer = next_bloom_layer(filter.shape(), max_bloom_bytes(call));
     if (!layer) return false;
     page_bloom_if_large(call, filter, filter.shape().value_bytes() + layer->bytes);
     filter.reserve(call.args[1], layer->bytes);

@@ -14,7 +14,7 @@ namespace torc {
 namespace {
 namespace bloom_chunks_cc {
 
-constexpr uint64_t kMostChunkBytes = uint64_t{4} << 20;
+constexpr uint64_t kMaxChunkBytes = uint64_t{4} << 20;
 constexpr int64_t kHeaderIterator = 1;
 constexpr std::string_view kBadData = "ERR received bad data";
 
@@ -42,7 +42,7 @@ void scandump(Call& call) {
     const BloomShape& shape = found->filter.shape();
     if (*iterator == 0) return reply_chunk(call, kHeaderIterator, encode_bloom_header(shape));
     const uint64_t offset = static_cast<uint64_t>(*iterator) - 1;
-    const uint64_t bytes = std::min(left_in_layer(shape, offset), kMostChunkBytes);
+    const uint64_t bytes = std::min(left_in_layer(shape, offset), kMaxChunkBytes);
     if (bytes == 0) return reply_chunk(call, 0, {});
     reply_chunk(call, *iterator + static_cast<int64_t>(bytes), found->filter.bits(offset, offset + bytes));
 }

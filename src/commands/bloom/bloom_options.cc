@@ -16,9 +16,9 @@ namespace torc {
 namespace {
 namespace bloom_options_cc {
 
-constexpr int64_t kMostCapacity = int64_t{1} << 30, kMostExpansion = 32768;
+constexpr int64_t kMaxCapacity = int64_t{1} << 30, kMaxExpansion = 32768;
 /// As in Redis, a higher rate counts as this one.
-constexpr double kMostErrorRate = 0.25;
+constexpr double kMaxErrorRate = 0.25;
 
 /// The errors for a word that is no number, and for a number out of range.
 struct NumberErrors {
@@ -35,7 +35,7 @@ std::string_view take_error_rate(std::string_view word, BloomOptions& options, c
 std::string_view take_capacity(std::string_view word, BloomOptions& options, const NumberErrors& errors) {
     const auto capacity = parse_integer(word);
     if (!capacity) return errors.malformed;
-    if (*capacity < 1 || *capacity > kMostCapacity) return errors.out_of_range;
+    if (*capacity < 1 || *capacity > kMaxCapacity) return errors.out_of_range;
     options.capacity = static_cast<uint64_t>(*capacity);
     return {};
 }
@@ -43,7 +43,7 @@ std::string_view take_capacity(std::string_view word, BloomOptions& options, con
 std::string_view take_expansion(std::string_view word, BloomOptions& options, const NumberErrors& errors) {
     const auto expansion = parse_integer(word);
     if (!expansion) return errors.malformed;
-    if (*expansion < 0 || *expansion > kMostExpansion) return errors.out_of_range;
+    if (*expansion < 0 || *expansion > kMaxExpansion) return errors.out_of_range;
     options.expansion = static_cast<uint32_t>(*expansion);
     return {};
 }
@@ -138,9 +138,8 @@ BloomShape bloom_shape_of(const Call& call, const BloomOptions& options) {
     shape.expansion = given_or_configured(call, options.expansion, "bf-expansion-factor");
     shape.scales = options.scales && shape.expansion != 0;
     const uint64_t capacity = given_or_configured(call, options.capacity, "bf-initial-size");
-    const double error_rate =
-        std::clamp(given_or_configured(call, options.error_rate, "bf-error-rate"),
-                   std::numeric_limits<double>::min(), bloom_options_cc::kMostErrorRate);
+    const double error_rate = std::clamp(given_or_configured(call, options.error_rate, "bf-error-rate"),
+                                         std::numeric_limits<double>::min(), bloom_options_cc::kMaxErrorRate);
     // With the same bits as in Redis, a filter that doesn't scale is full at the same item.
     const auto own_layer = shape.scales ? first_scaling_bloom_layer : first_bloom_layer;
     const auto make_layer = repeats_another_server(call.client) ? textbook_bloom_layer : own_layer;

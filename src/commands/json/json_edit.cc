@@ -206,7 +206,7 @@ void insert_values(Call& call, size_t first_value, std::optional<int64_t> index)
         const int64_t size = size_of(target);
         const int64_t at = !index ? size : *index < 0 ? size + *index : *index;
         if (at < 0 || at > size) refuse_json("ERR index out of bounds");
-        if (depth != 0 && target.location.size() + 1 + depth > kMostJsonDepth) refuse_json(kJsonTooDeep);
+        if (depth != 0 && target.location.size() + 1 + depth > kMaxJsonDepth) refuse_json(kJsonTooDeep);
         splice(target, at, 0, added);
         return std::to_string(size + std::ssize(values));
     };

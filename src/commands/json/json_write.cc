@@ -35,7 +35,7 @@ struct Targets {
             deepest = std::max(deepest, matches.depth(match));
         if (!new_name.empty()) ++deepest;
         return deepest == 0 || !is_json_container(json_kind(text)) ||
-               deepest + json_depth(text) <= kMostJsonDepth;
+               deepest + json_depth(text) <= kMaxJsonDepth;
     }
 };
 

@@ -49,7 +49,7 @@ void xcfgset(Call& call) {
     }
     StreamProducers producers = producers_of(call, found->stream);
     const ProducerSettings old = producers.settings();
-    producers.configure({duration.value.value_or(old.duration_s), size.value.value_or(old.most_messages)});
+    producers.configure({duration.value.value_or(old.duration_s), size.value.value_or(old.max_messages)});
     StreamNotes(call, call.args[1]).producers(producers);
     producers.put_back();
     store_stream(call, call.args[1], *found, BlockedReaders::keep_waiting);

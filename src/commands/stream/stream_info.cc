@@ -26,7 +26,7 @@ void reply_entry_or_null(Call& call, const StreamCursor& cursor) {
 
 void reply_producers(Call& call, const ProducerFigures& figures) {
     reply_field(call.reply, "idmp-duration", figures.settings.duration_s);
-    reply_field(call.reply, "idmp-maxsize", figures.settings.most_messages);
+    reply_field(call.reply, "idmp-maxsize", figures.settings.max_messages);
     reply_field(call.reply, "pids-tracked", figures.producers);
     reply_field(call.reply, "iids-tracked", figures.messages);
     reply_field(call.reply, "iids-added", figures.added);

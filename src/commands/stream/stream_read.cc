@@ -256,7 +256,7 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
     reader.finish(request.no_ack ? !idle.empty() : any);
     // A cluster calls one waiting reader of a group at a time, so each passes on what it leaves.
     const bool passes_on = call.node.cluster() != nullptr && count == most &&
-                           (!cursor.at_end() || group.find_consumer(StreamGroup::kKeeperOfLate));
+                           (!cursor.at_end() || group.find_consumer(StreamGroup::kLateConsumer));
     found.stream.groups().put(group);
     store_stream(call, key, found, passes_on ? BlockedReaders::may_be_served : BlockedReaders::keep_waiting);
     return any;

@@ -130,7 +130,7 @@ StreamState max_deleted_state(StreamId id) {
 StreamState producers_state(const ProducerRecord& change) {
     StreamState words = {"PRODUCERS"};
     for (const int64_t number :
-         {change.settings.duration_s, change.settings.most_messages, change.added, change.duplicates})
+         {change.settings.duration_s, change.settings.max_messages, change.added, change.duplicates})
         words.push_back(std::to_string(number));
     for (const ProducerRecord::Producer& producer : change.producers) {
         for (const ProducerRecord::Message& message : producer.messages) {

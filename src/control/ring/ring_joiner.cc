@@ -19,7 +19,7 @@ constexpr int64_t kRefusalLastsMs = 5000;
 /// Nobody to ask: said after some seconds, and then once a minute.
 constexpr uint64_t kSeeksBeforeWarning = 10, kSeeksPerWarning = 120;
 constexpr int64_t kMeetMs = 30'000, kMeetAgainMs = 1000;
-constexpr size_t kMostMeetings = 256;
+constexpr size_t kMaxMeetings = 256;
 
 /// Can a node whose address shows as `shown` be the one that is to be met at `host`? An address is compared,
 /// a name may be anybody's.
@@ -300,7 +300,7 @@ bool RingJoiner::restart_aborted_join() {
 
 void RingJoiner::meet(const Endpoint& bus) {
     const bool is_new = std::ranges::find(meetings_, bus, &Meeting::bus) == meetings_.end();
-    if (is_new && meetings_.size() < kMostMeetings)
+    if (is_new && meetings_.size() < kMaxMeetings)
         meetings_.push_back({.bus = bus, .until_ms = state_.now_ms() + kMeetMs});
 }
 

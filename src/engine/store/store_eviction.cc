@@ -27,7 +27,7 @@ constexpr unsigned kBucketsPerRound = 16;
 // evict.
 constexpr unsigned kRoundsForPages = 3;
 // A round under a volatile-* policy takes at most so many times its usual number of samples.
-constexpr uint64_t kMostDilution = 128;
+constexpr uint64_t kMaxDilution = 128;
 // Records that take less than one part in so many of maxmemory are not searched for among the cold entries.
 constexpr uint64_t kRestShare = 64;
 constexpr unsigned kRoundsBeforeRest = 8;
@@ -203,7 +203,7 @@ void StoreEviction::sample(SpaceId db, ShardId shard, Pressure& pressure) {
         const ShardCounts& part = s->parts[shard];
         const uint64_t dilution =
             (wheel == nullptr ? 0 : wheel->size()) / std::max<uint64_t>(part.keys_with_ttl(), 1);
-        const uint64_t tries = 2 * uint64_t{wanted} * std::clamp<uint64_t>(dilution, 1, kMostDilution);
+        const uint64_t tries = 2 * uint64_t{wanted} * std::clamp<uint64_t>(dilution, 1, kMaxDilution);
         for (uint64_t i = 0; wheel != nullptr && i < tries && seen < wanted; ++i) {
             const ExpiryWheel::Ref* ref = wheel->sample(rng_.next());
             if (ref == nullptr || index_.space(ref->db()) != s) continue;

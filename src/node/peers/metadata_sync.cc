@@ -21,7 +21,7 @@ bool keeps_up(const PeerLink& link) {
     return link.socket->queued_bytes() < size_t{32} << 20;
 }
 
-void store_in_background(SharedBook& book, WorkerHost& host) {
+void store_in_background(ReplicatedMap& book, WorkerHost& host) {
     if (book.begin_store()) host.run_blocking([&book] { book.store(); });
 }
 
@@ -35,7 +35,7 @@ void MetadataSync::broadcast(const Message& message) {
 }
 
 template <class Message>
-void MetadataSync::send_updates(SharedBook& book, bool with_digest) {
+void MetadataSync::send_updates(ReplicatedMap& book, bool with_digest) {
     const std::string updates = book.news(with_digest);
     if (with_digest || !updates.empty()) store_in_background(book, host_);
     if (!updates.empty()) broadcast(Message{updates});
@@ -138,7 +138,7 @@ bool MetadataSync::on_tracking_message(PeerLink& link, const BusFrameReader::Mes
         const auto confirmation = decode_telling(message.body);
         if (!confirmation) return false;
         if (!cluster_.tracking_peers.goes_on(link.peer, confirmation->since))
-            tables_.tracking.tell_all_flushed();
+            tables_.tracking.invalidate_all();
     } else {
         const auto changed = decode_changed(message.body);
         if (!changed) return false;

@@ -15,7 +15,7 @@ namespace torc {
 
 class ChannelTable;
 class ShardLock;
-class SharedBook;
+class ReplicatedMap;
 class SharedFunctions;
 class TrackingTable;
 
@@ -23,7 +23,7 @@ class MetadataSync {
   public:
     /// The node's tables. They outlive the worker.
     struct Tables {
-        SharedBook& users;
+        ReplicatedMap& users;
         SharedFunctions& functions;
         ShardLock& function_lock;  // is held while a function runs
         ChannelTable& channels;
@@ -51,7 +51,7 @@ class MetadataSync {
     template <class Message>
     void broadcast(const Message& message);
     template <class Message>
-    void send_updates(SharedBook& book, bool with_digest);
+    void send_updates(ReplicatedMap& book, bool with_digest);
     void subscribe_to_invalidations();
     void send_invalidations();
     void load_functions();

@@ -26,7 +26,8 @@ class MergeAcks {
                      bool is_concurrent = false);
     /// Answers a merge that an executor carries out.
     BusExecutor::Sink sink(const Sender& from, const MergeMessage& message, BusStatus on_error);
-    /// Answers a write that its sender finishes for another coordinator (node/leaderless/quorum/write_finisher.h).
+    /// Answers a write that its sender finishes for another coordinator
+    /// (node/leaderless/quorum/write_finisher.h).
     BusExecutor::Sink sink_of_resent(const Sender& from, const MergeMessage& message);
     /// Answers the merge of one whole cell that another thread carried out. `message.seen` is its version
     /// vector.

@@ -63,7 +63,7 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
     Visit(HttpLoop& loop, int fd, std::unique_ptr<ClientState> client)
         : loop_(loop),
           stream_(StreamSocket(loop.context_.get_executor(), stream_protocol_of(fd), fd)),
-          input_(kMostHeaderBytes + kMostBodyBytes),
+          input_(kMaxHeaderBytes + kMaxBodyBytes),
           client_(std::move(client)) {}
     ~Visit() { stop_waiting(); }
 
@@ -82,8 +82,8 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
     void read() {
         wait_for_peer();
         parser_.emplace();
-        parser_->header_limit(kMostHeaderBytes);
-        parser_->body_limit(kMostBodyBytes);
+        parser_->header_limit(kMaxHeaderBytes);
+        parser_->body_limit(kMaxBodyBytes);
         stream_.expires_after(kPatience);
         http::async_read(
             stream_, input_, *parser_,
@@ -117,7 +117,7 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
     }
 
     void run_commands(const HttpRequest& request, HttpCommands batch) {
-        if (loop_.errands_ >= kMostErrands)
+        if (loop_.errands_ >= kMaxErrands)
             return send(plain_answer(503, "Too many requests are under way: try again"));
         stop_waiting();
         ++loop_.errands_;
@@ -201,7 +201,7 @@ void HttpLoop::stop() {
 }
 
 void HttpLoop::accept(int fd, std::unique_ptr<ClientState> client) {
-    if (waiting_.size() + errands_ >= kMostConnections) close_one_waiting();
+    if (waiting_.size() + errands_ >= kMaxConnections) close_one_waiting();
     std::make_shared<Visit>(*this, fd, std::move(client))->read();
 }
 

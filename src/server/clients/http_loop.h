@@ -1,9 +1,9 @@
 // The thread that answers HTTP ("torc-http"), for metrics, probes and the admin page. It runs no commands
 // itself (http_command_run.h) and no command waits for it.
 //
-// Bounds: kMostConnections at once, a request of kMostHeaderBytes and kMostBodyBytes, and kPatience to send
+// Bounds: kMaxConnections at once, a request of kMaxHeaderBytes and kMaxBodyBytes, and kPatience to send
 // it or to take the answer. A connection beyond the bound takes the place of one that keeps the server
-// waiting, so idle and slow peers can't keep a probe out. At most kMostErrands requests run commands at once;
+// waiting, so idle and slow peers can't keep a probe out. At most kMaxErrands requests run commands at once;
 // their connections stay.
 #pragma once
 
@@ -24,11 +24,11 @@ class Node;
 
 class HttpLoop {
   public:
-    static constexpr size_t kMostConnections = 128;
-    static constexpr size_t kMostErrands = 64;
-    static_assert(kMostErrands < kMostConnections);
-    static constexpr uint32_t kMostHeaderBytes = 16 << 10;
-    static constexpr uint64_t kMostBodyBytes = 16 << 10;
+    static constexpr size_t kMaxConnections = 128;
+    static constexpr size_t kMaxErrands = 64;
+    static_assert(kMaxErrands < kMaxConnections);
+    static constexpr uint32_t kMaxHeaderBytes = 16 << 10;
+    static constexpr uint64_t kMaxBodyBytes = 16 << 10;
     static constexpr std::chrono::seconds kPatience{20};
 
     /// `adopt`: for the commands that the admin page needs.

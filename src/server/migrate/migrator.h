@@ -1,6 +1,6 @@
-// The threads that run MIGRATE (node/local/dispatch/migration.h). They start as jobs come, up to kMostThreads, and
-// further jobs wait for one of them. Each job reaches the keys through a connection inside the process, so
-// routing, cold keys, the log and replicas work as for any command.
+// The threads that run MIGRATE (node/local/dispatch/migration.h). They start as jobs come, up to
+// kMostThreads, and further jobs wait for one of them. Each job reaches the keys through a connection inside
+// the process, so routing, cold keys, the log and replicas work as for any command.
 //
 // Thread rule: start() on any thread; stop() once, while the loops still run.
 #pragma once

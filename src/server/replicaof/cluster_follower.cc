@@ -41,7 +41,7 @@ void ClusterFollower::start() {
     const std::lock_guard guard(mutex_);
     if (stopping_.load()) return;
     primary_ = node_.following().wish();
-    node_.following().on_wish([this] {
+    node_.following().on_primary_change([this] {
         is_outdated_ = true;
         alarm_.ring();
     });
@@ -55,7 +55,7 @@ void ClusterFollower::stop() {
     if (!thread_.joinable()) return;
     alarm_.ring();
     thread_.join();
-    node_.following().on_wish(nullptr);
+    node_.following().on_primary_change(nullptr);
 }
 
 void ClusterFollower::run() {

@@ -23,7 +23,7 @@ namespace torc {
 namespace {
 
 constexpr uint64_t kRdbPieceBytes = 512 << 10;
-constexpr int64_t kRdbSignEveryNs = 1'000'000'000;
+constexpr int64_t kRdbKeepaliveNs = 1'000'000'000;
 
 enum class RdbOffer : uint8_t { taken, no_room, gone };
 
@@ -101,12 +101,12 @@ Result<void> ClusterRdb::write_file(const Receiver& receiver, RdbDraft& file) {
             log_warning("The RDB file has hash fields without their expiry, because repl-field-expiry is no");
         payload = without_field_expiry(std::move(payload));
     };
-    int64_t sign_at_ns = 0;
+    int64_t keepalive_at_ns = 0;
     const auto exported = export_cluster(cluster, out, [&](double) {
         // Empty lines keep the client waiting, and show whether it is still there.
         const int64_t now_ns = system_clock().monotonic_ns();
-        if (now_ns < sign_at_ns && !is_stopping_.load()) return;
-        sign_at_ns = now_ns + kRdbSignEveryNs;
+        if (now_ns < keepalive_at_ns && !is_stopping_.load()) return;
+        keepalive_at_ns = now_ns + kRdbKeepaliveNs;
         if (!send(receiver, "\n")) has_receiver = false;
     });
     if (!exported) return fail(exported.error());

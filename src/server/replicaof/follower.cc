@@ -58,7 +58,7 @@ void Follower::start() {
     if (stopping_.load()) return;
     position_ = take_position();
     epoch_ = node_.following().epoch();
-    node_.following().on_wish([this] { alarm_.ring(); });
+    node_.following().on_primary_change([this] { alarm_.ring(); });
     thread_ = std::thread([this] { run(); });
 }
 
@@ -149,7 +149,7 @@ void Follower::stop() {
             link_->break_off();
     }
     thread_.join();
-    node_.following().on_wish(nullptr);
+    node_.following().on_primary_change(nullptr);
 }
 
 void Follower::keep_position() {

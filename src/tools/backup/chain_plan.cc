@@ -41,8 +41,8 @@ bool has_outgrown_base(const Chain& chain, int64_t max_age_ms) {
     if (chain.log.empty()) return false;
     if (chain.until_ms - base.time_ms > max_age_ms) return true;
     // A large base has many segments of its own.
-    if (chain.log.size() > std::max(kMostSegmentsPerChain, base.manifest.segments.size())) return true;
-    return bytes_of(chain.log) > std::max(bytes_of(files_of(base)), kLeastLogForNewBase);
+    if (chain.log.size() > std::max(kMaxSegmentsPerChain, base.manifest.segments.size())) return true;
+    return bytes_of(chain.log) > std::max(bytes_of(files_of(base)), kMinLogForNewBase);
 }
 
 bool wants_new_chain(const std::optional<CatalogChain>& extended, int64_t max_age_ms) {

@@ -15,10 +15,10 @@
 namespace torc {
 
 /// Less log than this never counts as more than the base.
-inline constexpr uint64_t kLeastLogForNewBase = 16 << 20;
+inline constexpr uint64_t kMinLogForNewBase = 16 << 20;
 
 /// A restore has all segments of a chain open, and each round of --follow adds one.
-inline constexpr size_t kMostSegmentsPerChain = 500;
+inline constexpr size_t kMaxSegmentsPerChain = 500;
 
 /// The chains lack the checksums of their new files.
 struct ChainPlan {

@@ -177,7 +177,7 @@ void FileCopier::release_cache(const std::string& path, uint64_t bytes) {
     const auto file = context_.disk.open(path, false);
     for (uint64_t at = 0; file && at < bytes; at += kStepBytes) {
         (*file)->will_not_read(at, kStepBytes);
-        pace(Pacer::kLeastPieceBytes);
+        pace(Pacer::kMinPieceBytes);
     }
 }
 

@@ -11,7 +11,7 @@ namespace torc {
 
 class Pacer {
   public:
-    static constexpr uint64_t kLeastPieceBytes = 64 << 10, kMostPieceBytes = 1 << 20;
+    static constexpr uint64_t kMinPieceBytes = 64 << 10, kMaxPieceBytes = 1 << 20;
 
     /// `bytes_per_second`: 0 is unlimited.
     Pacer(uint64_t bytes_per_second, int64_t now_ns)
@@ -20,15 +20,15 @@ class Pacer {
 
     /// The size of the next piece.
     uint64_t piece_bytes(int64_t now_ns) const {
-        const int64_t least_ns = cost_ns(kLeastPieceBytes);
-        if (least_ns == 0) return kMostPieceBytes;
-        const int64_t due = (now_ns - paid_until_ns_) / least_ns;
-        return kLeastPieceBytes *
-               static_cast<uint64_t>(std::clamp<int64_t>(due, 1, kMostPieceBytes / kLeastPieceBytes));
+        const int64_t min_ns = cost_ns(kMinPieceBytes);
+        if (min_ns == 0) return kMaxPieceBytes;
+        const int64_t due = (now_ns - paid_until_ns_) / min_ns;
+        return kMinPieceBytes *
+               static_cast<uint64_t>(std::clamp<int64_t>(due, 1, kMaxPieceBytes / kMinPieceBytes));
     }
     /// Returns the time at which the copy may go on. A pause saves up for one large piece at most.
     int64_t spend(uint64_t bytes, int64_t now_ns) {
-        paid_until_ns_ = std::max(paid_until_ns_ + cost_ns(bytes), now_ns - cost_ns(kMostPieceBytes));
+        paid_until_ns_ = std::max(paid_until_ns_ + cost_ns(bytes), now_ns - cost_ns(kMaxPieceBytes));
         return paid_until_ns_;
     }
 

@@ -57,7 +57,7 @@ Result<RestoreReport> send_queues(ClusterConnection* link, const std::vector<std
 
 BatchSender::BatchSender(const ServerAccess& access, const WriteRules& rules, bool is_cluster,
                          size_t queue_bytes)
-    : rules_(rules), is_cluster_(is_cluster), most_queued_bytes_(queue_bytes), lanes_(kSenderLanes) {
+    : rules_(rules), is_cluster_(is_cluster), max_queued_bytes_(queue_bytes), lanes_(kSenderLanes) {
     for (Lane& lane : lanes_) lane.link = std::make_unique<ClusterConnection>(access);
 }
 
@@ -68,7 +68,7 @@ Result<void> BatchSender::add(unsigned db, std::string_view key, const PastValue
     queue.bytes.append(reinterpret_cast<const char*>(&head), sizeof head).append(key).append(value.bytes);
     ++queue.keys;
     queued_bytes_ += sizeof head + key.size() + value.bytes.size();
-    while (queued_bytes_ > most_queued_bytes_)
+    while (queued_bytes_ > max_queued_bytes_)
         if (auto sent = send_next_queues(); !sent) return sent;
     return {};
 }

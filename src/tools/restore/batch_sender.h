@@ -44,7 +44,7 @@ class BatchSender {
 
     WriteRules rules_;
     bool is_cluster_;
-    size_t most_queued_bytes_;
+    size_t max_queued_bytes_;
     std::vector<Queue> queues_ = std::vector<Queue>(kShards);
     size_t queued_bytes_ = 0, next_queue_ = 0;
     RestoreReport report_;

@@ -10,8 +10,8 @@ namespace {
 
 constexpr int64_t kTickMs = 100;
 constexpr int64_t kTicksPerSecond = 1000 / kTickMs;
-constexpr int64_t kMedianTicks = 60 * kTicksPerSecond, kLeastMedianTicks = 10 * kTicksPerSecond;
-constexpr uint64_t kLeastHighCount = 5, kHighFactor = 4;
+constexpr int64_t kMedianTicks = 60 * kTicksPerSecond, kMinMedianTicks = 10 * kTicksPerSecond;
+constexpr uint64_t kMinHighCount = 5, kHighFactor = 4;
 constexpr size_t kExampleBytes = 100;
 
 }  // namespace
@@ -30,7 +30,7 @@ void DeletionBursts::add(Lsn lsn, unsigned db, std::string_view key, bool counts
 /// Early ticks are judged by the first minute. A very short history counts as quiet beyond its end.
 uint64_t DeletionBursts::median_before(int64_t tick, int64_t begin_tick, int64_t end_tick) const {
     const int64_t first = std::max(begin_tick, tick - kMedianTicks);
-    const int64_t length = std::clamp(end_tick - first, kLeastMedianTicks, kMedianTicks);
+    const int64_t length = std::clamp(end_tick - first, kMinMedianTicks, kMedianTicks);
     std::vector<uint64_t> counts(static_cast<size_t>(length));
     for (auto at = ticks_.lower_bound(first); at != ticks_.end() && at->first < first + length; ++at)
         counts[static_cast<size_t>(at->first - first)] = at->second.keys;
@@ -44,7 +44,7 @@ std::vector<DeletionBurst> DeletionBursts::find(uint64_t least_keys, int64_t beg
     int64_t median_second = -1, last_high = -1;
     uint64_t median = 0;
     for (const auto& [tick, counted] : ticks_) {
-        if (counted.keys < std::min(kLeastHighCount, least_keys)) continue;
+        if (counted.keys < std::min(kMinHighCount, least_keys)) continue;
         if (std::exchange(median_second, tick / kTicksPerSecond) != tick / kTicksPerSecond)
             median = median_before(tick, begin_ms / kTickMs, end_ms / kTickMs);
         if (counted.keys <= kHighFactor * median) continue;

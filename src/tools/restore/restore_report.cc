@@ -31,10 +31,10 @@ constexpr ReportLine kReportLines[] = {
 }  // namespace
 
 void NamedCount::add(unsigned db, std::string_view name, std::string_view remark) {
-    constexpr size_t kMostNameBytes = 100;
+    constexpr size_t kMaxNameBytes = 100;
     ++count;
-    if (examples.size() == kMostExamples) return;
-    std::string& text = examples.emplace_back(fmt::format("{:?}", name.substr(0, kMostNameBytes)));
+    if (examples.size() == kMaxExamples) return;
+    std::string& text = examples.emplace_back(fmt::format("{:?}", name.substr(0, kMaxNameBytes)));
     if (db != 0) text += fmt::format(" in database {}", db);
     if (!remark.empty()) text += fmt::format(" ({})", remark);
 }
@@ -42,7 +42,7 @@ void NamedCount::add(unsigned db, std::string_view name, std::string_view remark
 void NamedCount::add(const NamedCount& other) {
     count += other.count;
     for (const std::string& example : other.examples)
-        if (examples.size() < kMostExamples) examples.push_back(example);
+        if (examples.size() < kMaxExamples) examples.push_back(example);
 }
 
 bool RestoreReport::admits(unsigned db, std::string_view key, const PastValue& value) {

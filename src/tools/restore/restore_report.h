@@ -13,7 +13,7 @@ namespace torc {
 
 /// A number of keys or libraries, with a few of their names.
 struct NamedCount {
-    static constexpr size_t kMostExamples = 5;
+    static constexpr size_t kMaxExamples = 5;
 
     uint64_t count = 0;
     std::vector<std::string> examples;  // quoted for people

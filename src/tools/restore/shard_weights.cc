@@ -12,7 +12,7 @@ constexpr uint64_t kExpiryReferenceBytes = 24, kSupersededKeyBytes = 24;
 constexpr uint64_t kTableBytesPerFilterByte = 16;
 constexpr uint64_t kReplayedPageBytes = 8 << 10;
 /// A node keeps its dirty pages below eight segments, which have 64 MB by default.
-constexpr uint64_t kMostReplayedBytes = uint64_t{8} * (64 << 20);
+constexpr uint64_t kMaxReplayedBytes = uint64_t{8} * (64 << 20);
 
 }  // namespace
 
@@ -37,7 +37,7 @@ void ShardWeights::add(const ShardWeights& other) {
 void ShardWeights::add_bytes_to(ShardBytes& bytes, const Manifest& manifest) const {
     uint64_t deltas = 1;
     for (const Counts& counts : shards_) deltas += counts.deltas;
-    const uint64_t bytes_per_delta = std::min(kReplayedPageBytes, kMostReplayedBytes / deltas + 1);
+    const uint64_t bytes_per_delta = std::min(kReplayedPageBytes, kMaxReplayedBytes / deltas + 1);
     for (size_t shard = 0; shard < shards_.size(); ++shard) {
         const Counts& counts = shards_[shard];
         bytes[shard] += counts.records * kIndexedRecordBytes + counts.expiring * kExpiryReferenceBytes +

@@ -12,14 +12,14 @@ namespace {
 
 constexpr uint32_t kBloomUnrounded = 1, kBloomWideHashes = 4, kBloomNonScaling = 8, kAllBloomOptions = 15;
 /// No error rate that a double can hold needs more.
-constexpr double kMostBitsPerItem = 1600;
+constexpr double kMaxBitsPerItem = 1600;
 
 bool is_valid_layer(const BloomLayer& layer) {
     const bool has_valid_numbers =
         layer.bytes != 0 && layer.capacity != 0 &&
-        std::max({layer.bytes, layer.capacity, layer.items}) <= BloomShape::kMostOfLayer;
+        std::max({layer.bytes, layer.capacity, layer.items}) <= BloomShape::kMaxOfLayer;
     const bool has_valid_rate = layer.error_rate > 0 && layer.error_rate < 1 && layer.bits_per_item > 0 &&
-                                layer.bits_per_item <= kMostBitsPerItem;
+                                layer.bits_per_item <= kMaxBitsPerItem;
     return has_valid_numbers && has_valid_rate && layer.hashes == bloom_hashes(layer.bits_per_item) &&
            layer.used_bits_log2 < 64 && layer.used_bits() <= layer.bytes * 8;
 }
@@ -56,7 +56,7 @@ bool BloomShape::set_options(uint64_t flags, uint64_t growth) {
 }
 
 bool BloomShape::is_valid() const {
-    return !layers.empty() && layers.size() <= kMostLayers && std::ranges::all_of(layers, is_valid_layer);
+    return !layers.empty() && layers.size() <= kMaxLayers && std::ranges::all_of(layers, is_valid_layer);
 }
 
 std::string encode_bloom_header(const BloomShape& shape) {

@@ -30,9 +30,9 @@ struct BloomLayer {
 struct BloomShape {
     static constexpr size_t kFixedHeaderBytes = 20, kLayerHeaderBytes = 53;
     static constexpr size_t kItemsInLayerHeaderAt = 16;  // the header itself begins with the sum of all
-    static constexpr size_t kMostLayers = 1 << 14;
+    static constexpr size_t kMaxLayers = 1 << 14;
     /// The most bytes, items and capacity of a layer. Their sums stay below 2^63.
-    static constexpr uint64_t kMostOfLayer = uint64_t{1} << 48;
+    static constexpr uint64_t kMaxOfLayer = uint64_t{1} << 48;
 
     std::vector<BloomLayer> layers;
     uint32_t expansion = 2;  // a new layer's capacity over that of the last

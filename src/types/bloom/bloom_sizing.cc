@@ -18,13 +18,13 @@ constexpr double kDoubleHashingFactor = 0.6, kFewBits = 256;
 constexpr double kAnySizeFactor = 1.7, kPowerOfTwoFactor = 2.8;
 constexpr double kUsedShareOfRate = 0.9;
 /// The first layer of a scaling filter may exceed its nominal rate by this factor.
-constexpr double kMostRateRatio = 1.5;
-constexpr double kMostBitsForDoubleHashing = 128 * 1024 * 8;
+constexpr double kMaxRateRatio = 1.5;
+constexpr double kMaxBitsForDoubleHashing = 128 * 1024 * 8;
 /// Three standard deviations of the share of set bits in a half-full layer, times the root of its bits.
 constexpr double kFillMargin = 3 * 0.28;
 
-constexpr double kLeastLayerErrorRate = 1e-300;
-constexpr uint64_t kMostLayerCapacity = uint64_t{1} << 40;
+constexpr double kMinLayerErrorRate = 1e-300;
+constexpr uint64_t kMaxLayerCapacity = uint64_t{1} << 40;
 
 /// The expected share of set bits, once the layer is full, if it had so many bits.
 double full_bloom_fill(const BloomLayer& layer, double bits) {
@@ -49,7 +49,7 @@ double textbook_rate_ratio(const BloomLayer& layer) {
 double share_of_later_layers(const BloomLayer& first) {
     const bool is_padded = first.bytes > textbook_bloom_layer(first.capacity, first.error_rate).bytes;
     if (is_padded) return kUsedShareOfRate;
-    const double left = 2 - std::min(textbook_rate_ratio(first), kMostRateRatio);
+    const double left = 2 - std::min(textbook_rate_ratio(first), kMaxRateRatio);
     return kUsedShareOfRate * std::min(left, 1.0);
 }
 
@@ -59,7 +59,7 @@ BloomLayer padded_bloom_layer(uint64_t capacity, double error_rate, double share
     const auto expected_rate = [&](double bits) {
         const double of_double_hashing =
             (kDoubleHashingFactor + kFewBits / bits) * full_bloom_fill(layer, bits) / bits;
-        const bool counts = of_double_hashing > negligible_rate && bits < kMostBitsForDoubleHashing;
+        const bool counts = of_double_hashing > negligible_rate && bits < kMaxBitsForDoubleHashing;
         return ideal_bloom_rate(layer, bits) + (counts ? of_double_hashing : 0);
     };
     auto bits = static_cast<double>(layer.bytes * 8);
@@ -91,24 +91,24 @@ BloomLayer first_bloom_layer(uint64_t capacity, double error_rate) {
 
 BloomLayer first_scaling_bloom_layer(uint64_t capacity, double error_rate) {
     const BloomLayer layer = textbook_bloom_layer(capacity, error_rate);
-    return textbook_rate_ratio(layer) <= kMostRateRatio ? layer : first_bloom_layer(capacity, error_rate);
+    return textbook_rate_ratio(layer) <= kMaxRateRatio ? layer : first_bloom_layer(capacity, error_rate);
 }
 
-std::optional<BloomLayer> next_bloom_layer(const BloomShape& shape, uint64_t most_value_bytes) {
-    constexpr uint64_t kLeastReducedCapacity = 1024;
+std::optional<BloomLayer> next_bloom_layer(const BloomShape& shape, uint64_t max_value_bytes) {
+    constexpr uint64_t kMinReducedCapacity = 1024;
     const BloomLayer& last = shape.layers.back();
-    if (last.error_rate < kLeastLayerErrorRate || shape.layers.size() >= BloomShape::kMostLayers / 2)
+    if (last.error_rate < kMinLayerErrorRate || shape.layers.size() >= BloomShape::kMaxLayers / 2)
         return std::nullopt;
     const double share = share_of_later_layers(shape.layers[0]);
     // Over all layers this adds up to less than the share of the filter's rate that is left unused.
     const double negligible_rate = shape.layers[0].error_rate * share / 18 / std::pow(shape.layers.size(), 2);
     const uint64_t other_bytes = shape.value_bytes() + BloomShape::kLayerHeaderBytes;
-    uint64_t capacity = std::min(last.capacity, kMostLayerCapacity / shape.expansion) * shape.expansion;
+    uint64_t capacity = std::min(last.capacity, kMaxLayerCapacity / shape.expansion) * shape.expansion;
     do {
         const BloomLayer layer = padded_bloom_layer(capacity, last.error_rate / 2, share, negligible_rate);
-        if (other_bytes + layer.bytes <= most_value_bytes) return layer;
+        if (other_bytes + layer.bytes <= max_value_bytes) return layer;
         capacity -= capacity / 8;
-    } while (capacity >= kLeastReducedCapacity);
+    } while (capacity >= kMinReducedCapacity);
     return std::nullopt;
 }
 

@@ -33,8 +33,8 @@ BloomLayer first_scaling_bloom_layer(uint64_t capacity, double error_rate);
 BloomLayer textbook_bloom_layer(uint64_t capacity, double error_rate);
 
 /// The layer to add to a full filter. It gets less than its usual capacity if the value would otherwise
-/// exceed `most_value_bytes`. Returns nothing if no useful layer fits, or the error rate can't be halved
+/// exceed `max_value_bytes`. Returns nothing if no useful layer fits, or the error rate can't be halved
 /// again.
-std::optional<BloomLayer> next_bloom_layer(const BloomShape& shape, uint64_t most_value_bytes);
+std::optional<BloomLayer> next_bloom_layer(const BloomShape& shape, uint64_t max_value_bytes);
 
 }  // namespace torc

@@ -53,20 +53,20 @@ class BloomUnion {
 
     void add(FilledLayer next) {
         FilledLayer* closest = nullptr;
-        uint64_t least_united = UINT64_MAX;
+        uint64_t min_united = UINT64_MAX;
         for (FilledLayer& kept : layers_) {
             if (!kept.has_same_positions(next)) continue;
             const uint64_t united = count_united_bits(kept.bits, next.bits);
-            if (united >= least_united || !is_worth_combining(kept, next, united)) continue;
+            if (united >= min_united || !is_worth_combining(kept, next, united)) continue;
             closest = &kept;
-            least_united = united;
+            min_united = united;
         }
         if (closest == nullptr) return layers_.push_back(std::move(next));
         const FilledLayer& fuller = closest->set_bits >= next.set_bits ? *closest : next;
         const uint64_t items =
-            std::max({fuller.items_with(least_united), closest->layer.items, next.layer.items});
-        closest->layer.items = std::min(items, BloomShape::kMostOfLayer);
-        closest->set_bits = least_united;
+            std::max({fuller.items_with(min_united), closest->layer.items, next.layer.items});
+        closest->layer.items = std::min(items, BloomShape::kMaxOfLayer);
+        closest->set_bits = min_united;
         for (size_t at = 0; at < next.bits.size(); ++at)
             closest->bits[at] = static_cast<char>(closest->bits[at] | next.bits[at]);
     }

@@ -343,8 +343,8 @@ void JsonDocument::change(std::span<const JsonStep> location, const Change& chan
 void JsonDocument::set_root(std::string root) {
     using namespace json_document_cc;
     const bool is_changed_often = ++changes_ > kMaxChangesOfText;
-    if (root.size() > (is_changed_often ? kMaxText : kMostRootText)) {
-        may_become_text_ = root.size() <= kMostRootText;
+    if (root.size() > (is_changed_often ? kMaxText : kMaxRootText)) {
+        may_become_text_ = root.size() <= kMaxRootText;
         if (!heap_) heap_ = std::make_unique<JsonHeap>(std::string_view(), nullptr, most_bytes_, budget_);
         budget_.allow_for(root.size());
         root = stored(root);

@@ -102,7 +102,7 @@ class JsonDocument {
     std::string take_whole();
 
     /// The longest text that is stored as it is.
-    static constexpr size_t kMostRootText = LargeString::kMostInRecord - 1;
+    static constexpr size_t kMaxRootText = LargeString::kMostInRecord - 1;
 
   private:
     friend class JsonChildren;

@@ -16,6 +16,6 @@ namespace torc {
 
 /// Appends to `out`, which is unspecified after an error. The error's message names the line and column.
 Result<void> append_canonical_json(std::string& out, std::string_view input,
-                                   size_t max_depth = kMostJsonDepth);
+                                   size_t max_depth = kMaxJsonDepth);
 
 }  // namespace torc

@@ -24,11 +24,11 @@ struct JsonError {
 [[noreturn]] void throw_json_too_large();
 
 /// Arrays and objects may be nested this deep, as in Redis.
-inline constexpr size_t kMostJsonDepth = 127;
+inline constexpr size_t kMaxJsonDepth = 127;
 /// Older releases of Redis let documents grow deeper step by step. Such documents can be imported.
-inline constexpr size_t kMostStoredJsonDepth = 512;
+inline constexpr size_t kMaxStoredJsonDepth = 512;
 inline void check_stored_json_depth(size_t depth) {
-    if (depth > kMostStoredJsonDepth) throw_json_damaged();
+    if (depth > kMaxStoredJsonDepth) throw_json_damaged();
 }
 
 /// The numbers are on disk, in references.

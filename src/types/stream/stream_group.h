@@ -99,10 +99,10 @@ class StreamGroup {
 
     /// An entry that has come after the group had passed its id, as on a cluster after a failure. Until a
     /// reader takes it, it is pending for a consumer of this name, with no delivery.
-    static constexpr std::string_view kKeeperOfLate = "torc:late";
+    static constexpr std::string_view kLateConsumer = "torc:late";
     void add_late(StreamId id);
     bool is_late(const PendingEntry& entry) const {
-        return entry.deliveries == 0 && consumer_name(entry.consumer) == kKeeperOfLate;
+        return entry.deliveries == 0 && consumer_name(entry.consumer) == kLateConsumer;
     }
     /// Removes and returns the first `most` late entries. Their consumer is removed with the last one.
     std::vector<StreamId> take_late(size_t most);

@@ -173,7 +173,7 @@ ProducerSettings StreamProducers::settings() const {
 
 void StreamProducers::configure(const ProducerSettings& wanted) {
     if (wanted == settings()) return;
-    set(row(stream_producers_cc::kSettingsRow), wanted.duration_s, wanted.most_messages);
+    set(row(stream_producers_cc::kSettingsRow), wanted.duration_s, wanted.max_messages);
     while (const auto message = group_.pending().last()) forget(*message);
 }
 
@@ -228,7 +228,7 @@ void StreamProducers::remember(std::string_view producer, Hash128 message, Strea
         const auto expired = group_.find_consumer(message_row(sender->number, message));
         if (const auto pending = expired ? group_.pending().find(expired->oldest) : std::nullopt)
             forget(*pending);
-        else if (sender->active_ms >= settings().most_messages)
+        else if (sender->active_ms >= settings().max_messages)
             forget_oldest(*sender);
     }
     const StreamConsumer sender = row(producer_row(producer));

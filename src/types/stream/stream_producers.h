@@ -37,8 +37,8 @@ std::vector<StreamGroup> client_groups(const StreamGroups& groups);
 size_t client_group_count(const StreamGroups& groups);
 
 struct ProducerSettings {
-    int64_t duration_s = 0;     // for which a message is remembered
-    int64_t most_messages = 0;  // of each producer
+    int64_t duration_s = 0;    // for which a message is remembered
+    int64_t max_messages = 0;  // of each producer
 
     friend bool operator==(const ProducerSettings&, const ProducerSettings&) = default;
 };

@@ -49,7 +49,7 @@ TEST_F(ChainPlanTest, MoreLogThanBaseBeginsANewBaseWithoutAGapAndLetsTheOldOneBe
     ASSERT_TRUE(back_up());
     Catalog grown = catalog();
     EXPECT_FALSE(needs_new_base(grown, node.archive->history()));
-    grown.chains[0].chain.log[0].bytes += kLeastLogForNewBase;
+    grown.chains[0].chain.log[0].bytes += kMinLogForNewBase;
     node.write("third");
     ASSERT_TRUE(node.seal());
     ASSERT_TRUE(needs_new_base(grown, node.archive->history()));
@@ -71,7 +71,7 @@ TEST_F(ChainPlanTest, AnOldOrLongChainBeginsANewBaseEvenIfTheNodeIsIdle) {
     const int64_t age_ms = chain.until_ms - chain.bases[0].time_ms;
     EXPECT_FALSE(needs_new_base(idle, node.archive->history(), age_ms));
     EXPECT_TRUE(needs_new_base(idle, node.archive->history(), age_ms - 1));
-    chain.log.insert(chain.log.begin(), kMostSegmentsPerChain, ChainSegment{});
+    chain.log.insert(chain.log.begin(), kMaxSegmentsPerChain, ChainSegment{});
     EXPECT_TRUE(needs_new_base(idle, node.archive->history()));
     ASSERT_TRUE(node.seal(true));
     EXPECT_TRUE(plan_chains(idle, node.archive->history(), "").added);

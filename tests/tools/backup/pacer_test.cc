@@ -26,9 +26,9 @@ TEST(Pacer, SavesUpForOneLargePieceAtMost) {
     constexpr int64_t kLaterNs = 60'000'000'000;
     Pacer pacer(1 << 20, 0);
     pacer.spend(0, kLaterNs);
-    EXPECT_EQ(pacer.piece_bytes(kLaterNs), Pacer::kMostPieceBytes);
-    EXPECT_EQ(pacer.spend(Pacer::kMostPieceBytes, kLaterNs), kLaterNs);
-    EXPECT_EQ(pacer.piece_bytes(kLaterNs), Pacer::kLeastPieceBytes);
+    EXPECT_EQ(pacer.piece_bytes(kLaterNs), Pacer::kMaxPieceBytes);
+    EXPECT_EQ(pacer.spend(Pacer::kMaxPieceBytes, kLaterNs), kLaterNs);
+    EXPECT_EQ(pacer.piece_bytes(kLaterNs), Pacer::kMinPieceBytes);
 }
 
 }  // namespace

@@ -187,7 +187,7 @@ void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& chan
     });
 }
 
-void page_whole_aside(PeerLayer& peers, std::string_view key) {
+void page_whole_in_background(PeerLayer& peers, std::string_view key) {
     const LocalReplica& local = peers.local;
     local.host().run_blocking([cells = cell_store_of(peers), name = std::string(key),
                                now_ms = local.wall_ms(),

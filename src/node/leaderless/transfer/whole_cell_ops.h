@@ -25,7 +25,7 @@ void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& chan
                                std::function<void(bool joined)> done);
 
 /// See page_whole(). There is no callback.
-void page_whole_aside(PeerLayer& peers, std::string_view key);
+void page_whole_in_background(PeerLayer& peers, std::string_view key);
 
 /// Answers a question of a peer's fetch. `answer` is null for a refusal.
 void answer_fetch_in_background(PeerLayer& peers, std::string_view key, std::string_view question,

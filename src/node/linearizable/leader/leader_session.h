@@ -1,5 +1,5 @@
-// The leader's side of one attempt of a stream (node/linearizable/origin/command_stream.h). The session runs the
-// commands in order, all in the term that the attempt names, and answers those that ran before from their
+// The leader's side of one attempt of a stream (node/linearizable/origin/command_stream.h). The session runs
+// the commands in order, all in the term that the attempt names, and answers those that ran before from their
 // receipts.
 //
 // A blocked command takes no elements here. When there may be some, or its time is up, the origin is called

@@ -63,7 +63,8 @@ Result<void> list_damaged_slot(const GroupCopy& copy, SlotId slot, SlotKeyList& 
     const std::lock_guard lock(copy.store.shard_lock(shard_of(slot)));
     auto walked = KeyCursor(copy.store).walk_slot(slot, [&](const WalkedKey& key) { list.add(key); });
     if (!walked) return walked;
-    // The keys of a damaged block are neither listed nor absent until node/leaderless/repair/table_repair.h is done.
+    // The keys of a damaged block are neither listed nor absent until node/leaderless/repair/table_repair.h
+    // is done.
     if (list.has_lost_block) return fail(ErrorKind::busy, "a damaged table is being repaired");
     if (list.has_lost_record && list.sums != copy.cluster.forest.leaves(slot)) copy.on_lost_key();
     for (unsigned leaf = 0; leaf < kLeavesPerSlot; ++leaf)

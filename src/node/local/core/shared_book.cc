@@ -20,7 +20,7 @@ constexpr size_t kMaxEntryNameBytes = 1 << 20, kMaxEntryTextBytes = 64 << 20;
 
 // The format on disk and on the bus: digest, then for each name: name, stamp, 1 and text, or 0.
 
-std::string SharedBook::encode(const Book& entries) const {
+std::string ReplicatedMap::encode(const Book& entries) const {
     WireWriter writer;
     writer.u64(digest());
     for (const auto& [name, entry] : entries) {
@@ -32,11 +32,11 @@ std::string SharedBook::encode(const Book& entries) const {
     return writer.take();
 }
 
-bool SharedBook::is_forgotten(const Entry& entry) const {
+bool ReplicatedMap::is_forgotten(const Entry& entry) const {
     return !entry.text && entry.stamp + kRememberRemovedUs < now_us();
 }
 
-uint64_t SharedBook::digest() const {
+uint64_t ReplicatedMap::digest() const {
     uint64_t digest = 0;
     for (const auto& [name, entry] : entries_) {
         if (is_forgotten(entry)) continue;
@@ -46,7 +46,7 @@ uint64_t SharedBook::digest() const {
     return digest;
 }
 
-void SharedBook::note(const std::string& name, std::optional<std::string> text) {
+void ReplicatedMap::note(const std::string& name, std::optional<std::string> text) {
     const auto known = entries_.find(name);
     if (known != entries_.end() && known->second.text == text) return;
     latest_ = std::max(latest_ + 1, now_us());
@@ -56,7 +56,7 @@ void SharedBook::note(const std::string& name, std::optional<std::string> text) 
     entries_.insert_or_assign(name, entry);
 }
 
-void SharedBook::note_older(const std::string& name, std::string text) {
+void ReplicatedMap::note_older(const std::string& name, std::string text) {
     Entry& entry = entries_[name];
     if (entry.text == text) return;
     entry = {entry.stamp + 1, std::move(text)};
@@ -65,7 +65,7 @@ void SharedBook::note_older(const std::string& name, std::string text) {
 }
 
 /// Returns false if the entry is not newer than the local one.
-bool SharedBook::take(const std::string& name, Entry entry) {
+bool ReplicatedMap::take(const std::string& name, Entry entry) {
     if (is_forgotten(entry)) return false;
     const auto known = entries_.find(name);
     if (known != entries_.end() && known->second >= entry) return false;
@@ -74,20 +74,20 @@ bool SharedBook::take(const std::string& name, Entry entry) {
     return true;
 }
 
-std::string SharedBook::news(bool with_digest) {
+std::string ReplicatedMap::news(bool with_digest) {
     const std::lock_guard guard(mutex_);
     gather();
     const Book news = std::exchange(unsent_, {});
     return news.empty() && !with_digest ? std::string() : encode(news);
 }
 
-std::string SharedBook::all_if_changed(uint64_t& changes_seen) {
+std::string ReplicatedMap::all_if_changed(uint64_t& changes_seen) {
     const std::lock_guard guard(mutex_);
     gather();
     return std::exchange(changes_seen, changes_) == changes_ ? std::string() : encode(entries_);
 }
 
-std::string SharedBook::merge(std::string_view news) {
+std::string ReplicatedMap::merge(std::string_view news) {
     const std::lock_guard guard(mutex_);
     gather();
     WireReader reader(news);
@@ -101,12 +101,12 @@ std::string SharedBook::merge(std::string_view news) {
     return theirs == digest() ? std::string() : encode(entries_);
 }
 
-bool SharedBook::begin_store() {
+bool ReplicatedMap::begin_store() {
     const std::lock_guard guard(mutex_);
     return changes_ != stored_changes_ && may_store() && !std::exchange(is_storing_, true);
 }
 
-Result<void> SharedBook::write_changes() {
+Result<void> ReplicatedMap::write_changes() {
     const std::lock_guard writing(file_mutex_);
     std::string bytes;
     uint64_t changes = 0;
@@ -127,13 +127,13 @@ Result<void> SharedBook::write_changes() {
     return stored;
 }
 
-void SharedBook::store() {
+void ReplicatedMap::store() {
     (void)write_changes();  // it has warned, and the next digest tries again
     const std::lock_guard guard(mutex_);
     is_storing_ = false;
 }
 
-Result<void> SharedBook::commit() {
+Result<void> ReplicatedMap::commit() {
     is_urgent_.store(true, std::memory_order_relaxed);
     const auto written = write_changes();
     if (written) return {};
@@ -141,7 +141,7 @@ Result<void> SharedBook::commit() {
                                                   what_, written.error().message));
 }
 
-void SharedBook::store_last_changes() {
+void ReplicatedMap::store_last_changes() {
     {
         const std::lock_guard guard(mutex_);
         gather();
@@ -150,7 +150,7 @@ void SharedBook::store_last_changes() {
     if (begin_store()) store();
 }
 
-Result<void> SharedBook::open() {
+Result<void> ReplicatedMap::open() {
     if (disk_.exists(directory_ + "/" + std::string(file_))) {
         const auto book = load_cluster_file(disk_, directory_, file_);
         if (!book && book.error().kind == ErrorKind::corrupt)

@@ -22,9 +22,9 @@
 
 namespace torc {
 
-class SharedBook {
+class ReplicatedMap {
   public:
-    virtual ~SharedBook() = default;
+    virtual ~ReplicatedMap() = default;
 
     /// Applies the map on disk. Call it once, after the configuration is loaded.
     Result<void> open();
@@ -62,8 +62,8 @@ class SharedBook {
 
     /// `what` names the contents in messages, and `file` lies in `directory`. The references must outlive
     /// this.
-    SharedBook(std::string_view what, std::string_view file, Disk& disk, const Clock& clock,
-               std::string directory, Readers readers = Readers::all)
+    ReplicatedMap(std::string_view what, std::string_view file, Disk& disk, const Clock& clock,
+                  std::string directory, Readers readers = Readers::all)
         : what_(what),
           file_(file),
           disk_(disk),

@@ -7,7 +7,7 @@ namespace torc {
 
 SharedUsers::SharedUsers(UserTable& users, Clients& clients, Disk& disk, const Clock& clock,
                          std::string directory)
-    : SharedBook("users", kUsersFileName, disk, clock, std::move(directory), Readers::owner),
+    : ReplicatedMap("users", kUsersFileName, disk, clock, std::move(directory), Readers::owner),
       users_(users),
       clients_(clients) {
     users_.take_changed();  // configured users are not replicated

@@ -19,7 +19,7 @@ class UserTable;
 
 inline constexpr std::string_view kUsersFileName = "cluster-users";
 
-class SharedUsers final : public SharedBook {
+class SharedUsers final : public ReplicatedMap {
   public:
     /// `users` must hold the configured users already. The references must outlive this.
     SharedUsers(UserTable& users, Clients& clients, Disk& disk, const Clock& clock, std::string directory);

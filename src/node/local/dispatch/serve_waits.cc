@@ -212,7 +212,7 @@ void drop_idle_groups(Store& store, SlotId slot, const CellView& cell, Waits& fi
         try {
             const auto group = stream.groups().find(wait->queue.group);
             return group && stream.last_id() <= group->last_id &&
-                   !group->find_consumer(StreamGroup::kKeeperOfLate);
+                   !group->find_consumer(StreamGroup::kLateConsumer);
         } catch (const StoredPages::Missing&) {
             return false;  // the reader meets the damage itself
         }

@@ -50,7 +50,7 @@ FollowBoard::Wish FollowBoard::wish() const {
     return wish_;
 }
 
-void FollowBoard::on_wish(std::function<void()> on_change) {
+void FollowBoard::on_primary_change(std::function<void()> on_change) {
     const std::lock_guard guard(mutex_);
     on_change_ = std::move(on_change);
 }

@@ -33,7 +33,7 @@ class FollowBoard final : public Following {
     };
     Wish wish() const;
     /// Sets the callback for a change of the primary. It runs under locks, and must not wait.
-    void on_wish(std::function<void()> on_change);
+    void on_primary_change(std::function<void()> on_change);
     /// Updates the status, unless the primary has changed since this number.
     void report(uint64_t wish_number, const std::function<void(FollowFacts&)>& change);
 

@@ -26,7 +26,7 @@ namespace torc {
 namespace {
 
 /// A replica's output is refilled when it has fallen below this size.
-constexpr size_t kMostUnsent = 1 << 20;
+constexpr size_t kMaxUnsent = 1 << 20;
 constexpr size_t kPieceBytes = 512 * 1024;
 constexpr int64_t kCheckMs = 1000, kOwnPauseMs = 3 * kCheckMs;
 constexpr double kKeepalivesPerFile = 1000;  // sent while the file is written
@@ -287,7 +287,7 @@ bool FollowerTable::send_file(ClientCore& client, FollowerLink& follower) {
         follower.file_sent += follower.piece.size();
     }
     if (follower.file_sent < size) {
-        if (!follower.reads && client.output.size() < kMostUnsent) read_ahead(client, follower);
+        if (!follower.reads && client.output.size() < kMaxUnsent) read_ahead(client, follower);
         return true;
     }
     follower.file = nullptr;
@@ -315,11 +315,11 @@ void FollowerTable::read_ahead(ClientCore& client, FollowerLink& follower) {
 }
 
 bool FollowerTable::send_stream(ClientCore& client, FollowerLink& follower) {
-    if (client.output.size() >= kMostUnsent) return true;
+    if (client.output.size() >= kMaxUnsent) return true;
     const std::lock_guard guard(mutex_);
     // After break_off() it must get nothing more.
     if (follower.sent < stream_.first() || client.state->close_asap) return false;
-    follower.sent += stream_.read(follower.sent, kMostUnsent - client.output.size(), client.output);
+    follower.sent += stream_.read(follower.sent, kMaxUnsent - client.output.size(), client.output);
     follower.is_idle = follower.sent == stream_.end();
     // A replica gets no change that a crash of this node could undo (invariant 13).
     client.seen_lsn = std::max(client.seen_lsn, store_->log().last_lsn());
@@ -343,8 +343,7 @@ void FollowerTable::disconnect_all() {
 
 bool FollowerTable::is_stream_awaited() const {
     return std::ranges::any_of(followers_, [this](const auto& follower) {
-        return follower->state == FollowerLink::State::follows &&
-               stream_.end() - follower->sent < kMostUnsent;
+        return follower->state == FollowerLink::State::follows && stream_.end() - follower->sent < kMaxUnsent;
     });
 }
 

@@ -114,7 +114,7 @@ void TrackingTable::tell(std::span<const KeyChange> changes, uint64_t by) {
     bool any = false;
     for (const KeyChange& change : changes) {
         if (change.what == What::missed || change.what == What::named) continue;
-        if (change.what == What::flushed) return tell_all_flushed();
+        if (change.what == What::flushed) return invalidate_all();
         invalidate_for_readers(change.key, by);
         any = true;
     }
@@ -172,7 +172,7 @@ void TrackingTable::keep_readable(uint64_t client, std::vector<std::string_view>
     std::erase_if(keys, [&](std::string_view key) { return rules == nullptr || !rules->may_read(key); });
 }
 
-void TrackingTable::tell_all_flushed() {
+void TrackingTable::invalidate_all() {
     forget_all();
     const std::lock_guard guard(mutex_);
     for (const auto& [client, broadcasts] : tracking_) send({client, kAnyPeriod}, nullptr, 0);

@@ -46,7 +46,7 @@ class TrackingTable final : public Tracking {
     /// Sends invalidations for changes that a cluster's nodes report
     /// (keyspace/cluster_state/tracking_peers.h).
     void tell_changed(std::span<const std::string_view> keys);
-    void tell_all_flushed();
+    void invalidate_all();
     /// Call it before any client connects.
     void is_on_cluster(TrackingPeers& peers) {
         wish_ = 0;

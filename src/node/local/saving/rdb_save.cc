@@ -13,7 +13,7 @@ namespace {
 
 constexpr unsigned kRdbBucketsPerStep = 512;  // then compaction has its turn
 /// One large sync at the end would hold up the log's syncs.
-constexpr uint64_t kMostUnsyncedRdbBytes = 32 << 20;
+constexpr uint64_t kMaxUnsyncedRdbBytes = 32 << 20;
 
 }  // namespace
 
@@ -58,7 +58,7 @@ Result<bool> RdbSave::step() {
     Snapshot& snapshot = node_.snapshots->for_save;
     const Snapshot::State state = snapshot.step(kRdbBucketsPerStep);
     if (state == Snapshot::State::goes_on && !write_failed_) {
-        if (draft_.unsynced_bytes() < kMostUnsyncedRdbBytes) return false;
+        if (draft_.unsynced_bytes() < kMaxUnsyncedRdbBytes) return false;
         if (auto synced = draft_.sync(); !synced) return fail(synced.error());
         return false;
     }

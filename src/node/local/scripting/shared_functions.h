@@ -20,11 +20,11 @@ class FunctionRunner;
 
 inline constexpr std::string_view kSharedFunctionsFileName = "cluster-functions";
 
-class SharedFunctions final : public SharedBook {
+class SharedFunctions final : public ReplicatedMap {
   public:
     /// `directory` is the data directory. The runner has loaded its file. The references must outlive this.
     SharedFunctions(FunctionRunner& runner, Disk& disk, const Clock& clock, std::string directory)
-        : SharedBook("functions", kSharedFunctionsFileName, disk, clock, std::move(directory)),
+        : ReplicatedMap("functions", kSharedFunctionsFileName, disk, clock, std::move(directory)),
           runner_(runner) {}
 
     /// True if changes from peers wait to be loaded.

@@ -122,7 +122,7 @@ TEST(FollowBoard, TellsOfWishesAndTakesReportsOnTheLastOne) {
     SimClock clock;
     FollowBoard board(clock);
     int told = 0;
-    board.on_wish([&] { ++told; });
+    board.on_primary_change([&] { ++told; });
     EXPECT_TRUE(board.follow("a", 1));
     EXPECT_FALSE(board.follow("a", 1));
     const auto first = board.wish();
