@@ -26,6 +26,8 @@ add_compile_options(-Wall -Wextra -Werror -fno-omit-frame-pointer)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # ccache can share a precompiled header between clones only with this.
   add_compile_options(-fpch-preprocess)
+  # Most compilations need this many kilobytes anyway, so collecting garbage earlier only costs time.
+  add_compile_options(--param=ggc-min-heapsize=600000)
   # g++ 12 sees overruns in correct std::string code when it optimizes (GCC bug 105329 and its kin); clang and the address
   # sanitizer look after the real ones.
   add_compile_options(-Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
@@ -100,7 +102,7 @@ include_directories(src)
 
 # Files are compiled several at a time, which spares reading their headers each time. So the private names of a folder's
 # files must differ, or stand in a namespace that is named after the file, as the tables of src/commands do.
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 16 CACHE STRING "Files in one compilation; 0 joins a whole folder, which shows all name clashes")
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 40 CACHE STRING "Files in one compilation; 0 joins a whole folder, which shows all name clashes")
 include(cmake/unity_groups.cmake)
 # The tests of the server replace the node by a fake. They link follow_board without its neighbours, and must not link the
 # files that need the real node.
