@@ -255,6 +255,22 @@ class Repair(ReplicaCase):
 
 
 class Stream(ReplicaCase):
+    def test_a_freeze_while_a_large_value_is_sent_delays_no_later_change(self):
+        self.form(1)
+        node = self.nodes[0]
+        for part in range(100):
+            node.call("RPUSH", "list", *(f"{part}:{number}" * 8 for number in range(10_000)))
+        redis = self.replica(node)
+        node.call("CONFIG", "SET", "hz", 100)
+        node.call("LINSERT", "list", "AFTER", "0:5" * 8, "new")  # the list is sent whole
+        time.sleep(0.05)
+        node.freeze()
+        time.sleep(8)
+        node.thaw()
+        wait_for("the list arrives", lambda: redis.call("LLEN", "list") == 1_000_001)
+        node.call("SET", "later", 1)
+        wait_for("the next change arrives", lambda: redis.call("GET", "later"), 12)
+
     def test_large_values_are_sent_by_elements_and_transactions_whole(self):
         self.form(3)
         first, second, _ = self.by_role()

@@ -71,6 +71,8 @@ bool is_copy_in_sync(const ClusterCore& cluster) {
 constexpr int64_t kCellStreamLingerSeconds = 10;
 /// Sending large values whole takes at most a quarter of a core.
 constexpr int64_t kRestPerLargeValues = 3;
+/// The measured time includes a freeze of the process or a stall of the disk, which must not be multiplied.
+constexpr int64_t kMaxBatchRestNs = 3'000'000'000;
 
 /// Waits until each shard has been free once. A long script would otherwise stall all shards that
 /// AllShardsLocked takes before the script's own.
@@ -180,7 +182,8 @@ bool CellSource::publish(const ChangeBatch& batch, const Epoch& taken, bool uses
     const Clock& clock = node_.environment.clock;
     const BatchTerms terms{node_.followers.dialect(), uses_deltas};
     const BatchCommands commands = commands_of_batch(batch, terms, clock);
-    rests_until_ns_ = clock.monotonic_ns() + kRestPerLargeValues * commands.large_values_ns;
+    rests_until_ns_ =
+        clock.monotonic_ns() + std::min(kRestPerLargeValues * commands.large_values_ns, kMaxBatchRestNs);
     if (commands.damaged_key) {
         log_warning("A changed value can't be read from the disk, so Redis replicas can't be sent it");
         lost_stream_ = taken.stream;
