@@ -248,6 +248,17 @@ TEST(StoreTables, SwitchingTheLogOnFailsIfAColdKeyCannotBeRead) {
     t.check();
 }
 
+TEST(StoreTables, ColdKeysStayReadableWhileTheLogIsSwitchedOn) {
+    TieredStore t;
+    t.fill(3);
+    for (const char* const name : {"key:0", "key:1"}) t.unload(name);
+    ASSERT_TRUE(t.store->set_log_enabled(false));
+    t.set("key:2", "unlogged");
+    t.disk.fail_read_at(t.disk.read_operations() + 2, ErrorKind::io, false);  // stops after one copy
+    EXPECT_FALSE(t.store->set_log_enabled(true));
+    t.check();
+}
+
 TEST(StoreTables, ADamagedLogRecordStaysDamagedUnlessRamHasIt) {
     TieredStore t;
     t.fill(2);

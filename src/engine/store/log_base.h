@@ -12,6 +12,8 @@
 // once more instead, which gives it a watermark above the flush records.
 #pragma once
 
+#include <thread>
+
 #include "engine/store/store_index.h"
 #include "engine/tier/table_merger.h"
 
@@ -70,20 +72,21 @@ class LogBase {
         w.shard.lsn.store(lsn, std::memory_order_relaxed);
     }
 
-    Result<void> copy_cold(SpaceId db, SlotId slot, LogAddress from) {
-        if (auto room = wait_for_room(); !room) return room;
+    /// The shard stays locked throughout. Otherwise a fetch or compaction could change the entry, which would
+    /// keep a record that the flush record hides.
+    Result<void> copy_cold(const SlotIndex& w, LogAddress from, HashIndex::Place place) {
         const auto stored = index_.segments->read(from, 0);
         if (!stored && stored.error().kind != ErrorKind::corrupt) return fail(stored.error());
         if (!stored || stored->value_damaged) return {};  // nothing that could be copied
-        const KeyRef key{stored->key, hash64(stored->key, index_.hash_seed), slot};
-        std::lock_guard guard(index_.shards[shard_of(slot)].lock);
-        if (!index_.exists(db, slot)) return {};
-        const SlotIndex w = index_.where(db, slot);
-        const HashIndex::Place place = place_in(w.table, key.hash, from);
-        if (place == nullptr) return {};
+        const KeyRef key{stored->key, hash64(stored->key, index_.hash_seed), stored->slot};
+        Log& log = *index_.log;
         batch_.clear();
-        batch_.add_put(db, key, stored->type, stored->value, stored->expire_at_ms);
-        w.shard.lsn.store(index_.log->append(batch_, index_.clock.wall_ms()), std::memory_order_relaxed);
+        batch_.add_put(stored->db, key, stored->type, stored->value, stored->expire_at_ms);
+        w.shard.lsn.store(log.append(batch_, index_.clock.wall_ms()), std::memory_order_relaxed);
+        while (!log.flush()) {  // a cold key is read from the file
+            if (log.state() != Log::State::ok) return fail(ErrorKind::io, log.state_message());
+            std::this_thread::yield();  // another thread is writing
+        }
         HashIndex::replace(place, IndexEntry::cold(batch_.change(0).address));
         index_.segments->add_live(batch_.change(0).address, batch_.change(0).size);
         index_.segments->remove_live(from, stored->padded_size);
@@ -91,33 +94,28 @@ class LogBase {
     }
 
     Result<void> copy_table(SpaceId db, SlotId slot) {
-        for (uint64_t position = 0; position < HashIndex::kEndPosition;) {
+        Result<void> copied;
+        for (uint64_t position = 0; copied && position < HashIndex::kEndPosition;) {
             if (auto room = wait_for_room(); !room) return room;
-            cold_.clear();
-            {
-                std::lock_guard guard(index_.shards[shard_of(slot)].lock);
-                if (!index_.exists(db, slot)) return {};
-                const SlotIndex w = index_.where(db, slot);
-                position = w.table.walk(position, [&](IndexEntry entry, HashIndex::Place) {
-                    if (entry.is_cold()) {
-                        if (everything_) cold_.push_back(entry.address());
-                    } else if (is_table_backed(entry.record())) {
-                        return;
-                    } else if (everything_ || (!entry.record()->dirty() && !entry.record()->address())) {
-                        write(w, db, slot, entry.record());
-                    }
-                });
-            }
-            for (const LogAddress address : cold_)
-                if (auto copied = copy_cold(db, slot, address); !copied) return copied;
+            std::lock_guard guard(index_.shards[shard_of(slot)].lock);
+            if (!index_.exists(db, slot)) return {};
+            const SlotIndex w = index_.where(db, slot);
+            position = w.table.walk(position, [&](IndexEntry entry, HashIndex::Place place) {
+                if (entry.is_cold()) {
+                    if (everything_ && copied) copied = copy_cold(w, entry.address(), place);
+                } else if (is_table_backed(entry.record())) {
+                    return;
+                } else if (everything_ || (!entry.record()->dirty() && !entry.record()->address())) {
+                    write(w, db, slot, entry.record());
+                }
+            });
         }
-        return {};
+        return copied;
     }
 
     StoreIndex& index_;
     bool everything_ = false;  // also what has a place in the log already
     LogBatch batch_;
-    std::vector<LogAddress> cold_;
 };
 
 }  // namespace torc
