@@ -14,6 +14,7 @@
 
 #include <thread>
 
+#include "base/io/log.h"
 #include "engine/store/store_index.h"
 #include "engine/tier/table_merger.h"
 
@@ -77,7 +78,11 @@ class LogBase {
     Result<void> copy_cold(const SlotIndex& w, LogAddress from, HashIndex::Place place) {
         const auto stored = index_.segments->read(from, 0);
         if (!stored && stored.error().kind != ErrorKind::corrupt) return fail(stored.error());
-        if (!stored || stored->value_damaged) return {};  // nothing that could be copied
+        if (!stored || stored->value_damaged) {
+            log_warning("The log is switched on without a damaged key, which a restart will remove: {}",
+                        stored ? fmt::format("{:?}", stored->key) : stored.error().message);
+            return {};
+        }
         const KeyRef key{stored->key, hash64(stored->key, index_.hash_seed), stored->slot};
         Log& log = *index_.log;
         batch_.clear();
