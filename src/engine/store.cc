@@ -313,7 +313,9 @@ Result<void> Store::set_log_enabled(bool on) {
     }
     LogBase base(*index_);
     {
+        auto checked = base.check_tables();
         AllShardsLocked locked(*this);
+        if (!checked && index_->unlogged_changes.load(std::memory_order_relaxed)) return checked;
         base.begin();
     }
     if (auto copied = base.copy(*merger_); !copied) {

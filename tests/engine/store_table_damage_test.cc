@@ -143,6 +143,21 @@ TEST_F(DeletedTable, IsReplacedOnceItsKeysAreGivenUp) {
     t.check(10);
 }
 
+TEST_F(DeletedTable, KeepsTheLogOffUntilItIsBack) {
+    ASSERT_TRUE(t.store->set_log_enabled(false));
+    t.set("key:0", "unlogged");
+    EXPECT_FALSE(t.store->set_log_enabled(true));
+    EXPECT_EQ(t.get("key:1"), t.kDamaged);
+    t.settle();
+    EXPECT_FALSE(t.store->set_log_enabled(true));
+    ASSERT_TRUE(t.disk.rename("data/elsewhere", path));
+    ASSERT_TRUE(t.store->set_log_enabled(true));
+    t.settle();
+    t.check(10);
+    t.restart();
+    t.check(10);
+}
+
 TEST_F(DeletedTable, IsReplacedAfterAFlush) {
     EXPECT_EQ(t.get("key:1"), t.kDamaged);
     t.flush_db(0);

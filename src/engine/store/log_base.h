@@ -24,6 +24,23 @@ class LogBase {
   public:
     explicit LogBase(StoreIndex& index) : index_(index) {}
 
+    /// Fails if a table is missing: it can't be merged, so flush records would hide it for good. A table that
+    /// was put back gets merged. Blocks on the disk and on shard locks.
+    Result<void> check_tables() {
+        const auto tables = index_.tables.tables();
+        TableFiles& files = index_.tables.files();
+        for (const auto& table : *tables) {
+            if (table == nullptr || table->forgets_damage() || !is_shown(table->listing().shard)) continue;
+            const std::string path = files.path_of(table->listing().id);
+            if (!table->is_missing() && files.disk().exists(path)) continue;
+            if (table->file() == nullptr || !TableCursor(table->file()).next())
+                return fail(ErrorKind::corrupt,
+                            path + " is missing, and switching the log on would lose its keys");
+            table->want_rewrite();
+        }
+        return {};
+    }
+
     /// With all shards locked: a start for the log that hides what it held, and the order of the databases.
     void begin() {
         everything_ = index_.unlogged_changes.exchange(false, std::memory_order_relaxed);
@@ -56,6 +73,13 @@ class LogBase {
     }
 
   private:
+    bool is_shown(ShardId shard) {
+        const std::lock_guard guard(index_.shards[shard].lock);
+        for (unsigned db = 0; db < index_.databases; ++db)
+            if (index_.tables.tier(shard).shows(static_cast<SpaceId>(db))) return true;
+        return false;
+    }
+
     Result<void> wait_for_room() {
         if (index_.wait_for_log_room()) return {};
         return fail(ErrorKind::io, index_.log->state_message());
