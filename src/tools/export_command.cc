@@ -164,7 +164,7 @@ Result<int> export_file(const ExportOptions& wish) {
     if (!committed) return fail(committed.error());
     fmt::print("{} keys, {} libraries of functions\n", found->keys, found->functions);
     if (found->unreadable == 0) return 0;
-    fmt::print("{} keys are damaged and left out; a lost part of a table counts as one\n", found->unreadable);
+    fmt::print("Some keys are damaged or in a missing file, and were left out; see `torc check`\n");
     return kExitDamaged;
 }
 

@@ -60,7 +60,7 @@ class FailedReads(SingleServerCase):
         rest = f"{KEYS - KEYS // TABLES} keys"
         self.assertIn(f"{os.path.basename(table)} is missing", self.copy("backup", "backup", exit_code=1))
         self.assertIn(rest, self.tool("restore", "backup", "--to", "rest.rdb", exit_code=1))
-        self.assertIn(rest, self.copy("export", "out.rdb", exit_code=1))
+        self.assertRegex(self.copy("export", "out.rdb", exit_code=1), f"{rest}.*\nSome keys are damaged")
 
         self.node.terminate()
         os.rename(kept, table)
