@@ -11,6 +11,7 @@
 #include "base/io/log.h"
 #include "base/memory/machine_limits.h"
 #include "base/time.h"
+#include "engine/archive/misdated_times.h"
 #include "tools/backup/backup_check.h"
 #include "tools/command.h"
 #include "tools/history_source.h"
@@ -37,6 +38,7 @@ class RestoreCommand {
     Catalog intact_catalog();
     Error with_advice(Error error) const;
     bool accepts_earlier_moment() const;
+    Result<void> check_dating(Lsn moment) const;
     Result<RestorePlan> plan();
     Result<RestoreReport> write(PastKeys& keys, const RestorePlan& plan);
     void say_moment(const RestorePlan& plan, const PastKeys& keys) const;
@@ -44,6 +46,7 @@ class RestoreCommand {
     HistorySource source_;
     std::string to_;
     Lsn wanted_ = kEndOfLog;
+    bool wants_time_ = false;  // and not an LSN or the latest moment
     KeyFilter filter_;
     WriteRules rules_;
     FileRestore::FieldExpiry field_expiry_ = FileRestore::FieldExpiry::refuse;
@@ -91,6 +94,7 @@ void RestoreCommand::add_options(CommandLine& line) {
         const auto moment = parse_moment(text, now_ms_);
         if (!moment) return fail(moment.error());
         wanted_ = *moment;
+        wants_time_ = !text.starts_with("lsn:");
         return {};
     });
     line.option("--match", [this](const std::string& pattern) {
@@ -168,6 +172,26 @@ bool RestoreCommand::accepts_earlier_moment() const {
     return wanted_ == lsn_at_end_of(now_ms_) && !rules_.replaces && !rules_.deletes_others;
 }
 
+Result<void> RestoreCommand::check_dating(Lsn moment) const {
+    if (!wants_time_ || source_.catalog().is_cluster) return {};
+    for (const CatalogChain& entry : source_.catalog().chains) {
+        for (const ChainNote& note : entry.chain.rings) {
+            const MisdatedTimes times = MisdatedTimes::of(note);
+            if (!times.contains(ms_of_lsn(moment))) continue;
+            const std::string problem =
+                fmt::format("the server's clock was set back, so this moment may lack the changes since {}",
+                            time_text(times.from_ms));
+            if (!allows_earlier_ && !rules_.is_dry_run && !is_to_file())
+                return fail(ErrorKind::not_found, problem +
+                                                      ". Nothing was changed. --allow-earlier accepts that, "
+                                                      "and an LSN from `torc deletions` is exact");
+            fmt::print("Warning: {}\n", problem);
+            return {};
+        }
+    }
+    return {};
+}
+
 Result<RestorePlan> RestoreCommand::plan() {
     constexpr int64_t kClocksDifferMs = 60'000;
     if (auto opened = source_.open_moment(ms_of_lsn(wanted_)); !opened) return fail(opened.error());
@@ -184,6 +208,7 @@ Result<RestorePlan> RestoreCommand::plan() {
             fmt::format("the history lacks {}, so nothing was changed. The last moment before it is {}; "
                         "--allow-earlier restores that one",
                         time_text(ms_of_lsn(wanted_)), time_text(ms_of_lsn(*moment))));
+    if (const auto dated = check_dating(*moment); !dated) return fail(dated.error());
     return plan_restore(source_.directory(), catalog, *moment);
 }
 

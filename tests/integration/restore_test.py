@@ -14,6 +14,7 @@ import time
 import unittest
 
 from cluster_harness import PATIENT, Cluster, Node, Workplace, wait_for
+from machine_faults import MachineFaults
 from restore_model import DATABASES, FAR_MS, Writer, contents, differing, moment, now_ms
 from tables_case import OPTIONS, checked, figure, merge
 from tls_certificates import Authority
@@ -118,6 +119,32 @@ class Short(RestoreCase):
         self.assertEqual(node.call("MGET", "key", "other"), [b"new", b"1"])
         self.restore(node, "--at", in_gap, "--replace", "--delete-others", "--allow-earlier")
         self.assertEqual(node.call("MGET", "key", "other"), [b"old", None])
+
+    def test_a_time_that_the_log_has_misdated_is_not_restored_silently(self):
+        if not os.path.exists(os.path.join(os.path.dirname(self.server), "libmachine_faults.so")):
+            self.skipTest("sanitizer builds can't step the clock")
+        faults = MachineFaults(self.server, os.path.join(self.root, "no-disk"))
+        node = Node(self.server, self.root, "node", ["--log-retention", "24h"], prefix=faults.prefix).start()
+        self.addCleanup(node.kill)
+        node.wait_ready().call("SET", "key", "old")
+        self.backup(node)
+        before = moment()
+        self.backup(node)
+        faults.set(clock_offset_s=3600)
+        node.call("SET", "key", "ahead")
+        faults.heal()
+        node.call("SET", "key", "new")
+        after = moment()
+        self.backup(node)
+        for source in ([self.backup_dir], ["--from", address(node)]):
+            said = self.torc("restore", *source, "--to", address(node), "--at", after, "--replace", status=2)
+            self.assertIn("clock was set back", said)
+        node.call("FLUSHALL")
+        self.undo_last_deletion(node, "flush")
+        self.assertEqual(node.call("GET", "key"), b"new")
+        self.assertIn("clock was set back", self.restore(node, "--at", after, "--allow-earlier"))
+        self.assertNotIn("clock", self.restore(node, "--at", before, "--replace"))
+        self.assertEqual(node.call("GET", "key"), b"old")
 
     def test_the_first_command_after_retention_is_switched_on_can_be_undone(self):
         node = self.node("node")

@@ -98,8 +98,20 @@ void ArchiveKeeper::publish(uint64_t own_bytes) {
     own_bytes_ = own_bytes;
 }
 
+void ArchiveKeeper::note_misdated_times() {
+    const Chain* const chain = parts_->archive.live_chain();
+    if (chain == nullptr) return;
+    const int64_t history_ms = std::max(chain->until_ms, ms_of_lsn(node_.store->log().last_lsn()));
+    const int64_t now_ms = log_clock_ms(node_);
+    const auto times = parts_->misdating.look(now_ms, history_ms);
+    if (!times) return;
+    log_warning("The clock was set back: `torc restore --at` may miss the changes of the next {} s",
+                (history_ms - now_ms) / 1000);
+    parts_->archive.note_ring(times->note());
+}
+
 void ArchiveKeeper::note_ring() {
-    if (node_.cluster == nullptr) return;
+    if (node_.cluster == nullptr) return note_misdated_times();
     const auto topology = node_.cluster->topology();
     const RingState& ring = topology->ring->state();
     if (ring.cluster_id == 0 || noted_ring_ == std::pair(ring.cluster_id, ring.epoch)) return;

@@ -16,6 +16,7 @@
 
 #include "base/result.h"
 #include "engine/archive/archive.h"
+#include "engine/archive/misdated_times.h"
 #include "engine/archive/retention.h"
 
 namespace torc {
@@ -55,10 +56,12 @@ class ArchiveKeeper {
         Parts(NodeCore& node, NodeHistory identity);
         Archive archive;
         Retention retention;
+        MisdatingWatch misdating;
     };
 
     RetentionTerms configured_terms() const;
     void note_ring();
+    void note_misdated_times();
     void return_log(bool is_wanted);
     void publish(uint64_t own_bytes);
 
