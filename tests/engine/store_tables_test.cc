@@ -1,5 +1,4 @@
 // Keys in tables, as the store's callers see them.
-#include "base/io/log.h"
 #include "engine/format/pages.h"
 #include "tests/engine/tiered_store.h"
 
@@ -262,13 +261,13 @@ TEST(StoreTables, ColdKeysStayReadableWhileTheLogIsSwitchedOn) {
 
 TEST(StoreTables, SwitchingTheLogOnNamesADamagedKeyThatItLeavesOut) {
     TieredStore t;
+    t.fill(2);
     t.set("key:0", "DAMAGE");
     t.unload("key:0");
     const std::string path = t.files(".seg").back();
     t.disk.flip_bit(path, read_file(t.disk, path).value().find("DAMAGE"), 0);
     ASSERT_TRUE(t.store->set_log_enabled(false));
     t.set("key:1", "unlogged");
-    set_log_level(LogLevel::warning);
     ::testing::internal::CaptureStdout();
     EXPECT_TRUE(t.store->set_log_enabled(true));
     EXPECT_TRUE(::testing::internal::GetCapturedStdout().contains("\"key:0\""));
