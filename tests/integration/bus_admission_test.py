@@ -91,14 +91,14 @@ class BusAdmission(unittest.TestCase):
         absent = cluster.nodes[0]
         absent.kill()
         joiner = cluster.add()
-        keys = [pathlib.Path(node.directory, "cluster-keys") for node in (absent, joiner)]
-        wait_for("the joiner has two keys too", lambda: keys[0].stat().st_size == keys[1].stat().st_size)
+        size, keys = os.path.getsize(f"{absent.directory}/cluster-keys"), f"{joiner.directory}/cluster-keys"
+        wait_for("the joiner has two keys too", lambda: os.path.getsize(keys) == size)
         users = [("default", "on", "nopass", "~*", "+@all", "-acl"), ("app", "on", ">app", "~app:*", "+@read")]
         joiner.kill()
         for node in (absent, joiner):
             node.start("--user", *users[0], "--user", *users[1]).wait_ready()
-        wait_for("the two connect", lambda: any(joiner.id() in str(link) for link in absent.call("CLUSTER", "LINKS")),
-                 20)
+        # The others relay for two members that refuse each other, so only the key proves a direct link.
+        wait_for("the joiner has a third key", lambda: os.path.getsize(keys) > size, 20)
 
     def test_an_acl_file_has_the_password(self):
         cluster = self.cluster()
