@@ -215,6 +215,21 @@ TEST_F(TakeOverTest, WhoIsInDoubtAgainTakesItsClaimBack) {
     EXPECT_EQ(taken(kA), kShards);
 }
 
+TEST_F(TakeOverTest, AHeldNodeThatWithdrawsAShardClaimsNoOtherWithIt) {
+    for (const ShardId shard : {5, 6}) at(kA).core.settle(shard);
+    tick(kA);
+    for (const NodeId id : {kB, kC}) turn(id), tick(id);
+    at(kA).take_over.hold_claims(true);
+    at(kA).core.unsettle(5);
+    at(kA).core.settle(7);
+    tick(kA);
+    EXPECT_EQ(ceded(kB, kA), 1u);
+    EXPECT_EQ(taken(kA), 1u);
+    at(kA).take_over.hold_claims(false);
+    claim();
+    EXPECT_EQ(taken(kA), kShards);
+}
+
 TEST_F(TakeOverTest, WhoIsDownIsntWaitedForButOneThatHasntBeenHeardOfIsForAWhile) {
     claim_unheard_by_b(Liveness::down);
     EXPECT_EQ(taken(kA), 0u);
