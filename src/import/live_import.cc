@@ -26,6 +26,10 @@ int64_t now_ms() {
     return system_clock().monotonic_ns() / 1'000'000;
 }
 
+bool may_succeed_later(std::string_view refusal) {
+    return is_transient_error(refusal) || refusal.starts_with("ERR the snapshot failed");
+}
+
 }  // namespace
 
 ServerAccess LiveImport::with_retries(ServerAccess access, Owner& owner, const std::atomic<bool>& stop) {
@@ -173,7 +177,7 @@ Result<void> LiveImport::take_step(ReplicaProtocol::Step step) {
         case ReplicaProtocol::Step::wait:
             return {};
         case ReplicaProtocol::Step::refused:
-            return fail(is_transient_error(protocol_->reason()) ? ErrorKind::io : ErrorKind::refused,
+            return fail(may_succeed_later(protocol_->reason()) ? ErrorKind::io : ErrorKind::refused,
                         fmt::format("{}: {}", options_.from.name, protocol_->reason()));
         case ReplicaProtocol::Step::snapshot_begins:
             return begin_snapshot();
