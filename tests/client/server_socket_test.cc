@@ -90,7 +90,7 @@ TEST_F(ServerSocketTest, SpeaksTlsOnlyWithATrustedServer) {
         echo_over_tls(theirs.settings("node"), text.size());
         EXPECT_EQ(echo_over_tls(ours.settings("node"), text.size()), TlsChannel::State::ended);
     });
-    EXPECT_THAT(error_of(connect_to(address)), HasSubstr("certificate verify failed"));
+    EXPECT_THAT(error_of(connect_to(address)), HasSubstr("certificate signature failure"));
     ServerSocket socket = connect_to(address).value();
     ASSERT_TRUE(socket.write(text));
     while (echo.size() < text.size()) echo.append(buffer_, socket.read(buffer_).value());
