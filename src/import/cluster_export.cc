@@ -150,7 +150,11 @@ Result<void> ClusterExport::add_database(const Listers& listers) {
 }
 
 Result<void> ClusterExport::run() {
-    out_.begin(system_clock().wall_ms(), cluster_.for_7_4);
+    const auto reply = nodes_.ask(db_, {"TIME"});
+    if (!reply) return fail(reply.error());
+    const ReplyTree time = reply_tree(*reply);  // an error if the user may not run TIME
+    out_.begin(time.items.empty() ? system_clock().wall_ms() : time.items[0].number() * 1000,
+               cluster_.for_7_4);
     const auto libraries = ask(cluster_.first_node, {"FUNCTION", "LIST", "WITHCODE"});
     if (!libraries) return fail(libraries.error());
     for (const ReplyTree& library : libraries->items) out_.add_function(library["library_code"].text);

@@ -4,6 +4,7 @@
 usage: clock_step_test.py SERVER [unittest arguments]
 """
 import os
+import subprocess
 import sys
 import time
 import unittest
@@ -66,6 +67,21 @@ class ClockSteps(unittest.TestCase):
         # A key that seems about to expire is copied with DUMP.
         self.assertEqual((primary.info("commandstats").get("cmdstat_dump"),
                           int(node.info("replication")["master_last_io_seconds_ago"]) // 600), (None, 0))
+
+    def test_an_export_has_the_cluster_time(self):
+        root = self.enterContext(Workplace("clock-step"))
+        faults = MachineFaults(SERVER, os.path.join(root, "no-disk"))
+        cluster = Cluster(SERVER, root)
+        self.addCleanup(cluster.stop)
+        node = cluster.add(prefix=faults.prefix)
+        cluster.wait_settled()
+        faults.set(clock_offset_s=3600)
+        wait_for("the skew shows", lambda: int(node.info("cluster")["clock_skew_ms"]) > 3_590_000)
+        rdb = subprocess.run(["redis-cli", "-h", node.host, "-p", str(node.port), "--rdb", "-"],
+                             capture_output=True, check=True).stdout
+        field = rdb.partition(b"ctime")[2]  # a 32-bit integer, or a string with its length
+        created = int.from_bytes(field[1:5], "little") if field[0] == 0xc2 else int(field[1:1 + field[0]])
+        self.assertAlmostEqual(created, time.time(), delta=600)
 
 
 if __name__ == "__main__":
