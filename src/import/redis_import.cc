@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/config/config_file.h"
+#include "base/hashing/sha1.h"
 #include "base/text/ascii.h"
 #include "import/client_form.h"
 #include "import/collection_commands.h"
@@ -48,6 +49,20 @@ size_t skip_snapshot(std::string_view bytes) {
     while (const auto entry = reader->next())
         if (entry->kind == RdbReader::Entry::Kind::end) return reader->position();
     return bytes.size();
+}
+
+/// Passes over damage, which the import reports when it gets there.
+Result<void> for_each_logged_command(const std::vector<std::string>& paths, const auto& visit) {
+    uint64_t position = 0;
+    std::vector<std::string_view> words;
+    for (const std::string& path : paths) {
+        const auto file = MappedFile::open(path);
+        if (!file || is_bare_snapshot(path)) continue;
+        for (LoggedCommands commands(file->bytes(), skip_snapshot(file->bytes()));
+             commands.next(words).value_or(false);)
+            if (auto visited = visit(words, ++position); !visited) return visited;
+    }
+    return {};
 }
 
 }  // namespace
@@ -99,9 +114,10 @@ Result<ImportReport> RedisImport::run(const std::string& path) {
         files = std::move(*found);
     }
     for (const std::string& file : files) all_bytes_ += std::filesystem::file_size(file, error);
-    Result<void> read = dropped_ ? find_dropped_slots(files) : Result<void>();
+    Result<void> read = target_ == Target::shared ? find_dropped_slots(files) : Result<void>();
     for (const std::string& file : files)
         if (read && !report_.stopped) read = read_file(file);
+    if (auto deleted = delete_dropped_keys(); read) read = std::move(deleted);
     // The keys before a damaged place get their expiry times too.
     const auto restored =
         deferred_ ? deferred_->restore(to_, report_.stopped ? undo_ : nullptr) : Result<void>();
@@ -137,13 +153,14 @@ void RedisImport::show(size_t position) {
 
 Result<void> RedisImport::select(int64_t db) {
     if (deferred_) deferred_->note_database(std::to_string(db));
+    db_ = db;
     return to_.select(db);
 }
 
 Result<void> RedisImport::take_key(RdbReader::Entry& entry) {
     ++report_.keys;
     const bool is_new = is_to_be_sent();
-    if (dropped_ && dropped_->is_dropped_later(entry.key, report_.commands)) return {};
+    if (dropped_ && !dropped_->filter(entry.key, report_.commands)) return {};
     if (deferred_) {
         deferred_->note_value(entry.key, entry.type);
         entry.expire_at_ms = deferred_->defer(entry.key, entry.expire_at_ms);
@@ -241,25 +258,27 @@ Result<void> RedisImport::read_commands(const std::string& path, std::string_vie
     return {};
 }
 
-/// Passes over damage, which the import reports when it gets there.
 Result<void> RedisImport::find_dropped_slots(const std::vector<std::string>& paths) {
-    uint64_t position = 0;
-    std::vector<std::string_view> words;
-    for (const std::string& path : paths) {
-        const auto file = MappedFile::open(path);
-        if (!file || is_bare_snapshot(path)) continue;
-        for (LoggedCommands commands(file->bytes(), skip_snapshot(file->bytes()));
-             commands.next(words).value_or(false);) {
-            ++position;
-            if (!drops_slots(words)) continue;
-            if (auto added = dropped_->add(words, position); !added) return added;
-        }
-    }
-    return {};
+    // A resumed import must use the same temporary names, and the import of another node must not.
+    std::string identity = std::to_string(all_bytes_);
+    std::error_code error;
+    for (const std::string& path : paths) identity += std::filesystem::canonical(path, error).string();
+    dropped_->share_target(fmt::format("torc-import:{:.16}:", sha1_hex(identity)));
+    auto found = for_each_logged_command(paths, std::bind_front(&DroppedSlots::find_drop, &*dropped_));
+    if (!found || !dropped_->has_drops()) return found;
+    return for_each_logged_command(paths, std::bind_front(&DroppedSlots::find_link, &*dropped_));
+}
+
+Result<void> RedisImport::delete_dropped_keys() {
+    if (!dropped_ || !dropped_->has_keys_to_delete()) return {};
+    if (auto deleted = dropped_->delete_keys(); !deleted) return deleted;
+    return to_.select(db_);
 }
 
 Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
     ++report_.commands;
+    if (dropped_ && drops_slots(words)) return is_to_be_sent() ? dropped_->drop(words) : Result<void>();
+    if (auto deleted = delete_dropped_keys(); !deleted) return deleted;
     if (word_is(words[0], "select") && words.size() == 2) return select(parse_integer(words[1]).value_or(-1));
     scripts_.expand(words);
     const LoggedCommand form = to_client_form(words, source_version_);
@@ -269,7 +288,7 @@ Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
         words = {"DEL", words[1]};  // it may replace a value that Torc has
     }
     const bool is_new = is_to_be_sent();
-    const Result<bool> is_kept = dropped_ ? dropped_->filter(words, report_.commands, to_) : true;
+    const Result<bool> is_kept = dropped_ ? dropped_->filter(words, report_.commands) : true;
     if (!is_kept) return fail(is_kept.error());
     if (!*is_kept) return {};
     if (deferred_) deferred_->defer(words);
@@ -278,12 +297,13 @@ Result<void> RedisImport::take_command(std::vector<std::string_view>& words) {
 
 /// Renaming or copying a key that was left out leaves out its new name, too.
 Result<void> RedisImport::send_command(const std::vector<std::string_view>& words) {
-    if (report_.left_out.size() == 0 || !renames_or_copies(words) || !report_.left_out.contains(words[1]))
+    const auto name = [&](size_t at) { return dropped_ ? dropped_->original_name(words[at]) : words[at]; };
+    if (report_.left_out.size() == 0 || !renames_or_copies(words) || !report_.left_out.contains(name(1)))
         return to_.send(words);
     const auto exists = to_.ask({"EXISTS", words[1]});  // the name may have been used again
     if (!exists) return fail(exists.error());
     if (*exists != ":0\r\n") return to_.send(words);
-    report_.left_out.add(words[2], words[0]);
+    report_.left_out.add(name(2), words[0]);
     return to_.send({"DEL", words[2]});
 }
 

@@ -36,8 +36,12 @@ class RedisImport {
     void go_on_after(uint64_t steps) { done_before_ = steps; }
     /// Acts as Redis does with `rdbchecksum no`.
     void ignore_checksums() { ignores_checksums_ = true; }
-    /// Leaves out the keys of slots that a later command drops. The commands are then read twice.
-    void drop_slots_by(DroppedSlots::SlotOfKey slot_of) { dropped_.emplace(slot_of); }
+    enum class Target : uint8_t { exclusive, shared };
+    /// Applies the commands that drop slots. For a target that others may write, the import reads ahead.
+    void drop_slots_by(DroppedSlots::SlotOfKey slot_of, Target target) {
+        dropped_.emplace(slot_of, to_);
+        target_ = target;
+    }
     /// The function is asked at each step. run() still waits for the replies to all that it has sent.
     void stop_when(std::function<bool()> told) { told_to_stop_ = std::move(told); }
     /// Use this for append-only files, if the server expires keys meanwhile. If the run is stopped, `undo`
@@ -57,6 +61,7 @@ class RedisImport {
     size_t begin_of_commands(const std::string& path, std::string_view bytes, const RdbReader& at_end);
     Result<void> take_command(std::vector<std::string_view>& words);
     Result<void> find_dropped_slots(const std::vector<std::string>& paths);
+    Result<void> delete_dropped_keys();
     Result<void> send_command(const std::vector<std::string_view>& words);
     Result<void> read_commands(const std::string& path, std::string_view bytes, size_t begin);
     Result<void> send_key(const RdbReader::Entry& entry);
@@ -80,6 +85,8 @@ class RedisImport {
     std::optional<DeferredExpiry> deferred_;
     DeferredExpiry::Undo undo_;
     std::optional<DroppedSlots> dropped_;
+    Target target_ = Target::exclusive;
+    int64_t db_ = 0;
     LoggedScripts scripts_;
     ImportReport report_;
     uint64_t all_bytes_ = 0, bytes_before_ = 0;  // the sizes of all files, and of the finished ones

@@ -57,7 +57,7 @@ Result<int> import_file(const ImportOptions& options) {
         ProgressBar bar("import");
         RedisImport import(pipe, [&bar](double part) { bar.show(part); });
         import.go_on_after(notes.steps_done());
-        import.drop_slots_by(key_slot);
+        import.drop_slots_by(key_slot, RedisImport::Target::shared);
         if (auto taken = notes.take_up(pipe); !taken) return fail(taken.error());
         if (!is_bare_snapshot(options.path))
             import.defer_expiry([&notes](auto words) { return notes.keep(words); });

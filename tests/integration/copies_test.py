@@ -284,10 +284,25 @@ class AppendOnlyFiles(CopiesCase):
             run_all(server, "SET b new | RPUSH a 1")
         self.assertEqual((tool.returncode, server("GET b")), (0, b"new"))
 
-    def test_a_command_on_dropped_and_kept_slots_stops_the_import(self):
-        (self.root / "mixed.aof").write_bytes(as_logged("SET b 1 | RENAME b a | TRIMSLOTS RANGES 1 3300 3300"))
-        with self.assertRaisesRegex(AssertionError, "RENAME has keys in several slots.*BGREWRITEAOF"):
-            self.tool("import", "mixed.aof", "--to", address(self.torc("running")))
+    def test_commands_that_link_dropped_and_kept_slots(self):
+        source = self.torc("source", "--dbfilename", "dump.rdb")
+        run_all(source, f"SET {{b}}saved old PXAT {LATER} | SET {{b}}unused 1 | SAVE")
+        # The slot of the key 2 is 5649.
+        log = """RENAME {b}saved b | APPEND b b | RENAME b a | SET d 1 | RENAME d b | MOVE b 3
+                 ZADD 2 1 m | SFLUSH 5649 5649 | ZINCRBY 2 3 m | ZUNIONSTORE c 2 2 d WEIGHTS 2 1
+                 SET b late | TRIMSLOTS RANGES 1 3300 5649 | SET {b}new 1"""
+        for server in self.loaded((source.directory / "dump.rdb").read_bytes() + as_logged(log)):
+            self.assertCountEqual(keys_of(server), [(0, b"a"), (0, b"c"), (0, b"{b}new")])
+            self.assertEqual(run_all(server, "GET a | PEXPIRETIME a | ZCOUNT c 6 6"), [b"oldb", LATER, 1])
+        run_all(source, "FLUSHALL | MSET b own {b}unused own")
+        self.tool("import", "started/appendonly.aof", "--to", address(source))
+        self.assertEqual(run_all(source, "MGET a b {b}unused | DBSIZE"), [[b"oldb", b"own", b"own"], 5])
+
+    def test_a_pattern_that_reads_a_dropped_slot(self):
+        servers = self.loaded(as_logged("SET b 7 | RPUSH a b | SORT a BY nosort GET * STORE c | SFLUSH 3300 3300"))
+        self.assertEqual(next(servers)("LPOP c"), b"7")
+        with self.assertRaisesRegex(AssertionError, "SORT.*BGREWRITEAOF"):
+            next(servers)
 
     def test_dropped_slots(self):
         # The slots of a, b, c and d are 15495, 3300, 7365 and 11298.

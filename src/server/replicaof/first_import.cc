@@ -72,7 +72,7 @@ Result<void> import_redis_data(Node& node, EventLoop& loop, const std::string& p
         log_notice("{:.0f} % read", 100 * part);
     });
     if (node.config().text("rdbchecksum") == "no") import.ignore_checksums();
-    import.drop_slots_by(key_slot);
+    import.drop_slots_by(key_slot, RedisImport::Target::exclusive);
     const auto report = import.run(path);
     if (!report && report.error().kind == ErrorKind::not_found) {
         log_notice("{}", report.error().message);
