@@ -262,7 +262,8 @@ class Memory(Transfers):
         for self.node in (restored, migrated, source):
             peaks.append(self.peak_bytes() >> 20)
         print(f"{key}: peaks of {peaks} MB, and {by_clients} MB when a client wrote it")
-        self.assertLessEqual(max(peaks[:2] if key == "json" else peaks), max(by_clients, 110))
+        bound = 110 if key == "set" else max(by_clients, 110)
+        self.assertLessEqual(max(peaks[:2] if key == "json" else peaks), bound)
 
     def test_a_huge_empty_filter(self):
         source = self.start("--maxmemory", "64mb")
