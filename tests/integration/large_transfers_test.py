@@ -219,6 +219,40 @@ class Clusters(Transfers):
         self.restore(target, "--replace")
         self.assertEqual(contents(target, "stream"), contents(self.node, "stream"))
 
+    def interrupt_restore(self, target, key):
+        """Leaves the key with all its elements, but without its expiry."""
+        target.call("ACL", "SETUSER", "default", "-pexpireat", "-hpexpireat")
+        self.node.call("EXPIRE", key, 190_000)
+        with self.assertRaises(subprocess.CalledProcessError):
+            self.restore(target, "--match", key)
+        target.call("ACL", "SETUSER", "default", "+@all")
+
+    def test_a_second_restore_completes_the_first(self):
+        self.start("--log-retention", "1h")
+        keys, target = ["list", "stream", "hash"], self.cluster(1)[0]
+        self.fill(keys, 300)
+        for key in keys:
+            self.interrupt_restore(target, key)
+        target.call("LTRIM", "list", 0, 130)  # the first piece
+        target.call("HDEL", "hash", *range(200))
+        self.check_copied(target, keys, lambda: self.restore(target))
+
+    def test_a_second_restore_keeps_the_writes_of_clients(self):
+        self.start("--log-retention", "1h")
+        keys, target = ["list", "set", "zset", "expiring"], self.cluster(1)[0]
+        self.fill(keys, 300)
+        for key in keys:
+            self.interrupt_restore(target, key)
+        for words in ("LPUSH", "list", 7), ("SET", "set", 7), ("ZADD", "zset", 7, "first"), ("HSET", "expiring", 1, 7):
+            target.call(*words)
+        with self.assertRaises(subprocess.CalledProcessError, msg="the list is reported"):
+            self.restore(target)
+        for words in ("LINDEX", "list", 0), ("GET", "set"), ("ZSCORE", "zset", "first"), ("HGET", "expiring", 1):
+            self.assertEqual(target.call(*words), b"7")
+        self.assertEqual(target.call("HPEXPIRETIME", "expiring", "FIELDS", 2, 1, 2), [-1, FAR_MS + 2])
+        self.assertEqual(target.call("KEYS", "*:*"), [b"list:torc-restore-unfinished"])
+        self.check_copied(target, keys, lambda: self.restore(target, "--replace"))
+
     def test_a_value_above_the_limit_of_a_cluster_changes_nothing(self):
         self.start(*SMALL)
         self.fill(["list"], 7000)

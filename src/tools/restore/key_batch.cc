@@ -3,9 +3,12 @@
 #include <algorithm>
 #include <deque>
 #include <optional>
+#include <set>
+#include <span>
 #include <tuple>
 #include <utility>
 
+#include "base/hashing/hash.h"
 #include "import/collection_commands.h"
 #include "import/piece_writer.h"
 #include "rdb/dump_payload.h"
@@ -74,28 +77,101 @@ Result<bool> write_under_draft_name(ClusterConnection& link, unsigned db, const 
     return true;
 }
 
+/// Runs the commands of send_collection() so that they only add to a key, which clients may be writing too.
+class AddingWriter {
+  public:
+    /// `resumes`: the key has pieces from an interrupted restore of the same value.
+    AddingWriter(ClusterConnection& link, unsigned db, bool resumes)
+        : link_(link), db_(db), resumes_(resumes) {}
+
+    Result<void> operator()(TargetWords words) {
+        const std::string_view command = words[0];
+        if (command == "DEL" || (command == "RESTORE" && resumes_)) return {};
+        if (command == "HSET") return add_fields(words);
+        if (command == "HPEXPIREAT" && fields_of_clients_.contains(words.back())) return {};
+        if (command == "ZADD") words.insert(words.begin() + 2, "NX");
+        if (command == "PEXPIREAT") words.emplace_back("NX");
+        if (resumes_ && (command == "RPUSH" || command == "XADD")) return append_if_missing(words);
+        return link_.run_once(db_, words);
+    }
+
+  private:
+    Result<void> add_fields(const TargetWords& hset) {
+        const std::string count = std::to_string(hset.size() / 2 - 1);
+        TargetWords all_or_none = {"HSETEX", hset[1], "FNX", "FIELDS", count}, read = {"HMGET", hset[1]};
+        all_or_none.insert(all_or_none.end(), hset.begin() + 2, hset.end());
+        const auto added = link_.ask(db_, all_or_none);
+        if (!added) return fail(added.error());
+        if (added->starts_with(":1")) return {};
+        std::vector<TargetWords> commands;
+        for (size_t i = 2; i < hset.size(); i += 2) {
+            commands.push_back({"HSETNX", hset[1], hset[i], hset[i + 1]});
+            read.push_back(hset[i]);
+        }
+        const auto replies = link_.ask_all(db_, commands);
+        if (!replies) return fail(replies.error());
+        for (const std::string& reply : *replies)
+            if (reply.starts_with('-')) return fail(ErrorKind::refused, std::string(error_text_of(reply)));
+        const auto values = link_.call(db_, read);
+        if (!values) return fail(values.error());
+        for (size_t i = 0; i < std::min(commands.size(), values->items.size()); ++i)
+            if (values->items[i].text != commands[i][3]) fields_of_clients_.insert(commands[i][2]);
+        return {};
+    }
+
+    Result<void> append_if_missing(const TargetWords& words) {
+        const bool is_list = words[0] == "RPUSH";
+        const auto elements = std::span(words).subspan(2);
+        const size_t first = std::exchange(list_length_, list_length_ + elements.size());
+        const auto found = is_list ? link_.call(db_, {"LRANGE", words[1], std::to_string(first),
+                                                      std::to_string(list_length_ - 1)})
+                                   : link_.call(db_, {"XRANGE", words[1], words[2], words[2]});
+        if (!found) return fail(found.error());
+        resumes_ = !found->items.empty();
+        if (!resumes_) return link_.run_once(db_, words);
+        if (is_list && !std::ranges::equal(found->items, elements, {}, &ReplyTree::text))
+            return fail(ErrorKind::refused, "a client has changed the list");
+        return {};
+    }
+
+    ClusterConnection& link_;
+    const unsigned db_;
+    bool resumes_;
+    size_t list_length_ = 0;                        // of the pieces that have been compared
+    std::set<std::string_view> fields_of_clients_;  // views of the restored value
+};
+
 /// For a cluster. Returns true unless it fails.
 Result<bool> write_in_place(ClusterConnection& link, unsigned db, const KeyBatch::Key& key,
                             const LargeCollection& value, bool replaces, RestoreReport& report) {
     const std::string mark = std::string(key.name).append(kUnfinishedSuffix);
+    const std::string digest = std::to_string(hash64(key.value.bytes, 0));
     const auto exists = link.call(db, {"EXISTS", key.name});
     if (!exists) return fail(exists.error());
     const auto is_unfinished = link.call(db, {"EXISTS", mark});
     if (!is_unfinished) return fail(is_unfinished.error());
-    if (exists->number() != 0 && is_unfinished->number() == 0 && !replaces) {
+    const bool resumes = exists->number() != 0 && !replaces;
+    if (resumes && is_unfinished->number() == 0) {
         report.kept.add(db, key.name);
         return true;
     }
-    if (const auto marked = link.call(db, {"SET", mark, "1"}); !marked) return fail(marked.error());
-    // The first command deletes the key. Without it, a key that a client has just made loses nothing.
-    bool skips = exists->number() == 0;
-    const auto run = [&](const TargetWords& words) {
-        return std::exchange(skips, false) ? Result<void>() : link.run_once(db, words);
-    };
-    if (auto sent = send_collection(run, key.name, value, key.value.expire_at_ms); !sent)
-        return fail(sent.error());
+    const auto marked = link.call(db, resumes ? TargetWords{"GET", mark} : TargetWords{"SET", mark, digest});
+    if (!marked) return fail(marked.error());
+    const auto run = [&](const TargetWords& words) { return link.run_once(db, words); };
+    const CommandSink sink = replaces ? CommandSink(run) : CommandSink(AddingWriter(link, db, resumes));
+    const Result<void> sent = resumes && marked->text != digest
+                                  ? fail(ErrorKind::refused, "that restore had another value")
+                                  : send_collection(sink, key.name, value, key.value.expire_at_ms);
+    const bool is_replaced = !sent && !replaces && sent.error().message.contains("WRONGTYPE");
+    if (!sent && !is_replaced) {
+        if (!resumes || sent.error().kind != ErrorKind::refused) return fail(sent.error());
+        report.refused.add(
+            db, key.name,
+            "an earlier restore left it unfinished; delete it or use --replace: " + sent.error().message);
+        return true;
+    }
     if (const auto unmarked = link.call(db, {"DEL", mark}); !unmarked) return fail(unmarked.error());
-    report.written.add(db, key.name);
+    (sent ? report.written : report.kept).add(db, key.name);
     return true;
 }
 

@@ -3,7 +3,7 @@
 // A key is written by one SET or RESTORE, which the server refuses if the key exists and may not be replaced.
 // The exception is a large value, which is built by many commands. A single server gets it under a temporary
 // name (import/piece_writer.h). On a cluster a key of the same name plus kUnfinishedSuffix marks it
-// meanwhile, so that the next restore doesn't keep the half that a killed one has left.
+// meanwhile, so that the next restore completes the half that a killed one has left.
 //
 // On the link's thread.
 #pragma once
