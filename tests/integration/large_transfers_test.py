@@ -157,6 +157,9 @@ class Interference(Transfers):
         self.node.call(*migrate(self.target, "hash", "COPY"), timeout=170)
         self.assertEqual(contents(self.target, "hash"), contents(self.node, "hash"))
 
+    def test_a_target_that_lacks_a_command_gets_the_value_whole(self):
+        self.check_migrated(self.redis("--rename-command", "RENAMENX", ""), ["list"])
+
     def test_a_user_who_may_only_restore_gets_the_value_whole(self):
         self.target.call("ACL", "SETUSER", "default", "-@write", "+restore")
         self.check_copied(self.target, ["list"], lambda: self.restore(self.target))

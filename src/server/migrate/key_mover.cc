@@ -22,6 +22,14 @@ constexpr std::chrono::milliseconds kLeasePoll{5};
 /// This node answers in the end, though CLIENT PAUSE may delay that.
 constexpr std::chrono::hours kLongestStep{24};
 
+/// True if the target may still take a RESTORE: it lacks a command, imports the slot, or can't rename the
+/// value.
+bool refuses_only_pieces(const Error& error) {
+    const std::string& text = error.message;
+    return text.starts_with("NOPERM") || text.starts_with("ERR unknown command") ||
+           text.starts_with("MOVED") || text.contains("renamed on a cluster");
+}
+
 }  // namespace key_mover_cc
 }  // namespace
 
@@ -169,11 +177,12 @@ bool KeyMover::transfer_pieces(Key& key, const ReplyTree& taken) {
     if (!info) return false;
     const bool is_cluster = info->front().text.contains("cluster_enabled:1");
     // A cluster restores larger values than it renames, and Redis renames nothing in a slot that it imports.
-    if (is_cluster && key.transfers == 1 && try_transfer_whole(key)) return !request_.copies;
+    const bool tries_whole = is_cluster && key.transfers == 1;
+    if (tries_whole && try_transfer_whole(key)) return !request_.copies;
     PieceWriter writer([this](const auto& commands) { return ask_target(commands); }, key.name,
                        {.replaces = request_.replaces || key.is_on_target, .is_cluster = is_cluster});
     const Result<bool> is_copied = copy_pieces(key, taken, writer);
-    key.goes_whole = !is_copied && is_copied.error().message.starts_with("NOPERM");
+    key.goes_whole = !is_copied && !tries_whole && key_mover_cc::refuses_only_pieces(is_copied.error());
     if (!is_copied && !key.goes_whole) {
         const Error& error = is_copied.error();
         note_error(error.kind == ErrorKind::refused ? target_error({'-', false, error.message, {}})
