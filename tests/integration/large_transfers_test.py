@@ -3,6 +3,7 @@
 
 usage: large_transfers_test.py SERVER TORC [TEST ...]
 """
+import errno
 import json
 import os
 import random
@@ -13,7 +14,8 @@ import sys
 import threading
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, wait_for
+from cluster_harness import PATIENT, Cluster, ErrorReply, Node, wait_for
+from machine_faults import MachineFaults
 from migrate_test import Migrations, migrate
 
 TOOL = None
@@ -301,6 +303,22 @@ class Memory(Transfers):
         print(f"{key}: peaks of {peaks} MB, and {by_clients} MB when a client wrote it")
         bound = 110 if key == "set" else max(by_clients, 110)
         self.assertLessEqual(max(peaks[:2] if key == "json" else peaks), bound)
+
+    def test_a_filter_that_the_disk_refuses_reaches_no_replica(self):
+        faults = MachineFaults(self.binary, os.path.join(self.root, "primary"))
+        self.node = Node(self.binary, self.root, "primary", [*SMALL, "--io-threads", "1"], prefix=faults.prefix)
+        self.addCleanup(self.node.kill)
+        self.node.start().wait_ready()
+        replica = self.other("replica", "--replicaof", "127.0.0.1", self.node.port)
+        wait_for("the replica follows", lambda: replica.info("replication")["master_link_status"] == "up")
+        client = self.connect()
+        faults.set(write_errno=errno.ENOSPC)
+        with self.assertRaisesRegex(ErrorReply, "OOM|MISCONF"):
+            client.call("BF.INSERT", "refused", "CAPACITY", 100, "EXPANSION", 30_000, "ITEMS", *range(200))
+        faults.heal()
+        wait_for("the log works", lambda: client.pipeline([("BF.ADD", "next", 1)]) == [1])
+        wait_for("the write arrives", lambda: replica.call("EXISTS", "next"))
+        self.assertEqual(replica.call("KEYS", "*"), [b"next"])
 
     def test_a_huge_empty_filter(self):
         source = self.start("--maxmemory", "64mb")

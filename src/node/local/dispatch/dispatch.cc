@@ -289,6 +289,7 @@ template <bool kShort>
         client.reply.rewind(mark);
         refuse_for_damaged_page(worker, client);
     } catch (const KeyRefused& refused) {
+        run.news.for_replicas.clear();
         client.reply.rewind(mark);
         refuse_key(worker, client, refused);
     }
