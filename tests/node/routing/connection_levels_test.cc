@@ -364,7 +364,7 @@ TEST_F(ConnectionLevels, ASingleServerRefusesAClusterNodesBackup) {
     start_cluster({}, {});
     EXPECT_EQ(connect()("SET k v"), "+OK\r\n");
     stop_cluster();
-    ASSERT_TRUE(disk->remove("data/" + std::string(kNodeFileName)));
+    ASSERT_TRUE(disk->remove(config->text("dir") + "/" + std::string(kNodeFileName)));
     Config plain;
     ASSERT_TRUE(plain.load(std::vector<std::string>{"--dir", "data", "--io-threads", "1"}));
     Node server(plain, {*disk, clock, 42, [] {}});
