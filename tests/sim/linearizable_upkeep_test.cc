@@ -298,6 +298,15 @@ TEST_F(LinearizableUpkeep, AFlushIsOneEntryAlsoWithKeysOnDisk) {
     for (unsigned machine = 0; machine < 3; ++machine) EXPECT_EQ(count(machine, &ShardCells::tombstones), 0);
 }
 
+TEST_F(LinearizableUpkeep, AnEntryThatFollowersTakeLongToApplyGetsItsReply) {
+    make_linearizable("");
+    const unsigned first = leader();
+    for (unsigned machine = 0; machine < 3; ++machine)
+        if (machine != first) cluster_.machine(machine).disk_delay_us = 11 * kS;
+    EXPECT_EQ(ask(first, "EVAL \"return redis.call('SET', KEYS[1], ('v'):rep(300000))\" 1 k"), kOk);
+    EXPECT_EQ(ask(other_than(first), "FLUSHALL"), kOk);
+}
+
 TEST_F(LinearizableUpkeep, AFlushIsCommittedWhenAllDisksAreFull) {
     make_linearizable("");
     repeat(1, 50, "SET k{0} " + std::string(20'000, 'v'));

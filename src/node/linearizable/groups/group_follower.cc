@@ -22,6 +22,13 @@ constexpr size_t kLargestDirectRun = size_t{256} << 10;
 constexpr int64_t kReadRetryMs = 100;
 constexpr unsigned kReadAttempts = 100;
 
+bool may_take_long_to_apply(std::string_view changes) {
+    if (changes.size() > kLargestDirectRun) return true;
+    while (const auto change = next_change(changes))
+        if (is_flush(change->cell)) return true;
+    return false;
+}
+
 }  // namespace
 
 GroupFollower::GroupFollower(WorkerCore& worker, std::function<void(GroupId)> on_resumed)
@@ -114,7 +121,10 @@ void GroupFollower::apply_blocking(const Group& group) {
     const EntryApplier::Mode mode{
         .may_block = true,
         .may_retry = failing == failing_reads_.end() || failing->second.failures < kReadAttempts};
-    worker_.host.run_blocking([&node = worker_.node, &host = worker_.host,
+    // The commit waits for this work, so the node counts as busy and the origin extends its deadline.
+    auto busy =
+        may_take_long_to_apply(run_.changes.front()) ? worker_.node.cluster->loops.add_task() : nullptr;
+    worker_.host.run_blocking([&node = worker_.node, &host = worker_.host, busy = std::move(busy),
                                changes = std::string(run_.changes.front()), next_keys = std::move(next_keys),
                                position, mode, now_ms = worker_.now_ms, resume = std::move(resume)] {
         EntryApplier applier(*node.store, *node.cluster);
