@@ -141,17 +141,23 @@ void notify_log_progress(std::mutex& mutex, const std::vector<WorkerCore*>& work
             worker->host.post([worker] { worker->release_waiting(); });
 }
 
-/// A cluster node's backup has no identity file, but all its records are cells, so one of them tells.
-bool holds_cells(Store& store) {
-    std::optional<ValueType> type;
-    for (ShardId shard = 0; shard < kShards && !type; ++shard) {
+/// A cluster node's backup has no identity file, but all its records are cells in database 0. Earlier releases
+/// opened it on a single server, whose clients may have added keys. Such a directory must still open.
+bool holds_only_cells(Store& store, unsigned databases) {
+    for (unsigned db = 1; db < databases; ++db)
+        if (store.db_size(static_cast<DbId>(db)) != 0) return false;
+    bool has_cell = false, has_other = false;
+    const auto note_type = [&](const WalkedKey& key) {
+        if (key.has_name()) (key.type == ValueType::cell ? has_cell : has_other) = true;
+    };
+    const KeyCursor cursor(store);
+    for (ShardId shard = 0; shard < kShards; ++shard) {
         const std::lock_guard guard(store.shard_lock(shard));
-        const auto note_type = [&type](const WalkedKey& key) {
-            if (key.has_name()) type = key.type;
-        };
-        if (!KeyCursor(store).walk_random(shard, 0, note_type)) break;
+        // One draw recognizes a single server's directory.
+        if (!cursor.walk_random(shard, 0, note_type) || has_other) return false;
+        if (has_cell && (!cursor.walk_shard(shard, note_type) || has_other)) return false;
     }
-    return type == ValueType::cell;
+    return has_cell;
 }
 
 Result<void> refuse_cluster_data(const std::string& directory) {
@@ -447,7 +453,9 @@ Result<void> Node::load() {
         core_->base_memory_bytes = core_->environment.allocator_use().allocated;
     const auto report = core_->store->load();
     if (!report) return fail(report.error());
-    if (core_->cluster == nullptr && holds_cells(*core_->store)) return refuse_cluster_data(core_->config.text("dir"));
+    const auto databases = static_cast<unsigned>(core_->config.live.databases.load());
+    if (core_->cluster == nullptr && holds_only_cells(*core_->store, databases))
+        return refuse_cluster_data(core_->config.text("dir"));
     for (const std::string& message : report->messages) log_warning("{}", message);
     if (report->damaged_records != 0 || report->unreadable_ranges != 0)
         log_warning("{} damaged records and {} unreadable ranges in the data directory: run `torc check`",

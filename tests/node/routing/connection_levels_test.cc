@@ -374,6 +374,34 @@ TEST_F(ConnectionLevels, ASingleServerRefusesAClusterNodesBackup) {
     EXPECT_TRUE(loaded.error().message.contains("cluster-enabled yes"));
 }
 
+/// Earlier releases opened such a backup, and clients could add keys to it.
+TEST_F(ConnectionLevels, ASingleServerOpensItsOwnKeysAmongAClusterNodes) {
+    for (const DbId db : {DbId{0}, DbId{3}}) {
+        Config plain;
+        const std::string directory = "mixed" + std::to_string(db);
+        ASSERT_TRUE(plain.load(std::vector<std::string>{"--dir", directory, "--io-threads", "1"}));
+        {
+            Node earlier(plain, {*disk, clock, 42, [] {}});
+            ASSERT_TRUE(earlier.open() && earlier.load());
+            Store& store = *earlier.core().store;
+            const auto put = [&](DbId into, std::string_view name, ValueType type) {
+                const KeyRef key = make_key_ref(name, store.hash_seed());
+                const std::lock_guard guard(store.shard_lock(key.shard()));
+                WriteBatch batch;
+                store.begin(batch, clock.wall_ms());
+                store.put(batch, into, key, nullptr, type, "v", kNoExpiry);
+                store.commit(batch);
+            };
+            for (int i = 0; i < 100; ++i) put(0, "{t}" + std::to_string(i), ValueType::cell);
+            put(db, "{t}own", ValueType::string);
+            ASSERT_TRUE(store.log().sync());
+        }
+        Node server(plain, {*disk, clock, 42, [] {}});
+        EXPECT_TRUE(server.open() && server.load()) << directory;
+        EXPECT_EQ(server.core().loaded_keys.load(), 101u);
+    }
+}
+
 TEST_F(ConnectionLevels, ARepairOfOneNodeIsOverAtOnce) {
     start_cluster({}, {});
     Connection& client = connect();
