@@ -172,7 +172,8 @@ class Trial:
                 machine.fill_disk()
             else:
                 machine.faults.set(**INJECTED[self.case.fault])
-            if self.case.fault in HUNG_CALLS:
+            # A follower reads no keys, so its clients must still be served.
+            if self.case.fault in HUNG_CALLS and self.case[:3] != ("hung_reads", "other", "linearizable"):
                 self.hung.append(machine)
         if self.case.fault == "hung_fsync_ring_change":
             self.join_a_node(next(machine for machine in self.machines if machine not in faulty))
@@ -230,7 +231,8 @@ class Trial:
         # The fault lasts longer than it takes to declare a node down.
         served = [one for one in self.callers if self.is_served_during_fault(one.kind) and one.machine not in self.hung]
         self.expect_service(served, 6, "in the fault")
-        assert not self.hung or not all(machine.is_ready() for machine in self.hung), "no hung node says so"
+        if self.hung:
+            assert not all(machine.is_ready() for machine in self.hung), "no hung node says so"
         self.expect_ready_nodes_to_serve()
         for machine in self.machines:
             machine.heal()
