@@ -240,6 +240,7 @@ void Node::on_maintenance_wanted(std::function<void()> wanted) {
 }
 
 int64_t Node::maintenance_step() {
+    const WatchedDisk::BackgroundWork background;
     if (loading()) return StoreMaintenance::kIdleWaitUs;
     if (core_->cluster != nullptr) {
         keep_required_log();
@@ -257,6 +258,7 @@ int64_t Node::memory_step() {
 }
 
 bool Node::warm_step() {
+    const WatchedDisk::BackgroundWork background;
     return !loading() && core_->store->warm_step(kWarmBudget, is_no_tombstone);
 }
 

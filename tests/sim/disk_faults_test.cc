@@ -1,6 +1,9 @@
 // Clusters with full, unreadable and hanging disks, at both levels (docs/internals/disk-faults.md).
 #include <fmt/format.h>
 
+#include <list>
+#include <optional>
+
 #include "node/local/core/node_core.h"
 #include "node/local/core/watched_disk.h"
 #include "tests/sim/leader_clients_fixture.h"
@@ -36,6 +39,7 @@ class DiskFaults : public LeaderClientsFixture, public testing::WithParamInterfa
     SimDisk& disk(unsigned machine) { return *cluster_.machine(machine).disk; }
     SimProcess& process(unsigned machine) { return *cluster_.machine(machine).process; }
     std::string why_not_ready(unsigned machine) { return process(machine).node().why_not_ready(); }
+    WatchedDisk& watched(unsigned machine) { return *process(machine).node().core().store_disk; }
     void fill(unsigned machine) {
         disk(machine).set_capacity(disk(machine).used_bytes());
         process(machine).node().maintenance_step();
@@ -198,7 +202,7 @@ TEST_P(DiskFaults, ANodeWhoseControlThreadHangsIsNotReady) {
 
 TEST_P(DiskFaults, ANodeThatHangsInAWriteIsReplaced) {
     {
-        const WatchedDisk::TimedCall call(*process(a_).node().core().store_disk, 100);
+        const WatchedDisk::TimedCall call(watched(a_), 100);
         process(a_).keep_busy(5 * kS);
         const Reply in_flight = send(b_, kLane, "SET {t}k v");
         cluster_.run_for(1500 * kMs);
@@ -212,6 +216,20 @@ TEST_P(DiskFaults, ANodeThatHangsInAWriteIsReplaced) {
     }
     heal();
     EXPECT_EQ(ask(a_, "INCR {t}n"), ":2\r\n");
+}
+
+TEST_P(DiskFaults, APauseOrSlowBackgroundWorkIsNoFault) {
+    const auto has_fault = [this] { return core(a_).disk != DiskState::healthy; };
+    std::optional<WatchedDisk::TimedCall> call(std::in_place, watched(a_), 100);
+    cluster_.freeze(a_);
+    cluster_.run_for(kS);
+    cluster_.thaw(a_);
+    EXPECT_FALSE(run_until(300 * kMs, has_fault));
+    {
+        const WatchedDisk::BackgroundWork background;
+        call.emplace(watched(a_), 100);
+    }
+    EXPECT_FALSE(run_until(2 * kS, has_fault));
 }
 
 TEST_P(DiskFaults, ARestartEndsTheReportOfAFault) {

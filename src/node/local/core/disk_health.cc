@@ -55,6 +55,7 @@ void DiskHealth::on_tick(WorkerHost& host) {
 }
 
 void DiskHealth::check_for_hung_call() {
+    node_.store_disk->on_tick();
     if (!node_.store_disk->has_overdue_call()) return;
     const std::lock_guard guard(mutex_);
     set_state(measure());

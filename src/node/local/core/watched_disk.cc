@@ -14,6 +14,11 @@ constexpr size_t kManyFailedBlocks = 4;
 constexpr int64_t kDiskCallNs = 700'000'000;
 /// A large call gets the time of a disk that moves 1 MB a second.
 constexpr int64_t kDiskCallNsPerByte = 1000;
+/// The kernel may throttle a compaction's write for seconds.
+constexpr int64_t kBackgroundDiskCallNs = 10'000'000'000;
+constexpr int64_t kMaxDiskTickGapNs = 100'000'000;
+
+thread_local int64_t allowed_disk_call_ns = kDiskCallNs;
 
 }  // namespace
 
@@ -44,11 +49,10 @@ Result<std::unique_ptr<File>> WatchedDisk::watch(Result<std::unique_ptr<File>> f
     return std::make_unique<WatchedFile>(*this, std::move(*file));
 }
 
-WatchedDisk::TimedCall::TimedCall(WatchedDisk& disk, size_t bytes)
-    : disk_(disk),
-      deadline_ns_(disk.clock_.monotonic_ns() + kDiskCallNs +
-                   static_cast<int64_t>(bytes) * kDiskCallNsPerByte) {
+WatchedDisk::TimedCall::TimedCall(WatchedDisk& disk, size_t bytes) : disk_(disk) {
     const std::lock_guard guard(disk_.mutex_);
+    deadline_ns_ =
+        disk_.running_ns() + allowed_disk_call_ns + static_cast<int64_t>(bytes) * kDiskCallNsPerByte;
     disk_.deadlines_ns_.push_back(deadline_ns_);
 }
 
@@ -57,10 +61,28 @@ WatchedDisk::TimedCall::~TimedCall() {
     disk_.deadlines_ns_.erase(std::ranges::find(disk_.deadlines_ns_, deadline_ns_));
 }
 
+WatchedDisk::BackgroundWork::BackgroundWork() {
+    allowed_disk_call_ns = kBackgroundDiskCallNs;
+}
+
+WatchedDisk::BackgroundWork::~BackgroundWork() {
+    allowed_disk_call_ns = kDiskCallNs;
+}
+
+int64_t WatchedDisk::running_ns() const {
+    return std::min(clock_.monotonic_ns(), tick_due_ns_) - paused_ns_;
+}
+
+void WatchedDisk::on_tick() {
+    const std::lock_guard guard(mutex_);
+    const int64_t now_ns = clock_.monotonic_ns();
+    if (now_ns > tick_due_ns_) paused_ns_ += now_ns - tick_due_ns_;
+    tick_due_ns_ = now_ns + kMaxDiskTickGapNs;
+}
+
 bool WatchedDisk::has_overdue_call(int64_t further_ms) {
     const std::lock_guard guard(mutex_);
-    return !deadlines_ns_.empty() &&
-           std::ranges::min(deadlines_ns_) + further_ms * 1'000'000 < clock_.monotonic_ns();
+    return !deadlines_ns_.empty() && std::ranges::min(deadlines_ns_) + further_ms * 1'000'000 < running_ns();
 }
 
 void WatchedDisk::note(FailedRead read) {

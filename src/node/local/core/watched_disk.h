@@ -36,7 +36,15 @@ class WatchedDisk final : public ForwardingDisk {
 
       private:
         WatchedDisk& disk_;
-        const int64_t deadline_ns_;
+        int64_t deadline_ns_ = 0;
+    };
+    /// While it lives, this thread's calls get more time, because no client waits for them.
+    class BackgroundWork {
+      public:
+        BackgroundWork();
+        ~BackgroundWork();
+        BackgroundWork(const BackgroundWork&) = delete;
+        BackgroundWork& operator=(const BackgroundWork&) = delete;
     };
 
     /// Both must outlive this.
@@ -45,6 +53,9 @@ class WatchedDisk final : public ForwardingDisk {
     Reads reads() const { return reads_.load(); }
     /// True if a running call has passed its deadline by more than so many milliseconds.
     bool has_overdue_call(int64_t further_ms = 0);
+    /// Optional. A gap of over 100 ms between two ticks is a pause of the process, and counts against no
+    /// call.
+    void on_tick();
     /// True if a probe is due. The caller must then call probe(), which blocks.
     bool begin_probe();
     void probe();
@@ -72,11 +83,14 @@ class WatchedDisk final : public ForwardingDisk {
 
     Result<std::unique_ptr<File>> watch(Result<std::unique_ptr<File>> file);
     void note(FailedRead read);
+    int64_t running_ns() const;  // the time without pauses; needs mutex_
 
     const Clock& clock_;
     std::atomic<Reads> reads_{Reads::work};
     std::mutex mutex_;                   // guards the rest
     std::vector<int64_t> deadlines_ns_;  // of the running calls
+    int64_t tick_due_ns_ = INT64_MAX;
+    int64_t paused_ns_ = 0;
     FailedRead last_;
     std::set<std::pair<std::shared_ptr<const File>, uint64_t>> failed_blocks_;
     int64_t next_probe_ns_ = 0;  // INT64_MAX while one is running
