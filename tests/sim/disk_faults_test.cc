@@ -232,6 +232,19 @@ TEST_P(DiskFaults, APauseOrSlowBackgroundWorkIsNoFault) {
     EXPECT_FALSE(run_until(2 * kS, has_fault));
 }
 
+TEST_P(DiskFaults, NoNodeYieldsIfAllDisksAreSlow) {
+    std::list<WatchedDisk::TimedCall> calls;
+    for (const unsigned machine : {a_, b_, c_}) {
+        calls.emplace_back(watched(machine), 100);
+        cluster_.run_for(200 * kMs);
+    }
+    const uint64_t unsettles = core(a_).unsettle_count();
+    for (; !calls.empty(); calls.pop_back()) cluster_.run_for(kS);
+    EXPECT_EQ(core(a_).disk, DiskState::stalled);
+    EXPECT_EQ(core(a_).unsettle_count(), unsettles);
+    EXPECT_EQ(ask(b_, "INCR {t}n"), ":1\r\n");
+}
+
 TEST_P(DiskFaults, ARestartEndsTheReportOfAFault) {
     const auto sees_fault = [this] { return core(a_).topology()->has_disk_faults; };
     fail_writes(b_);

@@ -1,6 +1,7 @@
 #include "control/peers/busy_watch.h"
 
 #include "cluster/wire/wire.h"
+#include "keyspace/cluster_state/replica_disks.h"
 
 namespace torc {
 namespace {
@@ -14,13 +15,19 @@ constexpr int64_t kExtensionMs = 2000;
 /// A promise is this much shorter than the extension, at both ends, because clocks differ.
 constexpr int64_t kPromiseMarginMs = 100;
 
+bool is_about_to_be_replaced(const ClusterCore& cluster) {
+    const DiskState disk = cluster.disk;
+    return disk == DiskState::hung ||
+           (disk == DiskState::stalled && ReplicaDisks(*cluster.topology(), cluster).is_replaceable());
+}
+
 }  // namespace
 
 void BusyWatch::on_tick(Membership::Now now, bool is_slow) {
     const bool is_stuck = cluster_.loops.look() >= kBusyAfterTicks;
     if (now.monotonic_ms < next_extension_ms_) return;
     const bool is_busy =
-        (cluster_.loops.take_backlog() || is_stuck || is_slow) && cluster_.disk != DiskState::hung;
+        (cluster_.loops.take_backlog() || is_stuck || is_slow) && !is_about_to_be_replaced(cluster_);
     if (!is_busy && now.monotonic_ms >= peer_busy_until_ms_) return;
     next_extension_ms_ = now.monotonic_ms + kExtendEveryMs;
     cluster_.extensions.extend(DeadlineExtensions::kAnyPeer, now.monotonic_ms + kExtensionMs);

@@ -30,6 +30,13 @@ bool ReplicaDisks::has_healthy_majority(ShardId shard, NodeId without) const {
     return 2 * count_live(shard, is_healthy) > topology_.ring->owners(shard).size();
 }
 
+bool ReplicaDisks::is_replaceable() const {
+    bool has_majority = false;
+    for_each_shard(topology_.ring->owned(self_) | topology_.ring->next_owned(self_),
+                   [&](ShardId shard) { has_majority = has_majority || has_healthy_majority(shard, self_); });
+    return has_majority;
+}
+
 bool ReplicaDisks::has_too_few_with_room(ShardId shard) const {
     const auto refuses = [this](NodeId node) { return refuses_data(state_of(node)); };
     return count_live(shard, refuses) != 0 &&

@@ -20,6 +20,8 @@ class ReplicaDisks {
     bool yields(ShardId shard) const { return own_ != DiskState::healthy && has_better_peer(shard, own_); }
     /// The node `without` counts as faulty.
     bool has_healthy_majority(ShardId shard, NodeId without = 0) const;
+    /// True if the other replicas of one of this node's shards are a healthy majority.
+    bool is_replaceable() const;
     /// True if faulty disks leave less than a majority of the replicas able to store more data.
     bool lacks_room(ShardId shard) const {
         return (topology_.has_disk_faults || refuses_data(own_)) && has_too_few_with_room(shard);

@@ -18,6 +18,10 @@ constexpr int kBackgroundSyncTicks = 100;
 /// Peers whose disks are just as slow have said so by then, and their requests have not yet timed out.
 constexpr int kAbandonLogTicks = 8;
 constexpr int64_t kAbandonLogAfterCallMs = 1000;
+/// An overdue call is at first only reported, so that peers whose disks are just as slow can say so.
+constexpr int64_t kHungAfterOverdueMs = 500;
+/// Slow disks look healthy between two calls, so their reports count for this long.
+constexpr int64_t kSharedFaultMs = 10'000;
 /// The refusal of a write above that size counts only for so long, since all others may fit for days.
 constexpr uint64_t kUsualWriteBytes = 1 << 20;
 constexpr int kRefusalTicks = 50;
@@ -56,9 +60,10 @@ void DiskHealth::on_tick(WorkerHost& host) {
 
 void DiskHealth::check_for_hung_call() {
     node_.store_disk->on_tick();
-    if (!node_.store_disk->has_overdue_call()) return;
     const std::lock_guard guard(mutex_);
-    set_state(measure());
+    if (node_.cluster->topology()->has_disk_faults && !is_replaceable())
+        shared_fault_until_ns_ = node_.environment.clock.monotonic_ns() + kSharedFaultMs * 1'000'000;
+    if (node_.store_disk->has_overdue_call()) set_state(measure());
 }
 
 void DiskHealth::note_refusal(uint64_t bytes) {
@@ -73,21 +78,19 @@ bool DiskHealth::is_sync_overdue(int further_ticks) const {
     return sync_ticks_ >= (is_awaited ? kAwaitedSyncTicks : kBackgroundSyncTicks) + further_ticks;
 }
 
-/// True if the other replicas of some shard are a healthy majority.
 bool DiskHealth::is_replaceable() const {
-    if (node_.cluster == nullptr) return false;
-    const std::shared_ptr<const Topology> topology = node_.cluster->topology();
-    const ReplicaDisks disks(*topology, *node_.cluster);
-    const NodeId self = node_.cluster->self;
-    bool has_majority = false;
-    for_each_shard(topology->ring->owned(self) | topology->ring->next_owned(self), [&](ShardId shard) {
-        has_majority = has_majority || disks.has_healthy_majority(shard, self);
-    });
-    return has_majority;
+    return node_.cluster != nullptr &&
+           ReplicaDisks(*node_.cluster->topology(), *node_.cluster).is_replaceable();
+}
+
+bool DiskHealth::has_hung_call() const {
+    const bool is_shared = node_.environment.clock.monotonic_ns() < shared_fault_until_ns_;
+    return node_.store_disk->has_overdue_call(is_shared ? kSharedFaultMs : kHungAfterOverdueMs);
 }
 
 DiskState DiskHealth::measure() const {
-    if (node_.store_disk->has_overdue_call()) return is_replaceable() ? DiskState::hung : DiskState::stalled;
+    if (node_.store_disk->has_overdue_call())
+        return has_hung_call() && is_replaceable() ? DiskState::hung : DiskState::stalled;
     if (node_.store->log_enabled() && node_.store->log().state() != Log::State::ok)
         return DiskState::unwritable;
     if (is_sync_overdue(0)) return DiskState::stalled;
@@ -109,7 +112,11 @@ void DiskHealth::set_state(DiskState state) {
     if (state < DiskState::full) borrowed_bytes_ = 0;
     if (node_.cluster == nullptr) return;
     node_.cluster->disk = state;
-    yield_shards();
+    const bool is_only_slow = state == DiskState::stalled && !is_sync_overdue(0) && !has_hung_call();
+    if (is_only_slow)
+        node_.log_is_abandoned = false;
+    else
+        yield_shards();
 }
 
 void DiskHealth::yield_shards() {

@@ -47,6 +47,7 @@ class DiskHealth {
     // ---- with mutex_ held
     bool is_sync_overdue(int further_ticks) const;
     bool is_replaceable() const;
+    bool has_hung_call() const;
     DiskState measure() const;
     void set_state(DiskState state);
     void yield_shards();
@@ -57,6 +58,7 @@ class DiskHealth {
     mutable std::mutex mutex_;  // guards the rest
     DiskState state_ = DiskState::healthy;
     ShardSet yielded_;
+    int64_t shared_fault_until_ns_ = 0;  // too many peers have had disk faults lately
     uint64_t refused_bytes_ = 0;
     int refusal_ticks_left_ = 0;
     uint64_t borrowed_bytes_ = 0;
