@@ -39,6 +39,10 @@ class WatchedDisk::WatchedFile final : public ForwardingFile {
         const TimedCall call(disk_, bytes);
         return file_->write_at(offset, pieces);
     }
+    Result<void> allocate(uint64_t size) override {
+        const TimedCall call(disk_, size);
+        return file_->allocate(size);
+    }
 
   private:
     WatchedDisk& disk_;

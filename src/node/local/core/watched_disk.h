@@ -61,12 +61,15 @@ class WatchedDisk final : public ForwardingDisk {
     void probe();
 
     Result<std::unique_ptr<File>> create(const std::string& path) override {
+        const TimedCall call(*this, 0);
         return watch(disk_.create(path));
     }
     Result<std::unique_ptr<File>> create_private(const std::string& path) override {
+        const TimedCall call(*this, 0);
         return watch(disk_.create_private(path));
     }
     Result<std::unique_ptr<File>> open(const std::string& path, bool writable) override {
+        const TimedCall call(*this, 0);
         return watch(disk_.open(path, writable));
     }
 

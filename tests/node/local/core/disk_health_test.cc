@@ -66,6 +66,26 @@ TEST_F(DiskHealthTest, AHungCallMakesTheServerUnreadyUntilItReturns) {
     EXPECT_EQ(node->why_not_ready(), "");
 }
 
+TEST_F(DiskHealthTest, AHungOpenIsOverdue) {
+    struct SlowDisk : ForwardingDisk {
+        using ForwardingDisk::ForwardingDisk;
+        Result<std::unique_ptr<File>> open(const std::string& path, bool writable) override {
+            wait();
+            return disk_.open(path, writable);
+        }
+        std::function<void()> wait;
+    };
+    start();
+    SlowDisk slow(*disk);
+    WatchedDisk watched(slow, node->core().environment.clock);
+    slow.wait = [&] {
+        pass_ms(1000);
+        EXPECT_TRUE(watched.has_overdue_call());
+    };
+    EXPECT_FALSE(watched.open("/missing", false));
+    EXPECT_FALSE(watched.has_overdue_call());
+}
+
 TEST_F(DiskHealthTest, AFullDiskIsReadyWhileItTakesDeletions) {
     start();
     Connection& c = connect();
