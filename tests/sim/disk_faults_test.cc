@@ -273,6 +273,8 @@ TEST_P(DiskFaults, LogsThatFailInTurnStillServeQuorumReads) {
         ASSERT_EQ(core(machine).disk, DiskState::unwritable);
         EXPECT_EQ(ask(machine, "GET {t}missed"), bulk("new"));
         EXPECT_EQ(ask(machine, "HGET {t}h 1"), bulk("new"));
+        const Reply exec = send(machine, kLane, "MULTI\r\nGET {t}missed\r\nEXEC");
+        EXPECT_TRUE(run_until(2 * kS, [&] { return exec->ends_with(bulk("new")); })) << *exec;
     }
 }
 

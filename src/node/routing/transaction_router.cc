@@ -128,6 +128,12 @@ Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, 
         if (write && !state.reads.empty()) return in.wait_for_replies();
         return forward_exec(in, slot, watches ? target : 0);
     }
+    // This node can't log what its copy lacks.
+    if (state.attempt.join_met_disk_fault && state.newer_replica != 0 && !write && !watches) {
+        if (refuses_forwarding(in)) return Routed::refused;
+        in.client.cluster.forwards_astray = true;
+        return forward_exec(in, slot, state.newer_replica);
+    }
     if (!has_keys && state.watch.slot < 0 && !holds_for_any(in.client, in.spec(), flushes_keys))
         return keys_.waits_for_catch_up(in, 0) ? Routed::wait : Routed::here;
     using Access = KeyRouter::Access;
@@ -148,8 +154,8 @@ ForwardedRequest TransactionRouter::pack(const RouteInput& in) {
     return request;
 }
 
-/// `watcher` is the node that watches the client's keys, or 0.
-Routed TransactionRouter::forward_exec(const RouteInput& in, SlotId slot, NodeId watcher) {
+/// `node` must run the transaction; 0 means the slot's coordinator.
+Routed TransactionRouter::forward_exec(const RouteInput& in, SlotId slot, NodeId node) {
     ClientState& client = *in.client.state;
     QueuedSelects selects(client);
     if (!selects.empty() && !in.client.replies->empty()) return in.wait_for_replies();
@@ -157,8 +163,8 @@ Routed TransactionRouter::forward_exec(const RouteInput& in, SlotId slot, NodeId
     request.selects = std::move(selects);
     request.write = rules_.is_write(in);
     request.shard = shard_of(slot);
-    request.node = watcher;
-    request.watches = watcher != 0;
+    request.node = node;
+    request.watches = in.client.cluster.watch.node != 0;
     in.client.cluster.watch.node = 0;  // the EXEC over there ends the watch
     end_transaction(transactions_, client);
     return forwarder_.forward(in.client, std::move(request));

@@ -41,7 +41,7 @@ class TransactionRouter {
 
   private:
     Routed route_exec_by_slot(const RouteInput& in, SlotId slot, bool has_keys);
-    Routed forward_exec(const RouteInput& in, SlotId slot, NodeId watcher);
+    Routed forward_exec(const RouteInput& in, SlotId slot, NodeId node);
     void name_user(const RouteInput& in, ForwardedRequest& request);
 
     PeerLayer& peers_;
