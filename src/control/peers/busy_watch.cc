@@ -21,6 +21,15 @@ bool is_about_to_be_replaced(const ClusterCore& cluster) {
            (disk == DiskState::stalled && ReplicaDisks(*cluster.topology(), cluster).is_replaceable());
 }
 
+bool is_about_to_be_replaced(const Peer& peer, const Topology& topology, const ClusterCore& cluster) {
+    if (peer.disk != DiskState::stalled) return false;
+    const ReplicaDisks disks(topology, cluster);
+    bool has_majority = false;
+    for_each_shard(topology.ring->owned(peer.id),
+                   [&](ShardId shard) { has_majority = has_majority || disks.has_healthy_majority(shard); });
+    return has_majority;
+}
+
 }  // namespace
 
 void BusyWatch::on_tick(Membership::Now now, bool is_slow) {
@@ -33,7 +42,8 @@ void BusyWatch::on_tick(Membership::Now now, bool is_slow) {
     cluster_.extensions.extend(DeadlineExtensions::kAnyPeer, now.monotonic_ms + kExtensionMs);
     const std::shared_ptr<const Topology> topology = cluster_.topology();
     for (const Peer& peer : topology->peers)
-        if (peer.liveness == Liveness::alive) extend(peer.id, now, is_busy);
+        if (peer.liveness == Liveness::alive && !is_about_to_be_replaced(peer, *topology, cluster_))
+            extend(peer.id, now, is_busy);
 }
 
 void BusyWatch::extend(NodeId peer, Membership::Now now, bool is_busy) {
