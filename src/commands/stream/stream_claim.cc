@@ -199,6 +199,7 @@ void xclaim(Call& call) {
 /// XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID]
 void xautoclaim(Call& call) {
     constexpr int64_t kLooksPerClaim = 10;
+    (void)call.keys.ask(call.args[1]);  // Redis counts the hit or miss before it checks the arguments
     const auto min_idle = parse_integer(call.args[4]);
     if (!min_idle) return call.reply.error("ERR Invalid min-idle-time argument for XAUTOCLAIM");
     const auto range = stream_range_argument(call, call.args[5], "+");
@@ -217,7 +218,7 @@ void xautoclaim(Call& call) {
             return call.reply.error(errors::kSyntax);
         }
     }
-    auto found = find_group(call, call.args[1], call.args[2]);
+    auto found = find_group(call, call.args[1], call.args[2], Keyspace::kUsed);
     if (!found) return;
     StreamGroup& group = found->group;
     ActingConsumer consumer(call, call.args[1], group, call.args[3]);
