@@ -163,7 +163,7 @@ class Server:
         kind = self.ask(f"TYPE {key}")
         return [kind, *(self.ask(read.format(key)) for read in ["PEXPIRETIME {}", *reads.get(kind, [])])]
 
-    def play(self, words):
+    def play(self, words, expected_events=0):
         reply = self.ask(" ".join(words))
         if words[0] == "XPENDING" and len(words) > 3 and isinstance(reply, list):
             reply = [[entry, owner, min(idle, 0), count] for entry, owner, idle, count in reply]
@@ -171,7 +171,9 @@ class Server:
             reply = "-ERR Unbalanced"
         while words[0] == "MSETEX" and self.ask("DBSIZE") != len(self.ask("KEYS *")):
             time.sleep(0.005)  # a value that was stored with a past time expires in the background
-        events = self.take_events()
+        events, deadline = self.take_events(), time.monotonic() + 0.5
+        while len(events) < expected_events and time.monotonic() < deadline:
+            events += self.take_events()  # at the linearizable level they can arrive after later messages
         state = {key: self.state(key) for key in self.ask("KEYS *")}
         return {"reply": reply, "state": state, "events": events}
 
@@ -209,7 +211,8 @@ def first_difference(servers, commands):
     for count, words in enumerate(commands, 1):
         if is_left_out(words):
             continue
-        if found := difference(*(server.play(words) for server in servers)):
+        theirs = servers[0].play(words)
+        if found := difference(theirs, servers[1].play(words, len(theirs["events"]))):
             return commands[:count], found
     return None
 
