@@ -41,7 +41,8 @@ STREAM = [*(f"XADD k {number} a 1" for number in range(1, 7)), "XGROUP CREATE k 
 # Each family has its first commands, forms of old commands that change the state, and the forms under test.
 FAMILIES = {
     "strings": ([], [
-        "SET K V (|E)", "SET K V", "DEL K", "RPUSH j a", "GETSET K V", "(MSET|MSETNX) K V K V", "SORT j ALPHA STORE k"], [
+        "SET K V (|E)", "SET K V", "DEL K", "RPUSH j a", "GETSET K V", "(MSET|MSETNX) K V K V",
+        "SORT j ALPHA STORE k"], [
         "SET K V (IFEQ V|IFNE V|IFDEQ D|IFDNE D) (|GET) (||KEEPTTL|P)", "DELEX K (|IFEQ V|IFNE V|IFDEQ D|IFDNE D)",
         "DIGEST K", "MSETEX (1 K V|2 K V K V) (||NX|XX) (|KEEPTTL|E|E)", "MSETEX 1 K V P",
         "INCREX K (|BYINT N) (|LBOUND N) (|UBOUND N) (|SATURATE) (||PERSIST|P|P ENX)",
