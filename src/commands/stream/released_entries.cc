@@ -61,6 +61,17 @@ std::string parse_release(Args args, Release& release) {
 
 /// Returns a delivery time that puts an entry behind all released ones.
 int64_t next_release_ms(StreamGroup& group) {
+    // Building the index reads all pending entries, which a few released ones don't justify.
+    constexpr uint32_t kMaxWalked = 100;
+    if (const auto nameless = group.find_consumer("").value_or(StreamConsumer{});
+        nameless.pending <= kMaxWalked) {
+        int64_t next_ms = 0;
+        group.walk_pending(nameless, {}, [&](const PendingEntry& entry) {
+            if (entry.delivered_ms < kReleasedEndMs) next_ms = std::max(next_ms, entry.delivered_ms + 1);
+            return true;
+        });
+        return next_ms;
+    }
     group.index_by_time();
     const auto last = group.last_delivered_before(kReleasedEndMs);
     return last ? std::max<int64_t>(last->delivered_ms + 1, 0) : 0;
