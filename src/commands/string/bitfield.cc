@@ -114,9 +114,11 @@ void run_get(Call& call, const Operation& operation, std::string_view bytes) {
     reply_value(call, operation.type.value_of(bits::read(bytes, operation.offset, operation.type.width)));
 }
 
-/// `to_change`: gives the bytes, once it's sure that they change.
+/// `to_change` returns the bytes to write to. The result is true if Redis reports the operation as a change:
+/// it hasn't failed, and the field has a new value or the command `grows` the string.
 template <class ToChange>
-void run_write(Call& call, const Operation& operation, std::string_view bytes, ToChange&& to_change) {
+bool run_write(Call& call, const Operation& operation, std::string_view bytes, bool grows,
+               ToChange&& to_change) {
     const FieldType& type = operation.type;
     const Wide old = type.value_of(bits::read(bytes, operation.offset, type.width));
     // A negative operand of SET on an unsigned field is a huge number, not a negative one.
@@ -127,7 +129,8 @@ void run_write(Call& call, const Operation& operation, std::string_view bytes, T
     if (exact < type.min() || exact > type.max()) {
         switch (operation.overflow) {
             case Overflow::fail:
-                return call.reply.null();
+                call.reply.null();
+                return false;
             case Overflow::saturate:
                 value = exact < type.min() ? type.min() : type.max();
                 break;
@@ -138,6 +141,7 @@ void run_write(Call& call, const Operation& operation, std::string_view bytes, T
     }
     bits::write(to_change(), operation.offset, type.width, static_cast<uint64_t>(value));
     reply_value(call, operation.kind == Operation::Kind::add ? value : old);
+    return grows || value != old;
 }
 
 size_t bytes_needed(const Operation& operation) {
@@ -145,8 +149,8 @@ size_t bytes_needed(const Operation& operation) {
 }
 
 /// Each operation runs on a copy of the few bytes that it concerns.
-void run_in_parts(Call& call, StringInParts& large, const std::vector<Operation>& operations) {
-    bool changed = false;
+void run_in_parts(Call& call, StringInParts& large, const std::vector<Operation>& operations, bool grows) {
+    bool changed = false, has_event = false;
     call.reply.array(operations.size());
     for (Operation operation : operations) {
         const uint64_t first = operation.offset / 8, end = bytes_needed(operation), size = large.text.size();
@@ -158,7 +162,7 @@ void run_in_parts(Call& call, StringInParts& large, const std::vector<Operation>
             continue;
         }
         bool writes = end > size;  // the string grows even where the operation fails
-        run_write(call, operation, bytes, [&] {
+        has_event |= run_write(call, operation, bytes, grows, [&] {
             writes = true;
             return std::span<char>(bytes);
         });
@@ -166,11 +170,12 @@ void run_in_parts(Call& call, StringInParts& large, const std::vector<Operation>
         changed |= writes;
     }
     if (changed) store_in_parts(call, call.args[1], large);
+    if (has_event) call.keys.add_event(call.args[1], "setbit");
 }
 
 void read_fields(Call& call, const std::vector<Operation>& operations) {
     if (auto large = find_in_parts(call, call.args[1], Keyspace::kCounted | Keyspace::kUsed))
-        return run_in_parts(call, *large, operations);
+        return run_in_parts(call, *large, operations, false);
     const auto value = find_string(call, call.args[1]);
     if (!value) return;
     call.reply.array(operations.size());
@@ -183,7 +188,8 @@ void change_fields(Call& call, const std::vector<Operation>& operations) {
     for (const Operation& operation : operations)
         if (operation.kind != Operation::Kind::get) needed = std::max(needed, bytes_needed(operation));
     if (auto large = find_in_parts(call, key, Keyspace::kUsed)) {
-        if (entry_fits(call, needed, large->text.size())) run_in_parts(call, *large, operations);
+        if (entry_fits(call, needed, large->text.size()))
+            run_in_parts(call, *large, operations, needed > large->text.size());
         return;
     }
     const auto value = find_string_to_change(call, key);
@@ -191,7 +197,9 @@ void change_fields(Call& call, const std::vector<Operation>& operations) {
 
     std::string copy;
     std::span<char> bytes;
-    if (needed > value->bytes.size()) {
+    const bool grows = needed > value->bytes.size();
+    bool has_event = false;
+    if (grows) {
         copy.reserve(needed);
         copy.append(value->bytes);
         copy.resize(needed, '\0');
@@ -208,10 +216,11 @@ void change_fields(Call& call, const std::vector<Operation>& operations) {
         if (operation.kind == Operation::Kind::get)
             run_get(call, operation, now);
         else
-            run_write(call, operation, now, to_change);
+            has_event |= run_write(call, operation, now, grows, to_change);
     }
     if (!copy.empty() && !write_in_parts(call, key, {}, value->expire_at_ms, 0, copy))
         store_edited(call, key, copy, value->expire_at_ms);
+    if (has_event) call.keys.add_event(key, "setbit");
 }
 
 bool only_reads(const std::vector<Operation>& operations) {
@@ -263,7 +272,7 @@ constexpr CommandSpec kCommands[] = {
               bitfield,
               {},
               bitfield_keys},
-             {'$', "setbit"}, replicate_verbatim),
+             {'$', kNoEvent}, replicate_verbatim),
     {"bitfield_ro", -2, kReadonly | kFast, kCatRead | kCatBitmap | kCatFast, kReads, bitfield_ro},
 };
 
