@@ -35,11 +35,11 @@ size_t end_of_stream_options(const CommandWords& words, size_t at) {
 
 /// An approximate trim is logged as the exact trim that it caused, and keeps a LIMIT that no longer applies.
 void drop_void_limit(CommandWords& words) {
-    size_t limit = 0;
+    std::vector<ptrdiff_t> limits;
     bool is_exact = false;
     for (size_t at = 2; at + 1 < words.size(); ++at) {
         if (word_is(words[at], "limit")) {
-            limit = at++;
+            limits.push_back(static_cast<ptrdiff_t>(at++));
         } else if (word_is(words[at], "maxlen") || word_is(words[at], "minid")) {
             is_exact = words[at + 1] == "=";
             at += 2;
@@ -49,8 +49,8 @@ void drop_void_limit(CommandWords& words) {
             break;
         }
     }
-    const auto first = words.begin() + static_cast<ptrdiff_t>(limit);
-    if (limit != 0 && is_exact) words.erase(first, first + 2);
+    for (; is_exact && !limits.empty(); limits.pop_back())
+        words.erase(words.begin() + limits.back(), words.begin() + limits.back() + 2);
 }
 
 /// Redis 8 also takes options behind `FIELDS count field ...` and `IDS count id ...`, and leaves them there.

@@ -23,6 +23,7 @@ std::string client_form(const std::string& line, unsigned source_version = 0) {
 TEST(ClientForm, AnExactTrimHasNoLimit) {
     EXPECT_EQ(client_form("xadd x delref maxlen = 1 limit 10 9-1 a 1"), "xadd x delref maxlen = 1 9-1 a 1");
     EXPECT_EQ(client_form("XTRIM x LIMIT 10 MINID = 5-0"), "XTRIM x MINID = 5-0");
+    EXPECT_EQ(client_form("XTRIM x LIMIT 0 MAXLEN = 5 LIMIT 0"), "XTRIM x MAXLEN = 5");
 }
 
 TEST(ClientForm, OnlyRedis8DeletesEmptiedDocuments) {
