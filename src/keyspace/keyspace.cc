@@ -259,7 +259,14 @@ void StoreKeyspace::note_expired(std::string_view key, ValueType type, std::stri
         CellPages of_cell(stored);
         add_expired_fields(change, bytes, run_.cells != nullptr ? of_cell.elements : of_cell.all);
     }
-    run_.news.changes.push_back(std::move(change));
+    // A cluster removes the value only when the command writes the key, which it may have missed before.
+    auto& changes = run_.news.changes;
+    auto at = changes.end();
+    const auto first = changes.begin() + static_cast<ptrdiff_t>(run_.news.settled);
+    if (run_.cells != nullptr)
+        for (auto one = at; one != first && (--one)->what == KeyChange::What::missed;)
+            if (one->db == change.db && one->key == change.key) at = one;
+    changes.insert(at, std::move(change));
 }
 
 void StoreKeyspace::add_event(std::string_view key, std::string_view event) {
