@@ -225,7 +225,7 @@ struct UsersMessage {
     static constexpr uint16_t kSince = 6;
 };
 
-/// The libraries of functions, as node/local/core/shared_book.h writes them. Version 8.
+/// The libraries of functions, as node/local/core/replicated_map.h writes them. Version 8.
 struct FunctionsMessage {
     std::string_view news;
     static constexpr uint16_t kSince = 8;

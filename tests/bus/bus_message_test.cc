@@ -115,7 +115,7 @@ bool decode(const BusFrameReader::Message& message) {
             return decode_publish(message.body).has_value();
         case BusKind::users:
         case BusKind::functions:
-            return true;  // node/local/core/shared_book.h reads them
+            return true;  // node/local/core/replicated_map.h reads them
         case BusKind::tracking:
             return decode_tracking(message.body).has_value();
         case BusKind::telling:

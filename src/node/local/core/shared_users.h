@@ -1,4 +1,4 @@
-// Replicates the changes of ACL SETUSER, DELUSER and LOAD to all nodes (shared_book.h).
+// Replicates the changes of ACL SETUSER, DELUSER and LOAD to all nodes (replicated_map.h).
 //
 // Users that stand in the configuration, and requirepass, are each node's own until one of these commands
 // names them.
@@ -10,7 +10,7 @@
 #include <string_view>
 #include <utility>
 
-#include "node/local/core/shared_book.h"
+#include "node/local/core/replicated_map.h"
 
 namespace torc {
 

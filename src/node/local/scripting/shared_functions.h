@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "commands/functions.h"
-#include "node/local/core/shared_book.h"
+#include "node/local/core/replicated_map.h"
 
 namespace torc {
 

@@ -1,4 +1,4 @@
-#include "node/local/core/shared_book.h"
+#include "node/local/core/replicated_map.h"
 
 #include <fmt/format.h>
 
