@@ -18,7 +18,8 @@ import time
 
 from measured_cluster import load, measured_cluster
 from report import micro
-from servers import Server
+from servers import running
+from harness.wait import wait_for
 
 LEVELS = {"SET": {1: "one", 2: "quorum", 3: "all"}, "GET": {1: "one", 2: "quorum"}}
 # BARS of the design: acknowledged by two nodes, depth 16 and 64.
@@ -35,25 +36,17 @@ class RedisTrio:
     def __init__(self, options, log_words):
         words = ["--save", "", "--repl-diskless-sync-delay", "0", *log_words]
         with contextlib.ExitStack() as stack:
-            self.master = stack.enter_context(Server("redis master", options.redis, words))
+            self.master = stack.enter_context(running("redis-master", options.redis, words))
             following = [*words, "--replicaof", "127.0.0.1", str(self.master.port)]
-            self.replicas = [stack.enter_context(Server("redis replica", options.redis, following)) for _ in range(2)]
+            self.replicas = [stack.enter_context(running("redis-replica", options.redis, following)) for _ in range(2)]
             for replica in self.replicas:
-                self.wait_until(lambda replica=replica: replica.info("master_link_status") == "up")
+                wait_for("redis' replicas catch up", lambda: replica.field("master_link_status") == "up", pause=0.01)
             self.stack = stack.pop_all()
-
-    @staticmethod
-    def wait_until(condition, seconds=60):
-        end = time.monotonic() + seconds
-        while not condition():
-            if time.monotonic() > end:
-                raise SystemExit("redis' replicas don't catch up")
-            time.sleep(0.01)
 
     def catch_up(self):
         for replica in self.replicas:
-            self.wait_until(lambda replica=replica: replica.info("slave_repl_offset") ==
-                            self.master.info("master_repl_offset"))
+            wait_for("redis' replicas catch up",
+                     lambda: replica.field("slave_repl_offset") == self.master.field("master_repl_offset"), pause=0.01)
 
     def cpu_seconds(self):
         return sum(server.cpu_seconds() for server in (self.master, *self.replicas))

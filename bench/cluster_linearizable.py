@@ -24,7 +24,8 @@ from typing import Any
 from cluster_cpu import cost
 from measured_cluster import load, measured_cluster
 from report import Report, count, micro
-from cluster_harness import Workplace, die_with_parent, free_port  # measured_cluster has put it on the path
+from harness.node import Workplace, die_with_parent
+from harness.ports import free_port
 
 CPU_BAR = 1.2
 ETCD_BAR = 5.0

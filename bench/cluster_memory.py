@@ -10,7 +10,6 @@ import time
 from cluster_cpu import log_directives
 from measured_cluster import load, measured_cluster
 from report import bytes_of, count_bytes, micro
-from servers import disk_bytes, resident_bytes
 
 KEY_BYTES = 16
 PARTS = 20  # of a lasting load
@@ -32,7 +31,7 @@ QUEUES = {
 
 
 def resident(cluster):
-    return sum(resident_bytes(node.process.pid) for node in cluster.nodes)
+    return sum(node.resident_bytes() for node in cluster.nodes)
 
 
 def run(options, report):
@@ -60,8 +59,8 @@ def lasting(options, report):
             done = load(options, nodes[0].port, "run", keys=options.keys, size=options.size, writes=50,
                         seconds=options.seconds, rate=10 * options.rate, connections=8)
             cost = (cluster.cpu_seconds() - before) / max(done["rps"] * options.seconds, 1)
-            resident = sum(resident_bytes(node.process.pid) for node in nodes)
-            disk = sum(disk_bytes(node.directory) for node in nodes)
+            resident = sum(node.resident_bytes() for node in nodes)
+            disk = sum(node.disk_bytes() for node in nodes)
             report.note(f"  {part * options.seconds:>5} s {cost * 1e6:>14.1f} us {resident / 1e6:>6.0f} MB "
                         f"{disk / 1e6:>5.0f} MB {done['p99_us']:>5.0f} us")
         cluster.check_alive()

@@ -7,9 +7,11 @@ of the rate. With three replicas on three nodes every key has a copy on each, so
 
 import time
 
-from measured_cluster import Gone, Node, measured_cluster
+from measured_cluster import measured_cluster
 from report import bytes_of, bytes_per_second, count, micro, milli, plain_seconds
 from steady_load import SteadyLoad, between, longest_gap, percentile
+from harness.client import Gone
+from harness.node import Node
 
 PATIENCE_SECONDS = 900
 

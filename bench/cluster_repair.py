@@ -13,6 +13,7 @@ import time
 
 from measured_cluster import measured_cluster
 from report import bytes_of, count, milli, plain_seconds
+from harness.wait import wait_for
 
 # A cell is the value with its dot and lengths (docs/internals/cell-formats.md); the key comes on top.
 KEY_BYTES, CELL_BYTES = 16, 25
@@ -51,7 +52,7 @@ def diverge(cluster, victim, numbers, options, tag):
     others = [node for node in cluster.nodes if node is not victim]
     victim_id = victim.id().encode()
     victim.freeze()
-    cluster.wait_for("the frozen node is taken for down", lambda: all(is_down(node, victim_id) for node in others))
+    wait_for("the frozen node is taken for down", lambda: all(is_down(node, victim_id) for node in others))
     value = tag.encode().ljust(options.size, b".")
     with others[0].client(timeout=30) as client:
         replies = client.pipeline([("SET", b"key:%012d" % number, value) for number in numbers])

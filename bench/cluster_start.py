@@ -6,9 +6,9 @@ shards has been compared with the other owners (docs/internals/membership.md, "C
 
 import time
 
-from measured_cluster import Gone, measured_cluster
+from measured_cluster import measured_cluster
 from report import plain_seconds
-from cluster_harness import ErrorReply
+from harness.client import ErrorReply, Gone
 
 PATIENCE_SECONDS = 300
 

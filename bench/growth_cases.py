@@ -222,6 +222,6 @@ LEFT_OUT = {
     "works on whole databases or slots": "clusterscan flushall flushdb swapdb",
     "replaces the value with its argument": "bf.loadchunk restore restore-asking torc.set",
     "has no counterpart in Redis": "torc.get torc.siblings torc.xstate",
-    "needs a second server": "migrate torc.migrate|release torc.migrate|take",
+    "needs a second server": "migrate torc.migrate|piece torc.migrate|release torc.migrate|take",
     "needs an LFU policy": "object|freq",
 }

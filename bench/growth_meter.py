@@ -8,9 +8,11 @@ import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from servers import cpu_clock
-from cluster_harness import Client, ErrorReply, wait_for  # found through servers
+import servers  # noqa: F401 (it puts the harness on the path)
 from growth_cases import Case, Shape
+from harness.client import Client, ErrorReply
+from harness.node import Node
+from harness.wait import wait_for
 
 KEYS = {"k": "{a}k", "k2": "{a}k2", "small": "{a}small", "t": "{a}t", "far": "{b}far"}
 END_MARK = "end-of-the-measured-command"
@@ -38,11 +40,11 @@ class Refused(Exception):
 
 
 class Meter:
-    """Sends commands to the first of `nodes` (port and pid), and sums the costs over all of them."""
+    """Sends commands to the first of `nodes`, and sums the costs over all of them."""
 
-    def __init__(self, nodes: list[tuple[int, int]], logged: Counter, replicated: Counter | None = None) -> None:
-        self.clients = [Client(("127.0.0.1", port), PATIENCE_SECONDS) for port, _ in nodes]
-        self.clocks = [cpu_clock(pid) for _, pid in nodes]
+    def __init__(self, nodes: list[Node], logged: Counter, replicated: Counter | None = None) -> None:
+        self.clients = [node.client(PATIENCE_SECONDS) for node in nodes]
+        self.clocks = [node.cpu_clock() for node in nodes]
         self.counters = (logged, replicated)
         self.words: dict[str, str] = {}
         self.serial = 1000

@@ -6,8 +6,9 @@ import re
 import subprocess
 import sys
 
-from servers import cpu_seconds, pinned  # it also says where the harness is
-from cluster_harness import Cluster, Gone, Node, Workplace  # noqa: F401 (Gone, Node: for those who measure)
+from servers import pinned
+from harness.cluster import Cluster
+from harness.node import Workplace
 
 
 def load(options, port, verb, on_one_processor=False, **values):
@@ -23,7 +24,7 @@ def load(options, port, verb, on_one_processor=False, **values):
 
 class MeasuredCluster(Cluster):
     def cpu_seconds(self):
-        return sum(cpu_seconds(node.process.pid) for node in self.nodes)
+        return sum(node.cpu_seconds() for node in self.nodes)
 
     def configure(self, name, value):
         for node in self.nodes:

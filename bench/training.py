@@ -14,8 +14,10 @@ import random
 import sys
 from collections.abc import Sequence
 
-import servers  # noqa: F401 (it says where the harness is)
-from cluster_harness import Cluster, ErrorReply, Node, Workplace
+import servers  # noqa: F401 (it puts the harness on the path)
+from harness.client import ErrorReply
+from harness.cluster import Cluster
+from harness.node import Node, Workplace
 
 CONNECTIONS = 6
 DEPTHS = (16, 16, 1, 64)  # of the pipelines, in turn

@@ -76,7 +76,7 @@ function(torc_test)
     set(ARG_TIMEOUT 300)
   endif()
   # g++'s and clang's sanitizers read their options from here; `scripts/setup full` installs the newer oracles.
-  list(APPEND ARG_ENVIRONMENT "TORC_SOURCE_DIR=${CMAKE_SOURCE_DIR}"
+  list(APPEND ARG_ENVIRONMENT "TORC_SOURCE_DIR=${CMAKE_SOURCE_DIR}" "PYTHONPATH=${CMAKE_SOURCE_DIR}/tests"
        "TORC_REDIS8_BIN=${CMAKE_SOURCE_DIR}/build/oracles/redis-server/bin"
        "TORC_VALKEY9_BIN=${CMAKE_SOURCE_DIR}/build/oracles/valkey-server/bin"
        "TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1:suppressions=${CMAKE_SOURCE_DIR}/tests/tsan.supp"

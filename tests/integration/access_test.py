@@ -12,7 +12,9 @@ import sys
 import tempfile
 import unittest
 
-from cluster_harness import Node, free_port, wait_for
+from harness.node import Node
+from harness.ports import free_port
+from harness.wait import wait_for
 
 SERVER = None
 SECRET = "hunter2"
@@ -30,11 +32,7 @@ class Access(unittest.TestCase):
         self.addCleanup(os.umask, os.umask(0o022))
 
     def start(self, *options, config=None):
-        # The configuration file has to be the first argument.
-        prefix = ["sh", "-c", 'file=$0 server=$1; shift; exec "$server" "$file" "$@"', config] if config else []
-        node = Node(SERVER, self.root, "node", options, prefix=prefix).start()
-        self.addCleanup(node.kill)
-        return node.wait_ready()
+        return self.enterContext(Node(SERVER, self.root, "node", options, config=config))
 
     def test_slowlog_and_monitor_show_no_secret(self):
         node = self.start("--slowlog-log-slower-than", "0", "--rename-command", "config", "settings")

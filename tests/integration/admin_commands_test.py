@@ -15,11 +15,13 @@ import sys
 import time
 import unittest
 
-from cluster_harness import PATIENT, Client, Cluster, ErrorReply, Workplace, as_map, wait_for
-from freeze_test import tag_of
-from ports import free_port
-from redis_files_case import RedisFilesCase
-from tls_certificates import Authority
+from harness.certificates import Authority
+from harness.client import Client, ErrorReply, as_map
+from harness.cluster import PATIENT, Cluster, tag_of
+from harness.node import Workplace
+from harness.ports import free_port
+from harness.redis_py import RedisFilesCase
+from harness.wait import wait_for
 
 SERVER = None
 REDIS, VALKEY = "TORC_REDIS8_BIN", "TORC_VALKEY9_BIN"
@@ -93,7 +95,7 @@ class Compared(RedisFilesCase):
             if clustered and name:
                 server("CLUSTER ADDSLOTSRANGE 0 16383")
             if clustered:
-                self.until(lambda server=server: b"cluster_state:ok" in server("CLUSTER INFO"))
+                wait_for("the cluster is up", lambda server=server: b"cluster_state:ok" in server("CLUSTER INFO"))
             server.client.connection_pool.disconnect()
             clients.append(self.enterContext(Client(("127.0.0.1", server.port), timeout=20)))
         return clients

@@ -15,7 +15,9 @@ import sys
 import threading
 import time
 
-from cluster_harness import Workplace, default_cluster, die_with_parent, wait_for
+from harness.cluster import default_cluster
+from harness.node import Workplace, die_with_parent
+from harness.wait import wait_for
 
 APPS = pathlib.Path(__file__).resolve().parent / "applications"
 SIDEKIQ_THREADS = 4

@@ -8,8 +8,11 @@ import sys
 import threading
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Workplace, as_map
-from ending_test_case import EndingTestCase
+from harness.cases import EndingTestCase
+from harness.client import ErrorReply, as_map
+from harness.cluster import PATIENT, Cluster
+from harness.node import Workplace
+from harness.wait import wait_for
 
 SERVER = None
 # Changes its declared key in several ways before it reaches for a key of another slot.
@@ -38,7 +41,7 @@ class ThreeNodes(EndingTestCase):
 
     def choose(self, setting):
         self.nodes[0].call("TORC.RING", "COORDINATORS", setting)
-        self.cluster.wait_for(f"the ring is set to {setting}", lambda: self.settings() == {setting})
+        wait_for(f"the ring is set to {setting}", lambda: self.settings() == {setting})
         self.cluster.wait_settled()
 
     def settings(self):
@@ -59,7 +62,7 @@ class Switching(ThreeNodes):
         self.choose("auto")
 
     def assert_switched(self):
-        self.cluster.wait_for("all nodes know", lambda: self.settings() == {"one"})
+        wait_for("all nodes know", lambda: self.settings() == {"one"})
 
     def test_commands_that_work_with_all_coordinators_do_not_switch(self):
         node = self.nodes[1]
@@ -219,7 +222,7 @@ class Spares(ThreeNodes):
         second = self.cluster.add()
         self.cluster.wait_settled()
         self.choose("all")
-        self.cluster.wait_for("the spare has a share", lambda: self.slots_held(second) > 0)
+        wait_for("the spare has a share", lambda: self.slots_held(second) > 0)
         self.cluster.wait_settled()
         self.assertEqual(second.call("EXISTS", *(f"key{number}" for number in range(200))), 200)
         with self.assertRaisesRegex(ErrorReply, "^CROSSSLOT .*drain nodes"):

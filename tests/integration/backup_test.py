@@ -19,9 +19,12 @@ import threading
 import time
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Gone, Node, Workplace, die_with_parent, wait_for
-from ports import free_port
-from tls_certificates import Authority
+from harness.certificates import Authority
+from harness.client import ErrorReply, Gone
+from harness.cluster import PATIENT, Cluster
+from harness.node import Node, Workplace, die_with_parent
+from harness.ports import free_port
+from harness.wait import wait_for
 
 SMALL = ["--segment-size", "1mb"]
 RETAINING = [*SMALL, "--log-retention", "1h"]
@@ -86,9 +89,7 @@ class BackupCase(unittest.TestCase):
         self.names = itertools.count()
 
     def node(self, *options, name=None):
-        node = Node(self.server, self.root, name or f"server{next(self.names)}", options).start()
-        self.addCleanup(node.kill)
-        return node.wait_ready()
+        return self.enterContext(Node(self.server, self.root, name or f"server{next(self.names)}", options))
 
     def cluster(self, count, *options):
         cluster = Cluster(self.server, self.root, [*PATIENT, *options])

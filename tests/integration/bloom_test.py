@@ -9,11 +9,12 @@ import shutil
 import sys
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Node, Workplace, wait_for
-from cluster_net import Network
-from cluster_test import check_equal, form_apart, insist
-from ending_test_case import EndingTestCase
-from single_server import SingleServerCase
+from harness.cases import EndingTestCase, SingleServerCase
+from harness.client import ErrorReply
+from harness.cluster import PATIENT, Cluster, check_equal, form_apart, insist
+from harness.network import Network
+from harness.node import Workplace
+from harness.wait import wait_for
 
 
 def items(prefix, count):
@@ -42,9 +43,7 @@ class OnOneServer(SingleServerCase):
             self.assertEqual(chunks_of(call, key), self.chunks[key], key)
 
     def other(self, *options):
-        node = Node(self.binary, self.root, "other", [str(option) for option in options])
-        self.addCleanup(node.kill)
-        return node
+        return self.new_node(self.binary, "other", *options)
 
     def test_sparse_values_are_dumped_without_a_copy_of_their_zeros(self):
         self.start("--rdbcompression", "no")
@@ -52,9 +51,9 @@ class OnOneServer(SingleServerCase):
         client.call("BF.RESERVE", "filter", 0.01, 40_000_000)
         client.call("BF.MADD", "filter", *items("i", 100))
         client.call("SETBIT", "bitmap", 440_000_000, 1)
-        before = self.peak_bytes()
+        before = self.node.peak_bytes()
         payloads = {key: client.call("DUMP", key) for key in ("filter", "bitmap")}
-        self.assertLess(self.peak_bytes() - before, 25 << 20)
+        self.assertLess(self.node.peak_bytes() - before, 25 << 20)
         for key, payload in payloads.items():
             client.call("RESTORE", key, 0, payload, "REPLACE")
         self.assertEqual(client.call("BF.MEXISTS", "filter", *items("i", 101)), [1] * 100 + [0])

@@ -4,7 +4,8 @@ import json
 import os
 import shutil
 import subprocess
-import time
+
+from harness.wait import wait_for
 
 FLAGS = ["--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
          "--disable-component-update", "--disable-sync", "--remote-debugging-pipe"]
@@ -76,12 +77,8 @@ class Browser:
         return answer["result"].get("value")
 
     def wait_for(self, script, seconds=60):
-        deadline = time.monotonic() + seconds
-        while not self.run(f"Boolean({script})"):
-            if time.monotonic() > deadline:
-                shown = self.run("document.body.innerText")
-                raise AssertionError(f"not in {seconds} s: {script}; the page says: {shown}")
-            time.sleep(0.05)
+        wait_for(lambda: f"{script}; the page says: {self.run('document.body.innerText')}",
+                 lambda: self.run(f"Boolean({script})"), seconds, pause=0.05)
 
     def press(self, key, code):
         text = {"text": "\r"} if key == "Enter" else {}

@@ -9,40 +9,14 @@ import pathlib
 import sys
 import unittest
 
-from cluster_harness import PATIENT, Cluster, Node, Workplace, wait_for
-from cluster_net import Network
-from tls_certificates import Authority
+from harness.admission import NO_PASSWORD, PROTECTED, check_refused, restart
+from harness.certificates import Authority
+from harness.cluster import PATIENT, Cluster
+from harness.network import Network
+from harness.node import Workplace
+from harness.wait import wait_for
 
 SERVER = None
-NO_PASSWORD = "no password in common. Give all nodes the same requirepass"
-PROTECTED = "protected mode admits only nodes on the same machine"
-
-
-def check_refused(cluster, reason, *options, binary=None, **where):
-    """Starts a node with the cluster as its seeds: each seed must turn it away, for the reason in its log."""
-    cluster.started += 1
-    seeds = ",".join(node.bus for node in cluster.nodes)
-    stranger = Node(binary or cluster.binary, cluster.root, f"stranger{cluster.started}",
-                    [*cluster.options, "--cluster-seeds", seeds, *options], **where).start()
-    try:
-        stranger.wait_ready()
-
-        def refused_by_all():
-            assert not stranger.ring()["members"], "the stranger was let in"
-            lines = stranger.log_end(1000).splitlines()
-            return all(any(node.bus in line and reason in line for line in lines) for node in cluster.nodes)
-
-        wait_for(f"the stranger's log says '{reason}'", refused_by_all)
-        for node in cluster.nodes:
-            assert len(node.members()) == len(cluster.nodes), f"{node.name} lists the stranger"
-    finally:
-        stranger.kill()
-
-
-def restart(cluster, node, *options):
-    node.terminate()
-    node.start(*options).wait_ready()
-    cluster.wait_settled()
 
 
 class BusAdmission(unittest.TestCase):

@@ -10,8 +10,8 @@ import threading
 import time
 import unittest
 
-from cluster_harness import Cluster, ErrorReply, Gone
-from freeze_test import tag_of
+from harness.client import ErrorReply, Gone
+from harness.cluster import Cluster, tag_of
 
 SERVER = sys.argv.pop(1)
 SLOW_SCRIPT = """

@@ -13,7 +13,9 @@ import random
 import subprocess
 import time
 
-from cluster_harness import PATIENT, Node, Workplace
+from harness.cluster import PATIENT
+from harness.node import Node, Workplace
+from harness.wait import wait_for
 
 # Type, key, value and field in bytes, elements.
 SHAPES = [("string", 16, 10, 0, 1), ("string", 30, 100, 0, 1), ("string", 20, 20000, 0, 1),
@@ -79,11 +81,6 @@ def on_disk(directory):
                if os.path.isfile(os.path.join(directory, name)))
 
 
-def resident(process):
-    with open(f"/proc/{process.pid}/status", encoding="ascii") as status:
-        return next(int(line.split()[1]) * 1024 for line in status if line.startswith("VmRSS"))
-
-
 def foretell(words, *options):
     said = subprocess.run([words.torc, "capacity", "--server", words.server, "--json", *options], check=True,
                           capture_output=True, text=True)
@@ -97,8 +94,7 @@ class Truth:
         options = ["--cluster-enabled", "yes", *PATIENT] if cluster else []
         self.node = Node(words.server, root, "filled", options).start().wait_ready()
         if cluster:
-            while not self.node.ring()["members"]:
-                time.sleep(0.05)
+            wait_for("the ring", lambda: self.node.ring()["members"])
 
     def look(self):
         """Without free memory that the process still keeps."""
@@ -106,7 +102,7 @@ class Truth:
         for _ in range(20):
             time.sleep(0.5)
             self.node.call("MEMORY", "PURGE")
-            seen.append(resident(self.node.process))
+            seen.append(self.node.resident_bytes())
             if len(seen) > 5 and seen[-1] > seen[-4] * 0.995:
                 break
         self.node.terminate()

@@ -8,8 +8,10 @@ import socket
 import sys
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Gone, wait_for
-from single_server import SingleServerCase
+from harness.cases import SingleServerCase
+from harness.client import ErrorReply, Gone
+from harness.cluster import PATIENT, Cluster
+from harness.wait import wait_for
 
 MB = 1 << 20
 GET = b"*2\r\n$3\r\nGET\r\n$1\r\nk\r\n"
@@ -47,12 +49,12 @@ class Pipelines(LimitsCase):
         self.start()
         client, value = self.small_buffers(self.connect()), b"v" * 1024
         client.call("SET", "k", value)
-        before = self.peak_bytes()
+        before = self.node.peak_bytes()
         client.socket.sendall(GET * 600_000 + b"PING\r\n")
         client.socket.shutdown(socket.SHUT_WR)
         self.expect_replies(client, bulk(value), 600_000)
         self.assertEqual(client.input.read(), b"+PONG\r\n")
-        self.assertLess(self.peak_bytes() - before, 450 * MB, "620 MB of replies were not held at once")
+        self.assertLess(self.node.peak_bytes() - before, 450 * MB, "620 MB of replies were not held at once")
 
     def test_also_when_the_commands_exceed_the_query_buffer_limit(self):
         self.start("--client-query-buffer-limit", "1mb")
@@ -100,7 +102,7 @@ class Replies(LimitsCase):
         self.start("--client-output-buffer-limit", "normal 4mb 0 0")
         self.node.call("SADD", "s", "m" * 10_000)
         self.node.call("SETRANGE", "k", MB, "x")  # in pages: each look at it makes a copy
-        before = self.peak_bytes()
+        before = self.node.peak_bytes()
         for commands in ([["SRANDMEMBER", "s", -100_000]], [["MGET"] + ["k"] * 1000], [["GET", "k"]] * 1000,
                          [["MULTI"]] + [["GET", "k"]] * 300 + [["EXEC"]]):
             client = self.connect()
@@ -109,7 +111,7 @@ class Replies(LimitsCase):
         self.assertEqual(self.stat("client_output_buffer_limit_disconnections"), 4)
         self.assertEqual(self.node.call("BITOP", "OR", "out", *["k"] * 300), MB + 1)
         self.assertEqual(self.node.call("EVAL", "for i = 1, 300 do redis.call('GET', 'k') end return 1", 0), 1)
-        self.assertLess(self.peak_bytes() - before, 200 * MB)
+        self.assertLess(self.node.peak_bytes() - before, 200 * MB)
 
 
 class Eviction(LimitsCase):

@@ -9,8 +9,10 @@ import sys
 import time
 import unittest
 
-from cluster_harness import Cluster, Node, Workplace, wait_for
-from machine_faults import MachineFaults
+from harness.cluster import Cluster
+from harness.machine_faults import MachineFaults
+from harness.node import Node, Workplace
+from harness.wait import wait_for
 
 SERVER = sys.argv.pop(1)
 KEYS = [f"{level}:{i}" for level in ("lin", "plain") for i in range(50)]

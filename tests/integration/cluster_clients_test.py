@@ -22,8 +22,10 @@ import redis
 import redis.cluster
 
 import cluster_handshakes
-from cluster_harness import PATIENT, Cluster, Workplace
-from ending_test_case import EndingTestCase
+from harness.cases import EndingTestCase
+from harness.cluster import PATIENT, Cluster
+from harness.node import Workplace
+from harness.wait import wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
 SERVER = None
@@ -75,16 +77,16 @@ class StockClients(EndingTestCase):
         killed.kill()
         clients[0].execute_command("ACL", "SETUSER", "ann", "on", ">secret", "~ann:*", "+@all")
         as_ann = {"username": "ann", "password": "secret", "decode_responses": True}
-        self.cluster.wait_for("another node knows her", lambda: clients[1].acl_getuser("ann"))
+        wait_for("another node knows her", lambda: clients[1].acl_getuser("ann"))
         self.assertTrue(redis.Redis(port=self.nodes[1].port, **as_ann).set("ann:1", "x"))
         killed.start().wait_ready()
-        self.cluster.wait_for("who was away, too", lambda: clients[2].acl_getuser("ann"))
+        wait_for("who was away, too", lambda: clients[2].acl_getuser("ann"))
         set_other = "return redis.call('set', KEYS[1], 'x')"
         for node in self.nodes:
             with self.assertRaisesRegex(redis.exceptions.ResponseError, "No permissions|can't access|ACL failure"):
                 redis.Redis(port=node.port, **as_ann).eval(set_other, 1, "ben:1")
         clients[1].acl_deluser("ann")
-        self.cluster.wait_for("nobody knows her", lambda: not any(client.acl_getuser("ann") for client in clients))
+        wait_for("nobody knows her", lambda: not any(client.acl_getuser("ann") for client in clients))
         self.cluster.wait_settled()
 
     def ended(self, failed):
@@ -99,7 +101,7 @@ class StockClients(EndingTestCase):
     def wait_until_seen(self):
         """That the killed one is down, by all others."""
         living = [node for node in self.nodes if node is not self.killed]
-        self.cluster.wait_for("the dead node is seen", lambda: all(
+        wait_for("the dead node is seen", lambda: all(
             any(member["state"] == b"down" for member in node.members()) for node in living))
 
     def revive(self):

@@ -11,7 +11,9 @@ import sys
 import time
 import unittest
 
-from cluster_harness import Workplace, default_cluster, wait_for
+from harness.cluster import default_cluster
+from harness.node import Workplace
+from harness.wait import wait_for
 
 CONSUMERS = pathlib.Path(__file__).resolve().parent / "consumers" / "run"
 SERVER = None

@@ -10,8 +10,11 @@ import subprocess
 import sys
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Node, Workplace, wait_for
-from ending_test_case import EndingTestCase
+from harness.cases import EndingTestCase
+from harness.client import ErrorReply, scan
+from harness.cluster import PATIENT, Cluster
+from harness.node import Node, Workplace
+from harness.wait import wait_for
 
 SERVER = TOOL = None
 DATABASES = (0, 1, 15)
@@ -47,22 +50,13 @@ def normal(command, reply):
     return reply
 
 
-def scan(client):
-    cursor, keys = 0, []
-    while True:
-        cursor, found = client.call("SCAN", cursor, "COUNT", 1000)
-        keys += found
-        if cursor == b"0":
-            return sorted(keys)
-
-
 def contents(node, *prefix):
     """Each database's keys, with their types, values and expiry times."""
     found = {}
     with node.client(60) as client:
         for db in DATABASES:
             client.call("SELECT", db)
-            for key in scan(client):
+            for key in sorted(scan(client, count=1000)):
                 kind = client.call(*prefix, "TYPE", key)
                 read = {b"string": ("GET", key), b"list": ("LRANGE", key, 0, -1), b"hash": ("HLEN", key)}[kind]
                 found[db, key] = client.call(*prefix, *read), client.call(*prefix, "EXPIRETIME", key)

@@ -6,7 +6,7 @@ CLUSTER NODES). A reply that such a client would stumble over fails; so does an 
 """
 import re
 
-from cluster_harness import ErrorReply
+from harness.client import ErrorReply
 
 SLOTS = 16384
 

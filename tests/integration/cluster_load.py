@@ -16,7 +16,7 @@ import random
 import threading
 import time
 
-from cluster_harness import ErrorReply, Gone, Silent
+from harness.client import ErrorReply, Gone, Silent
 
 COUNTERS = 16
 DELETED_AT_ONCE = 50

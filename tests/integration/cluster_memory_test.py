@@ -12,20 +12,12 @@ import threading
 import time
 import typing
 
-from cluster_harness import Client, Cluster, Node, Workplace
+from harness.client import Client
+from harness.cluster import Cluster
+from harness.node import Workplace
+from harness.wait import wait_for
 
 BATCH = 200
-
-
-def resident_mb(node: Node) -> int:
-    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as status:
-        return next(int(line.split()[1]) // 1024 for line in status if line.startswith("VmRSS"))
-
-
-def cpu_seconds(node: Node) -> float:
-    with open(f"/proc/{node.process.pid}/stat", encoding="ascii") as stat:
-        fields = stat.read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / 100
 
 
 class Watch:
@@ -40,7 +32,7 @@ class Watch:
 
     def run(self) -> None:
         while not self.ended:
-            self.most = max([self.most, *(resident_mb(node) for node in list(self.cluster.nodes))])
+            self.most = max([self.most, *(node.resident_bytes() >> 20 for node in list(self.cluster.nodes))])
             time.sleep(0.1)
 
     def take(self) -> int:
@@ -83,16 +75,15 @@ def run(words: argparse.Namespace, root: str) -> None:
             call_all(client, (["DEL", f"key:{n}"] for n in range(words.deletes)))
         time.sleep(2)
         watch.take()
-        cpu = cpu_seconds(cluster.nodes[0])
+        cpu = cluster.nodes[0].cpu_seconds()
         time.sleep(3)
-        print(f"idle with tombstones: {(cpu_seconds(cluster.nodes[0]) - cpu) / 3:.1%} CPU", flush=True)
-        cluster.wait_for("all tombstones are reaped", lambda: total(cluster, "tombstones") == 0,
-                         seconds=60 + words.horizon)
+        print(f"idle with tombstones: {(cluster.nodes[0].cpu_seconds() - cpu) / 3:.1%} CPU", flush=True)
+        wait_for("all tombstones are reaped", lambda: total(cluster, "tombstones") == 0, seconds=60 + words.horizon)
         most["reaping"] = watch.take()
         began = time.monotonic()
         add()
         cluster.wait_settled(seconds=180)
-        cluster.wait_for("all is handed over", lambda: total(cluster, "hints_pending") == 0, seconds=180)
+        wait_for("all is handed over", lambda: total(cluster, "hints_pending") == 0, seconds=180)
         most["joining"] = watch.take()
         print(f"joined in {time.monotonic() - began:.0f} s", flush=True)
         watch.ended = True

@@ -12,10 +12,13 @@ import sys
 import time
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Node, Workplace, wait_for
+from harness.client import ErrorReply, checked
+from harness.cluster import PATIENT, Cluster
+from harness.node import Node, Workplace, figure
+from harness.restore_model import differing
+from harness.tables import OPTIONS, damage_largest_table, merge
+from harness.wait import wait_for
 from replica_load import LONGEST_SHORT_EXPIRY_MS, TOTAL, Load, everything, fill
-from restore_model import differing
-from tables_case import OPTIONS, checked, damage_largest_table, figure, merge
 
 SEED = int(os.environ.get("SEED", random.SystemRandom().randrange(10**9)))
 LOAD_SECONDS = 2

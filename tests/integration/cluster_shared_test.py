@@ -12,19 +12,12 @@ import unittest
 
 import redis
 
-from cluster_harness import PATIENT, Cluster, Workplace
-from ending_test_case import EndingTestCase
+from harness.cases import EndingTestCase
+from harness.cluster import PATIENT, three_nodes
+from harness.wait import wait_for
 
 SERVER = None
 LIBRARY = "#!lua name=counting\nredis.register_function('count', function(keys) return redis.call('INCR', keys[1]) end)"
-
-
-def until(condition, seconds=20):
-    end = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > end:
-            raise AssertionError(f"not within {seconds} s")
-        time.sleep(0.01)
 
 
 class CachingClient:
@@ -56,15 +49,9 @@ class CachingClient:
 class Shared(EndingTestCase):
     @classmethod
     def setUpClass(cls):
-        cls.workplace = Workplace("shared")
         names = ["--rename-command", "FLUSHDB", "wipe-this", "--rename-command", "STRLEN", "length-of"]
-        cls.cluster = Cluster(SERVER, cls.workplace.root, options=[*names, *PATIENT]).form(3)
+        cls.cluster = cls.enterClassContext(three_nodes(SERVER, *names, *PATIENT))
         cls.clients = [redis.Redis(port=node.port, decode_responses=True) for node in cls.cluster.nodes]
-
-    @classmethod
-    def tearDownClass(cls):
-        cls.cluster.check_alive()
-        cls.cluster.stop()
 
     def libraries(self):
         return [len(client.function_list()) for client in self.clients]
@@ -72,18 +59,18 @@ class Shared(EndingTestCase):
     def test_functions_change_on_all_nodes(self):
         a, b, c = self.clients
         self.assertEqual(a.function_load(LIBRARY), "counting")
-        until(lambda: self.libraries() == [1, 1, 1])
+        wait_for("all have the library", lambda: self.libraries() == [1, 1, 1], 20)
         for number in range(12):  # keys of all coordinators, asked anywhere
             self.assertEqual(self.clients[number % 3].fcall("count", 1, f"counted{number}"), 1)
         self.assertEqual(b.function_load(LIBRARY), "counting")  # as clients do, at each node
         away = self.cluster.nodes[2]
         away.kill()
         self.assertEqual(len(a.script_load("return 'without the third'")), 40)
-        until(lambda: a.function_delete("counting"))
-        until(lambda: self.libraries_of(b) == 0)
+        wait_for("the deletion", lambda: a.function_delete("counting"), 20)
+        wait_for("the library is gone", lambda: self.libraries_of(b) == 0, 20)
         away.start()
         self.cluster.wait_settled()
-        until(lambda: self.libraries_of(c) == 0)
+        wait_for("the library is gone", lambda: self.libraries_of(c) == 0, 20)
 
     @staticmethod
     def libraries_of(client):
@@ -126,8 +113,10 @@ class Shared(EndingTestCase):
         truth = [self.cluster.nodes[0].call("GET", key) for key in keys]
         self.assertTrue(any(truth))
         for reader in readers:
-            until(lambda: reader.ask("PING") and [reader.get(key) for key in keys] == truth)
-            until(lambda: reader.get(keys[0]) == truth[0] and reader.ask("PING") and reader.cache)
+            wait_for("the cache is right", lambda: reader.ask("PING") and [reader.get(key) for key in keys] == truth,
+                     20)
+            wait_for("it caches again", lambda: reader.get(keys[0]) == truth[0] and reader.ask("PING") and reader.cache,
+                     20)
 
     def test_a_command_may_have_another_name(self):
         for number in range(12):

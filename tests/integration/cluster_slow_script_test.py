@@ -7,9 +7,11 @@ import select
 import sys
 import unittest
 
-from cluster_harness import Cluster, ErrorReply, Workplace, wait_for
-from ending_test_case import EndingTestCase
-from freeze_test import tag_of
+from harness.cases import EndingTestCase
+from harness.client import ErrorReply
+from harness.cluster import Cluster, tag_of
+from harness.node import Workplace
+from harness.wait import wait_for
 
 SERVER = None
 WRITES_LAST = """

@@ -17,9 +17,12 @@ import sys
 import time
 import traceback
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Gone, Workplace, as_map
+from harness.client import ErrorReply, Gone
+from harness.cluster import MINORITY, PATIENT, Cluster, check_equal, form_apart, insist
+from harness.network import Network
+from harness.node import Workplace
+from harness.wait import wait_for
 from cluster_load import Load
-from cluster_net import Network
 
 SCENARIOS = {}
 
@@ -47,32 +50,6 @@ class Run:
         while number < least or time.monotonic() < end:
             number += 1
             yield number
-
-
-def check_equal(cluster, seconds=60):
-    """Repairs, and compares the hash trees' roots that all owners of each shard report."""
-    for node in cluster.nodes:  # after a long run tombstones would go between one node's report and the next one's
-        node.call("CONFIG", "SET", "tombstone-horizon", 30 * 86400)
-    deadline = time.monotonic() + seconds
-    while True:
-        roots = {}
-        why = ""
-        for node in cluster.nodes:
-            report = as_map(node.call("TORC.REPAIR", timeout=60))
-            if report["incomplete"] != 0:
-                why = f"{node.name}: {report['incomplete']} shards weren't compared with all owners"
-            for first, _, root, _ in report["shards"]:
-                roots.setdefault(first, {})[node.name] = root
-        different = {first: found for first, found in roots.items() if len(set(found.values())) > 1}
-        if different:
-            why = f"{len(different)} of {len(roots)} shards differ, such as {next(iter(different.items()))}"
-        if not why:
-            if len(roots) != 1024:
-                raise AssertionError(f"{len(roots)} shards were reported")
-            return
-        if time.monotonic() > deadline:
-            raise AssertionError(f"replicas don't become equal within {seconds} s: {why}")
-        time.sleep(0.5)
 
 
 def check_all(cluster, load, exclusive=True):
@@ -198,8 +175,9 @@ def work_of_stock_commands(run, count):
         dead = cluster.nodes[run.random.randrange(count)]
         dead.kill()
         living = [node for node in cluster.nodes if node is not dead]
-        cluster.wait_for("a dead node is seen", lambda: all(
-            any(member["state"] == b"down" for member in node.members()) for node in living), 20)
+        wait_for("a dead node is seen", lambda: all(
+            any(member["state"] == b"down" for member in node.members()) for node in living),
+                 20)
         for node in living:
             each_key_once(node, expected)
         dead.start().wait_ready()
@@ -339,10 +317,10 @@ def join_and_drain(run):
             name = leaver.id()
             assert leaver.call("TORC.DRAIN") == b"OK"
             cluster.remove(leaver)  # workers take their next connection elsewhere
-            cluster.wait_for("the drained node has left the ring",
-                             lambda: all(len(node.ring()["members"]) == 3 for node in (leaver, *cluster.nodes)))
+            wait_for("the drained node has left the ring",
+                     lambda: all(len(node.ring()["members"]) == 3 for node in (leaver, *cluster.nodes)))
             # What came after that to the node that left is still answered rightly, and it keeps nothing.
-            cluster.wait_for("the drained node is empty", lambda: empty(leaver))
+            wait_for("the drained node is empty", lambda: empty(leaver))
             leaver.terminate()
             for node in cluster.nodes:
                 assert node.call("CLUSTER", "FORGET", name) == b"OK"
@@ -372,15 +350,6 @@ def replace(run):
             time.sleep(1)
         check_all(cluster, load)
         cluster.stop()
-
-
-def form_apart(cluster, network, nodes):
-    """Each node in a network namespace of its own; returns these places."""
-    places = [network.place() for _ in range(nodes)]
-    for place in places:
-        cluster.add("--protected-mode", "no", host=place.host, port=6379, prefix=place.prefix)
-    cluster.wait_settled()
-    return places
 
 
 def partitioned(run, nodes, faults, allowed, seconds, **load_options):
@@ -431,7 +400,6 @@ def lose_a_third(network, _):
 
 
 # Whose client sits with a minority may be told so; nothing else.
-MINORITY = ("INDOUBT", "NOREPLICAS", "LOADING")
 # Both sides of a cut may write what all workers want: what only one side may decide isn't asked of them there.
 MERGEABLE = ("write_unique", "count")
 
@@ -473,18 +441,6 @@ def any_fault(run):
                 time.sleep(run.random.uniform(0, 8))
         check_all(cluster, load, exclusive=False)
         cluster.stop()
-
-
-def insist(node, level, *command):
-    """Until it's acknowledged: nodes take their time to find out who is there."""
-    deadline = time.monotonic() + 60
-    while True:
-        try:
-            return node.call("TORC.WITH", "R", level, "W", level, *command)
-        except ErrorReply as error:
-            if error.code not in MINORITY or time.monotonic() > deadline:
-                raise
-        time.sleep(0.2)
 
 
 @scenario
@@ -535,7 +491,7 @@ def small_disk(run):
                         set_for_certain(client, f"big:{i}", os.urandom(100_000))
                 used = disk_used(small)
                 print(f"  {used >> 20} of 24 MB used", flush=True)
-                cluster.wait_for("the small disk is full", lambda: disk_used(small) > 22 << 20, 20)
+                wait_for("the small disk is full", lambda: disk_used(small) > 22 << 20, 20)
                 time.sleep(2)
             cluster.check_alive()
             load.raise_problems()
@@ -546,7 +502,7 @@ def small_disk(run):
             for i in range(400):
                 assert healthy[1].call("DEL", f"big:{i}") == 1
             mount(small, 512, "remount,")
-            cluster.wait_for("the node writes again", lambda: can_write(node))
+            wait_for("the node writes again", lambda: can_write(node))
             check_all(cluster, load)
             cluster.stop()
         finally:
@@ -614,8 +570,8 @@ def data_comes_along(run):
         cluster.nodes.append(single)
         cluster.wait_settled(4)
         # What isn't the newcomer's to keep, it hands to those who own it.
-        cluster.wait_for("everything is with its owners",
-                         lambda: all(node.info("cluster")["hints_pending"] == "0" for node in cluster.nodes))
+        wait_for("everything is with its owners",
+                 lambda: all(node.info("cluster")["hints_pending"] == "0" for node in cluster.nodes))
         for node in cluster.nodes:
             assert node.call("DBSIZE") == 4002, f"{node.name}: {node.call('DBSIZE')} keys"
             with node.client() as client:

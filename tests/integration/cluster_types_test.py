@@ -13,8 +13,10 @@ import unittest
 
 import redis
 
-from cluster_harness import PATIENT, Cluster, Workplace, as_map
-from ending_test_case import EndingTestCase
+from harness.cases import EndingTestCase
+from harness.client import as_map
+from harness.cluster import PATIENT, three_nodes
+from harness.wait import wait_for
 
 SERVER = None
 BUS_SECONDS = 1  # for a wait to end at its key's coordinator, which shows nothing of other nodes' clients
@@ -39,14 +41,8 @@ def everything(client, name):
 class Types(EndingTestCase):
     @classmethod
     def setUpClass(cls):
-        cls.workplace = Workplace("types")
-        cls.cluster = Cluster(SERVER, cls.workplace.root, PATIENT).form(3)
+        cls.cluster = cls.enterClassContext(three_nodes(SERVER, *PATIENT))
         cls.clients = [redis.Redis(port=node.port, decode_responses=True) for node in cls.cluster.nodes]
-
-    @classmethod
-    def tearDownClass(cls):
-        cls.cluster.check_alive()
-        cls.cluster.stop()
 
     def expect_same_everywhere(self, names):
         for name in names:
@@ -63,7 +59,7 @@ class Types(EndingTestCase):
             with contextlib.suppress(redis.ResponseError):  # in doubt, on a busy machine
                 client.set(f"huge{number}", "x" * 5_000_000, px=2000)
                 client.get(f"huge{number}")
-        self.cluster.wait_for("buffers are given back", lambda: used() < before + 15_000_000)
+        wait_for("buffers are given back", lambda: used() < before + 15_000_000)
         self.cluster.wait_settled()
 
     def test_every_copy_of_a_stream_knows_its_producers_and_released_entries(self):
@@ -163,8 +159,8 @@ class Types(EndingTestCase):
             with self.cluster.nodes[number % 3].client() as gone:
                 its = [str(gone.call("CLIENT", "ID"))]
                 gone.send([("BLPOP", f"nothing{number}", 0)])
-                self.cluster.wait_for("it waits", lambda: client.client_list(client_id=its)[0]["cmd"] == "blpop")
-            self.cluster.wait_for("it has gone", lambda: not client.client_list(client_id=its))
+                wait_for("it waits", lambda: client.client_list(client_id=its)[0]["cmd"] == "blpop")
+            wait_for("it has gone", lambda: not client.client_list(client_id=its))
             time.sleep(BUS_SECONDS)
             self.clients[(number + 1) % 3].rpush(f"nothing{number}", "job")
             self.assertEqual(client.llen(f"nothing{number}"), 1)
@@ -176,7 +172,7 @@ class Types(EndingTestCase):
                 for command in ("BLPOP", "unblocked", 0), ("XREAD", "BLOCK", 0, "STREAMS", "unblocked", "$"):
                     for how, reply in ("TIMEOUT", "None"), ("ERROR", "UNBLOCKED"):
                         client.send([command])
-                        self.cluster.wait_for("it is unblocked", lambda: node.call("CLIENT", "UNBLOCK", its, how))
+                        wait_for("it is unblocked", lambda: node.call("CLIENT", "UNBLOCK", its, how))
                         self.assertIn(reply, str(client.read()))
                 self.assertEqual(node.call("CLIENT", "UNBLOCK", its), 0)
                 client.call("RPUSH", "unblocked", "job")
@@ -188,7 +184,7 @@ class Types(EndingTestCase):
                 its = client.call("CLIENT", "ID")
                 client.call("WATCH", "{w}first")
                 client.send([("BLPOP", "{w}empty", 0)])
-                self.cluster.wait_for("it is unblocked", lambda: node.call("CLIENT", "UNBLOCK", its))
+                wait_for("it is unblocked", lambda: node.call("CLIENT", "UNBLOCK", its))
                 client.read()
                 node.call("SET", "{w}first", "changed")
                 replies = client.pipeline([("WATCH", "{w}second"), ("MULTI",), ("DEL", "{w}first"), ("EXEC",)])
@@ -211,7 +207,7 @@ class Types(EndingTestCase):
         for thread in threads:
             thread.start()
         for number in range(30):
-            self.cluster.wait_for("all wait", lambda: len(served) == number and all(
+            wait_for("all wait", lambda: len(served) == number and all(
                 client.info("clients")["blocked_clients"] for client in self.clients))
             self.clients[0].xadd("turns", {"number": number})
         self.clients[0].delete("turns")
@@ -233,7 +229,7 @@ class Types(EndingTestCase):
         threads.append(threading.Thread(target=read_in_group, daemon=True))
         for thread in threads:
             thread.start()
-        self.cluster.wait_for("all wait", lambda: all(
+        wait_for("all wait", lambda: all(
             any(one["cmd"] == "xread" and "b" in one["flags"] for one in client.client_list())
             for client in self.clients))
         entry = self.clients[2].xadd("events", {"what": "news"})

@@ -9,9 +9,11 @@ import subprocess
 import sys
 import unittest
 
-from cluster_harness import Cluster
-from ports import free_port
-from redis_files_case import RedisFilesCase
+from harness.client import encode
+from harness.cluster import Cluster
+from harness.ports import free_port
+from harness.redis_py import RedisFilesCase
+from harness.wait import wait_for
 
 TORC_SERVER = TORC = None
 DATABASES = 3, 0
@@ -106,7 +108,7 @@ class CopiesCase(RedisFilesCase):
 
     def catch_up(self, source, *replicas):
         mark = b"%d" % source("INCR {m}mark")
-        self.until(lambda: all(replica("GET {m}mark") == mark for replica in replicas))
+        wait_for("the replicas catch up", lambda: all(replica("GET {m}mark") == mark for replica in replicas))
 
 
 class OneServer(CopiesCase):
@@ -214,7 +216,8 @@ class Clusters(OneServer):
         self.addCleanup(lambda: [node.kill() for node in others.nodes])
         others.form(2)
         node = self.cluster_node("source", "--cluster-seeds", others.nodes[0].bus)
-        self.until(lambda: len((ring := others.nodes[0].ring())["members"]) == 3 and ring["move"] is None, 120)
+        wait_for("the node has joined",
+                 lambda: len((ring := others.nodes[0].ring())["members"]) == 3 and ring["move"] is None, 120)
         return node
 
     def start_target(self):
@@ -223,9 +226,7 @@ class Clusters(OneServer):
 
 def as_logged(text, payload=b""):
     """Returns the commands in RESP. The word PAYLOAD stands for `payload`."""
-    commands = [[payload if word == "PAYLOAD" else word.encode() for word in words] for words in commands_in(text)]
-    return b"".join(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
-                    for words in commands)
+    return encode([payload if word == "PAYLOAD" else word for word in words] for words in commands_in(text))
 
 
 class AppendOnlyFiles(CopiesCase):
@@ -246,7 +247,7 @@ class AppendOnlyFiles(CopiesCase):
             if source("EXISTS saved"):
                 break
         preamble = (source.directory / "dump.rdb").read_bytes()
-        self.until(lambda: not source("EXISTS saved"))
+        wait_for("the key expires", lambda: not source("EXISTS saved"))
         keys = "saved", "restored", "set", "renamed"
         log = """RESTORE restored 0 PAYLOAD | HSETEX set PXAT 1000 FIELDS 3 a 1 b 2 c 3
                  HSET old a 1 b 2 c 3 | HPEXPIREAT old 1000 FIELDS 3 a b c | RENAME old renamed"""
@@ -280,7 +281,7 @@ class AppendOnlyFiles(CopiesCase):
         # BLPOP holds the import until the test has written its key.
         (self.root / "trimmed.aof").write_bytes(as_logged("SET b old | BLPOP a 60 | TRIMSLOTS RANGES 1 3300 3300"))
         with subprocess.Popen([TORC, "import", "trimmed.aof", "--to", address(server)], cwd=self.root) as tool:
-            self.until(lambda: server.info("blocked_clients") == "1")
+            wait_for("the import blocks", lambda: server.info("blocked_clients") == "1")
             run_all(server, "SET b new | RPUSH a 1")
         self.assertEqual((tool.returncode, server("GET b")), (0, b"new"))
 

@@ -17,14 +17,14 @@ import random
 import re
 import shutil
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import threading
 import time
 
-from ports import free_port
+from harness.client import Client, ErrorReply, Gone
+from harness.node import Node
 
 WRITERS = 3
 PIPELINE = 24
@@ -33,72 +33,8 @@ TICK_DATABASE = 15
 MOST_BYTES = 150_000_000
 
 
-class Gone(Exception):
-    """The server closed the connection, or died."""
-
-
-class ErrorReply(Exception):
-    pass
-
-
-class Connection:
-    """A RESP2 client: send any number of commands, read the replies in order."""
-
-    def __init__(self, port):
-        try:
-            self.socket = socket.create_connection(("127.0.0.1", port), timeout=20)
-            self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        except OSError as error:
-            raise Gone(error) from error
-        self.input = self.socket.makefile("rb")
-
-    def send(self, commands):
-        out = bytearray()
-        for command in commands:
-            out += b"*%d\r\n" % len(command)
-            for word in command:
-                word = word if isinstance(word, bytes) else str(word).encode()
-                out += b"$%d\r\n%s\r\n" % (len(word), word)
-        try:
-            self.socket.sendall(out)
-        except OSError as error:
-            raise Gone(error) from error
-
-    def read(self):
-        try:
-            line = self.input.readline()
-            if not line.endswith(b"\r\n"):
-                raise Gone("connection closed")
-            kind, rest = line[:1], line[1:-2]
-            if kind == b"+":
-                return rest
-            if kind == b"-":
-                return ErrorReply(rest.decode())
-            if kind == b":":
-                return int(rest)
-            if kind == b"$":
-                if int(rest) < 0:
-                    return None
-                body = self.input.read(int(rest) + 2)
-                if len(body) != int(rest) + 2:
-                    raise Gone("connection closed")
-                return body[:-2]
-            if kind == b"*":
-                return None if int(rest) < 0 else [self.read() for _ in range(int(rest))]
-        except OSError as error:
-            raise Gone(error) from error
-        raise AssertionError(f"not a reply: {line!r}")
-
-    def call(self, *command):
-        self.send([command])
-        reply = self.read()
-        if isinstance(reply, ErrorReply):
-            raise reply
-        return reply
-
-    def close(self):
-        self.input.close()
-        self.socket.close()
+def connect(port):
+    return Client(("127.0.0.1", port), timeout=20)
 
 
 class Model:
@@ -223,7 +159,7 @@ class Writer(threading.Thread):
 
     def run(self):
         try:
-            connection = Connection(self.port)
+            connection = connect(self.port)
             connection.call("SELECT", 2 * self.number)
             while True:
                 wires = []
@@ -267,7 +203,7 @@ class Ticker(threading.Thread):
 
     def run(self):
         try:
-            connection = Connection(self.port)
+            connection = connect(self.port)
             connection.call("SELECT", TICK_DATABASE)
             while True:
                 self.sent += 1
@@ -286,7 +222,7 @@ class Reader(threading.Thread):
 
     def run(self):
         try:
-            connection = Connection(self.port)
+            connection = connect(self.port)
             connection.call("SELECT", TICK_DATABASE)
             while True:
                 self.seen = int(connection.call("GET", "tick") or 0)
@@ -294,47 +230,8 @@ class Reader(threading.Thread):
             pass
 
 
-class Server:
-    def __init__(self, binary, directory, port, crash_at=None):
-        self.port = port
-        environment = dict(os.environ)
-        environment.pop("TORC_CRASH_AT", None)
-        if crash_at:
-            environment["TORC_CRASH_AT"] = crash_at
-        self.output = open(os.path.join(directory, "..", "server.log"), "ab")
-        self.process = subprocess.Popen(
-            [binary, "--port", str(port), "--dir", directory, "--appendonly", "yes", "--appendfsync", "everysec",
-             "--segment-size", "1mb", "--compaction-max-space-percent", "110", "--io-threads", "2"],
-            env=environment, stdout=self.output, stderr=subprocess.STDOUT)
-
-    def wait_ready(self, seconds=60):
-        """True when it serves; False when it died before."""
-        deadline = time.monotonic() + seconds
-        while time.monotonic() < deadline:
-            if self.process.poll() is not None:
-                return False
-            try:
-                connection = Connection(self.port)
-                try:
-                    connection.call("GET", "probe")
-                    return True
-                except ErrorReply:
-                    pass
-                finally:
-                    connection.close()
-            except Gone:
-                pass
-            time.sleep(0.02)
-        raise AssertionError("the server does not come up")
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-        self.output.close()
-
-
 def dump(port, number):
-    connection = Connection(port)
+    connection = connect(port)
     databases = []
     for db in (2 * number, 2 * number + 1):
         connection.call("SELECT", db)
@@ -381,12 +278,12 @@ def check(port, writer):
 
 class Run:
     def __init__(self, arguments):
-        self.binary = arguments.server
         self.root = tempfile.mkdtemp(prefix="torc-crash-")
-        self.port = free_port()
         self.random = random.Random(arguments.seed)
-        self.server = None
-        self.directory = os.path.join(self.root, "data")
+        self.server = Node(arguments.server, self.root, "server", [
+            "--appendonly", "yes", "--appendfsync", "everysec", "--segment-size", "1mb",
+            "--compaction-max-space-percent", "110", "--io-threads", "2"])
+        self.port, self.directory = self.server.port, self.server.directory
         self.begin_empty()
 
     def begin_empty(self):
@@ -395,6 +292,11 @@ class Run:
         self.models = [Model() for _ in range(WRITERS)]
         self.sequences = [0] * WRITERS
         self.tick = 0
+
+    def start(self, crash_at=None):
+        """True when it serves; False when it died before."""
+        self.server.prefix = ["env", f"TORC_CRASH_AT={crash_at}" if crash_at else "--unset=TORC_CRASH_AT"]
+        return self.server.start().comes_up("GET probe")
 
     def stored_bytes(self):
         return sum(entry.stat().st_size for entry in os.scandir(self.directory) if entry.is_file())
@@ -405,8 +307,7 @@ class Run:
         shutil.rmtree(os.path.join(self.directory, "backups"), ignore_errors=True)
         if self.stored_bytes() > MOST_BYTES:
             self.begin_empty()
-        self.server = Server(self.binary, self.directory, self.port, crash_at)
-        reached = not self.server.wait_ready()
+        reached = not self.start(crash_at)
         writers = []
         ticker = reader = None
         if not reached:
@@ -441,7 +342,7 @@ class Run:
 
     def backup(self):
         try:
-            connection = Connection(self.port)
+            connection = connect(self.port)
             connection.send([("BGSAVE",)])
             connection.read()
             connection.close()
@@ -450,10 +351,9 @@ class Run:
 
     def verify(self, writers, ticker, reader):
         time.sleep(SHORT_TTL_MS / 1000 + 0.05)
-        self.server = Server(self.binary, self.directory, self.port)
-        if not self.server.wait_ready():
+        if not self.start():
             raise AssertionError("the server does not start again")
-        connection = Connection(self.port)
+        connection = connect(self.port)
         connection.call("SELECT", TICK_DATABASE)
         tick = int(connection.call("GET", "tick") or 0)
         connection.close()
@@ -474,8 +374,7 @@ class Run:
         self.server.kill()
 
     def finish(self, failed):
-        if self.server and self.server.process.poll() is None:
-            self.server.kill()
+        self.server.kill()
         if failed:
             print(f"data directory and server.log kept in {self.root}")
         else:

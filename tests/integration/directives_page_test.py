@@ -8,8 +8,8 @@ import re
 import sys
 import unittest
 
-from cluster_harness import ErrorReply, as_map
-from single_server import SingleServerCase
+from harness.cases import SingleServerCase
+from harness.client import ErrorReply, as_map
 
 PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/directives.md"
 SET_BY_THE_HARNESS = {"bind", "port", "dir"}

@@ -7,7 +7,10 @@ import os
 import sys
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Workplace, wait_for
+from harness.client import ErrorReply
+from harness.cluster import PATIENT, Cluster
+from harness.node import Workplace
+from harness.wait import wait_for
 
 SERVER = ""
 

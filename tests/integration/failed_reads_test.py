@@ -9,10 +9,10 @@ import subprocess
 import sys
 import unittest
 
-from cluster_harness import Node
-from machine_faults import MachineFaults
-from single_server import SingleServerCase
-from tables_case import OPTIONS, Model, merge, table_files
+from harness.cases import SingleServerCase
+from harness.machine_faults import MachineFaults
+from harness.node import Node
+from harness.tables import OPTIONS, Model, merge, table_files
 
 TOOL = ""
 KEYS, TABLES = 120, 4

@@ -8,7 +8,9 @@ import sys
 import tempfile
 import unittest
 
-from cluster_harness import PATIENT, Cluster, Node, wait_for
+from harness.cluster import PATIENT, Cluster
+from harness.node import Node
+from harness.wait import wait_for
 
 BINARY = None
 HASHES, WITH_TTL = 40, 10
@@ -36,9 +38,7 @@ class FieldTtl(unittest.TestCase):
         self.root = self.enterContext(tempfile.TemporaryDirectory(prefix="torc-field-ttl-"))
 
     def start(self, name="node"):
-        node = Node(BINARY, self.root, name).start()
-        self.addCleanup(node.kill)
-        return node.wait_ready()
+        return self.enterContext(Node(BINARY, self.root, name))
 
     def check_eviction(self, nodes, policy):
         def only_hashes_without_ttl_are_left():

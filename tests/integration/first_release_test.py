@@ -11,8 +11,9 @@ import sys
 import time
 import unittest
 
-import server_test
-from server_test import ServerTest, free_port, until
+from harness.cases import TextServerCase
+from harness.ports import free_port
+from harness.wait import wait_for
 
 KEPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "data", "first-release")
 FAR = 4_000_000_000  # seconds: the year 2096
@@ -59,10 +60,10 @@ def fill_databases(client):
     client("SWAPDB", 3, 7)
 
 
-class FirstRelease(ServerTest):
+class FirstRelease(TextServerCase):
     def open(self, name, *arguments):
         shutil.copytree(os.path.join(KEPT, name), self.data)
-        return self.start(*arguments)
+        self.start(*arguments)
 
     def expect_all(self, client):
         for number in range(KEYS):
@@ -76,12 +77,12 @@ class FirstRelease(ServerTest):
         self.assertEqual(client("MGET", "{pair}one", "{pair}two"), ["1", "2"])
 
     def check_directory(self):
-        torc = os.path.join(os.path.dirname(server_test.SERVER), "torc")
+        torc = os.path.join(os.path.dirname(self.binary), "torc")
         checked = subprocess.run([torc, "check", self.data], capture_output=True, text=True, check=False)
         self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
 
     def test_of_a_node_on_its_own(self):
-        process = self.open("alone", *ALONE)
+        self.open("alone", *ALONE)
         with self.connect() as client:
             self.expect_all(client)
             client("SELECT", 7)
@@ -92,40 +93,38 @@ class FirstRelease(ServerTest):
             client("RPUSH", "list", *range(3000))
             self.assertEqual(client("INCR", "counter"), 43)
             self.assertEqual(client("DECR", "counter"), 42)
-        process.kill()
-        process.wait()
-        process = self.start(*ALONE)
+        self.node.kill()
+        self.start(*ALONE)
         with self.connect() as client:
             self.expect_all(client)
             self.assertEqual(client("LRANGE", "list", 2998, -1), ["2998", "2999"])
-        self.stop(process)
+        self.stop()
         self.check_directory()
 
     def test_of_a_cluster(self):
-        process = self.open("cluster", *cluster())
+        self.open("cluster", *cluster())
         with self.connect() as client:
-            until(lambda: "cluster_state:ok" in client("CLUSTER", "INFO"), what="a cluster of one")
+            wait_for("a cluster of one", lambda: "cluster_state:ok" in client("CLUSTER", "INFO"))
             self.expect_all(client)
             client("SET", "since", "then")
-        self.stop(process)
+        self.stop()
         self.start(*cluster())
         with self.connect() as client:
-            until(lambda: "cluster_state:ok" in client("CLUSTER", "INFO"), what="a cluster of one")
+            wait_for("a cluster of one", lambda: "cluster_state:ok" in client("CLUSTER", "INFO"))
             self.expect_all(client)
             self.assertEqual(client("GET", "since"), "then")
 
     def move_into_tables(self, name, *arguments):
         arguments = (*arguments, "--enable-debug-command", "yes")
-        process = self.open(name, *arguments)
+        self.open(name, *arguments)
         with self.connect() as client:
             self.assertEqual(client("DEBUG", "MERGE-TABLES"), "+OK")
-        process.kill()
-        process.wait()
-        process = self.start(*arguments)
+        self.node.kill()
+        self.start(*arguments)
         with self.connect() as client:
-            until(lambda: name == "alone" or "cluster_state:ok" in client("CLUSTER", "INFO"), what="a cluster of one")
+            wait_for("a cluster of one", lambda: name == "alone" or "cluster_state:ok" in client("CLUSTER", "INFO"))
             self.expect_all(client)
-        self.stop(process)
+        self.stop()
         self.check_directory()
 
     def test_of_a_node_on_its_own_with_tables(self):
@@ -135,34 +134,32 @@ class FirstRelease(ServerTest):
         self.move_into_tables("cluster", *cluster())
 
 
-class Maker(ServerTest):
+class Maker(TextServerCase):
     """Not a test."""
 
     def runTest(self):
         for name, arguments in (("alone", ALONE), ("cluster", cluster())):
             shutil.rmtree(os.path.join(KEPT, name), ignore_errors=True)
-            process = self.start(*arguments)
+            self.start(*arguments)
             with self.connect() as client:
                 if name == "cluster":
-                    until(lambda: "cluster_state:ok" in client("CLUSTER", "INFO"), what="a cluster of one")
+                    wait_for("a cluster of one", lambda: "cluster_state:ok" in client("CLUSTER", "INFO"))
                 fill(client)
                 if name == "alone":
                     fill_databases(client)
-            self.stop(process)
-            process = self.start(*arguments)  # recovered, and written to once more
+            self.stop()
+            self.start(*arguments)  # recovered, and written to once more
             with self.connect() as client:
-                until(lambda: client("SET", "key:1", value_of(1)) == "+OK")
+                wait_for("a write is taken", lambda: client("SET", "key:1", value_of(1)) == "+OK", pause=0.01)
                 client("BGREWRITEAOF")
                 time.sleep(1)
-            self.stop(process)
+            self.stop()
             shutil.copytree(self.data, os.path.join(KEPT, name))
             shutil.rmtree(self.data)
 
 
 if __name__ == "__main__":
-    server_test.SERVER = os.path.abspath(sys.argv[1])
+    TextServerCase.binary = os.path.abspath(sys.argv[1])
     if sys.argv[2:] == ["--make"]:
         sys.exit(not unittest.TextTestRunner().run(Maker()).wasSuccessful())
-    # Not those that it inherits: they run in server_test.py.
-    tests = sys.argv[2:] or [name for name in vars(FirstRelease) if name.startswith("test_")]
-    unittest.main(argv=[sys.argv[0], *(f"FirstRelease.{name}" for name in tests)], verbosity=2)
+    unittest.main(argv=[sys.argv[0], *sys.argv[2:]], defaultTest="FirstRelease", verbosity=2)

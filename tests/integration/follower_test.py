@@ -3,73 +3,25 @@
 
 usage: follower_test.py TORC_SERVER TORC [TEST ...]
 """
+import itertools
 import os
-import pathlib
 import random
 import shutil
-import socket
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 import unittest
 
 import redis
 
-from import_test import FUNCTION, content, fill
-from ports import free_port
+from harness.redis_py import RedisPyCase
+from harness.wait import wait_for
+from proxies import CuttingProxy
+from sample_data import FUNCTION, content, fill
 
 TORC_SERVER = TORC = None
 SEED = int(os.environ.get("SEED", random.SystemRandom().randrange(10**9)))
-
-
-class Proxy:
-    """A port that passes bytes on to another one, until it's told to cut its connections."""
-
-    def __init__(self, target):
-        self.target = target
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self.listener.getsockname()[1]
-        self.sockets = []
-        threading.Thread(target=self.accept, daemon=True).start()
-
-    def accept(self):
-        while True:
-            try:
-                near, _ = self.listener.accept()
-            except OSError:
-                return
-            far = socket.create_connection(("127.0.0.1", self.target))
-            self.sockets += [near, far]
-            for pair in ((near, far), (far, near)):
-                threading.Thread(target=self.pump, args=pair, daemon=True).start()
-
-    @staticmethod
-    def pump(source, sink):
-        try:
-            while piece := source.recv(65536):
-                sink.sendall(piece)
-        except OSError:
-            pass
-        for end in (source, sink):
-            try:
-                end.shutdown(socket.SHUT_RDWR)
-            except OSError:
-                pass
-
-    def cut(self):
-        for each in self.sockets:
-            try:
-                each.shutdown(socket.SHUT_RDWR)
-            except OSError:
-                pass
-            each.close()
-        self.sockets = []
-
-    def close(self):
-        self.listener.close()
-        self.cut()
 
 
 class Load(threading.Thread):
@@ -182,44 +134,18 @@ class Load(threading.Thread):
             self.trouble = trouble
 
 
-class Followers(unittest.TestCase):
-    def setUp(self):
-        self.root = pathlib.Path(tempfile.mkdtemp(prefix="torc-export-"))
-        self.addCleanup(shutil.rmtree, self.root)
-
-    def start(self, *command, snapshot=None):
-        """A server in a directory and on a port of its own, and a client once it answers."""
-        port = free_port()
-        directory = tempfile.mkdtemp(dir=self.root)
-        if snapshot is not None:
-            shutil.copy(snapshot, f"{directory}/dump.rdb")
-        log = open(f"{directory}/out", "w")
-        process = subprocess.Popen([*command, "--port", str(port), "--dir", directory], stdout=log, stderr=log)
-        self.addCleanup(log.close)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        client = redis.Redis(port=port)
-        client.process, client.directory, client.port = process, directory, port
-        end = time.monotonic() + 60
-        while time.monotonic() < end and process.poll() is None:
-            try:
-                if client.dbsize() is not None:
-                    return client
-            except redis.exceptions.RedisError:
-                time.sleep(0.01)
-        self.fail(f"{command[0]} doesn't answer: " + open(f"{directory}/out").read()[-2000:])
+class Followers(RedisPyCase):
+    numbers = itertools.count()
 
     def torc(self, *options):
-        return self.start(TORC_SERVER, *options)
+        return self.serve(TORC_SERVER, f"torc{next(self.numbers)}", *options)
 
     def redis(self, *options, snapshot=None):
-        return self.start("redis-server", "--save", "", *options, snapshot=snapshot)
-
-    def wait_for(self, what, condition, seconds=30):
-        end = time.monotonic() + seconds
-        while not condition():
-            self.assertLess(time.monotonic(), end, f"no {what}; seed {SEED}")
-            time.sleep(0.02)
+        name = f"redis{next(self.numbers)}"
+        if snapshot is not None:
+            (self.root / name).mkdir()
+            shutil.copy(snapshot, self.root / name / "dump.rdb")
+        return self.serve("redis-server", name, "--save", "", *options)
 
     def assert_same(self, torc, other):
         """Every key by type, content and expiry. What expires meanwhile doesn't count."""
@@ -244,7 +170,7 @@ class Followers(unittest.TestCase):
         torc = self.torc("--repl-backlog-size", "8mb", "--io-threads", "2")
         fill(torc, random.Random(SEED))
         follower = self.redis("--repl-backlog-size", "8mb")
-        proxy = Proxy(torc.port)
+        proxy = CuttingProxy(torc.port)
         self.addCleanup(proxy.close)
         loads = [Load(torc.port, SEED + number) for number in range(3)]
         for load in loads:
@@ -252,14 +178,18 @@ class Followers(unittest.TestCase):
         follower.execute_command("REPLICAOF", "127.0.0.1", proxy.port)
         generator = random.Random(SEED)
         for _ in range(4):
-            self.wait_for("link", lambda: follower.info("replication")["master_link_status"] == "up")
+            wait_for("link", lambda: follower.info("replication")["master_link_status"] == "up")
             time.sleep(generator.uniform(0.1, 1.0))
             proxy.cut()
+        for load in loads:  # a late FLUSHDB would leave few keys to compare
+            load.empties = False
         for load in loads:
+            goal = load.increments + 30
+            wait_for("more writes", lambda: load.trouble or load.increments >= goal, pause=0.01)
             load.stopping = True
             load.join()
             self.assertIsNone(load.trouble)
-        self.wait_for("link", lambda: follower.info("replication")["master_link_status"] == "up")
+        wait_for("link", lambda: follower.info("replication")["master_link_status"] == "up")
         # Whatever came before this write has arrived with it.
         torc.set("last", 1)
         self.assertEqual(torc.wait(1, 20000), 1)
@@ -293,20 +223,20 @@ class Followers(unittest.TestCase):
         torc = self.torc()
         write("early")
         follower = self.torc("--replicaof", "127.0.0.1", str(torc.port))  # Debian's redis-server is too old
-        self.wait_for("the first snapshot", lambda: expiry("early") == [at_ms, -1])
+        wait_for("the first snapshot", lambda: expiry("early") == [at_ms, -1])
         torc.config_set("repl-field-expiry", "yes")
         write("between")
-        self.wait_for("expiry by a new snapshot", lambda: expiry("between") == [at_ms, -1])
+        wait_for("expiry by a new snapshot", lambda: expiry("between") == [at_ms, -1])
         write("late")
-        self.wait_for("expiry by the stream", lambda: expiry("late") == [at_ms, -1])
+        wait_for("expiry by the stream", lambda: expiry("late") == [at_ms, -1])
 
     def test_expired_fields_leave_a_replica_that_knows_no_field_expiry(self):
         torc = self.torc()
         follower = self.redis("--replicaof", "127.0.0.1", str(torc.port))
         torc.hset("h", mapping={f"f{n}": "v" * 20 for n in range(1000)})
-        self.wait_for("first copy", lambda: follower.hlen("h") == 1000)
+        wait_for("first copy", lambda: follower.hlen("h") == 1000, ignoring=redis.BusyLoadingError)
         torc.execute_command("HPEXPIRE", "h", 100, "FIELDS", 999, *(f"f{n}" for n in range(1, 1000)))
-        self.wait_for("removal", lambda: follower.hlen("h") == 1)
+        wait_for("removal", lambda: follower.hlen("h") == 1)
         self.assertTrue(follower.hexists("h", "f0"))
 
     def test_a_file_of_functions(self):
@@ -335,13 +265,13 @@ class Followers(unittest.TestCase):
             if is_exact:
                 self.assert_same(torc, loaded)
             loaded.shutdown(nosave=True)
-        torc.process.terminate()
-        torc.process.wait()
+        torc.node.terminate()
         at_rest = f"{self.root}/rest.rdb"
-        subprocess.run([TORC, "export", at_rest, "--from", torc.directory], check=True, capture_output=True)
+        subprocess.run([TORC, "export", at_rest, "--from", torc.node.directory], check=True, capture_output=True)
         subprocess.run(["redis-check-rdb", at_rest], check=True, capture_output=True)
 
 
 if __name__ == "__main__":
     TORC_SERVER, TORC = sys.argv[1:3]
+    print(f"SEED={SEED}", flush=True)
     unittest.main(argv=[sys.argv[0], *sys.argv[3:]])

@@ -7,8 +7,10 @@ import contextlib
 import sys
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Workplace, wait_for
-from freeze_test import tag_of
+from harness.client import ErrorReply
+from harness.cluster import PATIENT, Cluster, tag_of
+from harness.node import Workplace
+from harness.wait import wait_for
 
 SERVER = None
 RENAMES = ["--rename-command", "slowlog", "", "--rename-command", "latency", "lag", "--rename-command", "eval", "lua",

@@ -6,7 +6,8 @@ usage: founding_test.py SERVER [unittest arguments]
 import sys
 import unittest
 
-from cluster_harness import Node, Workplace, wait_for
+from harness.node import Node, Workplace
+from harness.wait import wait_for
 
 SERVER = sys.argv.pop(1)
 

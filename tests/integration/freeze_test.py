@@ -10,7 +10,9 @@ import sys
 import threading
 import time
 
-from cluster_harness import Cluster, ErrorReply, Gone, Workplace
+from harness.client import ErrorReply, Gone
+from harness.cluster import Cluster, tag_of
+from harness.node import Workplace
 
 CLIENTS = 30
 # Seconds. A node is suspected from 0.43 on, and notices a pause from 0.5 on.
@@ -19,17 +21,6 @@ SHORT = [0.44, 0.46, 0.47, 0.48, 0.49, 0.52]
 # and a suspect is declared down after about 1.5.
 FULL = [ms / 1000 for ms in [*range(300, 701, 10), *range(420, 551, 5), 150, 950, 1000, 1050, 1400, 1500, 1600, 1950,
                              2000, 2050]]
-
-
-def tag_of(node, prefix):
-    """A hash tag whose first owner is this node."""
-    ranges = [(first, last) for first, last, owner, *_ in node.call("CLUSTER", "SLOTS") if owner[1] == node.port]
-    for number in range(1000):
-        tag = f"{{{prefix}:{number}}}"
-        slot = node.call("CLUSTER", "KEYSLOT", tag)
-        if any(first <= slot <= last for first, last in ranges):
-            return tag
-    raise AssertionError(f"{node.name} is the first owner of nothing")
 
 
 def compete(node, patience, tag, began, stop, given):

@@ -3,85 +3,34 @@
     full_disk_test.py path/to/torc-server [test names ...]
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import re
-import resource
-import shutil
-import signal
 import subprocess
 import sys
-import tempfile
 import time
 import unittest
 from typing import Any
 
-import server_test
-from ending_test_case import EndingTestCase
-from server_test import Connection, free_port, until
+from harness.cases import TextServerCase
+from harness.wait import wait_for
 
-SERVER = ""
 MEGABYTE = 1 << 20
 VALUE = "x" * 100_000
 
 
-class FullDiskTest(EndingTestCase):
-    def setUp(self) -> None:
-        self.directory = tempfile.mkdtemp(prefix="torc-full-disk-test-")
-        self.disk = os.path.join(self.directory, "disk")
-        self.log = os.path.join(self.directory, "log")
-        self.port = 0
-        self.process: subprocess.Popen[bytes] | None = None
-        os.mkdir(self.disk)
-
-    def tearDown(self) -> None:
-        if self.process is not None and self.process.poll() is None:
-            self.process.kill()
-            self.process.wait()
-        if os.path.ismount(self.disk):
-            subprocess.run(["umount", self.disk], check=True)
-
-    def ended(self, failed: bool) -> None:
-        if failed and os.path.exists(self.log):
-            print(f"--- {self.id()}: the server's log\n{self.log_text()}", file=sys.stderr)
-        shutil.rmtree(self.directory, ignore_errors=True)
-
+class FullDiskTest(TextServerCase):
     def mount(self, megabytes: int) -> None:
-        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={megabytes}m", "torc-test", self.disk], check=True)
+        os.mkdir(self.data)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={megabytes}m", "torc-test", self.data], check=True)
+        self.addCleanup(subprocess.run, ["umount", self.data], check=True)
 
-    def start(self, *arguments: str, **options: Any) -> None:
-        self.port = free_port()
-        self.process = subprocess.Popen(
-            [SERVER, "--port", str(self.port), "--dir", self.disk, "--logfile", self.log, "--segment-size", "4mb",
-             "--appendonly", "yes", *arguments], **options)
-        until(self.answers, 60, "the server answers")
-
-    def answers(self) -> bool:
-        """PING tells of a full disk as well, so it isn't asked."""
-        try:
-            with Connection(self.port) as connection:
-                return isinstance(connection("DBSIZE"), int)
-        except OSError:
-            return False
-
-    def stop(self) -> None:
-        assert self.process is not None
-        self.process.send_signal(signal.SIGTERM)
-        self.assertEqual(self.process.wait(30 * server_test.SLOW), 0)
-
-    def connect(self) -> Connection:
-        connection = Connection(self.port)
-        self.addCleanup(connection.close)
-        return connection
-
-    def log_text(self) -> str:
-        with open(self.log, encoding="utf-8", errors="replace") as log:
-            return log.read()
+    def start(self, *arguments: str, **where: Any) -> None:
+        """PING fails on a full disk, so DBSIZE tells when the server is up."""
+        super().start("--segment-size", "4mb", "--appendonly", "yes", *arguments, probe="DBSIZE", **where)
 
     def free_bytes(self) -> int:
-        disk = os.statvfs(self.disk)
+        disk = os.statvfs(self.data)
         return disk.f_bavail * disk.f_frsize
 
     def test_dead_data_never_fills_it(self) -> None:
@@ -121,7 +70,7 @@ class FullDiskTest(EndingTestCase):
         client = self.connect()
         self.assertEqual(client("DBSIZE"), count + small - 2)
         self.assertEqual(client("FLUSHALL"), "+OK")
-        until(lambda: client("SET", "new", VALUE) == "+OK", what="writes go on")
+        wait_for("writes go on", lambda: client("SET", "new", VALUE) == "+OK")
         self.assertEqual(client("PING"), "+PONG")
 
     def test_another_programs_files_fill_it(self) -> None:
@@ -130,9 +79,9 @@ class FullDiskTest(EndingTestCase):
         client = self.connect()
         for i in range(50):
             self.assertEqual(client("SET", f"key:{i}", VALUE), "+OK")
-        reserve = os.path.join(self.disk, "RESERVE")
-        until(lambda: os.path.exists(reserve) and os.path.getsize(reserve) > 0, what="the reserve")
-        ballast = os.path.join(self.disk, "ballast")
+        reserve = os.path.join(self.data, "RESERVE")
+        wait_for("the reserve", lambda: os.path.exists(reserve) and os.path.getsize(reserve) > 0)
+        ballast = os.path.join(self.data, "ballast")
         with open(ballast, "wb") as file:
             while True:
                 try:
@@ -140,7 +89,7 @@ class FullDiskTest(EndingTestCase):
                     break
                 except OSError as error:  # the server has taken some since the look
                     self.assertEqual(error.errno, errno.ENOSPC)
-        until(lambda: client("SET", "more", VALUE).startswith("-MISCONF "), what="a refusal")
+        wait_for("a refusal", lambda: client("SET", "more", VALUE).startswith("-MISCONF "))
         for i in range(40):
             self.assertEqual(client("DEL", f"key:{i}"), 1)
         self.stop()
@@ -150,15 +99,12 @@ class FullDiskTest(EndingTestCase):
         self.assertEqual(client("FLUSHDB"), "+OK")
         # It says so once, not with every attempt.
         time.sleep(1.5)
-        self.assertLessEqual(len(re.findall("disk is full", self.log_text())), 2)
+        self.assertLessEqual(len(re.findall("disk is full", self.node.log_text())), 2)
         os.remove(ballast)
-        until(lambda: client("SET", "more", VALUE) == "+OK", what="writes go on")
+        wait_for("writes go on", lambda: client("SET", "more", VALUE) == "+OK")
 
     def test_a_file_size_limit_refuses_writes_and_spares_the_server(self) -> None:
-        def limit() -> None:
-            resource.setrlimit(resource.RLIMIT_FSIZE, (MEGABYTE, MEGABYTE))
-
-        self.start(preexec_fn=limit)
+        self.start(prefix=["prlimit", f"--fsize={MEGABYTE}"])
         client = self.connect()
         replies = {client("SET", f"key:{i}", VALUE).split()[0] for i in range(20)}
         self.assertEqual(replies - {"-INDOUBT"}, {"+OK", "-MISCONF"})
@@ -166,7 +112,7 @@ class FullDiskTest(EndingTestCase):
 
 
 if __name__ == "__main__":
-    SERVER = os.path.abspath(sys.argv[1])
-    if re.search(r"/(asan|tsan|dev)/", SERVER):
-        server_test.SLOW = 4
+    FullDiskTest.binary = os.path.abspath(sys.argv[1])
+    if re.search(r"/(asan|tsan|dev)/", FullDiskTest.binary):
+        FullDiskTest.stop_seconds *= 4
     unittest.main(argv=[sys.argv[0], *sys.argv[2:]], verbosity=2)

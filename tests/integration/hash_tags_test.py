@@ -7,8 +7,9 @@ import sys
 import time
 import unittest
 
-from cluster_harness import PATIENT, Cluster, wait_for
-from single_server import SingleServerCase
+from harness.cases import SingleServerCase
+from harness.cluster import PATIENT, Cluster
+from harness.wait import wait_for
 
 CACHE = ["--maxmemory", "32mb", "--maxmemory-policy", "allkeys-lru", "--io-threads", "1"]
 VALUE = b"v" * 8000

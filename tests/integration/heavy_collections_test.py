@@ -9,8 +9,10 @@ import itertools
 import threading
 import time
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Workplace
-from cluster_test import check_equal, insist
+from harness.client import ErrorReply
+from harness.cluster import PATIENT, Cluster, check_equal, insist
+from harness.node import Workplace
+from harness.wait import wait_for
 
 JOBS, JOB = 8000, b"j" * 10_000
 
@@ -77,7 +79,7 @@ def play(cluster, members):
         second.call("TORC.DRAIN")
         cluster.remove(second)
         settle(cluster, cluster.nodes[-1], "drained")
-    cluster.wait_for("the hand-off", lambda: second.info("cluster")["hints_pending"] == "0")
+    wait_for("the hand-off", lambda: second.info("cluster")["hints_pending"] == "0")
     second.kill()
     check_equal(cluster)
     assert acknowledged

@@ -4,120 +4,53 @@
 usage: import_test.py TORC_SERVER TORC [TEST ...]
 """
 import os
-import pathlib
 import random
 import shutil
 import signal
 import subprocess
 import sys
-import tempfile
-import time
 import unittest
 
 import redis
 
-from ports import free_port
+from harness.redis_py import RedisPyCase
+from harness.wait import wait_for
+from sample_data import content, fill, framed
 
 TORC_SERVER = TORC = None
-FUNCTION = "#!lua name=greeter\nredis.register_function('greet', function(keys, args) return 'hello ' .. args[1] end)"
 
 
-def fill(client, generator):
-    """Keys of every type, small and large, with and without expiry."""
-    pipe = client.pipeline(transaction=False)
-    for number in range(300):
-        size = generator.choice((1, 10, 300, 2000) if number % 10 == 0 else (1, 5))
-        word = "".join(generator.choices("abcdef \0\xff", k=generator.randrange(40)))
-        items = [f"{word}{i}" for i in range(size)]
-        pipe.set(f"string:{number}", word * size if number % 3 else number)
-        pipe.rpush(f"list:{number}", *items)
-        pipe.sadd(f"set:{number}", *(items if number % 2 else range(size)))
-        pipe.hset(f"hash:{number}", mapping={item: word for item in items})
-        pipe.zadd(f"zset:{number}", {item: generator.uniform(-9, 9) for item in items})
-        pipe.xadd(f"stream:{number}", {"word": word, "number": number})
-        if number % 5 == 0:
-            pipe.pexpire(f"list:{number}", 10**8 + number)
-    pipe.execute()
-    client.xgroup_create("stream:1", "workers", 0)
-    client.xreadgroup("workers", "ann", {"stream:1": ">"})
-    client.pfadd("visitors", *range(1000))
-    client.execute_command("FUNCTION", "LOAD", FUNCTION)
-    redis.Redis(port=client.connection_pool.connection_kwargs["port"], db=3).set("elsewhere", "x")
-
-
-def content(client, key):
-    kind = client.type(key)
-    reads = {
-        b"string": lambda: client.get(key), b"list": lambda: client.lrange(key, 0, -1),
-        b"set": lambda: client.smembers(key), b"hash": lambda: client.hgetall(key),
-        b"zset": lambda: client.zrange(key, 0, -1, withscores=True),
-        b"stream": lambda: (client.xrange(key), client.xinfo_groups(key),
-                            client.xinfo_stream(key)["last-generated-id"]),
-    }
-    return kind, reads[kind](), client.execute_command("PEXPIRETIME", key)
-
-
-def framed(*commands):
-    return "".join(f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
-                   for words in map(str.split, commands)).encode()
-
-
-class Import(unittest.TestCase):
-    def setUp(self):
-        self.root = pathlib.Path(tempfile.mkdtemp(prefix="torc-import-"))
-        self.addCleanup(shutil.rmtree, self.root)
-
-    def start(self, *command, **options):
-        """A server on a port of its own, and a client once it answers."""
-        port = free_port()
-        process = subprocess.Popen([*command, "--port", str(port)], stdout=subprocess.DEVNULL, **options)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.kill)
-        client = redis.Redis(port=port)
-        end = time.monotonic() + 60
-        while time.monotonic() < end and process.poll() is None:
-            try:
-                if client.dbsize() is not None:
-                    break
-            except redis.exceptions.RedisError:
-                time.sleep(0.01)
-        return process, client
-
-    def redis_server(self, directory, *options):
-        directory.mkdir()
-        return self.start("redis-server", "--dir", str(directory), *options)
-
+class Import(RedisPyCase):
     def expect_equal(self, source, target):
         keys = sorted(source.keys())
         self.assertEqual(sorted(target.keys()), keys)
         for key in keys:
             self.assertEqual(content(target, key), content(source, key), key)
-        port = target.connection_pool.connection_kwargs["port"]
+        port = target.port
         self.assertEqual(redis.Redis(port=port, db=3).get("elsewhere"), b"x")
         self.assertEqual(target.execute_command("FCALL", "greet", 0, "Ann"), b"hello Ann")
 
     def test_a_snapshot_is_read_at_the_first_start(self):
-        _, source = self.redis_server(self.root / "redis", "--save", "")
+        source = self.serve("redis-server", "redis", "--save", "")
         fill(source, random.Random(1))
         source.save()
         ours = self.root / "ours"
         ours.mkdir()
         shutil.copy(self.root / "redis/dump.rdb", ours)
-        process, target = self.start(TORC_SERVER, "--dir", str(ours))
+        target = self.serve(TORC_SERVER, "ours")
         self.expect_equal(source, target)
         # What has been changed since isn't brought back.
         target.delete("string:1")
-        process.terminate()
-        process.wait()
-        _, again = self.start(TORC_SERVER, "--dir", str(ours))
+        target.node.terminate()
+        again = self.serve(TORC_SERVER, "ours")
         self.assertEqual(again.exists("string:1", "string:2"), 1)
 
     def test_append_only_files_too(self):
-        _, source = self.redis_server(self.root / "redis", "--save", "", "--appendonly", "yes")
+        source = self.serve("redis-server", "redis", "--save", "", "--appendonly", "yes")
         fill(source, random.Random(2))
         source.bgrewriteaof()
-        while any(source.info("persistence")[f"aof_rewrite_{state}"] for state in ("in_progress", "scheduled")):
-            time.sleep(0.02)
+        wait_for("the rewrite ends", lambda: not any(source.info("persistence")[f"aof_rewrite_{state}"]
+                                                     for state in ("in_progress", "scheduled")))
         with source.pipeline(transaction=True) as pipe:
             pipe.set("later", 1).incr("later").rpush("list:1", "more").execute()
         source.config_set("appendfsync", "always")
@@ -127,7 +60,7 @@ class Import(unittest.TestCase):
         newest = max((ours / "appendonlydir").glob("*.incr.aof"), key=os.path.getmtime)
         with open(newest, "ab") as file:
             file.write(b"*3\r\n$3\r\nSET\r\n$4\r\ncut")  # as a crash leaves it
-        _, target = self.start(TORC_SERVER, "--dir", str(ours))
+        target = self.serve(TORC_SERVER, "ours")
         self.expect_equal(source, target)
 
     def test_nothing_expires_in_the_middle_of_an_append_only_file(self):
@@ -136,9 +69,9 @@ class Import(unittest.TestCase):
             + framed("INCR meanwhile") * 500_000
             + framed("PEXPIREAT session 4102444800000", "PERSIST kept", "INCR limit",
                      "SET old a PXAT 4102444800001", "RENAME old new", "MOVE new 5"))
-        _, at_its_start = self.start(TORC_SERVER, "--dir", str(self.root))
-        _, running = self.start(TORC_SERVER, "--dir", str(self.root / "running"))
-        port = running.connection_pool.connection_kwargs["port"]
+        at_its_start = self.serve(TORC_SERVER, "started", "--dir", self.root)
+        running = self.serve(TORC_SERVER, "running")
+        port = running.port
         shutil.copy(self.root / "appendonly.aof", self.root / "misnamed.rdb")
         subprocess.run([TORC, "import", "misnamed.rdb", "--to", f"127.0.0.1:{port}"], cwd=self.root, check=True,
                        capture_output=True)
@@ -149,12 +82,11 @@ class Import(unittest.TestCase):
             self.assertEqual(target.execute_command("PEXPIRETIME", "new"), 4102444800001)
 
     def test_into_a_running_server(self):
-        _, source = self.redis_server(self.root / "redis", "--save", "")
+        source = self.serve("redis-server", "redis", "--save", "")
         fill(source, random.Random(3))
         source.save()
-        (self.root / "ours").mkdir()
-        _, target = self.start(TORC_SERVER, "--dir", str(self.root / "ours"))
-        port = target.connection_pool.connection_kwargs["port"]
+        target = self.serve(TORC_SERVER, "ours")
+        port = target.port
         done = subprocess.run([TORC, "import", str(self.root / "redis/dump.rdb"), "--to", f"127.0.0.1:{port}"],
                               text=True, capture_output=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
@@ -166,10 +98,9 @@ class Import(unittest.TestCase):
                                   env={**os.environ, **variables})
             return done.returncode, done.stdout + done.stderr
 
-        (self.root / "ours").mkdir()
-        _, target = self.start(TORC_SERVER, "--dir", str(self.root / "ours"))
+        target = self.serve(TORC_SERVER, "ours")
         target.config_set("requirepass", "secret")
-        address = f"127.0.0.1:{target.connection_pool.connection_kwargs['port']}"
+        address = f"127.0.0.1:{target.port}"
         for words in (["export", "file", "--from", address], ["import", "file", "--to", address], ["drain", address]):
             for variables in ({}, {"REDISCLI_AUTH": "wrong"}):
                 code, text = said(*words, **variables)
@@ -184,14 +115,12 @@ class Import(unittest.TestCase):
         commands = self.root / "increments.aof"
         commands.write_bytes(framed("SELECT 3", "MSETEX 1 renewed a PXAT 1000", "SET later a PXAT 4102444800000")
                              + framed("INCR count") * increments + framed("PERSIST renewed"))
-        (self.root / "ours").mkdir()
-        _, target = self.start(TORC_SERVER, "--dir", str(self.root / "ours"))
-        port = target.connection_pool.connection_kwargs["port"]
+        target = self.serve(TORC_SERVER, "ours")
+        port = target.port
         counter = redis.Redis(port=port, db=3)
         command = [TORC, "import", str(commands), "--to", f"127.0.0.1:{port}"]
         first = subprocess.Popen(command, cwd=self.root, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        while not counter.exists("count"):
-            time.sleep(0.001)
+        wait_for("the import begins", lambda: counter.exists("count"), pause=0.001)
         first.send_signal(signal.SIGINT)
         said = "".join(first.communicate(timeout=60))
         self.assertNotEqual(first.returncode, 0)
@@ -207,18 +136,18 @@ class Import(unittest.TestCase):
             self.assertEqual(counter.get("renewed"), b"a")
 
     def test_a_damaged_file_stops_the_start_until_it_is_mended(self):
-        _, source = self.redis_server(self.root / "redis", "--save", "")
+        source = self.serve("redis-server", "redis", "--save", "")
         fill(source, random.Random(4))
         source.save()
         whole = (self.root / "redis/dump.rdb").read_bytes()
         ours = self.root / "ours"
         ours.mkdir()
         (ours / "dump.rdb").write_bytes(whole[:len(whole) // 2])
-        process, _ = self.start(TORC_SERVER, "--dir", str(ours), "--logfile", str(ours / "log"))
+        process = self.new_node(TORC_SERVER, "ours", "--logfile", ours / "log").start().process
         self.assertEqual(process.wait(60), 1)
         self.assertRegex((ours / "log").read_text(encoding="utf-8"), r"dump\.rdb: damaged near byte \d+")
         (ours / "dump.rdb").write_bytes(whole)
-        _, target = self.start(TORC_SERVER, "--dir", str(ours))
+        target = self.serve(TORC_SERVER, "ours")
         self.expect_equal(source, target)
 
 

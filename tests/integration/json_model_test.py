@@ -11,8 +11,8 @@ import random
 import sys
 import unittest
 
-from cluster_harness import ErrorReply
-from single_server import SingleServerCase
+from harness.cases import SingleServerCase
+from harness.client import ErrorReply
 
 ROUNDS, SEED = 3000, 1
 NAMES = "abc"

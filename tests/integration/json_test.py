@@ -10,11 +10,12 @@ import shutil
 import sys
 import unittest
 
-import tables_case
-from cluster_harness import PATIENT, Cluster, ErrorReply, Node, Workplace, wait_for
-from ending_test_case import EndingTestCase
-from single_server import SingleServerCase
-from tables_case import checked, figure
+from harness.cases import EndingTestCase, SingleServerCase
+from harness.client import ErrorReply, checked
+from harness.cluster import PATIENT, Cluster
+from harness.node import Workplace, figure
+from harness.wait import wait_for
+from harness import tables
 
 SERVER = None
 
@@ -87,18 +88,18 @@ class OneServer(SingleServerCase):
         self.assertTrue(model.is_in(self.connect()))
 
     def test_documents_in_tables(self):
-        self.start(*tables_case.OPTIONS)
+        self.start(*tables.OPTIONS)
         models, client = [Model("small", 30), Model("large", 1000)], self.connect()
         checked(client.pipeline([model.set() for model in models] + [("SET", "string", "@1")]))
-        tables_case.merge(self.node)
+        tables.merge(self.node)
         self.assertCountEqual(client.call("SCAN", 0, "COUNT", 10**6, "TYPE", "ReJSON-RL")[1], [b"small", b"large"])
         for model in models:
-            tables_case.merge(self.node)
+            tables.merge(self.node)
             model.run(client, 40)
             for command in [("COPY", model.key, "copy", "REPLACE"), ("RENAME", "copy", "moved"),
                             ("JSON.MSET", "small", "$.new", 1, "large", "$.new", 1),
                             ("JSON.DEL", "small", "$.new"), ("JSON.DEL", "large", "$.new")]:
-                tables_case.merge(self.node)
+                tables.merge(self.node)
                 client.call(*command)
             client.call("RESTORE", "restored", 0, client.call("DUMP", "moved"), "REPLACE")
             for key in (model.key, "moved", "restored"):
@@ -115,9 +116,7 @@ class OneServer(SingleServerCase):
                          [b"json.set", b"json.arrappend", b"json.del", b"json.del", b"json.mset"])
 
     def other_server(self, name, *options):
-        node = Node(self.binary, self.root, name, options)
-        self.addCleanup(lambda: node.process and node.kill())
-        return node
+        return self.new_node(self.binary, name, *options)
 
     def test_documents_pass_through_rdb_files_and_the_replication_stream(self):
         self.start("--rdb-on-save", "yes")
@@ -169,7 +168,7 @@ class OneServer(SingleServerCase):
 class Bounds(SingleServerCase):
     def test_costly_commands_are_refused_in_little_memory(self):
         self.start("--maxmemory", "16mb")
-        client, before = self.connect(), self.peak_bytes()
+        client, before = self.connect(), self.node.peak_bytes()
         letters, numbers = text(["".join(random.Random(1).choices("ab", k=300_000))]), text([0] * 5000)
         for document, name, *arguments, error in [
                 (text({"n" * 50_000: [0] * 50_000}), "JSON.NUMINCRBY", "$.*[*]", 1, "too many steps"),
@@ -187,7 +186,7 @@ class Bounds(SingleServerCase):
                 client.call("JSON.SET", "k", "$", document)
                 self.assertRaisesRegex(ErrorReply, error, client.call, name, "k", *arguments)
                 self.assertEqual(client.call("JSON.GET", "k").decode(), document)
-        self.assertLess(self.peak_bytes() - before, 100 << 20)
+        self.assertLess(self.node.peak_bytes() - before, 100 << 20)
 
     def test_an_array_larger_than_memory_is_trimmed_and_removed(self):
         self.start("--maxmemory", "16mb")

@@ -19,8 +19,10 @@ import unittest
 
 import yaml
 
-from cluster_harness import Client, ErrorReply, Gone, as_map, die_with_parent, wait_for
-from cluster_net import Network
+from harness.client import Client, ErrorReply, Gone, as_map
+from harness.network import Network
+from harness.node import die_with_parent
+from harness.wait import wait_for
 
 BIN = None  # the folders of the two programs, for PATH
 MANIFEST = pathlib.Path(__file__).resolve().parents[2] / "conf/kubernetes.yaml"

@@ -7,16 +7,17 @@ import errno
 import json
 import os
 import random
-import select
-import socket
 import subprocess
 import sys
-import threading
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Node, wait_for
-from machine_faults import MachineFaults
-from migrate_test import Migrations, migrate
+from harness.client import ErrorReply
+from harness.cluster import PATIENT, Cluster
+from harness.machine_faults import MachineFaults
+from harness.node import Node
+from harness.wait import wait_for
+from migrate_case import MigrateCase, migrate
+from proxies import Tripwire
 
 TOOL = None
 FAR_MS = 4_000_000_000_000
@@ -54,25 +55,7 @@ def contents(node, key):
     return hash(repr(sorted(replies[0]) if key == "set" else replies)), node.call("TTL", key) // 100_000
 
 
-class Tripwire:
-    """Stands before a target, and calls `action` once when a megabyte has passed."""
-
-    def __init__(self, target, action):
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self.listener.getsockname()[1]
-        threading.Thread(target=self.serve, args=(target, action), daemon=True).start()
-
-    def serve(self, target, action):
-        passed = 0
-        with self.listener, self.listener.accept()[0] as source, socket.create_connection(target.address) as sink:
-            while data := (ready := select.select([source, sink], [], [])[0][0]).recv(1 << 16):
-                if passed < 1 << 20 <= passed + len(data):
-                    action()
-                passed += len(data)
-                (sink if ready is source else source).sendall(data)
-
-
-class Transfers(Migrations):
+class Transfers(MigrateCase):
     def cluster(self, count, *options):
         cluster = Cluster(self.binary, self.root, [*PATIENT, *options])
         self.addCleanup(cluster.stop)
@@ -292,14 +275,14 @@ class Memory(Transfers):
         """Moves 80 MB between servers of 64 MB. The manual bounds their resident sets by 110 MB."""
         source = self.start("--maxmemory", "64mb", "--log-retention", "1h")
         self.fill([key], 20_000)
-        by_clients = self.peak_bytes() >> 20
+        by_clients = self.node.peak_bytes() >> 20
         restored, migrated = (self.other(name, "--maxmemory", "64mb") for name in ("restored", "migrated"))
         self.restore(restored)
         source.call(*migrate(migrated, key), timeout=300)
         self.assertEqual([node.call("DBSIZE") for node in (source, restored, migrated)], [0, 1, 1])
         peaks = []
         for self.node in (restored, migrated, source):
-            peaks.append(self.peak_bytes() >> 20)
+            peaks.append(self.node.peak_bytes() >> 20)
         print(f"{key}: peaks of {peaks} MB, and {by_clients} MB when a client wrote it")
         bound = 110 if key == "set" else max(by_clients, 110)
         self.assertLessEqual(max(peaks[:2] if key == "json" else peaks), bound)
@@ -323,12 +306,12 @@ class Memory(Transfers):
     def test_a_huge_empty_filter(self):
         source = self.start("--maxmemory", "64mb")
         source.call("BF.RESERVE", "bloom", 0.01, 380_000_000, timeout=170)
-        reserved = self.peak_bytes() >> 20
+        reserved = self.node.peak_bytes() >> 20
         source.call("BF.MADD", "bloom", *range(100))
         self.node = self.other("target", "--maxmemory", "64mb")
         self.node.call("RESTORE", "bloom", 0, source.call("DUMP", "bloom", timeout=170), timeout=170)
-        print(f"BF.RESERVE peaks at {reserved} MB, and RESTORE at {self.peak_bytes() >> 20} MB")
-        self.assertLessEqual(max(reserved, self.peak_bytes() >> 20), 110)
+        print(f"BF.RESERVE peaks at {reserved} MB, and RESTORE at {self.node.peak_bytes() >> 20} MB")
+        self.assertLessEqual(max(reserved, self.node.peak_bytes() >> 20), 110)
         self.assertEqual(self.node.call("BF.MEXISTS", "bloom", *range(101)), [1] * 100 + [0])
 
     def test_a_full_filter_needs_memory_only_for_its_payload(self):
@@ -338,8 +321,8 @@ class Memory(Transfers):
             source.call("BF.LOADCHUNK", "bloom", number * len(chunk) + 1, chunk)
         self.start("--maxmemory", "64mb")
         self.node.call("RESTORE", "bloom", 0, source.call("DUMP", "bloom", timeout=170), timeout=170)
-        print(f"RESTORE of 40 MB peaks at {self.peak_bytes() >> 20} MB")
-        self.assertLessEqual(self.peak_bytes() >> 20, 110)
+        print(f"RESTORE of 40 MB peaks at {self.node.peak_bytes() >> 20} MB")
+        self.assertLessEqual(self.node.peak_bytes() >> 20, 110)
         self.node.kill()
         self.node.start().wait_ready()
         for number in range(10):
@@ -350,5 +333,5 @@ for type_name in TYPES:
     setattr(Memory, f"test_{type_name}", lambda self, key=type_name: self.check_peaks(key))
 
 if __name__ == "__main__":
-    Migrations.binary, TOOL = sys.argv.pop(1), sys.argv.pop(1)
+    MigrateCase.binary, TOOL = sys.argv.pop(1), sys.argv.pop(1)
     unittest.main(verbosity=2)

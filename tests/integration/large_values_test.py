@@ -6,7 +6,7 @@ transactions. After each kill the data must be what the acknowledged commands an
 half of a value, none of another.
 At the end `torc check` must find nothing damaged, and no page that belongs to no key.
 
-usage: large_values_test.py SERVER TOOL [--rounds N] [--seconds S] [--seed N] [--port P]
+usage: large_values_test.py SERVER TOOL [--rounds N] [--seconds S] [--seed N]
 """
 import argparse
 import copy
@@ -16,9 +16,10 @@ import subprocess
 import sys
 import tempfile
 import time
-from typing import Any, Dict, List, Optional, Set, Tuple, Union
+from typing import Dict, List, Set, Tuple, Union
 
-from crash_test import Connection, ErrorReply, Gone
+from harness.client import Client, ErrorReply
+from harness.node import Node
 
 KEYS = [b"{a}1", b"{a}2", b"{a}3", b"b", b"c"]
 PIPELINE = 12
@@ -240,42 +241,9 @@ def apply_to_list(there: List[bytes], command: Command) -> None:
         there[:] = [element for element in there if element != command[3]]
 
 
-class Server:
-    def __init__(self, program: str, directory: str, port: int) -> None:
-        self.command = [program, "--port", str(port), "--dir", directory, "--appendonly", "yes", "--maxmemory", "8mb",
-                        "--maxmemory-policy", "noeviction", "--segment-size", "4mb"]
-        self.port = port
-        self.process: Optional[subprocess.Popen[bytes]] = None
-
-    def start(self) -> Connection:
-        self.process = subprocess.Popen(self.command, stdout=subprocess.DEVNULL)
-        for _ in range(1000):
-            try:
-                connection = Connection(self.port)
-                connection.send([(b"PING",)])
-                if not isinstance(connection.read(), ErrorReply):
-                    return connection
-            except Gone:
-                pass
-            time.sleep(0.02)
-        raise SystemExit("the server doesn't answer")
-
-    def end(self, kill: bool) -> None:
-        assert self.process is not None
-        if kill:
-            self.process.kill()
-        else:
-            self.process.terminate()
-        self.process.wait(60)
-
-
-def stored(connection: Connection) -> Model:
+def stored(connection: Client) -> Model:
     found: Model = {}
-
-    def ask(*words: bytes) -> Any:
-        connection.send([words])
-        return connection.read()
-
+    ask = connection.ask
     for key in ask(b"KEYS", b"*"):
         kind = bytes(ask(b"TYPE", key))
         if kind == b"list":
@@ -294,7 +262,7 @@ def stored(connection: Connection) -> Model:
     return found
 
 
-def run(connection: Connection, choice: Choice, model: Model, seconds: float, server: Server) -> List[List[Command]]:
+def run(connection: Client, choice: Choice, model: Model, seconds: float, server: Node) -> List[List[Command]]:
     """Until the time is over. `model` has what was acknowledged; the rest is returned."""
     end = time.monotonic() + seconds
     ahead = {key: copy.copy(value) for key, value in model.items()}
@@ -312,7 +280,7 @@ def run(connection: Connection, choice: Choice, model: Model, seconds: float, se
                 raise SystemExit(f"{command[:3]}: {reply}")
         for command in waiting.pop(0):
             apply(model, command)
-    server.end(kill=True)
+    server.kill()
     return waiting
 
 
@@ -342,31 +310,32 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=6)
     parser.add_argument("--seconds", type=float, default=1)
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30))
-    parser.add_argument("--port", type=int, default=28700)
     options = parser.parse_args()
     print(f"seed {options.seed}")
-    directory = tempfile.mkdtemp(prefix="torc-large-")
-    server = Server(options.server, directory, options.port)
+    root = tempfile.mkdtemp(prefix="torc-large-")
+    server = Node(options.server, root, "server", ["--appendonly", "yes", "--maxmemory", "8mb",
+                                                   "--maxmemory-policy", "noeviction", "--segment-size", "4mb"])
     choice = Choice(options.seed)
     model: Model = {}
     try:
         for _ in range(options.rounds):
-            connection = server.start()
+            connection = server.start().wait_ready().client(20)
             waiting = run(connection, choice, model, options.seconds, server)
-            connection = server.start()
+            connection = server.start().wait_ready().client(20)
             check_after_kill(stored(connection), model, waiting)
-            server.end(kill=choice.random.random() < 0.5)
+            if choice.random.random() < 0.5:
+                server.kill()
+            else:
+                server.terminate(60)
             print(f"{sum(map(len, model.values()))} elements in {len(model)} keys are right")
-        server.start()
-        server.end(kill=False)
-        checked = subprocess.run([options.tool, "check", directory], stdout=subprocess.PIPE, text=True, check=False)
+        server.start().wait_ready().terminate(60)
+        checked = subprocess.run([options.tool, "check", server.directory], stdout=subprocess.PIPE, text=True)
         print(checked.stdout)
         if checked.returncode != 0 or "belong to no key" in checked.stdout:
             sys.exit("FAILED: `torc check`")
     finally:
-        if server.process is not None and server.process.poll() is None:
-            server.process.kill()
-        shutil.rmtree(directory)
+        server.kill()
+        shutil.rmtree(root)
 
 
 if __name__ == "__main__":

@@ -8,7 +8,10 @@ import threading
 import time
 import unittest
 
-from cluster_harness import Cluster, ErrorReply, Gone, Node, Workplace, wait_for
+from harness.client import ErrorReply, Gone
+from harness.cluster import Cluster
+from harness.node import Node, Workplace
+from harness.wait import wait_for
 
 SERVER = sys.argv.pop(1)
 COUNTERS = ("a:1", "a:2", "b:1", "b:2")

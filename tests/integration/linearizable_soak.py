@@ -12,8 +12,11 @@ import subprocess
 import threading
 import time
 
-from cluster_harness import Cluster, ErrorReply, Gone, Workplace, die_with_parent, wait_for
-from cluster_net import Network
+from harness.client import ErrorReply, Gone
+from harness.cluster import Cluster
+from harness.network import Network
+from harness.node import Workplace, die_with_parent
+from harness.wait import wait_for
 
 MEMORY = {False: "12mb", True: "24mb"}  # by --sharded: 1,024 groups take 10 MB before they hold any key
 COLD_KEYS = 30_000

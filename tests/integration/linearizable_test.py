@@ -10,8 +10,11 @@ import threading
 import time
 import unittest
 
-from cluster_harness import Cluster, ErrorReply, Gone, Workplace, wait_for
-from cluster_net import Network
+from harness.client import ErrorReply, Gone
+from harness.cluster import Cluster
+from harness.network import Network
+from harness.node import Workplace
+from harness.wait import wait_for
 
 SERVER = sys.argv.pop(1)
 PIPELINE = 20

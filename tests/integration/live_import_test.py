@@ -4,7 +4,6 @@
 usage: live_import_test.py TORC_SERVER TORC [TEST ...]
 """
 import os
-import pathlib
 import random
 import re
 import signal
@@ -15,10 +14,10 @@ import unittest
 
 import redis
 
-import follow_test
-from cluster_harness import PATIENT, Cluster, Workplace
-from follow_test import CuttingProxy, about_cuts, contents
-from import_test import FUNCTION
+from harness.cluster import PATIENT, Cluster
+from follow_case import DATABASES, FollowCase, about_cuts, contents
+from proxies import CuttingProxy
+from sample_data import FUNCTION
 
 TORC_SERVER = TORC = None
 
@@ -27,9 +26,8 @@ def in_database(client, db):
     return redis.Redis(**{**client.connection_pool.connection_kwargs, "db": db})
 
 
-class Importing(follow_test.Follow):
-    """Its helpers; its tests aren't these."""
-
+class Importing(FollowCase):
+    writers = 1  # a value costs a cluster more than redis-server
     importer = None
     has_password = False
 
@@ -61,7 +59,7 @@ class Importing(follow_test.Follow):
                 and shown["slave0"]["offset"] == shown["master_repl_offset"])
 
     def expect_same(self, source):
-        theirs, ours = ({(db, key): held for db in follow_test.DATABASES
+        theirs, ours = ({(db, key): held for db in DATABASES
                          for key, held in contents(in_database(server, db)).items()}
                         for server in (source, self.target))
         self.assertEqual(ours.keys(), theirs.keys())
@@ -71,22 +69,12 @@ class Importing(follow_test.Follow):
 
     def counted(self):
         """The increments of the one writer, in all its databases."""
-        return sum(int(in_database(self.target, db).get("counter:0") or 0) for db in follow_test.DATABASES)
-
-    def write(self, source, seconds, meanwhile=lambda: time.sleep(0.1)):
-        # A value costs a cluster more than redis-server.
-        before, follow_test.WRITERS = follow_test.WRITERS, 1
-        try:
-            return super().write(source, seconds, meanwhile)
-        finally:
-            follow_test.WRITERS = before
+        return sum(int(in_database(self.target, db).get("counter:0") or 0) for db in DATABASES)
 
 
 class IntoACluster(Importing):
     def setUp(self):
-        workplace = Workplace("live-import")
-        self.root = pathlib.Path(workplace.__enter__())
-        self.addCleanup(workplace.__exit__, None, None, None)
+        super().setUp()
         cluster = Cluster(TORC_SERVER, str(self.root), PATIENT)
         self.addCleanup(cluster.stop)
         self.nodes = cluster.form(3).nodes
@@ -103,9 +91,9 @@ class IntoACluster(Importing):
         self.assertEqual(self.target.get("older"), b"stays")
         for options, count in (("--replace",), 2), ((), 3), ((), 4):
             self.begin(source.port, *options)
-            self.wait(lambda: self.is_level(source), "all is there")
+            self.wait("all is there", lambda: self.is_level(source))
             source.incr("count")
-            self.wait(lambda: self.target.get("count") == str(count).encode(), "the count")
+            self.wait("the count", lambda: self.target.get("count") == str(count).encode())
             code, said = self.end()
             self.assertEqual(code, 0, said)
         self.assertEqual(source.info("stats")["sync_full"], 1)
@@ -123,9 +111,9 @@ class IntoACluster(Importing):
             source.execute_command(*command.split())
         source.rpush("beyond a message", *(os.urandom(1 << 20) for _ in range(33)))
         self.begin(source.port)
-        self.wait(lambda: self.is_level(source), "all is there")
+        self.wait("all is there", lambda: self.is_level(source))
         source.rename("beyond a message", "in another slot")
-        self.wait(lambda: self.is_level(source), "all is there")
+        self.wait("all is there", lambda: self.is_level(source))
         self.expect_same(source)
         restores = [node.info("commandstats").get("cmdstat_restore", "calls=0").split(",")[0] for node in self.nodes]
         self.assertEqual([calls for calls in restores if calls != "calls=0"], ["calls=1"], "only the stream's groups")
@@ -137,7 +125,7 @@ class IntoACluster(Importing):
         proxy = CuttingProxy(source.port)
         self.addCleanup(proxy.close)
         self.begin(proxy.port)
-        self.wait(lambda: self.is_level(source), "the first data are there", 60)
+        self.wait("the first data are there", lambda: self.is_level(source))
         steps = [proxy.cut, lambda: self.end_and_begin(proxy.port, signal.SIGINT), proxy.cut,
                  lambda: self.end_and_begin(proxy.port, signal.SIGKILL), proxy.cut]
 
@@ -146,7 +134,7 @@ class IntoACluster(Importing):
             if steps:
                 steps.pop(0)()
         writers = self.write(source, 6, disturb)
-        self.wait(lambda: self.is_level(source), "all is there", 150)
+        self.wait("all is there", lambda: self.is_level(source), 150)
         compared = self.expect_same(source)
         code, words = self.end()
         done = self.counted()
@@ -171,7 +159,7 @@ class IntoACluster(Importing):
         for replica in (second, self.target):
             self.wait_until_equal(first, replica)
 
-        first.process.kill()
+        first.node.kill()
         second.execute_command("REPLICAOF", "NO", "ONE")
         self.target.execute_command("REPLICAOF", "127.0.0.1", second.port)
         writers += self.write(second, 0.3)
@@ -181,7 +169,7 @@ class IntoACluster(Importing):
                             f"{self.expect_same(second)} keys equal; a cut and a failover")
 
         self.target.execute_command("REPLICAOF", "127.0.0.1", self.source("stranger").port)
-        self.wait(lambda: "this cluster has keys, which are kept" in self.nodes[0].log_end(100), "the refusal")
+        self.wait("the refusal", lambda: "this cluster has keys, which are kept" in self.nodes[0].log_end(100))
         self.expect_same(second)
         self.assertRaises(redis.exceptions.ReadOnlyError, self.target.set, "mine", 1)
         self.target.execute_command("REPLICAOF", "NO", "ONE")
@@ -191,15 +179,15 @@ class IntoACluster(Importing):
 
     def begin_on_an_empty_cluster_alone(self, port):
         self.target.set("older", "stays")
-        self.wait(lambda: self.target.info("keyspace"), "this node's copy")
+        self.wait("this node's copy", lambda: self.target.info("keyspace"))
         with self.assertRaisesRegex(redis.exceptions.ResponseError, "this cluster has keys"):
             self.target.execute_command("REPLICAOF", "127.0.0.1", port)
         self.target.delete("older")
-        self.wait(lambda: not any(b"db0" in node.call("INFO", "keyspace") for node in self.nodes), "no copy")
+        self.wait("no copy", lambda: not any(b"db0" in node.call("INFO", "keyspace") for node in self.nodes))
         self.target.execute_command("REPLICAOF", "127.0.0.1", port)
-        self.wait(lambda: self.target.info("replication")["master_link_status"] == "up", "the link")
+        self.wait("the link", lambda: self.target.info("replication")["master_link_status"] == "up")
         self.nodes[1].call("REPLICAOF", "127.0.0.1", port)
-        self.wait(lambda: "only one node may replicate" in self.nodes[1].log_end(100), "the refusal")
+        self.wait("the refusal", lambda: "only one node may replicate" in self.nodes[1].log_end(100))
         self.nodes[1].call("REPLICAOF", "NO", "ONE")
 
     def expect_whole_export(self, scope, redirect):
@@ -219,24 +207,24 @@ class IntoACluster(Importing):
 class IntoOneNode(Importing):
     def setUp(self):
         super().setUp()
-        self.target = self.start(TORC_SERVER, "torc")
+        self.target = self.serve(TORC_SERVER, "torc")
         self.nodes = [self.target]
 
     def test_a_copy_from_ahead_of_the_stream_counts_once(self):
         source = self.source()
         self.begin(source.port)
         source.set("first", 1)
-        self.wait(lambda: self.target.exists("first") and self.is_level(source), "the first key")
+        self.wait("the first key", lambda: self.target.exists("first") and self.is_level(source))
         self.end()
         source.pipeline().set("count", 1, px=900).persist("count").execute()  # about to expire: brought by value
         for _ in range(300):
             source.set("between", bytes(100_000))
         source.incr("count")
         self.begin(source.port)
-        self.wait(lambda: self.target.exists("count"), "the copy")
+        self.wait("the copy", lambda: self.target.exists("count"))
         self.end_and_begin(source.port, signal.SIGINT)
         source.set("last", 1)
-        self.wait(lambda: self.target.exists("last"), "the last key")
+        self.wait("the last key", lambda: self.target.exists("last"))
         self.assertEqual(self.target.get("count"), b"2")
 
     def test_other_databases(self):
@@ -250,13 +238,11 @@ class IntoOneNode(Importing):
             self.assertEqual(ours.keys(), [b"older"])
         theirs.move("far", 3)
         self.begin(source.port, "--replace")
-        self.wait(lambda: ours.keys() == [b"far"], "the snapshot")
+        self.wait("the snapshot", lambda: ours.keys() == [b"far"])
         source.set("near", 1)
-        self.wait(lambda: self.target.exists("near"), "the stream, in its own database")
+        self.wait("the stream, in its own database", lambda: self.target.exists("near"))
 
 
 if __name__ == "__main__":
     TORC_SERVER, TORC = (os.path.abspath(path) for path in sys.argv[1:3])
-    for name in [name for name in dir(follow_test.Follow) if name.startswith("test_")]:
-        delattr(follow_test.Follow, name)
     unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)

@@ -10,7 +10,9 @@ import sys
 import tempfile
 import unittest
 
-from cluster_harness import ErrorReply, Gone, Node, wait_for
+from harness.client import ErrorReply, Gone
+from harness.node import Node
+from harness.wait import wait_for
 
 BINARY = None
 VALUE = b"v" * 20_000
@@ -24,9 +26,7 @@ class MachineLimits(unittest.TestCase):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="torc-limits-")))
 
     def start(self, prefix, *options):
-        node = Node(BINARY, self.root, "node", options, prefix=prefix).start()
-        self.addCleanup(node.kill)
-        return node.wait_ready()
+        return self.enterContext(Node(BINARY, self.root, "node", options, prefix=prefix))
 
     def start_in(self, files, *options):
         for name, text in files.items():

@@ -15,7 +15,7 @@ import sys
 import tempfile
 import unittest
 
-from cluster_net import run
+from harness.network import run
 
 PACKAGING = None
 CLONE_NEWNS = 0x20000

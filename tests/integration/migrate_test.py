@@ -4,56 +4,20 @@
 usage: migrate_test.py SERVER [TEST ...]
 """
 import os
-import select
-import shutil
 import socket
 import sys
 import threading
 import unittest
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Node, wait_for
-from single_server import SingleServerCase
+from harness.cases import SingleServerCase
+from harness.cluster import PATIENT, Cluster
+from harness.wait import wait_for
+from migrate_case import MigrateCase, migrate
+from proxies import Relay
 
 
-class Relay:
-    """Stands before a target, and holds each RESTORE back until the test lets it pass."""
-
-    def __init__(self, target):
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.port = self.listener.getsockname()[1]
-        self.arrived, self.allowed = threading.Semaphore(0), threading.Semaphore(0)
-        threading.Thread(target=self.serve, args=(target,), daemon=True).start()
-
-    def serve(self, target):
-        with self.listener, self.listener.accept()[0] as source, socket.create_connection(target.address) as sink:
-            while data := (ready := select.select([source, sink], [], [])[0][0]).recv(1 << 16):
-                if ready is source and b"RESTORE" in data:
-                    self.arrived.release()
-                    self.allowed.acquire()
-                (sink if ready is source else source).sendall(data)
-
-    def await_restore(self):
-        assert self.arrived.acquire(timeout=30), "no RESTORE came"
-
-
-def migrate(target, key, *options, db=0, timeout_ms=20_000):
-    return ("MIGRATE", "127.0.0.1", target.port, key, db, timeout_ms, *options)
-
-
-class Migrations(SingleServerCase):
+class Migrations(MigrateCase):
     """The checks that hold for any source. `self.node` receives MIGRATE."""
-
-    def other(self, name, *options, binary=None, login=()):
-        node = Node(binary or self.binary, self.root, name, [str(option) for option in options], login=login)
-        self.addCleanup(node.kill)
-        return node.start().wait_ready()
-
-    def redis(self, *options, login=()):
-        return self.other("redis", "--save", "", *options, binary=shutil.which("redis-server"), login=login)
-
-    def fails(self, text, *command):
-        with self.assertRaisesRegex(ErrorReply, text):
-            self.node.call(*command)
 
     def check_types_and_options(self, target):
         client = self.connect()

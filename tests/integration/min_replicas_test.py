@@ -9,7 +9,9 @@ import subprocess
 import sys
 import unittest
 
-from cluster_harness import ErrorReply, Node, Workplace, wait_for
+from harness.client import ErrorReply
+from harness.node import Node, Workplace
+from harness.wait import wait_for
 
 SERVER = None
 OPTIONS = ["--min-replicas-to-write", "1", "--min-replicas-max-lag", "2", "--repl-diskless-sync-delay", "0"]

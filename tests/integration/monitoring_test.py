@@ -18,8 +18,12 @@ import sys
 import tempfile
 import unittest
 
+from harness.client import ErrorReply, as_map
+from harness.cluster import PATIENT, Cluster
+from harness.node import Node
+from harness.ports import free_port
+from harness.wait import wait_for
 from browser import Browser, find_chromium
-from cluster_harness import PATIENT, Cluster, ErrorReply, Node, as_map, free_port
 
 LABEL = r'[a-z]+="([^"\\\n]|\\.)*"'
 SAMPLE = re.compile(rf"[a-z_]+(\{{{LABEL}(,{LABEL})*\}})? [-+0-9.e]+")
@@ -148,7 +152,7 @@ class Monitoring(unittest.TestCase):
         browser.wait_for("document.querySelectorAll('#keys tbody tr').length === 6")
         browser.run("document.getElementById('find-hot').click()")
         for node in cluster.nodes:
-            cluster.wait_for("it tracks hot keys", lambda node=node: node.call("HOTKEYS", "GET"))
+            wait_for("it tracks hot keys", lambda node=node: node.call("HOTKEYS", "GET"))
         first.call("SET", HOSTILE[0], "<b>bold</b>")
         browser.wait_for("document.querySelectorAll('#hot tbody tr').length === 2")
         # Clients' text is text, wherever it shows.
@@ -240,7 +244,7 @@ class Monitoring(unittest.TestCase):
         self.assertEqual(len(first.ring()["members"]), 4, "nothing is done before it's confirmed")
         confirm()
         browser.wait_for(f"{card(leaves)}?.innerText.includes('not in the ring')", 60)
-        cluster.wait_for("the others have all of it", lambda: leaves.info("cluster")["hints_pending"] == "0")
+        wait_for("the others have all of it", lambda: leaves.info("cluster")["hints_pending"] == "0")
         cluster.remove(leaves)
         leaves.terminate()
         self.assertIn("from their member lists", choose(leaves, "Forget"))

@@ -14,9 +14,10 @@ import subprocess
 import sys
 import unittest
 
-from import_test import FUNCTION
-from ports import free_port
-from redis_files_case import RedisFilesCase
+from harness.ports import free_port
+from harness.redis_py import RedisFilesCase
+from harness.wait import wait_for
+from sample_data import FUNCTION
 
 TORC_SERVER = TORC = None
 LATEST_FIELD_EXPIRY = 2**46 - 1
@@ -113,7 +114,7 @@ class BothServers:
     def test_the_snapshot_of_a_cluster_node(self):
         source = self.source("--cluster-enabled", "yes", "--cluster-port", free_port())
         source("CLUSTER ADDSLOTSRANGE 0 16383")
-        self.until(lambda: b"cluster_state:ok" in source("CLUSTER INFO"))
+        wait_for("the cluster is up", lambda: b"cluster_state:ok" in source("CLUSTER INFO"))
         run_all(source, "SET a 1 EX 1000 | HSETEX h EX 1000 FIELDS 1 a 1")
         source("FUNCTION", "LOAD", FUNCTION)
         source("SAVE")
@@ -122,7 +123,7 @@ class BothServers:
     def test_a_cluster_node_drops_a_slot(self):
         source = self.source("--cluster-enabled", "yes", "--cluster-port", free_port(), "--appendonly", "yes")
         source("CLUSTER ADDSLOTSRANGE 0 16383")
-        self.until(lambda: b"cluster_state:ok" in source("CLUSTER INFO"))
+        wait_for("the cluster is up", lambda: b"cluster_state:ok" in source("CLUSTER INFO"))
         run_all(source, "SET a 1 | SET b 1")
         replicas = (self.start(TORC_SERVER, "server"),
                     self.start(TORC_SERVER, "node", "--cluster-enabled", "yes", "--cluster-port", free_port()))
@@ -132,7 +133,8 @@ class BothServers:
                 "CLUSTER DELSLOTS 3300 | TRIMSLOTS RANGES 1 3300 3300")
         self.assertEqual(self.start_on_append_only_files(source, "logged")("KEYS *"), [b"a"])
         for replica in replicas:
-            self.until(lambda: replica.info("master_link_status") == "up" and "keys=1," in str(replica.info("db0")))
+            wait_for("the slot is dropped",
+                     lambda: replica.info("master_link_status") == "up" and "keys=1," in str(replica.info("db0")))
             self.assertEqual(replica("KEYS *"), [b"a"])
 
     def test_append_only_files(self):
@@ -141,7 +143,8 @@ class BothServers:
         for preamble in ("yes", "no"):
             source("CONFIG", "SET", "aof-use-rdb-preamble", preamble)
             source("BGREWRITEAOF")
-            self.until(lambda: source.info("aof_rewrite_in_progress") == source.info("aof_rewrite_scheduled") == "0")
+            wait_for("the rewrite ends",
+                     lambda: source.info("aof_rewrite_in_progress") == source.info("aof_rewrite_scheduled") == "0")
             self.assertEqual(source.info("aof_last_bgrewrite_status"), "ok")
             source("INCR later")
             with self.subTest(preamble=preamble):
@@ -196,10 +199,10 @@ class BothServers:
         source, torc = self.source("--rdb-key-save-delay", 1_000_000), self.start(TORC_SERVER, "torc")
         run_all(source, "MSET " + PAIRS)
         torc("REPLICAOF", "127.0.0.1", source.port)
-        self.until(lambda: source.info("rdb_bgsave_in_progress") == "1")
+        wait_for("the snapshot begins", lambda: source.info("rdb_bgsave_in_progress") == "1")
         source("CONFIG SET rdb-key-save-delay 0")
         source("FLUSHALL")  # ends the child that writes the snapshot
-        self.until(lambda: "the full synchronization failed" in torc.log(), seconds=20)
+        wait_for("the log line", lambda: "the full synchronization failed" in torc.log(), 20)
 
     def test_waitaof_counts_it_as_a_replica(self):
         torc, replica = self.start(TORC_SERVER, "torc"), self.source("--appendonly", "yes")
@@ -227,7 +230,7 @@ class Redis(BothServers, RedisFilesCase):
             self.assertIsNone(torc.process.poll(), torc.log())
             self.assertEqual(torc("KEYS *"), [b"kept"])
             for key in ("array", "vectors") if torc is follower else ("array", "vectors", "renamed", "restored"):
-                self.assertIn(f'The key "{key}" is left out', torc.log())
+                wait_for(f"the log names {key}", lambda: f'The key "{key}" is left out' in torc.log())
 
     def test_it_loads_what_a_save_of_torc_writes(self):
         source, torc = self.fill(self.source()), self.start(TORC_SERVER, "torc", "--dbfilename", "dump.rdb")

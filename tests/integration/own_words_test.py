@@ -15,7 +15,7 @@ import sys
 import tempfile
 import unittest
 
-from cluster_harness import Node
+from harness.node import Node
 
 TORC = None
 OTHERS = ["redis-server"]

@@ -11,7 +11,7 @@ import unittest
 
 import redis
 
-from cluster_harness import wait_for
+from harness.wait import wait_for
 
 BUILD = None
 

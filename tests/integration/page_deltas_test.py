@@ -9,8 +9,10 @@ import subprocess
 import sys
 import unittest
 
-import server_test
-from server_test import ServerTest, free_port, until
+from harness.cases import TextServerCase
+from harness.node import figure
+from harness.ports import free_port
+from harness.wait import wait_for
 
 TOOL = None
 NAMES = 1500
@@ -45,57 +47,46 @@ def some_changes(rng):
     return [single]
 
 
-def pipeline(client, commands):
-    for command in commands:
-        client.send(*command)
-    return [client.reply() for _ in commands]
-
-
-def figure(client, name):
-    return int(dict(line.partition(":")[::2] for line in client("INFO", "everything").splitlines())[name])
-
-
-class PageDeltas(ServerTest):
+class PageDeltas(TextServerCase):
     def serve(self, *arguments):
-        process = self.start("--appendonly", "yes", "--segment-size", "1mb", *arguments)
+        self.start("--appendonly", "yes", "--segment-size", "1mb", *arguments)
         client = self.connect()
         if "--cluster-enabled" in arguments:
-            until(lambda: "cluster_state:ok" in client("CLUSTER", "INFO"), what="a cluster of one")
-        return process, client
+            wait_for("a cluster of one", lambda: "cluster_state:ok" in client("CLUSTER", "INFO"))
+        return client
 
     def fill(self, client):
         names = [f"name-{number}" for number in range(0, NAMES, 2)]
         pairs = [word for number, name in enumerate(names) for word in (name, number)]
-        pipeline(client, [("RPUSH", "{t}list", *names), ("HSET", "{t}hash", *pairs), ("HSET", "{t}expiring", *pairs),
-                          ("SADD", "{t}set", *names), ("SADD", "{t}integers", *range(NAMES)),
-                          ("ZADD", "{t}zset", *reversed(pairs)), ("SET", "{t}string", "s" * 30_000),
-                          ("PFADD", "{t}log", *range(3000)), ("XGROUP", "CREATE", "{t}stream", "group", 0, "MKSTREAM"),
-                          *(("XADD", "{t}stream", "*", "field", name) for name in names)])
+        client.pipeline([("RPUSH", "{t}list", *names), ("HSET", "{t}hash", *pairs), ("HSET", "{t}expiring", *pairs),
+                         ("SADD", "{t}set", *names), ("SADD", "{t}integers", *range(NAMES)),
+                         ("ZADD", "{t}zset", *reversed(pairs)), ("SET", "{t}string", "s" * 30_000),
+                         ("PFADD", "{t}log", *range(3000)), ("XGROUP", "CREATE", "{t}stream", "group", 0, "MKSTREAM"),
+                         *(("XADD", "{t}stream", "*", "field", name) for name in names)])
 
     def change_and_kill(self, *arguments):
         rng = random.Random(int(os.environ.get("SEED", 1)))
-        process, client = self.serve(*arguments)
+        client = self.serve(*arguments)
         self.fill(client)
         dirty_pages = 0
         for _ in range(int(os.environ.get("ROUNDS", 3))):
             for _ in range(100):
-                pipeline(client, [command for _ in range(rng.choice([1, 30])) for command in some_changes(rng)])
-            before = pipeline(client, READS)
+                client.pipeline([command for _ in range(rng.choice([1, 30])) for command in some_changes(rng)])
+            before = client.pipeline(READS)
             self.assertFalse([reply for reply in before if isinstance(reply, str) and reply.startswith("-")])
-            dirty_pages += figure(client, "dirty_pages")
-            process.kill()
-            process.wait()
-            process, client = self.serve(*arguments)
+            dirty_pages += figure(self.node, "dirty_pages")
+            self.node.kill()
+            client = self.serve(*arguments)
             for read, expected in zip(READS, before):
                 self.assertEqual(client(*read), expected, read[:2])
         self.assertGreater(dirty_pages, 0)
-        pipeline(client, [command for _ in range(50) for command in some_changes(rng)])
-        self.stop(process)
+        client.pipeline([command for _ in range(50) for command in some_changes(rng)])
+        self.stop()
         checked = subprocess.run([TOOL, "check", self.data], capture_output=True, text=True, check=False)
         self.assertEqual(checked.returncode, 0, checked.stdout + checked.stderr)
-        self.assertNotIn("can't be rebuilt", self.log_text())
-        _, client = self.serve(*arguments)
-        self.assertEqual(figure(client, "dirty_pages") + figure(client, "checkpoints"), 0)
+        self.assertNotIn("can't be rebuilt", self.node.log_text())
+        self.serve(*arguments)
+        self.assertEqual(figure(self.node, "dirty_pages") + figure(self.node, "checkpoints"), 0)
 
     def test_a_single_server(self):
         self.change_and_kill()
@@ -104,16 +95,17 @@ class PageDeltas(ServerTest):
         self.change_and_kill("--cluster-enabled", "yes", "--cluster-port", str(free_port()))
 
     def test_a_small_change_beside_a_large_field_logs_little(self):
-        _, client = self.serve()
+        client = self.serve()
         client("HSET", "hash", "large", "x" * 200_000, "counter", 0)
-        until(lambda: client("HINCRBY", "hash", "counter", 1) and figure(client, "dirty_pages"), 5, "a delta")
-        before = figure(client, "log_bytes_written")
+        wait_for("a delta", lambda: client("HINCRBY", "hash", "counter", 1) and figure(self.node, "dirty_pages"), 5,
+                 pause=0.01)
+        before = figure(self.node, "log_bytes_written")
         for _ in range(100):
             client("HINCRBY", "hash", "counter", 1)
-        self.assertLess(figure(client, "log_bytes_written") - before, 300_000)  # one checkpoint may come between
+        self.assertLess(figure(self.node, "log_bytes_written") - before, 300_000)  # one checkpoint may come between
 
     def test_a_dense_hyperloglog_logs_its_changed_registers(self):
-        process, client = self.serve()
+        client = self.serve()
         added = list(range(5000))
         client("PFADD", "log", *added)
 
@@ -121,41 +113,36 @@ class PageDeltas(ServerTest):
             added.append(len(added))
             return client("PFADD", "log", added[-1])
 
-        until(lambda: add_one() and figure(client, "dirty_pages"), 5, "a delta")
+        wait_for("a delta", lambda: add_one() and figure(self.node, "dirty_pages"), 5, pause=0.01)
         client("EXPIREAT", "log", FAR)
         client("PFADD", "few", "a", "b", "c")
-        before = figure(client, "log_bytes_written")
+        before = figure(self.node, "log_bytes_written")
         changes = sum(add_one() for _ in range(300))
         client("PFMERGE", "log", "few")
         self.assertGreater(changes, 200)
-        self.assertLess(figure(client, "log_bytes_written") - before, 60_000)
+        self.assertLess(figure(self.node, "log_bytes_written") - before, 60_000)
         client("PFADD", "same", *added, "a", "b", "c")
-        process.kill()
-        process.wait()
-        _, client = self.serve()
+        self.node.kill()
+        client = self.serve()
         self.assertEqual(client("EVAL", "return redis.call('GET', 'log') == redis.call('GET', 'same')", 0), 1)
         self.assertEqual([client("TYPE", "log"), client("EXPIRETIME", "log")], [client("TYPE", "same"), FAR])
 
     def test_an_export_of_a_killed_server_has_the_changes(self):
-        process, client = self.serve()
+        client = self.serve()
         client("RPUSH", "list", *(f"element-{number}" for number in range(3000)))
         client("LSET", "list", 1500, "only in a delta")
-        self.assertGreater(figure(client, "dirty_pages"), 0)
+        self.assertGreater(figure(self.node, "dirty_pages"), 0)
         expected = client("LRANGE", "list", 0, -1)
-        process.kill()
-        process.wait()
-        other = os.path.join(self.directory, "other")
+        self.node.kill()
+        other = os.path.join(self.root, "other")
         os.mkdir(other)
         subprocess.run([TOOL, "export", os.path.join(other, "dump.rdb"), "--from", self.data],
                        capture_output=True, check=True)
-        self.data = other
-        _, client = self.serve()
+        client = self.serve("--dir", other)
         self.assertEqual(client("LRANGE", "list", 0, -1), expected)
 
 
 if __name__ == "__main__":
-    server_test.SERVER = os.path.abspath(sys.argv[1])
+    TextServerCase.binary = os.path.abspath(sys.argv[1])
     TOOL = sys.argv[2]
-    # Not the tests that it inherits: those run in server_test.py.
-    own = [name for name in vars(PageDeltas) if name.startswith("test_")]
-    unittest.main(argv=[sys.argv[0], *(f"PageDeltas.{name}" for name in sys.argv[3:] or own)], verbosity=2)
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]], verbosity=2)

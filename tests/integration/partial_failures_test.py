@@ -22,10 +22,13 @@ import sys
 import threading
 import time
 
-from cluster_harness import Cluster, ErrorReply, Gone, Workplace, wait_for
-from cluster_net import Network, run
-from machine_faults import FOREVER_MS, MachineFaults
-from tables_case import OPTIONS, checked, merge
+from harness.client import ErrorReply, Gone, checked
+from harness.cluster import Cluster
+from harness.machine_faults import FOREVER_MS, MachineFaults
+from harness.network import Network, run
+from harness.node import Workplace
+from harness.tables import OPTIONS, merge
+from harness.wait import wait_for
 
 INJECTED = {
     "failing_reads": {"read_errno": errno.EIO},

@@ -2,61 +2,25 @@
 """Debian's python3-redis as a client doing ordinary work. TORC_SERVER names the server's program."""
 
 import os
-import shutil
-import subprocess
-import tempfile
 import threading
-import time
 import unittest
 
 import redis
 
-from ports import free_port
-
-
-class Server:
-    def __init__(self):
-        self.port = free_port()
-        self.directory = tempfile.mkdtemp(prefix="torc-python-")
-        self.start()
-
-    def start(self):
-        self.process = subprocess.Popen(
-            [os.environ["TORC_SERVER"], "--port", str(self.port), "--dir", self.directory, "--appendonly", "yes"],
-            stdout=subprocess.DEVNULL,
-        )
-        client = self.client()
-        for _ in range(1000):
-            try:
-                if client.ping():
-                    return
-            except redis.exceptions.RedisError:
-                time.sleep(0.01)
-        raise RuntimeError("the server does not answer PING")
-
-    def client(self, **options):
-        return redis.Redis(port=self.port, **options)
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
-
-    def close(self):
-        self.kill()
-        shutil.rmtree(self.directory, ignore_errors=True)
+from harness.node import Node, Workplace
 
 
 class PythonClient(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.server = Server()
+        root = cls.enterClassContext(Workplace("python"))
+        cls.server = cls.enterClassContext(Node(os.environ["TORC_SERVER"], root, "server", ["--appendonly", "yes"]))
 
-    @classmethod
-    def tearDownClass(cls):
-        cls.server.close()
+    def connect(self, **options):
+        return redis.Redis(port=self.server.port, **options)
 
     def setUp(self):
-        self.client = self.server.client(decode_responses=True)
+        self.client = self.connect(decode_responses=True)
         self.client.flushall()
 
     def test_strings(self):
@@ -76,7 +40,7 @@ class PythonClient(unittest.TestCase):
         self.assertEqual(c.getrange("k", 0, 0), "w")
 
     def test_binary(self):
-        c = self.server.client()
+        c = self.connect()
         value = bytes(range(256)) * 100
         c.set(value, value)
         self.assertEqual(c.get(value), value)
@@ -98,8 +62,8 @@ class PythonClient(unittest.TestCase):
         self.assertTrue(c.expire("new", 100))
         self.assertTrue(c.persist("new"))
         self.assertEqual(c.delete("new", "missing"), 1)
-        payload = self.server.client().dump("key:2")
-        self.assertTrue(self.server.client().restore("copy", 0, payload))
+        payload = self.connect().dump("key:2")
+        self.assertTrue(self.connect().restore("copy", 0, payload))
         self.assertEqual(c.get("copy"), "2")
 
     def test_errors(self):
@@ -125,7 +89,7 @@ class PythonClient(unittest.TestCase):
             pipe.set("counter", value + 1)
 
         def many():
-            client = self.server.client(decode_responses=True)
+            client = self.connect(decode_responses=True)
             for _ in range(50):
                 client.transaction(add_one, "counter")
 
@@ -151,7 +115,7 @@ class PythonClient(unittest.TestCase):
         self.assertIsInstance(c.slowlog_get(), list)
 
     def test_databases(self):
-        other = self.server.client(db=3, decode_responses=True)
+        other = self.connect(db=3, decode_responses=True)
         other.set("k", "three")
         self.assertIsNone(self.client.get("k"))
         self.assertTrue(self.client.swapdb(0, 3))
@@ -162,7 +126,7 @@ class PythonClient(unittest.TestCase):
         self.server.kill()
         with self.assertRaises(redis.exceptions.ConnectionError):
             self.client.get("kept")
-        self.server.start()
+        self.server.start().wait_ready()
         self.assertEqual(self.client.get("kept"), "value")
 
 

@@ -4,38 +4,24 @@ with default settings, while the coordinator is killed and while the other nodes
 
 usage: python_consumers_test.py SERVER [TEST ...]
 """
-import contextlib
 import datetime
 import gc
 import os
 import pathlib
-import shutil
 import subprocess
 import sys
-import tempfile
-import time
 import unittest
 
 import redis
 
-from cluster_harness import default_cluster
-from ending_test_case import EndingTestCase
-from ports import free_port
+from harness.cases import EndingTestCase
+from harness.cluster import default_cluster
+from harness.node import Node, Workplace
+from harness.wait import wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent / "consumers"
 sys.path.insert(0, str(HERE))
 SERVER = None
-
-
-def until(condition, what, seconds=40):
-    """Polls for something that another process brings about; a server that is down counts as not yet."""
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        with contextlib.suppress(redis.exceptions.RedisError):
-            if condition():
-                return
-        time.sleep(0.02)
-    raise AssertionError(f"timed out: {what}")
 
 
 class PythonConsumers(EndingTestCase):
@@ -43,29 +29,21 @@ class PythonConsumers(EndingTestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.port = free_port()
-        cls.directory = tempfile.mkdtemp(prefix="torc-consumers-")
+        cls.directory = cls.enterClassContext(Workplace("consumers"))
+        cls.port = cls.start_servers().port
         os.environ["TORC_PORT"] = str(cls.port)
         cls.client = redis.Redis(port=cls.port, decode_responses=True)
-        cls.start_server()
+        cls.addClassCleanup(gc.collect)  # Celery's results call the server when they are freed
 
     @classmethod
-    def tearDownClass(cls):
-        gc.collect()  # Celery's results go with a word to the server
-        cls.server.kill()
-        cls.server.wait()
-        shutil.rmtree(cls.directory)
-
-    @classmethod
-    def start_server(cls):
-        cls.server = subprocess.Popen([SERVER, "--port", str(cls.port), "--dir", cls.directory, "--appendonly", "yes"],
-                                      stdout=subprocess.DEVNULL)
-        until(cls.client.ping, "the server answers")
+    def start_servers(cls):
+        """Returns the node that the applications use."""
+        cls.server = cls.enterClassContext(Node(SERVER, cls.directory, "server", ["--appendonly", "yes"]))
+        return cls.server
 
     def crash(self):
         self.server.kill()
-        self.server.wait()
-        self.start_server()
+        self.server.start().wait_ready()
 
     def worker(self, *command):
         """A worker's process, which ends with the test."""
@@ -104,7 +82,7 @@ class PythonConsumers(EndingTestCase):
         self.worker(*command)
         after = self.runs("add")
         results = [jobs.add.delay(i, i) for i in range(20)]
-        until(lambda: self.runs("add") >= after + 20, "a worker goes on after the crash")
+        wait_for("a worker goes on after the crash", lambda: self.runs("add") >= after + 20, ignoring=redis.RedisError)
         self.assertEqual([result.get(timeout=30) for result in results], [2 * i for i in range(20)])
 
     def test_rq(self):
@@ -117,25 +95,29 @@ class PythonConsumers(EndingTestCase):
                    "--with-scheduler", "--worker-class", "rq.SimpleWorker"]
         worker = self.worker(*command)
         done = [queue.enqueue(jobs.multiply, i, 2) for i in range(20)]
-        until(lambda: all(job.get_status(refresh=True) == "finished" for job in done), "all jobs are done")
+        wait_for("all jobs are done", lambda: all(job.get_status(refresh=True) == "finished" for job in done),
+                 ignoring=redis.RedisError)
         self.assertEqual([job.return_value() for job in done], [2 * i for i in range(20)])
         flaky = queue.enqueue(jobs.unsteady, retry=rq.Retry(max=3))
-        until(lambda: flaky.get_status(refresh=True) == "finished", "a job is tried again")
+        wait_for("a job is tried again", lambda: flaky.get_status(refresh=True) == "finished",
+                 ignoring=redis.RedisError)
         first = queue.enqueue(jobs.multiply, 3, 4)
         second = queue.enqueue(jobs.multiply, 5, 6, depends_on=first)
         late = queue.enqueue_in(datetime.timedelta(hours=1), jobs.multiply, 7, 8)
-        until(lambda: second.get_status(refresh=True) == "finished", "a job that waits for another")
+        wait_for("a job that waits for another", lambda: second.get_status(refresh=True) == "finished",
+                 ignoring=redis.RedisError)
         self.assertEqual(late.get_status(refresh=True), "scheduled")
         # A worker that loses the server anywhere else ends.
-        until(lambda: any(one["cmd"] == "blpop" for one in self.client.client_list()),
-              "the worker waits for the next job")
+        wait_for("the worker waits for the next job",
+                 lambda: any(one["cmd"] == "blpop" for one in self.client.client_list()), ignoring=redis.RedisError)
         self.crash()
         if self.ends_workers:
             worker.terminate()  # killed, it would leave its scheduler behind, with the connection that waits for jobs
             worker.wait(30)
             self.worker(*command)
         last = queue.enqueue(jobs.multiply, 9, 9)
-        until(lambda: last.get_status(refresh=True) == "finished", "the worker goes on after the crash")
+        wait_for("the worker goes on after the crash", lambda: last.get_status(refresh=True) == "finished",
+                 ignoring=redis.RedisError)
         self.assertEqual(last.return_value(), 81)
 
 
@@ -146,18 +128,10 @@ class PythonConsumersOnACluster(PythonConsumers):
     ends_workers = True  # one that's told of a write in doubt ends, and whoever runs it starts it anew
 
     @classmethod
-    def setUpClass(cls):
-        cls.directory = tempfile.mkdtemp(prefix="torc-consumers-")
+    def start_servers(cls):
         cls.cluster, own, cls.others = default_cluster(SERVER, cls.directory)
-        cls.port = own.port
-        os.environ["TORC_PORT"] = str(cls.port)
-        cls.client = redis.Redis(port=cls.port, decode_responses=True)
-
-    @classmethod
-    def tearDownClass(cls):
-        gc.collect()
-        cls.cluster.stop()
-        shutil.rmtree(cls.directory)
+        cls.addClassCleanup(cls.cluster.stop)
+        return own
 
     def crash(self):
         self.cluster.restart([self.cluster.coordinator()], kill=True)

@@ -9,8 +9,11 @@ import pathlib
 import sys
 import unittest
 
-from cluster_harness import PATIENT, Cluster, Node, Workplace, as_map, wait_for
-from sentinel_harness import SentinelCluster, ask, start_redis_sentinel
+from harness.client import as_map
+from harness.cluster import PATIENT, Cluster
+from harness.node import Node, Workplace
+from harness.sentinel import SentinelCluster, ask, start_redis_sentinel
+from harness.wait import wait_for
 
 SERVER = None
 

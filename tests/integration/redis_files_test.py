@@ -10,9 +10,10 @@ import sys
 import time
 import unittest
 
-from import_test import FUNCTION, framed
-from ports import free_port
-from redis_files_case import RedisFilesCase
+from harness.ports import free_port
+from harness.redis_py import RedisFilesCase
+from harness.wait import wait_for
+from sample_data import FUNCTION, framed
 
 TORC_SERVER = TORC = None
 
@@ -70,7 +71,7 @@ class Files(RedisFilesCase):
         torc = self.start(TORC_SERVER, "torc")
         self.assertEqual(torc("ZRANGE counted 0 -1 WITHSCORES"), [b"b", b"1", b"a", b"3"])
         self.assertEqual((torc("XLEN x"), torc("EXISTS draft live")), (1, 0))
-        self.assertIn('The key "live" is left out', torc.log())
+        wait_for("the log line", lambda: 'The key "live" is left out' in torc.log())
 
     def test_a_node_without_a_log_has_the_imported_keys_after_a_restart(self):
         options = ("--appendonly", "no", "--save", "")
@@ -95,9 +96,9 @@ class Backups(RedisFilesCase):
         torc("SET k new")
         torc("FUNCTION", "LOAD", FUNCTION)
         before = torc("LASTSAVE")
-        self.until(lambda: time.time() > before + 1)
+        wait_for("the next second", lambda: time.time() > before + 1)
         torc("BGSAVE")
-        self.until(lambda: torc("LASTSAVE") != before)
+        wait_for("the save", lambda: torc("LASTSAVE") != before)
         restored = self.start_on("redis-server", "restored", (torc.directory / "dump.rdb").read_bytes())
         self.assertEqual((restored("GET k"), restored("FCALL greet 0 Ann")), (b"new", b"hello Ann"))
         self.assertEqual((torc.directory / "dump.rdb.stale").read_bytes(), old)
@@ -126,12 +127,13 @@ class Replicas(RedisFilesCase):
         replica = self.start("redis-server", "replica")
         replica("SET k v")
         replica("REPLICAOF", "127.0.0.1", torc.port)
-        self.until(lambda: "NOMASTERLINK" in replica.log() or replica.info("master_link_status") == "up")
+        wait_for("the replica has tried",
+                 lambda: "NOMASTERLINK" in replica.log() or replica.info("master_link_status") == "up")
         self.assertEqual(replica("KEYS *"), [b"k"])
         primary = self.start("redis-server", "primary", "--repl-diskless-sync-delay", 0)
         primary("SET other v")
         self.link(torc, primary)
-        self.until(lambda: replica.info("master_link_status") == "up")
+        wait_for("the link is up", lambda: replica.info("master_link_status") == "up")
         self.assertEqual(replica("KEYS *"), [b"other"])
 
     def test_a_frozen_replica_is_dropped(self):
@@ -139,8 +141,8 @@ class Replicas(RedisFilesCase):
         replica = self.start("redis-server", "replica")
         self.link(replica, torc)
         replica.process.send_signal(signal.SIGSTOP)
-        self.until(lambda: torc.info("connected_slaves") == "0", seconds=20)
-        self.until(lambda: "repl-timeout" in torc.log(), seconds=20)  # another thread writes the log
+        wait_for("the replica is dropped", lambda: torc.info("connected_slaves") == "0", 20)
+        wait_for("the log line", lambda: "repl-timeout" in torc.log(), 20)  # another thread writes the log
 
     def test_waitaof_counts_replicas_that_have_synced(self):
         primary = self.start(TORC_SERVER, "primary")

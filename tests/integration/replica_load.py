@@ -6,9 +6,8 @@ import random
 import threading
 import time
 
-from cluster_harness import ErrorReply, Gone, as_map
-from restore_model import DATABASES, READ
-from tables_case import checked, scan
+from harness.client import ErrorReply, Gone, as_map, checked, scan
+from harness.restore_model import DATABASES, READ
 
 LARGE = 1500  # elements
 TOTAL = 1000  # of the two accounts

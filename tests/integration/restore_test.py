@@ -13,11 +13,14 @@ import sys
 import time
 import unittest
 
-from cluster_harness import PATIENT, Cluster, Node, Workplace, wait_for
-from machine_faults import MachineFaults
-from restore_model import DATABASES, FAR_MS, Writer, contents, differing, moment, now_ms
-from tables_case import OPTIONS, checked, figure, merge
-from tls_certificates import Authority
+from harness.certificates import Authority
+from harness.client import checked
+from harness.cluster import PATIENT, Cluster
+from harness.machine_faults import MachineFaults
+from harness.node import Node, Workplace, figure
+from harness.restore_model import DATABASES, FAR_MS, Writer, contents, differing, moment, now_ms
+from harness.tables import OPTIONS, merge
+from harness.wait import wait_for
 
 RETAINING = [*OPTIONS, "--log-retention", "1h"]
 CLOCK_BOUND_MS = 50  # how far the cluster's clock may be from the test's on a busy machine
@@ -42,9 +45,7 @@ class RestoreCase(unittest.TestCase):
         self.environment = {**os.environ, "TMPDIR": self.scratch, "TZ": "UTC"}
 
     def node(self, name, *options):
-        node = Node(self.server, self.root, name, options).start()
-        self.addCleanup(node.kill)
-        return node.wait_ready()
+        return self.enterContext(Node(self.server, self.root, name, options))
 
     def cluster(self, name, count, *options):
         cluster = Cluster(self.server, self.root, [*PATIENT, *options], name)

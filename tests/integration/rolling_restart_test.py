@@ -12,8 +12,9 @@ import tempfile
 import threading
 import unittest
 
-from cluster_harness import Cluster, ErrorReply, Gone, wait_for
-from freeze_test import tag_of
+from harness.client import ErrorReply, Gone
+from harness.cluster import Cluster, tag_of
+from harness.wait import wait_for
 
 SERVER = sys.argv.pop(1)
 CONSUMERS = 12

@@ -8,13 +8,17 @@ usage: scaling_test.py SERVER TORC [--seconds N] [--verbose]
 """
 import argparse
 import os
+import pathlib
 import random
 import signal
 import subprocess
 import threading
 import time
 
-from cluster_harness import PATIENT, SUSPICION, Client, Cluster, Gone, Workplace, die_with_parent
+from harness.client import Client, Gone
+from harness.cluster import PATIENT, SUSPICION, Cluster
+from harness.node import Workplace, die_with_parent
+from harness.wait import wait_for
 
 MACHINES = """#!/usr/bin/python3
 # A machine is a process. What the cluster says comes as environment variables.
@@ -24,9 +28,9 @@ root, server, *options = sys.argv[1:]
 with open(os.path.join(root, "calls"), "a") as calls:
     print(os.environ["TORC_ACTION"], os.environ["TORC_NODE_ID"], file=calls)
 if os.environ["TORC_ACTION"] == "start":
-    sys.path.insert(0, {harness!r})
-    from cluster_harness import Node
-    from ports import held
+    sys.path.insert(0, {tests!r})
+    from harness.node import Node
+    from harness.ports import held
     node = Node(server, root, f"machine{{os.getpid()}}", [*options, "--cluster-seeds", os.environ["TORC_SEEDS"]])
     with open(node.log, "ab") as log:
         process = subprocess.Popen([server, "--bind", node.host, "--port", str(node.port), "--dir", node.directory,
@@ -148,7 +152,7 @@ def run(words, root):
     first = cluster.nodes[0]
     script = os.path.join(root, "machines")
     with open(script, "w", encoding="utf-8") as file:
-        file.write(MACHINES.format(harness=os.path.dirname(os.path.abspath(__file__))))
+        file.write(MACHINES.format(tests=str(pathlib.Path(__file__).resolve().parents[2] / "tests")))
     os.chmod(script, 0o755)
     options = " ".join([os.path.abspath(words.server), *cluster.options])
     with open(os.path.join(root, "autoscale.conf"), "w", encoding="utf-8") as file:
@@ -181,7 +185,7 @@ interval 1
     begun = time.monotonic()
     scalers = [Autoscaler(words.torc, root, "one"), Autoscaler(words.torc, root, "two")]
 
-    def wait_for(counts, seconds):
+    def wait_for_members(counts, seconds):
         deadline = time.monotonic() + seconds
         while (count := len(members())) not in counts or first.call("EXISTS", "torc:autoscale:step"):
             if time.monotonic() > deadline:
@@ -192,13 +196,13 @@ interval 1
         print(f"{time.monotonic() - begun:5.0f} s: {count} nodes, {sum(load.sent)} commands sent, "
               f"{len(load.failed)} failed", flush=True)
 
-    wait_for({4, 5}, 120)  # a slow look may miss the moment with four
+    wait_for_members({4, 5}, 120)  # a slow look may miss the moment with four
     for scaler in scalers:  # both, whoever decides
         scaler.restart()
-    wait_for({5}, 180)
+    wait_for_members({5}, 180)
     time.sleep(words.seconds)
     load.pause = 0.5
-    wait_for({3}, 300)
+    wait_for_members({3}, 300)
     known["ended"] = True
     learner.join()
     load.end()
@@ -228,7 +232,7 @@ interval 1
     # A busy machine may starve the load for so long that a node is given back in between.
     running = [calls[:end].count("start") - calls[:end].count("stop") for end in range(len(calls) + 1)]
     assert 0 <= min(running) and max(running) == 2 and running[-1] == 0, "one for each reason, whoever decides"
-    cluster.wait_for("who left is forgotten", lambda: len(first.members()) == 3)
+    wait_for("who left is forgotten", lambda: len(first.members()) == 3)
 
     # The same by hand.
     fourth = cluster.add()
@@ -236,7 +240,7 @@ interval 1
     drained = subprocess.run([words.torc, "drain", f"127.0.0.1:{fourth.port}"], check=True, capture_output=True,
                              text=True)
     assert "the node can be stopped" in drained.stdout, drained.stdout
-    cluster.wait_for("the first node has heard of it", lambda: len(members()) == 3)
+    wait_for("the first node has heard of it", lambda: len(members()) == 3)
     cluster.check_alive()
     cluster.stop()
 

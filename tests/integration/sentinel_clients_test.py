@@ -17,9 +17,10 @@ import sys
 import time
 import unittest
 
-from cluster_harness import Workplace, die_with_parent, wait_for
-from cluster_net import Network
-from sentinel_harness import SentinelCluster
+from harness.network import Network
+from harness.node import Workplace, die_with_parent
+from harness.sentinel import SentinelCluster
+from harness.wait import wait_for
 
 HERE = pathlib.Path(__file__).resolve().parent
 SERVER = None

@@ -12,10 +12,12 @@ import sys
 import time
 import unittest
 
-from cluster_harness import Workplace, as_map, wait_for
+from harness.client import as_map
+from harness.node import Workplace
+from harness.sentinel import ask
+from harness.wait import wait_for
 from guide_examples import read_examples
-from guide_test import PASSWORD, ROOT, Servers, Terminal
-from sentinel_harness import ask
+from guide_terminal import PASSWORD, ROOT, Servers, Terminal
 
 SERVER = None
 HEADING = "## From a running Redis"

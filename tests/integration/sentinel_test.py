@@ -13,10 +13,13 @@ import subprocess
 import sys
 import unittest
 
-from cluster_harness import PATIENT, Client, ErrorReply, Gone, Node, Workplace, as_map, wait_for
-from ports import free_port
-from sentinel_harness import SentinelCluster, ask, start_redis_sentinel
-from tls_certificates import Authority
+from harness.certificates import Authority
+from harness.client import Client, ErrorReply, Gone, as_map
+from harness.cluster import PATIENT
+from harness.node import Node, Workplace
+from harness.ports import free_port
+from harness.sentinel import SentinelCluster, ask, start_redis_sentinel
+from harness.wait import wait_for
 
 SERVER = None
 

@@ -11,8 +11,9 @@ import unittest
 
 import redis
 
-from cluster_harness import PATIENT, Cluster, Workplace
-from ending_test_case import EndingTestCase
+from harness.cases import EndingTestCase
+from harness.cluster import PATIENT, three_nodes
+from harness.wait import wait_for
 
 SERVER = None
 RENAMES = """
@@ -32,14 +33,8 @@ class AllCoordinate(EndingTestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.workplace = Workplace("all")
-        cls.cluster = Cluster(SERVER, cls.workplace.root, ["--cluster-coordinators", "all", *PATIENT]).form(3)
+        cls.cluster = cls.enterClassContext(three_nodes(SERVER, "--cluster-coordinators", "all", *PATIENT))
         cls.clients = clients_of(cls.cluster)
-
-    @classmethod
-    def tearDownClass(cls):
-        cls.cluster.check_alive()
-        cls.cluster.stop()
 
     def test_a_pipeline_keeps_its_order_across_slots(self):
         pipe = self.clients[0].pipeline(transaction=False)
@@ -79,14 +74,8 @@ class AllCoordinate(EndingTestCase):
 class OneCoordinates(EndingTestCase):
     @classmethod
     def setUpClass(cls):
-        cls.workplace = Workplace("one")
-        cls.cluster = Cluster(SERVER, cls.workplace.root, ["--cluster-coordinators", "one", *PATIENT]).form(3)
+        cls.cluster = cls.enterClassContext(three_nodes(SERVER, "--cluster-coordinators", "one", *PATIENT))
         cls.clients = clients_of(cls.cluster)
-
-    @classmethod
-    def tearDownClass(cls):
-        cls.cluster.check_alive()
-        cls.cluster.stop()
 
     def test_any_command_names_any_keys(self):
         for number in range(30):
@@ -144,9 +133,7 @@ class OneCoordinates(EndingTestCase):
 
 class OneIsKilled(EndingTestCase):
     def setUp(self):
-        workplace = Workplace("killed")
-        self.cluster = Cluster(SERVER, workplace.root, ["--cluster-coordinators", "one", *PATIENT]).form(3)
-        self.addCleanup(self.cluster.stop)
+        self.cluster = self.enterContext(three_nodes(SERVER, "--cluster-coordinators", "one", *PATIENT))
         ranges = redis.Redis(port=self.cluster.nodes[0].port).execute_command("CLUSTER", "SLOTS")
         self.assertEqual(len(ranges), 1, "one node is the master of all slots")
         self.victim = next(node for node in self.cluster.nodes if node.port == ranges[0][2][1])
@@ -181,7 +168,7 @@ class OneIsKilled(EndingTestCase):
         waiters = [threading.Thread(daemon=True, target=wait, args=(client,)) for client in self.survivors]
         for waiter in waiters:
             waiter.start()
-        self.cluster.wait_for("both wait", lambda: all(
+        wait_for("both wait", lambda: all(
             client.info("clients")["blocked_clients"] == 1 for client in self.survivors))
         self.victim.kill()
         self.cluster.wait_settled()  # until the others know, a write may be in doubt

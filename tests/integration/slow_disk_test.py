@@ -7,8 +7,9 @@ import sys
 import threading
 import time
 
-from cluster_harness import Cluster, Workplace
-from machine_faults import MachineFaults
+from harness.cluster import Cluster
+from harness.machine_faults import MachineFaults
+from harness.node import Workplace
 
 CLIENTS = 4
 WRITES = 300  # per client

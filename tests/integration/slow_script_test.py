@@ -12,8 +12,9 @@ import sys
 import time
 import unittest
 
-from cluster_harness import ErrorReply, wait_for
-from single_server import SingleServerCase
+from harness.cases import SingleServerCase
+from harness.client import ErrorReply
+from harness.wait import wait_for
 
 SPIN = "local function spin(rounds) for i = 1, tonumber(rounds) do end end "
 # Takes 1 from an account and gives it to another, slowly. Anybody who gets in between sees or makes a wrong sum.
@@ -46,11 +47,6 @@ ACCOUNTS = [f"account:{number}" for number in range(4)]
 IS_BUSY = ("BUSY", "EXECABORT")
 
 
-def ask(client, *command):
-    client.send([command])
-    return client.read()
-
-
 def code(reply):
     return reply.code if isinstance(reply, ErrorReply) else reply
 
@@ -71,21 +67,21 @@ class SlowScript(SingleServerCase):
         first.call("SET", "k", "old")
         first.send([["EVAL", "while redis.call('GET', KEYS[1]) == 'old' do end return 'changed'", 1, "k"]])
         self.wait_until_slow()
-        self.assertEqual([ask(other, "PING") for other in others], [b"PONG"] * 3)
-        self.assertEqual([code(ask(other, "SET", "k", "new")) for other in others], ["BUSY"] * 3)
-        self.assertEqual(ask(others[0], "SCRIPT", "KILL"), b"OK")
+        self.assertEqual([other.ask("PING") for other in others], [b"PONG"] * 3)
+        self.assertEqual([code(other.ask("SET", "k", "new")) for other in others], ["BUSY"] * 3)
+        self.assertEqual(others[0].ask("SCRIPT", "KILL"), b"OK")
         self.assertIn("killed", str(first.read()))
 
     def test_no_second_function_starts(self):
         first, others = self.start_with_four()
         first.send([["FCALL", "forever", 0]])
         self.wait_until_slow()
-        self.assertEqual([ask(other, "PING") for other in others], [b"PONG"] * 3)
-        self.assertEqual([code(ask(other, "FCALL", "forever", 0)) for other in others], ["BUSY"] * 3)
-        self.assertEqual(ask(others[0], "FUNCTION", "KILL"), b"OK")
+        self.assertEqual([other.ask("PING") for other in others], [b"PONG"] * 3)
+        self.assertEqual([code(other.ask("FCALL", "forever", 0)) for other in others], ["BUSY"] * 3)
+        self.assertEqual(others[0].ask("FUNCTION", "KILL"), b"OK")
         self.assertIn("killed", str(first.read()))
         first.send([["FCALL", "forever", 0]])
-        wait_for("it is slow again", lambda: code(ask(others[0], "EVAL", "return 1", 0)) == "BUSY")
+        wait_for("it is slow again", lambda: code(others[0].ask("EVAL", "return 1", 0)) == "BUSY")
         self.node.terminate()
 
     def test_a_transaction_that_locks_every_shard_starts_no_second_function(self):
@@ -95,7 +91,7 @@ class SlowScript(SingleServerCase):
         for other in others:
             replies = other.pipeline([["MULTI"], ["KEYS", "*"], ["FCALL", "audit", 0, 1], ["EXEC"]])
             self.assertIn(code(replies[-1]), IS_BUSY)
-        self.assertEqual(ask(others[0], "FUNCTION", "KILL"), b"OK")
+        self.assertEqual(others[0].ask("FUNCTION", "KILL"), b"OK")
         self.assertIn("killed", str(first.read()))
 
     def test_switching_the_log_waits_for_a_script_that_takes_more_locks(self):
@@ -106,7 +102,7 @@ class SlowScript(SingleServerCase):
             first.send([["EVAL", SPIN + "spin(5e7) return redis.call('INCR', 'b')", 1, "a"]])
             while not select.select([first.socket], [], [], 0)[0]:
                 for setting in ("no", "yes"):
-                    self.assertEqual(ask(other, "CONFIG", "SET", "appendonly", setting), b"OK")
+                    self.assertEqual(other.ask("CONFIG", "SET", "appendonly", setting), b"OK")
             self.assertEqual(first.read(), count)
 
     def test_random_scripts_beside_other_clients(self):
@@ -124,7 +120,7 @@ class SlowScript(SingleServerCase):
 
         for _ in range(seen["moved"]):
             self.assertEqual(listener.read()[2], b"incrby")
-        self.assertEqual(ask(listener, "PING"), [b"pong", b""], "one event for each transfer")
+        self.assertEqual(listener.ask("PING"), [b"pong", b""], "one event for each transfer")
         values = admin.call("MGET", "transfers", *ACCOUNTS)
         self.assertEqual((int(values[0]), sum(map(int, values[1:]))), (seen["moved"], 0))
         self.node.terminate()
@@ -184,7 +180,7 @@ class Actor:
             self.test.assertEqual(reply, 0)
 
     def read_all(self):
-        reply = ask(self.client, "MGET", *ACCOUNTS)
+        reply = self.client.ask("MGET", *ACCOUNTS)
         if not self.is_turned_away(reply):
             self.test.assertEqual(sum(map(int, reply)), 0)
 
@@ -204,7 +200,7 @@ class Actor:
         self.test.assertEqual(replies[-1], word)
 
     def kill(self):
-        reply = ask(self.client, self.rng.choice(["SCRIPT", "FUNCTION"]), "KILL")
+        reply = self.client.ask(self.rng.choice(["SCRIPT", "FUNCTION"]), "KILL")
         self.test.assertIn(code(reply), (b"OK", "NOTBUSY", "UNKILLABLE", "BUSY"))
 
     def reconnect(self):

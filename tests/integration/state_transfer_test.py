@@ -11,7 +11,10 @@ import threading
 import time
 import unittest
 
-from cluster_harness import Cluster, ErrorReply, Workplace, wait_for
+from harness.client import ErrorReply
+from harness.cluster import Cluster
+from harness.node import Workplace
+from harness.wait import wait_for
 
 KEYS = 3000
 VALUE = b"v" * 10_000  # all keys together exceed maxmemory, and the backlog by far

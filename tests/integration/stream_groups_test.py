@@ -8,7 +8,10 @@ usage: stream_groups_test.py SERVER [SCENARIO ...]
 import random
 import sys
 
-from cluster_harness import PATIENT, Cluster, ErrorReply, Node, Workplace, as_map, wait_for
+from harness.client import ErrorReply, as_map
+from harness.cluster import PATIENT, Cluster
+from harness.node import Node, Workplace
+from harness.wait import wait_for
 
 KEY = "jobs"
 GROUPS = 40

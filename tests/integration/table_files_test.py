@@ -8,9 +8,11 @@ import subprocess
 import sys
 import unittest
 
-from cluster_harness import wait_for
-from single_server import SingleServerCase
-from tables_case import OPTIONS, Model, checked, damage_largest_table, figure, merge, table_files
+from harness.cases import SingleServerCase
+from harness.client import checked
+from harness.node import figure
+from harness.tables import OPTIONS, Model, damage_largest_table, merge, table_files
+from harness.wait import wait_for
 
 TOOL = None
 ELEMENTS = [b"element:%d" % number for number in range(1000)]

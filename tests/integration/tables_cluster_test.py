@@ -8,8 +8,11 @@ import sys
 import time
 import unittest
 
-from cluster_harness import PATIENT, Cluster, Node, Workplace, wait_for
-from tables_case import OPTIONS, Model, checked, damage_largest_table, figure, merge
+from harness.client import checked
+from harness.cluster import PATIENT, Cluster
+from harness.node import Node, Workplace, figure
+from harness.tables import OPTIONS, Model, damage_largest_table, merge
+from harness.wait import wait_for
 
 
 class Leaderless(unittest.TestCase):

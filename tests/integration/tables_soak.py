@@ -12,8 +12,10 @@ import statistics
 import sys
 import time
 
-from cluster_harness import PATIENT, Cluster, Node, Workplace
-from tables_case import FAR, checked, figure
+from harness.client import checked
+from harness.cluster import PATIENT, Cluster
+from harness.node import Node, Workplace, figure
+from harness.tables import FAR
 
 BATCH = 50
 KEY_BYTES = 200  # with its value
@@ -77,17 +79,6 @@ class Load:
             assert reply == wanted, f"{command[:2]}: {reply!r} instead of {wanted!r}"
 
 
-def cpu_seconds(node):
-    with open(f"/proc/{node.process.pid}/stat") as stat:
-        fields = stat.read().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
-def resident_mb(node):
-    with open(f"/proc/{node.process.pid}/status") as status:
-        return next(int(line.split()[1]) for line in status if line.startswith("VmRSS:")) / 1024
-
-
 def disk_mb(node):
     total = 0
     for folder, _, names in os.walk(node.directory):
@@ -100,7 +91,7 @@ def disk_mb(node):
 
 
 def run_interval(nodes, client, load, seconds, rate):
-    began, spent = time.monotonic(), sum(map(cpu_seconds, nodes))
+    began, spent = time.monotonic(), sum(map(Node.cpu_seconds, nodes))
     commands, slowest = 0, 0.0
     while (sent := time.monotonic()) < began + seconds:
         load.run_batch(client)
@@ -108,11 +99,11 @@ def run_interval(nodes, client, load, seconds, rate):
         slowest = max(slowest, time.monotonic() - sent)
         time.sleep(max(0.0, began + commands / rate - time.monotonic()))
     return {"ops/s": commands / seconds,
-            "us/op": (sum(map(cpu_seconds, nodes)) - spent) * 1e6 / commands,
+            "us/op": (sum(map(Node.cpu_seconds, nodes)) - spent) * 1e6 / commands,
             "slowest ms": slowest * 1e3,
             "table keys": max(figure(node, "table_keys") for node in nodes),
             "used MB": max(figure(node, "used_memory") for node in nodes) / (1 << 20),
-            "rss MB": max(map(resident_mb, nodes)),
+            "rss MB": max(map(Node.resident_bytes, nodes)) / 2**20,
             "disk MB": max(map(disk_mb, nodes))}
 
 

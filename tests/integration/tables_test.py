@@ -10,9 +10,11 @@ import sys
 import time
 import unittest
 
-from cluster_harness import Node, wait_for
-from single_server import SingleServerCase
-from tables_case import OPTIONS, Model, checked, damage_largest_table, figure, merge, scan, table_files
+from harness.cases import SingleServerCase
+from harness.client import checked, scan
+from harness.node import figure
+from harness.tables import OPTIONS, Model, damage_largest_table, merge, table_files
+from harness.wait import wait_for
 
 TOOL = None
 
@@ -36,9 +38,7 @@ class Tables(SingleServerCase):
         return self.connect()
 
     def other(self, name, *options, binary=None):
-        node = Node(binary or self.binary, self.root, name, options)
-        self.addCleanup(lambda: node.process and node.kill())
-        return node
+        return self.new_node(binary or self.binary, name, *options)
 
     def tool(self, *words):
         done = subprocess.run([TOOL, *words], capture_output=True, text=True, check=False)

@@ -14,10 +14,8 @@ import subprocess
 import sys
 import unittest
 
-import second_release_test
-import server_test
-from second_release_test import LIBRARY, SIZES, SecondRelease, fill, members, remove_the_extras
-from server_test import until
+from harness.wait import wait_for
+from release_case import DATA, LIBRARY, SIZES, ReleaseCase, fill, members, remove_the_extras
 
 
 def fill_modules(client, size):
@@ -30,8 +28,8 @@ def change_modules(client, size):
     client("BF.ADD", f"bloom:{size}", members(size)[0])
 
 
-class ThirdRelease(SecondRelease):
-    kept = os.path.join(os.path.dirname(SecondRelease.kept), "third-release")
+class ThirdRelease(ReleaseCase):
+    kept = DATA / "third-release"
 
     def expect_keys(self, client, size):
         super().expect_keys(client, size)
@@ -57,20 +55,20 @@ class ThirdRelease(SecondRelease):
 
     def test_the_tool_reports_output_that_it_cannot_write(self):
         with open("/dev/full", "w") as full:
-            done = subprocess.run([second_release_test.TOOL, "dump", os.path.join(self.kept, "alone")], stdout=full,
+            done = subprocess.run([self.tool, "dump", os.path.join(self.kept, "alone")], stdout=full,
                                   stderr=subprocess.PIPE, text=True, check=False)
         self.assertEqual(done.returncode, 2, done.stderr)
         self.assertIn("No space left", done.stderr)
 
     def test_a_backup_of_a_cluster(self):
-        backup = shutil.copytree(os.path.join(self.kept, "backup"), os.path.join(self.directory, "backup"))
+        backup = shutil.copytree(os.path.join(self.kept, "backup"), os.path.join(self.root, "backup"))
         self.run_tool("backup", backup, "--verify")
-        _, client = self.start_serving("alone")
-        self.run_tool("restore", backup, "--to", f"127.0.0.1:{self.port}")
+        client = self.start_serving("alone")
+        self.run_tool("restore", backup, "--to", f"127.0.0.1:{self.node.port}")
         self.expect_all(client, "alone")
 
     def make_directory(self, kind):
-        process, client = self.start_serving(kind)
+        client = self.start_serving(kind)
         for size in SIZES:
             fill(client, size)
             fill_modules(client, size)
@@ -79,9 +77,9 @@ class ThirdRelease(SecondRelease):
         client("SET", "in", "three")
         client("MOVE", "in", 3)
         self.assertEqual(client("DEBUG", "MERGE-TABLES"), "+OK")
-        backup = ("backup", os.path.join(self.kept, "backup"), "--from", f"127.0.0.1:{self.port}")
+        backup = ("backup", os.path.join(self.kept, "backup"), "--from", f"127.0.0.1:{self.node.port}")
         if kind == "cluster":
-            until(lambda: {"cluster-users", "cluster-functions"} <= set(os.listdir(self.data)), what="both files")
+            wait_for("both files", lambda: {"cluster-users", "cluster-functions"} <= set(os.listdir(self.data)))
             client("CONFIG", "SET", "log-retention", "1h")
             self.run_tool(*backup)
         for size in SIZES:
@@ -90,8 +88,7 @@ class ThirdRelease(SecondRelease):
         if kind == "cluster":
             self.run_tool(*backup)
         self.expect_all(client, kind)
-        process.kill()
-        process.wait()
+        self.node.kill()
         os.remove(os.path.join(self.data, "RESERVE"))  # holds disk space and no data
         shutil.move(self.data, os.path.join(self.kept, kind))
 
@@ -103,7 +100,6 @@ class ThirdRelease(SecondRelease):
 
 
 if __name__ == "__main__":
-    server_test.SERVER = os.path.abspath(sys.argv[1])
-    second_release_test.TOOL = sys.argv[2]
-    tests = sys.argv[3:] or [name for name in vars(ThirdRelease) if name.startswith("test_")]
-    unittest.main(argv=[sys.argv[0], *(f"ThirdRelease.{name}" for name in tests)], verbosity=2)
+    ReleaseCase.binary, ReleaseCase.tool = os.path.abspath(sys.argv[1]), sys.argv[2]
+    tests = ["ThirdRelease.make"] if sys.argv[3:] == ["make"] else sys.argv[3:]
+    unittest.main(argv=[sys.argv[0], *tests], verbosity=2)

@@ -11,8 +11,11 @@ import unittest
 
 import redis
 
-from cluster_harness import PATIENT, Cluster, Node, Workplace, free_port, wait_for
-from tls_certificates import Authority
+from harness.certificates import Authority
+from harness.cluster import PATIENT, Cluster
+from harness.node import Node, Workplace
+from harness.ports import free_port
+from harness.wait import wait_for
 
 TORC_SERVER = None
 LOOK_SECONDS = 3  # at a node that has to stay outside
@@ -20,9 +23,7 @@ LOOK_SECONDS = 3  # at a node that has to stay outside
 
 class TlsCluster(unittest.TestCase):
     def setUp(self):
-        workplace = Workplace("tls")
-        self.root = workplace.__enter__()
-        self.addCleanup(workplace.__exit__, None, None, None)
+        self.root = self.enterContext(Workplace("tls"))
         self.authority = Authority(pathlib.Path(self.root))
 
     def options(self, name, authority=None):

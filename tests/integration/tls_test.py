@@ -5,21 +5,20 @@ usage: [REDIS_SERVER=PATH] tls_test.py TORC_SERVER TORC [TEST ...]
 """
 import contextlib
 import os
-import pathlib
-import shutil
 import socket
 import ssl
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 import unittest
 
 import redis
 
-from ports import free_port
-from tls_certificates import Authority
+from harness.certificates import Authority
+from harness.ports import free_port
+from harness.redis_py import RedisPyCase
+from harness.wait import wait_for
 
 TORC_SERVER = TORC = None
 REDIS_SERVER = os.environ.get("REDIS_SERVER", "redis-server")
@@ -27,10 +26,9 @@ SILENT = 60  # connections that say nothing
 PATIENCE = 10  # seconds that a handshake may take
 
 
-class Tls(unittest.TestCase):
+class Tls(RedisPyCase):
     def setUp(self):
-        self.root = pathlib.Path(tempfile.mkdtemp(prefix="torc-tls-"))
-        self.addCleanup(shutil.rmtree, self.root)
+        super().setUp()
         self.authority = Authority(self.root)
         self.server_files = self.authority.sign("server", "localhost")
         self.client_files = self.authority.sign("client")
@@ -40,22 +38,12 @@ class Tls(unittest.TestCase):
         """With a plain port, too, unless it's 0. Returns a client by the plain one."""
         port = free_port() if port is None else port
         certificate, key = self.server_files
-        process = subprocess.Popen(
-            [TORC_SERVER, "--port", str(port), "--tls-port", str(self.tls_port), "--bind", "127.0.0.1", "--dir",
-             str(self.root), "--logfile", str(self.root / "log"), "--tls-cert-file", certificate, "--tls-key-file", key,
-             "--tls-ca-cert-file", self.authority.certificate, *options])
-        self.addCleanup(process.wait)
-        self.addCleanup(process.terminate)
+        self.node = self.new_node(TORC_SERVER, "torc", "--port", port, "--tls-port", self.tls_port, "--tls-cert-file",
+                                  certificate, "--tls-key-file", key, "--tls-ca-cert-file", self.authority.certificate)
+        self.addCleanup(self.node.start(*options).terminate, 120)
         client = redis.Redis(port=port) if port else self.client()
-        end = time.monotonic() + 60
-        while time.monotonic() < end and process.poll() is None:
-            try:
-                client.ping()
-                return client
-            except redis.exceptions.RedisError:
-                time.sleep(0.01)
-        self.fail("the server doesn't answer: " + (self.root / "log").read_text())
-        return None
+        wait_for("the server answers", client.ping, pause=0.01, ignoring=redis.exceptions.RedisError)
+        return client
 
     def client(self, **options):
         certificate, key = self.client_files
@@ -115,7 +103,7 @@ class Tls(unittest.TestCase):
             self.assertEqual(self.cli("PING", certificate=False)[0] == "PONG", none_passes, wanted)
             self.client_files = own
             self.assertEqual(self.cli("PING")[0], "PONG", wanted)
-        self.wait_for(lambda: "The TLS handshake with 127.0.0.1:" in (self.root / "log").read_text())
+        wait_for("the log line", lambda: "The TLS handshake with 127.0.0.1:" in self.node.log_text())
 
     def test_a_client_library(self):
         self.start()
@@ -294,7 +282,8 @@ class Tls(unittest.TestCase):
         half = self.connect_half()
         self.assertEqual(self.cli("PING")[0], "PONG")
         self.assertTrue(plain.ping())
-        self.wait_for(lambda: plain.info("clients")["connected_clients"] == 1)  # redis-cli's may just be closing
+        wait_for("one client is left",
+                 lambda: plain.info("clients")["connected_clients"] == 1)  # redis-cli's may just be closing
         self.assertLess(time.monotonic() - began, PATIENCE / 2)
         for peer in (*silent, half):
             peer.settimeout(3 * PATIENCE)
@@ -343,7 +332,7 @@ class Tls(unittest.TestCase):
         self.assertTrue(all(client.ping() for client in clients))  # their handshakes are over here, too
         with self.assertRaises(redis.exceptions.ConnectionError):
             self.client(single_connection_client=True).ping()
-        self.wait_for(lambda: plain.info("stats")["rejected_connections"] > 0)
+        wait_for("a rejection", lambda: plain.info("stats")["rejected_connections"] > 0)
         clients[0].client_setname("sealed")
         shown = [one for one in plain.client_list() if one["name"] == "sealed"]
         self.assertEqual(shown[0]["laddr"], f"127.0.0.1:{self.tls_port}")
@@ -355,8 +344,8 @@ class Tls(unittest.TestCase):
         for _ in range(400):
             if plain.publish("news", "x" * 100_000) == 0:
                 break
-        self.wait_for(lambda: plain.publish("news", "x") == 0)
-        self.wait_for(lambda: "client-output-buffer-limit" in (self.root / "log").read_text())
+        wait_for("the subscriber is closed", lambda: plain.publish("news", "x") == 0)
+        wait_for("the log line", lambda: "client-output-buffer-limit" in self.node.log_text())
 
     def torc(self, *words):
         done = subprocess.run([TORC, *words], capture_output=True, text=True, timeout=60, check=False)
@@ -383,37 +372,19 @@ class Tls(unittest.TestCase):
         self.assertNotEqual(self.torc("import", file, "--to", at, "--tls", *own[:2])[0], 0)  # shows no certificate
 
     def start_redis(self):
-        plain, tls = free_port(), free_port()
+        tls = free_port()
         certificate, key = self.authority.sign("redis")
-        process = subprocess.Popen(
-            [REDIS_SERVER, "--port", str(plain), "--tls-port", str(tls), "--tls-cert-file", certificate,
-             "--tls-key-file", key, "--tls-ca-cert-file", self.authority.certificate, "--tls-replication", "yes",
-             "--save", "", "--repl-diskless-sync-delay", "0", "--dir", str(self.root)], stdout=subprocess.DEVNULL)
-        self.addCleanup(process.wait)
-        self.addCleanup(process.terminate)
-        client = redis.Redis(port=plain)
-        self.wait_for(lambda: self.answers(client))
+        client = self.serve(REDIS_SERVER, "redis", "--tls-port", tls, "--tls-cert-file", certificate, "--tls-key-file",
+                            key, "--tls-ca-cert-file", self.authority.certificate, "--tls-replication", "yes",
+                            "--save", "", "--repl-diskless-sync-delay", "0")
         return client, tls
-
-    @staticmethod
-    def answers(client):
-        try:
-            return client.ping()
-        except redis.exceptions.RedisError:
-            return False
-
-    def wait_for(self, condition):
-        end = time.monotonic() + 60
-        while not condition():
-            self.assertLess(time.monotonic(), end)
-            time.sleep(0.01)
 
     def follow(self, source, tls_port, follower):
         source.mset({f"key:{i}": "x" * 10_000 for i in range(2000)})
         follower.execute_command("REPLICAOF", "127.0.0.1", tls_port)
-        self.wait_for(lambda: follower.info("replication")["master_link_status"] == "up")
+        wait_for("the link is up", lambda: follower.info("replication")["master_link_status"] == "up")
         source.set("last", "y" * 1_000_000)
-        self.wait_for(lambda: follower.strlen("last") == 1_000_000)
+        wait_for("the last key", lambda: follower.strlen("last") == 1_000_000)
         self.assertEqual(follower.dbsize(), 2001)
 
     def test_follows_a_redis_server(self):
@@ -424,7 +395,7 @@ class Tls(unittest.TestCase):
         self.assertEqual(shown["port"], self.tls_port)
         follower.config_set("tls-replication", "no")  # for the next connection
         follower.execute_command("REPLICAOF", "localhost", tls_port)
-        self.wait_for(lambda: "Following localhost" in (self.root / "log").read_text())
+        wait_for("the log line", lambda: "Following localhost" in self.node.log_text())
         self.assertEqual(follower.info("replication")["master_link_status"], "down")
 
     def test_a_redis_server_follows(self):

@@ -10,9 +10,12 @@ import sys
 import threading
 import time
 
-from bus_admission_test import NO_PASSWORD, PROTECTED, check_refused, restart
-from cluster_harness import Cluster, ErrorReply, Gone, Workplace
-from cluster_net import Network
+from harness.admission import NO_PASSWORD, PROTECTED, check_refused, restart
+from harness.client import ErrorReply, Gone
+from harness.cluster import Cluster
+from harness.network import Network
+from harness.node import Workplace
+from harness.wait import wait_for
 
 OLD_REFUSAL = "a different cluster-secret"  # the closest reason that releases without member keys know
 
@@ -80,7 +83,7 @@ def has_databases(node):
 
 def check_databases(cluster):
     for node in cluster.nodes:
-        cluster.wait_for(f"{node.name} enables databases", lambda n=node: has_databases(n))
+        wait_for(f"{node.name} enables databases", lambda n=node: has_databases(n))
         with node.client() as client:
             count = client.pipeline([("SELECT", 1), ("INCR", "counter"), ("DBSIZE",)])[1:]
         assert count == [cluster.nodes.index(node) + 1, 1], count
@@ -128,7 +131,7 @@ def upgrade(cluster, new, after_first=lambda: None):
     cluster.check_alive()
     print(f"{sum(map(len, writers.kept))} keys and {sum(writers.counted)} increments are on all nodes", flush=True)
     for node in [] if had_keys else old_nodes:
-        cluster.wait_for(f"{node.name} ends its upgrade", lambda n=node: "presented their keys" in n.log_end(10000))
+        wait_for(f"{node.name} ends its upgrade", lambda n=node: "presented their keys" in n.log_end(10000))
     return had_keys
 
 

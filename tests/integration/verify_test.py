@@ -10,9 +10,11 @@ import subprocess
 import sys
 import unittest
 
-from cluster_harness import Cluster, Node, die_with_parent, wait_for
-from ports import free_port
-from single_server import SingleServerCase
+from harness.cases import SingleServerCase
+from harness.cluster import Cluster
+from harness.node import Node, die_with_parent
+from harness.ports import free_port
+from harness.wait import wait_for
 
 
 def address_of(node):

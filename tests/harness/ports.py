@@ -4,6 +4,7 @@ A port that was only found free may be given to another test, or to any outgoing
 started or while it's down. So a socket stays bound to it without listening: the system then hands it to nobody, and
 connections are refused, but a server that asks for it by number (with SO_REUSEADDR, as all do) may listen there.
 """
+import atexit
 import socket
 
 BUS_OFFSET = 10000
@@ -25,4 +26,5 @@ def free_port():
         for one in (client, bus):
             one.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # earlier, it would share another test's
             held.append(one)
+            atexit.register(one.close)
         return port

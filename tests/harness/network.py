@@ -8,7 +8,7 @@ import ctypes
 import os
 import subprocess
 
-from cluster_harness import die_with_parent
+from harness.node import die_with_parent
 
 CLONE_NEWNET = 0x40000000
 HUB = "10.77.0.254"

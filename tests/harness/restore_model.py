@@ -6,8 +6,7 @@ import random
 import threading
 import time
 
-from cluster_harness import ErrorReply
-from tables_case import checked, scan
+from harness.client import ErrorReply, checked, scan
 
 DATABASES = (0, 1, 9)
 FAR_MS = 4_000_000_000_000

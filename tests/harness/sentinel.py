@@ -1,9 +1,11 @@
 """Clusters whose nodes answer as Sentinel, and a real redis-sentinel to compare them with."""
 import os
-import subprocess
 
-from cluster_harness import Client, Cluster, ErrorReply, Gone, Node, die_with_parent, wait_for
-from ports import free_port
+from harness.client import Client
+from harness.cluster import Cluster
+from harness.node import Node
+from harness.ports import free_port
+from harness.wait import wait_for
 
 
 def ask(address, *command, password=None):
@@ -11,8 +13,7 @@ def ask(address, *command, password=None):
     with Client(address, timeout=20) as client:
         if password:
             client.call("AUTH", password)
-        client.send([command])
-        return client.read()
+        return client.ask(*command)
 
 
 class SentinelCluster(Cluster):
@@ -52,23 +53,11 @@ class SentinelCluster(Cluster):
 def start_redis_sentinel(root, name, primary, stack, password="", replicas=()):
     """A redis-sentinel that watches the Node `primary` as mymaster until `stack` is closed. Returns its address.
     It remembers the Nodes `replicas` as replicas of that primary."""
-    node = Node("redis-server", root, name)
-    path = os.path.join(node.directory, "sentinel.conf")
+    path = os.path.join(root, name + ".conf")
     with open(path, "w") as conf:
-        conf.write(f"bind 127.0.0.1\nport {node.port}\ndir {node.directory}\nlogfile {node.log}\n"
-                   f"sentinel monitor mymaster {primary.host} {primary.port} 1\n")
+        conf.write(f"sentinel monitor mymaster {primary.host} {primary.port} 1\n")
         conf.writelines(f"sentinel known-replica mymaster {one.host} {one.port}\n" for one in replicas)
         if password:
             conf.write(f"requirepass {password}\nsentinel auth-pass mymaster {password}\n")
-    process = subprocess.Popen(["redis-server", path, "--sentinel"], preexec_fn=die_with_parent)
-    stack.callback(process.wait)
-    stack.callback(process.kill)
-
-    def answers():
-        try:
-            return ask(node.address, "PING", password=password) == b"PONG"
-        except (Gone, ErrorReply):
-            return False
-
-    wait_for("redis-sentinel answers", answers)
-    return node.address
+    node = Node("redis-server", root, name, ["--sentinel"], login=[password] if password else [], config=path)
+    return stack.enter_context(node).address

@@ -1,25 +1,29 @@
-"""What the tests of RDB files and replication share: servers in a temporary directory, and comparing them."""
+"""Base classes for tests that move data between Torc and Redis, and compare both through redis-py."""
 import pathlib
-import shutil
 import subprocess
-import tempfile
-import time
-import unittest
 
 import redis
 
-from ports import free_port
+from harness.cases import ServersCase
+from harness.wait import wait_for
 
 
-class Server:
-    """Calling it runs a command, and returns the reply as it came."""
+class RedisPyCase(ServersCase):
+    def serve(self, program, name, *options, password=None, **where):
+        """Starts a server, and returns a redis-py client with the attributes `node` and `port`."""
+        node = self.new_node(program, name, *options, login=[password] if password else [], **where)
+        node.start().wait_ready("DBSIZE")
+        client = redis.Redis(port=node.port, password=password)
+        client.node, client.port = node, node.port
+        return client
 
-    def __init__(self, program, directory, options):
-        directory.mkdir(exist_ok=True)
-        self.directory, self.port = directory, free_port()
-        self.process = subprocess.Popen(
-            [program, "--dir", str(directory), "--port", str(self.port), "--bind", "127.0.0.1",
-             "--logfile", str(directory / "log"), *map(str, options)], stdout=subprocess.DEVNULL)
+
+class Session:
+    """A connection to a Node. Calling it runs a command, and returns the reply as it came."""
+
+    def __init__(self, node, logfile):
+        self.directory, self.port, self.process = pathlib.Path(node.directory), node.port, node.process
+        self.logfile = logfile
         self.client = redis.Redis(port=self.port, socket_timeout=60)
         self.client.response_callbacks.clear()
 
@@ -31,13 +35,7 @@ class Server:
         return next((line.partition(":")[2] for line in lines if line.startswith(field + ":")), None)
 
     def log(self):
-        return (self.directory / "log").read_text(encoding="utf-8", errors="replace")
-
-    def is_up_or_over(self):
-        try:
-            return self.process.poll() is not None or self("DBSIZE") is not None
-        except redis.exceptions.RedisError:
-            return False
+        return self.logfile.read_text(encoding="utf-8", errors="replace")
 
     def content(self):
         """All keys of the selected database with their types, values and expiries."""
@@ -64,26 +62,16 @@ class Server:
         return reads.get(kind, lambda: None)()
 
 
-class RedisFilesCase(unittest.TestCase):
+class RedisFilesCase(ServersCase):
     maxDiff = 2000
-
-    def setUp(self):
-        self.root = pathlib.Path(tempfile.mkdtemp(prefix="torc-redis-files-"))
-        self.addCleanup(shutil.rmtree, self.root)
-
-    def until(self, holds, seconds=60):
-        end = time.monotonic() + seconds
-        while not holds():
-            self.assertLess(time.monotonic(), end, "waited in vain")
-            time.sleep(0.02)
 
     def start(self, program, name, *options):
         """Returns once it serves clients, or has ended."""
-        server = Server(program, self.root / name, options)
-        self.addCleanup(server.process.wait)
-        self.addCleanup(server.process.kill)
+        logfile = self.root / f"{name}.logfile.log"
+        node = self.new_node(program, name, "--logfile", logfile, *options)
+        node.start().comes_up("DBSIZE")
+        server = Session(node, logfile)
         self.addCleanup(server.client.connection_pool.disconnect)
-        self.until(server.is_up_or_over)
         return server
 
     def start_on(self, program, name, rdb_bytes, *options):
@@ -93,7 +81,7 @@ class RedisFilesCase(unittest.TestCase):
 
     def link(self, replica, primary):
         replica("REPLICAOF", "127.0.0.1", primary.port)
-        self.until(lambda: replica.info("master_link_status") == "up")
+        wait_for("the link is up", lambda: replica.info("master_link_status") == "up")
 
     def files_of_cli(self, cli, server):
         """Each way in which redis-cli saves all keys, with and without a diskless transfer."""

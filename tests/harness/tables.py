@@ -3,14 +3,10 @@ import glob
 import os
 import random
 
-from cluster_harness import ErrorReply
+from harness.client import checked, scan
 
 OPTIONS = ["--appendonly", "yes", "--tables", "yes", "--segment-size", "1mb", "--enable-debug-command", "yes"]
 FAR = 4_000_000_000  # seconds: the year 2096
-
-
-def figure(node, name):
-    return int(node.info("everything")[name])
 
 
 def merge(*nodes):
@@ -30,22 +26,6 @@ def damage_largest_table(node):
         byte = file.read(1)[0]
         file.seek(100)
         file.write(bytes([byte ^ 0xFF]))
-
-
-def checked(replies):
-    errors = [reply for reply in replies if isinstance(reply, ErrorReply)]
-    assert not errors, f"{len(errors)} errors, such as {errors[0]}"
-    return replies
-
-
-def scan(client, between=lambda: None, count=50):
-    names, cursor = [], b"0"
-    while True:
-        cursor, some = client.call("SCAN", cursor, "COUNT", count)
-        names += some
-        if cursor == b"0":
-            return names
-        between()
 
 
 class Model:
