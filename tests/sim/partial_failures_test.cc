@@ -2,7 +2,7 @@
 //
 // While a majority of a key's replicas is healthy and connected, the clients of every node are served within
 // 3 s. A node that serves nothing is not ready. No answer is wrong, and service returns after the fault.
-// tests/integration/partial_failures_test.py runs the same matrix on real processes.
+// tests/integration/failures/partial_failures_test.py runs the same matrix on real processes.
 #include <fmt/format.h>
 
 #include <deque>

@@ -1,6 +1,6 @@
 // What COMMAND DOCS tells about each command: one row per command or subcommand, in a file per group
 // (command_docs_string.cc ...). Versions and arguments are Redis', since clients rely on them. The texts are
-// ours (tests/integration/own_words_test.py checks that). A complexity is that of Torc's data structures in
+// ours (the test compat.own_words checks that). A complexity is that of Torc's data structures in
 // RAM; a collection of up to 4 KB is searched from end to end, which counts as constant.
 //
 // Arguments are written in a small notation, one item per argument:

@@ -1,5 +1,5 @@
-// Which forwarded transactions count as local. tests/integration/forwarded_rights_test.py has the other
-// rights.
+// Which forwarded transactions count as local. tests/integration/cluster/forwarded_rights_test.py has the
+// other rights.
 #include <gmock/gmock.h>
 
 #include "tests/node/cluster_fixture.h"

@@ -152,7 +152,7 @@ def run(words, root):
     first = cluster.nodes[0]
     script = os.path.join(root, "machines")
     with open(script, "w", encoding="utf-8") as file:
-        file.write(MACHINES.format(tests=str(pathlib.Path(__file__).resolve().parents[2] / "tests")))
+        file.write(MACHINES.format(tests=str(pathlib.Path(__file__).resolve().parents[3] / "tests")))
     os.chmod(script, 0o755)
     options = " ".join([os.path.abspath(words.server), *cluster.options])
     with open(os.path.join(root, "autoscale.conf"), "w", encoding="utf-8") as file:

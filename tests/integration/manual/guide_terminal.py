@@ -20,7 +20,7 @@ from harness.node import Node
 from harness.ports import free_port
 from harness.sentinel import SentinelCluster, start_redis_sentinel
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 PASSWORD = "PASSWORD"
 LOCAL_CLUSTER = ["7001", "7002", "7003"]
 REMOTE_CLUSTER = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]

@@ -1,7 +1,7 @@
 """Directories written by the first release (commit 3237240) open whole, and stay whole when they're written to.
 
     first_release_test.py path/to/torc-server [test names ...]
-    first_release_test.py path/to/torc-server --make     makes ../data/first-release anew, for that release's server
+    first_release_test.py path/to/torc-server --make     makes tests/data/first-release anew, for that release's server
 """
 
 import os
@@ -15,7 +15,7 @@ from harness.cases import TextServerCase
 from harness.ports import free_port
 from harness.wait import wait_for
 
-KEPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "data", "first-release")
+KEPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "data", "first-release")
 FAR = 4_000_000_000  # seconds: the year 2096
 KEYS = 300
 ALONE = ("--appendonly", "yes", "--segment-size", "1mb")

@@ -188,7 +188,7 @@ class BothServers:
     def test_the_manual_has_a_reason_for_each_missing_command(self):
         theirs, ours = ({name.decode().upper().replace("|", " ") for name in server("COMMAND LIST")}
                         for server in (self.source(), self.start(TORC_SERVER, "torc")))
-        page = (pathlib.Path(__file__).parents[2] / "docs/reference/commands.md").read_text(encoding="utf-8")
+        page = (pathlib.Path(__file__).parents[3] / "docs/reference/commands.md").read_text(encoding="utf-8")
         section = page.split("## Commands that Torc lacks")[1].split("\n## ")[0]
         rows = re.findall(r"(?m)^\| (`.*`) \| \w.* \|$", section)
         patterns = re.findall(r"`(.*?)`", " ".join(rows))

@@ -25,7 +25,7 @@ from harness.node import die_with_parent
 from harness.wait import wait_for
 
 BIN = None  # the folders of the two programs, for PATH
-MANIFEST = pathlib.Path(__file__).resolve().parents[2] / "conf/kubernetes.yaml"
+MANIFEST = pathlib.Path(__file__).resolve().parents[3] / "conf/kubernetes.yaml"
 SECRETS = {"password": "pass word \"'\\ $HOME `x`", "cluster-secret": "s3cret\nport 1"}
 WITH_HOSTS = 'mount --bind "$0" /etc/hosts && exec "$@"'
 

@@ -383,7 +383,7 @@ class Alerts(BackupCase):
         series = {"stale": (growing, growing), "fresh": (f"9+0x{minutes}", growing), "never": (never, growing),
                   "restarting": (never, f"9+0x{minutes}"), "new": ("_x1500 -1+0x120", "_x1500 0+60x120")}
         firing = {"stale": "TorcBackupTooOld", "never": "TorcBackupMissing", "restarting": "TorcBackupMissing"}
-        rules = pathlib.Path(__file__).resolve().parents[2] / "conf/prometheus-alerts.yml"
+        rules = pathlib.Path(__file__).resolve().parents[3] / "conf/prometheus-alerts.yml"
         path = pathlib.Path(self.root, "alerts.json")
         path.write_text(json.dumps({"rule_files": [str(rules)], "tests": [{
             "interval": "1m",

@@ -4,7 +4,7 @@ Besides the keys of second_release_test.py they hold JSON documents and Bloom fi
 log has later changes to them. The server that wrote them was killed.
 
     third_release_test.py path/to/torc-server path/to/torc [test names ...]
-    third_release_test.py path/to/torc-server path/to/torc make     writes ../data/third-release, with that release
+    third_release_test.py path/to/torc-server path/to/torc make     writes tests/data/third-release, with that release
 """
 
 import json

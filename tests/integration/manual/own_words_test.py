@@ -19,7 +19,7 @@ from harness.node import Node
 
 TORC = None
 OTHERS = ["redis-server"]
-CONFIGURATION = pathlib.Path(__file__).resolve().parents[2] / "conf/torc.conf"
+CONFIGURATION = pathlib.Path(__file__).resolve().parents[3] / "conf/torc.conf"
 SHORTEST_SENTENCE = 3  # words; a whole text of this length must not be equal
 LONGEST_SHARED_RUN = 7  # words in a row, anywhere; "the elements of a list, set or sorted set" is nobody's
 

@@ -11,7 +11,7 @@ import unittest
 from harness.cases import SingleServerCase
 from harness.client import ErrorReply, as_map
 
-PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/directives.md"
+PAGE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/directives.md"
 SET_BY_THE_HARNESS = {"bind", "port", "dir"}
 HIDDEN_FROM_CONFIG_GET = {"rename-command"}
 UNITS = {"kb": 1 << 10, "mb": 1 << 20, "gb": 1 << 30}

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
-/** A connection to it stays open, so that nobody but a server who asks for it gets the port (see ../ports.py). */
+/** A connection to it stays open, so that nobody but a server who asks for it gets the port (see harness/ports.py). */
 export async function freePort() {
   const probe = createServer();
   await once(probe.listen(0, "127.0.0.1"), "listening");

@@ -8,7 +8,7 @@ from harness.cases import TextServerCase
 from harness.ports import free_port
 from harness.wait import wait_for
 
-DATA = pathlib.Path(__file__).resolve().parents[2] / "tests/data"
+DATA = pathlib.Path(__file__).resolve().parents[3] / "tests/data"
 FAR = 4_000_000_000  # seconds: the year 2096
 SIZES = {"small": 5, "large": 600}  # elements
 LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 42 end)"

@@ -4,7 +4,7 @@ They hold every type, in one record and in pages. The server that wrote them was
 and a segment that must be replayed.
 
     second_release_test.py path/to/torc-server path/to/torc [test names ...]
-    second_release_test.py path/to/torc-server --make     writes ../data/second-release, given that release's server
+    second_release_test.py path/to/torc-server --make     writes tests/data/second-release, given that release's server
 """
 
 import os
