@@ -274,6 +274,7 @@ void ControlPlane::pump() {
     changed_ |= take_over_.take_changed();
     changed_ |= disk_reports_.take_changed();
     changed_ |= step_down_.take_changed();
+    changed_ |= cluster_.topology()->is_ring_synced == state_.keeper.uses_unsynced_ring();
     if (!changed_) return;
     state_.links.keep(state_.membership);
     publish();
@@ -366,6 +367,7 @@ void ControlPlane::publish() {
     const std::shared_ptr<const Topology> before = cluster_.topology();
     const RingState& ring = state_.ring();
     topology->ring = before->ring->state() == ring ? before->ring : std::make_shared<const RingTable>(ring);
+    topology->is_ring_synced = !state_.keeper.uses_unsynced_ring();
     for (const Member* member : state_.membership.members()) {
         Peer peer;
         peer.id = member->facts.id;

@@ -86,6 +86,7 @@ struct Topology {
     std::vector<Peer> peers;  // all but ourselves, by id
     HandoverStage handover = HandoverStage::none;
     bool has_disk_faults = false;  // some peer's disk isn't healthy
+    bool is_ring_synced = true;    // otherwise a crash brings an older ring back
 
     bool has_stepped_down() const { return handover >= HandoverStage::stepped_down; }
     const Peer* peer(NodeId id) const;

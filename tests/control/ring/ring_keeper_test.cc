@@ -33,9 +33,11 @@ TEST_F(HungRingFile, TheNodeUsesTheNewRingButClaimsNothingUnderIt) {
     EXPECT_TRUE(nodes_.at(3).core->taken_shards().none());
     EXPECT_EQ(plane(1).snapshot()->picture.node(3)->ring_epoch, epoch_);
     EXPECT_EQ(nodes_.at(3).disk->operations(), operations);
+    EXPECT_FALSE(nodes_.at(3).core->topology()->is_ring_synced);
 
     hang(3, false);
     run_ms(1000);
+    EXPECT_TRUE(nodes_.at(3).core->topology()->is_ring_synced);
     EXPECT_TRUE(nodes_.at(3).core->taken_shards().all());
     kill(3), start_again(3, {1});
     EXPECT_EQ(ring(3).epoch, epoch_ + 1);

@@ -706,6 +706,8 @@ void ShardSync::hand_off(ShardId shard, ShardState& state) {
     const RingTable& ring = *peers_.plans.topology().ring;
     if (handing_off_ >= kMostHandOffs) return;
     state.retry_ms = peers_.clock.now_ms() + kRetryMs;
+    // After a crash this node could be a replica again, without the writes that it has acknowledged.
+    if (!peers_.plans.topology().is_ring_synced) return;
     const Copies rank = ring.rank(cluster_.self, shard);
     std::vector<Copies> kinds;
     if (rank == kAllOwners) kinds.push_back(kAllOwners);

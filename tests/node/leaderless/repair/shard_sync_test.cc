@@ -181,6 +181,22 @@ TEST_F(Sync, NothingIsComparedWhereAllKeysAreLinearizable) {
     EXPECT_EQ(coordinator().sync().oldest_comparison_ms(), 0);
 }
 
+TEST_F(Sync, NoKeyIsDroppedUnderAnUnsyncedRing) {
+    start_cluster({kB, kC, kD});
+    auto unsynced = std::make_shared<Topology>(*core().topology());
+    unsynced->is_ring_synced = false;
+    core().publish(std::move(unsynced));
+    std::string key = "0";
+    for (int i = 1; std::ranges::count(owners_of(key), self) != 0; ++i) key = std::to_string(i);
+    feed(*link_of(kB, false),
+         frame_of(MergeMessage{1, MergeReason::stand_in, change_of(key, cell_of("v", 99, stamp_now()))}));
+    run_ms(5000);
+    EXPECT_TRUE(recount(*node->core().store).entries.contains(key));
+    publish();
+    run_ms(5000);
+    EXPECT_FALSE(recount(*node->core().store).entries.contains(key));
+}
+
 TEST_F(Sync, LinearizableKeysAreNotHandedOff) {
     start_cluster({kB, kC, kD});
     std::string tag = "0";
