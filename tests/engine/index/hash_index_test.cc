@@ -17,9 +17,9 @@ namespace {
 
 constexpr uint64_t kSeed = 99;
 
-class Table {
+class TestedIndex {
   public:
-    ~Table() {
+    ~TestedIndex() {
         for (auto& [hash, record] : records_)
             if (record != nullptr) Record::destroy(record);
         HashIndex::Context c = context();
@@ -70,7 +70,7 @@ class Table {
 };
 
 TEST(HashIndex, IsEmptyAtFirst) {
-    Table table;
+    TestedIndex table;
     EXPECT_EQ(table.index.size(), 0u);
     EXPECT_FALSE(table.index.match(123, [](IndexEntry, HashIndex::Place) { return true; }));
     EXPECT_EQ(table.index.walk(0, [](IndexEntry, HashIndex::Place) { FAIL(); }), HashIndex::kEndPosition);
@@ -81,7 +81,7 @@ TEST(HashIndex, IsEmptyAtFirst) {
 TEST(HashIndex, RandomOperationsAgainstAModel) {
     for (uint64_t seed = 1; seed <= 10; ++seed) {
         Rng rng(seed);
-        Table table;
+        TestedIndex table;
         std::map<uint64_t, std::pair<uint64_t, LogAddress>> model;  // id -> hash, address
         for (int phase = 0; phase < 6; ++phase) {
             const bool growing = phase % 2 == 0;
@@ -111,7 +111,7 @@ TEST(HashIndex, RandomOperationsAgainstAModel) {
 
 // Past kMaxArray buckets, into chunks, over several directories and back.
 TEST(HashIndex, OneTableGrowsAndShrinksWithoutEnd) {
-    Table table;
+    TestedIndex table;
     constexpr uint64_t kKeys = 120'000;
     std::vector<uint64_t> hashes;
     for (uint64_t i = 0; i < kKeys; ++i) hashes.push_back(table.insert(i));
@@ -125,7 +125,7 @@ TEST(HashIndex, OneTableGrowsAndShrinksWithoutEnd) {
 
 // Tags are refilled from the keys of records in RAM: a miss rarely meets an entry, however deep the table is.
 TEST(HashIndex, ADeepTableStillFilters) {
-    Table table;
+    TestedIndex table;
     for (uint64_t i = 0; i < 100'000; ++i) table.insert(i);
     uint64_t met = 0;
     for (uint64_t i = 0; i < 10'000; ++i)
@@ -137,7 +137,7 @@ TEST(HashIndex, ADeepTableStillFilters) {
 }
 
 TEST(HashIndex, AReservedTableHasFullTagsForColdEntries) {
-    Table table;
+    TestedIndex table;
     HashIndex::Context c = table.context();
     table.index.reserve(50'000, c);
     table.bytes += c.bytes_delta;
@@ -159,7 +159,7 @@ TEST(HashIndex, AReservedTableHasFullTagsForColdEntries) {
 }
 
 TEST(HashIndex, ReplaceKeepsTheTag) {
-    Table table;
+    TestedIndex table;
     const uint64_t hash = table.insert(1, LogAddress{77});
     HashIndex::replace(table.find(hash, LogAddress{77}), IndexEntry::cold({88}));
     EXPECT_EQ(table.find(hash, LogAddress{77}), nullptr);
@@ -167,7 +167,7 @@ TEST(HashIndex, ReplaceKeepsTheTag) {
 }
 
 TEST(HashIndex, EqualHashesShareABucketWithoutBound) {
-    Table table;
+    TestedIndex table;
     HashIndex::Context c = table.context();
     for (uint64_t i = 1; i <= 500; ++i) table.index.insert(0xabc, IndexEntry::cold({i}), c);
     std::set<uint64_t> seen;
@@ -183,7 +183,7 @@ TEST(HashIndex, EqualHashesShareABucketWithoutBound) {
 TEST(HashIndex, AWalkMissesNothingThatStays) {
     for (uint64_t seed = 1; seed <= 40; ++seed) {
         Rng rng(seed);
-        Table table;
+        TestedIndex table;
         std::set<uint64_t> staying;
         for (uint64_t i = 1; i <= 300; ++i) {
             table.insert(i, LogAddress{i});
@@ -213,7 +213,7 @@ TEST(HashIndex, AWalkMissesNothingThatStays) {
 }
 
 TEST(HashIndex, AWalkOfAQuietTableVisitsEachOnce) {
-    Table table;
+    TestedIndex table;
     for (uint64_t i = 1; i <= 1234; ++i) table.insert(i, LogAddress{i});
     std::map<uint64_t, int> seen;
     uint64_t last = 0;
@@ -260,7 +260,7 @@ TEST(HashIndex, BytesPerKeyStayInTheBudget) {
 
 // Prefetching threads read tables without a lock while they grow and shrink: a matter for TSan and ASan.
 TEST(HashIndex, PrefetchingBesideGrowthIsSafe) {
-    Table table;
+    TestedIndex table;
     std::atomic<bool> stop{false};
     std::vector<std::thread> readers;
     for (unsigned t = 0; t < 2; ++t)
