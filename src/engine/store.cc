@@ -312,6 +312,7 @@ Result<void> Store::set_log_enabled(bool on) {
         return {};
     }
     LogBase base(*index_);
+    if (auto kept = base.keep_previous_save(); !kept) return kept;
     {
         auto checked = base.check_tables();
         AllShardsLocked locked(*this);
@@ -320,6 +321,7 @@ Result<void> Store::set_log_enabled(bool on) {
     }
     if (auto copied = base.copy(*merger_); !copied) {
         // What the base lacks would be missing at the next start: the next try writes everything again.
+        AllShardsLocked locked(*this);
         index_->unlogged_changes.store(true, std::memory_order_relaxed);
         index_->log_on.store(false, std::memory_order_relaxed);
         return copied;

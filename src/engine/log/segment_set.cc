@@ -23,6 +23,7 @@ namespace torc {
 namespace {
 
 constexpr uint64_t kRoomToStart = 1 << 20;
+constexpr uint64_t kIdsWhileFrozen = 1ULL << 32;  // more segments than can exist at a time
 
 /// The manifest of the directory; a new one when the directory is empty.
 Result<Manifest> load_or_create_manifest(Disk& disk, const std::string& directory,
@@ -456,6 +457,7 @@ Result<SegmentInfo> SegmentSetWriter::finish(uint64_t id) {
 
 Result<void> SegmentSetWriter::replace(std::span<const uint64_t> sources, std::span<const uint64_t> outputs) {
     const std::lock_guard guard(change_mutex_);
+    if (is_frozen_) return fail(ErrorKind::busy, "segments are kept until the log is switched on");
     Manifest next = manifest_;
     std::erase_if(next.segments, [&](const ManifestSegment& listed) { return contains(sources, listed.id); });
     for (const uint64_t id : outputs) {
@@ -523,20 +525,49 @@ void SegmentSetWriter::remove_files(uint64_t id) {
     }
 }
 
+Manifest SegmentSetWriter::with_counters(Manifest manifest) const {
+    manifest.next_segment_id = table_.next_id();
+    manifest.log_tail_id = table_.log_tail_id();
+    for (const ManifestSegment& segment : manifest.segments)
+        manifest.highest_lsn = std::max(manifest.highest_lsn, segment.highest_lsn);
+    return manifest;
+}
+
 Result<void> SegmentSetWriter::store_locked(Manifest next) {
-    next.next_segment_id = table_.next_id();
-    next.log_tail_id = table_.log_tail_id();
-    for (const ManifestSegment& segment : next.segments)
-        next.highest_lsn = std::max(next.highest_lsn, segment.highest_lsn);
-    auto stored = store_manifest(disk_, directory_, next);
+    next = with_counters(std::move(next));
+    if (!is_frozen_ || manifest_uncertain_) {
+        if (auto written = write_locked(is_frozen_ ? frozen_ : next); !written) return written;
+    }
+    manifest_ = std::move(next);
+    return {};
+}
+
+Result<void> SegmentSetWriter::write_locked(const Manifest& manifest) {
+    auto stored = store_manifest(disk_, directory_, manifest);
     manifest_uncertain_ = !stored;
     if (!stored) return stored;
-    manifest_ = std::move(next);
     for (const uint64_t id : std::exchange(gone_, {})) {
         if (auto removed = disk_.remove(path_in(directory_, gone_file_name(id))); !removed)
             log_warning("{}", removed.error().message);
     }
     return {};
+}
+
+Result<void> SegmentSetWriter::freeze_manifest() {
+    const std::lock_guard guard(change_mutex_);
+    if (!is_frozen_.exchange(true)) {
+        frozen_ = manifest_;
+        // A start removes the unlisted segments below the tail id, and numbers its own from there.
+        frozen_.log_tail_id = frozen_.next_segment_id = table_.next_id() + kIdsWhileFrozen;
+    }
+    return write_locked(frozen_);
+}
+
+Result<void> SegmentSetWriter::commit_manifest() {
+    const std::lock_guard guard(change_mutex_);
+    auto written = write_locked(with_counters(manifest_));
+    if (written) is_frozen_ = false;
+    return written;
 }
 
 Result<bool> SegmentSetWriter::admit_all_types() {

@@ -112,6 +112,14 @@ class SegmentSetWriter final : public SegmentSet {
     /// disk may have either manifest.
     Result<void> list_tables(std::span<const ManifestTable> tables);
 
+    /// Until commit_manifest() succeeds, a start finds only the segments and tables that are listed now. Meanwhile
+    /// seal() and list_tables() take effect in memory only, and replace() is refused. The log must be off and sealed.
+    /// A repeated call keeps the first state, and must follow an error of either call before anything is logged.
+    Result<void> freeze_manifest();
+    /// Stores all changes since the freeze at once. After an error the disk may have either manifest.
+    Result<void> commit_manifest();
+    bool is_manifest_frozen() const { return is_frozen_.load(); }
+
     /// While any holder lives, no file of the directory is removed and the manifest isn't replaced:
     /// what it says stays as it is. Keep it short (hard links); to be dropped by the thread that took it.
     std::shared_ptr<void> hold();
@@ -124,7 +132,9 @@ class SegmentSetWriter final : public SegmentSet {
     /// Scans a synced segment and writes its hint file. The scan's entries are sorted on return.
     Result<SegmentScan> close_segment(const TableSegment& segment);
     Result<void> discard_locked(uint64_t id);
+    Manifest with_counters(Manifest manifest) const;
     Result<void> store_locked(Manifest next);
+    Result<void> write_locked(const Manifest& manifest);
     void remove_files(uint64_t id);
     /// Removes segments that the manifest on disk still lists.
     Result<void> remove_unlisted(std::span<const uint64_t> ids);
@@ -140,6 +150,8 @@ class SegmentSetWriter final : public SegmentSet {
     Manifest manifest_;                // behind change_mutex_
     bool manifest_uncertain_ = false;  // likewise: replacing it failed, and the disk may hold either
     std::vector<uint64_t> gone_;       // likewise: have a file that says so until the manifest does
+    Manifest frozen_;                  // likewise: stays on the disk while is_frozen_
+    std::atomic<bool> is_frozen_{false};
 };
 
 }  // namespace torc

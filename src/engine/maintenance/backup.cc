@@ -141,6 +141,8 @@ Result<Manifest> present_manifest(SegmentSet& segments) {
     Disk& disk = SegmentSetWriter::of(segments).disk();
     auto manifest = load_manifest(disk, segments.directory());
     if (!manifest) return manifest;
+    if (SegmentSetWriter::of(segments).is_manifest_frozen())
+        return fail(ErrorKind::busy, "backup: the log is still being switched on");
     std::erase_if(manifest->segments, [&](const ManifestSegment& listed) {
         return disk.exists(path_in(segments.directory(), gone_file_name(listed.id)));
     });

@@ -10,11 +10,16 @@
 //
 // The flush records hide the tables too. Their keys would not fit into the index, so each table is merged
 // once more instead, which gives it a watermark above the flush records.
+//
+// The switch is atomic. The manifest is frozen until the base is complete and synced, so an earlier start
+// discards all of this, and finds the previous save. After a failure it stays frozen for the next attempt.
 #pragma once
 
 #include <thread>
+#include <vector>
 
 #include "base/io/log.h"
+#include "engine/log/segment_set_writer.h"
 #include "engine/store/store_index.h"
 #include "engine/tier/table_merger.h"
 
@@ -22,7 +27,15 @@ namespace torc {
 
 class LogBase {
   public:
-    explicit LogBase(StoreIndex& index) : index_(index) {}
+    explicit LogBase(StoreIndex& index) : index_(index), segments_(SegmentSetWriter::of(*index.segments)) {}
+
+    /// Call it first. Blocks on the disk.
+    Result<void> keep_previous_save() {
+        index_.log->retry();
+        if (auto sealed = index_.log->close(); !sealed) return sealed;
+        if (!segments_.is_manifest_frozen()) index_.tables.files().keep_below(segments_.new_table_id());
+        return segments_.freeze_manifest();
+    }
 
     /// Fails if a table is missing: it can't be merged, so flush records would hide it for good. A table that
     /// was put back gets merged. Blocks on the disk and on shard locks.
@@ -68,11 +81,35 @@ class LogBase {
         if (everything_ && index_.has_tables()) {
             if (auto merged = merger.merge_all(TableMerger::Scope::tables); !merged) return merged;
         }
-        index_.log->flush();
-        return index_.log->sync();
+        return commit();
     }
 
   private:
+    /// A cold key whose copy may still be in the log's buffer.
+    struct ColdCopy {
+        HashIndex::Place place;
+        LogAddress from, to;
+        uint32_t from_bytes, to_bytes;
+    };
+
+    Result<void> commit() {
+        if (auto written = flush(); !written) return written;
+        if (auto synced = index_.log->sync(); !synced) return synced;
+        if (auto committed = segments_.commit_manifest(); !committed) return committed;
+        index_.tables.files().keep_below(0);
+        index_.tables.files().remove_retired();
+        return {};
+    }
+
+    Result<void> flush() {
+        Log& log = *index_.log;
+        while (!log.flush()) {
+            if (log.state() != Log::State::ok) return fail(ErrorKind::io, log.state_message());
+            std::this_thread::yield();  // another thread is writing
+        }
+        return {};
+    }
+
     bool is_shown(ShardId shard) {
         const std::lock_guard guard(index_.shards[shard].lock);
         for (unsigned db = 0; db < index_.databases; ++db)
@@ -97,8 +134,8 @@ class LogBase {
         w.shard.lsn.store(lsn, std::memory_order_relaxed);
     }
 
-    /// The shard stays locked throughout. Otherwise a fetch or compaction could change the entry, which would
-    /// keep a record that the flush record hides.
+    /// The shard stays locked until point_at_copies(). Otherwise a fetch or compaction could change the
+    /// entry, which would keep a record that the flush record hides.
     Result<void> copy_cold(const SlotIndex& w, LogAddress from, HashIndex::Place place) {
         const auto stored = index_.segments->read(from, 0);
         if (!stored && stored.error().kind != ErrorKind::corrupt) return fail(stored.error());
@@ -112,13 +149,19 @@ class LogBase {
         batch_.clear();
         batch_.add_put(stored->db, key, stored->type, stored->value, stored->expire_at_ms);
         w.shard.lsn.store(log.append(batch_, index_.clock.wall_ms()), std::memory_order_relaxed);
-        while (!log.flush()) {  // a cold key is read from the file
-            if (log.state() != Log::State::ok) return fail(ErrorKind::io, log.state_message());
-            std::this_thread::yield();  // another thread is writing
+        cold_.push_back({place, from, batch_.change(0).address, stored->padded_size, batch_.change(0).size});
+        return {};
+    }
+
+    /// Cold keys are read from the file, so their copies are written first.
+    Result<void> point_at_copies() {
+        if (auto written = flush(); !written) return written;
+        for (const ColdCopy& cold : cold_) {
+            HashIndex::replace(cold.place, IndexEntry::cold(cold.to));
+            segments_.add_live(cold.to, cold.to_bytes);
+            segments_.remove_live(cold.from, cold.from_bytes);
         }
-        HashIndex::replace(place, IndexEntry::cold(batch_.change(0).address));
-        index_.segments->add_live(batch_.change(0).address, batch_.change(0).size);
-        index_.segments->remove_live(from, stored->padded_size);
+        cold_.clear();
         return {};
     }
 
@@ -138,13 +181,16 @@ class LogBase {
                     write(w, db, slot, entry.record());
                 }
             });
+            if (copied && !cold_.empty()) copied = point_at_copies();
         }
         return copied;
     }
 
     StoreIndex& index_;
+    SegmentSetWriter& segments_;
     bool everything_ = false;  // also what has a place in the log already
     LogBatch batch_;
+    std::vector<ColdCopy> cold_;  // of one bucket
 };
 
 }  // namespace torc

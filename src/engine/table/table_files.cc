@@ -30,6 +30,7 @@ size_t TableFiles::remove_retired() {
         ids.swap(retired_);
     }
     const size_t removed = std::erase_if(ids, [this](uint64_t id) {
+        if (id < kept_below_) return false;
         const auto result = disk_.remove(path_of(id));
         return result || result.error().kind == ErrorKind::not_found;
     });

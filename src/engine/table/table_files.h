@@ -54,6 +54,8 @@ class TableFiles {
     /// Removes the files of tables that were retired (Table::retire()) and are no longer used. Blocks on the
     /// disk. Returns how many it removed; a file that can't be removed is tried again by the next call.
     size_t remove_retired();
+    /// remove_retired() spares the files with lower ids, until the next call.
+    void keep_below(uint64_t id) { kept_below_ = id; }
     TableFileStats stats() const;
 
   private:
@@ -74,6 +76,7 @@ class TableFiles {
     OpenFiles open_;  // the most recently used first
     std::unordered_map<uint64_t, OpenFiles::iterator> by_id_;
     std::vector<uint64_t> retired_;
+    std::atomic<uint64_t> kept_below_{0};
     std::atomic<int64_t> memory_bytes_{0};
     std::atomic<uint64_t> file_opens_{0}, block_reads_{0}, useless_reads_{0}, damaged_frames_{0};
 };
