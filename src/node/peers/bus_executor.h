@@ -25,6 +25,8 @@ class BusExecutor final : public ClientPort, public CommandFeeder {
     /// `reply`: RESP, or the raw bytes of an internal command.
     using Sink = InlineFunction<void(std::string_view reply)>;
     struct Settings : RequestOptions {
+        Settings() = default;  // g++ 12 warns wrongly about `{}` for an aggregate with this base
+
         bool resp3 = false;
         bool readonly = false;
         DbId db = 0;
