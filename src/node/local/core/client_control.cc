@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/log/segment_set_writer.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/worker_core.h"
@@ -55,7 +56,9 @@ int64_t ClientControl::live_replicas() const {
 }
 
 bool ClientControl::writes_synced(const ClientState& client) const {
-    return !store_->log_enabled() || store_->log().synced_lsn() >= client.last_write_lsn;
+    // A start discards the log until switching it on has ended.
+    return store_->log_enabled() && !SegmentSetWriter::of(store_->segments()).is_manifest_frozen() &&
+           store_->log().synced_lsn() >= client.last_write_lsn;
 }
 
 }  // namespace torc

@@ -125,12 +125,15 @@ bool WorkerCore::has_what_it_waits_for(ClientCore& client) {
         return node.view->cluster()
             ->level_change_outcome(static_cast<uint64_t>(block.arguments[0]))
             .has_value();
+    const auto awaits_sync = [&] {
+        return node.store->log_enabled() && !node.view->clients().writes_synced(state);
+    };
     if (block.kind != Block::Kind::synced_by_replicas)
-        return block.kind == Block::Kind::synced && node.store->log().synced_lsn() >= block.lsn;
+        return block.kind == Block::Kind::synced && !awaits_sync();
     if (coordinator != nullptr && client.cluster.writes != nullptr)
         coordinator->ask_synced(*client.cluster.writes);
     return node.view->clients().replicas_synced(state) >= block.arguments[1] &&
-           (block.arguments[0] == 0 || node.view->clients().writes_synced(state));
+           (block.arguments[0] == 0 || !awaits_sync());
 }
 
 void WorkerCore::forget(ClientCore& client) {

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include "engine/log/segment_set_writer.h"
 #include "rdb/rdb_reader.h"
 #include "tests/node/follower_fixture.h"
 
@@ -122,6 +123,25 @@ TEST_F(FollowedNode, WaitCountsWhoHasAcknowledged) {
     EXPECT_EQ(follower("REPLCONF ACK " + std::to_string(behind)), "");
     pass_ms(100);
     EXPECT_EQ(client.take(), ":1\r\n");
+}
+
+TEST_F(FollowedNode, WaitaofConfirmsNothingThatAStartWouldLose) {
+    start();
+    Connection& client = connect();
+    SegmentSetWriter& segments = SegmentSetWriter::of(node->core().store->segments());
+    ASSERT_TRUE(segments.freeze_manifest());  // as while the log is switched on
+    client("SET a 1");
+    EXPECT_EQ(client("WAITAOF 1 0 0"), "");
+    ASSERT_TRUE(node->core().store->log().sync());
+    pass_ms(200);
+    EXPECT_EQ(client.take(), "");
+    ASSERT_TRUE(segments.commit_manifest());
+    pass_ms(200);
+    EXPECT_EQ(client.take(), "*2\r\n:1\r\n:0\r\n");
+
+    ASSERT_TRUE(node->core().store->set_log_enabled(false));
+    client("SET a 2");
+    EXPECT_EQ(client("WAITAOF 0 0 0"), "*2\r\n:0\r\n:0\r\n");
 }
 
 TEST_F(FollowedNode, WaitaofCountsWhoHasAcknowledgedAnFsync) {
