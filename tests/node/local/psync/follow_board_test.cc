@@ -10,7 +10,7 @@ namespace {
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-constexpr std::string_view kReadonly = "-READONLY You can't write against a read only replica.\r\n";
+constexpr std::string_view kReadonlyReply = "-READONLY You can't write against a read only replica.\r\n";
 
 class Follow : public NodeFixture {
   public:
@@ -34,11 +34,11 @@ TEST_F(Follow, TheSourceAloneWrites) {
     Connection& client = connect();
     client("SET k old");
     EXPECT_EQ(client("REPLICAOF host 6379"), "+OK\r\n");
-    EXPECT_EQ(client("SET k mine"), kReadonly);
-    EXPECT_EQ(client("DEL k"), kReadonly);
+    EXPECT_EQ(client("SET k mine"), kReadonlyReply);
+    EXPECT_EQ(client("DEL k"), kReadonlyReply);
     EXPECT_THAT(client("EVAL \"return redis.call('SET', KEYS[1], 1)\" 1 k"), HasSubstr("READONLY"));
     client("MULTI");
-    EXPECT_EQ(client("SET k mine"), kReadonly);
+    EXPECT_EQ(client("SET k mine"), kReadonlyReply);
     EXPECT_THAT(client("EXEC"), StartsWith("-EXECABORT"));
     EXPECT_EQ(client("GET k"), "$3\r\nold\r\n");
     EXPECT_EQ(source()("SET k theirs"), "+OK\r\n");
