@@ -40,7 +40,7 @@ set(slow_sim Trial.OneSeedIsOneHistoryWithEachCommonFault LargeCollections.WhoWa
     OtherModes/CutLinks.* Common/CutLinks.ANodeThatRestarts* Common/CutLinks.ANodeThatIsCutOff*/Linearizable*
     Levels/DiskFaults.Full* Levels/DiskFaults.Pages* Levels/DiskFaults.DisksThatFillTogether*
     ClusterWalks.SortAcross* ClusterWalks.ALargeFlush* */FailedClusterReads.A* PartialCopies.*LoneReplica*
-    Levels/DiskFaults.ARestartEnds* Levels/DiskFaults.LogsThatFail* Levels/DiskFaults.ANodeThatHangs*/Linearizable
+    Levels/DiskFaults.ARestartEnds* Quorum/FailedLogs.* Levels/DiskFaults.ANodeThatHangs*/Linearizable
     Levels/DiskFaults.APauseOr* Levels/DiskFaults.NoNodeYields*
     LevelChanges.Prefixes* LevelChanges.Copies* AbsentHints.Go* ShardedMoves.* UnloggedSwitches.* ClockSteps.*AreDown
     LinearizableTrials.StrictKeys* Trial.WithoutFaults* Trial.PlainSeeds* LargeCollections.ACopyThatIsBrokenOff*

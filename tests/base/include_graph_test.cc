@@ -157,8 +157,9 @@ TEST(IncludeGraph, NoTwoHeadersDefineAClassOfOneName) {
     for (const SourceFile& file : source_files("src")) {
         if (!file.path.ends_with(".h")) continue;
         for (const std::string& line : file.lines) {
-            const size_t begin = line.starts_with("class ") ? 6 : line.starts_with("struct ") ? 7 : 0;
+            size_t begin = line.starts_with("class ") ? 6 : line.starts_with("struct ") ? 7 : 0;
             if (begin == 0 || !line.ends_with("{")) continue;
+            if (line.substr(begin).starts_with("alignas(")) begin = line.find(") ") + 2;
             const std::string name = line.substr(begin, line.find_first_of(" {", begin) - begin);
             if (name.contains("::")) continue;  // inside another
             const auto [first, is_new] = defined.emplace(name, file.path);

@@ -256,8 +256,11 @@ TEST_P(DiskFaults, ARestartEndsTheReportOfAFault) {
     EXPECT_TRUE(run_until(kS, [&] { return !sees_fault(); }));
 }
 
-TEST_P(DiskFaults, LogsThatFailInTurnStillServeQuorumReads) {
-    if (GetParam()) GTEST_SKIP() << "a group without a log has no leader";
+/// A consensus group without a log has no leader, so this holds only for leaderless keys.
+using FailedLogs = DiskFaults;
+INSTANTIATE_TEST_SUITE_P(Quorum, FailedLogs, testing::Values(false));
+
+TEST_P(FailedLogs, ThatFailInTurnStillServeReads) {
     ask(a_, "EVAL \"for i = 1, 600 do redis.call('HSET', KEYS[1], i, ('v'):rep(100)) end\" 1 {t}h");
     fail_writes(a_);
     ask(b_, "SET {t}missed old");

@@ -4,8 +4,8 @@
 
 #include "base/config/config.h"
 #include "base/io/log.h"
-#include "keyspace/cluster_state/cluster_core.h"
-#include "node/local/core/node_core.h"
+#include "commands/cluster_view.h"
+#include "commands/node_view.h"
 #include "node/local/psync/replica_source.h"
 #include "node/node.h"
 #include "resp/reply_tree.h"
@@ -162,7 +162,7 @@ LiveImport::Options ClusterFollower::import_options() const {
 
 Result<bool> ClusterFollower::drops_data_for(const std::string& history) {
     // Each write would come back, and be written again for ever.
-    if (history.starts_with(stream_prefix_of(node_.core().cluster->topology()->ring->state().cluster_id)))
+    if (history.starts_with(stream_prefix_of(node_.view().cluster()->picture().cluster_id)))
         return fail(ErrorKind::exists, "the primary is a node of this cluster: send REPLICAOF NO ONE");
     auto has_keys = cluster_has_keys();
     if (!has_keys) return has_keys;

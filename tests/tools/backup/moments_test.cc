@@ -34,7 +34,7 @@ void add_chain(Catalog& catalog, NodeId node, TimeWindow window, std::vector<Cha
     entry.chain.rings = std::move(rings);
 }
 
-TEST(Moments, TwoOfThreeReplicasSufficeAndOneDoesNot) {
+TEST(RestorableMoments, TwoOfThreeReplicasSufficeAndOneDoesNot) {
     const std::vector<ChainNote> rings = {{0, encode_ring(ring_of(3, 3))}};
     Catalog catalog;
     add_chain(catalog, 1, {10, 100}, rings);
@@ -47,7 +47,7 @@ TEST(Moments, TwoOfThreeReplicasSufficeAndOneDoesNot) {
     EXPECT_THAT(moment_at(catalog, 61).error().message, ::testing::HasSubstr(node_name(3)));
 }
 
-TEST(Moments, APrefixWithOneCopyNeedsEveryNode) {
+TEST(RestorableMoments, APrefixWithOneCopyNeedsEveryNode) {
     const std::vector<ChainNote> rings = {{0, encode_ring(ring_of(3, 3))}};
     Catalog catalog;
     for (const NodeId node : {1, 2}) add_chain(catalog, node, {10, 100}, rings);
@@ -56,7 +56,7 @@ TEST(Moments, APrefixWithOneCopyNeedsEveryNode) {
     EXPECT_THAT(restorable_windows(catalog), ElementsAre(TimeWindow{10, 50}));
 }
 
-TEST(Moments, AJoiningNodeIsNeededFromTheEndOfItsMove) {
+TEST(RestorableMoments, AJoiningNodeIsNeededFromTheEndOfItsMove) {
     const RingState before = ring_of(2, 1), moving = begin_join(before, member(3)).value();
     const ChainNote joined{60, encode_ring(finish_move(moving).value())};
     const std::vector<ChainNote> rings = {{0, encode_ring(before)}, {40, encode_ring(moving)}, joined};
@@ -69,7 +69,7 @@ TEST(Moments, AJoiningNodeIsNeededFromTheEndOfItsMove) {
     EXPECT_EQ(moment_at(catalog, 40)->chains.size(), 3U);
 }
 
-TEST(Moments, TimesArePrintedInUtc) {
+TEST(RestorableMoments, TimesArePrintedInUtc) {
     EXPECT_EQ(iso_time(1'700'000'000'007), "2023-11-14T22:13:20.007Z");
 }
 
