@@ -20,6 +20,8 @@ BUILD = sys.argv[1]
 HERE = "build/tidy"
 # What begins a line and isn't qualified: in these sources, namespaces don't indent.
 PRIVATE_NAME = re.compile(r"^[A-Za-z_][^\n(=;{]*?[\s&*](\w+)\s*(?:[(=;{\[]|:(?!:)|$)", re.MULTILINE)
+# Names in a namespace that is named after its file can't clash.
+OWN_NAMESPACE = re.compile(r"^namespace (\w+_(?:cc|test)) \{$.*?^\}  // namespace \1$", re.MULTILINE | re.DOTALL)
 CONSTANT = re.compile(r"k[A-Z]")
 # Behind the first of one declaration.
 FURTHER_CONSTANT = re.compile(r", (k[A-Z]\w*)(?: =|\{)")
@@ -56,7 +58,7 @@ def library(entry: Entry) -> str:
 
 def private_names(source: str) -> set[str]:
     with open(source) as file:
-        text = file.read()
+        text = OWN_NAMESPACE.sub("", file.read()).replace(" final ", " ")
     declarations = "\n".join(line for line in text.splitlines() if line.startswith("constexpr "))
     return set(PRIVATE_NAME.findall(text) + FURTHER_CONSTANT.findall(declarations)) - {"torc"}
 

@@ -124,9 +124,11 @@ Result<void> CommandPipe::read_replies() {
 
 void CommandPipe::count_refusals(std::string_view reply) {
     if (reply.starts_with('*')) {
-        for (reply.remove_prefix(reply.find("\r\n") + 2); const size_t size = reply_size(reply);
-             reply.remove_prefix(size))
+        reply.remove_prefix(reply.find("\r\n") + 2);
+        for (size_t size = reply_size(reply); size != 0; size = reply_size(reply)) {
             if (reply.starts_with('-')) count_refusals(reply.substr(0, size));
+            reply.remove_prefix(size);
+        }
     } else if (reply.starts_with('-')) {
         const std::string text = fmt::format("{} ({})", error_text_of(reply), answered_command());
         if (++refused_ == 1) first_refusal_ = text;
