@@ -88,7 +88,9 @@ TEST_P(DiskFaults, AFullNodeHandsOverWithoutAnError) {
     EXPECT_EQ(ask(b_, "RPUSH {t}jobs x x"), ":2\r\n");
     for (const Connection& each : {waiting, waiting_elsewhere})
         EXPECT_EQ(read(each), "*2\r\n" + bulk("{t}jobs") + bulk("x"));
-    EXPECT_EQ(why_not_ready(a_), "disk fault: the disk is full");
+    // The disk has room for a moment after the log has used the file RESERVE.
+    EXPECT_NE(why_not_ready(a_), "");
+    EXPECT_TRUE(run_until(kS, [&] { return why_not_ready(a_) == "disk fault: the disk is full"; }));
     heal();
     EXPECT_EQ(ask(a_, "INCR {t}n"), ":3\r\n");
 }

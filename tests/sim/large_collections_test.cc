@@ -287,7 +287,12 @@ TEST_F(LargeCollections, PagesAreCopiedOnceWhileTheCollectionIsWritten) {
     calm_down();
     EXPECT_EQ(sent_whole(), 1U);
     EXPECT_THAT(on_all("ZRANGE {0} 0 -1"), StartsWith("*7700\r\n"));
-    EXPECT_EQ(pages(2), pages(0));
+    // The number of pages depends on the order in which a copy got the changes, but none may be left over.
+    EXPECT_EQ(cell_digest(cell(2)), cell_digest(cell(0)));
+    EXPECT_LT(pages(2), pages(0) * 21 / 20);
+    call(0, "DEL {0}");
+    cluster_.run_for(5 * kS);
+    EXPECT_EQ(pages(2), 0U);
 }
 
 TEST_F(LargeCollections, NoWriteIsDecidedByACopyThatIsStillBeingFetched) {

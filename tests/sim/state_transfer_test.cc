@@ -214,7 +214,11 @@ TEST_F(TransferStories, History05ADeposedLeadersTransferIsNotSealed) {
         EXPECT_TRUE(run_until([&] { return status(b_).is_transferring; }, 30 * kS, 20));
         b.disk_delay_us = kStepUs;
         b.disk->clear_operation_log();
-        return cluster_.events.now_us();
+    };
+    const auto writes_to_file = [&] {
+        return std::ranges::count_if(b.disk->operation_log(), [](const std::string& line) {
+            return line.starts_with("write") && line.contains("redo-1024.part");
+        });
     };
     const auto has_synced_file = [&] {
         return std::ranges::any_of(b.disk->operation_log(), [](const std::string& line) {
@@ -222,15 +226,16 @@ TEST_F(TransferStories, History05ADeposedLeadersTransferIsNotSealed) {
         });
     };
     // A first transfer shows when the file is complete.
-    const int64_t began_us = begin_slow_transfer(2);
+    begin_slow_transfer(2);
     ASSERT_TRUE(run_until(has_synced_file, 30 * kS, 10 * kMs));
-    const int64_t synced_after_us = cluster_.events.now_us() - began_us;
+    const auto pieces = writes_to_file() - 1;  // the header is written with the sync
     b.disk_delay_us = 100;
     await_like(b_, a_);
 
     // In the second, B promises a later term while it syncs the complete file.
     begin_slow_transfer(3);
-    cluster_.run_for(synced_after_us - kStepUs * 3 / 4);
+    ASSERT_TRUE(run_until([&] { return writes_to_file() == pieces; }));
+    cluster_.run_for(kStepUs / 4);
     const Position before = status(b_).last;
     cluster_.crash(a_);
     const Reply newer = send(c_, 1, "SET newer 1");
