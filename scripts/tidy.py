@@ -4,8 +4,8 @@
   scripts/tidy.py BUILD FILE ...
 
 What a source includes takes clang-tidy ten times as long as the source, so it's given those of one library together,
-as far as the names of their private functions and types differ; constants are renamed. BUILD is the folder of a
-configured clang build.
+as far as the names of their private functions and types differ; constants that clash are renamed.
+BUILD is the folder of a configured clang build.
 """
 
 import collections
@@ -80,8 +80,9 @@ def apart(sources: list[str]) -> list[list[str]]:
 
 def text_of(group: list[str]) -> str:
     lines = []
+    uses = collections.Counter(name for member in group for name in private_names(member) if CONSTANT.match(name))
     for number, member in enumerate(group):
-        constants = sorted(filter(CONSTANT.match, private_names(member))) if member.endswith(".cc") else []
+        constants = sorted(name for name in private_names(member) if uses[name] > 1) if member.endswith(".cc") else []
         lines += [f"#define {name} {name}_{number}" for name in constants]
         lines.append(f'#include "{os.path.abspath(member)}"')
         lines += [f"#undef {name}" for name in constants]

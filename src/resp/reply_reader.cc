@@ -15,13 +15,13 @@ std::optional<ReplyToken> ReplyReader::next() {
     const bool is_string = token.kind == '$' || token.kind == '=';
     const bool is_aggregate =
         token.kind == '*' || token.kind == '~' || token.kind == '>' || token.kind == '%';
-    if (line.empty()) {
+    const bool has_length = is_string || is_aggregate;
+    const auto length = has_length ? parse_integer(line.substr(1)) : std::nullopt;
+    if (line.empty() || (has_length && !length)) {
         token.is_malformed = true;
-    } else if (!is_string && !is_aggregate) {
+    } else if (!has_length) {
         token.text = line.substr(1);
         token.is_null = token.kind == '_';
-    } else if (const auto length = parse_integer(line.substr(1)); !length) {
-        token.is_malformed = true;
     } else if (*length < 0) {
         token.is_null = true;
     } else if (is_aggregate) {

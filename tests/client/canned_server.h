@@ -36,7 +36,8 @@ class CannedServer {
     /// Like received(), in the form "SET k v;GET k;".
     std::string commands() const {
         std::string text, bytes = received();
-        for (ReplyTree command; const size_t size = parse_reply(bytes, command); bytes.erase(0, size)) {
+        ReplyTree command;
+        for (size_t size = 0; (size = parse_reply(bytes, command)) != 0; bytes.erase(0, size)) {
             for (const ReplyTree& word : command.items) text += word.text + " ";
             text.back() = ';';
         }

@@ -124,7 +124,8 @@ std::optional<ShardSampler::Part> StoreEviction::draw_part(Sampled kind, const P
         }
     }
     sampler.reset(pressure.now_ms);
-    for (SpaceId keys = 0; keys < index_.databases; ++keys) {
+    for (unsigned number = 0; number < index_.databases; ++number) {
+        const auto keys = static_cast<SpaceId>(number);
         const SpaceId db = kind == Sampled::pages ? pages_of(keys) : keys;
         if (index_.space(db) == nullptr) continue;
         for (ShardId shard = 0; shard < kShards; ++shard)
