@@ -147,8 +147,10 @@ TEST(PagedZset, IsFilledAndScanned) {
     std::vector<std::string> names;
     for (int i = 0; i < 1000; ++i) names.push_back(std::to_string(i));
     std::vector<ZsetElement> elements;
-    for (const std::string& name : names)
-        elements.push_back({name, static_cast<double>(elements.size() / 3)});
+    for (const std::string& name : names) {
+        const size_t score = elements.size() / 3;
+        elements.push_back({name, static_cast<double>(score)});
+    }
     std::sort(elements.begin(), elements.end());
     Subject subject;
     subject.run([&](PagedZset& zset) { zset.fill(elements); });
