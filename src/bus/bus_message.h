@@ -219,7 +219,7 @@ struct PublishMessage {
     static constexpr uint16_t kSince = 6;
 };
 
-/// Who the users are, as node/local/core/shared_users.h writes it. Version 6.
+/// The ACL users, as node/local/core/shared_users.h writes them. Version 6.
 struct UsersMessage {
     std::string_view news;
     static constexpr uint16_t kSince = 6;

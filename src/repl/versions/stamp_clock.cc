@@ -32,6 +32,7 @@ Stamp StampClock::next(int64_t cluster_now_ms) {
 
 void StampClock::observe(Stamp remote, int64_t bound_ms) {
     const Stamp to = std::min<Stamp>(remote, stamp_at(bound_ms) | 0xffff);
+    TORC_CHECK(stamp_ms(to) <= std::max<int64_t>(bound_ms, 0));  // Invariant 14
     Stamp last = last_.load(std::memory_order_relaxed);
     while (last < to && !last_.compare_exchange_weak(last, to, std::memory_order_relaxed)) {
     }
