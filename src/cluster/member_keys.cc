@@ -10,10 +10,14 @@
 namespace torc {
 namespace {
 
-constexpr uint8_t kKeysUpgrading = 1, kKeysNeedPasswordWithTls = 2;  // the flags of the file
+constexpr uint8_t kKeysUpgrading = 1;  // a flag of the file
 
 bool is_known_member(const BusMembers& members, NodeId node) {
     return std::ranges::find(members.known, node) != members.known.end();
+}
+
+bool is_ring_member(const BusMembers& members, NodeId node) {
+    return std::ranges::find(members.in_ring, node) != members.in_ring.end();
 }
 
 void write_bus_key(WireWriter& out, const BusKey& key) {
@@ -54,13 +58,6 @@ bool MemberKeys::is_upgrading() const {
     return is_upgrading_;
 }
 
-void MemberKeys::upgrade_from_certificates(const BusMembers& members) {
-    const std::lock_guard guard(mutex_);
-    if (!std::exchange(has_old_file_, false)) return;
-    is_upgrading_ |= !std::ranges::all_of(members.in_ring, [&](NodeId node) { return keys_.contains(node); });
-    ++changes_;
-}
-
 bool MemberKeys::recognizes(const BusApplicant& peer, const BusMembers& members) const {
     // A new node that joins a cluster of an earlier release has only the operator's word for its seeds.
     if (!peer.key && peer.is_seed && !members.has_ring) return true;
@@ -70,9 +67,11 @@ bool MemberKeys::recognizes(const BusApplicant& peer, const BusMembers& members)
     return kept == keys_.end() ? is_upgrading_ : kept->second == peer.key;
 }
 
-bool MemberKeys::has_never_met(NodeId node, const BusMembers& members) const {
+bool MemberKeys::may_lack_voucher(NodeId node, const BusMembers& members) const {
     const std::lock_guard guard(mutex_);
-    return !keys_.empty() && !keys_.contains(node) && std::ranges::count(members.in_ring, node) != 0;
+    return is_ring_member(members, node) && !keys_.contains(node) &&
+           std::ranges::any_of(members.in_ring,
+                               [&](NodeId other) { return unable_to_vouch_.contains(other); });
 }
 
 void MemberKeys::note_admitted(const BusApplicant& peer, const BusMembers& members) {
@@ -81,6 +80,38 @@ void MemberKeys::note_admitted(const BusApplicant& peer, const BusMembers& membe
     if (joins_upgrade && !std::exchange(is_upgrading_, true)) ++changes_;
     if (!peer.key || !is_known_member(members, peer.node)) return;
     if (std::exchange(keys_[peer.node], *peer.key) != *peer.key) ++changes_;
+    if (peer.version < kBusVersionVouching)
+        unable_to_vouch_.insert(peer.node);
+    else
+        unable_to_vouch_.erase(peer.node);
+}
+
+std::vector<std::string> MemberKeys::key_requests(const BusMembers& members) const {
+    const std::lock_guard guard(mutex_);
+    std::vector<std::string> requests;
+    for (const NodeId node : members.in_ring) {
+        if (keys_.contains(node)) continue;
+        WireWriter request;
+        request.u64(node);
+        requests.push_back(request.take());
+    }
+    return requests;
+}
+
+/// A request is a member's id, and the answer is that id and the key.
+std::optional<std::string> MemberKeys::on_key_message(std::string_view payload, const BusMembers& members) {
+    const std::lock_guard guard(mutex_);
+    WireReader in(payload);
+    const NodeId node = in.u64();
+    if (in.finished() && keys_.contains(node)) {
+        WireWriter answer;
+        answer.u64(node);
+        write_bus_key(answer, keys_.at(node));
+        return answer.take();
+    }
+    const BusKey key = read_bus_key(in);
+    if (in.finished() && is_ring_member(members, node) && keys_.emplace(node, key).second) ++changes_;
+    return std::nullopt;
 }
 
 void MemberKeys::update(const BusMembers& members) {
@@ -114,7 +145,7 @@ Result<void> MemberKeys::save() {
 std::string MemberKeys::encode() const {
     WireWriter out;
     write_bus_key(out, own_.private_key());
-    out.u8(kKeysNeedPasswordWithTls | (is_upgrading_ ? kKeysUpgrading : 0));
+    out.u8(is_upgrading_ ? kKeysUpgrading : 0);
     for (const auto& [node, key] : keys_) {
         out.u64(node);
         write_bus_key(out, key);
@@ -135,7 +166,6 @@ bool MemberKeys::decode(std::string_view bytes) {
     if (!in.ok()) return false;
     own_ = BusKeyPair(private_key);
     is_upgrading_ = (flags & kKeysUpgrading) != 0;
-    has_old_file_ = (flags & kKeysNeedPasswordWithTls) == 0;
     keys_ = std::move(keys);
     return true;
 }

@@ -1,6 +1,8 @@
 // The file `cluster-keys`: this node's key pair, and the public keys of the members that it has admitted. A
 // member that shows the same key again needs no password, so changing the password never splits a cluster.
 //
+// Members vouch for each other: a node that lacks the key of a member of the ring asks its peers for it.
+//
 // Earlier releases have no keys. A node that finds members but no file is *upgrading*: it admits a member
 // whose key it hasn't seen yet by its id alone, as those releases do. That ends for each member when it shows
 // a key, and for good when all members of the ring have.
@@ -11,8 +13,11 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/io/disk.h"
 #include "base/result.h"
@@ -31,17 +36,16 @@ class MemberKeys {
 
     const BusKeyPair& own() const { return own_; }
     bool is_upgrading() const;
-    /// Begins an upgrade if the file is from a release that admitted nodes by their certificates alone. Its
-    /// nodes prove no password, and this node may have been down when one of them joined.
-    void upgrade_from_certificates(const BusMembers& members);
 
     /// Whether the peer is a member that was admitted before, or one that an upgrade has to let in.
     bool recognizes(const BusApplicant& peer, const BusMembers& members) const;
-    /// True for a member of the ring that has never shown its key here. False for all members if this node
-    /// has lost its file.
-    bool has_never_met(NodeId node, const BusMembers& members) const;
+    /// True for a member of the ring whose key is missing, while an admitted member is too old to vouch.
+    bool may_lack_voucher(NodeId node, const BusMembers& members) const;
     /// Call for each peer that is admitted, on whatever grounds. Only members' keys are kept.
     void note_admitted(const BusApplicant& peer, const BusMembers& members);
+    /// These two implement the functions of BusGate. A vouched key never replaces a stored one.
+    std::vector<std::string> key_requests(const BusMembers& members) const;
+    std::optional<std::string> on_key_message(std::string_view payload, const BusMembers& members);
     /// Forgets the keys of former members, and ends an upgrade that is complete.
     void update(const BusMembers& members);
     bool is_saved() const;
@@ -59,8 +63,8 @@ class MemberKeys {
 
     mutable std::mutex mutex_;
     std::map<NodeId, BusKey> keys_;
+    std::set<NodeId> unable_to_vouch_;  // members, as of their last handshake
     bool is_upgrading_ = false;
-    bool has_old_file_ = false;  // at the start
     uint64_t changes_ = 0, saved_changes_ = 0;
 };
 

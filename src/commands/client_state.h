@@ -116,6 +116,7 @@ struct ClientState {
     std::set<std::string, std::less<>> listens_to[kChannelKinds];
     std::vector<QueuedCommand> queue;  // MULTI
     uint64_t queued_bytes = 0;         // of its words, since it was empty
+    uint64_t founding_trial = 0;       // ClusterView::create()'s number for a queued TORC.RING CREATE, or 0
     uint64_t channel_bytes = 0, watched_bytes = 0;  // of the names that it listens to, and watches
     bool in_multi = false;
     bool multi_failed = false;  // EXEC answers -EXECABORT

@@ -200,8 +200,8 @@ class ClusterView {
 
     /// Founds a cluster on a node that waits for its seeds. Refused if this node or a peer has one, and
     /// without `force` also while a seed is down. Returns a number, whose outcome ends Block::Kind::founding
-    /// waits.
-    virtual Result<uint64_t> create(bool force) = 0;
+    /// waits. A trial only gets the peers' consent, so that a call right after it needn't wait for them.
+    virtual Result<uint64_t> create(bool force, bool is_trial) = 0;
     /// Nothing while the peers are being asked. The message of an error is a sentence without a code.
     virtual std::optional<Result<void>> founding_outcome(uint64_t number) const = 0;
     /// Blocks the calling thread until that outcome is known, for about 10 s at most.

@@ -15,6 +15,7 @@ namespace torc {
 
 class NodeView;
 struct Call;
+struct ClientState;
 struct Lookahead;
 class KeyEvents;
 class ReplicaFeed;
@@ -29,7 +30,7 @@ using KeyPatternFn = std::string_view (*)(std::span<const std::string_view> args
 using PrefetchFn = bool (*)(const Lookahead&);
 /// Begins work that a queued command needs, and that it can't wait for inside EXEC. Until this returns true, EXEC
 /// waits without locks and calls it again. The transaction may still be discarded afterwards.
-using PrepareExecFn = bool (*)(NodeView& node, std::span<const std::string> words);
+using PrepareExecFn = bool (*)(NodeView& node, ClientState& client, std::span<const std::string> words);
 
 enum CommandFlag : uint64_t {
     kWrite = 1ull << 0,

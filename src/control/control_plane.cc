@@ -178,6 +178,8 @@ void ControlPlane::on_frame(BusLink& link, std::string_view payload) {
     if (what == ControlFrame::disk_report)
         if (const Member* const sender = state_.membership.find(from))
             disk_reports_.on_message(from, sender->facts.actor, body, state_.now_ms());
+    if (what == ControlFrame::member_key && gate() != nullptr)
+        if (const auto reply = gate()->on_key_message(body)) state_.links.send(from, what, *reply);
     if (what == ControlFrame::take_over) take_over_.on_message(from, body, state_.now_ms());
     if (what == ControlFrame::step_down) step_down_.on_message(from, body);
     if (what == ControlFrame::busy_watch) busy_watch_.on_message(from, body, state_.now());
@@ -214,6 +216,7 @@ void ControlPlane::on_tick() {
     pump();
     if (ms >= next_snapshot_ms_) {
         next_snapshot_ms_ = ms + kSnapshotMs;
+        request_keys();
         note_foreign_data();
         refresh_snapshot();
     }
@@ -244,11 +247,20 @@ void ControlPlane::report_disk() {
     DiskState disk = cluster_.disk.load();
     // An idle log doesn't notice that syncs hang, and the others must not leave the ring's next step to this node.
     if (state_.keeper.file().writing_for_ms(state_.now_ms()) >= kStalledMs) disk = std::max(disk, DiskState::stalled);
-    const auto report = disk_reports_.on_tick(disk, state_.now_ms());
-    if (!report) return;
+    if (const auto report = disk_reports_.on_tick(disk, state_.now_ms()))
+        broadcast(ControlFrame::disk_report, DiskReports::kSince, *report);
+}
+
+void ControlPlane::request_keys() {
+    if (gate() == nullptr) return;
+    for (const std::string& request : gate()->key_requests())
+        broadcast(ControlFrame::member_key, kBusVersionVouching, request);
+}
+
+void ControlPlane::broadcast(ControlFrame kind, uint16_t since_version, std::string_view payload) {
     for (const Member* member : state_.membership.members())
-        if (state_.links.version(member->facts.id) >= DiskReports::kSince)
-            state_.links.send(member->facts.id, ControlFrame::disk_report, *report);
+        if (state_.links.version(member->facts.id) >= since_version)
+            state_.links.send(member->facts.id, kind, payload);
 }
 
 void ControlPlane::gather() {
@@ -290,7 +302,8 @@ void ControlPlane::on_member_event(const MembershipEvent& event) {
 void ControlPlane::on_ring_adopted() {
     if (joiner_.restart_aborted_join()) return;
     const RingState& ring = state_.ring();
-    const RingTable table(ring);
+    table_ = std::make_shared<const RingTable>(ring);
+    const RingTable& table = *table_;
     const bool same_cluster = ring.cluster_id == cluster_id_;
     const std::shared_ptr<const RingTable> before =
         same_cluster ? cluster_.topology()->ring : std::make_shared<const RingTable>(RingState{});
@@ -364,9 +377,8 @@ void ControlPlane::publish() {
     changed_ = false;
     tend_databases();
     auto topology = std::make_shared<Topology>();
-    const std::shared_ptr<const Topology> before = cluster_.topology();
     const RingState& ring = state_.ring();
-    topology->ring = before->ring->state() == ring ? before->ring : std::make_shared<const RingTable>(ring);
+    topology->ring = table_;
     topology->is_ring_synced = !state_.keeper.uses_unsynced_ring();
     for (const Member* member : state_.membership.members()) {
         Peer peer;
@@ -461,9 +473,9 @@ void ControlPlane::leave(int64_t timeout_ms, std::function<void()> stop) {
     });
 }
 
-uint64_t ControlPlane::create(bool force) {
+uint64_t ControlPlane::create(bool force, bool is_trial) {
     const uint64_t number = ++founding_attempts_;
-    submit([this, number, force] { election_.begin(number, force, state_.now_ms()); });
+    submit([this, number, force, is_trial] { election_.begin(number, force, state_.now_ms(), is_trial); });
     return number;
 }
 

@@ -60,8 +60,8 @@ class ControlPlane final : public BusControl, public BusUser {
     Result<void> give_order(ClusterOrder::Kind kind, uint64_t argument = 0);
     void meet(const Endpoint& bus) { submit([this, bus] { joiner_.meet(bus); }); }
     /// Founds a cluster, unless one is known; without `force` only while all seeds are up.
-    /// Returns the number for founding_outcome().
-    uint64_t create(bool force);
+    /// Returns the number for founding_outcome(). FounderElection::begin() explains trials.
+    uint64_t create(bool force, bool is_trial = false);
     std::optional<Result<void>> founding_outcome(uint64_t number) const { return election_.outcome(number); }
     void await_founding(uint64_t number) const { election_.await_outcome(number); }
     /// Steps the cluster time to the median of the machines' clocks.
@@ -96,6 +96,8 @@ class ControlPlane final : public BusControl, public BusUser {
     void tick_clock(Membership::Now at);
     void tend_databases();
     void report_disk();
+    void request_keys();
+    void broadcast(ControlFrame kind, uint16_t since_version, std::string_view payload);
     void gather();
     void pump();
     void on_member_event(const MembershipEvent& event);
@@ -115,6 +117,7 @@ class ControlPlane final : public BusControl, public BusUser {
 
     ClusterCore& cluster_;
     ControlState state_;
+    std::shared_ptr<const RingTable> table_;  // of state_.ring(); the published one may be older
     DatabaseGate database_gate_;
     BackgroundFile member_file_;  // tells a restarted node its peers' addresses
     std::string saved_addresses_;

@@ -151,12 +151,12 @@ std::optional<size_t> ClusterFace::publish_after_commit(ClientState& from, Chann
 
 // ---- what an operator may ask for
 
-Result<uint64_t> ClusterFace::create(bool force) {
+Result<uint64_t> ClusterFace::create(bool force, bool is_trial) {
     const auto seen = node_.control->snapshot();
     if (seen == nullptr) return fail(ErrorKind::refused, "ERR This node is still starting");
     const std::string& obstacle = force ? seen->obstacle_to_forced_founding : seen->obstacle_to_founding;
     if (!obstacle.empty()) return fail(ErrorKind::refused, "ERR " + obstacle);
-    return node_.control->create(force);
+    return node_.control->create(force, is_trial);
 }
 
 std::optional<Result<void>> ClusterFace::founding_outcome(uint64_t number) const {

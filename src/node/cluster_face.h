@@ -27,7 +27,7 @@ class ClusterFace final : public ClusterView {
     std::optional<size_t> publish_after_commit(ClientState& from, ChannelKind kind, std::string_view channel,
                                                std::string_view message) override;
 
-    Result<uint64_t> create(bool force) override;
+    Result<uint64_t> create(bool force, bool is_trial) override;
     void await_founding(uint64_t number) const override;
     std::optional<Result<void>> founding_outcome(uint64_t number) const override;
     Result<void> sync_clock() override;

@@ -45,12 +45,42 @@ TEST_F(MemberKeysTest, AMemberIsRecognizedByItsKeyAfterARestart) {
         EXPECT_FALSE(keys->recognizes(other, kRingOfThree));
 }
 
-TEST_F(MemberKeysTest, OnlyAMemberOfTheRingWithoutAKeyCountsAsNeverMet) {
+TEST_F(MemberKeysTest, AVoucherIsLackingOnlyWhileTheRingHasAnOldMember) {
     start(kNewNode);
     const BusMembers members{.has_ring = true, .in_ring = {2, 3}, .known = {2, 3, 4}};
-    EXPECT_FALSE(keys->has_never_met(3, members)) << "the file may have been lost";
+    keys->note_admitted({.node = 4, .key = BusKey{40}, .version = 9}, members);
+    EXPECT_FALSE(keys->may_lack_voucher(3, members));
+    keys->note_admitted({.node = 2, .key = BusKey{20}, .version = 9}, members);
+    for (const NodeId node : {2, 3, 4, 9}) EXPECT_EQ(keys->may_lack_voucher(node, members), node == 3);
     keys->note_admitted(with_key(2, 20), members);
-    for (const NodeId node : {2, 3, 4, 9}) EXPECT_EQ(keys->has_never_met(node, members), node == 3);
+    EXPECT_FALSE(keys->may_lack_voucher(3, members));
+}
+
+TEST_F(MemberKeysTest, APeerVouchesOnlyForAMissingKeyOfTheRing) {
+    start(kNewNode);
+    keys->note_admitted(with_key(2, 20), kRingOfThree);
+    const auto requests = keys->key_requests(kRingOfThree);
+    ASSERT_EQ(requests.size(), 1u);
+    ASSERT_TRUE(disk.make_directory("peer"));
+    const auto peer = MemberKeys::open(disk, "peer", kNewNode, BusKey{9}).value();
+    EXPECT_FALSE(peer->on_key_message(requests[0], kRingOfThree));
+    const auto vouch = [&](uint8_t key) {
+        peer->note_admitted(with_key(3, key), kRingOfThree);
+        return peer->on_key_message(requests[0], kRingOfThree).value_or("");
+    };
+
+    const std::string answer = vouch(30);
+    for (size_t size = 0; size < answer.size(); ++size)
+        keys->on_key_message(answer.substr(0, size), kRingOfThree);
+    keys->on_key_message(answer, {.has_ring = true, .in_ring = {2}, .known = {2, 3}});
+    start(kRingOfThree);
+    EXPECT_EQ(keys->key_requests(kRingOfThree), requests);
+
+    EXPECT_FALSE(keys->on_key_message(answer, kRingOfThree));
+    EXPECT_FALSE(keys->on_key_message(vouch(31), kRingOfThree));
+    start(kRingOfThree);
+    EXPECT_TRUE(keys->recognizes(with_key(3, 30), kRingOfThree));
+    EXPECT_TRUE(keys->key_requests(kRingOfThree).empty());
 }
 
 TEST_F(MemberKeysTest, OnlyTheKeysOfMembersAreKept) {
@@ -115,21 +145,6 @@ TEST_F(MemberKeysTest, ADamagedFileIsReplacedAndAdmitsNobody) {
     start(kRingOfThree);
     EXPECT_FALSE(keys->recognizes(without_key(2), kRingOfThree));
     EXPECT_TRUE(load_cluster_file(disk, "d", kKeysFileName));
-}
-
-TEST_F(MemberKeysTest, AFileFromBeforePasswordsWithTlsBeginsOneUpgrade) {
-    ASSERT_TRUE(store_cluster_file(disk, "d", kKeysFileName, std::string(32, 'k') + '\0'));
-    start(kRingOfThree);
-    keys->upgrade_from_certificates(kRingOfThree);
-    EXPECT_TRUE(keys->recognizes(with_key(2, 20), kRingOfThree));
-    EXPECT_FALSE(keys->recognizes(with_key(9, 90), kRingOfThree));
-    for (const NodeId node : kRingOfThree.in_ring) keys->note_admitted(with_key(node, 20), kRingOfThree);
-    keys->update(kRingOfThree);
-
-    const BusMembers grown{.has_ring = true, .in_ring = {2, 3, 4}, .known = {2, 3, 4}};
-    start(grown);
-    keys->upgrade_from_certificates(grown);
-    EXPECT_FALSE(keys->recognizes(with_key(4, 40), grown));
 }
 
 }  // namespace member_keys_test

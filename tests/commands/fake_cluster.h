@@ -39,7 +39,7 @@ class FakeCluster final : public ClusterView {
     std::optional<size_t> publish_after_commit(ClientState&, ChannelKind, std::string_view, std::string_view) override {
         return std::nullopt;
     }
-    Result<uint64_t> create(bool force) override {
+    Result<uint64_t> create(bool force, bool) override {
         if (const auto noted = note(force ? "create by force" : "create"); !noted) return fail(noted.error());
         return 1;
     }

@@ -1,9 +1,14 @@
 """Checks that a cluster refuses strangers and readmits its members."""
+import os
+
 from harness.node import Node
 from harness.wait import wait_for
 
 NO_PASSWORD = "no password in common. Give all nodes the same requirepass"
 PROTECTED = "protected mode admits only nodes on the same machine"
+# No administrator has a password.
+ONLY_AN_APPLICATION = ["--user", "default", "on", "nopass", "~*", "+@all", "-acl",
+                       "--user", "app", "on", ">app", "~app:*", "+@read"]
 
 
 def check_refused(cluster, reason, *options, binary=None, **where):
@@ -25,6 +30,22 @@ def check_refused(cluster, reason, *options, binary=None, **where):
             assert len(node.members()) == len(cluster.nodes), f"{node.name} lists the stranger"
     finally:
         stranger.kill()
+
+
+def stored_keys(node):
+    """Counts the members in cluster-keys. Each takes 40 bytes, and the rest of the file less than 80."""
+    return os.path.getsize(os.path.join(node.directory, "cluster-keys")) // 40 - 1
+
+
+def join_while_one_is_down(cluster, **where):
+    """Returns two members that have never met: one that is still down, and one that has joined meanwhile."""
+    absent, *others = cluster.nodes
+    wait_for("the first node has stored its keys", lambda: stored_keys(absent) == len(others))
+    absent.kill()
+    joiner = cluster.add(**where)
+    wait_for("the others have met the joiner", lambda: stored_keys(joiner) >= len(others)
+             and all(stored_keys(node) > len(others) for node in others))
+    return absent, joiner
 
 
 def restart(cluster, node, *options):

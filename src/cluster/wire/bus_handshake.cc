@@ -99,7 +99,8 @@ void BusHandshake::on_hello(std::string_view payload, Buffer& output) {
 void BusHandshake::on_proof(std::string_view payload, Buffer& output) {
     BusApplicant peer{.node = peer_.node,
                       .is_local = peer_is_local_,
-                      .is_seed = role_ == BusRole::dialler && expected_ == 0};
+                      .is_seed = role_ == BusRole::dialler && expected_ == 0,
+                      .version = version_};
     BusRefusal refusal = check_proof(payload, peer);
     if (refusal == BusRefusal::none && gate_ != nullptr) refusal = gate_->admit(peer);
     if (refusal != BusRefusal::none) return refuse(refusal, output);

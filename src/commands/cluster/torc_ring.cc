@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 #include "base/types.h"
 #include "cluster/ring/level_steps.h"
@@ -128,12 +129,23 @@ void founding_ended(Call& call, ClusterView& view) {
     reply_founding(call, view.founding_outcome(static_cast<uint64_t>(call.client.block.arguments[0])));
 }
 
+/// Waits for the peers before EXEC. Only the command itself founds, because EXEC may still be refused.
+bool prepare_create(NodeView& node, ClientState& client, std::span<const std::string> words) {
+    ClusterView* const view = node.cluster();
+    if (view != nullptr && client.founding_trial == 0)
+        client.founding_trial = view->create(word_is(words.back(), "force"), /*is_trial=*/true).value_or(0);
+    return view == nullptr || client.founding_trial == 0 || view->founding_outcome(client.founding_trial);
+}
+
 void create_cluster(Call& call, ClusterView& view) {
     const bool force = call.args.size() == 3 && word_is(call.args[2], "force");
     if (call.args.size() > 2 && !force) return call.reply.error(errors::kSyntax);
-    const auto number = view.create(force);
+    if (const uint64_t trial = std::exchange(call.client.founding_trial, 0); trial != 0)
+        if (const auto outcome = view.founding_outcome(trial); outcome && !*outcome)
+            return reply_founding(call, outcome);
+    const auto number = view.create(force, /*is_trial=*/false);
     if (!number) return call.reply.error(number.error().message);
-    // A transaction can't pause, so its thread waits. A node without a ring serves no keys meanwhile anyway.
+    // A transaction can't pause, so its thread waits for the ring's sync, as for any administrative change.
     if (call.client.in_multi) view.await_founding(*number);
     if (const auto outcome = view.founding_outcome(*number); outcome || call.client.in_multi)
         return reply_founding(call, outcome);
@@ -347,7 +359,7 @@ constexpr uint64_t kAdminSlow = kCatAdmin | kCatSlow | kCatDangerous;
 
 constexpr CommandSpec kRingSubcommands[] = {
     {"coordinators", 3, kSteering, kAdminSlow, {}, clustered<set_coordinators>},
-    {"create", -2, kSteering, kAdminSlow, {}, clustered<create_cluster>},
+    before_exec({"create", -2, kSteering, kAdminSlow, {}, clustered<create_cluster>}, prepare_create),
     {"force-remove", 3, kSteering, kAdminSlow, {}, clustered<force_remove>},
     {"help", 2, kLoading | kStale, kCatSlow, {}, clustered<ring_help>},
     {"linearizable", -3, kSteering, kAdminSlow, {}, clustered<ring_linearizable>},

@@ -10,6 +10,7 @@ namespace torc {
 
 void end_transaction(Transactions& transactions, ClientState& client) {
     client.queue.clear();
+    client.founding_trial = 0;
     client.in_multi = false;
     client.multi_failed = false;
     client.queued_commands.store(-1, std::memory_order_relaxed);

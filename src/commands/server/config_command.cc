@@ -56,7 +56,7 @@ void await_first_base(Call& call) {
 }
 
 /// A transaction that switches `log-retention` on gets the first base before it runs.
-bool prepare_set(NodeView& node, std::span<const std::string> words) {
+bool prepare_set(NodeView& node, ClientState&, std::span<const std::string> words) {
     BackupAccess* const access = node.backup_access();
     for (size_t i = 2; access != nullptr && i + 1 < words.size(); i += 2) {
         if (!word_is(words[i], "log-retention") || words[i + 1] == "0") continue;

@@ -30,6 +30,7 @@ enum class ControlFrame : uint8_t {
     disk_report = 20,
     clock = 30,
     founding = 31,
+    member_key = 32,
 };
 
 class ControlLinks {

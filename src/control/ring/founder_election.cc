@@ -10,6 +10,7 @@ namespace {
 /// Seeds that are up have been dialled twice by then.
 constexpr int64_t kForceAfterMs = 1000;
 constexpr int64_t kFoundingTimeoutMs = 10'000;
+constexpr int64_t kTrialLastsMs = 1000;
 constexpr size_t kMaxCandidates = 1024, kMaxFoundingOutcomes = 256;
 
 Result<void> lost_to(NodeId winner) {
@@ -22,19 +23,30 @@ Result<void> lost_to(NodeId winner) {
 
 }  // namespace
 
-void FounderElection::begin(uint64_t number, bool is_forced, int64_t now_ms) {
-    if (attempt_) return record(number, fail(ErrorKind::refused, "This node is creating a cluster already"));
-    attempt_ = Attempt{.number = number, .is_forced = is_forced, .begun_ms = now_ms};
+void FounderElection::begin(uint64_t number, bool is_forced, int64_t now_ms, bool is_trial) {
+    if (attempt_ && !attempt_->expires_ms)
+        return record(number, fail(ErrorKind::refused, "This node is creating a cluster already"));
+    if (!attempt_) attempt_ = Attempt{.begun_ms = now_ms};
+    attempt_->number = number;
+    attempt_->is_forced = is_forced;
+    attempt_->is_trial = is_trial;
+    attempt_->expires_ms.reset();
 }
 
 bool FounderElection::on_tick(const Peers& peers, int64_t now_ms) {
-    if (!attempt_) return false;
+    if (attempt_ && now_ms >= attempt_->expires_ms.value_or(INT64_MAX)) attempt_.reset();
+    if (!attempt_ || attempt_->expires_ms) return false;
     const int64_t waited_ms = now_ms - attempt_->begun_ms;
     const bool skips_absent = attempt_->is_forced && waited_ms >= kForceAfterMs;
     std::set<NodeId> missing = peers.up;
     if (!skips_absent) missing.insert(candidates_.begin(), candidates_.end());
     for (const NodeId node : attempt_->consenting) missing.erase(node);
-    if (missing.empty() && (peers.are_enough || skips_absent)) return true;
+    if (missing.empty() && (peers.are_enough || skips_absent)) {
+        if (!attempt_->is_trial) return true;
+        attempt_->expires_ms = now_ms + kTrialLastsMs;
+        record(attempt_->number, {});
+        return false;
+    }
     if (waited_ms < kFoundingTimeoutMs) {
         for (const NodeId node : missing)
             if (peers.up.contains(node)) send(node, Kind::request, attempt_->number);
@@ -88,8 +100,8 @@ void FounderElection::end(Result<void> outcome) {
 
 void FounderElection::record(uint64_t number, Result<void> outcome) {
     const std::lock_guard guard(mutex_);
-    if (outcomes_.size() == kMaxFoundingOutcomes) outcomes_.erase(outcomes_.begin());
-    outcomes_.emplace(number, std::move(outcome));
+    outcomes_.insert_or_assign(number, std::move(outcome));  // a trial can still lose after its success
+    if (outcomes_.size() > kMaxFoundingOutcomes) outcomes_.erase(outcomes_.begin());
     recorded_.notify_all();
 }
 

@@ -36,7 +36,9 @@ class FounderElection {
     explicit FounderElection(NodeId self) : self_(self) {}
 
     /// Begins the attempt with that number, which fails at once if another is running. Times are monotonic.
-    void begin(uint64_t number, bool is_forced, int64_t now_ms);
+    /// A trial collects the consents but founds nothing. If it succeeds, an attempt that begins within a
+    /// second inherits them.
+    void begin(uint64_t number, bool is_forced, int64_t now_ms, bool is_trial = false);
     bool is_running() const { return attempt_.has_value(); }
     /// Returns true if this node has won. It must then found the cluster and call end(), before any message.
     bool on_tick(const Peers& peers, int64_t now_ms);
@@ -56,7 +58,9 @@ class FounderElection {
     struct Attempt {
         uint64_t number = 0;
         bool is_forced = false;
+        bool is_trial = false;
         int64_t begun_ms = 0;
+        std::optional<int64_t> expires_ms = {};  // set when a trial has succeeded
         std::set<NodeId> consenting = {};
     };
 

@@ -23,9 +23,7 @@ BusAdmission::BusAdmission(const Config& config, const UserTable& users, const C
       keys_(std::move(keys)),
       members_(std::move(members)),
       has_secret_(!config.text("cluster-secret").empty()),
-      has_tls_(config.text("tls-cluster") == "yes") {
-    if (has_tls_ && !has_secret_) keys_->upgrade_from_certificates(members_());
-}
+      has_tls_(config.text("tls-cluster") == "yes") {}
 
 BusCredentials BusAdmission::credentials() const {
     BusCredentials credentials{.keys = keys_->own(), .is_upgrading = keys_->is_upgrading()};
@@ -45,8 +43,10 @@ BusRefusal BusAdmission::admit(const BusApplicant& peer) {
 BusRefusal BusAdmission::judge(const BusApplicant& peer, const BusMembers& members) const {
     if (has_secret_ || keys_->recognizes(peer, members)) return BusRefusal::none;
     if (const AdminPasswords passwords = admin_passwords(users_); !passwords.is_open) {
-        const bool is_enough = !passwords.hashes.empty() || keys_->has_never_met(peer.node, members);
-        return peer.knows_password && is_enough ? BusRefusal::none : BusRefusal::password;
+        const bool is_enough = keys_->may_lack_voucher(peer.node, members)
+                                   ? peer.knows_password || has_tls_
+                                   : peer.knows_password && !passwords.hashes.empty();
+        return is_enough ? BusRefusal::none : BusRefusal::password;
     }
     return has_tls_ || peer.is_local || !config_.live.protected_mode.load() ? BusRefusal::none
                                                                             : BusRefusal::protected_mode;

@@ -7,8 +7,9 @@
 //   protected-mode is on                       admitted if it runs on this machine
 //   otherwise                                  admitted
 //
-// If only applications have passwords, these admit no new node. They do admit a member of the ring that
-// joined while this node was down, because earlier releases let nodes join that way.
+// Releases before 0.4.0 admit any node by its certificate alone, or by an application's password if no
+// administrator has one, and they vouch for no keys. While the ring has such a member, the same proofs admit
+// a member whose key this node lacks. They give full control through the old member anyway.
 //
 // Both ends of a link apply the rules, with the passwords and settings of that moment.
 //
@@ -38,6 +39,10 @@ class BusAdmission final : public BusGate {
 
     BusCredentials credentials() const override;
     BusRefusal admit(const BusApplicant& peer) override;
+    std::vector<std::string> key_requests() const override { return keys_->key_requests(members_()); }
+    std::optional<std::string> on_key_message(std::string_view payload) override {
+        return keys_->on_key_message(payload, members_());
+    }
     void on_tick() override;
 
   private:

@@ -17,6 +17,8 @@ struct RecordingGate final : BusGate {
         asked.push_back(peer);
         return answer;
     }
+    std::vector<std::string> key_requests() const override { return {}; }
+    std::optional<std::string> on_key_message(std::string_view) override { return std::nullopt; }
     void on_tick() override {}
 
     BusCredentials own;

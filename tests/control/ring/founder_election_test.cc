@@ -26,7 +26,7 @@ struct Founders {
             id = message.to;
             if (!rng.one_in(10)) nodes[id - 1].on_message(from, message.payload, winners.contains(id));
         } else if (rng.one_in(3)) {
-            if (!winners.contains(id)) nodes[id - 1].begin(number, false, 0);
+            if (!winners.contains(id)) nodes[id - 1].begin(number, false, 0, rng.one_in(3));
         } else if (nodes[id - 1].on_tick({peers[id - 1], true}, 0)) {
             winners.insert(id);
             nodes[id - 1].end({});
@@ -57,6 +57,21 @@ TEST_F(Planes, CreateOnAllSeedsAtOnceFoundsOneCluster) {
         EXPECT_EQ(ring(id).members.size(), 3U);
         EXPECT_EQ(nodes_.at(id).plane->founding_outcome(1).value_or(Result<void>()).has_value(), id == 1);
     }
+}
+
+TEST_F(Planes, AFoundingTrialFoundsNothingAndSparesTheNextAttemptItsWait) {
+    for (const NodeId id : {1, 2}) add(id, {1, 2, 3, 4});
+    const auto succeeds = [&](NodeId id, bool is_trial, int64_t within_ms) {
+        const uint64_t number = nodes_.at(id).plane->create(true, is_trial);
+        run_ms(within_ms);
+        const auto outcome = nodes_.at(id).plane->founding_outcome(number);
+        return outcome && *outcome;
+    };
+    EXPECT_TRUE(succeeds(1, true, 3000));
+    EXPECT_TRUE(succeeds(2, true, 1500)) << "the unused trial must have expired";
+    for (const NodeId id : {1, 2}) EXPECT_EQ(ring(id).cluster_id, 0U);
+    EXPECT_TRUE(succeeds(2, false, 50));
+    EXPECT_NE(ring(2).cluster_id, 0U);
 }
 
 TEST_F(Planes, TwoSeedsThatCannotReachEachOtherFoundAClusterOnlyByForce) {

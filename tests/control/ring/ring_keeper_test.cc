@@ -74,6 +74,12 @@ TEST_F(HungRingFile, ALevelSwitchIsAbortedSoon) {
     ASSERT_TRUE(outcome && !*outcome);
     EXPECT_THAT(outcome->error().message, testing::HasSubstr("can't sync the ring"));
     EXPECT_FALSE(ring(1).level_switch);
+    EXPECT_TRUE(ring(1).linearizable.empty());
+
+    hang(1, false);
+    plane(2).level_changes().add({LevelChange::Kind::add_prefix, "a"});
+    run_ms(1000);
+    EXPECT_FALSE(ring(1).linearizable.empty());
 }
 
 TEST_F(HungRingFile, AForcedRemovalIsUsedOnlyWhenItIsSynced) {

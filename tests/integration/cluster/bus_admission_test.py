@@ -9,7 +9,8 @@ import pathlib
 import sys
 import unittest
 
-from harness.admission import NO_PASSWORD, PROTECTED, check_refused, restart
+from harness.admission import (NO_PASSWORD, ONLY_AN_APPLICATION, PROTECTED, check_refused, join_while_one_is_down,
+                               restart, stored_keys)
 from harness.certificates import Authority
 from harness.cluster import PATIENT, Cluster
 from harness.network import Network
@@ -56,23 +57,27 @@ class BusAdmission(unittest.TestCase):
 
     def test_an_applications_password_admits_no_node(self):
         cluster = self.cluster()
-        cluster.add("--user", "default", "on", "nopass", "~*", "+@all", "-acl",
-                    "--user", "app", "on", ">app", "~app:*", "+@read")
+        cluster.add(*ONLY_AN_APPLICATION)
         check_refused(cluster, NO_PASSWORD, "--requirepass", "app", login=["app"])
 
-    def test_an_applications_password_admits_a_member_that_joined_meanwhile(self):
+    def test_a_member_that_joined_meanwhile_needs_its_key(self):
         cluster = self.cluster().form(3)
-        absent = cluster.nodes[0]
-        absent.kill()
-        joiner = cluster.add()
-        size, keys = os.path.getsize(f"{absent.directory}/cluster-keys"), f"{joiner.directory}/cluster-keys"
-        wait_for("the joiner has two keys too", lambda: os.path.getsize(keys) == size)
-        users = [("default", "on", "nopass", "~*", "+@all", "-acl"), ("app", "on", ">app", "~app:*", "+@read")]
+        absent, joiner = join_while_one_is_down(cluster)
+        wait_for("the others vouch for the absent node", lambda: stored_keys(joiner) == 3)
         joiner.kill()
-        for node in (absent, joiner):
-            node.start("--user", *users[0], "--user", *users[1]).wait_ready()
-        # The others relay for two members that refuse each other, so only the key proves a direct link.
-        wait_for("the joiner has a third key", lambda: os.path.getsize(keys) > size, 20)
+        absent.start(*ONLY_AN_APPLICATION).wait_ready()
+        wait_for("the others vouch for the joiner", lambda: stored_keys(absent) == 3)
+        for node in cluster.nodes[1:3]:
+            node.kill()
+        keys = pathlib.Path(joiner.directory, "cluster-keys")
+        genuine = keys.read_bytes()
+        keys.unlink()
+        joiner.start(*ONLY_AN_APPLICATION).wait_ready()
+        wait_for("another key is refused", lambda: f"refused by the peer: {NO_PASSWORD}" in joiner.log_text())
+        joiner.kill()
+        keys.write_bytes(genuine)
+        joiner.start(*ONLY_AN_APPLICATION).wait_ready()
+        wait_for("the two connect", lambda: joiner.id() in str(absent.call("CLUSTER", "LINKS")))
 
     def test_an_acl_file_has_the_password(self):
         cluster = self.cluster()

@@ -15,7 +15,8 @@ SERVER = sys.argv.pop(1)
 class Founding(unittest.TestCase):
     def start_seeds(self, count):
         root = self.enterContext(Workplace("founding"))
-        nodes = [Node(SERVER, root, f"node{i}", ["--cluster-enabled", "yes"]) for i in range(count)]
+        nodes = [Node(SERVER, root, f"node{i}", ["--cluster-enabled", "yes", "--io-threads", "1"])
+                 for i in range(count)]
         for node in nodes:
             node.start("--cluster-seeds", ",".join(seed.bus for seed in nodes))
             self.addCleanup(node.kill)
@@ -40,6 +41,17 @@ class Founding(unittest.TestCase):
             client.send(commands)
         replies = [[client.read() for _ in commands][-1] for client in clients]
         self.assertEqual([len(slots) for outcome, slots in replies if outcome == b"OK"], [1], replies)
+
+    def test_other_clients_are_served_while_a_transaction_waits_for_a_peer(self):
+        node, peer = self.start_seeds(2)
+        client = self.enterContext(node.client(timeout=30))
+        client.call("MULTI")
+        client.call("TORC.RING", "CREATE")
+        peer.freeze()
+        client.send([("EXEC",)])
+        wait_for("EXEC has begun", lambda: b"cmd=exec" in node.call("CLIENT", "LIST"))
+        peer.thaw()
+        self.assertEqual(client.read(), [b"OK"])
 
     def test_a_node_may_be_its_only_seed(self):
         node, = self.start_seeds(1)

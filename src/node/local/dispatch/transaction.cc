@@ -46,9 +46,10 @@ void queue_command(WorkerCore& worker, ClientCore& client, const Prepared& comma
     client.reply.simple("QUEUED");
 }
 
-bool prepare_queue(NodeView& node, const ClientState& client) {
+bool prepare_queue(NodeView& node, ClientState& client) {
     return client.multi_failed || std::ranges::all_of(client.queue, [&](const QueuedCommand& queued) {
-               return queued.spec->prepare_exec == nullptr || queued.spec->prepare_exec(node, queued.words);
+               return queued.spec->prepare_exec == nullptr ||
+                      queued.spec->prepare_exec(node, client, queued.words);
            });
 }
 

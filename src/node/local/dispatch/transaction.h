@@ -33,6 +33,6 @@ class TransactionRunner final : public Transactions {
 };
 
 /// Returns false while EXEC must wait for CommandSpec::prepare_exec of a queued command.
-bool prepare_queue(NodeView& node, const ClientState& client);
+bool prepare_queue(NodeView& node, ClientState& client);
 
 }  // namespace torc
