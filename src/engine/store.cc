@@ -348,6 +348,11 @@ SegmentSet& Store::segments() {
 bool Store::log_enabled() const {
     return index_->logging();
 }
+bool Store::is_durable(Lsn lsn) const {
+    // A start discards the log until switching it on has ended.
+    return log_enabled() && !SegmentSetWriter::of(*index_->segments).is_manifest_frozen() &&
+           index_->log->synced_lsn() >= lsn;
+}
 void Store::quiescent(unsigned thread) {
     index_->reclaimer.quiescent(thread);
 }

@@ -141,6 +141,8 @@ class Store final : public RecordStore {
     /// from a thread that flushes the log in its turn. Off: what is logged stays readable.
     Result<void> set_log_enabled(bool on);
     bool log_enabled() const;
+    /// True if the changes up to `lsn` survive a power loss; false while the log is off. Any thread, no lock.
+    bool is_durable(Lsn lsn) const;
 
     // ---- checkpoints: they log dirty pages whole, so that compaction can drop the deltas. No shard lock held.
     /// Logs some hundred kilobytes of a checkpoint that is due or under way. False when there is none, or the log

@@ -91,6 +91,17 @@ TEST(LogBase, ARetrySucceedsAfterAFailureAtAnyOperation) {
     }
 }
 
+TEST(LogBase, AChangeIsDurableOnlyInASyncedLog) {
+    StoreWithUnsavedChanges t;
+    EXPECT_FALSE(t.store->is_durable(t.store->log().synced_lsn()));
+    ASSERT_TRUE(t.store->set_log_enabled(true));
+    const Lsn next = t.store->log().synced_lsn() + 1;
+    t.set("key:0", "logged");
+    EXPECT_FALSE(t.store->is_durable(next));
+    ASSERT_TRUE(t.store->log().sync());
+    EXPECT_TRUE(t.store->is_durable(next));
+}
+
 TEST(LogBase, CompactionAndBackupsLeaveAnUnfinishedBaseAlone) {
     StoreWithUnsavedChanges t;
     t.seal();

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/log/segment_set_writer.h"
+#include "engine/store.h"
 #include "keyspace/cluster_state/cluster_core.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/worker_core.h"
@@ -56,9 +56,7 @@ int64_t ClientControl::live_replicas() const {
 }
 
 bool ClientControl::writes_synced(const ClientState& client) const {
-    // A start discards the log until switching it on has ended.
-    return store_->log_enabled() && !SegmentSetWriter::of(store_->segments()).is_manifest_frozen() &&
-           store_->log().synced_lsn() >= client.last_write_lsn;
+    return store_->is_durable(client.last_write_lsn);
 }
 
 }  // namespace torc
