@@ -50,15 +50,6 @@ struct HashIndex::Directory {
         return directory;
     }
     static Directory* of(uint64_t word) { return reinterpret_cast<Directory*>(word & ~kLargeBit); }
-
-    /// Hands the chunks of a table with so many buckets to the reclaimer, and then the directory itself.
-    void retire(uint64_t buckets, Context& context) {
-        const uint64_t used = (buckets + kChunk - 1) / kChunk;
-        for (uint64_t i = 0; i < used; ++i)
-            context.reclaimer.retire(chunk[i].load(std::memory_order_relaxed), free_memory);
-        context.bytes_delta -= static_cast<int64_t>(used * kChunk * sizeof(Bucket) + bytes(chunks));
-        context.reclaimer.retire(this, free_memory);  // last: another thread may free it at once
-    }
 };
 
 HashIndex::~HashIndex() {
@@ -169,14 +160,8 @@ void HashIndex::move_to_array(uint64_t wanted, Context& context) {
     TORC_CHECK((reinterpret_cast<uintptr_t>(array) & ~kPointerMask) == 0);
 
     const uint64_t old = word_.load(std::memory_order_relaxed);
-    const uint64_t old_bytes = allocation_size(capacity_ * sizeof(Bucket) + shift_);
     word_.store(reinterpret_cast<uintptr_t>(array) | (now << kCountShift), std::memory_order_release);
-    if ((old & kLargeBit) != 0) {
-        Directory::of(old)->retire(now, context);
-    } else if (old != 0) {
-        context.reclaimer.retire(reinterpret_cast<char*>(old & kPointerMask) - shift_, free_memory);
-        context.bytes_delta -= static_cast<int64_t>(old_bytes);
-    }
+    retire_storage(old, context);
     capacity_ = static_cast<uint16_t>(capacity);
     shift_ = static_cast<uint16_t>(shift);
     context.bytes_delta += static_cast<int64_t>(allocation_size(capacity_ * sizeof(Bucket) + shift_));
@@ -197,10 +182,7 @@ void HashIndex::move_to_chunks(Context& context) {
     }
     const uint64_t old = word_.load(std::memory_order_relaxed);
     word_.store(reinterpret_cast<uintptr_t>(directory) | kLargeBit, std::memory_order_release);
-    if (old != 0) {
-        context.reclaimer.retire(reinterpret_cast<char*>(old & kPointerMask) - shift_, free_memory);
-        context.bytes_delta -= static_cast<int64_t>(allocation_size(capacity_ * sizeof(Bucket) + shift_));
-    }
+    retire_storage(old, context);
     context.bytes_delta +=
         static_cast<int64_t>(chunks * kChunk * sizeof(Bucket) + Directory::bytes(directory->chunks));
     capacity_ = shift_ = 0;
@@ -224,6 +206,23 @@ void HashIndex::add_chunk(Context& context) {
     for (uint64_t i = 0; i < kChunk; ++i) new (&chunk[i]) Bucket{};
     directory->chunk[at].store(chunk, std::memory_order_release);
     context.bytes_delta += static_cast<int64_t>(kChunk * sizeof(Bucket));
+}
+
+void HashIndex::retire_storage(uint64_t old_word, Context& context) {
+    if (old_word == 0) return;
+    // Invariant 19: the reclaimer waits only for earlier readers, so no later one may find this memory.
+    TORC_CHECK((word_.load(std::memory_order_relaxed) & kPointerMask) != (old_word & kPointerMask));
+    if ((old_word & kLargeBit) == 0) {
+        context.bytes_delta -= static_cast<int64_t>(allocation_size(capacity_ * sizeof(Bucket) + shift_));
+        return context.reclaimer.retire(reinterpret_cast<char*>(old_word & kPointerMask) - shift_, free_memory);
+    }
+    Directory* const directory = Directory::of(old_word);
+    const uint64_t used = (directory->buckets.load(std::memory_order_relaxed) + kChunk - 1) / kChunk;
+    for (uint64_t i = 0; i < used; ++i)
+        context.reclaimer.retire(directory->chunk[i].load(std::memory_order_relaxed), free_memory);
+    context.bytes_delta -=
+        static_cast<int64_t>(used * kChunk * sizeof(Bucket) + Directory::bytes(directory->chunks));
+    context.reclaimer.retire(directory, free_memory);  // last: another thread may free it at once
 }
 
 // ---- entries
@@ -339,6 +338,7 @@ void HashIndex::split(Context& context) {
         }
     }
     if (depth >= base + IndexEntry::kTagBits) return;
+    TORC_CHECK(base <= depth);  // Invariant 8: the tags hold the bit that splits the bucket
 
     make_room(context);
     std::vector<uint64_t>& low = scratch(1);
@@ -432,12 +432,7 @@ void HashIndex::clear(Context& context) {
     for (uint64_t i = 0; i < total; ++i) resize_overflow(*bucket_at(i), 0, context);
     const uint64_t old = word_.load(std::memory_order_relaxed);
     word_.store(0, std::memory_order_release);
-    if ((old & kLargeBit) != 0) {
-        Directory::of(old)->retire(total, context);
-    } else {
-        context.reclaimer.retire(reinterpret_cast<char*>(old & kPointerMask) - shift_, free_memory);
-        context.bytes_delta -= static_cast<int64_t>(allocation_size(capacity_ * sizeof(Bucket) + shift_));
-    }
+    retire_storage(old, context);
     capacity_ = shift_ = 0;
     count_ = 0;
 }

@@ -188,6 +188,8 @@ class HashIndex {
     void move_to_array(uint64_t wanted, Context& context);
     void move_to_chunks(Context& context);
     void add_chunk(Context& context);
+    /// Hands the array or chunks of `old_word` to the reclaimer. capacity_ and shift_ must still describe them.
+    void retire_storage(uint64_t old_word, Context& context);
 
     void split(Context& context);
     void merge(Context& context);
