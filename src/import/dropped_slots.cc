@@ -45,6 +45,15 @@ ptrdiff_t words_per_separable_key(std::string_view command) {
     return word_is(command, "del") || word_is(command, "unlink") ? 1 : 0;
 }
 
+/// Redis up to 6 may log a script instead of its effects, and a script can use keys that it doesn't declare.
+bool may_use_unnamed_slots(std::span<const std::string_view> words, DroppedSlots::SlotOfKey slot_of) {
+    for (size_t at = 3; at < words.size() && word_is(words[0], "sort"); ++at)
+        if ((word_is(words[at - 1], "by") || word_is(words[at - 1], "get")) && words[at].contains('*') &&
+            slot_of(words[at]) != slot_of(words[1]))
+            return true;
+    return word_is(words[0], "eval") || word_is(words[0], "evalsha");
+}
+
 }  // namespace
 
 Result<void> DroppedSlots::find_drop(const Words& words, uint64_t position) {
@@ -55,12 +64,10 @@ Result<void> DroppedSlots::find_drop(const Words& words, uint64_t position) {
 
 Result<void> DroppedSlots::find_link(const Words& words, uint64_t position) {
     if (position > last_drop_ || drops_slots(words) || words_per_separable_key(words[0]) != 0) return {};
-    for (size_t at = 3; at < words.size() && word_is(words[0], "sort"); ++at)
-        if ((word_is(words[at - 1], "by") || word_is(words[at - 1], "get")) && words[at].contains('*') &&
-            slot_of_(words[at]) != slot_of_(words[1]))
-            return fail(ErrorKind::refused,
-                        "the pattern of a logged SORT may read slots that were dropped later: "
-                        "run BGREWRITEAOF on the source first");
+    if (may_use_unnamed_slots(words, slot_of_))
+        return fail(ErrorKind::refused, fmt::format("a logged {} may use slots that were dropped later: "
+                                                    "run BGREWRITEAOF on the source first",
+                                                    words[0]));
     const auto keys = keys_of(words);
     if (!keys) return fail(keys.error());
     const auto is_dropped = [&](std::string_view key) { return is_dropped_later(key, position); };

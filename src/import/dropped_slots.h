@@ -40,7 +40,7 @@ class DroppedSlots {
     /// The first pass. A malformed command is ErrorKind::corrupt.
     Result<void> find_drop(const Words& words, uint64_t position);
     bool has_drops() const { return last_drop_ != 0; }
-    /// The second pass. It refuses a SORT whose pattern may read dropped keys.
+    /// The second pass. It refuses a script or SORT that may use dropped keys without naming them.
     Result<void> find_link(const Words& words, uint64_t position);
 
     // ---- Importing.

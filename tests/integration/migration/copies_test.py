@@ -305,6 +305,18 @@ class AppendOnlyFiles(CopiesCase):
         with self.assertRaisesRegex(AssertionError, "SORT.*BGREWRITEAOF"):
             next(servers)
 
+    def test_a_script_that_writes_a_dropped_slot(self):
+        script, drop = as_logged("EVAL redis.call(ARGV[1],ARGV[2],7) 0 SET b"), as_logged("SFLUSH 3300 3300")
+        server = next(self.loaded(as_logged("SET a 1") + script + drop))
+        self.assertEqual(list(keys_of(server)), [(0, b"a")])
+        run_all(server, "MSET a own b own")
+        with self.assertRaisesRegex(AssertionError, "EVAL.*BGREWRITEAOF"):
+            self.tool("import", "started/appendonly.aof", "--to", address(server))
+        self.assertEqual(server("MGET a b"), [b"own", b"own"])
+        (self.root / "later.aof").write_bytes(drop + script)
+        self.tool("import", "later.aof", "--to", address(server))
+        self.assertEqual(server("GET b"), b"7")
+
     def test_dropped_slots(self):
         # The slots of a, b, c and d are 15495, 3300, 7365 and 11298.
         log = """MSET a 1 b 1 c 1 d 1 | SELECT 3 | SET a 1 | CLUSTER SYNCSLOTS FINISH | CLUSTER FLUSHSLOT 15495 ASYNC
