@@ -20,6 +20,8 @@ namespace {
 
 using TargetWords = ClusterConnection::Words;
 
+constexpr const char* kLeftUnfinished = "an earlier restore left it unfinished; delete it or use --replace";
+
 /// Returns the value if it should be built by commands, since RESTORE takes several times its size in memory.
 std::optional<LargeCollection> piecewise_value(ClusterConnection& link, unsigned db, const KeyBatch::Key& key,
                                                bool is_cluster) {
@@ -60,7 +62,7 @@ Result<bool> write_under_draft_name(ClusterConnection& link, unsigned db, const 
     const auto marks = link.call(db, {"EXISTS", mark});
     const bool is_marked = marks && marks->number() != 0;
     PieceWriter writer([&](const auto& commands) { return link.ask_once(db, commands); }, key.name,
-                       {.replaces = replaces || is_marked});
+                       {.replaces = replaces});
     const int64_t at_ms = key.value.expire_at_ms;
     Result<void> written = marks ? writer.begin() : Result<void>(fail(marks.error()));
     if (written) written = add_pieces(writer, value);
@@ -73,7 +75,10 @@ Result<bool> write_under_draft_name(ClusterConnection& link, unsigned db, const 
         writer.abandon();
         if (!written.error().message.starts_with("BUSYKEY")) return false;
     }
-    (written ? report.written : report.kept).add(db, key.name);
+    if (!written && is_marked)
+        report.refused.add(db, key.name, kLeftUnfinished);  // clients may have written it since
+    else
+        (written ? report.written : report.kept).add(db, key.name);
     return true;
 }
 
@@ -165,9 +170,7 @@ Result<bool> write_in_place(ClusterConnection& link, unsigned db, const KeyBatch
     const bool is_replaced = !sent && !replaces && sent.error().message.contains("WRONGTYPE");
     if (!sent && !is_replaced) {
         if (!resumes || sent.error().kind != ErrorKind::refused) return fail(sent.error());
-        report.refused.add(
-            db, key.name,
-            "an earlier restore left it unfinished; delete it or use --replace: " + sent.error().message);
+        report.refused.add(db, key.name, std::string(kLeftUnfinished) + ": " + sent.error().message);
         return true;
     }
     if (const auto unmarked = link.call(db, {"DEL", mark}); !unmarked) return fail(unmarked.error());

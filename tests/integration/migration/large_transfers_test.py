@@ -124,6 +124,13 @@ class Interference(Transfers):
         self.fails("BUSYKEY", *self.migrate_with(self.target, "SET", "list", "theirs"))
         self.assertEqual((self.node.call("LLEN", "list"), self.target.call("KEYS", "*")), (1200, [b"list"]))
 
+    def test_the_mark_of_an_older_restore_replaces_nothing(self):
+        self.target.call("MSET", "list", "theirs", "list:torc-restore-unfinished", 1)
+        with self.assertRaises(subprocess.CalledProcessError, msg="the key is reported"):
+            self.restore(self.target)
+        self.assertEqual(self.target.call("GETDEL", "list"), b"theirs")
+        self.check_copied(self.target, ["list"], lambda: self.restore(self.target))
+
     def test_a_cluster_keeps_what_its_client_writes_between_pieces(self):
         self.target = self.cluster(1)[0]
         self.node.call(*migrate(self.target, "list", "COPY"))
