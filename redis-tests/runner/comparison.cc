@@ -110,7 +110,8 @@ std::expected<Comparison, std::string> parse_comparison(std::string_view list) {
                      {"ignore", out.ignore},  {"unordered", out.unordered},
                      {"sorted", out.sorted},  {"superset", out.superset},
                      {"digits", out.digits},  {"names", out.names},
-                     {"pairs", out.pairs},    {"integers", out.integers}};
+                     {"pairs", out.pairs},    {"integers", out.integers},
+                     {"lagging", out.lagging}};
         const auto* flag = std::ranges::find(flags, mode, [](const auto& f) { return f.name; });
         if (flag != std::end(flags)) {
             flag->flag = true;

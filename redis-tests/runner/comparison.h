@@ -14,6 +14,7 @@
 //   only:a+b        of "name:value" lines only those whose name is a or b
 //   number~N        integers and doubles may differ by up to N
 //   without:a+b     pairs whose key is a or b are left out, at every level, of maps and of flat arrays
+//   lagging         the reply describes one node's copy: with --peers, ask again until it is the same
 //   proto2, proto3  play this line only in that protocol
 #pragma once
 
@@ -38,6 +39,7 @@ struct Comparison {
     bool integers = false;
     bool digits = false;
     bool names = false;
+    bool lagging = false;
     double tolerance = 0;
     std::vector<std::string> without;
     std::vector<std::string> only;

@@ -106,6 +106,7 @@ std::vector<Duel::Replies> Duel::run(const Step& step, Pair& pair) {
             peers_.share_setting(step.words);
             for (auto& connection : pair) connection->send(encode_command(step.words));
             out.push_back({pair[0]->read(timeout_), pair[1]->read(timeout_)});
+            if (step.comparison.lagging && !peers_.empty()) await_replica(step, *pair[1], out.back());
             break;
         case Step::Kind::send:
         case Step::Kind::raw: {
@@ -144,6 +145,14 @@ std::vector<Duel::Replies> Duel::run(const Step& step, Pair& pair) {
             break;
     }
     return out;
+}
+
+void Duel::await_replica(const Step& step, Connection& tested, Replies& replies) {
+    const auto deadline = std::chrono::steady_clock::now() + timeout_;
+    while (!same(replies[0], replies[1], step.comparison) && std::chrono::steady_clock::now() < deadline) {
+        std::this_thread::sleep_for(kWaitPoll);
+        replies[1] = ask(tested, step.words);
+    }
 }
 
 Duel::Replies Duel::wait_for(const Step& step, Pair& pair) {

@@ -54,6 +54,9 @@ class Duel {
     Reply ask(Connection& connection, const std::vector<std::string>& words);
     std::vector<Replies> run(const Step& step, Pair& pair);
     bool await_blocked(Connection& connection, int clients);
+    /// A write is acknowledged by a majority, which the tested node needn't be part of. Repeats the command
+    /// there until the replies are the same or the time is up.
+    void await_replica(const Step& step, Connection& tested, Replies& replies);
     Replies wait_for(const Step& step, Pair& pair);
     Replies transfer(const Step& step, Pair& pair);
     Reply scan(const Step& step, Connection& connection);

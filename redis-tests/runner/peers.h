@@ -16,6 +16,7 @@ class Peers {
 
     /// The node to play on: `first`, unless that coordinates all slots and another node can forward to it.
     ServerProcess& entry() const { return *entry_; }
+    bool empty() const { return others_.empty(); }
 
     /// Settings are each node's own: if this is CONFIG SET they all get it, as from an operator.
     void share_setting(const std::vector<std::string>& words) const;
