@@ -16,6 +16,8 @@ import sys
 import tempfile
 import time
 
+from harness.ports import free_port
+
 # In a form, a letter stands for one of its choices, and (a|b) for either alternative.
 CHOICES = {
     "K": "k|k|k|k|k|j",
@@ -108,6 +110,10 @@ def sequence(seed, length):
     return commands
 
 
+class IdleTime(int):
+    """A time that is too short for `difference` to recognize by its size."""
+
+
 class Server:
     """One RESP3 connection, which also receives the events."""
 
@@ -152,10 +158,13 @@ class Server:
         return reply
 
     def take_events(self):
-        self.ask("PUBLISH end end")
-        while ("end", "end") not in self.events:
+        """A miss marks the end of the events. A PUBLISH could overtake those that wait for their commit."""
+        end = ("__keyspace@0__:end", "keymiss")
+        self.ask("GET end")
+        while end not in self.events:
             self.events.append(self.read()[2:])
-        events, self.events = self.events[:-1], []
+        self.events.remove(end)
+        events, self.events = self.events, []
         return events
 
     def state(self, key):
@@ -165,33 +174,41 @@ class Server:
         return [kind, *(self.ask(read.format(key)) for read in ["PEXPIRETIME {}", *reads.get(kind, [])])]
 
     def play(self, words, expected_events=0):
+        if words[0] in ("XREADGROUP", "XCLAIM", "XAUTOCLAIM"):
+            time.sleep(0.002)  # CLAIM sorts by the delivery time, so two commands must not share a millisecond
         reply = self.ask(" ".join(words))
+        if "CLAIM" in words and isinstance(reply, dict):
+            for entries in reply.values():
+                for entry in entries:
+                    entry[2:3] = map(IdleTime, entry[2:3])
         if words[0] == "XPENDING" and len(words) > 3 and isinstance(reply, list):
             reply = [[entry, owner, min(idle, 0), count] for entry, owner, idle, count in reply]
         if str(reply).startswith("-ERR Unbalanced"):  # Torc keeps the wording of Redis 7.0
             reply = "-ERR Unbalanced"
         while words[0] == "MSETEX" and self.ask("DBSIZE") != len(self.ask("KEYS *")):
             time.sleep(0.005)  # a value that was stored with a past time expires in the background
-        events, deadline = self.take_events(), time.monotonic() + 0.5
+        events, deadline = self.take_events(), time.monotonic() + 5
         while len(events) < expected_events and time.monotonic() < deadline:
-            events += self.take_events()  # at the linearizable level they can arrive after later messages
+            events += self.take_events()  # another thread may report an expiry
         state = {key: self.state(key) for key in self.ask("KEYS *")}
         return {"reply": reply, "state": state, "events": events}
 
 
-def difference(theirs, ours, where=""):
-    """Describes the first difference, or returns None. Numbers that may be times can differ by a little."""
+def difference(theirs, ours, tolerance, where=""):
+    """Describes the first difference, or returns None. Numbers that may be times can differ within the tolerance."""
     if isinstance(theirs, dict) and isinstance(ours, dict):
         pairs = [(name, theirs.get(name), ours.get(name, UNUSED.get(name)))
                  for name in theirs | ours if not name.startswith("radix-tree")]
     elif isinstance(theirs, list) and isinstance(ours, list) and len(theirs) == len(ours):
         pairs = list(zip(range(len(ours)), theirs, ours))
     else:
-        are_times = all(isinstance(number, int) and 90_000 < number < 10**13 for number in (theirs, ours))
-        if theirs == ours or are_times and abs(theirs - ours) < 5000:
+        are_times = all(isinstance(number, IdleTime) or isinstance(number, int) and 90_000 < number < 10**13
+                        for number in (theirs, ours))
+        if theirs == ours or are_times and abs(theirs - ours) < tolerance:
             return None
         return f"{where}\n  Redis: {theirs}\n  Torc:  {ours}"
-    return next(filter(None, (difference(one, other, f"{where}/{name}") for name, one, other in pairs)), None)
+    differences = (difference(one, other, tolerance, f"{where}/{name}") for name, one, other in pairs)
+    return next(filter(None, differences), None)
 
 
 def is_left_out(words):
@@ -209,11 +226,14 @@ def first_difference(servers, commands):
     for server in servers:
         server.ask("FLUSHALL")
         server.take_events()
+    began = time.monotonic()
     for count, words in enumerate(commands, 1):
         if is_left_out(words):
             continue
         theirs = servers[0].play(words)
-        if found := difference(theirs, servers[1].play(words, len(theirs["events"]))):
+        ours = servers[1].play(words, len(theirs["events"]))
+        tolerance_ms = 1000 * (5 + time.monotonic() - began)  # each time was taken during this sequence
+        if found := difference(theirs, ours, tolerance_ms):
             return commands[:count], found
     return None
 
@@ -227,10 +247,8 @@ def shrink(servers, commands, description):
 def cluster_options(level):
     if level is None:
         return []
-    with socket.create_server(("127.0.0.1", 0)) as clients, socket.create_server(("127.0.0.1", 0)) as bus:
-        return ["--bind", "127.0.0.1", "--port", str(clients.getsockname()[1]), "--io-threads", "1",
-                "--cluster-enabled", "yes", "--cluster-port", str(bus.getsockname()[1]),
-                "--cluster-linearizable", "yes" if level == "linearizable" else "no"]
+    return ["--bind", "127.0.0.1", "--port", str(free_port()), "--io-threads", "1", "--cluster-enabled", "yes",
+            "--cluster-request-timeout", "10000", "--cluster-linearizable", "yes" if level == "linearizable" else "no"]
 
 
 def main():
