@@ -33,7 +33,7 @@ const std::map<std::string, Folders> kMayInclude = {
     {"engine", {"base"}},
     {"cluster", {"base"}},
     {"consensus", {"base", "cluster"}},
-    {"repl", {"base", "types", "engine", "cluster"}},
+    {"repl", {"base", "resp", "types", "engine", "cluster"}},
     {"commands", {"base", "resp", "types", "rdb", "cluster"}},
     {"stats", {"base", "commands"}},
     {"http", {"base", "resp", "cluster", "commands"}},

@@ -1,10 +1,12 @@
 #include "repl/collection/cell_value.h"
 
 #include <algorithm>
+#include <cmath>
 #include <optional>
 #include <tuple>
 
 #include "repl/collection/collection.h"
+#include "resp/number.h"
 #include "types/hyperloglog.h"
 
 namespace torc {
@@ -105,8 +107,8 @@ void append_shown(std::string& to, const Cell& cell, const Sibling* value) {
     std::optional<Decimal> base = value == nullptr ? Decimal{} : parse_decimal(value->bytes);
     std::optional<long double> rounded_base;
     if (!base) {
-        rounded_base = parse_approximate(value->bytes);
-        if (!rounded_base) {
+        rounded_base = parse_long_double(value->bytes);
+        if (!rounded_base || std::isinf(*rounded_base)) {
             to.append(value->bytes);
             return;
         }
@@ -116,7 +118,7 @@ void append_shown(std::string& to, const Cell& cell, const Sibling* value) {
         Decimal sum = *base;
         if (add_decimal(sum, *unseen.exact)) return append_decimal(to, sum);
     }
-    append_approximate(to, (rounded_base ? *rounded_base : approximate(*base)) + unseen.rounded);
+    to += format_long_double((rounded_base ? *rounded_base : approximate(*base)) + unseen.rounded);
 }
 
 bool are_racing_hyperloglogs(const Cell& cell) {

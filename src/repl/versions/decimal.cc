@@ -1,18 +1,12 @@
 #include "repl/versions/decimal.h"
 
-#include <cctype>
-#include <cerrno>
 #include <cmath>
 #include <cstdio>
-#include <cstdlib>
 
 namespace torc {
 namespace {
 
 constexpr size_t kMaxWholeDigits = 37;  // 10^37 - 1 fits with its carry
-
-// The longest printed long double has 4951 characters; a longer text is no number to the commands either.
-constexpr size_t kMaxNumberText = 5119;
 
 }  // namespace
 
@@ -97,30 +91,6 @@ void append_decimal(std::string& to, const Decimal& decimal) {
         to += static_cast<char>('0' + fraction / unit);
         if (unit == 1) break;
     }
-}
-
-std::optional<long double> parse_approximate(std::string_view text) {
-    if (text.empty() || text.size() > kMaxNumberText) return std::nullopt;
-    if (std::isspace(static_cast<unsigned char>(text[0]))) return std::nullopt;
-    const std::string terminated(text);
-    char* end = nullptr;
-    errno = 0;
-    const long double number = std::strtold(terminated.c_str(), &end);
-    if (end != terminated.c_str() + text.size() || !std::isfinite(number)) return std::nullopt;
-    if (errno == ERANGE && number == 0) return std::nullopt;
-    return number;
-}
-
-void append_approximate(std::string& to, long double number) {
-    if (!std::isfinite(number)) {
-        to += number < 0 ? "-inf" : "inf";
-        return;
-    }
-    std::string text(static_cast<size_t>(std::snprintf(nullptr, 0, "%.17Lf", number)), '\0');
-    std::snprintf(text.data(), text.size() + 1, "%.17Lf", number);
-    text.erase(text.find_last_not_of('0') + 1);
-    if (text.back() == '.') text.pop_back();
-    to += text == "-0" ? "0" : text;
 }
 
 }  // namespace torc

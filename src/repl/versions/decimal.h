@@ -31,8 +31,4 @@ long double approximate(const Decimal& decimal);
 /// Without trailing zeros, never an exponent.
 void append_decimal(std::string& to, const Decimal& decimal);
 
-/// Whatever INCRBYFLOAT takes for a number; for what a Decimal can't hold.
-std::optional<long double> parse_approximate(std::string_view text);
-void append_approximate(std::string& to, long double number);
-
 }  // namespace torc

@@ -250,8 +250,16 @@ TEST_F(Cells, WrittenNumbersInOtherFormsAddUpToo) {
     a.set("1e300");
     a.incr_decimal(1);
     EXPECT_EQ(a.get().size(), 301u);
-    a.set("abc");
-    EXPECT_EQ(a.get(), "abc");
+    for (const char* sixteen : {"0x10", "+16"}) {
+        a.set(sixteen);
+        a.incr();
+        EXPECT_EQ(a.get(), "17");
+    }
+    for (const char* text : {"", " 1", "1 ", "abc", "nan", "+inf", "1e5000"}) {
+        a.set(text);
+        a.incr();
+        EXPECT_EQ(a.get(), text);
+    }
 }
 
 TEST_F(Cells, AnAddToADeletedKeyHasNoLeftoverExpiry) {

@@ -79,17 +79,5 @@ TEST(Decimal, OfALongDouble) {
     EXPECT_FALSE(decimal_of(std::nanl("")));
 }
 
-TEST(Decimal, ApproximateTakesWhatTheCommandsTake) {
-    EXPECT_EQ(parse_approximate("1e3"), 1000.0L);
-    EXPECT_EQ(parse_approximate("0x10"), 16.0L);
-    EXPECT_EQ(parse_approximate("+5"), 5.0L);
-    for (const char* text : {"", " 1", "1 ", "abc", "nan", "inf", "1e5000"})
-        EXPECT_FALSE(parse_approximate(text)) << text;
-    std::string text;
-    append_approximate(text, 1e3L);
-    append_approximate(text, -0.0L);
-    EXPECT_EQ(text, "10000");
-}
-
 }  // namespace
 }  // namespace torc
