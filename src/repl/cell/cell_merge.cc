@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/mutant.h"
 #include "repl/cell/cell.h"
 #include "repl/versions/cell_codec.h"
@@ -72,10 +73,23 @@ void merge_latest(List& out, const List& local, const Cell& local_cell, const Li
     }
 }
 
+bool covers_context(const Cell& cell, const Cell& other) {
+    return std::ranges::all_of(other.context, [&](const Dot& entry) { return covers(cell, entry); });
+}
+
+/// True if each value of `side` is in `result`, or was replaced by a write that `other` has.
+bool accounts_for(const Cell& result, const Cell& side, const Cell& other) {
+    return std::ranges::all_of(side.siblings, [&](const Sibling& value) {
+        const auto is_in = [&](const Cell& cell) {
+            return std::ranges::binary_search(cell.siblings, value.dot, {}, &Sibling::dot);
+        };
+        return is_in(result) || (covers(other, value.dot) && !is_in(other));
+    });
+}
+
 /// Does one side know all that the other does? Of what both have trimmed nothing can be said.
 bool has_seen_all(const Cell& cell, const Cell& other) {
-    return cell.floor == other.floor &&
-           std::ranges::all_of(other.context, [&](const Dot& entry) { return covers(cell, entry); });
+    return cell.floor == other.floor && covers_context(cell, other);
 }
 
 /// `bytes` keeps what is made here.
@@ -147,6 +161,9 @@ Newer newer_plain(const PlainCell& local, const PlainCell& incoming) {
     merge_siblings(result.expiries, local.expiries, local, incoming.expiries, incoming, difference);
     if (has_collections)
         merge_collections(result, local, incoming, max_siblings, dropped, difference, collections);
+    const Cell& kept = !difference.from_local ? local : !difference.from_incoming ? incoming : result;
+    TORC_CHECK(covers_context(kept, local) && covers_context(kept, incoming));  // Invariant 5
+    TORC_CHECK(accounts_for(kept, local, incoming) && accounts_for(kept, incoming, local));  // Invariant 17
     if (const size_t gone = drop_lowest_values(result, max_siblings); gone != 0) {
         difference = {true, true};
         if (dropped != nullptr) *dropped += gone;
