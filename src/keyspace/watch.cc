@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+#include "cluster/wire/cell_name.h"
+
 namespace torc {
 
 std::string WatchTable::name_of(DbId db, std::string_view key) {
@@ -20,13 +23,24 @@ void WatchTable::add(ShardId shard, DbId db, std::string_view key, bool expired,
     ++total_;
 }
 
+void WatchTable::leave(Shard& shard, size_t watchers) {
+    shard.count -= watchers;
+    total_ -= watchers;
+    // Invariant 20: a write skips a shard whose counts say that no key is watched.
+    TORC_CHECK(shard.keys.size() <= shard.count && shard.count <= total_);
+}
+
 void WatchTable::touch(ShardId shard, DbId db, std::string_view key) {
     Shard& s = shards_[shard];
     const auto found = s.keys.find(name_of(db, key));
     if (found == s.keys.end()) return;
     for (const Watcher& watcher : found->second) watcher.state->dirty.store(true, std::memory_order_release);
-    leave(s, found->second.size());
-    s.keys.erase(found);
+    leave(s, s.keys.extract(found).mapped().size());
+}
+
+void WatchTable::touch_cell(ShardId shard, std::string_view name) {
+    const DatabaseKey watched = split_cell_name(name);
+    if (any(shard)) touch(shard, watched.db, watched.key);
 }
 
 void WatchTable::touch_expired(ShardId shard, DbId db, std::string_view key) {
@@ -41,17 +55,18 @@ void WatchTable::touch_expired(ShardId shard, DbId db, std::string_view key) {
         watcher.expired = false;  // absent before and after; the next change counts
         return false;
     });
-    leave(s, left);
     if (found->second.empty()) s.keys.erase(found);
+    leave(s, left);
 }
 
 void WatchTable::sweep(ShardId shard) {
     Shard& s = shards_[shard];
     if (s.count == 0) return;
     for (auto it = s.keys.begin(); it != s.keys.end();) {
-        s.count -=
+        const size_t left =
             std::erase_if(it->second, [](const Watcher& watcher) { return watcher.state->dead.load(); });
         it = it->second.empty() ? s.keys.erase(it) : std::next(it);
+        leave(s, left);
     }
 }
 

@@ -43,6 +43,8 @@ class WatchTable {
     }
     /// The key changed: all who watch it are dirty.
     void touch(ShardId shard, DbId db, std::string_view key);
+    /// Calls touch() for the database and key that a cell's name stands for.
+    void touch_cell(ShardId shard, std::string_view name);
     /// Its time had come and it was removed: a change only for those who watched it while it was alive.
     void touch_expired(ShardId shard, DbId db, std::string_view key);
     /// For FLUSH* and SWAPDB: what becomes of each watched key of the db.
@@ -75,10 +77,8 @@ class WatchTable {
     };
     static std::string name_of(DbId db, std::string_view key);
 
-    void leave(Shard& shard, size_t watchers) {
-        shard.count -= watchers;
-        total_ -= watchers;
-    }
+    /// Call this after the watchers and their emptied keys were erased.
+    void leave(Shard& shard, size_t watchers);
 
     std::atomic<size_t> total_{0};  // of all shards: one line in the cache while nobody watches
     Shard shards_[kShards];

@@ -52,7 +52,7 @@ void LockedCell::store(const PagedJoin& joined, WatchTable& watches) {
     cells_.cluster().stamps.observe(view.newest(), now_ms_ + StampClock::kObserveAheadMs);
     ClusterCounters::add(cells_.cluster().counters.siblings_dropped, joined.dropped);
     record_ = cells_.replace(batch_, key_, record_, joined.cell, view);
-    if (watches.any(key_.shard())) watches.touch(key_.shard(), 0, key_.bytes);
+    watches.touch_cell(key_.shard(), key_.bytes);
 }
 
 void LockedCell::move_to_pages() {

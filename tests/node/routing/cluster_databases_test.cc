@@ -3,6 +3,8 @@
 
 #include "cluster/wire/cell_name.h"
 #include "commands/db_argument.h"
+#include "keyspace/cells/whole_cells.h"
+#include "repl/merkle/exchange_message.h"
 #include "tests/node/cluster_fixture.h"
 
 namespace torc {
@@ -59,6 +61,23 @@ TEST_F(ClusterDatabases, AReplicaGetsTheCellName) {
         std::string_view changes = decode_merge(sent[0].body).value().changes;
         EXPECT_EQ(next_change(changes).value().key, CellName(db, key).view());
     }
+}
+
+TEST_F(ClusterDatabases, WatchNoticesARepair) {
+    Connection& client = begin();
+    const std::string key = key_with_owners({self, kB});
+    const std::string name(CellName(5, key).view());
+    ASSERT_EQ(client("SELECT 5\nWATCH " + key), "+OK\r\n+OK\r\n");
+    const std::string pushed = cell_of("pushed", 98, stamp_now());
+    const PushRequest push{shard_of_key(key), {{name, pushed}}};
+    ASSERT_TRUE(coordinator().sync().answer(kB, kAllOwners, encode(push)).has_value());
+    EXPECT_EQ(client("MULTI\nEXEC"), "+OK\r\n*-1\r\n");
+
+    ASSERT_EQ(client("WATCH " + key), "+OK\r\n");
+    const std::string whole = cell_of("whole", 99, stamp_now());
+    const CellStore cells(*node->core().store, core());
+    ASSERT_TRUE(join_whole(cells, node->core().watches, {name, whole, 8, clock.wall_ms()}, [] {}));
+    EXPECT_EQ(client("MULTI\nEXEC"), "+OK\r\n*-1\r\n");
 }
 
 TEST_F(ClusterDatabases, NothingIsSentWhileAMemberIsOld) {

@@ -311,7 +311,7 @@ bool CellCopy::merge(std::string_view name, std::string_view cell) {
     if (damaged != nullptr) (void)cells_.lose(worker_.batch, key, damaged_at, *damaged);
     cells_.replace(worker_.batch, key, old, out_, CellView::of_valid(out_));
     store.commit(worker_.batch);
-    if (worker_.node.watches.any(key.shard())) worker_.node.watches.touch(key.shard(), 0, name);
+    worker_.node.watches.touch_cell(key.shard(), name);
     return true;
 }
 

@@ -21,7 +21,7 @@ bool is_expired(const NodeCore& node, DbId db, std::string_view key, int64_t now
     if (found.state != Lookup::State::resident) return false;
     if (found.record->type() == ValueType::cell) {
         const auto cell = CellView::parse(found.record->value());
-        return cell && cell->exists() && cell->expire_at_ms() <= now_ms;
+        return cell && cell->exists() && cell->expire_at_ms() != kNoExpiry && cell->expire_at_ms() <= now_ms;
     }
     return found.record->has_expiry() && found.record->expire_at_ms() <= now_ms;
 }
