@@ -66,8 +66,8 @@ class Keyspace {
 
     /// Inserts or replaces. expire_at_ms: kNoExpiry for none (pass the old one on to keep it).
     virtual void put(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms) = 0;
-    /// The same of a collection in which the command has added a number to this element's (HINCRBY). A plain keyspace
-    /// stores the result; on a cluster concurrent increments add up.
+    /// As put(), after the command has added a number to a collection's element (HINCRBY) or to a string. The key shows
+    /// exactly `bytes`. A cluster counts the difference, so that concurrent increments add up.
     virtual void put_incremented(std::string_view key, ValueType type, std::string_view bytes, int64_t expire_at_ms,
                                  std::string_view /*element*/) {
         put(key, type, bytes, expire_at_ms);

@@ -70,8 +70,9 @@ struct Floats {
 
     static std::optional<Number> parse(std::string_view word) { return parse_long_double(word); }
     static std::string text(Number number) { return format_long_double(number); }
-    static void add(Call& call, Number amount, std::string_view sum, int64_t expire_at_ms) {
-        call.keys.add_decimal(call.args[1], amount, sum, expire_at_ms);
+    /// The bounds hold for the rounded sum, so a cluster must not add the amount exactly.
+    static void add(Call& call, Number /*amount*/, std::string_view sum, int64_t expire_at_ms) {
+        call.keys.put_incremented(call.args[1], ValueType::string, sum, expire_at_ms, {});
     }
     static void reply(Call& call, Number number) {
         call.reply.resp3() ? call.reply.raw(fmt::format(",{}\r\n", text(number)))

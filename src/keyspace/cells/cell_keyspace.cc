@@ -257,6 +257,11 @@ void CellKeyspace::put(std::string_view key, ValueType type, std::string_view by
 void CellKeyspace::put_incremented(std::string_view key, ValueType type, std::string_view bytes,
                                    int64_t expire_at_ms, std::string_view element) {
     if (run_.is_linearizable) return put(key, type, bytes, expire_at_ms);  // no other node adds to it
+    if (type == ValueType::string) {
+        const KeyRef at = ref(key);
+        const std::string_view old = countable(at);
+        return write_sum(out_, old, stamp(old), bytes) ? store(at, out_) : put(key, type, bytes, expire_at_ms);
+    }
     if (draft_of(key) == nullptr) return put_value(key, type, bytes, expire_at_ms, element);
     const std::string record(bytes);  // which may be the draft's
     settle(key);

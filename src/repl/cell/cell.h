@@ -147,6 +147,8 @@ bool write_add(std::string& out, std::string_view old, WriteStamp stamp, int64_t
 /// The same for INCRBYFLOAT, exact to 17 decimals. False, too, for an amount of 10^37 or more: the caller may
 /// write the sum as a value instead.
 bool write_add_decimal(std::string& out, std::string_view old, WriteStamp stamp, long double amount);
+/// Adds the amount after which the cell shows exactly `sum`. Returns false if no Decimal does that.
+bool write_sum(std::string& out, std::string_view old, WriteStamp stamp, std::string_view sum);
 /// TORC.SET: covers exactly what `seen` covers; other siblings stay beside the new one, up to `max_siblings`.
 /// A floor of `seen` at or above the stamp is a forger's, and ignored.
 void write_resolved(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,

@@ -212,6 +212,15 @@ bool write_add_decimal(std::string& out, std::string_view old, WriteStamp stamp,
     return decimal && add(out, old, stamp, *decimal);
 }
 
+bool write_sum(std::string& out, std::string_view old, WriteStamp stamp, std::string_view sum) {
+    const CellView view = old.empty() ? CellView() : CellView::of_valid(old);
+    std::string old_text, new_text;
+    const auto before = view.exists() ? parse_decimal(view.value(old_text)) : Decimal{};
+    auto amount = parse_decimal(sum);
+    return before && amount && subtract_decimal(*amount, *before) && add(out, old, stamp, *amount) &&
+           CellView::of_valid(out).value(new_text) == sum;
+}
+
 void write_resolved(std::string& out, std::string_view old, WriteStamp stamp, std::string_view value,
                     int64_t expire_at_ms, Context seen, size_t max_siblings, ValueType type) {
     Cell cell = decode_valid_cell(old);

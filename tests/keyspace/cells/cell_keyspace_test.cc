@@ -70,6 +70,18 @@ TEST_F(CellKeys, WhatHasExpiredIsHiddenFromEveryCommand) {
     expect_recount(*node->core().store, core());
 }
 
+TEST_F(CellKeys, AReadOnlyMissesAnExpiredKeyAndTheDeletionReportsItOnce) {
+    Connection& client = begin();
+    Connection& listener = connect();
+    client("CONFIG SET notify-keyspace-events Kxm\nSET k v PX 50");
+    listener("SUBSCRIBE __keyspace@0__:k");
+    clock.advance_ms(51);
+    client("MGET k k");
+    pass_ms(200);
+    const std::string event = "*3\r\n$7\r\nmessage\r\n$16\r\n__keyspace@0__:k\r\n$7\r\n";
+    EXPECT_EQ(listener.take(), event + "keymiss\r\n" + event + "keymiss\r\n" + event + "expired\r\n");
+}
+
 TEST_F(CellKeys, CountersCountAndAreStillStrings) {
     Connection& client = begin();
     EXPECT_EQ(client("INCR n"), ":1\r\n");
@@ -97,6 +109,33 @@ TEST_F(CellKeys, CountersCountAndAreStillStrings) {
         EXPECT_EQ(client("DECRBY n 9223372036854775807"), ":0\r\n");
     }
     expect_recount(*node->core().store, core());
+}
+
+TEST_F(CellKeys, AFloatIncrementStoresWhatItReplies) {
+    Connection& client = begin();
+    for (const std::string value : {"1", "3000.1", "100000000000000000000", "1e20", "-1e40"}) {
+        for (const std::string amount : {"0.1", "99999999999999999999", "1e40"}) {
+            SCOPED_TRACE(value + " + " + amount);
+            for (const std::string bound : {"", " UBOUND 0.5 SATURATE"}) {
+                client("SET k " + value + " EX 100");
+                const std::string reply = client("INCREX k BYFLOAT " + amount + bound);
+                EXPECT_THAT(reply, ::testing::StartsWith("*2\r\n" + client("GET k")));
+                EXPECT_EQ(client("TTL k"), ":100\r\n");
+            }
+            client("SET k " + value + "\nHSET h f " + value);
+            const std::string sums = client("INCRBYFLOAT k " + amount + "\nHINCRBYFLOAT h f " + amount);
+            EXPECT_EQ(client("GET k\nHGET h f"), sums);
+        }
+    }
+}
+
+TEST_F(CellKeys, ARoundedIncrementMergesWithAConcurrentValue) {
+    Connection& client = begin();
+    client("SET k 1\nINCREX k BYFLOAT 1e20");
+    EXPECT_EQ(client("GET k"), "$21\r\n100000000000000000000\r\n");
+    const std::string change = change_of("k", cell_of("8", 99, stamp_now(100)));
+    feed(link(kB, false), frame_of(MergeMessage{1, MergeReason::write, change}));
+    EXPECT_EQ(client("GET k"), "$21\r\n100000000000000000007\r\n");
 }
 
 TEST_F(CellKeys, ChangesInPlaceAreWholeValues) {
