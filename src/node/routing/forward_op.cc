@@ -185,14 +185,13 @@ void ForwardOp::try_later(int64_t at_ms) {
 bool ForwardOp::retry() {
     if (peers_.clock.now_ms() >= request_.deadline_ms) {
         // The time that this node stood still isn't the client's fault.
-        if (pauses_ == peers_.fencing.pauses()) return on_deadline();
+        if (pauses_ == peers_.fencing.pauses() || request_.has_lost_client()) return on_deadline();
         request_.deadline_ms = 0;
     }
-    ClientCore* const client = origin();
-    // Whoever was told that a write is in doubt, or closed the connection, has gone on: it mustn't be done
-    // after what came next.
-    if (request_.origin != nullptr && client == nullptr) return true;
-    if (client != nullptr) {
+    // A client that has left may have gone on, so its command must not begin now. A split write has begun
+    // already, and its parts go on until their deadline.
+    if (request_.has_lost_client() && !request_.is_part_of_write()) return true;
+    if (ClientCore* const client = origin()) {
         std::set<uint64_t>& retries = client->cluster.retries;
         if (request_.order != 0 && !retries.empty() && *retries.begin() < request_.order) {
             try_later(peers_.clock.now_ms());  // behind those before it
@@ -221,7 +220,7 @@ bool ForwardOp::on_peer_lost(NodeId peer) {
 
 bool ForwardOp::on_tick(int64_t now_ms) {
     // Nobody waits any more, and it may be for ever (WAIT).
-    if (!request_.write && request_.origin != nullptr && origin() == nullptr) return true;
+    if (!request_.write && request_.has_lost_client()) return true;
     if (retry_at_ms_ != 0) return now_ms >= retry_at_ms_ && retry();
     if (!merge_.empty()) {
         if (now_ms >= merge_arrived_ms_ + kFinishAfterMs || is_target_replaced()) begin_finishing();

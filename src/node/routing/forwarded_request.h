@@ -48,6 +48,8 @@ struct ForwardedRequest {
 
     /// Null if no client waits for the reply.
     ClientCore* client() const { return origin == nullptr ? nullptr : origin->client(); }
+    bool has_lost_client() const { return origin != nullptr && origin->client() == nullptr; }
+    bool is_part_of_write() const { return write && order == 0; }
 };
 
 /// True if the command may be sent to a second coordinator although the first may have run it. That holds for

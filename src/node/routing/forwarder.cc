@@ -122,12 +122,6 @@ void Forwarder::bind_part(ClientCore& client, const std::shared_ptr<Gather>& gat
     };
 }
 
-void Forwarder::send_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
-                          ForwardedRequest&& request) {
-    bind_part(client, gather, part, request);
-    send(std::move(request));
-}
-
 void Forwarder::send(ForwardedRequest&& request) {
     if (__builtin_expect(request.waits, 0) &&
         (drop_if_closing(request) || refuse_if_no_longer_permitted(request)))

@@ -29,8 +29,6 @@ class Forwarder {
 
     /// Begins the reply to a command that is split into parts.
     std::shared_ptr<Gather> begin_gather(ClientCore& client, GatherKind kind);
-    void send_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
-                   ForwardedRequest&& request);
     /// Prepares a part that is passed to send() later. The client's next commands don't overtake it.
     void bind_part(ClientCore& client, const std::shared_ptr<Gather>& gather, size_t part,
                    ForwardedRequest& request) const;

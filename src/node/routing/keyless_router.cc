@@ -84,7 +84,9 @@ Routed KeylessRouter::ask_all_owners(const RouteInput& in) {
         std::vector<std::string_view> words(in.args.begin(), in.args.end());
         if (owner == peers_.cluster.self || peers_.links.version_of(owner) >= kBusVersionForShards)
             words.insert(words.begin(), {kForShards, shard_bytes});
-        forwarder_.send_part(in.client, gather, part++, read_request(words, 0, owner));
+        ForwardedRequest request = read_request(words, 0, owner);
+        forwarder_.bind_part(in.client, gather, part++, request);
+        forwarder_.send(std::move(request));
     }
     return Routed::elsewhere;
 }

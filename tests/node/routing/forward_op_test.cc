@@ -280,6 +280,31 @@ TEST_F(Errands, NothingIsTriedAgainForAClientThatIsGone) {
     EXPECT_THAT(sent_to(kB, BusKind::forward), IsEmpty());
 }
 
+TEST_F(Errands, ASplitWriteOutlivesItsClientButNotItsDeadline) {
+    begin();
+    EXPECT_EQ((*client_)("MSET " + key_ + " 1 " + key_with_owners({kC}, "c") + " 1"), "");
+    reply(kC, forward_to(kC).op(), "+OK\r\n");
+    reply(kB, forward_to(kB).op(), {}, BusStatus::later);
+    connections.clear();
+    pass_ms(100);
+    reply(kB, forward_to(kB).op(), {}, BusStatus::later);
+    clock.advance_ms(3000);
+    pass_ms(100);
+    EXPECT_THAT(sent_to(kB, BusKind::forward), IsEmpty());
+}
+
+TEST_F(Errands, AFlushIsTriedAgainAfterItsClientHasLeft) {
+    begin();
+    EXPECT_EQ((*client_)("FLUSHALL"), "");
+    const std::vector<Sent> parts = sent_to(kB, BusKind::forward);
+    ASSERT_FALSE(parts.empty());
+    connections.clear();
+    unlink(kB);
+    link(kB);
+    pass_ms(100);
+    EXPECT_EQ(sent_to(kB, BusKind::forward).size(), parts.size());
+}
+
 TEST_F(Errands, AClientThatPipelinesWithoutEndWaits) {
     begin();
     std::string commands;
