@@ -12,6 +12,7 @@ namespace torc {
 namespace {
 namespace disk_faults_test_cc {
 
+using testing::EndsWith;
 using testing::StartsWith;
 
 constexpr std::string_view kOk = "+OK\r\n";
@@ -259,21 +260,34 @@ TEST_P(DiskFaults, ARestartEndsTheReportOfAFault) {
 }
 
 /// A consensus group without a log has no leader, so this holds only for leaderless keys.
-using FailedLogs = DiskFaults;
+class FailedLogs : public DiskFaults {
+  protected:
+    void fail_first_log() {
+        fail_writes(a_);
+        ask(b_, "SET {t}missed old");
+        cluster_.run_for(kS);
+    }
+    void fail_other_logs() {
+        for (const unsigned machine : {b_, c_}) fail_writes(machine);
+        ask(b_, "SET {t}last v");
+        // Each yields to the other if their reports cross.
+        for (const unsigned machine : {b_, c_}) core(machine).unsettle_all();
+        cluster_.run_for(kS);
+    }
+    void add_entries(const std::string& key, int count) {
+        const char* const script =
+            "for i = 1, ARGV[1] do redis.call('XADD', KEYS[1], i, 'f', ('v'):rep(900)) end";
+        ASSERT_EQ(ask(b_, fmt::format("EVAL \"{}\" 1 {} {}", script, key, count)), "$-1\r\n");
+    }
+};
 INSTANTIATE_TEST_SUITE_P(Quorum, FailedLogs, testing::Values(false));
 
 TEST_P(FailedLogs, ThatFailInTurnStillServeReads) {
     ask(a_, "EVAL \"for i = 1, 600 do redis.call('HSET', KEYS[1], i, ('v'):rep(100)) end\" 1 {t}h");
-    fail_writes(a_);
-    ask(b_, "SET {t}missed old");
-    cluster_.run_for(kS);
+    fail_first_log();
     ASSERT_EQ(ask(b_, "SET {t}missed new"), kOk);
     ASSERT_EQ(ask(b_, "HSET {t}h 1 new"), ":0\r\n");
-    for (const unsigned machine : {b_, c_}) fail_writes(machine);
-    ask(b_, "SET {t}last v");
-    // Each yields to the other if their reports cross.
-    for (const unsigned machine : {b_, c_}) core(machine).unsettle_all();
-    cluster_.run_for(kS);
+    fail_other_logs();
     for (const unsigned machine : {a_, b_, c_}) {
         ASSERT_EQ(core(machine).disk, DiskState::unwritable);
         EXPECT_EQ(ask(machine, "GET {t}missed"), bulk("new"));
@@ -281,6 +295,45 @@ TEST_P(FailedLogs, ThatFailInTurnStillServeReads) {
         const Reply exec = send(machine, kLane, "MULTI\r\nGET {t}missed\r\nEXEC");
         EXPECT_TRUE(run_until(2 * kS, [&] { return exec->ends_with(bulk("new")); })) << *exec;
     }
+}
+
+TEST_P(FailedLogs, ReadsThatCannotMoveMergeIntoMemory) {
+    const std::string other = keys_of({a_}, 1).front();
+    const auto streams = {"{t}small", "{t}behind", "{t}paged", "{t}heavy"};
+    add_entries("{t}behind", 4);
+    fail_first_log();
+    add_entries("{t}paged", 4);
+    add_entries("{t}heavy", 400);
+    for (const char* const key : streams)
+        ASSERT_EQ(ask(b_, fmt::format("XADD {} 999 f new", key)), bulk("999-0"));
+    ASSERT_EQ(ask(b_, "SET {t}missed new"), kOk);
+    ASSERT_EQ(ask(b_, "SADD " + other + " new"), ":1\r\n");
+    fail_other_logs();
+    EXPECT_EQ(ask(a_, "XLEN {t}heavy"), ":401\r\n");
+    for (const unsigned machine : {b_, a_}) {
+        for (const char* const key : streams)
+            EXPECT_THAT(ask(machine, fmt::format("XREAD BLOCK 0 STREAMS {} 998", key)), EndsWith(bulk("new")))
+                << key;
+        EXPECT_THAT(ask(connect(machine), {"WATCH {t}missed", "MULTI", "GET {t}missed", "EXEC"}),
+                    EndsWith(bulk("new")));
+        EXPECT_EQ(ask(machine, "SUNION {t}none " + other), "*1\r\n" + bulk("new"));
+        EXPECT_THAT(ask(machine, "SUNIONSTORE {t}copy " + other), StartsWith("-MISCONF"));
+    }
+    cluster_.crash(a_);
+    disk(a_).clear_faults();
+    ASSERT_TRUE(cluster_.start(a_));
+    heal();
+    EXPECT_EQ(ask(a_, "GET {t}missed"), bulk("new"));
+}
+
+TEST_P(FailedLogs, MergesIntoMemoryAreBounded) {
+    fail_first_log();
+    for (const std::string key : {"{t}first", "{t}second"})
+        ASSERT_EQ(ask(b_, "EVAL \"return redis.call('SET', KEYS[1], ('v'):rep(2200000))\" 1 " + key), kOk);
+    fail_other_logs();
+    EXPECT_EQ(ask(a_, "WATCH {t}first"), kOk);
+    EXPECT_THAT(ask(a_, "WATCH {t}second"), StartsWith("-MISCONF"));
+    EXPECT_EQ(ask(a_, "STRLEN {t}second"), ":2200000\r\n");
 }
 
 INSTANTIATE_TEST_SUITE_P(Levels, DiskFaults, testing::Bool(),

@@ -62,6 +62,7 @@ class LocalReplica {
     bool log_is_failing() const { return node_.log_is_failing(); }
     bool log_refuses_data(uint64_t bytes = 1) const { return node_.log_refuses_data(bytes); }
     bool log_takes_more() const { return node_.log_takes_more(); }
+    bool may_merge_unlogged(uint64_t bytes = 1) const { return node_.may_merge_unlogged(bytes); }
     bool borrow_space(uint64_t bytes) const { return node_.disk_health->borrow_space(bytes); }
     bool waits_for_better_disk(ClientCore& client, ShardId shard, DiskState fault) const {
         return torc::waits_for_better_disk(worker_, client, shard, fault);

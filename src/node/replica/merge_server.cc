@@ -129,6 +129,7 @@ bool MergeServer::needs_background(std::string_view cell, MergeReason reason) co
 }
 
 void MergeServer::merge_in_background(const Sender& from, const Merge& merge) {
+    if (peers_.local.log_is_failing()) return answer(from.link, merge.message.op, BusStatus::refused);
     std::string seen;
     if (merge.message.reason == MergeReason::write) append_seen_writes(seen, merge.first.cell, 0);
     auto done = [this, number = from.link.number, epoch = from.epoch, key = std::string(merge.first.key),

@@ -59,7 +59,8 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
     ClusterCore& cluster = peers_.cluster;
     const ShardId shard = shard_of(slot);
     const bool write = access == Access::write;
-    if (__builtin_expect(state.attempt.join_met_disk_fault, 0)) return wait_or_refuse_for_disk(in, shard);
+    if (__builtin_expect(state.attempt.join_met_disk_fault, 0))
+        if (const Routed routed = avoid_disk_fault(in, shard, write); routed != Routed::here) return routed;
     const ShardPlan& plan = peers_.plans.plan(shard);
     if (!admit(in, plan, write)) return Routed::refused;
 
@@ -112,20 +113,24 @@ bool KeyRouter::admit(const RouteInput& in, const ShardPlan& plan, bool write) {
 }
 
 /// For a command whose quorum read this node couldn't merge into its copy. If no disk is better, a read goes
-/// to a replica that has less to merge.
-Routed KeyRouter::wait_or_refuse_for_disk(const RouteInput& in, ShardId shard) {
+/// to a replica that has less to merge. If it can't, the result is Routed::here, and it merges without the
+/// log.
+Routed KeyRouter::avoid_disk_fault(const RouteInput& in, ShardId shard, bool write) {
+    ClusterClient& state = in.client.cluster;
+    const NodeId newer_replica = std::exchange(state.attempt, {}).newer_replica;
     const DiskState fault = std::max(peers_.cluster.disk.load(), DiskState::unreadable);
     if (peers_.local.waits_for_better_disk(in.client, shard, fault)) return Routed::wait;
-    ClusterClient& state = in.client.cluster;
-    if (state.newer_replica != 0 && (in.spec().flags & kReadonly) != 0 && !may_wait_for_elements(in.spec()) &&
+    if (newer_replica != 0 && (in.spec().flags & kReadonly) != 0 && !may_wait_for_elements(in.spec()) &&
         state.command.other_shards == nullptr) {
         ForwardedRequest request;
         packer_.pack(request.commands, *in.client.state, in.spec(), in.args);
         request.shard = shard;
-        request.node = state.newer_replica;
+        request.node = newer_replica;
         state.forwards_astray = true;
         return forwarder_.forward(in.client, std::move(request));
     }
+    if (!write && peers_.local.may_merge_unlogged() && !std::exchange(state.command.merges_unlogged, true))
+        return Routed::here;
     return peers_.local.log_refuses_data() ? in.refuse(rules_.log_error()) : in.refuse(kKeyReadFailed);
 }
 
@@ -261,7 +266,8 @@ Routed KeyRouter::read_quorum_first(const RouteInput& in, ShardId shard, Consist
     return read_replicas(in, shard, terms, write);
 }
 
-Routed KeyRouter::read_replicas(const RouteInput& in, ShardId shard, const JoinTerms& terms, bool write) {
+Routed KeyRouter::read_replicas(const RouteInput& in, ShardId shard, JoinTerms terms, bool write) {
+    terms.merges_unlogged = in.client.cluster.command.merges_unlogged;
     const bool all_shards = peers_.plans.ring().decides_as_one();
     std::vector<std::string> keys;
     rules_.for_each_cell_name(in, [&](std::string_view key) {

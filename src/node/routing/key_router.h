@@ -35,7 +35,7 @@ class KeyRouter {
 
     /// Pauses the client until other replicas have sent the command's keys of this shard, or all its keys
     /// where one node coordinates all shards.
-    Routed read_replicas(const RouteInput& in, ShardId shard, const JoinTerms& terms, bool write);
+    Routed read_replicas(const RouteInput& in, ShardId shard, JoinTerms terms, bool write);
     /// True if the command has a script and the client now waits until the shard is in sync (catch_up.h).
     bool waits_for_catch_up(const RouteInput& in, ShardId shard);
     /// True if a write that a peer sent here must go on to another node. The peer may not know yet that this
@@ -50,7 +50,7 @@ class KeyRouter {
 
   private:
     bool admit(const RouteInput& in, const ShardPlan& plan, bool write);
-    Routed wait_or_refuse_for_disk(const RouteInput& in, ShardId shard);
+    Routed avoid_disk_fault(const RouteInput& in, ShardId shard, bool write);
     Copies copies_of_keys(const RouteInput& in);
     bool may_read_here(const RouteInput& in, const ShardPlan& replicas, ShardId shard,
                        Consistency level) const;

@@ -129,10 +129,10 @@ Routed TransactionRouter::route_exec_by_slot(const RouteInput& in, SlotId slot, 
         return forward_exec(in, slot, watches ? target : 0);
     }
     // This node can't log what its copy lacks.
-    if (state.attempt.join_met_disk_fault && state.newer_replica != 0 && !write && !watches) {
+    if (state.attempt.newer_replica != 0 && !write && !watches) {
         if (refuses_forwarding(in)) return Routed::refused;
         in.client.cluster.forwards_astray = true;
-        return forward_exec(in, slot, state.newer_replica);
+        return forward_exec(in, slot, state.attempt.newer_replica);
     }
     if (!has_keys && state.watch.slot < 0 && !holds_for_any(in.client, in.spec(), flushes_keys))
         return keys_.waits_for_catch_up(in, 0) ? Routed::wait : Routed::here;

@@ -105,10 +105,6 @@ JoinOp::Answer* JoinOp::answer_of(NodeId node) {
     return at == answers_.end() ? nullptr : &*at;
 }
 
-bool JoinOp::nobody_left() const {
-    return std::ranges::none_of(answers_, [](const Answer& answer) { return answer.waiting; });
-}
-
 /// What this node answered itself was no answer.
 void JoinOp::own_is_damaged() {
     terms_.own_damaged = terms_.must = true;
@@ -148,7 +144,8 @@ bool JoinOp::on_read_reply(NodeId from, const ReadReply& reply) {
         return false;
     }
     // Too few, and nobody is left to wait for; before the deadline a lost one may come back.
-    if (nobody_left() && !terms_.must && quorum_.answers() > (plan_->self_owns() ? 1u : 0u)) merge();
+    const bool nobody_left = std::ranges::none_of(answers_, &Answer::waiting);
+    if (nobody_left && !terms_.must && quorum_.answers() > (plan_->self_owns() ? 1u : 0u)) merge();
     return false;
 }
 
@@ -169,9 +166,9 @@ void JoinOp::merge() {
         }
     }
     if (terms_.own_damaged) return heal(std::move(words));
-    if (words.size() == 1) return run(nullptr, {"ping"}, &JoinOp::merged);
+    if (words.size() == 1) return run(nullptr, {"ping"});
     if (peers_.local.log_refuses_data(bytes_of_words(words))) return merge_without_room(std::move(words));
-    run(&kJoinCommand, words, &JoinOp::merged);
+    run(&kJoinCommand, words);
 }
 
 template <class Then>
@@ -200,6 +197,10 @@ void JoinOp::find_newer_replica(const Cells& mine) {
             newer_replica_ = answer.node;
 }
 
+bool JoinOp::may_merge_unlogged() const {
+    return terms_.merges_unlogged && peers_.local.may_merge_unlogged();
+}
+
 /// Only the cells that this node lacks need space, and usually there are none.
 void JoinOp::merge_without_room(std::vector<std::string> words) {
     read_own_cells([this, words = std::move(words)](const Cells& mine) {
@@ -207,8 +208,8 @@ void JoinOp::merge_without_room(std::vector<std::string> words) {
         for (size_t i = 1; i < words.size(); i += 2)
             if (!covers_cell(cell_in(mine, words[i]), words[i + 1])) lacking.insert(lacking.end(), {words[i], words[i + 1]});
         if (lacking.size() == 1) return merged();
-        if (!peers_.local.borrow_space(bytes_of_words(lacking))) return end_for_disk_fault();
-        run(&kJoinCommand, lacking, &JoinOp::merged);
+        if (!may_merge_unlogged() && !peers_.local.borrow_space(bytes_of_words(lacking))) return end_for_disk_fault();
+        run(&kJoinCommand, lacking);
     });
 }
 
@@ -216,7 +217,7 @@ void JoinOp::merge_without_room(std::vector<std::string> words) {
 void JoinOp::end_for_disk_fault() {
     if (ClientCore* const client = client_->client()) {
         client->cluster.attempt.join_met_disk_fault = true;
-        client->cluster.newer_replica = newer_replica_;
+        client->cluster.attempt.newer_replica = newer_replica_;
         client->cluster.attempt.joined = false;
         resume_routing(*client);
     }
@@ -237,19 +238,19 @@ void JoinOp::heal(std::vector<std::string> words) {
         words.push_back(key);
         words.emplace_back();
     }
-    run(&kHealCommand, words, &JoinOp::merged);
+    run(&kHealCommand, words);
 }
 
 /// A command of the node's own, and then the next step.
-void JoinOp::run(const CommandSpec* spec, const std::vector<std::string>& words, void (JoinOp::*then)()) {
+void JoinOp::run(const CommandSpec* spec, const std::vector<std::string>& words) {
     // The op may be gone, by its deadline, when it comes back.
-    peers_.runner.run(spec, words, {},
-                          [peers = &peers_, op = number, this, then](std::string_view reply) {
-                              if (!peers->ops.has(op)) return;
-                              if (reply.starts_with(kDamaged) && !terms_.own_damaged) return ask_others();
-                              if (is_disk_error(reply)) return end_for_disk_fault();
-                              (this->*(reply.starts_with('-') ? &JoinOp::not_merged : then))();
-                          });
+    peers_.runner.run(spec, words, {}, [peers = &peers_, op = number, this](std::string_view reply) {
+        if (!peers->ops.has(op)) return;
+        if (reply.starts_with(kDamaged) && !terms_.own_damaged) return ask_others();
+        if (is_disk_error(reply)) return end_for_disk_fault();
+        if (terms_.merges_unlogged && reply.starts_with("-INDOUBT")) return merge();  // it checks the copy again
+        reply.starts_with('-') ? not_merged() : merged();
+    });
 }
 
 /// Our copy has turned out to be damaged: more answers may be needed.
@@ -290,7 +291,8 @@ bool JoinOp::fetch_behind_heads(const Cells& mine) {
                 lacks_heavy_ |= is_heavy_collection(change->cell, peers_.cluster.most_light_weight());
             }
         if (keys.empty()) continue;
-        const bool has_begun = reconciler_.reconcile(answer.node, keys, fetched);
+        const bool has_begun = (!peers_.local.log_is_failing() || may_merge_unlogged()) &&
+                               reconciler_.reconcile(answer.node, keys, fetched);
         fetching_ += has_begun ? 1 : 0;
         fetch_failed_ |= !has_begun;
     }
@@ -348,17 +350,14 @@ bool JoinOp::on_ack(NodeId from, const AckMessage& ack) {
 
 bool JoinOp::repaired(Answer& answer) {
     answer.repairing = answer.waiting = false;
-    const bool waits = std::ranges::any_of(answers_, [](const Answer& a) { return a.repairing; });
-    return !waits && finish(met());
+    return std::ranges::none_of(answers_, &Answer::repairing) && finish(met());
 }
 
 bool JoinOp::on_peer_lost(NodeId peer) {
     Answer* answer = answer_of(peer);
     if (answer == nullptr || !answer->waiting) return false;
     if (phase_ == Phase::repairing) return answer->repairing && repaired(*answer);
-    ReadReply lost;
-    lost.status = BusStatus::refused;
-    return on_read_reply(peer, lost);
+    return on_read_reply(peer, {number, BusStatus::refused, 0, {}});
 }
 
 bool JoinOp::on_deadline() {

@@ -22,7 +22,6 @@ namespace torc {
 
 class Reconciler;
 struct PeerLayer;
-class WakeHandle;
 struct CommandSpec;
 
 struct JoinTerms {
@@ -33,6 +32,8 @@ struct JoinTerms {
     bool all_alive = false;
     /// This node's own copy is no answer; a command that must do without the others' gets -CORRUPT.
     bool own_damaged = false;
+    /// The other replicas' cells are merged even if the log fails.
+    bool merges_unlogged = false;
 };
 
 class JoinOp final : public BusOp {
@@ -62,11 +63,11 @@ class JoinOp final : public BusOp {
         bool lacks_more = false;                 // than it was sent
     };
     Answer* answer_of(NodeId node);
-    bool nobody_left() const;
     bool met() const;
     /// Another replica has shown a heavy collection that isn't here yet: not even a write goes on then.
     bool is_behind() const { return lacks_heavy_ && (fetching_ != 0 || fetch_failed_); }
     bool enough() const;
+    bool may_merge_unlogged() const;
     void ask(bool only_healthy = false);
     bool healthy_replicas_suffice() const;
     void own_is_damaged();
@@ -76,7 +77,7 @@ class JoinOp final : public BusOp {
     void end_for_disk_fault();
     void heal(std::vector<std::string> words);
     void ask_others();
-    void run(const CommandSpec* spec, const std::vector<std::string>& words, void (JoinOp::*then)());
+    void run(const CommandSpec* spec, const std::vector<std::string>& words);
     /// Calls `then` with this node's cells of the keys, if they can be read.
     template <class Then>
     void read_own_cells(Then then);

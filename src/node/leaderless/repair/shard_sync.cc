@@ -600,6 +600,9 @@ class ShardSync::HandOffOp final : public BusOp {
         if (std::ranges::any_of(targets_, [](const Target& t) { return t.waiting; })) return false;
         // By now others may be to keep them, who were not asked.
         if (epoch_ != sync_.peers_.plans.topology().ring->epoch()) return end(false);
+        const ReplicaDisks disks = disks_of(sync_.peers_);
+        for (const Target& each : targets_)  // an owner whose log fails may have the keys only in memory
+            if (disks.state_of(each.node) == DiskState::unwritable) return end(false);
         const auto is_pinned = [this](const Key& key) { return sync_.cluster_.pinned_copies.is_pinned(key.name); };
         if (std::erase_if(keys_, is_pinned) != 0 && keys_.empty()) return end(false);  // tried again after a pause
         std::vector<std::string> words = {"forget"};

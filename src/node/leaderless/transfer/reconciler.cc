@@ -115,6 +115,7 @@ class Reconciler::Op final : public BusOp {
         return false;
     }
     bool took_deltas(std::string_view reply) {
+        if (reply.starts_with("-INDOUBT")) return ask_head();  // the log fails, but the copy may have them
         return is_unlike(reply) && digest_ != 0 ? pull(0) : joined(!reply.starts_with('-'));
     }
     bool joined(bool good) {

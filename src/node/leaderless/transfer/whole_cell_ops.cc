@@ -45,6 +45,10 @@ CellStore cell_store_of(PeerLayer& peers) {
     return {peers.local.store(), peers.cluster};
 }
 
+bool takes_cells(const LocalReplica& local, size_t bytes) {
+    return (local.log_takes_more() || local.may_merge_unlogged(bytes)) && !local.writes_are_paused();
+}
+
 /// Wakes the commands that are blocked on the key, which may have got elements.
 void wake_waiters(const LocalReplica& local, const std::string& key) {
     if (local.run().has_waiting()) local.run().ready.emplace_back(0, key);
@@ -102,7 +106,7 @@ class FetchOp final : public BusOp {
     bool may_go_on() {
         ClusterCore& cluster = peers_.cluster;
         if (!claim_ && !claim_.take(cluster.transfers, cluster.self, key_)) return false;
-        if (!local_.log_takes_more() || local_.writes_are_paused()) return false;
+        if (!takes_cells(local_, answer_ ? answer_->size() : 0)) return false;
         // A comparison's answers are short, and a client may be waiting for it.
         if (answer_ && answer_->size() >= kLongAnswerBytes && !peers_.transfer_rate.has_room()) return false;
         if (!local_.is_above_maxmemory()) return true;
@@ -166,19 +170,19 @@ void read_missing_aside(PeerLayer& peers, std::string_view key, const MissingTer
 
 void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& change,
                                std::function<void(bool joined)> done) {
-    if (is_heavy_collection(change.cell, 0)) {
+    const LocalReplica& local = peers.local;
+    const bool takes_it_now = takes_cells(local, change.cell.size());
+    if (is_heavy_collection(change.cell, 0) && (takes_it_now || !local.log_refuses_data())) {
         auto op = std::make_unique<FetchOp>(peers, peer, change, std::move(done));
         return peers.ops.add(std::move(op), PageSnapshots::kIdleMs).go_on();
     }
-    const LocalReplica& local = peers.local;
     const auto tell = callback_on_worker<Result<void>>(
         peers, change.key,
         [&local, key = std::string(change.key), done = std::move(done)](const auto& joined) {
             wake_waiters(local, key);
             done(joined.has_value());
         });
-    if (!local.log_takes_more() || local.writes_are_paused())
-        return tell(fail(ErrorKind::refused, "this node is not accepting writes now"));
+    if (!takes_it_now) return tell(fail(ErrorKind::refused, "this node is not accepting writes now"));
     WholeCell incoming{std::string(change.key), std::string(change.cell),
                        local.run().siblings.most(change.key), local.wall_ms()};
     local.host().run_blocking([tell, cells = cell_store_of(peers), &watches = local.watches(),

@@ -19,7 +19,7 @@ struct PeerLayer;
 void read_missing_aside(PeerLayer& peers, std::string_view key, const MissingTerms& terms,
                         std::function<void(std::string_view changes)> done);
 
-/// See join_whole(). Don't call it while the log has no room or writes are paused. `done` may come before the
+/// See join_whole(). It fails while the log has no room or writes are paused. `done` may come before the
 /// log is written. For a collection's head, the elements are fetched from the peer.
 void merge_whole_in_background(PeerLayer& peers, NodeId peer, const Change& change,
                                std::function<void(bool joined)> done);

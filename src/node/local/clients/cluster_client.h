@@ -121,9 +121,9 @@ struct ClusterClient {
         bool joined = false;               // they have answered, and what they had is here
         bool join_failed = false;          // too few have
         bool join_met_disk_fault = false;  // this node's disk kept it from merging their answers
+        NodeId newer_replica = 0;          // after such a fault: its copy is ahead of this node's; 0: none is
         bool caught_up = false;            // its scripts have waited for their shards (catch_up.h)
     } attempt;
-    NodeId newer_replica = 0;  // set with join_met_disk_fault: its copy is ahead of this node's; 0: none is
 
     /// The keys that a command reads from other shards than the one that it is routed by.
     struct OtherShards {
@@ -135,6 +135,7 @@ struct ClusterClient {
     struct Command {
         bool needs_all_slots = false;  // its script was taken back, for a key of another slot
         bool was_damaged = false;      // replicas were asked since this node's copy can't be read
+        bool merges_unlogged = false;  // a read that no other node can serve (NodeCore::may_merge_unlogged)
         std::unique_ptr<OtherShards> other_shards;
         std::unique_ptr<PauseTimes> pauses;
     } command;

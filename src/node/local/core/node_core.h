@@ -159,6 +159,13 @@ struct NodeCore {
         return !store->log_enabled() ||
                (!log_is_failing() && store->log().has_room() && log_growth(1) == Log::Growth::free);
     }
+    /// True if the log has failed, but its buffer has room for other replicas' cells that a read needs. The
+    /// limit is low, because the disk must take the whole buffer before deletions work again.
+    bool may_merge_unlogged(uint64_t bytes) const {
+        constexpr uint64_t kMaxBytes = 4 << 20;
+        return log_is_failing() && store->log().state() != Log::State::ok &&
+               store->log().buffered_bytes() + bytes <= kMaxBytes;
+    }
     /// Does memory that runs short cost keys?
     bool evicts() const {
         if (config.live.has_automatic_limit()) return false;

@@ -200,6 +200,7 @@ bool own_log_works(const GateInput& in, std::string& why) {
          __builtin_expect(in.node.log_growth(added + in.worker.batch.byte_size()) != Log::Growth::refused, 1) ||
          has(in, kNeedsOwnCopy) || merges_deletions_only(in)))  // JoinOp has borrowed the space
         return true;
+    if (has(in, kNeedsOwnCopy) && in.node.may_merge_unlogged(added)) return true;
     why = log_refusal(in.node);
     return false;
 }

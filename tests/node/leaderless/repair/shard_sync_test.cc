@@ -385,6 +385,12 @@ TEST_F(Sync, WhatIsForeignGoesWhenAllOwnersHaveIt) {
     run_ms(12'000);
     EXPECT_TRUE(recount(*node->core().store).entries.contains(foreign));
     alive(kB);
+    // C may have the key only in memory.
+    peer(kC).disk = DiskState::unwritable;
+    publish();
+    run_ms(12'000);
+    EXPECT_TRUE(recount(*node->core().store).entries.contains(foreign));
+    peer(kC).disk = DiskState::healthy;
     publish();
     run_ms(12'000);
     EXPECT_FALSE(recount(*node->core().store).entries.contains(foreign));
