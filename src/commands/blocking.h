@@ -15,7 +15,6 @@
 namespace torc {
 
 // The keys of the commands that pop from lists and sorted sets.
-inline constexpr KeySpec kPops[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete}};
 inline constexpr KeySpec kPopsOneOf[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete,
                                           .find = KeySpec::Find::keynum,
                                           .keynum_index = 0,

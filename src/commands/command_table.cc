@@ -4,7 +4,6 @@
 #include <bit>
 
 #include "base/check.h"
-#include "commands/bloom/bloom_commands.h"
 #include "commands/families.h"
 #include "resp/number.h"
 
@@ -82,8 +81,8 @@ CommandTable::CommandTable() {
           slowlog_commands(),      latency_commands(),    memory_commands(),       debug_commands(),
           lolwut_commands(),       cluster_commands(),    scripting_commands(),    pubsub_commands(),
           module_commands(),       acl_commands(),        torc_ring_commands(),    torc_data_commands(),
-          list_commands(),         list_pop_commands(),   hash_commands(),         hash_walk_commands(),
-          hash_expiry_commands(),  set_commands(),        set_random_commands(),   set_algebra_commands(),
+          list_commands(),         list_pop_commands(),   hash_commands(),
+          hash_expiry_commands(),  set_commands(),   set_algebra_commands(),
           zset_commands(),         zset_range_commands(), zset_pop_commands(),     zset_walk_commands(),
           zset_algebra_commands(), geo_commands(),        geo_search_commands(),   hyperloglog_commands(),
           function_commands(),     eval_commands(),         sort_commands(),

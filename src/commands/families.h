@@ -8,6 +8,16 @@
 
 namespace torc {
 
+// The key specs of commands whose only key is their first argument.
+inline constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
+inline constexpr KeySpec kMeasures[] = {{.flags = kKeyRO}};
+inline constexpr KeySpec kInserts[] = {{.flags = kKeyRW | kKeyInsert}};
+inline constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
+inline constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
+inline constexpr KeySpec kOverwrites[] = {{.flags = kKeyOW | kKeyUpdate}};
+inline constexpr KeySpec kReadsAndUpdates[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate}};
+inline constexpr KeySpec kReadsAndDeletes[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete}};
+
 std::span<const CommandSpec> string_commands();
 std::span<const CommandSpec> counter_commands();
 std::span<const CommandSpec> lcs_commands();
@@ -27,10 +37,8 @@ std::span<const CommandSpec> stream_release_commands();
 std::span<const CommandSpec> stream_state_commands();
 std::span<const CommandSpec> list_pop_commands();
 std::span<const CommandSpec> hash_commands();
-std::span<const CommandSpec> hash_walk_commands();
 std::span<const CommandSpec> hash_expiry_commands();
 std::span<const CommandSpec> set_commands();
-std::span<const CommandSpec> set_random_commands();
 std::span<const CommandSpec> set_algebra_commands();
 std::span<const CommandSpec> zset_commands();
 std::span<const CommandSpec> zset_range_commands();
@@ -40,6 +48,9 @@ std::span<const CommandSpec> zset_algebra_commands();
 std::span<const CommandSpec> geo_commands();
 std::span<const CommandSpec> geo_search_commands();
 std::span<const CommandSpec> hyperloglog_commands();
+std::span<const CommandSpec> bloom_add_commands();
+std::span<const CommandSpec> bloom_read_commands();
+std::span<const CommandSpec> bloom_chunk_commands();
 std::span<const CommandSpec> json_read_commands();
 std::span<const CommandSpec> json_write_commands();
 std::span<const CommandSpec> json_edit_commands();

@@ -3,10 +3,10 @@
 #include <string>
 
 #include "commands/bloom/bloom_access.h"
-#include "commands/bloom/bloom_commands.h"
 #include "commands/bloom/bloom_options.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/errors.h"
+#include "commands/families.h"
 #include "commands/large_values.h"
 
 namespace torc {
@@ -99,17 +99,18 @@ void replicate_items(ReplicaFeed& feed) {
     replicate_verbatim(feed);
 }
 
-constexpr KeySpec kInserts[] = {{.flags = kKeyRW | kKeyAccess | kKeyInsert}};
+constexpr KeySpec kReadsAndInserts[] = {{.flags = kKeyRW | kKeyAccess | kKeyInsert}};
 constexpr uint64_t kFlags = kWrite | kDenyOom | kFast, kCategories = kCatWrite | kCatBloom | kCatFast;
 constexpr EventRule kNoEvents = {'d', kNoEvent};
 
 constexpr CommandSpec adding(std::string_view name, int arity, CommandFn run) {
-    const CommandSpec row{name, arity, kFlags, kCategories, kInserts, run};
+    const CommandSpec row{name, arity, kFlags, kCategories, kReadsAndInserts, run};
     return always_replicated(on_write(row, kNoEvents, replicate_items), replicate_items);
 }
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"bf.reserve", -4, kFlags, kCategories, kInserts, reserve}, kNoEvents, replicate_creation),
+    on_write({"bf.reserve", -4, kFlags, kCategories, kReadsAndInserts, reserve}, kNoEvents,
+             replicate_creation),
     adding("bf.add", 3, add),
     adding("bf.madd", -3, madd),
     adding("bf.insert", -4, insert),

@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "commands/bloom/bloom_access.h"
-#include "commands/bloom/bloom_commands.h"
 #include "commands/effects/replica_feed.h"
+#include "commands/families.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -76,9 +76,6 @@ void loadchunk(Call& call) {
     store_bloom(call, *found);
     call.reply.ok();
 }
-
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
 
 constexpr CommandSpec kCommands[] = {
     {"bf.scandump", 3, kReadonly | kShowsSiblings, kCatRead | kCatBloom | kCatSlow, kReads, scandump},

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "commands/bloom/bloom_access.h"
-#include "commands/bloom/bloom_commands.h"
+#include "commands/families.h"
 #include "commands/large_values.h"
 
 namespace torc {
@@ -93,7 +93,6 @@ void debug(Call& call) {
                                     layer.error_rate));
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr uint64_t kFlags = kReadonly | kFast | kShowsSiblings, kCategories = kCatRead | kCatBloom | kCatFast;
 
 constexpr CommandSpec kCommands[] = {

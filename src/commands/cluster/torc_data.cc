@@ -83,9 +83,7 @@ int with_keys(Args args, KeyPosition* out, int room) {
     return static_cast<int>(keys.size());
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr KeySpec kCounts[] = {{.flags = kKeyRO}};
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
 constexpr KeySpec kUnknowable[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate | kKeyIncomplete,
                                     .begin = KeySpec::Begin::unknown,
                                     .find = KeySpec::Find::unknown}};

@@ -72,8 +72,6 @@ void geodist(Call& call) {
     reply_distance(call, geo::distance_m(*from, *to) / *unit);
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
 constexpr uint64_t kReadSlow = kCatRead | kCatGeo | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {

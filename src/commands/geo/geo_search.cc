@@ -331,7 +331,6 @@ void geosearchstore(Call& call) {
     search_area(call, 2);
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr KeySpec kTargetAndSource[] = {
     {.flags = kKeyOW | kKeyUpdate},
     {.flags = kKeyRO | kKeyAccess, .begin_index = 2},

@@ -1,5 +1,6 @@
 #include "commands/hash/field_removal.h"
 
+#include "commands/families.h"
 #include "commands/hash/hash_access.h"
 #include "commands/hash/hash_replication.h"
 #include "commands/large_values.h"
@@ -26,15 +27,13 @@ void replicate_removal(ReplicaFeed& feed) {
     send_fields(feed, {.first = feed.args().size(), .step = 1});
 }
 
-constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
-
 }  // namespace field_removal_cc
 }  // namespace
 
 // store_hash() adds the event `hexpired`.
 constexpr CommandSpec kRemoveFieldsCommand =
-    on_write({"removefields", 2, kWrite | kInternal | kSkipMonitor | kSkipSlowlog, 0,
-              field_removal_cc::kDeletes, field_removal_cc::remove_fields},
+    on_write({"removefields", 2, kWrite | kInternal | kSkipMonitor | kSkipSlowlog, 0, kDeletes,
+              field_removal_cc::remove_fields},
              {'h', kNoEvent}, field_removal_cc::replicate_removal);
 
 }  // namespace torc

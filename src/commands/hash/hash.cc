@@ -1,15 +1,18 @@
-// The basic hash commands. HRANDFIELD and HSCAN are in hash_walk.cc, and field expiry in hash_expiry.cc.
+// The basic hash commands. Field expiry is in hash_expiry.cc.
 #include <fmt/format.h>
 
 #include <cmath>
 #include <string>
 
+#include "base/random/thread_rng.h"
 #include "commands/effects/replica_feed.h"
 #include "commands/entry_limit.h"
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/hash/hash_access.h"
 #include "commands/hash/hash_replication.h"
+#include "commands/keys/collection_scan.h"
+#include "commands/random_count.h"
 #include "resp/number.h"
 
 namespace torc {
@@ -158,6 +161,55 @@ void hincrbyfloat(Call& call) {
         call.reply.bulk(text);
 }
 
+void reply_one_field(Call& call) {
+    const auto found = find_hash(call, call.args[1]);
+    if (!found) return;
+    const uint64_t size = found->fields.size();
+    if (size == 0) return call.reply.null();
+    Rng& rng = thread_rng();
+    call.reply.bulk(found->fields.fields_at(distinct_places(rng, size, 1))[0].name);
+}
+
+void hrandfield(Call& call) {
+    if (call.args.size() == 2) return reply_one_field(call);
+    const auto count = random_count_with_option(call, "withvalues");
+    if (!count) return;
+    const bool with_values = call.args.size() == 4;
+    const auto found = find_hash(call, call.args[1]);
+    if (!found) return;
+    const uint64_t size = found->fields.size();
+    if (size == 0 || *count == 0) return call.reply.array(0);
+    const uint64_t chosen =
+        *count < 0 ? static_cast<uint64_t>(-*count) : std::min(static_cast<uint64_t>(*count), size);
+    call.reply.array(with_values && !call.reply.resp3() ? chosen * 2 : chosen);
+    Rng& rng = thread_rng();
+    choose_places(call.reply, rng, size, *count, [&](const std::vector<uint64_t>& places) {
+        for (const HashField& field : found->fields.fields_at(places)) {
+            if (with_values && call.reply.resp3()) call.reply.array(2);
+            call.reply.bulk(field.name);
+            if (with_values) call.reply.bulk(field.value);
+        }
+    });
+}
+
+void hscan(Call& call) {
+    const auto cursor = cursor_argument(call, 2);
+    if (!cursor) return;
+    const auto found = find_hash(call, call.args[1]);
+    if (!found) return;
+    const HashValue& hash = found->fields;
+    scan_collection(call, ScanOf::fields, hash.empty(), [&](const ScanOptions& options, ScanBatch& batch) {
+        const auto add = [&](const HashField& field) {
+            if (!options.matches(field.name)) return;
+            batch.add(field.name);
+            if (!options.without_values) batch.add(field.value);
+        };
+        if (hash.outgrown()) return hash.scan(*cursor, static_cast<uint64_t>(options.count), add);
+        hash.walk(add);  // Redis returns a small one whole
+        return uint64_t{0};
+    });
+}
+
 void replicate_hdel(ReplicaFeed& feed) {
     send_verbatim_or_fields(feed, {.first = 2, .step = 1});
 }
@@ -172,13 +224,6 @@ void replicate_hincrbyfloat(ReplicaFeed& feed) {
     send_fields(feed, {.first = 2, .step = 2});
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kMeasures[] = {{.flags = kKeyRO}};
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
-constexpr KeySpec kInserts[] = {{.flags = kKeyRW | kKeyInsert}};
-constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
-constexpr KeySpec kCounts[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate}};
-
 constexpr uint64_t kReadFast = kCatRead | kCatHash | kCatFast;
 constexpr uint64_t kReadSlow = kCatRead | kCatHash | kCatSlow;
 constexpr uint64_t kWriteFast = kCatWrite | kCatHash | kCatFast;
@@ -189,10 +234,10 @@ constexpr CommandSpec kCommands[] = {
     with_prefetch({"hexists", 3, kReadonly | kFast, kReadFast, kMeasures, hexists}, prefetch_field),
     with_prefetch({"hget", 3, kReadonly | kFast, kReadFast, kReads, hget}, prefetch_field),
     {"hgetall", 2, kReadonly, kReadSlow, kReads, hgetall},
-    on_write(with_prefetch({"hincrby", 4, kWrite | kDenyOom | kFast, kWriteFast, kCounts, hincrby},
+    on_write(with_prefetch({"hincrby", 4, kWrite | kDenyOom | kFast, kWriteFast, kReadsAndUpdates, hincrby},
                            prefetch_field),
              {'h', "hincrby"}, replicate_pairs),
-    on_write({"hincrbyfloat", 4, kWrite | kDenyOom | kFast, kWriteFast, kCounts, hincrbyfloat},
+    on_write({"hincrbyfloat", 4, kWrite | kDenyOom | kFast, kWriteFast, kReadsAndUpdates, hincrbyfloat},
              {'h', "hincrbyfloat"}, replicate_hincrbyfloat),
     {"hkeys", 2, kReadonly, kReadSlow, kReads, hkeys},
     {"hlen", 2, kReadonly | kFast, kReadFast, kMeasures, hlen},
@@ -208,6 +253,8 @@ constexpr CommandSpec kCommands[] = {
         {'h', "hset"}, replicate_pairs),
     with_prefetch({"hstrlen", 3, kReadonly | kFast, kReadFast, kMeasures, hstrlen}, prefetch_field),
     {"hvals", 2, kReadonly, kReadSlow, kReads, hvals},
+    {"hrandfield", -2, kReadonly, kReadSlow, kReads, hrandfield},
+    {"hscan", -3, kReadonly, kReadSlow, kReads, hscan},
 };
 
 }  // namespace hash_cc

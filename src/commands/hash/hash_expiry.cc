@@ -394,9 +394,6 @@ void replicate_hsetex(ReplicaFeed& feed) {
     send_fields(feed, find_fields(feed.args(), 2));
 }
 
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kTakes[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete}};
 constexpr KeySpec kExpires[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate,
                                  .notes = "Counts as a write, since an option may change the expiry"}};
 
@@ -409,7 +406,7 @@ constexpr CommandSpec kCommands[] = {
     on_write({"hexpireat", -6, kWrite | kFast, kWriteFast, kUpdates, hexpireat},
              {'h', hexpireat_events<1000>, kThenDel}, replicate_fields),
     {"hexpiretime", -5, kReadonly | kFast, kReadFast, kReads, hexpiretime},
-    on_write({"hgetdel", -5, kWrite | kFast, kWriteFast, kTakes, hgetdel}, {'h', "hdel", kThenDel},
+    on_write({"hgetdel", -5, kWrite | kFast, kWriteFast, kReadsAndDeletes, hgetdel}, {'h', "hdel", kThenDel},
              replicate_fields),
     on_write({"hgetex", -5, kWrite | kFast, kWriteFast, kExpires, hgetex}, {'h', hgetex_events, kThenDel},
              replicate_fields),

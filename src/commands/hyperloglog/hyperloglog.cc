@@ -136,7 +136,6 @@ void pfselftest(Call& call) {
     call.reply.ok();
 }
 
-constexpr KeySpec kInserts[] = {{.flags = kKeyRW | kKeyInsert}};
 constexpr KeySpec kCounts[] = {{.flags = kKeyRW | kKeyAccess,
                                 .last_key = -1,
                                 .notes = "Flagged RW as in Redis, although Torc only reads the value"}};

@@ -13,6 +13,7 @@
 
 #include "commands/call.h"
 #include "commands/effects/replica_feed.h"
+#include "commands/families.h"
 #include "types/json/json_document.h"
 #include "types/json/json_path.h"
 
@@ -84,12 +85,9 @@ void json_command(Call& call) {
     }
 }
 
-inline constexpr KeySpec kJsonReads[] = {{.flags = kKeyRO | kKeyAccess}};
-inline constexpr KeySpec kJsonChanges[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate}};
-
 template <CommandFn kRun>
 constexpr CommandSpec json_read_row(std::string_view name, int arity,
-                                    std::span<const KeySpec> keys = kJsonReads) {
+                                    std::span<const KeySpec> keys = kReads) {
     return {name, arity, kReadonly, kCatRead | kCatJson, keys, json_command<kRun>};
 }
 
@@ -101,7 +99,7 @@ void replicate_json(ReplicaFeed& feed);
 /// The keyspace event has the command's name.
 template <CommandFn kRun>
 constexpr CommandSpec json_write_row(std::string_view name, int arity, uint64_t flags,
-                                     std::span<const KeySpec> keys = kJsonChanges) {
+                                     std::span<const KeySpec> keys = kReadsAndUpdates) {
     return on_write({name, arity, kWrite | flags, kCatWrite | kCatJson, keys, json_command<kRun>},
                     {'d', name}, replicate_json);
 }

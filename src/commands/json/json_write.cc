@@ -263,9 +263,7 @@ void clear(Call& call) {
     call.reply.integer(count);
 }
 
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
 constexpr KeySpec kUpdatesMany[] = {{.flags = kKeyRW | kKeyUpdate, .last_key = -1, .step = 3}};
-constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
 
 constexpr CommandSpec del_row(std::string_view name) {
     return on_write({name, -2, kWrite, kCatWrite | kCatJson, kDeletes, json_command<del>},

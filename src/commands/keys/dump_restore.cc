@@ -114,9 +114,6 @@ void restore_events(const KeyEvents& events) {
     events.emit_move("del", "restore");
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kOverwrites[] = {{.flags = kKeyOW | kKeyUpdate}};
-
 constexpr CommandSpec kCommands[] = {
     {"dump", 2, kReadonly, kCatKeyspace | kCatRead | kCatSlow, kReads, dump},
     on_write({"restore", -4, kWrite | kDenyOom | kTakesPayload,

@@ -15,7 +15,6 @@ namespace torc {
 namespace {
 namespace expire_cc {
 
-
 struct Conditions {
     bool only_without = false;  // NX
     bool only_with = false;     // XX
@@ -133,9 +132,6 @@ void persist(Call& call) {
     call.keys.set_expiry(key, kNoExpiry);
     call.reply.integer(1);
 }
-
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
 
 constexpr uint64_t kReadFast = kCatKeyspace | kCatRead | kCatFast;
 constexpr uint64_t kWriteFast = kCatKeyspace | kCatWrite | kCatFast;

@@ -231,11 +231,6 @@ void lpos(Call& call) {
         call.reply.null();
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kMeasures[] = {{.flags = kKeyRO}};
-constexpr KeySpec kInserts[] = {{.flags = kKeyRW | kKeyInsert}};
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
-constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
 constexpr uint64_t kReadSlow = kCatRead | kCatList | kCatSlow;
 constexpr uint64_t kWriteSlow = kCatWrite | kCatList | kCatSlow;
 constexpr uint64_t kWriteFast = kCatWrite | kCatList | kCatFast;

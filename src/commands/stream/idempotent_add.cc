@@ -78,7 +78,6 @@ void xidmprecord(Call& call) {
     call.reply.ok();
 }
 
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
 constexpr uint64_t kWriteFast = kCatWrite | kCatStream | kCatFast;
 
 constexpr CommandSpec kCommands[] = {

@@ -110,8 +110,6 @@ void xnack(Call& call) {
     call.reply.integer(released);
 }
 
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
-
 constexpr CommandSpec kCommands[] = {
     on_write({"xnack", -7, kWrite | kFast, kCatWrite | kCatStream | kCatFast, kUpdates, xnack},
              {'t', kNoEvent}, replicate_notes),

@@ -427,10 +427,6 @@ void replicate_xadd(ReplicaFeed& feed) {
 
 constexpr std::string_view kTrimNotes = "May also remove entries, if MAXLEN or MINID is given";
 constexpr KeySpec kAdds[] = {{.flags = kKeyRW | kKeyUpdate, .notes = kTrimNotes}};
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
-constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
-constexpr KeySpec kMeasures[] = {{.flags = kKeyRO}};
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr uint64_t kReadSlow = kCatRead | kCatStream | kCatSlow;
 constexpr uint64_t kWriteFast = kCatWrite | kCatStream | kCatFast;
 

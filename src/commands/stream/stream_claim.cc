@@ -253,9 +253,6 @@ void xautoclaim(Call& call) {
     found->store(call, call.args[1], BlockedReaders::keep_waiting);
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
-constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
 constexpr uint64_t kWriteFast = kCatWrite | kCatStream | kCatFast;
 
 constexpr CommandSpec kCommands[] = {

@@ -194,28 +194,28 @@ void replicate_xgroup(ReplicaFeed& feed) {
     replicate_notes(feed);
 }
 
-constexpr KeySpec kInserts[] = {{.flags = kKeyRW | kKeyInsert, .begin_index = 2}};
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate, .begin_index = 2}};
-constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete, .begin_index = 2}};
-constexpr KeySpec kAcknowledges[] = {{.flags = kKeyRW | kKeyUpdate}};
+constexpr KeySpec kInsertsSecond[] = {{.flags = kKeyRW | kKeyInsert, .begin_index = 2}};
+constexpr KeySpec kUpdatesSecond[] = {{.flags = kKeyRW | kKeyUpdate, .begin_index = 2}};
+constexpr KeySpec kDeletesSecond[] = {{.flags = kKeyRW | kKeyDelete, .begin_index = 2}};
 constexpr uint64_t kWriteSlow = kCatWrite | kCatStream | kCatSlow;
 
 constexpr CommandSpec kSubcommands[] = {
-    on_write({"create", -5, kWrite | kDenyOom, kWriteSlow, kInserts, create}, {'t', "xgroup-create"},
+    on_write({"create", -5, kWrite | kDenyOom, kWriteSlow, kInsertsSecond, create}, {'t', "xgroup-create"},
              replicate_xgroup),
-    on_write({"createconsumer", 5, kWrite | kDenyOom, kWriteSlow, kInserts, createconsumer},
+    on_write({"createconsumer", 5, kWrite | kDenyOom, kWriteSlow, kInsertsSecond, createconsumer},
              {'t', "xgroup-createconsumer"}, replicate_xgroup),
-    on_write({"delconsumer", 5, kWrite, kWriteSlow, kDeletes, delconsumer}, {'t', "xgroup-delconsumer"},
+    on_write({"delconsumer", 5, kWrite, kWriteSlow, kDeletesSecond, delconsumer}, {'t', "xgroup-delconsumer"},
              replicate_xgroup),
-    on_write({"destroy", 4, kWrite, kWriteSlow, kDeletes, destroy}, {'t', "xgroup-destroy"},
+    on_write({"destroy", 4, kWrite, kWriteSlow, kDeletesSecond, destroy}, {'t', "xgroup-destroy"},
              replicate_xgroup),
     {"help", 2, kLoading | kStale, kCatStream | kCatSlow, {}, help},
-    on_write({"setid", -5, kWrite, kWriteSlow, kUpdates, setid}, {'t', "xgroup-setid"}, replicate_xgroup),
+    on_write({"setid", -5, kWrite, kWriteSlow, kUpdatesSecond, setid}, {'t', "xgroup-setid"},
+             replicate_xgroup),
 };
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"xack", -4, kWrite | kFast, kCatWrite | kCatStream | kCatFast, kAcknowledges, xack},
-             {'t', kNoEvent}, replicate_verbatim),
+    on_write({"xack", -4, kWrite | kFast, kCatWrite | kCatStream | kCatFast, kUpdates, xack}, {'t', kNoEvent},
+             replicate_verbatim),
     {"xgroup", -2, 0, kCatSlow, {}, nullptr, kSubcommands},
 };
 

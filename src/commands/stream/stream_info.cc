@@ -196,14 +196,14 @@ void help(Call& call) {
     reply_help(call, "XINFO", kLines);
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess, .begin_index = 2}};
+constexpr KeySpec kReadsSecond[] = {{.flags = kKeyRO | kKeyAccess, .begin_index = 2}};
 constexpr uint64_t kReadSlow = kCatRead | kCatStream | kCatSlow;
 
 constexpr CommandSpec kSubcommands[] = {
-    {"consumers", 4, kReadonly, kReadSlow, kReads, consumers},
-    {"groups", 3, kReadonly, kReadSlow, kReads, groups},
+    {"consumers", 4, kReadonly, kReadSlow, kReadsSecond, consumers},
+    {"groups", 3, kReadonly, kReadSlow, kReadsSecond, groups},
     {"help", 2, kLoading | kStale, kCatStream | kCatSlow, {}, help},
-    {"stream", -3, kReadonly, kReadSlow, kReads, stream},
+    {"stream", -3, kReadonly, kReadSlow, kReadsSecond, stream},
 };
 
 constexpr CommandSpec kCommands[] = {

@@ -334,12 +334,12 @@ constexpr KeySpec streams_behind(int begin_index) {
             .last_key = -1,
             .limit = 2};
 }
-constexpr KeySpec kReads[] = {streams_behind(1)};
+constexpr KeySpec kReadsStreams[] = {streams_behind(1)};
 constexpr KeySpec kReadsOfGroup[] = {streams_behind(4)};
 constexpr uint64_t kWaits = kCatStream | kCatSlow | kCatBlocking;
 
 constexpr CommandSpec kCommands[] = {
-    {"xread", -4, kReadonly | kBlocking | kMovableKeys, kCatRead | kWaits, kReads, xread},
+    {"xread", -4, kReadonly | kBlocking | kMovableKeys, kCatRead | kWaits, kReadsStreams, xread},
     on_write(
         {"xreadgroup", -7, kWrite | kBlocking | kMovableKeys, kCatWrite | kWaits, kReadsOfGroup, xreadgroup},
         {'t', kNoEvent}, replicate_notes),

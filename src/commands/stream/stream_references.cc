@@ -155,7 +155,6 @@ void xackdel(Call& call) {
     reply_outcomes(call, outcomes);
 }
 
-constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
 constexpr uint64_t kWriteFast = kCatWrite | kCatStream | kCatFast;
 
 constexpr CommandSpec kCommands[] = {

@@ -99,8 +99,6 @@ void replicate_xstate(ReplicaFeed& feed) {
     feed.send_to_torc(words);
 }
 
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
-
 constexpr CommandSpec kCommands[] = {
     on_write({"torc.xstate", -4, kWrite | kDenyOom, kCatWrite | kCatStream | kCatSlow, kUpdates, xstate},
              {'t', kNoEvent}, replicate_xstate),

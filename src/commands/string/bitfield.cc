@@ -258,8 +258,7 @@ int bitfield_keys(Args args, KeyPosition* out, int room) {
     return 1;
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kReadsAndUpdates[] = {
+constexpr KeySpec kMayUpdate[] = {
     {.flags = kKeyRW | kKeyAccess | kKeyUpdate | kKeyVariableFlags,
      .notes = "Reads or writes, depending on its operations"}};
 
@@ -268,7 +267,7 @@ constexpr CommandSpec kCommands[] = {
               -2,
               kWrite | kDenyOom,
               kCatWrite | kCatBitmap | kCatSlow,
-              kReadsAndUpdates,
+              kMayUpdate,
               bitfield,
               {},
               bitfield_keys},

@@ -308,8 +308,6 @@ void bitop(Call& call) {
     call.reply.integer(static_cast<int64_t>(longest));
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kReadsAndUpdates[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate}};
 constexpr KeySpec kTargetAndSources[] = {
     {.flags = kKeyOW | kKeyUpdate, .begin_index = 2},
     {.flags = kKeyRO | kKeyAccess, .begin_index = 3, .last_key = -1},

@@ -181,10 +181,9 @@ void increx_events(const KeyEvents& events) {
         events.emit_for_last('g', has("persist") ? "persist" : "expire");
 }
 
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate}};
-
 constexpr CommandSpec kCommands[] = {
-    on_write({"increx", -2, kWrite | kDenyOom | kFast, kCatWrite | kCatString | kCatFast, kUpdates, increx},
+    on_write({"increx", -2, kWrite | kDenyOom | kFast, kCatWrite | kCatString | kCatFast, kReadsAndUpdates,
+              increx},
              {'$', increx_events}, replicate_values),
 };
 

@@ -111,8 +111,7 @@ void msetex_events(const KeyEvents& events) {
     }
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete | kKeyVariableFlags}};
+constexpr KeySpec kMayDelete[] = {{.flags = kKeyRW | kKeyDelete | kKeyVariableFlags}};
 constexpr KeySpec kRemoves[] = {{.flags = kKeyRM | kKeyDelete}};
 constexpr KeySpec kOverwritesMany[] = {{.flags = kKeyOW | kKeyUpdate,
                                         .find = KeySpec::Find::keynum,
@@ -121,7 +120,7 @@ constexpr KeySpec kOverwritesMany[] = {{.flags = kKeyOW | kKeyUpdate,
                                         .keynum_first = 1}};
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"delex", -2, kWrite | kFast, kCatWrite | kCatString | kCatFast, kDeletes, delex},
+    on_write({"delex", -2, kWrite | kFast, kCatWrite | kCatString | kCatFast, kMayDelete, delex},
              {'g', kNoEvent}, replicate_values),
     on_write({"delifeq", 3, kWrite | kFast, kCatWrite | kCatString | kCatFast, kRemoves, delifeq},
              {'g', kNoEvent}, replicate_values),

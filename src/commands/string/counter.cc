@@ -69,16 +69,15 @@ void incrbyfloat(Call& call) {
     call.reply.bulk(shown ? shown->bytes : text);
 }
 
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate}};
 constexpr uint64_t kFlags = kWrite | kDenyOom | kFast;
 constexpr uint64_t kCategories = kCatWrite | kCatString | kCatFast;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"decr", 2, kFlags, kCategories, kUpdates, decr}, {'$', "incrby"}, replicate_values),
-    on_write({"decrby", 3, kFlags, kCategories, kUpdates, decrby}, {'$', "incrby"}, replicate_values),
-    on_write({"incr", 2, kFlags, kCategories, kUpdates, incr}, {'$', "incrby"}, replicate_values),
-    on_write({"incrby", 3, kFlags, kCategories, kUpdates, incrby}, {'$', "incrby"}, replicate_values),
-    on_write({"incrbyfloat", 3, kFlags, kCategories, kUpdates, incrbyfloat}, {'$', "incrbyfloat"},
+    on_write({"decr", 2, kFlags, kCategories, kReadsAndUpdates, decr}, {'$', "incrby"}, replicate_values),
+    on_write({"decrby", 3, kFlags, kCategories, kReadsAndUpdates, decrby}, {'$', "incrby"}, replicate_values),
+    on_write({"incr", 2, kFlags, kCategories, kReadsAndUpdates, incr}, {'$', "incrby"}, replicate_values),
+    on_write({"incrby", 3, kFlags, kCategories, kReadsAndUpdates, incrby}, {'$', "incrby"}, replicate_values),
+    on_write({"incrbyfloat", 3, kFlags, kCategories, kReadsAndUpdates, incrbyfloat}, {'$', "incrbyfloat"},
              replicate_values),
 };
 

@@ -307,17 +307,10 @@ void getex_events(const KeyEvents& events) {
     events.emit_each(args.size() > 2 && word_is(args[2], "persist") ? "persist" : "expire");
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kMeasures[] = {{.flags = kKeyRO}};
 constexpr KeySpec kReadsMany[] = {{.flags = kKeyRO | kKeyAccess, .last_key = -1}};
-constexpr KeySpec kOverwrites[] = {{.flags = kKeyOW | kKeyUpdate}};
-constexpr KeySpec kInserts[] = {{.flags = kKeyOW | kKeyInsert}};
+constexpr KeySpec kCreates[] = {{.flags = kKeyOW | kKeyInsert}};
 constexpr KeySpec kOverwritesMany[] = {{.flags = kKeyOW | kKeyUpdate, .last_key = -1, .step = 2}};
 constexpr KeySpec kInsertsMany[] = {{.flags = kKeyOW | kKeyInsert, .last_key = -1, .step = 2}};
-constexpr KeySpec kReadsAndUpdates[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate}};
-constexpr KeySpec kReadsAndDeletes[] = {{.flags = kKeyRW | kKeyAccess | kKeyDelete}};
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
-constexpr KeySpec kAppends[] = {{.flags = kKeyRW | kKeyInsert}};
 constexpr KeySpec kSets[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate | kKeyVariableFlags,
                               .notes = "Reads the old value only if GET is given"}};
 constexpr KeySpec kExpires[] = {
@@ -329,7 +322,7 @@ constexpr uint64_t kWriteFast = kCatWrite | kCatString | kCatFast;
 constexpr uint64_t kWriteSlow = kCatWrite | kCatString | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"append", 3, kWrite | kDenyOom | kFast, kWriteFast, kAppends, append}, {'$', "append"},
+    on_write({"append", 3, kWrite | kDenyOom | kFast, kWriteFast, kInserts, append}, {'$', "append"},
              replicate_verbatim),
     {"get", 2, kReadonly | kFast, kReadFast, kReads, get},
     on_write({"getdel", 2, kWrite | kFast, kWriteFast, kReadsAndDeletes, getdel}, {'$', kNoEvent},
@@ -352,7 +345,7 @@ constexpr CommandSpec kCommands[] = {
              overwriting({'$', set_events}), replicate_values),
     on_write({"setex", 4, kWrite | kDenyOom, kWriteSlow, kOverwrites, setex},
              overwriting({'$', setex_events}), replicate_values),
-    on_write({"setnx", 3, kWrite | kDenyOom | kFast, kWriteFast, kInserts, setnx}, {'$', "set"},
+    on_write({"setnx", 3, kWrite | kDenyOom | kFast, kWriteFast, kCreates, setnx}, {'$', "set"},
              replicate_values),
     on_write({"setrange", 4, kWrite | kDenyOom, kWriteSlow, kUpdates, setrange}, {'$', "setrange"},
              replicate_verbatim),

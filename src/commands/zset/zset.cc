@@ -270,11 +270,6 @@ bool prefetch_addition(const Lookahead& ahead) {
     return prefetch_both_orders(ahead, zset, ahead.args.back());
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kUpdates[] = {{.flags = kKeyRW | kKeyUpdate}};
-constexpr KeySpec kReadsAndUpdates[] = {{.flags = kKeyRW | kKeyAccess | kKeyUpdate}};
-constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
-constexpr KeySpec kLooks[] = {{.flags = kKeyRO}};
 constexpr uint64_t kReadFast = kCatRead | kCatSortedSet | kCatFast;
 constexpr uint64_t kWriteFast = kCatWrite | kCatSortedSet | kCatFast;
 
@@ -282,7 +277,7 @@ constexpr CommandSpec kCommands[] = {
     on_write(
         with_prefetch({"zadd", -4, kWrite | kDenyOom | kFast, kWriteFast, kUpdates, zadd}, prefetch_addition),
         {'z', zadd_events}, replicate_verbatim),
-    {"zcard", 2, kReadonly | kFast, kReadFast, kLooks, zcard},
+    {"zcard", 2, kReadonly | kFast, kReadFast, kMeasures, zcard},
     on_write(with_prefetch({"zincrby", 4, kWrite | kDenyOom | kFast, kWriteFast, kReadsAndUpdates, zincrby},
                            prefetch_increment),
              {'z', "zincr"}, replicate_verbatim),

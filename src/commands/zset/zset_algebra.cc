@@ -330,20 +330,20 @@ constexpr KeySpec kTargetAndSources[] = {
      .keynum_index = 0,
      .keynum_first = 1},
 };
-constexpr uint64_t kReads = kReadonly | kMovableKeys;
+constexpr uint64_t kReadFlags = kReadonly | kMovableKeys;
 constexpr uint64_t kStores = kWrite | kDenyOom | kMovableKeys;
 constexpr uint64_t kReadSlow = kCatRead | kCatSortedSet | kCatSlow;
 constexpr uint64_t kWriteSlow = kCatWrite | kCatSortedSet | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
-    {"zdiff", -3, kReads, kReadSlow, kSources, zdiff},
+    {"zdiff", -3, kReadFlags, kReadSlow, kSources, zdiff},
     on_write({"zdiffstore", -4, kStores, kWriteSlow, kTargetAndSources, zdiffstore},
              overwriting({'z', "zdiffstore"}), replicate_values),
-    {"zinter", -3, kReads, kReadSlow, kSources, zinter},
-    {"zintercard", -3, kReads, kReadSlow, kSources, zintercard},
+    {"zinter", -3, kReadFlags, kReadSlow, kSources, zinter},
+    {"zintercard", -3, kReadFlags, kReadSlow, kSources, zintercard},
     on_write({"zinterstore", -4, kStores, kWriteSlow, kTargetAndSources, zinterstore},
              overwriting({'z', "zinterstore"}), replicate_values),
-    {"zunion", -3, kReads, kReadSlow, kSources, zunion},
+    {"zunion", -3, kReadFlags, kReadSlow, kSources, zunion},
     on_write({"zunionstore", -4, kStores, kWriteSlow, kTargetAndSources, zunionstore},
              overwriting({'z', "zunionstore"}), replicate_values),
 };

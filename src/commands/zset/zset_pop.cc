@@ -175,10 +175,10 @@ constexpr CommandSpec kCommands[] = {
              {'z', "zpopmin", kThenDel}, replicate_bzpopmin),
     on_write({"zmpop", -4, kWrite | kMovableKeys, kCatWrite | kCatSortedSet | kCatSlow, kPopsOneOf, zmpop},
              {'z', zmpop_events, kThenDel}, replicate_verbatim),
-    on_write({"zpopmax", -2, kWrite | kFast, kWriteFast, kPops, zpopmax}, {'z', "zpopmax", kThenDel},
-             replicate_verbatim),
-    on_write({"zpopmin", -2, kWrite | kFast, kWriteFast, kPops, zpopmin}, {'z', "zpopmin", kThenDel},
-             replicate_verbatim),
+    on_write({"zpopmax", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, zpopmax},
+             {'z', "zpopmax", kThenDel}, replicate_verbatim),
+    on_write({"zpopmin", -2, kWrite | kFast, kWriteFast, kReadsAndDeletes, zpopmin},
+             {'z', "zpopmin", kThenDel}, replicate_verbatim),
 };
 
 }  // namespace zset_pop_cc

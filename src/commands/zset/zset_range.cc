@@ -301,8 +301,6 @@ void zremrangebylex(Call& call) {
     remove(call, By::lex);
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
-constexpr KeySpec kDeletes[] = {{.flags = kKeyRW | kKeyDelete}};
 constexpr KeySpec kTargetAndSource[] = {
     {.flags = kKeyOW | kKeyUpdate},
     {.flags = kKeyRO | kKeyAccess, .begin_index = 2},

@@ -65,7 +65,6 @@ void zscan(Call& call) {
                     });
 }
 
-constexpr KeySpec kReads[] = {{.flags = kKeyRO | kKeyAccess}};
 constexpr uint64_t kReadSlow = kCatRead | kCatSortedSet | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
