@@ -19,14 +19,11 @@ namespace torc {
 /// Returns nothing after replying with an error.
 inline std::optional<int64_t> random_count_argument(Call& call, std::string_view word) {
     const auto count = parse_integer(word);
-    if (!count)
-        call.reply.error(errors::kNotInteger);
-    else if (*count == std::numeric_limits<int64_t>::min())
-        call.reply.error(
+    if (!count) return call.refuse(errors::kNotInteger);
+    if (*count == std::numeric_limits<int64_t>::min())
+        return call.refuse(
             "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
-    else
-        return count;
-    return std::nullopt;
+    return count;
 }
 
 /// Parses `count [WITHVALUES]` of HRANDFIELD or `count [WITHSCORES]` of ZRANDMEMBER. Returns nothing after

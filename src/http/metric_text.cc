@@ -9,16 +9,6 @@
 namespace torc {
 namespace {
 
-/// Line feeds need no escape here, because readable() has replaced them.
-std::string escaped(std::string_view bytes) {
-    std::string text;
-    for (const char c : readable(bytes)) {
-        if (c == '\\' || c == '"') text += '\\';
-        text += c;
-    }
-    return text;
-}
-
 std::string number(double value) {
     if (value == std::floor(value) && std::abs(value) < 1e15) return fmt::format("{:.0f}", value);
     return fmt::format("{}", value);
@@ -37,7 +27,7 @@ void MetricText::line(std::string_view suffix, const Labels& labels, double valu
     text_ += suffix;
     char before = '{';
     for (const auto& [name, of] : labels) {
-        text_ += fmt::format("{}{}=\"{}\"", before, name, escaped(of));
+        text_ += fmt::format("{}{}=\"{}\"", before, name, readable_for_quotes(of));
         before = ',';
     }
     if (!labels.empty()) text_ += '}';

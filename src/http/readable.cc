@@ -5,30 +5,10 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/text/utf8.h"
+
 namespace torc {
 namespace {
-
-struct Character {
-    uint32_t code = 0;
-    size_t size = 0;  // bytes; 0: none begins here
-};
-
-Character first_of(std::string_view bytes) {
-    const auto byte = [&](size_t i) { return static_cast<uint8_t>(bytes[i]); };
-    const uint8_t lead = byte(0);
-    if (lead < 0x80) return {lead, 1};
-    const size_t size = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-    if (lead < 0xc2 || lead > 0xf4 || bytes.size() < size) return {};
-    uint32_t code = lead & (0x7fu >> size);
-    for (size_t i = 1; i < size; ++i) {
-        if ((byte(i) & 0xc0) != 0x80) return {};
-        code = code << 6 | (byte(i) & 0x3fu);
-    }
-    constexpr uint32_t kLeast[] = {0, 0, 0x80, 0x800, 0x10000};
-    const bool is_surrogate = code >= 0xd800 && code <= 0xdfff;
-    if (code < kLeast[size] || code > 0x10ffff || is_surrogate) return {};
-    return {code, size};
-}
 
 bool is_invisible(uint32_t code) {
     return code < 0x20 || (code >= 0x7f && code < 0xa0) || (code >= 0x200b && code <= 0x200f) ||
@@ -41,7 +21,7 @@ std::string readable(std::string_view bytes) {
     std::string text;
     text.reserve(bytes.size());
     while (!bytes.empty()) {
-        const Character next = first_of(bytes);
+        const Utf8Character next = first_utf8_character(bytes);
         const size_t size = next.size == 0 ? 1 : next.size;
         if (next.size != 0 && !is_invisible(next.code))
             text += bytes.substr(0, size);
@@ -50,6 +30,16 @@ std::string readable(std::string_view bytes) {
         else
             text += fmt::format("\\u{{{:x}}}", next.code);
         bytes.remove_prefix(size);
+    }
+    return text;
+}
+
+/// Line feeds need no escape here, because readable() has replaced them.
+std::string readable_for_quotes(std::string_view bytes) {
+    std::string text;
+    for (const char c : readable(bytes)) {
+        if (c == '\\' || c == '"') text += '\\';
+        text += c;
     }
     return text;
 }

@@ -10,4 +10,7 @@ namespace torc {
 /// bidirectional marks, which could make one name look like another.
 std::string readable(std::string_view bytes);
 
+/// As readable(), with a backslash before each quote and backslash, as JSON and Prometheus need them.
+std::string readable_for_quotes(std::string_view bytes);
+
 }  // namespace torc

@@ -116,12 +116,7 @@ void JsonConverter::value(std::string& out, unsigned depth) {
 }  // namespace
 
 std::string json_string(std::string_view bytes) {
-    std::string text = "\"";
-    for (const char c : readable(bytes)) {  // which leaves no control characters
-        if (c == '"' || c == '\\') text += '\\';
-        text += c;
-    }
-    return text + '"';
+    return '"' + readable_for_quotes(bytes) + '"';
 }
 
 std::optional<ShownReply> reply_as_json(std::string_view bytes) {

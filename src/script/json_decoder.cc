@@ -8,15 +8,13 @@
 #include <optional>
 #include <string>
 
+#include "base/text/ascii.h"
+#include "base/text/utf8.h"
 #include "script/json.h"
 #include "script/script_memory.h"
 
 namespace torc {
 namespace {
-
-bool is_decimal_digit(char c) {
-    return c >= '0' && c <= '9';
-}
 
 /// Is this the start of a number that strtod() reads and JSON forbids?
 bool is_nonstandard_number(const char* at) {
@@ -34,13 +32,6 @@ std::optional<uint32_t> escaped_code_unit(const char* at) {
     if (std::from_chars(digits, digits + ::strnlen(digits, 4), unit, 16).ptr - digits != 4)
         return std::nullopt;
     return unit;
-}
-
-void append_utf8(ScriptBuffer& out, uint32_t code_point) {
-    constexpr uint32_t kLeadBits[] = {0x00, 0xc0, 0xe0, 0xf0};
-    unsigned following = code_point < 0x80 ? 0 : code_point < 0x800 ? 1 : code_point < 0x10000 ? 2 : 3;
-    out.push_back(static_cast<char>(kLeadBits[following] | code_point >> (6 * following)));
-    while (following-- > 0) out.push_back(static_cast<char>(0x80 | (code_point >> (6 * following) & 0x3f)));
 }
 
 class JsonDecoder {

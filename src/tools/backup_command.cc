@@ -39,16 +39,12 @@ struct Wish {
     std::optional<int64_t> every_ms, keep_ms, bytes_per_second;
 };
 
-std::unexpected<Error> misuse(std::string_view problem) {
-    return fail(ErrorKind::invalid, fmt::format("{}; see torc --help", problem));
-}
-
 /// A unit is required: "--keep 7" must not delete all but the last seven seconds.
 CommandLine::Setter duration_option(std::string name, std::optional<int64_t>& into_ms) {
     return [name = std::move(name), &into_ms](const std::string& value) -> Result<void> {
         int64_t seconds = 0;
         if (!parse_duration(value, seconds) || seconds == 0 || value.back() <= '9')
-            return misuse(name + " takes a time with a unit, such as 30s, 10m, 12h or 7d");
+            return usage_error(name + " takes a time with a unit, such as 30s, 10m, 12h or 7d");
         into_ms = seconds * 1000;
         return {};
     };
@@ -56,14 +52,14 @@ CommandLine::Setter duration_option(std::string name, std::optional<int64_t>& in
 
 Result<void> check_wish(const Wish& wish) {
     const bool copies = !wish.from.empty();
-    if (wish.directory.empty()) return misuse("missing backup directory");
+    if (wish.directory.empty()) return usage_error("missing backup directory");
     if ((wish.lists || wish.verifies) && (copies || wish.keep_ms || wish.lists == wish.verifies))
-        return misuse("--list and --verify take no other option");
+        return usage_error("--list and --verify take no other option");
     if (!copies && (wish.follows || wish.bytes_per_second || !wish.user.empty()))
-        return misuse("--follow, --rate and --user need --from");
+        return usage_error("--follow, --rate and --user need --from");
     if (!copies && !wish.lists && !wish.verifies && !wish.keep_ms)
-        return misuse("missing --from, --list, --verify or --keep");
-    if (wish.every_ms && !wish.follows) return misuse("--every needs --follow");
+        return usage_error("missing --from, --list, --verify or --keep");
+    if (wish.every_ms && !wish.follows) return usage_error("--every needs --follow");
     return wish.server.check_use();
 }
 
@@ -84,7 +80,8 @@ Result<void> parse_wish(const std::vector<std::string>& arguments, Wish& wish) {
     line.option("--keep", duration_option("--keep", wish.keep_ms));
     line.option("--rate", [&wish](const std::string& value) -> Result<void> {
         int64_t bytes = 0;
-        if (!parse_memory(value, bytes)) return misuse("--rate takes bytes per second, such as 50mb, or 0");
+        if (!parse_memory(value, bytes))
+            return usage_error("--rate takes bytes per second, such as 50mb, or 0");
         wish.bytes_per_second = bytes;
         return {};
     });
@@ -280,10 +277,8 @@ int run_backup(const std::vector<std::string>& arguments) {
     backup_cc::Wish wish;
     if (const auto parsed = backup_cc::parse_wish(arguments, wish); !parsed)
         return report_failure("backup", parsed.error());
-    const auto done = wish.lists || wish.verifies ? backup_cc::inspect(wish) : backup_cc::write(wish);
-    if (done) return *done;
-    report_failure("backup", done.error());
-    return done.error().kind == ErrorKind::corrupt ? kExitDamaged : kExitFailed;
+    return exit_code_of("backup",
+                        wish.lists || wish.verifies ? backup_cc::inspect(wish) : backup_cc::write(wish));
 }
 
 }  // namespace torc

@@ -104,8 +104,7 @@ Result<CapacityOptions> parse_capacity_options(const std::vector<std::string>& a
     if ((options.file.empty() ? 0 : 1) + (options.from.empty() ? 0 : 1) +
             (options.imagined.empty() ? 0 : 1) !=
         1)
-        return fail(ErrorKind::invalid,
-                    "missing data source: give a FILE, --from HOST:PORT or --keys; see torc --help");
+        return usage_error("missing data source: give a FILE, --from HOST:PORT or --keys");
     if (auto used = options.source.check_use(); !used) return fail(used.error());
     if (options.server.empty()) options.server = usual_server();
     return options;

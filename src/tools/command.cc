@@ -13,6 +13,16 @@ int report_failure(std::string_view command, const Error& error) {
     return kExitFailed;
 }
 
+int exit_code_of(std::string_view command, const Result<int>& outcome) {
+    if (outcome) return *outcome;
+    report_failure(command, outcome.error());
+    return outcome.error().kind == ErrorKind::corrupt ? kExitDamaged : kExitFailed;
+}
+
+std::unexpected<Error> usage_error(std::string_view problem) {
+    return fail(ErrorKind::invalid, fmt::format("{}; see torc --help", problem));
+}
+
 CommandLine torc_command_line() {
     return CommandLine("see torc --help");
 }

@@ -33,6 +33,10 @@ int run_verify(const std::vector<std::string>& arguments);
 
 /// Prints "torc COMMAND: message" on standard error and returns kExitFailed.
 int report_failure(std::string_view command, const Error& error);
+/// Returns the command's own exit code, or reports its error. ErrorKind::corrupt gives kExitDamaged.
+int exit_code_of(std::string_view command, const Result<int>& outcome);
+/// Returns an error that points to torc --help.
+std::unexpected<Error> usage_error(std::string_view problem);
 
 /// Returns a command line without options, whose errors point to torc --help.
 CommandLine torc_command_line();

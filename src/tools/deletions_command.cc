@@ -3,6 +3,7 @@
 
 #include <charconv>
 
+#include "base/text/ascii.h"
 #include "base/time.h"
 #include "tools/backup/moments.h"
 #include "tools/command.h"
@@ -22,20 +23,19 @@ void add_query_options(CommandLine& line, DeletionQuery& query) {
         return {};
     });
     line.option("--min-keys", [&query](const std::string& text) -> Result<void> {
-        const char* const end = text.data() + text.size();
-        const auto parsed = std::from_chars(text.data(), end, query.least_keys);
-        if (parsed.ec == std::errc() && parsed.ptr == end && query.least_keys != 0) return {};
-        return fail(ErrorKind::invalid, "--min-keys takes a number from 1 on; see torc --help");
+        query.least_keys = parse_digits(text).value_or(0);
+        if (query.least_keys != 0) return {};
+        return usage_error("--min-keys takes a number from 1 on");
     });
 }
 
-Result<void> print_deletions(const std::vector<std::string>& arguments) {
+Result<int> print_deletions(const std::vector<std::string>& arguments) {
     DeletionQuery query;
     HistorySource source;
     CommandLine line = torc_command_line();
     add_query_options(line, query);
-    if (auto parsed = source.parse(line, arguments); !parsed) return parsed;
-    if (auto opened = source.open_log(); !opened) return opened;
+    if (auto parsed = source.parse(line, arguments); !parsed) return fail(parsed.error());
+    if (auto opened = source.open_log(); !opened) return fail(opened.error());
     const auto listed = [&] {
         ProgressBar bar("read");
         return list_deletions(source.directory(), source.catalog(), query,
@@ -51,16 +51,13 @@ Result<void> print_deletions(const std::vector<std::string>& arguments) {
     if (listed->empty())
         fmt::print("No flush, and no deletion of {} keys or more; --min-keys lowers that\n",
                    query.least_keys);
-    return {};
+    return 0;
 }
 
 }  // namespace
 
 int run_deletions(const std::vector<std::string>& arguments) {
-    const auto done = print_deletions(arguments);
-    if (done) return 0;
-    report_failure("deletions", done.error());
-    return done.error().kind == ErrorKind::corrupt ? kExitDamaged : kExitFailed;
+    return exit_code_of("deletions", print_deletions(arguments));
 }
 
 }  // namespace torc

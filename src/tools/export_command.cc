@@ -34,8 +34,7 @@ Result<ExportOptions> parse_export_options(const std::vector<std::string>& argum
     line.option("--from", wish.from);
     line.option("--user", wish.user);
     line.option("--field-expiry", [&](const std::string& value) -> Result<void> {
-        if (value != "drop" && value != "keep")
-            return fail(ErrorKind::invalid, "--field-expiry takes drop or keep; see torc --help");
+        if (value != "drop" && value != "keep") return usage_error("--field-expiry takes drop or keep");
         wish.field_expiry = value == "drop" ? FieldExpiry::drop : FieldExpiry::keep;
         return {};
     });
@@ -44,7 +43,7 @@ Result<ExportOptions> parse_export_options(const std::vector<std::string>& argum
     if (!operand) return fail(operand.error());
     wish.path = *operand;
     if (auto used = wish.server.check_use(); !used) return fail(used.error());
-    if (wish.path.empty()) return fail(ErrorKind::invalid, "missing output file; see torc --help");
+    if (wish.path.empty()) return usage_error("missing output file");
     return wish;
 }
 
@@ -172,10 +171,7 @@ Result<int> export_file(const ExportOptions& wish) {
 
 int run_export(const std::vector<std::string>& arguments) {
     const auto wish = parse_export_options(arguments);
-    const auto done = wish ? export_file(*wish) : Result<int>(fail(wish.error()));
-    if (done) return *done;
-    report_failure("export", done.error());
-    return done.error().kind == ErrorKind::corrupt ? kExitDamaged : kExitFailed;
+    return exit_code_of("export", wish ? export_file(*wish) : Result<int>(fail(wish.error())));
 }
 
 }  // namespace torc

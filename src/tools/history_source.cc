@@ -22,8 +22,7 @@ Result<void> HistorySource::parse(CommandLine& line, const std::vector<std::stri
     if (!operand) return fail(operand.error());
     directory_ = *operand;
     if (directory_.empty() == from_.empty())
-        return fail(ErrorKind::invalid,
-                    "give either a backup directory or --from HOST:PORT; see torc --help");
+        return usage_error("give either a backup directory or --from HOST:PORT");
     return server_.check_use();
 }
 

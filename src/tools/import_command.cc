@@ -37,10 +37,10 @@ Result<ImportOptions> parse_import_options(const std::vector<std::string>& argum
     if (!operand) return fail(operand.error());
     options.path = *operand;
     if (options.path.empty() == options.from.empty())
-        return fail(ErrorKind::invalid, "missing source: give a file or --from HOST:PORT; see torc --help");
+        return usage_error("missing source: give a file or --from HOST:PORT");
     if (auto used = options.server.check_use(options.from_has_tls); !used) return fail(used.error());
     if (options.from.empty() && (!options.from_user.empty() || options.from_has_tls || options.replaces))
-        return fail(ErrorKind::invalid, "--from-user, --from-tls and --replace need --from; see torc --help");
+        return usage_error("--from-user, --from-tls and --replace need --from");
     return options;
 }
 
@@ -170,12 +170,8 @@ Result<int> import_server(const ImportOptions& options) {
 
 int run_import(const std::vector<std::string>& arguments) {
     const auto options = parse_import_options(arguments);
-    const auto done = !options                ? Result<int>(fail(options.error()))
-                      : options->from.empty() ? import_file(*options)
-                                              : import_server(*options);
-    if (done) return *done;
-    report_failure("import", done.error());
-    return done.error().kind == ErrorKind::corrupt ? kExitDamaged : kExitFailed;
+    if (!options) return report_failure("import", options.error());
+    return exit_code_of("import", options->from.empty() ? import_file(*options) : import_server(*options));
 }
 
 }  // namespace torc

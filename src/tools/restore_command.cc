@@ -10,6 +10,7 @@
 #include "base/config/directive_value.h"
 #include "base/io/log.h"
 #include "base/memory/machine_limits.h"
+#include "base/text/ascii.h"
 #include "base/time.h"
 #include "engine/archive/misdated_times.h"
 #include "tools/backup/backup_check.h"
@@ -56,10 +57,6 @@ class RestoreCommand {
     const int64_t now_ms_ = system_clock().wall_ms();
 };
 
-std::unexpected<Error> restore_usage(std::string_view problem) {
-    return fail(ErrorKind::invalid, fmt::format("{}; see torc --help", problem));
-}
-
 /// A restore keeps every segment and table of every node open.
 void allow_many_files() {
     rlimit limit{};
@@ -86,7 +83,7 @@ void RestoreCommand::add_options(CommandLine& line) {
         constexpr int64_t kLeastBytes = 16 << 10;  // a smaller number lacks its unit
         int64_t bytes = 0;
         if (!parse_memory(text, bytes) || bytes < kLeastBytes)
-            return restore_usage("--memory takes a size, such as 256mb");
+            return usage_error("--memory takes a size, such as 256mb");
         memory_bytes_ = static_cast<uint64_t>(bytes);
         return {};
     });
@@ -102,15 +99,12 @@ void RestoreCommand::add_options(CommandLine& line) {
         return Result<void>();
     });
     line.option("--db", [this](const std::string& text) -> Result<void> {
-        DbId db = 0;
-        const auto parsed = std::from_chars(text.data(), text.data() + text.size(), db);
-        if (parsed.ec != std::errc() || parsed.ptr != text.data() + text.size())
-            return restore_usage("--db takes a number from 0 to 255");
-        filter_.db = db;
+        filter_.db = parse_digits<DbId>(text);
+        if (!filter_.db) return usage_error("--db takes a number from 0 to 255");
         return {};
     });
     line.option("--field-expiry", [this](const std::string& value) -> Result<void> {
-        if (value != "drop" && value != "keep") return restore_usage("--field-expiry takes drop or keep");
+        if (value != "drop" && value != "keep") return usage_error("--field-expiry takes drop or keep");
         field_expiry_ = value == "drop" ? FileRestore::FieldExpiry::drop : FileRestore::FieldExpiry::keep;
         return {};
     });
@@ -120,11 +114,11 @@ Result<void> RestoreCommand::parse(const std::vector<std::string>& arguments) {
     CommandLine line = torc_command_line();
     add_options(line);
     if (auto parsed = source_.parse(line, arguments); !parsed) return parsed;
-    if (to_.empty()) return restore_usage("missing --to HOST:PORT or --to FILE.rdb");
+    if (to_.empty()) return usage_error("missing --to HOST:PORT or --to FILE.rdb");
     if (is_to_file() && rules_.deletes_others)
-        return restore_usage("--delete-others is for a server, not a file");
+        return usage_error("--delete-others is for a server, not a file");
     if (!is_to_file() && field_expiry_ != FileRestore::FieldExpiry::refuse)
-        return restore_usage("--field-expiry is for a file, not a server");
+        return usage_error("--field-expiry is for a file, not a server");
     return {};
 }
 
@@ -288,8 +282,7 @@ int run_restore(const std::vector<std::string>& arguments) {
     std::string& message = done.error().message;
     if (message.contains("NOAUTH") || message.contains("WRONGPASS"))
         if (!message.contains("REDISCLI_AUTH")) message += " The password is taken from REDISCLI_AUTH";
-    report_failure("restore", done.error());
-    return done.error().kind == ErrorKind::corrupt ? kExitDamaged : kExitFailed;
+    return exit_code_of("restore", done);
 }
 
 }  // namespace torc

@@ -5,6 +5,7 @@
 #include <charconv>
 
 #include "base/random/secure_random.h"
+#include "base/text/ascii.h"
 #include "resp/reply_tree.h"
 #include "tools/command.h"
 #include "tools/server_options.h"
@@ -23,9 +24,8 @@ struct VerifyOptions {
 
 void add_count_option(CommandLine& line, const std::string& name, unsigned max, unsigned& into) {
     line.option(name, [name, max, &into](const std::string& value) -> Result<void> {
-        const char* const end = value.data() + value.size();
-        const auto parsed = std::from_chars(value.data(), end, into);
-        if (parsed.ec == std::errc() && parsed.ptr == end && into >= 1 && into <= max) return {};
+        into = parse_digits<unsigned>(value).value_or(0);
+        if (into >= 1 && into <= max) return {};
         return fail(ErrorKind::invalid, fmt::format("{} takes a number from 1 to {}", name, max));
     });
 }
@@ -45,7 +45,7 @@ Result<VerifyOptions> parse_verify_options(const std::vector<std::string>& argum
     server.add_to(line);
     const auto operands = line.parse(arguments, kMaxVerifiedNodes);
     if (!operands) return fail(operands.error());
-    if (operands->empty()) return fail(ErrorKind::invalid, "missing HOST:PORT of a node; see torc --help");
+    if (operands->empty()) return usage_error("missing HOST:PORT of a node");
     if (plan.prefix.contains("{}"))
         return fail(ErrorKind::invalid, "--prefix must not contain {}, which disables hash tags");
     if (auto used = server.check_use(); !used) return fail(used.error());

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/text/ascii.h"
+
 namespace torc::verify {
 namespace {
 
@@ -26,10 +28,7 @@ bool leaves_doubt(const ReplyTree& reply) {
 int64_t number_in_reply(const ReplyTree& reply) {
     if (reply.is_null) return kNil;
     if (reply.text == "OK") return kOk;
-    int64_t number = 0;
-    const char* const end = reply.text.data() + reply.text.size();
-    const auto parsed = std::from_chars(reply.text.data(), end, number);
-    return parsed.ec == std::errc() && parsed.ptr == end ? number : kOtherText;
+    return parse_digits<int64_t>(reply.text).value_or(kOtherText);
 }
 
 Numbers flatten_reply(const ReplyTree& reply, ReplyForm form) {

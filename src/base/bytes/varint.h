@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <iterator>
 #include <string>
+#include <string_view>
 
 namespace torc {
 
@@ -28,6 +29,12 @@ template <class Output, class Unsigned>
 
 inline void append_varint(std::string& to, uint64_t value) {
     write_any_varint(std::back_inserter(to), value);
+}
+
+/// Appends the length and then the bytes, for ByteReader::text().
+inline void append_text(std::string& to, std::string_view text) {
+    append_varint(to, text.size());
+    to += text;
 }
 
 inline size_t varint_size(uint64_t value) {

@@ -31,10 +31,7 @@ std::unexpected<Error> invalid(std::string text) {
 std::optional<int64_t> parse_number(std::string_view text) {
     const std::string_view digits = text.substr(text.starts_with('-') ? 1 : 0);
     if (digits.empty() || (digits[0] == '0' && text.size() > 1)) return std::nullopt;
-    int64_t value = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-    if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-    return value;
+    return parse_digits<int64_t>(text);
 }
 
 // Where redis-server is lenient: a '+' and leading zeros pass, and no digits at all are 0.

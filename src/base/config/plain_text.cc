@@ -2,17 +2,10 @@
 
 #include <cstdint>
 
+#include "base/text/utf8.h"
+
 namespace torc {
 namespace {
-
-void append_utf8(std::string& to, uint32_t point) {
-    if (point < 0x80) return to.push_back(static_cast<char>(point));
-    const unsigned more = point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-    constexpr unsigned char kFirst[] = {0, 0xc0, 0xe0, 0xf0};
-    to.push_back(static_cast<char>(kFirst[more] | point >> (6 * more)));
-    for (unsigned left = more; left-- > 0;)
-        to.push_back(static_cast<char>(0x80 | (point >> (6 * left) & 0x3f)));
-}
 
 std::string from_utf16(std::string_view bytes, bool big_endian) {
     const auto unit = [&](size_t at) {

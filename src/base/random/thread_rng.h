@@ -2,20 +2,13 @@
 // simulator, so that a run repeats. It is not for secrets.
 #pragma once
 
-#include <cstdint>
-#include <span>
-
 #include "base/random/rng.h"
 #include "base/random/secure_random.h"
 
 namespace torc {
 
 inline Rng& thread_rng() {
-    thread_local Rng rng([] {
-        uint64_t seed = 0;
-        fill_secure_random(std::as_writable_bytes(std::span(&seed, 1)));
-        return seed;
-    }());
+    thread_local Rng rng(secure_random_seed());
     return rng;
 }
 

@@ -36,7 +36,7 @@ void append_tokens(std::string& to, const RingState& ring, const std::vector<Tok
     }
 }
 
-void append_text(std::string& to, std::string_view text) {
+void append_ring_text(std::string& to, std::string_view text) {
     TORC_CHECK(text.size() <= kMaxPlaceName);
     append_le(to, static_cast<uint8_t>(text.size()));
     to.append(text);
@@ -256,8 +256,8 @@ std::string encode_ring(const RingState& ring) {
     for (const RingMember& member : ring.members) {
         append_le(bytes, member.id);
         append_le(bytes, static_cast<uint16_t>(member.vnodes));
-        append_text(bytes, member.datacenter);
-        append_text(bytes, member.rack);
+        append_ring_text(bytes, member.datacenter);
+        append_ring_text(bytes, member.rack);
     }
     append_tokens(bytes, ring, ring.tokens);
     append_le(bytes, static_cast<uint8_t>(ring.move ? ring.move->kind : RingMove::Kind{}));

@@ -30,10 +30,7 @@ void page_bloom_if_large(Call& call, BloomFilter& filter, uint64_t value_bytes) 
 }  // namespace
 
 std::optional<BloomFilter> open_bloom(Call& call, const Value& value) {
-    if (value.type != ValueType::bloom) {
-        call.reply.error(errors::kWrongType);
-        return std::nullopt;
-    }
+    if (value.type != ValueType::bloom) return call.refuse(errors::kWrongType);
     auto filter =
         BloomFilter::open(BloomBytes(value.bytes, named_pages(call.keys, call.args[1], value.bytes)));
     if (!filter) call.reply.error(kMalformedBloomFilter);
@@ -46,22 +43,18 @@ std::optional<FoundBloom> open_united_bloom(Call& call, const Value& value) {
     if (filter->parts() == 1) return FoundBloom{*std::move(filter), value.expire_at_ms};
     if (auto united = unite_bloom_parts(*filter))
         return FoundBloom{*std::move(united), value.expire_at_ms, true};
-    call.reply.error(kMalformedBloomFilter);
-    return std::nullopt;
+    return call.refuse(kMalformedBloomFilter);
 }
 
 std::optional<FoundBloom> find_bloom(Call& call) {
     if (const auto value = call.keys.find(call.args[1])) return open_united_bloom(call, *value);
-    call.reply.error(kNoSuchBloomFilter);
-    return std::nullopt;
+    return call.refuse(kNoSuchBloomFilter);
 }
 
 std::optional<FoundBloom> create_bloom(Call& call, const BloomShape& shape) {
-    if (shape.value_bytes() > max_bloom_bytes(call)) {
-        call.reply.error(fmt::format("ERR the filter would take {} bytes, and the limit is {}",
-                                     shape.value_bytes(), max_bloom_bytes(call)));
-        return std::nullopt;
-    }
+    if (shape.value_bytes() > max_bloom_bytes(call))
+        return call.refuse(fmt::format("ERR the filter would take {} bytes, and the limit is {}",
+                                       shape.value_bytes(), max_bloom_bytes(call)));
     FoundBloom created{BloomFilter(shape.expansion, shape.scales), kNoExpiry, true};
     page_bloom_if_large(call, created.filter, shape.value_bytes());
     created.filter.reserve(call.args[1], shape.bit_bytes());

@@ -29,8 +29,7 @@ std::optional<FoundBloom> find_or_create(Call& call, const BloomOptions& options
     const auto value = call.keys.look(call.args[1], Keyspace::kUsed | kInParts);
     if (value) return open_united_bloom(call, *value);
     if (options.creates) return create(call, options);
-    call.reply.error(kNoSuchBloomFilter);
-    return std::nullopt;
+    return call.refuse(kNoSuchBloomFilter);
 }
 
 /// Writes the item's reply. Returns false if that is an error.

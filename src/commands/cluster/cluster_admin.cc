@@ -13,6 +13,7 @@
 #include "commands/cluster/cluster_map.h"
 #include "commands/cluster/clustered.h"
 #include "commands/errors.h"
+#include "commands/help_reply.h"
 #include "commands/slot_argument.h"
 #include "resp/number.h"
 
@@ -48,12 +49,6 @@ std::optional<ClusterNode> node_argument(Call& call, const ClusterView& view, st
     return node;
 }
 
-/// Of a subcommand whose row can't say how many are too many.
-void wrong_number_of_arguments(Call& call) {
-    call.reply.error(fmt::format(
-        "ERR unknown subcommand or wrong number of arguments for '{}'. Try CLUSTER HELP.", call.args[1]));
-}
-
 void slots_are_the_rings(Call& call) {
     call.reply.error(
         "ERR The ring places slots by itself: start a node with cluster-seeds, or CLUSTER MEET it, and data "
@@ -71,7 +66,7 @@ bool is_port(int64_t number) {
 }  // namespace
 
 void cluster_meet(Call& call, ClusterView& view) {
-    if (call.args.size() > 5) return wrong_number_of_arguments(call);
+    if (call.args.size() > 5) return reply_too_many_words(call, "CLUSTER");
     const std::string_view host = call.args[2];
     const auto port = parse_integer(call.args[3]);
     if (!port) return call.reply.error(fmt::format("ERR Invalid TCP base port specified: {}", call.args[3]));
@@ -98,7 +93,7 @@ void cluster_forget(Call& call, ClusterView& view) {
 }
 
 void cluster_reset(Call& call, ClusterView& view) {
-    if (call.args.size() > 3) return wrong_number_of_arguments(call);
+    if (call.args.size() > 3) return reply_too_many_words(call, "CLUSTER");
     const bool hard = call.args.size() == 3 && word_is(call.args[2], "hard");
     if (call.args.size() == 3 && !hard && !word_is(call.args[2], "soft"))
         return call.reply.error(errors::kSyntax);
@@ -180,7 +175,7 @@ void cluster_setslot(Call& call, ClusterView& view) {
 }
 
 void cluster_failover(Call& call, ClusterView&) {
-    if (call.args.size() > 3) return wrong_number_of_arguments(call);
+    if (call.args.size() > 3) return reply_too_many_words(call, "CLUSTER");
     if (call.args.size() == 3 && !word_is(call.args[2], "force") && !word_is(call.args[2], "takeover"))
         return call.reply.error(errors::kSyntax);
     has_no_roles(call);

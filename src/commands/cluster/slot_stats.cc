@@ -82,10 +82,6 @@ struct Order {
 
 /// Returns nothing, and replies with the error, if the options are malformed.
 std::optional<Order> parse_order(Call& call) {
-    const auto refuse = [&call](std::string_view error) {
-        call.reply.error(error);
-        return std::nullopt;
-    };
     Order order;
     int limits = 0, directions = 0;
     for (size_t i = 4; i < call.args.size(); ++i) {
@@ -93,17 +89,17 @@ std::optional<Order> parse_order(Call& call) {
         if (word_is(word, "limit") && i + 1 < call.args.size()) {
             const auto limit = parse_integer(call.args[++i]);
             if (!limit || *limit < 1 || *limit > static_cast<int64_t>(kSlots))
-                return refuse("ERR Limit has to lie in between 1 and 16384 (maximum number of slots).");
+                return call.refuse("ERR Limit has to lie in between 1 and 16384 (maximum number of slots).");
             order.limit = static_cast<size_t>(*limit);
             ++limits;
         } else if (word_is(word, "asc") || word_is(word, "desc")) {
             order.is_ascending = word_is(word, "asc");
             ++directions;
         } else {
-            return refuse(errors::kSyntax);
+            return call.refuse(errors::kSyntax);
         }
         if (limits > 1 || directions > 1)
-            return refuse("ERR Multiple filters of the same type are disallowed.");
+            return call.refuse("ERR Multiple filters of the same type are disallowed.");
     }
     return order;
 }

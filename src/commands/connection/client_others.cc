@@ -12,6 +12,7 @@
 #include "commands/connection/client_filter.h"
 #include "commands/connection/client_info.h"
 #include "commands/errors.h"
+#include "commands/help_reply.h"
 #include "commands/node_view.h"
 #include "commands/timeout_argument.h"
 #include "commands/transactions.h"
@@ -19,11 +20,6 @@
 
 namespace torc {
 namespace {
-
-void reply_wrong_use(Call& call) {
-    call.reply.error(fmt::format(
-        "ERR unknown subcommand or wrong number of arguments for '{}'. Try CLIENT HELP.", call.args[1]));
-}
 
 int64_t kill_matching(Call& call, const ClientFilter::Test& is_meant) {
     std::vector<uint64_t> ids;
@@ -82,7 +78,7 @@ void client_kill(Call& call) {
 
 void client_pause(Call& call) {
     auto what = Clients::Pause::all;
-    if (call.args.size() > 4) return reply_wrong_use(call);
+    if (call.args.size() > 4) return reply_too_many_words(call, "CLIENT");
     if (call.args.size() == 4) {
         if (word_is(call.args[3], "write"))
             what = Clients::Pause::writes;
@@ -101,7 +97,7 @@ void client_unpause(Call& call) {
 }
 
 void client_unblock(Call& call) {
-    if (call.args.size() > 4) return reply_wrong_use(call);
+    if (call.args.size() > 4) return reply_too_many_words(call, "CLIENT");
     bool with_error = false;
     if (call.args.size() == 4) {
         with_error = word_is(call.args[3], "error");

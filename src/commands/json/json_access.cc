@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/config/config.h"
+#include "base/text/utf8.h"
 #include "commands/errors.h"
 #include "commands/module_values.h"
 #include "commands/node_view.h"
@@ -32,7 +33,7 @@ uint64_t max_json_cleanup_bytes(const Call& call) {
 
 bool is_well_formed_utf8(std::string_view text) {
     for (size_t size = 0; !text.empty(); text.remove_prefix(size)) {
-        size = utf8_sequence_size(text);
+        size = first_utf8_character(text).size;
         if (size == 0) return false;
     }
     return true;

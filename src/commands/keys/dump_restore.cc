@@ -40,10 +40,6 @@ struct RestoreOptions {
 /// Null when they are malformed: the error has been replied.
 std::optional<RestoreOptions> restore_options(Call& call) {
     RestoreOptions options;
-    const auto refuse = [&](std::string_view error) {
-        call.reply.error(error);
-        return std::nullopt;
-    };
     for (size_t i = 4; i < call.args.size(); ++i) {
         const std::string_view word = call.args[i];
         const bool has_value = i + 1 < call.args.size();
@@ -53,15 +49,15 @@ std::optional<RestoreOptions> restore_options(Call& call) {
             options.absolute = true;
         } else if (word_is(word, "idletime") && has_value && !options.frequency) {
             options.idle_seconds = parse_integer(call.args[++i]);
-            if (!options.idle_seconds) return refuse(errors::kNotInteger);
-            if (*options.idle_seconds < 0) return refuse("ERR Invalid IDLETIME value, must be >= 0");
+            if (!options.idle_seconds) return call.refuse(errors::kNotInteger);
+            if (*options.idle_seconds < 0) return call.refuse("ERR Invalid IDLETIME value, must be >= 0");
         } else if (word_is(word, "freq") && has_value && !options.idle_seconds) {
             options.frequency = parse_integer(call.args[++i]);
-            if (!options.frequency) return refuse(errors::kNotInteger);
+            if (!options.frequency) return call.refuse(errors::kNotInteger);
             if (*options.frequency < 0 || *options.frequency > 255)
-                return refuse("ERR Invalid FREQ value, must be >= 0 and <= 255");
+                return call.refuse("ERR Invalid FREQ value, must be >= 0 and <= 255");
         } else {
-            return refuse(errors::kSyntax);
+            return call.refuse(errors::kSyntax);
         }
     }
     return options;

@@ -76,8 +76,7 @@ int64_t longest_hold_ms(Call& call) {
 std::optional<int64_t> step_timeout_ms(Call& call) {
     const auto timeout_ms = parse_integer(call.args[5]);
     if (timeout_ms && *timeout_ms > 0 && *timeout_ms <= kLongestTimeoutMs) return timeout_ms;
-    call.reply.error(errors::kNotInteger);
-    return std::nullopt;
+    return call.refuse(errors::kNotInteger);
 }
 
 int64_t lease_end_ms(const Call& call, int64_t timeout_ms) {

@@ -20,23 +20,18 @@ std::optional<uint64_t> cursor_argument(Call& call, size_t at) {
     const uint64_t cursor = std::strtoull(text.c_str(), &end, 10);
     const bool begins_with_space = !text.empty() && std::isspace(static_cast<unsigned char>(text[0])) != 0;
     if (!begins_with_space && end == text.data() + text.size() && errno != ERANGE) return cursor;
-    call.reply.error("ERR invalid cursor");
-    return std::nullopt;
+    return call.refuse("ERR invalid cursor");
 }
 
 std::optional<ScanOptions> scan_options(Call& call, size_t from, ScanOf what) {
     ScanOptions options;
-    const auto refuse = [&](std::string_view error) {
-        call.reply.error(error);
-        return std::nullopt;
-    };
     for (size_t i = from; i < call.args.size(); ++i) {
         const std::string_view word = call.args[i];
         const bool has_value = i + 1 < call.args.size();
         if (has_value && word_is(word, "count")) {
             const auto count = parse_integer(call.args[++i]);
-            if (!count) return refuse(errors::kNotInteger);
-            if (*count < 1) return refuse(errors::kSyntax);
+            if (!count) return call.refuse(errors::kNotInteger);
+            if (*count < 1) return call.refuse(errors::kSyntax);
             options.count = *count;
         } else if (has_value && word_is(word, "match")) {
             options.pattern = call.args[++i];
@@ -46,14 +41,14 @@ std::optional<ScanOptions> scan_options(Call& call, size_t from, ScanOf what) {
             options.type = call.args[++i];
             options.by_type = true;
         } else if (has_value && what == ScanOf::cluster_keys && word_is(word, "slot")) {
-            if (options.slot) return refuse("ERR SLOT option can only be specified once");
+            if (options.slot) return call.refuse("ERR SLOT option can only be specified once");
             options.slot = slot_argument(call, call.args[++i]);
             if (!options.slot) return std::nullopt;
         } else if ((what == ScanOf::fields && word_is(word, "novalues")) ||
                    (what == ScanOf::scored_members && word_is(word, "noscores"))) {
             options.without_values = true;
         } else {
-            return refuse(errors::kSyntax);
+            return call.refuse(errors::kSyntax);
         }
     }
     return options;

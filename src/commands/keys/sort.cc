@@ -51,10 +51,7 @@ std::optional<SortOptions> sort_options(Call& call, bool may_store) {
             options.alphabetic = true;
         } else if (word_is(word, "limit") && left >= 2) {
             const auto offset = parse_integer(call.args[i + 1]), count = parse_integer(call.args[i + 2]);
-            if (!offset || !count) {
-                call.reply.error(errors::kNotInteger);
-                return std::nullopt;
-            }
+            if (!offset || !count) return call.refuse(errors::kNotInteger);
             options.offset = *offset;
             options.count = *count;
             i += 2;
@@ -65,8 +62,7 @@ std::optional<SortOptions> sort_options(Call& call, bool may_store) {
         } else if (word_is(word, "get") && left >= 1) {
             options.get.push_back(call.args[++i]);
         } else {
-            call.reply.error(errors::kSyntax);
-            return std::nullopt;
+            return call.refuse(errors::kSyntax);
         }
     }
     return options;

@@ -7,18 +7,13 @@
 #include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/list/list_argument.h"
+#include "commands/string/string_value.h"
 #include "resp/number.h"
 #include "types/common/page_stream.h"
 
 namespace torc {
 namespace {
 namespace list_cc {
-
-std::optional<int64_t> integer(Call& call, size_t at) {
-    const auto value = parse_integer(call.args[at]);
-    if (!value) call.reply.error(errors::kNotInteger);
-    return value;
-}
 
 void push(Call& call, ListEnd end, bool only_if_there) {
     const std::string_view key = call.args[1];
@@ -61,7 +56,7 @@ void lindex(Call& call) {
     const auto found = find_list(call, call.args[1]);
     if (!found) return;
     if (!found->exists) return call.reply.null();
-    const auto index = integer(call, 2);
+    const auto index = integer_argument(call, call.args[2]);
     if (!index) return;
     const auto at = index_in(found->list, *index);
     at ? call.reply.bulk(found->list.from(*at).element()) : call.reply.null();
@@ -72,7 +67,7 @@ void lset(Call& call) {
     auto found = find_list_to_change(call, key);
     if (!found) return;
     if (!found->exists) return call.reply.error(errors::kNoSuchKey);
-    const auto index = integer(call, 2);
+    const auto index = integer_argument(call, call.args[2]);
     if (!index) return;
     const auto at = index_in(found->list, *index);
     if (!at) return call.reply.error(errors::kOutOfRange);
@@ -112,9 +107,9 @@ struct FoundRange {
 };
 
 std::optional<FoundRange> find_range(Call& call, unsigned traces) {
-    const auto start = integer(call, 2);
+    const auto start = integer_argument(call, call.args[2]);
     if (!start) return std::nullopt;
-    const auto stop = integer(call, 3);
+    const auto stop = integer_argument(call, call.args[3]);
     if (!stop) return std::nullopt;
     auto found = look_at_list(call, call.args[1], traces);
     if (!found) return std::nullopt;
@@ -154,7 +149,7 @@ void ltrim(Call& call) {
 }
 
 void lrem(Call& call) {
-    const auto count = integer(call, 2);
+    const auto count = integer_argument(call, call.args[2]);
     if (!count) return;
     const std::string_view key = call.args[1];
     auto found = find_list_to_change(call, key);

@@ -12,6 +12,7 @@
 #include "commands/node_view.h"
 #include "commands/script/script_words.h"
 #include "commands/scripts.h"
+#include "commands/server/reply_field.h"
 #include "rdb/function_payload.h"
 
 namespace torc {
@@ -63,8 +64,7 @@ void kill(Call& call) {
 
 void reply_function(Call& call, const Functions::Function& function) {
     call.reply.map(3);
-    call.reply.bulk("name");
-    call.reply.bulk(function.name);
+    reply_field(call.reply, "name", function.name);
     call.reply.bulk("description");
     function.description ? call.reply.bulk(*function.description) : call.reply.null();
     call.reply.bulk("flags");
@@ -76,16 +76,13 @@ void reply_function(Call& call, const Functions::Function& function) {
 
 void reply_library(Call& call, const Library& library, bool with_code) {
     call.reply.map(with_code ? 4 : 3);
-    call.reply.bulk("library_name");
-    call.reply.bulk(library.name);
-    call.reply.bulk("engine");
-    call.reply.bulk("LUA");
+    reply_field(call.reply, "library_name", library.name);
+    reply_field(call.reply, "engine", "LUA");
     call.reply.bulk("functions");
     call.reply.array(library.functions.size());
     for (const Functions::Function& function : library.functions) reply_function(call, function);
     if (!with_code) return;
-    call.reply.bulk("library_code");
-    call.reply.bulk(library.code);
+    reply_field(call.reply, "library_code", library.code);
 }
 
 void list(Call& call) {
@@ -141,13 +138,11 @@ void restore(Call& call) {
 
 void reply_running(Call& call, const Scripts::Running& running) {
     call.reply.map(3);
-    call.reply.bulk("name");
-    call.reply.bulk(running.name);
+    reply_field(call.reply, "name", running.name);
     call.reply.bulk("command");
     call.reply.array(running.command.size());
     for (const std::string& word : running.command) call.reply.bulk(word);
-    call.reply.bulk("duration_ms");
-    call.reply.integer(running.duration_ms);
+    reply_field(call.reply, "duration_ms", running.duration_ms);
 }
 
 void stats(Call& call) {
@@ -163,10 +158,8 @@ void stats(Call& call) {
     call.reply.map(1);
     call.reply.bulk("LUA");
     call.reply.map(2);
-    call.reply.bulk("libraries_count");
-    call.reply.integer(static_cast<int64_t>(libraries.size()));
-    call.reply.bulk("functions_count");
-    call.reply.integer(static_cast<int64_t>(functions));
+    reply_field(call.reply, "libraries_count", libraries.size());
+    reply_field(call.reply, "functions_count", functions);
 }
 
 void help(Call& call) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/script_flags.h"
+#include "base/text/ascii.h"
 #include "resp/inline_words.h"
 
 namespace torc {
@@ -24,13 +25,6 @@ FirstLine split_first_line(std::string_view source) {
     std::vector<std::string_view> views;
     if (!split_inline_words(line, views)) return {};
     return {{views.begin(), views.end()}, source.substr(end)};
-}
-
-bool begins_with(std::string_view word, std::string_view start) {
-    return word.size() >= start.size() &&
-           std::ranges::equal(word.substr(0, start.size()), start, [](char a, char b) {
-               return std::tolower(static_cast<unsigned char>(a)) == b;
-           });
 }
 
 Result<uint32_t> read_flags(std::string_view list) {
@@ -78,7 +72,7 @@ Result<LibraryHead> read_library_head(std::string_view source) {
     if (line.words.empty()) return fail(ErrorKind::invalid, "ERR Invalid library metadata");
     std::optional<std::string> name;
     for (size_t i = 1; i < line.words.size(); ++i) {
-        if (!begins_with(line.words[i], "name="))
+        if (!word_is(line.words[i].substr(0, 5), "name="))
             return fail(ErrorKind::invalid,
                         fmt::format("ERR Invalid metadata value given: {}", line.words[i]));
         if (name)
@@ -94,7 +88,7 @@ Result<LibraryHead> read_library_head(std::string_view source) {
             "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one "
             "character long");
     const std::string engine = line.words[0].substr(2);
-    if (engine.size() != 3 || !begins_with(engine, "lua"))
+    if (!word_is(engine, "lua"))
         return fail(ErrorKind::invalid, fmt::format("ERR Engine '{}' not found", engine));
     return LibraryHead{std::move(*name), line.rest};
 }

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <optional>
 
+#include "base/text/ascii.h"
 #include "commands/backup_access.h"
 #include "commands/call.h"
 #include "commands/cluster_view.h"
@@ -27,12 +28,6 @@ void with_access(Call& call) {
 
 std::string hex_id(uint64_t id) {
     return fmt::format("{:016x}", id);
-}
-
-std::optional<uint64_t> parse_unsigned(std::string_view word, int base = 10) {
-    uint64_t value = 0;
-    const auto [end, error] = std::from_chars(word.begin(), word.end(), value, base);
-    return error == std::errc() && end == word.end() ? std::optional(value) : std::nullopt;
 }
 
 /// No lease has the number 0.
@@ -116,7 +111,7 @@ void seal(Call& call, BackupAccess& access) {
         if (word_is(call.args[i], "base")) {
             request.with_base = true;
         } else if (word_is(call.args[i], "copied") && i + 1 < call.args.size()) {
-            const auto lsn = parse_unsigned(call.args[++i]);
+            const auto lsn = parse_digits(call.args[++i]);
             if (!lsn) return call.reply.error(errors::kNotInteger);
             request.copied = *lsn;
         } else {
@@ -128,8 +123,8 @@ void seal(Call& call, BackupAccess& access) {
 
 template <bool kWantsHash>
 void read_range(Call& call, BackupAccess& access) {
-    const auto chain = parse_unsigned(call.args[3], 16);
-    const auto offset = parse_unsigned(call.args[5]), bytes = parse_unsigned(call.args[6]);
+    const auto chain = parse_digits(call.args[3], 16);
+    const auto offset = parse_digits(call.args[5]), bytes = parse_digits(call.args[6]);
     if (!chain || !offset || !bytes || *offset > INT64_MAX / 2) return call.reply.error(errors::kNotInteger);
     if (*bytes > BackupAccess::kMaxRangeBytes)
         return call.reply.error(

@@ -4,20 +4,11 @@
 #include <vector>
 
 #include "base/scratch.h"
+#include "base/text/ascii.h"
 #include "commands/errors.h"
 #include "commands/large_values.h"
 
 namespace torc {
-namespace {
-
-std::optional<uint64_t> parse_part(std::string_view digits) {
-    uint64_t value = 0;
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), value);
-    if (digits.empty() || error != std::errc{} || end != digits.data() + digits.size()) return std::nullopt;
-    return value;
-}
-
-}  // namespace
 
 std::optional<FoundStream> find_stream(Call& call, std::string_view key, unsigned traces) {
     const auto value = call.keys.look(key, traces);
@@ -46,10 +37,10 @@ void store_stream(Call& call, std::string_view key, FoundStream& found, BlockedR
 
 std::optional<StreamId> parse_stream_id(std::string_view word, uint64_t sequence) {
     const size_t dash = word.find('-');
-    const auto ms = parse_part(word.substr(0, dash));
+    const auto ms = parse_digits(word.substr(0, dash));
     if (!ms) return std::nullopt;
     if (dash == std::string_view::npos) return StreamId{*ms, sequence};
-    const auto given = parse_part(word.substr(dash + 1));
+    const auto given = parse_digits(word.substr(dash + 1));
     return given ? std::optional(StreamId{*ms, *given}) : std::nullopt;
 }
 

@@ -39,12 +39,12 @@ void reply_head(Call& call, const StreamValue& stream, size_t further_fields) {
     const auto producers = producer_figures(stream.groups(), call.now_ms);
     call.reply.map(7 + (producers ? 6 : 0) + further_fields);
     const auto nodes = static_cast<int64_t>((stream.size() + kEntriesPerNode - 1) / kEntriesPerNode);
-    reply_field(call.reply, "length", static_cast<int64_t>(stream.size()));
+    reply_field(call.reply, "length", stream.size());
     reply_field(call.reply, "radix-tree-keys", nodes);
     reply_field(call.reply, "radix-tree-nodes", nodes + 1);
     reply_field(call.reply, "last-generated-id", stream.last_id().text());
     reply_field(call.reply, "max-deleted-entry-id", stream.highest_deleted_id().text());
-    reply_field(call.reply, "entries-added", static_cast<int64_t>(stream.entries_added()));
+    reply_field(call.reply, "entries-added", stream.entries_added());
     const StreamCursor first = stream.first();
     reply_field(call.reply, "recorded-first-entry-id", (first.at_end() ? StreamId{} : first.id()).text());
     if (producers) reply_producers(call, *producers);

@@ -24,7 +24,7 @@ void append_chain_notes(std::string& to, const std::vector<ChainNote>& notes) {
     append_varint(to, notes.size());
     for (const ChainNote& note : notes) {
         append_le(to, note.time_ms);
-        append_counted(to, note.bytes);
+        append_text(to, note.bytes);
     }
 }
 
@@ -145,7 +145,7 @@ void append_chain(std::string& to, const Chain& chain) {
     append_varint(to, chain.bases.size());
     for (const ChainBase& base : chain.bases) {
         append_le(to, base.time_ms);
-        append_counted(to, encode_manifest(base.manifest));
+        append_text(to, encode_manifest(base.manifest));
     }
     append_varint(to, chain.log.size());
     for (const ChainSegment& segment : chain.log)

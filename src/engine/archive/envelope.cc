@@ -37,9 +37,4 @@ Result<std::string_view> open_envelope(std::string_view magic, std::string_view 
     return summed.substr(head);
 }
 
-void append_counted(std::string& to, std::string_view bytes) {
-    append_varint(to, bytes.size());
-    to += bytes;
-}
-
 }  // namespace torc

@@ -14,7 +14,4 @@ std::string wrap_in_envelope(std::string_view magic, std::string_view body);
 Result<std::string_view> open_envelope(std::string_view magic, std::string_view bytes,
                                        const std::string& path);
 
-/// Appends a varint length and the bytes, for ByteReader::text().
-void append_counted(std::string& to, std::string_view bytes);
-
 }  // namespace torc

@@ -17,7 +17,7 @@ std::string encode_node_history(const NodeHistory& history) {
     std::string body;
     append_le(body, history.node);
     append_le(body, history.run_id);
-    append_counted(body, std::string(history.prefix_factors.begin(), history.prefix_factors.end()));
+    append_text(body, std::string(history.prefix_factors.begin(), history.prefix_factors.end()));
     append_varint(body, history.chains.size());
     for (const Chain& chain : history.chains) append_chain(body, chain);
     return wrap_in_envelope(kNodeHistoryMagic, body);

@@ -8,6 +8,7 @@
 
 #include "engine/format/segment_file.h"
 #include "engine/table/table_cursor.h"
+#include "engine/tier/shard_table.h"
 
 namespace torc {
 namespace {
@@ -129,17 +130,7 @@ Result<std::vector<TableRange>> read_table_records(Disk& disk, const DirectoryFi
         const auto next = cursor.next();
         if (!next) return fail(next.error());
         if (*next == nullptr) return cursor.damage();
-        const TableEntry& entry = **next;
-        visit({.lsn = table.listed.watermark,
-               .expire_at_ms = entry.expire_at_ms,
-               .key = entry.key.bytes,
-               .value = entry.value,
-               .value_length = static_cast<uint32_t>(entry.value.size()),
-               .slot = entry.key.slot,
-               .db = entry.space,
-               .kind = format::RecordKind::put,
-               .type = entry.type,
-               .value_damaged = entry.value_damaged});
+        visit(view_of(**next, table.listed.watermark));
     }
 }
 

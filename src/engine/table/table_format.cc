@@ -82,8 +82,7 @@ TableRange read_table_range(ByteReader& from) {
 
 void append_lost_filter(std::string& to, const TableLosses::Filter& filter) {
     append_table_range(to, filter.span);
-    append_varint(to, filter.bits.size());
-    to.append(filter.bits);
+    append_text(to, filter.bits);
 }
 
 TableLosses::Filter read_lost_filter(ByteReader& from) {
@@ -176,8 +175,7 @@ std::string encode_table_footer(const TableFooter& footer, std::string_view anne
     append_footer_list(bytes, footer.runs, append_table_run);
     append_footer_list(bytes, footer.parts, append_table_part);
     append_footer_list(bytes, footer.damage, append_table_range);
-    append_varint(bytes, annex.size());
-    bytes.append(annex);
+    append_text(bytes, annex);
     if (footer.losses.filters.empty() && footer.losses.replaced.empty()) return bytes;
     append_footer_list(bytes, footer.losses.filters, append_lost_filter);
     append_footer_list(bytes, footer.losses.replaced, append_table_point);

@@ -1,10 +1,9 @@
-// The varints that only cells need, on top of base/bytes/varint.h: 128 bits wide, signed, and in front of a text.
+// The varints that only cells need, on top of base/bytes/varint.h: 128 bits wide, and signed.
 #pragma once
 
 #include <cstdint>
 #include <iterator>
 #include <string>
-#include <string_view>
 
 #include "base/bytes/byte_reader.h"
 #include "base/bytes/varint.h"
@@ -15,12 +14,6 @@ using Wide = unsigned __int128;
 
 inline void append_wide_varint(std::string& to, Wide value) {
     write_any_varint(std::back_inserter(to), value);
-}
-
-/// Its length, then its bytes.
-inline void append_text(std::string& to, std::string_view text) {
-    append_varint(to, text.size());
-    to += text;
 }
 
 /// Small either side of zero.

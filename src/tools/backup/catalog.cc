@@ -64,8 +64,8 @@ std::string encode_catalog(const Catalog& catalog) {
     for (const CatalogChain& entry : catalog.chains) {
         append_le(body, entry.node);
         append_le(body, entry.run_id);
-        append_counted(body, entry.address);
-        append_counted(body, std::string(entry.prefix_factors.begin(), entry.prefix_factors.end()));
+        append_text(body, entry.address);
+        append_text(body, std::string(entry.prefix_factors.begin(), entry.prefix_factors.end()));
         append_chain(body, entry.chain);
         for (const ChainFile& file : entry.chain.files()) {
             const FileChecksum& checksum = entry.checksums.at(file.name);

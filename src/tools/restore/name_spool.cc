@@ -1,6 +1,7 @@
 #include "tools/restore/name_spool.h"
 
 #include "base/bytes/byte_reader.h"
+#include "base/bytes/varint.h"
 #include "engine/archive/envelope.h"
 
 namespace torc {
@@ -11,7 +12,7 @@ Result<void> NameSpool::add(size_t part, unsigned db, std::string_view name) {
     if (to.db != db || to.buffer.size() >= kChunkBytes)
         if (auto written = write_buffer(to); !written) return written;
     to.db = db;
-    append_counted(to.buffer, name);
+    append_text(to.buffer, name);
     return {};
 }
 

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <span>
 #include <string_view>
 
 #include "base/hashing/hash.h"
@@ -12,11 +11,7 @@ namespace torc {
 
 /// A hash for lookups within this process. Clients can't predict its collisions.
 inline uint64_t lookup_hash(std::string_view element) {
-    static const uint64_t seed = [] {
-        uint64_t drawn = 0;
-        fill_secure_random(std::as_writable_bytes(std::span(&drawn, 1)));
-        return drawn;
-    }();
+    static const uint64_t seed = secure_random_seed();
     return hash64(element, seed);
 }
 

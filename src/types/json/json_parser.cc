@@ -14,6 +14,7 @@
 
 #include "base/bytes/coding.h"
 #include "base/hashing/hash.h"
+#include "base/text/utf8.h"
 #include "types/json/json_number.h"
 
 namespace torc {
@@ -200,7 +201,7 @@ class Parser {
                 if (!escape()) return refuse("invalid escape");
                 continue;
             }
-            const size_t size = utf8_sequence_size({at_, end_});
+            const size_t size = first_utf8_character({at_, end_}).size;
             if (size < 2) return refuse(size == 0 ? "invalid UTF-8" : "control character in a string");
             at_ += size;
         }

@@ -7,6 +7,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/text/ascii.h"
+#include "base/text/utf8.h"
 #include "types/json/json_parser.h"
 #include "types/json/json_text.h"
 
@@ -25,12 +27,8 @@ constexpr std::pair<std::string_view, Test> kComparisons[] = {
     {">=", Test::at_least}, {"<", Test::less},     {">", Test::greater},
 };
 
-bool is_digit(char c) {
-    return c >= '0' && c <= '9';
-}
-
 bool may_be_in_bare_name(char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_digit(c) ||
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || is_decimal_digit(c) ||
            std::string_view("-_`~+#%$^/:").contains(c);
 }
 
@@ -144,7 +142,7 @@ class PathParser {
                 rest_.remove_prefix(1);
                 if (!rest_.starts_with(quote) && !rest_.starts_with('\\')) return false;
             }
-            const size_t size = rest_.empty() ? 0 : utf8_sequence_size(rest_);
+            const size_t size = rest_.empty() ? 0 : first_utf8_character(rest_).size;
             if (size == 0) return false;
             bytes += rest_.substr(0, size);
             rest_.remove_prefix(size);
@@ -190,10 +188,10 @@ class PathParser {
             return (!lacks_dot || dotted(out.selectors.emplace_back())) && selectors(out.selectors);
         }
         const auto is_in_literal = [](char c) {
-            return is_digit(c) || c == '-' || c == '.' || (c >= 'a' && c <= 'z');
+            return is_decimal_digit(c) || c == '-' || c == '.' || (c >= 'a' && c <= 'z');
         };
         const std::string_view word = take_while(is_in_literal);
-        const bool has_exponent = (first == '-' || is_digit(first)) && word.contains('e');
+        const bool has_exponent = (first == '-' || is_decimal_digit(first)) && word.contains('e');
         return !has_exponent && append_canonical_json(out.literal, word).has_value();
     }
 

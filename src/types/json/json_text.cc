@@ -158,22 +158,6 @@ std::string_view json_unescaped(std::string_view contents, std::string& scratch)
     return scratch += contents;
 }
 
-size_t utf8_sequence_size(std::string_view bytes) {
-    const auto first = static_cast<unsigned char>(bytes[0]);
-    if (first < 0x80) return 1;
-    const size_t size = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-    if (first < 0xc2 || first > 0xf4 || bytes.size() < size) return 0;
-    uint32_t code = first & (0x7fU >> size);
-    for (size_t i = 1; i < size; ++i) {
-        const auto next = static_cast<unsigned char>(bytes[i]);
-        if ((next & 0xc0) != 0x80) return 0;
-        code = code << 6 | (next & 0x3fU);
-    }
-    const bool is_overlong = (size == 3 && code < 0x800) || (size == 4 && code < 0x10000);
-    const bool is_surrogate = code >= 0xd800 && code < 0xe000;
-    return is_overlong || is_surrogate || code > 0x10ffff ? 0 : size;
-}
-
 std::string spaced_json(std::string_view text, const JsonSpacing& spacing, size_t most_bytes) {
     std::string out;
     size_t depth = 0;

@@ -95,9 +95,6 @@ std::string json_quoted(std::string_view bytes);
 /// The bytes for which the contents of a canonical string stand. The view may be of `scratch`.
 std::string_view json_unescaped(std::string_view contents, std::string& scratch);
 
-/// The size of the well-formed UTF-8 sequence with which `bytes` begin, or 0.
-size_t utf8_sequence_size(std::string_view bytes);
-
 /// The white space that JSON.GET can add.
 struct JsonSpacing {
     std::string_view indent, newline, space;

@@ -17,11 +17,6 @@ void pass_set(const char*& at) {
     }
 }
 
-void append_size(std::string& to, uint64_t value) {
-    char bytes[kMaxSizeBytes];
-    to.append(bytes, static_cast<size_t>(write_varint(bytes, value) - bytes));
-}
-
 }  // namespace
 
 std::optional<size_t> find(std::string_view sets, std::span<const std::string_view> words) {
@@ -47,9 +42,9 @@ std::optional<size_t> add(std::string& sets, std::span<const std::string_view> w
     size_t bytes = sets.size() + 2;
     for (size_t i = 0; i < words.size(); i += 2) bytes += words[i].size() + 2;
     if (number > kMaxSets || bytes > kMaxBytes) return std::nullopt;
-    append_size(sets, words.size() / 2);
+    append_varint(sets, words.size() / 2);
     for (size_t i = 0; i < words.size(); i += 2) {
-        append_size(sets, words[i].size());
+        append_varint(sets, words[i].size());
         sets += words[i];
     }
     return number;
