@@ -13,8 +13,8 @@
 #include <optional>
 #include <string_view>
 
-#include "http/form.h"
 #include "http/message.h"
+#include "http/request_parts.h"
 
 namespace torc {
 

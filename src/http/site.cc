@@ -8,12 +8,10 @@
 #include "commands/command_table.h"
 #include "commands/node_view.h"
 #include "http/admin_api.h"
-#include "http/basic_auth.h"
-#include "http/form.h"
 #include "http/metric_text.h"
 #include "http/node_metrics.h"
-#include "http/own_host.h"
 #include "http/page_files.h"
+#include "http/request_parts.h"
 
 namespace torc {
 namespace {

@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "base/config/config_file.h"
-#include "base/hashing/sha1.h"
+#include "base/hashing/sha.h"
 #include "base/text/ascii.h"
 #include "import/client_form.h"
 #include "import/collection_commands.h"

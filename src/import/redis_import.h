@@ -13,7 +13,7 @@
 #include "import/deferred_expiry.h"
 #include "import/dropped_slots.h"
 #include "import/left_out_keys.h"
-#include "import/logged_scripts.h"
+#include "import/logged_commands.h"
 #include "rdb/rdb_reader.h"
 
 namespace torc {

@@ -5,7 +5,7 @@
 #include <cmath>
 #include <string>
 
-#include "base/hashing/sha1.h"
+#include "base/hashing/sha.h"
 #include "base/version.h"
 #include "resp/number.h"
 #include "script/lua_values.h"

@@ -2,23 +2,88 @@
 // tools/scaling/autoscaler decides.
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <sys/types.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <chrono>
 #include <csignal>
+#include <cstdint>
 #include <cstdio>
+#include <cstdlib>
+#include <cstring>
+#include <string>
 #include <thread>
+#include <utility>
+#include <vector>
 
+#include "base/result.h"
 #include "base/time.h"
 #include "tools/autoscale_config.h"
 #include "tools/command.h"
-#include "tools/machine_command.h"
 #include "tools/scaled_cluster.h"
 #include "tools/scaling/autoscaler.h"
 #include "tools/server_options.h"
 
 namespace torc {
 namespace {
+
+/// Runs the user's command that starts or stops a machine, one at a time and in the background. No shell
+/// parses its words, and data from the cluster reach it only as environment variables.
+class MachineCommand {
+  public:
+    using Environment = std::vector<std::pair<std::string, std::string>>;
+    enum class State : uint8_t { idle, runs, failed };
+
+    MachineCommand() = default;
+    /// A running command is left running.
+    ~MachineCommand() = default;
+    MachineCommand(const MachineCommand&) = delete;
+    MachineCommand& operator=(const MachineCommand&) = delete;
+
+    /// No command may be running.
+    Result<void> start(const std::vector<std::string>& words, const Environment& environment, int64_t now_ms);
+    /// Returns `failed` once if the command exited with an error, or exceeded `timeout_ms` and was killed
+    /// with its children.
+    State look(int64_t timeout_ms, int64_t now_ms);
+
+  private:
+    pid_t process_ = -1;
+    int64_t since_ms_ = 0;
+};
+
+Result<void> MachineCommand::start(const std::vector<std::string>& words, const Environment& environment,
+                                   int64_t now_ms) {
+    std::vector<std::string> copies = words;
+    std::vector<char*> arguments;
+    arguments.reserve(copies.size() + 1);
+    for (std::string& word : copies) arguments.push_back(word.data());
+    arguments.push_back(nullptr);
+    process_ = ::fork();
+    if (process_ < 0) return fail(ErrorKind::io, fmt::format("fork: {}", std::strerror(errno)));
+    since_ms_ = now_ms;
+    if (process_ > 0) return {};
+    ::setpgid(0, 0);  // so that it can be ended with its children
+    for (const auto& [name, value] : environment) ::setenv(name.c_str(), value.c_str(), 1);
+    ::execvp(arguments[0], arguments.data());
+    const std::string why = fmt::format("{}: {}\n", words[0], std::strerror(errno));
+    (void)!::write(STDERR_FILENO, why.data(), why.size());
+    ::_exit(127);
+}
+
+MachineCommand::State MachineCommand::look(int64_t timeout_ms, int64_t now_ms) {
+    if (process_ < 0) return State::idle;
+    int status = 0;
+    pid_t ended = ::waitpid(process_, &status, WNOHANG);
+    if (ended == 0 && now_ms - since_ms_ < timeout_ms) return State::runs;
+    if (ended == 0) {
+        ::kill(-process_, SIGKILL);
+        ended = ::waitpid(process_, &status, 0);
+    }
+    process_ = -1;
+    return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? State::idle : State::failed;
+}
 
 class Autoscale {
   public:

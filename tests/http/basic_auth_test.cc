@@ -1,6 +1,6 @@
-#include "http/basic_auth.h"
-
 #include <gtest/gtest.h>
+
+#include "http/request_parts.h"
 
 namespace torc {
 namespace {

@@ -1,7 +1,7 @@
-#include "import/logged_scripts.h"
-
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include "import/logged_commands.h"
 
 namespace torc {
 namespace {

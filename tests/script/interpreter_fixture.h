@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "base/hashing/sha1.h"
+#include "base/hashing/sha.h"
 #include "script/interpreter.h"
 
 namespace torc {

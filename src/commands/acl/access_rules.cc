@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "base/check.h"
-#include "base/hashing/sha256.h"
+#include "base/hashing/sha.h"
 #include "base/secret.h"
 #include "base/text/glob.h"
 #include "commands/absent_commands.h"

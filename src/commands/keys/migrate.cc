@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/config/config.h"
-#include "base/hashing/sha1.h"
+#include "base/hashing/sha.h"
 #include "commands/call.h"
 #include "commands/clients.h"
 #include "commands/cluster_view.h"

@@ -3,7 +3,7 @@
 #include <array>
 
 #include "base/hashing/hash.h"
-#include "base/hashing/sha1.h"
+#include "base/hashing/sha.h"
 
 namespace torc {
 namespace {

@@ -11,21 +11,35 @@
 // One thread; blocks on the disk.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/result.h"
-#include "tools/restore/key_filter.h"
+#include "base/text/glob.h"
 #include "tools/restore/log_cut.h"
 #include "tools/restore/past_value.h"
 #include "tools/restore/restore_plan.h"
 
 namespace torc {
+
+/// The keys that a restore is limited to.
+struct KeyFilter {
+    std::vector<std::string> patterns;  // as in KEYS; a key has to match one. Empty: all keys
+    std::optional<unsigned> db;
+
+    bool takes_all() const { return patterns.empty() && !db; }
+    bool takes(unsigned key_db, std::string_view key) const {
+        const auto matches = [key](const std::string& pattern) { return glob_matches(pattern, key); };
+        return db.value_or(key_db) == key_db && (patterns.empty() || std::ranges::any_of(patterns, matches));
+    }
+};
 
 class PastKeys {
   public:

@@ -1,6 +1,6 @@
-#include "base/hashing/sha1.h"
-
 #include <gtest/gtest.h>
+
+#include "base/hashing/sha.h"
 
 namespace torc {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/hashing/sha256.h"
+#include "base/hashing/sha.h"
 #include "commands/acl/user_table.h"
 
 namespace torc {

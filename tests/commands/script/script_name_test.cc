@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "base/hashing/sha1.h"
+#include "base/hashing/sha.h"
 
 namespace torc {
 namespace {

@@ -1,7 +1,7 @@
 // Scripts on a cluster run where their keys are decided about.
 #include <gmock/gmock.h>
 
-#include "base/hashing/sha1.h"
+#include "base/hashing/sha.h"
 #include "tests/node/cluster_fixture.h"
 
 namespace torc {

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "base/hashing/sha1.h"
+#include "base/hashing/sha.h"
 #include "commands/call.h"
 #include "commands/script/shebang.h"
 #include "keyspace/cluster_state/cluster_core.h"

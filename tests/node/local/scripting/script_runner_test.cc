@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-#include "base/hashing/sha1.h"
+#include "base/hashing/sha.h"
 #include "tests/node/node_fixture.h"
 
 namespace torc {
