@@ -25,7 +25,6 @@ class DataSample {
   public:
     /// Call this for every key, or for keys that were drawn uniformly.
     void offer(SampleKey key);
-    double keys() const { return keys_; }
     /// Sets the number of keys from which the offered ones were drawn.
     void stands_for(double keys) { all_keys_ = keys; }
 

@@ -765,7 +765,6 @@ StoreStats RecordStore::stats() const {
         for (const ShardCounts& part : space->parts) {
             if (!pages) {
                 sum.keys += part.keys.count();
-                sum.keys_with_expiry += part.keys_with_ttl();
                 sum.resident_keys += part.resident.count();
             }
             sum.record_bytes += part.record_bytes.count();

@@ -56,7 +56,6 @@ using OnExpired = std::function<void(DbId, const ExpiredKey&)>;
 
 struct StoreStats {  // sums over all shards; cheap enough for INFO, not for a command
     uint64_t keys = 0;
-    uint64_t keys_with_expiry = 0;
     uint64_t resident_keys = 0;
     uint64_t record_bytes = 0;
     uint64_t index_bytes = 0;

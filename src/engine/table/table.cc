@@ -146,10 +146,7 @@ Result<void> Table::read(uint64_t offset, uint64_t bytes, std::string& into) con
 }
 
 bool Table::unpack(std::string_view frame, uint64_t offset, std::string& raw) const {
-    if (unpack_table_frame(frame, files_.checksum_seed(id_), offset, footer_.largest_raw_block, raw))
-        return true;
-    files_.damaged_frames_.fetch_add(1, std::memory_order_relaxed);
-    return false;
+    return unpack_table_frame(frame, files_.checksum_seed(id_), offset, footer_.largest_raw_block, raw);
 }
 
 Result<uint64_t> Table::read_frame(uint64_t offset, uint64_t end, TableBuffer& buffer) const {

@@ -45,8 +45,7 @@ TableFileStats TableFiles::stats() const {
             .open_files = open_.size(),
             .file_opens = file_opens_.load(std::memory_order_relaxed),
             .block_reads = block_reads_.load(std::memory_order_relaxed),
-            .useless_reads = useless_reads_.load(std::memory_order_relaxed),
-            .damaged_frames = damaged_frames_.load(std::memory_order_relaxed)};
+            .useless_reads = useless_reads_.load(std::memory_order_relaxed)};
 }
 
 std::shared_ptr<File> TableFiles::cached(uint64_t id) {

@@ -23,10 +23,9 @@ namespace torc {
 struct TableFileStats {
     uint64_t memory_bytes = 0;  // footers, indexes and filters
     uint64_t open_files = 0;
-    uint64_t file_opens = 0;      // since the start, like the following
-    uint64_t block_reads = 0;     // by point lookups
-    uint64_t useless_reads = 0;   // of those: the filter let an absent key pass
-    uint64_t damaged_frames = 0;  // reads that failed a checksum
+    uint64_t file_opens = 0;     // since the start, like the following
+    uint64_t block_reads = 0;    // by point lookups
+    uint64_t useless_reads = 0;  // of those: the filter let an absent key pass
 };
 
 class TableFiles {
@@ -78,7 +77,7 @@ class TableFiles {
     std::vector<uint64_t> retired_;
     std::atomic<uint64_t> kept_below_{0};
     std::atomic<int64_t> memory_bytes_{0};
-    std::atomic<uint64_t> file_opens_{0}, block_reads_{0}, useless_reads_{0}, damaged_frames_{0};
+    std::atomic<uint64_t> file_opens_{0}, block_reads_{0}, useless_reads_{0};
 };
 
 }  // namespace torc

@@ -59,9 +59,7 @@ std::string without_repeated_names(std::string_view object) {
 
 void append_code_point(std::string& out, uint32_t code) {
     if (code < 0x80) return append_json_escaped(out, std::string(1, static_cast<char>(code)));
-    const unsigned following = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-    out += static_cast<char>(0xff80U >> following | code >> (6 * following));
-    for (unsigned i = following; i-- > 0;) out += static_cast<char>(0x80 | (code >> (6 * i) & 0x3f));
+    append_utf8(out, code);
 }
 
 /// A decimal fraction of up to 15 digits is the shortest text of its double, unless it ends with a zero or is

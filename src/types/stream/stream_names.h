@@ -13,8 +13,6 @@
 
 namespace torc::stream_names {
 
-inline constexpr size_t kMaxSizeBytes = 10;
-
 /// The number of the set that these words have, which are names and values in turn.
 std::optional<size_t> find(std::string_view sets, std::span<const std::string_view> words);
 /// Returns the new set's number, or nothing if the limits are reached.
