@@ -8,10 +8,10 @@
 
 namespace torc {
 
-/// All lines but the first, unless there are more bytes than `most`.
-[[gnu::always_inline]] inline void prefetch_rest(std::string_view bytes, size_t most = 2048) {
+/// All lines but the first, unless there are more bytes than `max_bytes`.
+[[gnu::always_inline]] inline void prefetch_rest(std::string_view bytes, size_t max_bytes = 2048) {
     constexpr size_t kLine = 64;
-    if (bytes.size() > most) return;
+    if (bytes.size() > max_bytes) return;
     for (size_t at = kLine / 2; at < bytes.size(); at += kLine) __builtin_prefetch(bytes.data() + at);
 }
 

@@ -18,7 +18,7 @@
 namespace torc {
 
 struct Lookahead {
-    static constexpr unsigned kMostRounds = 4;
+    static constexpr unsigned kMaxRounds = 4;
 
     Args args;
     ValueType type;           // of the value, which may be the wrong one for the command

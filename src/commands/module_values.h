@@ -29,8 +29,7 @@ inline std::string whole_bytes(std::string_view record, PageSet* pages) {
 inline void put_module_value(Keyspace& keys, std::string_view key, std::string_view bytes,
                              int64_t expire_at_ms) {
     const ValueType type = type_by_layout(bytes);
-    PageSet* const pages =
-        bytes.size() > LargeString::kMostInRecord ? pages_of_value(keys, key, {}) : nullptr;
+    PageSet* const pages = bytes.size() > LargeString::kMaxInRecord ? pages_of_value(keys, key, {}) : nullptr;
     if (pages == nullptr) return keys.put(key, type, bytes, expire_at_ms);
     LargeString paged = LargeString::of_type(*pages, type);
     paged.write(0, bytes);

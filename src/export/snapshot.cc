@@ -10,7 +10,7 @@ namespace torc {
 namespace {
 
 /// keep() buffers values up to this size. Beyond it, the thread that changes a key writes them itself.
-constexpr size_t kMostKeptBytes = 64 << 20;
+constexpr size_t kMaxKeptBytes = 64 << 20;
 
 }  // namespace
 
@@ -204,7 +204,7 @@ void Snapshot::keep(DbId physical, const KeyRef& key) {
     std::unique_lock lock(mutex_);
     kept_bytes_ += dumped->payload.size();
     kept_.push_back({db, std::string(key.bytes), std::move(*dumped)});
-    const bool is_full = kept_bytes_ > kMostKeptBytes;
+    const bool is_full = kept_bytes_ > kMaxKeptBytes;
     lock.unlock();
     if (is_full) write_kept();
 }

@@ -41,7 +41,7 @@ class CollectionSender {
     }
 
     void send_elements(std::string_view command, const RestoredValue& value) {
-        constexpr size_t kMostWords = 1000, kMostWordBytes = 256 << 10;
+        constexpr size_t kMaxWords = 1000, kMaxWordBytes = 256 << 10;
         const size_t per_element = value.type == ValueType::hash ? 2 : 1;
         const size_t count = value.elements.size() / per_element;
         std::vector<std::string_view> words = {command, key_};
@@ -52,7 +52,7 @@ class CollectionSender {
                 words.emplace_back(scores.emplace_back(fmt::to_string(value.scores[index])));
             for (size_t i = 0; i < per_element; ++i)
                 bytes += words.emplace_back(value.elements[index * per_element + i]).size();
-            if (++added < count && words.size() < kMostWords && bytes < kMostWordBytes) return;
+            if (++added < count && words.size() < kMaxWords && bytes < kMaxWordBytes) return;
             send(words);
             words.resize(2);
             scores.clear();
@@ -161,13 +161,13 @@ bool has_stream_state_command(const CommandSink& run, std::string_view key) {
 
 std::optional<LargeCollection> large_collection_in(std::string_view payload, std::string_view key,
                                                    const CommandSink& run) {
-    constexpr size_t kLeastBytes = 1 << 20, kBytesPerElement = 32;
+    constexpr size_t kMinBytes = 1 << 20, kBytesPerElement = 32;
     if (payload.size() < kMinLargePayload) return std::nullopt;
     auto value = read_payload(payload);
     if (!value || value->type == ValueType::string || is_module_type(value->type)) return std::nullopt;
     size_t bytes = value->bytes.size();
     for (const std::string& element : value->elements) bytes += element.size() + kBytesPerElement;
-    if (bytes < kLeastBytes) return std::nullopt;
+    if (bytes < kMinBytes) return std::nullopt;
     const bool may_set_state = value->type == ValueType::stream && has_stream_state_command(run, key);
     return LargeCollection{*std::move(value), may_set_state};
 }

@@ -283,7 +283,7 @@ void StoreKeyspace::set_expiry(std::string_view key, int64_t at_ms) {
         return put(key, ValueType::hash, std::string(found->value()), at_ms);
     // An expiry that is changed once is likely to be changed again, and each change would log the whole string.
     if (found->type() == ValueType::string && found->has_expiry() &&
-        found->value_size() > LargeString::kMostBesideExpiry && run_.store.log_enabled())
+        found->value_size() > LargeString::kMaxBesideExpiry && run_.store.log_enabled())
         return put(key, kLargeString, LargeString::store_in_one_page(*pages(key, {}), found->value()), at_ms);
     keep_past(at);
     const bool edited = found->edited();

@@ -145,7 +145,7 @@ class PageOverlay::Set final : public PageSet {
         copy_of(change).clear();
     }
 
-    uint64_t luck() override {
+    uint64_t random_seed() override {
         if (overlay_.luck == 0) overlay_.luck = thread_rng().next() | 1;
         return overlay_.luck;
     }

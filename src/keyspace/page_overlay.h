@@ -42,7 +42,7 @@ class PageOverlay {
         bool is_skipped = false;     // while prefetching: PageIsCold is thrown, and nothing is `wanted`
     };
     Cold cold;
-    /// The command's random seed (PageSet::luck()), or 0 until it is needed.
+    /// The command's random seed (PageSet::random_seed()), or 0 until it is needed.
     uint64_t luck = 0;
     /// Told before a page changes; may be null.
     PageSnapshots* snapshots = nullptr;

@@ -14,8 +14,8 @@ constexpr size_t kPieceBytes = 256 * 1024;
 
 }  // namespace
 
-void RdbWriter::pass_on(size_t at_least) {
-    if (buffer_.size() < at_least || !state_) return;
+void RdbWriter::pass_on(size_t min_bytes) {
+    if (buffer_.size() < min_bytes || !state_) return;
     checksum_ = crc64(buffer_, checksum_);
     state_ = sink_(buffer_);
     bytes_ += buffer_.size();

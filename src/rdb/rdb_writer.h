@@ -38,7 +38,7 @@ class RdbWriter {
 
   private:
     void add_aux_field(std::string_view name, std::string_view value);
-    void pass_on(size_t at_least);
+    void pass_on(size_t min_bytes);
 
     Sink sink_;
     Result<void> state_;

@@ -150,11 +150,11 @@ class NodeReader {
         return element ? std::optional(std::string(*element)) : std::nullopt;
     }
     /// Fails if the number is missing or above the limit.
-    uint64_t count(uint64_t most) { return static_cast<uint64_t>(number(0, static_cast<int64_t>(most))); }
-    int64_t number(int64_t least = INT64_MIN, int64_t most = INT64_MAX) {
+    uint64_t count(uint64_t max) { return static_cast<uint64_t>(number(0, static_cast<int64_t>(max))); }
+    int64_t number(int64_t min = INT64_MIN, int64_t max = INT64_MAX) {
         const auto element = in_.next();
         const auto value = element ? parse_integer(*element) : std::nullopt;
-        if (value && *value >= least && *value <= most) return *value;
+        if (value && *value >= min && *value <= max) return *value;
         failed_ = true;
         return 0;
     }
@@ -177,9 +177,9 @@ class NodeReader {
 
 bool read_node(StreamId first, std::string_view bytes, StreamValue& stream) {
     NodeReader in(bytes);
-    const uint64_t most = bytes.size();  // an element takes two bytes or more
-    const uint64_t entries = in.count(most), deleted = in.count(most);
-    const std::vector<std::string> names = in.texts(in.count(most));
+    const uint64_t max = bytes.size();  // an element takes two bytes or more
+    const uint64_t entries = in.count(max), deleted = in.count(max);
+    const std::vector<std::string> names = in.texts(in.count(max));
     in.number(0, 0);
     for (uint64_t i = 0; i < entries + deleted && !in.failed(); ++i) {
         const int64_t flags = in.number(0, kDeleted | kSameFields);
@@ -187,7 +187,7 @@ bool read_node(StreamId first, std::string_view bytes, StreamValue& stream) {
                           first.sequence + static_cast<uint64_t>(in.number())};
         std::vector<std::string> words;
         if ((flags & kSameFields) == 0) {
-            words = in.texts(2 * in.count(most));
+            words = in.texts(2 * in.count(max));
         } else {
             std::vector<std::string> values = in.texts(names.size());
             if (in.failed()) return false;
@@ -277,8 +277,8 @@ bool read_stream_groups(PayloadReader& in, PayloadType type, StreamValue& stream
 
 /// `has_hashes`: the message ids are hashes, as in Torc's extras.
 std::optional<ProducerRecord> read_producer_record(PayloadReader& in, bool has_hashes) {
-    const auto number = [&in](uint64_t least, uint64_t most) {
-        return static_cast<int64_t>(std::clamp(in.length(), least, most));
+    const auto number = [&in](uint64_t min, uint64_t max) {
+        return static_cast<int64_t>(std::clamp(in.length(), min, max));
     };
     ProducerRecord record;
     record.settings.duration_s = number(1, INT32_MAX);

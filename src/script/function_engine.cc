@@ -6,7 +6,7 @@
 
 namespace torc {
 
-FunctionEngine::FunctionEngine(size_t most_bytes) : machine_(most_bytes, ScriptKind::function) {}
+FunctionEngine::FunctionEngine(size_t max_bytes) : machine_(max_bytes, ScriptKind::function) {}
 
 Result<std::vector<RegisteredFunction>> FunctionEngine::load(std::string_view code, ScriptHost& host) {
     if (const auto why = machine_.compile(code, "@user_function"))

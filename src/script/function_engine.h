@@ -18,7 +18,7 @@ namespace torc {
 
 class FunctionEngine {
   public:
-    explicit FunctionEngine(size_t most_bytes);
+    explicit FunctionEngine(size_t max_bytes);
 
     /// The shebang line must have been blanked. An error's message is a whole reply. `host` is used only for
     /// the timeout and for logging.

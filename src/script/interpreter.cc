@@ -9,7 +9,7 @@ RegistryPlace compiled_scripts;
 
 }  // namespace
 
-Interpreter::Interpreter(size_t most_bytes) : machine_(most_bytes, ScriptKind::script) {
+Interpreter::Interpreter(size_t max_bytes) : machine_(max_bytes, ScriptKind::script) {
     clear();
 }
 

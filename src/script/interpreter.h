@@ -16,7 +16,7 @@ namespace torc {
 
 class Interpreter {
   public:
-    explicit Interpreter(size_t most_bytes);
+    explicit Interpreter(size_t max_bytes);
 
     /// Compiles a script under its SHA-1. On failure it returns the error in Redis' wording.
     std::optional<std::string> load(std::string_view name, std::string_view source);

@@ -59,8 +59,8 @@ int describe_error(lua_State* lua) {
 
 }  // namespace
 
-LuaMachine::LuaMachine(size_t most_bytes, ScriptKind kind)
-    : memory_(most_bytes), lua_(lua_newstate(ScriptMemory::allocate, &memory_)) {
+LuaMachine::LuaMachine(size_t max_bytes, ScriptKind kind)
+    : memory_(max_bytes), lua_(lua_newstate(ScriptMemory::allocate, &memory_)) {
     TORC_CHECK(lua_ != nullptr);
     check_string_hashing(lua_);
     lua_atpanic(lua_, [](lua_State*) -> int { throw UnprotectedLuaError(); });

@@ -18,7 +18,7 @@ namespace torc {
 
 class LuaMachine {
   public:
-    LuaMachine(size_t most_bytes, ScriptKind kind);
+    LuaMachine(size_t max_bytes, ScriptKind kind);
     ~LuaMachine();
     LuaMachine(const LuaMachine&) = delete;
     LuaMachine& operator=(const LuaMachine&) = delete;

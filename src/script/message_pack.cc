@@ -243,9 +243,9 @@ class Unpacker {
     size_t left_;
 };
 
-/// Decodes up to `most` values from `offset` on, or all for 0. With a limit, the first result is the next
-/// offset, or -1 at the end.
-int unpack_from(lua_State* lua, size_t most, lua_Integer offset) {
+/// Decodes up to `max_count` values from `offset` on, or all for 0. With a limit, the first result is the
+/// next offset, or -1 at the end.
+int unpack_from(lua_State* lua, size_t max_count, lua_Integer offset) {
     size_t size = 0;
     const char* const bytes = luaL_checklstring(lua, 1, &size);
     if (offset < 0 || static_cast<size_t>(offset) > size)
@@ -253,10 +253,10 @@ int unpack_from(lua_State* lua, size_t most, lua_Integer offset) {
                           static_cast<int>(size));
     Unpacker unpacker(lua, bytes + offset, size - static_cast<size_t>(offset));
     lua_settop(lua, 1);
-    if (most != 0) lua_pushinteger(lua, 0);
+    if (max_count != 0) lua_pushinteger(lua, 0);
     size_t count = 0;
-    for (; unpacker.left() != 0 && (most == 0 || count < most); ++count) unpacker.push();
-    if (most == 0) return static_cast<int>(count);
+    for (; unpacker.left() != 0 && (max_count == 0 || count < max_count); ++count) unpacker.push();
+    if (max_count == 0) return static_cast<int>(count);
     lua_pushinteger(lua, unpacker.left() == 0 ? -1 : static_cast<lua_Integer>(size - unpacker.left()));
     lua_replace(lua, 2);
     return static_cast<int>(count) + 1;
@@ -269,12 +269,12 @@ int unpack_one(lua_State* lua) {
     return unpack_from(lua, 1, luaL_optinteger(lua, 2, 0));
 }
 int unpack_limit(lua_State* lua) {
-    const lua_Integer most = luaL_checkinteger(lua, 2);
+    const lua_Integer max_count = luaL_checkinteger(lua, 2);
     const lua_Integer offset = luaL_optinteger(lua, 3, 0);
-    if (most < 0)
+    if (max_count < 0)
         return luaL_error(lua, "Invalid request to unpack with offset of %d and limit of %d.",
                           static_cast<int>(offset), static_cast<int>(lua_objlen(lua, 1)));
-    return unpack_from(lua, static_cast<size_t>(most), offset);
+    return unpack_from(lua, static_cast<size_t>(max_count), offset);
 }
 
 }  // namespace

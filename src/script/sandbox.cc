@@ -159,8 +159,8 @@ int protected_call(lua_State* lua) {
 
 /// As Lua's math.random, with a generator for each interpreter.
 int random_number(lua_State* lua) {
-    constexpr double kMost = 2147483647;
-    const double part = static_cast<double>(nrand48(state_of(lua).random) % 2147483647) / kMost;
+    constexpr double kMax = 2147483647;
+    const double part = static_cast<double>(nrand48(state_of(lua).random) % 2147483647) / kMax;
     const int given = lua_gettop(lua);
     if (given == 0) {
         lua_pushnumber(lua, part);

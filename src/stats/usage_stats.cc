@@ -34,9 +34,9 @@ void UsageStats::configure(const Config& config) {
         const int64_t value = std::stoll(config.text(name));
         return value < 0 ? SIZE_MAX : static_cast<size_t>(value);
     };
-    requests_.least_bytes = number("commandlog-request-larger-than");
+    requests_.min_bytes = number("commandlog-request-larger-than");
     requests_.max_length = number("commandlog-large-request-max-len");
-    replies_.least_bytes = number("commandlog-reply-larger-than");
+    replies_.min_bytes = number("commandlog-reply-larger-than");
     replies_.max_length = number("commandlog-large-reply-max-len");
 
     const std::string metrics =
@@ -54,13 +54,13 @@ void UsageStats::configure(const Config& config) {
 
 void UsageStats::update_min_bytes() {
     const std::lock_guard guard(mutex_);
-    least_bytes_ = wants_keys() ? 0 : std::min(requests_.least_bytes.load(), replies_.least_bytes.load());
+    min_bytes_ = wants_keys() ? 0 : std::min(requests_.min_bytes.load(), replies_.min_bytes.load());
 }
 
 void UsageStats::record_sizes(const MeasuredCommand& command, const ClientState& client, int64_t now_ms) {
     if ((command.spec.flags & kSkipSlowlog) != 0) return;
     const auto add_if_large = [&](SizeLog& log, size_t bytes) {
-        if (bytes == 0 || bytes < log.least_bytes.load(std::memory_order_relaxed)) return;
+        if (bytes == 0 || bytes < log.min_bytes.load(std::memory_order_relaxed)) return;
         log.entries.add(ShownWords(command.spec, command.args), static_cast<int64_t>(bytes), now_ms / 1000,
                         client.address, client.name, log.max_length.load());
     };

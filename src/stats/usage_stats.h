@@ -1,5 +1,5 @@
 // Records commands for HOTKEYS, CLUSTER SLOT-STATS and COMMANDLOG's two logs of sizes. The dispatcher
-// compares a bound on each command's size with least_bytes(), and calls nothing else unless the command
+// compares a bound on each command's size with min_bytes(), and calls nothing else unless the command
 // reaches that.
 //
 // Thread rule: any thread, but an I/O thread passes its own number.
@@ -50,7 +50,7 @@ class UsageStats final : public UsageView {
     void configure(const Config& config);
 
     /// A command whose request and reply are both smaller needn't be recorded. 0 while wants_keys().
-    size_t least_bytes() const { return least_bytes_.load(std::memory_order_relaxed); }
+    size_t min_bytes() const { return min_bytes_.load(std::memory_order_relaxed); }
     bool wants_keys() const { return hot_keys_.is_active() || slot_cpu_.load() || slot_net_.load(); }
     /// On the client's thread.
     void record_sizes(const MeasuredCommand& command, const ClientState& client, int64_t now_ms);
@@ -69,14 +69,14 @@ class UsageStats final : public UsageView {
   private:
     struct SizeLog {
         SlowLog entries;
-        std::atomic<size_t> least_bytes{SIZE_MAX}, max_length{0};
+        std::atomic<size_t> min_bytes{SIZE_MAX}, max_length{0};
     };
     struct SlotCounters {
         std::atomic<uint64_t> ns{0}, bytes_in{0}, bytes_out{0};
     };
     void update_min_bytes();
 
-    alignas(64) std::atomic<size_t> least_bytes_{SIZE_MAX};
+    alignas(64) std::atomic<size_t> min_bytes_{SIZE_MAX};
     std::atomic<bool> slot_cpu_{false}, slot_net_{false};
     /// Made before either of those is first set, and kept from then on.
     std::unique_ptr<std::array<SlotCounters, kSlots>> slots_;

@@ -31,7 +31,7 @@ namespace backup_cc {
 
 constexpr int64_t kDefaultEveryMs = 60'000, kDefaultBytesPerSecond = 100 << 20;
 
-struct Wish {
+struct Options {
     std::string directory, user;
     std::vector<std::string> from;
     ServerOptions server;
@@ -50,47 +50,48 @@ CommandLine::Setter duration_option(std::string name, std::optional<int64_t>& in
     };
 }
 
-Result<void> check_wish(const Wish& wish) {
-    const bool copies = !wish.from.empty();
-    if (wish.directory.empty()) return usage_error("missing backup directory");
-    if ((wish.lists || wish.verifies) && (copies || wish.keep_ms || wish.lists == wish.verifies))
+Result<void> check_options(const Options& options) {
+    const bool copies = !options.from.empty();
+    if (options.directory.empty()) return usage_error("missing backup directory");
+    if ((options.lists || options.verifies) &&
+        (copies || options.keep_ms || options.lists == options.verifies))
         return usage_error("--list and --verify take no other option");
-    if (!copies && (wish.follows || wish.bytes_per_second || !wish.user.empty()))
+    if (!copies && (options.follows || options.bytes_per_second || !options.user.empty()))
         return usage_error("--follow, --rate and --user need --from");
-    if (!copies && !wish.lists && !wish.verifies && !wish.keep_ms)
+    if (!copies && !options.lists && !options.verifies && !options.keep_ms)
         return usage_error("missing --from, --list, --verify or --keep");
-    if (wish.every_ms && !wish.follows) return usage_error("--every needs --follow");
-    return wish.server.check_use();
+    if (options.every_ms && !options.follows) return usage_error("--every needs --follow");
+    return options.server.check_use();
 }
 
-Result<void> parse_wish(const std::vector<std::string>& arguments, Wish& wish) {
+Result<void> parse_options(const std::vector<std::string>& arguments, Options& options) {
     CommandLine line = torc_command_line();
-    line.option("--from", [&wish](const std::string& list) -> Result<void> {
+    line.option("--from", [&options](const std::string& list) -> Result<void> {
         for (size_t at = 0, end = 0; end != std::string::npos; at = end + 1) {
             end = list.find(',', at);
-            wish.from.push_back(list.substr(at, end - at));
+            options.from.push_back(list.substr(at, end - at));
         }
         return {};
     });
-    line.option("--user", wish.user);
-    line.flag("--list", wish.lists);
-    line.flag("--verify", wish.verifies);
-    line.flag("--follow", wish.follows);
-    line.option("--every", duration_option("--every", wish.every_ms));
-    line.option("--keep", duration_option("--keep", wish.keep_ms));
-    line.option("--rate", [&wish](const std::string& value) -> Result<void> {
+    line.option("--user", options.user);
+    line.flag("--list", options.lists);
+    line.flag("--verify", options.verifies);
+    line.flag("--follow", options.follows);
+    line.option("--every", duration_option("--every", options.every_ms));
+    line.option("--keep", duration_option("--keep", options.keep_ms));
+    line.option("--rate", [&options](const std::string& value) -> Result<void> {
         int64_t bytes = 0;
         if (!parse_memory(value, bytes))
             return usage_error("--rate takes bytes per second, such as 50mb, or 0");
-        wish.bytes_per_second = bytes;
+        options.bytes_per_second = bytes;
         return {};
     });
-    wish.server.add_to(line);
+    options.server.add_to(line);
     const auto operand = parse_operand(line, arguments);
     if (!operand) return fail(operand.error());
-    wish.directory = *operand;
-    while (wish.directory.size() > 1 && wish.directory.ends_with('/')) wish.directory.pop_back();
-    return check_wish(wish);
+    options.directory = *operand;
+    while (options.directory.size() > 1 && options.directory.ends_with('/')) options.directory.pop_back();
+    return check_options(options);
 }
 
 std::string megabytes(uint64_t bytes) {
@@ -141,13 +142,14 @@ void print_nodes(const Catalog& catalog) {
                    entry->address, iso_time(entry->chain.until_ms));
 }
 
-Result<int> inspect(const Wish& wish) {
-    const auto catalog = load_catalog(posix_disk(), wish.directory);
+Result<int> inspect(const Options& options) {
+    const auto catalog = load_catalog(posix_disk(), options.directory);
     if (!catalog) return fail(catalog.error());
     Progress progress("verify");
-    const BackupFindings findings = check_backup(
-        posix_disk(), wish.directory, *catalog, wish.verifies ? CheckDepth::contents : CheckDepth::sizes,
-        [&progress](uint64_t done, uint64_t total) { progress.show(done, total); });
+    const BackupFindings findings =
+        check_backup(posix_disk(), options.directory, *catalog,
+                     options.verifies ? CheckDepth::contents : CheckDepth::sizes,
+                     [&progress](uint64_t done, uint64_t total) { progress.show(done, total); });
     progress.wipe();
     const std::vector<TimeWindow> windows = restorable_windows(findings.intact);
     for (const std::string& problem : findings.problems) fmt::print("{}\n", problem);
@@ -159,8 +161,8 @@ Result<int> inspect(const Wish& wish) {
     print_windows(windows);
     const std::string verdict = !findings.problems.empty()
                                     ? fmt::format(", {} DAMAGED", findings.problems.size())
-                                : wish.verifies ? ", all intact"
-                                                : "";
+                                : options.verifies ? ", all intact"
+                                                   : "";
     fmt::print("{} files, {}{}\n", findings.files, megabytes(findings.bytes), verdict);
     return findings.problems.empty() && !windows.empty() ? 0 : kExitDamaged;
 }
@@ -216,18 +218,18 @@ void print_summary(const BackupSummary& summary) {
 }
 
 /// After a first success, errors are only reported: the servers may be restarting.
-Result<int> run_backups(const Wish& wish, BackupWriter& writer, Progress& progress) {
+Result<int> run_backups(const Options& options, BackupWriter& writer, Progress& progress) {
     for (bool is_first = true;; is_first = false) {
         const int64_t next_ns =
-            system_clock().monotonic_ns() + wish.every_ms.value_or(kDefaultEveryMs) * 1'000'000;
-        const auto summary = writer.run(wish.keep_ms);
+            system_clock().monotonic_ns() + options.every_ms.value_or(kDefaultEveryMs) * 1'000'000;
+        const auto summary = writer.run(options.keep_ms);
         progress.wipe();
         if (summary) print_summary(*summary);
         if (!summary && is_first && is_stopped)
             return fail(ErrorKind::refused, "interrupted; run the same command to continue");
         if (!summary && is_first) return fail(summary.error());
         if (!summary && !is_stopped) report_failure("backup", summary.error());
-        if (!wish.follows) return summary->has_damage ? kExitDamaged : 0;
+        if (!options.follows) return summary->has_damage ? kExitDamaged : 0;
         while (!is_stopped && system_clock().monotonic_ns() < next_ns) {
             std::this_thread::sleep_for(std::chrono::milliseconds(50));
             writer.keep_alive();
@@ -236,35 +238,36 @@ Result<int> run_backups(const Wish& wish, BackupWriter& writer, Progress& progre
     }
 }
 
-Result<int> write(const Wish& wish) {
+Result<int> write(const Options& options) {
     Progress progress("backup");
-    CopyContext context{posix_disk(), system_clock(), wish.directory, {}, {wish.user, ""}};
-    for (const std::string& from : wish.from) {
-        const auto address = wish.server.address(from);
+    CopyContext context{posix_disk(), system_clock(), options.directory, {}, {options.user, ""}};
+    for (const std::string& from : options.from) {
+        const auto address = options.server.address(from);
         if (!address) return fail(address.error());
         context.seeds.push_back(*address);
     }
     if (const char* password = std::getenv("REDISCLI_AUTH")) context.login.password = password;
-    context.bytes_per_second = static_cast<uint64_t>(wish.bytes_per_second.value_or(kDefaultBytesPerSecond));
+    context.bytes_per_second =
+        static_cast<uint64_t>(options.bytes_per_second.value_or(kDefaultBytesPerSecond));
     context.stop = &is_stopped;
     context.on_progress = [&progress](uint64_t done, uint64_t total) { progress.show(done, total); };
     context.on_warning = [&progress](const std::string& warning) {
         progress.wipe();
         fmt::print(stderr, "torc backup: {}\n", warning);
     };
-    if (wish.from.empty())
-        if (const auto catalog = load_catalog(posix_disk(), wish.directory); !catalog)
+    if (options.from.empty())
+        if (const auto catalog = load_catalog(posix_disk(), options.directory); !catalog)
             return fail(catalog.error());
-    restrict_new_files(wish.directory);
-    restrict_old_folders(wish.directory);
+    restrict_new_files(options.directory);
+    restrict_old_folders(options.directory);
     const auto writer = BackupWriter::open(context);
     if (!writer) return fail(writer.error());
-    if (!wish.from.empty()) {
+    if (!options.from.empty()) {
         stop_at_signals();
         if (context.bytes_per_second != 0) yield_to_other_programs();
-        return run_backups(wish, **writer, progress);
+        return run_backups(options, **writer, progress);
     }
-    const auto removed = (*writer)->prune(system_clock().wall_ms() - wish.keep_ms.value_or(0));
+    const auto removed = (*writer)->prune(system_clock().wall_ms() - options.keep_ms.value_or(0));
     if (!removed) return fail(removed.error());
     fmt::print("{} removed\n", megabytes(*removed));
     return 0;
@@ -274,11 +277,11 @@ Result<int> write(const Wish& wish) {
 }  // namespace
 
 int run_backup(const std::vector<std::string>& arguments) {
-    backup_cc::Wish wish;
-    if (const auto parsed = backup_cc::parse_wish(arguments, wish); !parsed)
+    backup_cc::Options options;
+    if (const auto parsed = backup_cc::parse_options(arguments, options); !parsed)
         return report_failure("backup", parsed.error());
-    return exit_code_of("backup",
-                        wish.lists || wish.verifies ? backup_cc::inspect(wish) : backup_cc::write(wish));
+    return exit_code_of("backup", options.lists || options.verifies ? backup_cc::inspect(options)
+                                                                    : backup_cc::write(options));
 }
 
 }  // namespace torc

@@ -34,13 +34,13 @@ std::string usual_server() {
     return ::access(beside.c_str(), X_OK) == 0 ? beside : "torc-server";
 }
 
-Result<void> set_number(const std::string& name, const std::string& text, double& into, double least,
-                        double most) {
+Result<void> set_number(const std::string& name, const std::string& text, double& into, double min,
+                        double max) {
     char* end = nullptr;
     const double value = std::strtod(text.c_str(), &end);
-    if (text.empty() || *end != '\0' || !(value >= least && value <= most))
+    if (text.empty() || *end != '\0' || !(value >= min && value <= max))
         return fail(ErrorKind::invalid,
-                    fmt::format("{} {}: a number from {} to {} is needed", name, text, least, most));
+                    fmt::format("{} {}: a number from {} to {} is needed", name, text, min, max));
     into = value;
     return {};
 }

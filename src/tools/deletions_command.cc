@@ -23,8 +23,8 @@ void add_query_options(CommandLine& line, DeletionQuery& query) {
         return {};
     });
     line.option("--min-keys", [&query](const std::string& text) -> Result<void> {
-        query.least_keys = parse_digits(text).value_or(0);
-        if (query.least_keys != 0) return {};
+        query.min_keys = parse_digits(text).value_or(0);
+        if (query.min_keys != 0) return {};
         return usage_error("--min-keys takes a number from 1 on");
     });
 }
@@ -49,8 +49,7 @@ Result<int> print_deletions(const std::vector<std::string>& arguments) {
         fmt::print("{}  {}; the moment before: --at lsn:{}\n", time_text(deletion.at_ms),
                    deletion.description, deletion.before);
     if (listed->empty())
-        fmt::print("No flush, and no deletion of {} keys or more; --min-keys lowers that\n",
-                   query.least_keys);
+        fmt::print("No flush, and no deletion of {} keys or more; --min-keys lowers that\n", query.min_keys);
     return 0;
 }
 

@@ -35,22 +35,22 @@ struct ExportOptions {
 };
 
 Result<ExportOptions> parse_export_options(const std::vector<std::string>& arguments) {
-    ExportOptions wish;
+    ExportOptions options;
     CommandLine line = torc_command_line();
-    line.option("--from", wish.from);
-    line.option("--user", wish.user);
+    line.option("--from", options.from);
+    line.option("--user", options.user);
     line.option("--field-expiry", [&](const std::string& value) -> Result<void> {
         if (value != "drop" && value != "keep") return usage_error("--field-expiry takes drop or keep");
-        wish.field_expiry = value == "drop" ? FieldExpiry::drop : FieldExpiry::keep;
+        options.field_expiry = value == "drop" ? FieldExpiry::drop : FieldExpiry::keep;
         return {};
     });
-    wish.server.add_to(line);
+    options.server.add_to(line);
     const auto operand = parse_operand(line, arguments);
     if (!operand) return fail(operand.error());
-    wish.path = *operand;
-    if (auto used = wish.server.check_use(); !used) return fail(used.error());
-    if (wish.path.empty()) return usage_error("missing output file");
-    return wish;
+    options.path = *operand;
+    if (auto used = options.server.check_use(); !used) return fail(used.error());
+    if (options.path.empty()) return usage_error("missing output file");
+    return options;
 }
 
 struct Contents {
@@ -93,26 +93,26 @@ Result<Contents> look_at(const std::string& path, RdbWriter* copy, FieldExpiry f
 }
 
 /// Writes the final file from a draft that has hashes whose fields expire.
-Result<void> convert_field_expiry(const ExportOptions& wish, const RdbDraft& fetched,
+Result<void> convert_field_expiry(const ExportOptions& options, const RdbDraft& fetched,
                                   const Contents& contents) {
     const std::string which = fmt::format("{} hashes have fields that expire, such as {:?}",
                                           contents.with_field_expiry, contents.first_with_field_expiry);
-    if (wish.field_expiry == FieldExpiry::refuse)
+    if (options.field_expiry == FieldExpiry::refuse)
         return fail(ErrorKind::refused,
                     which +
                         ", which needs redis-server 7.4 or later: --field-expiry drop exports those "
                         "fields without their expiry, --field-expiry keep with it");
     RdbDraft draft(posix_disk(), fetched.path() + ".new");
-    if (auto begun = draft.begin(wish.path, Readers::owner); !begun) return begun;
+    if (auto begun = draft.begin(options.path, Readers::owner); !begun) return begun;
     RdbWriter out(draft.sink());
-    out.begin(system_clock().wall_ms(), wish.field_expiry == FieldExpiry::keep);
-    if (const auto copied = look_at(fetched.path(), &out, wish.field_expiry); !copied)
+    out.begin(system_clock().wall_ms(), options.field_expiry == FieldExpiry::keep);
+    if (const auto copied = look_at(fetched.path(), &out, options.field_expiry); !copied)
         return fail(copied.error());
     if (auto ended = out.end(); !ended) return ended;
     fmt::print("{}: {}\n", which,
-               wish.field_expiry == FieldExpiry::drop ? "they are exported without their expiry"
-                                                      : "redis-server 7.4 or later is needed");
-    return draft.commit(wish.path);
+               options.field_expiry == FieldExpiry::drop ? "they are exported without their expiry"
+                                                         : "redis-server 7.4 or later is needed");
+    return draft.commit(options.path);
 }
 
 struct Source {
@@ -182,10 +182,10 @@ Result<bool> is_torc_cluster(const Source& server) {
     return info->contains("cluster_enabled:1") && info->contains("# Torc");
 }
 
-Result<void> fetch_from_server(const ExportOptions& wish, RdbDraft& draft) {
-    const auto address = wish.server.address(wish.from);
+Result<void> fetch_from_server(const ExportOptions& options, RdbDraft& draft) {
+    const auto address = options.server.address(options.from);
     if (!address) return fail(address.error());
-    const Source server{*address, wish.user};
+    const Source server{*address, options.user};
     const auto is_cluster = is_torc_cluster(server);
     if (!is_cluster) return fail(is_cluster.error());
     ProgressBar bar("export");
@@ -205,26 +205,26 @@ Result<void> fetch_from_server(const ExportOptions& wish, RdbDraft& draft) {
         [&bar](double part) { bar.show(0.8 + 0.2 * part); });
 }
 
-Result<void> fetch(const ExportOptions& wish, RdbDraft& draft) {
-    if (posix_disk().exists(wish.from)) {
-        if (const auto lock = lock_at_rest(wish.from); !lock) return fail(lock.error());
+Result<void> fetch(const ExportOptions& options, RdbDraft& draft) {
+    if (posix_disk().exists(options.from)) {
+        if (const auto lock = lock_at_rest(options.from); !lock) return fail(lock.error());
         ProgressBar bar("export");
         RdbWriter out(draft.sink());
         const auto report =
-            export_directory(posix_disk(), wish.from, out, [&bar](double part) { bar.show(part); });
+            export_directory(posix_disk(), options.from, out, [&bar](double part) { bar.show(part); });
         return report ? Result<void>() : fail(report.error());
     }
-    return fetch_from_server(wish, draft);
+    return fetch_from_server(options, draft);
 }
 
-Result<int> export_file(const ExportOptions& wish) {
-    RdbDraft draft(posix_disk(), wish.path + ".part");
-    if (const auto begun = draft.begin(wish.path, Readers::owner); !begun) return fail(begun.error());
-    if (const auto fetched = fetch(wish, draft); !fetched) return fail(fetched.error());
+Result<int> export_file(const ExportOptions& options) {
+    RdbDraft draft(posix_disk(), options.path + ".part");
+    if (const auto begun = draft.begin(options.path, Readers::owner); !begun) return fail(begun.error());
+    if (const auto fetched = fetch(options, draft); !fetched) return fail(fetched.error());
     const auto found = look_at(draft.path(), nullptr, FieldExpiry::keep);
     if (!found) return fail(found.error());
-    const auto committed =
-        found->with_field_expiry == 0 ? draft.commit(wish.path) : convert_field_expiry(wish, draft, *found);
+    const auto committed = found->with_field_expiry == 0 ? draft.commit(options.path)
+                                                         : convert_field_expiry(options, draft, *found);
     if (!committed) return fail(committed.error());
     fmt::print("{} keys, {} libraries of functions\n", found->keys, found->functions);
     if (found->unreadable == 0) return 0;
@@ -235,8 +235,8 @@ Result<int> export_file(const ExportOptions& wish) {
 }  // namespace
 
 int run_export(const std::vector<std::string>& arguments) {
-    const auto wish = parse_export_options(arguments);
-    return exit_code_of("export", wish ? export_file(*wish) : Result<int>(fail(wish.error())));
+    const auto options = parse_export_options(arguments);
+    return exit_code_of("export", options ? export_file(*options) : Result<int>(fail(options.error())));
 }
 
 }  // namespace torc

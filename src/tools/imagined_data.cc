@@ -17,9 +17,9 @@ constexpr std::string_view kExpected =
     "string, hash, "
     "list, set, zset or stream";
 
-bool read_number(std::string_view text, uint64_t most, uint64_t& into) {
+bool read_number(std::string_view text, uint64_t max, uint64_t& into) {
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), into);
-    return error == std::errc() && end == text.data() + text.size() && into <= most;
+    return error == std::errc() && end == text.data() + text.size() && into <= max;
 }
 
 bool set_figure(ImaginedKeys& keys, std::string_view name, std::string_view value) {

@@ -80,9 +80,9 @@ void RestoreCommand::add_options(CommandLine& line) {
     line.flag("--allow-earlier", allows_earlier_);
     line.flag("--skip-damaged", skips_damaged_);
     line.option("--memory", [this](const std::string& text) -> Result<void> {
-        constexpr int64_t kLeastBytes = 16 << 10;  // a smaller number lacks its unit
+        constexpr int64_t kMinBytes = 16 << 10;  // a smaller number lacks its unit
         int64_t bytes = 0;
-        if (!parse_memory(text, bytes) || bytes < kLeastBytes)
+        if (!parse_memory(text, bytes) || bytes < kMinBytes)
             return usage_error("--memory takes a size, such as 256mb");
         memory_bytes_ = static_cast<uint64_t>(bytes);
         return {};

@@ -31,11 +31,11 @@ inline constexpr unsigned kInParts = 1U << 16;
 
 class LargeString {
   public:
-    static constexpr size_t kMostInRecord = 8000;
+    static constexpr size_t kMaxInRecord = 8000;
     static constexpr size_t kPageBytes = 1000;  // with its name and header a record of 1024
 
     /// A longer string leaves its key's record when its expiry is changed.
-    static constexpr size_t kMostBesideExpiry = size_t{16} * 1024;
+    static constexpr size_t kMaxBesideExpiry = size_t{16} * 1024;
 
     /// Stores `bytes` as the only page of the empty `pages`, and returns the record for the key.
     static std::string store_in_one_page(PageSet& pages, std::string_view bytes);

@@ -37,7 +37,7 @@ class SingleChange {
 
     /// False for sets of integers, whose members have no entries.
     bool has_description() const { return is_found() && is_describable_; }
-    size_t most_description_bytes() const { return 1 + 2 * kLongestVarint + sizeof(double) + added_.size(); }
+    size_t max_description_bytes() const { return 1 + 2 * kLongestVarint + sizeof(double) + added_.size(); }
     void describe(ByteWriter& to) const;
 
     struct Place {

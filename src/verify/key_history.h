@@ -21,7 +21,7 @@ enum class Effect : uint8_t {
     unknown,      // never, or once at any time after the request
 };
 
-/// What a client learned about its request.
+/// The outcome of a request, as far as its client knows.
 struct RequestResult {
     Effect effect = Effect::unknown;
     Numbers reply = {};  // if it was applied

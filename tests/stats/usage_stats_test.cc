@@ -58,14 +58,14 @@ TEST_F(UsageStatsTest, HotKeysOfAllThreadsAreMergedUntilTheDurationEnds) {
     configure({});
     options_.duration_ms = 1000;
     ASSERT_TRUE(hot_keys_.start(options_, 5000));
-    EXPECT_EQ(usage_.least_bytes(), 0U);
+    EXPECT_EQ(usage_.min_bytes(), 0U);
     EXPECT_FALSE(hot_keys_.start(options_, 5999));
     EXPECT_FALSE(hot_keys_.reset(5999));
     use(0, {{"a", 1}});
     use(1, {{"b", 2}, {"a", 1}});
     cpu_.user = 0.5;
     usage_.on_timer(6000);
-    EXPECT_EQ(usage_.least_bytes(), 1048576U);
+    EXPECT_EQ(usage_.min_bytes(), 1048576U);
     use(0, {{"late", 1}});
     cpu_.user = 9;
     EXPECT_THAT(report(9000).by_ns, ElementsAre(HotKey{"a", 150}, HotKey{"b", 50}));

@@ -31,7 +31,7 @@ class MapPages final : public PageSet {
         return changes_[page].emplace();
     }
     void erase(PageNumber page) override { changes_[page].reset(); }
-    uint64_t luck() override { return luck_; }
+    uint64_t random_seed() override { return luck_; }
     bool is_at_hand(PageNumber page) override { return changes_.contains(page) || !cold_.contains(page); }
     void fetch_too(PageNumber page) override { ahead_.insert(page); }
 

@@ -18,10 +18,10 @@ namespace torc {
 
 class ByteWriter {
   public:
-    /// `most`: an upper bound of all that will be written.
-    [[gnu::always_inline]] ByteWriter(std::string& to, size_t most) : to_(to) {
+    /// `max_bytes`: an upper bound of all that will be written.
+    [[gnu::always_inline]] ByteWriter(std::string& to, size_t max_bytes) : to_(to) {
         const size_t begin = to.size();
-        resize(to, begin + most);
+        resize(to, begin + max_bytes);
         at_ = to.data() + begin;
     }
     [[gnu::always_inline]] ~ByteWriter() {

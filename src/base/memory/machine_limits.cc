@@ -92,8 +92,8 @@ std::array<uint64_t, 2> limit_numbers(const std::string& path) {
 }
 
 /// A `limit` of 0 is none.
-void tighten_limit(std::optional<uint64_t>& least, uint64_t limit) {
-    if (limit != 0) least = std::min(least.value_or(limit), limit);
+void tighten_limit(std::optional<uint64_t>& lowest, uint64_t limit) {
+    if (limit != 0) lowest = std::min(lowest.value_or(limit), limit);
 }
 
 uint64_t processors_of_quota(uint64_t quota_us, uint64_t period_us) {
@@ -119,29 +119,29 @@ CgroupLimits::CgroupLimits(const std::string& proc_self)
       v1_memory_(cgroup_folders(proc_self, "memory")) {}
 
 std::optional<uint64_t> CgroupLimits::processors() const {
-    std::optional<uint64_t> least;
+    std::optional<uint64_t> lowest;
     for (const std::string& folder : v2_) {
         const auto [quota_us, period_us] = limit_numbers(folder + "/cpu.max");
-        tighten_limit(least, processors_of_quota(quota_us, period_us));
+        tighten_limit(lowest, processors_of_quota(quota_us, period_us));
     }
     for (const std::string& folder : v1_cpu_)
-        tighten_limit(least, processors_of_quota(limit_numbers(folder + "/cpu.cfs_quota_us")[0],
-                                                 limit_numbers(folder + "/cpu.cfs_period_us")[0]));
-    return least;
+        tighten_limit(lowest, processors_of_quota(limit_numbers(folder + "/cpu.cfs_quota_us")[0],
+                                                  limit_numbers(folder + "/cpu.cfs_period_us")[0]));
+    return lowest;
 }
 
 std::optional<uint64_t> CgroupLimits::memory_bytes() const {
     constexpr uint64_t kUnlimitedInV1 = 1ULL << 62;  // or more: 2^63 less a page
-    std::optional<uint64_t> least;
+    std::optional<uint64_t> lowest;
     // Above memory.high the kernel throttles the process, so that memory is of no use either.
     for (const std::string& folder : v2_)
         for (const char* name : {"/memory.max", "/memory.high"})
-            tighten_limit(least, limit_numbers(folder + name)[0]);
+            tighten_limit(lowest, limit_numbers(folder + name)[0]);
     for (const std::string& folder : v1_memory_)
         if (const uint64_t bytes = limit_numbers(folder + "/memory.limit_in_bytes")[0];
             bytes < kUnlimitedInV1)
-            tighten_limit(least, bytes);
-    return least;
+            tighten_limit(lowest, bytes);
+    return lowest;
 }
 
 uint64_t usable_processors() {

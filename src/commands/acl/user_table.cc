@@ -254,7 +254,7 @@ Result<void> UserTable::save(const std::string& path) const {
 
 // ---- what was refused
 
-void UserTable::note(RefusedAccess refused, size_t most) {
+void UserTable::note(RefusedAccess refused, size_t max_count) {
     const std::lock_guard guard(mutex_);
     ++refusal_counts_[refused.reason];
     const auto same = std::ranges::find_if(refused_, [&](const RefusedAccess& old) {
@@ -272,12 +272,12 @@ void UserTable::note(RefusedAccess refused, size_t most) {
     }
     ++refused.count;
     refused_.push_front(std::move(refused));
-    if (refused_.size() > most) refused_.resize(most);
+    if (refused_.size() > max_count) refused_.resize(max_count);
 }
 
-std::vector<RefusedAccess> UserTable::refusals(size_t most) const {
+std::vector<RefusedAccess> UserTable::refusals(size_t max_count) const {
     const std::lock_guard guard(mutex_);
-    const auto count = static_cast<std::ptrdiff_t>(std::min(most, refused_.size()));
+    const auto count = static_cast<std::ptrdiff_t>(std::min(max_count, refused_.size()));
     return {refused_.begin(), refused_.begin() + count};
 }
 

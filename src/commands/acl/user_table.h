@@ -76,8 +76,8 @@ class UserTable {
     std::string lines(std::string_view requirepass) const;
 
     // ---- what was refused
-    void note(RefusedAccess refused, size_t most);
-    std::vector<RefusedAccess> refusals(size_t most) const;
+    void note(RefusedAccess refused, size_t max_count);
+    std::vector<RefusedAccess> refusals(size_t max_count) const;
     void forget_refusals();
     /// Counts the refusals for this reason, including those that ACL LOG has dropped.
     uint64_t refusal_count(const std::string& reason) const;

@@ -110,9 +110,9 @@ Number given_or_configured(const Call& call, std::optional<Number> given, std::s
 }  // namespace
 
 std::optional<BloomOptions> parse_bloom_reserve(Call& call) {
-    constexpr size_t kMostArguments = 7;
+    constexpr size_t kMaxArguments = 7;
     BloomOptions options;
-    if (call.args.size() > kMostArguments)
+    if (call.args.size() > kMaxArguments)
         reply_bloom_arity_error(call);
     else if (const auto error = bloom_options_cc::take_reserve_arguments(call.args, options); !error.empty())
         call.reply.error(error);

@@ -40,9 +40,9 @@ bool put_field(Call& call, HashValue& hash, std::string_view name, std::string_v
     const auto& limits = call.node.config().live;
     const auto max_fields =
         static_cast<uint64_t>(limits.hash_listpack_entries.load(std::memory_order_relaxed));
-    const auto most_bytes =
+    const auto max_bytes =
         static_cast<uint64_t>(limits.hash_listpack_value_bytes.load(std::memory_order_relaxed));
-    if (hash.size() > max_fields || name.size() > most_bytes || value.size() > most_bytes) hash.outgrow();
+    if (hash.size() > max_fields || name.size() > max_bytes || value.size() > max_bytes) hash.outgrow();
     return is_new;
 }
 

@@ -85,7 +85,7 @@ OpenJson::OpenJson(Call& call, std::string_view key, const std::optional<Value>&
       expire_at_ms_(value ? value->expire_at_ms : kNoExpiry),
       document_(value ? value->bytes : std::string_view(),
                 value ? module_pages(call.keys, key, *value) : nullptr,
-                {.most_bytes = max_json_bytes(call),
+                {.max_bytes = max_json_bytes(call),
                  .max_cleanup_bytes = max_json_cleanup_bytes(call),
                  .budget = shared}),
       old_bytes_(document_.stored_bytes()) {

@@ -155,9 +155,9 @@ void lrem(Call& call) {
     auto found = find_list_to_change(call, key);
     if (!found) return;
     if (!found->exists) return call.reply.integer(0);
-    const uint64_t most = *count < 0 ? 0 - static_cast<uint64_t>(*count) : static_cast<uint64_t>(*count);
+    const uint64_t max_count = *count < 0 ? 0 - static_cast<uint64_t>(*count) : static_cast<uint64_t>(*count);
     PageStream stream(found->list.pages(), key);
-    const size_t removed = found->list.remove({call.args[3], most, *count < 0, stream.is_on()});
+    const size_t removed = found->list.remove({call.args[3], max_count, *count < 0, stream.is_on()});
     stream.end();
     if (removed != 0) store_list(call, key, *found, false);
     call.reply.integer(static_cast<int64_t>(removed));
@@ -165,9 +165,9 @@ void lrem(Call& call) {
 
 struct Search {
     int64_t rank = 1;
-    int64_t most = 1;    // matches wanted; 0: all
-    int64_t within = 0;  // elements looked at; 0: all
-    bool many = false;   // COUNT: the reply is an array
+    int64_t max_count = 1;  // matches wanted; 0: all
+    int64_t within = 0;     // elements looked at; 0: all
+    bool many = false;      // COUNT: the reply is an array
 };
 
 std::optional<Search> search_arguments(Call& call) {
@@ -193,7 +193,7 @@ std::optional<Search> search_arguments(Call& call) {
             return call.refuse(count ? "ERR COUNT can't be negative" : "ERR MAXLEN can't be negative");
         } else if (count) {
             search.many = true;
-            search.most = *value;
+            search.max_count = *value;
         } else {
             search.within = *value;
         }
@@ -218,7 +218,7 @@ void lpos(Call& call) {
          ++seen, cursor.next()) {
         if (cursor.element() != call.args[2] || to_skip-- > 0) continue;
         call.reply.integer(backwards ? size - 1 - seen : seen);
-        if (++matches == search->most) break;
+        if (++matches == search->max_count) break;
     }
     if (search->many)
         call.reply.end_deferred_array(mark, static_cast<size_t>(matches));

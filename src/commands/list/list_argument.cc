@@ -25,7 +25,7 @@ PackLimits pack_limits(int64_t setting) {
 }
 
 /// The margin keeps a list that has left its pages from returning with the next push.
-constexpr size_t kFewBytes = ListValue::kMostInRecord - 64;
+constexpr size_t kFewBytes = ListValue::kMaxInRecord - 64;
 
 bool exceeds(const ListValue& list, const PackLimits& limits) {
     if (limits.elements != 0 && list.size() > limits.elements) return true;
@@ -66,7 +66,7 @@ void store_list(Call& call, std::string_view key, FoundList& found, bool grown) 
         found.list.set_large(exceeds(found.list, limits));
     else if (!grown && found.list.is_large())
         found.list.set_large(exceeds(found.list, {limits.bytes / 2, limits.elements / 2}));
-    if (found.list.is_large() && found.list.bytes().size() > ListValue::kMostInRecord)
+    if (found.list.is_large() && found.list.bytes().size() > ListValue::kMaxInRecord)
         if (PageSet* const pages = pages_of_value(call.keys, key, {})) found.list.move_to_pages(*pages);
     call.keys.put(key, ValueType::list, found.list.bytes(), found.expire_at_ms);
 }

@@ -56,10 +56,10 @@ class StartParser {
         rest_ = rest_.subspan(1);
         return word;
     }
-    /// Returns 0 unless the next word is a number from 1 to `most`.
-    int64_t number(int64_t most, std::string_view error) {
+    /// Returns 0 unless the next word is a number from 1 to `max`.
+    int64_t number(int64_t max, std::string_view error) {
         const auto value = parse_integer(next());
-        if (value && *value >= 1 && *value <= most) return *value;
+        if (value && *value >= 1 && *value <= max) return *value;
         refuse(error);
         return 0;
     }

@@ -21,7 +21,7 @@ namespace idempotent_add_cc {
 
 struct Setting {
     std::string_view option, unit;
-    int64_t most;
+    int64_t max;
     std::optional<int64_t> value = {};
 
     /// Returns the error, or an empty string.
@@ -29,8 +29,8 @@ struct Setting {
         if (value) return fmt::format("ERR {} specified multiple times", option);
         value = parse_integer(word);
         if (!value) return std::string(errors::kNotInteger);
-        if (*value >= 1 && *value <= most) return {};
-        return fmt::format("ERR {} must be between 1 and {} {}", option, most, unit);
+        if (*value >= 1 && *value <= max) return {};
+        return fmt::format("ERR {} must be between 1 and {} {}", option, max, unit);
     }
 };
 

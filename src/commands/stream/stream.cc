@@ -71,12 +71,12 @@ Parsed parse_trim(Call& call, size_t& i, Trim& trim) {
 
 Parsed parse_limit(Call& call, size_t& i, Trim& trim) {
     if (!word_is(call.args[i], "limit") || i + 1 >= call.args.size()) return Parsed::other;
-    const auto most = parse_integer(call.args[++i]);
-    if (!most || *most < 0) {
-        call.reply.error(!most ? errors::kNotInteger : "ERR The LIMIT argument must be >= 0.");
+    const auto max_count = parse_integer(call.args[++i]);
+    if (!max_count || *max_count < 0) {
+        call.reply.error(!max_count ? errors::kNotInteger : "ERR The LIMIT argument must be >= 0.");
         return Parsed::failed;
     }
-    trim.limit = *most;
+    trim.limit = *max_count;
     trim.names_limit = true;
     return Parsed::option;
 }
@@ -91,16 +91,16 @@ bool check_limit(Call& call, const Trim& trim) {
 }
 
 /// Removes the oldest entries. ACKED skips those that a group still needs.
-int64_t trim_with_references(Call& call, StreamValue& stream, const Trim& trim, int64_t most) {
-    if (most == 0) return 0;
+int64_t trim_with_references(Call& call, StreamValue& stream, const Trim& trim, int64_t max_count) {
+    if (max_count == 0) return 0;
     const StreamNotes notes(call, call.args[1]);
     GroupReferences groups(stream.groups(), notes);
     PageStream pages(stream.pages(), call.args[1]);
     const bool takes_all = trim.references == References::remove;
     std::vector<StreamId> ids;
     size_t seen = 0, oldest = 0;  // `oldest` counts the ids that precede every entry that stays
-    for (StreamCursor cursor = stream.first(); !cursor.at_end() && static_cast<int64_t>(ids.size()) < most;
-         cursor.next()) {
+    for (StreamCursor cursor = stream.first();
+         !cursor.at_end() && static_cast<int64_t>(ids.size()) < max_count; cursor.next()) {
         if (trim.by == Trim::By::id && cursor.id() >= trim.lowest) break;
         if (takes_all || !groups.want(cursor.id())) ids.push_back(cursor.id());
         if (++seen == ids.size()) oldest = seen;
@@ -280,7 +280,7 @@ void xlen(Call& call) {
 }
 
 void range(Call& call, bool backwards) {
-    int64_t most = -1;
+    int64_t max_count = -1;
     const auto ids = backwards ? stream_range_argument(call, call.args[3], call.args[2])
                                : stream_range_argument(call, call.args[2], call.args[3]);
     if (!ids) return;
@@ -289,16 +289,16 @@ void range(Call& call, bool backwards) {
             return call.reply.error(errors::kSyntax);
         const auto count = parse_integer(call.args[5]);
         if (!count) return call.reply.error(errors::kNotInteger);
-        most = std::max<int64_t>(0, *count);
+        max_count = std::max<int64_t>(0, *count);
     }
     const auto found = find_stream(call, call.args[1]);
     if (!found) return;
-    if (found->exists && most == 0) return call.reply.null_array();
+    if (found->exists && max_count == 0) return call.reply.null_array();
     const size_t mark = call.reply.begin_deferred();
     int64_t count = 0;
     StreamCursor cursor =
         ids->is_empty ? StreamCursor() : found->stream.from(backwards ? ids->last : ids->first, backwards);
-    for (; !cursor.at_end() && count != most; cursor.next(), ++count) {
+    for (; !cursor.at_end() && count != max_count; cursor.next(), ++count) {
         if (backwards ? cursor.id() < ids->first : cursor.id() > ids->last) break;
         reply_entry(call, cursor);
     }

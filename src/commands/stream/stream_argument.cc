@@ -52,7 +52,7 @@ std::optional<StreamId> stream_id_argument(Call& call, std::string_view word, ui
 
 std::optional<StreamRange> stream_range_argument(Call& call, std::string_view first, std::string_view last) {
     StreamRange range;
-    constexpr uint64_t kMost = std::numeric_limits<uint64_t>::max();
+    constexpr uint64_t kMax = std::numeric_limits<uint64_t>::max();
     const auto one = [&](std::string_view word, uint64_t sequence, bool is_first, StreamId& id) {
         if (word == "-") return id = {}, true;
         if (word == "+") return id = StreamId::highest(), true;
@@ -70,7 +70,7 @@ std::optional<StreamRange> stream_range_argument(Call& call, std::string_view fi
         id = *beside;
         return true;
     };
-    if (!one(first, 0, true, range.first) || !one(last, kMost, false, range.last)) return std::nullopt;
+    if (!one(first, 0, true, range.first) || !one(last, kMax, false, range.last)) return std::nullopt;
     range.is_empty = range.last < range.first;
     return range;
 }

@@ -50,7 +50,7 @@ void xpending(Call& call) {
     size_t at = 3;
     int64_t idle_ms = 0;
     std::optional<StreamRange> range;
-    std::optional<int64_t> most;
+    std::optional<int64_t> max_count;
     if (call.args.size() > 3) {
         if (word_is(call.args[3], "idle") && call.args.size() >= 5) {
             const auto idle = parse_integer(call.args[4]);
@@ -59,8 +59,8 @@ void xpending(Call& call) {
             at = 5;
         }
         if (call.args.size() < at + 3 || call.args.size() > at + 4) return call.reply.error(errors::kSyntax);
-        most = parse_integer(call.args[at + 2]);
-        if (!most) return call.reply.error(errors::kNotInteger);
+        max_count = parse_integer(call.args[at + 2]);
+        if (!max_count) return call.reply.error(errors::kNotInteger);
         range = stream_range_argument(call, call.args[at], call.args[at + 1]);
         if (!range) return;
     }
@@ -71,7 +71,7 @@ void xpending(Call& call) {
     const size_t mark = call.reply.begin_deferred();
     int64_t count = 0;
     const auto look = [&](const PendingEntry& entry) {
-        if (entry.id > range->last || count >= *most) return false;
+        if (entry.id > range->last || count >= *max_count) return false;
         const int64_t idle = std::max<int64_t>(0, call.now_ms - entry.delivered_ms);
         const bool has_no_owner = is_released(group, entry);
         if (idle < idle_ms && !has_no_owner) return true;
@@ -204,7 +204,7 @@ void xautoclaim(Call& call) {
     if (!min_idle) return call.reply.error("ERR Invalid min-idle-time argument for XAUTOCLAIM");
     const auto range = stream_range_argument(call, call.args[5], "+");
     if (!range) return;
-    int64_t most = 100;
+    int64_t max_count = 100;
     bool only_ids = false;
     for (size_t i = 6; i < call.args.size(); ++i) {
         if (word_is(call.args[i], "justid")) {
@@ -213,7 +213,7 @@ void xautoclaim(Call& call) {
             const auto count = parse_integer(call.args[++i]);
             if (!count) return call.reply.error(errors::kNotInteger);
             if (*count <= 0) return call.reply.error("ERR COUNT must be > 0");
-            most = *count;
+            max_count = *count;
         } else {
             return call.reply.error(errors::kSyntax);
         }
@@ -226,10 +226,11 @@ void xautoclaim(Call& call) {
     std::vector<std::pair<PendingEntry, StreamCursor>> claimed;
     std::vector<StreamId> deleted;
     StreamId next;
-    int64_t looks =
-        most > std::numeric_limits<int64_t>::max() / kLooksPerClaim ? most : most * kLooksPerClaim;
+    int64_t looks = max_count > std::numeric_limits<int64_t>::max() / kLooksPerClaim
+                        ? max_count
+                        : max_count * kLooksPerClaim;
     group.pending().walk(range->first, [&](const PendingEntry& entry) {
-        if (static_cast<int64_t>(claimed.size() + deleted.size()) >= most || looks-- <= 0) {
+        if (static_cast<int64_t>(claimed.size() + deleted.size()) >= max_count || looks-- <= 0) {
             next = entry.id;
             return false;
         }

@@ -58,12 +58,12 @@ void reply_progress(Call& call, const StreamGroup& group, const StreamValue& str
     behind ? call.reply.integer(*behind) : call.reply.null();
 }
 
-/// Lists up to `most` pending entries of the consumer, or of the group if that is null. 0 means all.
-void reply_pending(Call& call, const StreamGroup& group, const StreamConsumer* consumer, size_t most) {
+/// Lists up to `max_count` pending entries of the consumer, or of the group if that is null. 0 means all.
+void reply_pending(Call& call, const StreamGroup& group, const StreamConsumer* consumer, size_t max_count) {
     const size_t mark = call.reply.begin_deferred();
     size_t count = 0;
     const auto look = [&](const PendingEntry& entry) {
-        if (most != 0 && count == most) return false;
+        if (max_count != 0 && count == max_count) return false;
         ++count;
         call.reply.array(consumer != nullptr ? 3 : 4);
         call.reply.bulk(entry.id.text());
@@ -90,7 +90,7 @@ std::optional<int64_t> count_released(const StreamGroup& group) {
 }
 
 /// Only a group that has used XNACK shows the field of Redis 8.8, since older clients refuse unknown fields.
-void reply_full_group(Call& call, const StreamGroup& group, const StreamValue& stream, size_t most) {
+void reply_full_group(Call& call, const StreamGroup& group, const StreamValue& stream, size_t max_count) {
     const auto released = count_released(group);
     call.reply.map(released ? 8 : 7);
     reply_field(call.reply, "name", group.name());
@@ -99,7 +99,7 @@ void reply_full_group(Call& call, const StreamGroup& group, const StreamValue& s
     reply_field(call.reply, "pel-count", static_cast<int64_t>(group.pending().size()));
     if (released) reply_field(call.reply, "nacked-count", *released);
     call.reply.bulk("pending");
-    reply_pending(call, group, nullptr, most);
+    reply_pending(call, group, nullptr, max_count);
     call.reply.bulk("consumers");
     call.reply.array(shown_consumer_count(group));
     group.walk_consumers([&](const StreamConsumer& consumer) {
@@ -110,41 +110,41 @@ void reply_full_group(Call& call, const StreamGroup& group, const StreamValue& s
         reply_field(call.reply, "active-time", consumer.active_ms);
         reply_field(call.reply, "pel-count", int64_t{consumer.pending});
         call.reply.bulk("pending");
-        reply_pending(call, group, &consumer, most);
+        reply_pending(call, group, &consumer, max_count);
     });
 }
 
-void reply_full(Call& call, const StreamValue& stream, size_t most) {
+void reply_full(Call& call, const StreamValue& stream, size_t max_count) {
     reply_head(call, stream, 2);
     call.reply.bulk("entries");
     const size_t mark = call.reply.begin_deferred();
     size_t count = 0;
-    for (StreamCursor cursor = stream.first(); !cursor.at_end() && (most == 0 || count < most);
+    for (StreamCursor cursor = stream.first(); !cursor.at_end() && (max_count == 0 || count < max_count);
          cursor.next(), ++count)
         reply_entry(call, cursor);
     call.reply.end_deferred_array(mark, count);
     call.reply.bulk("groups");
     call.reply.array(client_group_count(stream.groups()));
     for (const StreamGroup& group : client_groups(stream.groups()))
-        reply_full_group(call, group, stream, most);
+        reply_full_group(call, group, stream, max_count);
 }
 
 /// XINFO STREAM key [FULL [COUNT count]]
 void stream(Call& call) {
     const size_t words = call.args.size();
     const bool full = words > 3 && word_is(call.args[3], "full");
-    size_t most = 10;
+    size_t max_count = 10;
     const bool with_count = full && words == 6 && word_is(call.args[4], "count");
     if (words > 3 && !(full && (words == 4 || with_count))) return reply_too_many_words(call, "XINFO");
     if (with_count) {
         const auto count = parse_integer(call.args[5]);
         if (!count) return call.reply.error(errors::kNotInteger);
-        most = *count < 0 ? 10 : static_cast<size_t>(*count);
+        max_count = *count < 0 ? 10 : static_cast<size_t>(*count);
     }
     const auto found = find_stream(call, call.args[2]);
     if (!found) return;
     if (!found->exists) return call.reply.error(errors::kNoSuchKey);
-    if (full) return reply_full(call, found->stream, most);
+    if (full) return reply_full(call, found->stream, max_count);
     reply_head(call, found->stream, 3);
     reply_field(call.reply, "groups", static_cast<int64_t>(client_group_count(found->stream.groups())));
     call.reply.bulk("first-entry");

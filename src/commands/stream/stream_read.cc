@@ -22,8 +22,8 @@ namespace stream_read_cc {
 struct ReadRequest {
     bool of_group = false;
     std::string_view group, consumer;
-    size_t group_at = 0;  // an index into the arguments
-    int64_t most = 0;     // 0: all
+    size_t group_at = 0;    // an index into the arguments
+    int64_t max_count = 0;  // 0: all
     std::optional<int64_t> deadline_ms;
     bool no_ack = false;
     std::optional<int64_t> claim_idle_ms;  // the minimum idle time of CLAIM
@@ -45,9 +45,9 @@ std::optional<ReadRequest> read_request(Call& call, bool of_group) {
             request.deadline_ms = deadline_argument(call, call.args[++i]);
             if (!request.deadline_ms) return std::nullopt;
         } else if (word_is(word, "count") && left >= 1) {
-            const auto most = parse_integer(call.args[++i]);
-            if (!most) return call.refuse(errors::kNotInteger);
-            request.most = std::max<int64_t>(0, *most);
+            const auto max_count = parse_integer(call.args[++i]);
+            if (!max_count) return call.refuse(errors::kNotInteger);
+            request.max_count = std::max<int64_t>(0, *max_count);
         } else if (word_is(word, "group") && left >= 2) {
             if (!of_group)
                 return call.refuse(
@@ -131,14 +131,15 @@ void begin_stream(Call& call, std::string_view key) {
 }
 
 /// Replies with the entries after `after`. If there are none, it returns false without a reply.
-bool read_after(Call& call, std::string_view key, const StreamValue& stream, StreamId after, int64_t most) {
+bool read_after(Call& call, std::string_view key, const StreamValue& stream, StreamId after,
+                int64_t max_count) {
     const auto from = after.next();
     StreamCursor cursor = from ? stream.from(*from) : StreamCursor();
     if (cursor.at_end()) return false;
     begin_stream(call, key);
     const size_t mark = call.reply.begin_deferred();
     int64_t count = 0;
-    for (; !cursor.at_end() && (most == 0 || count < most) && !call.reply.overflowed();
+    for (; !cursor.at_end() && (max_count == 0 || count < max_count) && !call.reply.overflowed();
          cursor.next(), ++count)
         reply_entry(call, cursor);
     call.reply.end_deferred_array(mark, static_cast<size_t>(count));
@@ -155,7 +156,7 @@ void read_history(Call& call, std::string_view key, FoundStream& found, const Re
     if (from)
         group.walk_pending(reader.consumer(), *from, [&](const PendingEntry& entry) {
             given.push_back(entry);
-            return request.most == 0 || std::cmp_less(given.size(), request.most);
+            return request.max_count == 0 || std::cmp_less(given.size(), request.max_count);
         });
     begin_stream(call, key);
     call.reply.array(given.size());
@@ -188,7 +189,9 @@ void reply_delivery(Call& call, const StreamCursor& entry, int64_t idle_ms, uint
 std::vector<PendingEntry> find_idle(Call& call, const StreamValue& stream, StreamGroup& group,
                                     const ReadRequest& request) {
     std::vector<PendingEntry> idle;
-    const auto is_full = [&] { return request.most != 0 && std::cmp_equal(idle.size(), request.most); };
+    const auto is_full = [&] {
+        return request.max_count != 0 && std::cmp_equal(idle.size(), request.max_count);
+    };
     group.index_by_time();
     if (group.find_consumer("").value_or(StreamConsumer{}).pending != 0)
         group.walk_by_time([&](PendingEntry entry) {
@@ -214,10 +217,10 @@ void claim(Call& call, const StreamValue& stream, ActingConsumer& reader,
     }
 }
 
-/// Takes up to `most` late entries, and drops those that have been deleted.
-std::vector<StreamId> take_late(const StreamValue& stream, StreamGroup& group, size_t most) {
+/// Takes up to `max_count` late entries, and drops those that have been deleted.
+std::vector<StreamId> take_late(const StreamValue& stream, StreamGroup& group, size_t max_count) {
     std::vector<StreamId> late;
-    for (std::vector<StreamId> some; !(some = group.take_late(most - late.size())).empty();)
+    for (std::vector<StreamId> some; !(some = group.take_late(max_count - late.size())).empty();)
         for (const StreamId id : some)
             if (stream.contains(id)) late.push_back(id);
     return late;
@@ -233,8 +236,8 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
     StreamCursor cursor = from ? found.stream.from_near(*from, read) : StreamCursor();
     std::vector<PendingEntry> idle;
     if (request.claim_idle_ms) idle = find_idle(call, found.stream, group, request);
-    const size_t most = request.most == 0 ? SIZE_MAX : static_cast<size_t>(request.most);
-    const std::vector<StreamId> late = take_late(found.stream, group, most - idle.size());
+    const size_t max_count = request.max_count == 0 ? SIZE_MAX : static_cast<size_t>(request.max_count);
+    const std::vector<StreamId> late = take_late(found.stream, group, max_count - idle.size());
     ActingConsumer reader(call, key, group, request.consumer);
     const bool any = !cursor.at_end() || !idle.empty() || !late.empty();
     size_t count = idle.size() + late.size();
@@ -247,7 +250,7 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
             if (!request.no_ack) reader.take(entry.id(), call.now_ms, 1);
         };
         for (const StreamId id : late) deliver(found.stream.from(id));
-        for (; !cursor.at_end() && count < most; cursor.next(), ++count) {
+        for (; !cursor.at_end() && count < max_count; cursor.next(), ++count) {
             deliver(cursor);
             advance(group, found.stream, cursor.id());
         }
@@ -255,7 +258,7 @@ bool read_new(Call& call, std::string_view key, FoundStream& found, const ReadRe
     }
     reader.finish(request.no_ack ? !idle.empty() : any);
     // A cluster calls one waiting reader of a group at a time, so each passes on what it leaves.
-    const bool passes_on = call.node.cluster() != nullptr && count == most &&
+    const bool passes_on = call.node.cluster() != nullptr && count == max_count &&
                            (!cursor.at_end() || group.find_consumer(StreamGroup::kLateConsumer));
     found.stream.groups().put(group);
     store_stream(call, key, found, passes_on ? BlockedReaders::may_be_served : BlockedReaders::keep_waiting);
@@ -301,7 +304,7 @@ void read(Call& call, bool of_group) {
         const std::string_view key = request->key(call, i);
         auto found = find_stream(call, key);
         if (!of_group) {
-            streams += read_after(call, key, found->stream, (*ids)[i], request->most) ? 1 : 0;
+            streams += read_after(call, key, found->stream, (*ids)[i], request->max_count) ? 1 : 0;
         } else if (request->id(call, i) == ">") {
             streams += read_new(call, key, *found, *request) ? 1 : 0;
         } else {

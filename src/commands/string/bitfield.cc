@@ -206,7 +206,7 @@ void change_fields(Call& call, const std::vector<Operation>& operations) {
         bytes = copy;
     }
     const auto to_change = [&] {
-        if (bytes.empty() && value->bytes.size() > LargeString::kMostInRecord) bytes = copy = value->bytes;
+        if (bytes.empty() && value->bytes.size() > LargeString::kMaxInRecord) bytes = copy = value->bytes;
         return bytes.empty() ? bytes = edit_string(call, key, *value) : bytes;
     };
     call.reply.array(operations.size());

@@ -34,7 +34,7 @@ inline void store_in_parts(Call& call, std::string_view key, const StringInParts
 /// record.
 inline bool write_in_parts(Call& call, std::string_view key, std::string_view old, int64_t expire_at_ms,
                            uint64_t at, std::string_view bytes) {
-    if (old.size() <= LargeString::kMostInRecord && at + bytes.size() <= LargeString::kMostInRecord)
+    if (old.size() <= LargeString::kMaxInRecord && at + bytes.size() <= LargeString::kMaxInRecord)
         return false;
     PageSet* const pages = pages_of_value(call.keys, key, {});
     if (pages == nullptr) return false;

@@ -184,11 +184,11 @@ std::optional<AlgebraOptions> algebra_options(Call& call, size_t at, const Algeb
 }
 
 std::vector<ZsetElement> unite(std::vector<ScoredSource>& sources, Aggregate aggregate, PageStream& stream) {
-    size_t most = 0;
-    for (const ScoredSource& source : sources) most += stream.is_on() ? 0 : source.size();
-    MemberNumbers members(most);
+    size_t max_count = 0;
+    for (const ScoredSource& source : sources) max_count += stream.is_on() ? 0 : source.size();
+    MemberNumbers members(max_count);
     std::vector<ZsetElement> elements;
-    elements.reserve(most);
+    elements.reserve(max_count);
     for (ScoredSource& source : sources) {
         source.walk(stream, [&](std::string_view member, double score) {
             score = weighted(aggregate, score, source.weight);

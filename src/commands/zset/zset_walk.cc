@@ -14,8 +14,8 @@ void reply_one_member(Call& call) {
     if (!found) return;
     const size_t size = found->value.size();
     if (size == 0) return call.reply.null();
-    const auto luck = found->value.luck();
-    call.reply.bulk(found->value.member_at(luck ? Rng(*luck).below(size) : thread_rng().below(size)));
+    const auto seed = found->value.random_seed();
+    call.reply.bulk(found->value.member_at(seed ? Rng(*seed).below(size) : thread_rng().below(size)));
 }
 
 void zrandmember(Call& call) {
@@ -31,9 +31,9 @@ void zrandmember(Call& call) {
                                        : std::min<uint64_t>(static_cast<uint64_t>(*count), value.size());
     const bool pairs = with_scores && call.reply.resp3();
     call.reply.array(with_scores && !pairs ? chosen * 2 : chosen);
-    const auto luck = value.luck();
-    Rng same_again(luck.value_or(0));
-    choose_places(call.reply, luck ? same_again : thread_rng(), value.size(), *count,
+    const auto seed = value.random_seed();
+    Rng same_again(seed.value_or(0));
+    choose_places(call.reply, seed ? same_again : thread_rng(), value.size(), *count,
                   [&](const std::vector<uint64_t>& ranks) {
                       for (const uint64_t rank : ranks) {
                           if (pairs) call.reply.array(2);

@@ -15,12 +15,13 @@ bool has_equal_words(const char* a, const char* b) {
 }
 
 size_t common_suffix_size(std::string_view a, std::string_view b) {
-    const size_t most = std::min(a.size(), b.size());
+    const size_t max_bytes = std::min(a.size(), b.size());
     size_t size = 0;
-    while (size + kComparedAtOnce <= most && has_equal_words(a.data() + a.size() - size - kComparedAtOnce,
-                                                             b.data() + b.size() - size - kComparedAtOnce))
+    while (size + kComparedAtOnce <= max_bytes &&
+           has_equal_words(a.data() + a.size() - size - kComparedAtOnce,
+                           b.data() + b.size() - size - kComparedAtOnce))
         size += kComparedAtOnce;
-    while (size < most && a[a.size() - size - 1] == b[b.size() - size - 1]) ++size;
+    while (size < max_bytes && a[a.size() - size - 1] == b[b.size() - size - 1]) ++size;
     return size;
 }
 

@@ -38,9 +38,9 @@ void DeltaWriter::begin(uint64_t collection) {
 void DeltaWriter::add(PageNumber page, DeltaLink link, std::span<const PageSplice> ranges,
                       std::string_view bytes) {
     append_varint(key_, page);
-    size_t most = sizeof link.value + kLongestVarint;
-    for (const PageSplice& range : ranges) most += 3 * kLongestVarint + range.added;
-    ByteWriter writer(value_, most);
+    size_t max_bytes = sizeof link.value + kLongestVarint;
+    for (const PageSplice& range : ranges) max_bytes += 3 * kLongestVarint + range.added;
+    ByteWriter writer(value_, max_bytes);
     writer.fixed(link.value);
     writer.varint(ranges.size() * 2 + (link.is_first ? 1 : 0));
     size_t position = 0;

@@ -190,7 +190,7 @@ void WriteBatch::log_at_end(Record* record) {
     later_bytes_ += logged_size(record);
 }
 
-/// What was changed in place, or more than once: each as it is now.
+/// Encodes the current state of each record that was changed in place, or more than once.
 void WriteBatch::encode_rest() {
     for (Pending& pending : pending_) {
         const Record* const record = pending.record;

@@ -194,8 +194,8 @@ class RecordStore {
     /// RESTORE ... IDLETIME / FREQ; each does nothing under a policy that counts the other.
     void set_idle_seconds(Record* record, uint64_t seconds, int64_t now_ms);
     void set_frequency(Record* record, unsigned frequency, int64_t now_ms);
-    /// What counts against maxmemory: records, index and expiry wheels, off by up to 1 MB or 1/16 of
-    /// maxmemory, and what set_other_bytes() adds. Any thread, no lock.
+    /// Returns the bytes that count against maxmemory: records, index and expiry wheels (off by up to 1 MB or
+    /// 1/16 of maxmemory), and those of set_other_bytes(). Any thread, no lock.
     uint64_t used_bytes() const;
     uint64_t other_bytes() const;
     /// Whether some records of the shard are only on disk. Any thread, no lock.

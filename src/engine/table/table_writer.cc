@@ -139,11 +139,11 @@ void TableWriter::end_part() {
     due_.clear();
 }
 
-Result<void> TableWriter::write_output(size_t at_least) {
+Result<void> TableWriter::write_output(size_t min_bytes) {
     if (bytes() >= kLargestTableBytes || blocks_ == UINT32_MAX)
         return fail(ErrorKind::no_space,
                     fmt::format("{}: a table can't be larger than 1 TB", files_.path_of(id_)));
-    if (output_.size() < at_least) return {};
+    if (output_.size() < min_bytes) return {};
     const std::string_view piece = output_;
     if (auto written = file_->write_at(written_, {&piece, 1}); !written) return written;
     written_ += output_.size();

@@ -62,7 +62,7 @@ class TableWriter {
     void begin_block(const TablePoint& point);
     Result<void> end_block();
     void end_part();
-    Result<void> write_output(size_t at_least);
+    Result<void> write_output(size_t min_bytes);
 
     TableFiles& files_;
     const uint64_t id_;

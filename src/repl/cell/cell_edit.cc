@@ -12,7 +12,7 @@ void write_edit(std::string& out, const CollectedCell& old, const NextWrite& wri
                 const SingleChange& change, bool increments, std::string_view cell) {
     constexpr size_t kMaxHeadBytes = 2 + sizeof(uint64_t) + 3 * kLongestVarint;
     out.clear();
-    ByteWriter to(out, kMaxHeadBytes + change.most_description_bytes());
+    ByteWriter to(out, kMaxHeadBytes + change.max_description_bytes());
     to.fixed(kEditForm);
     to.fixed(hash_of_cell(cell));
     to.varint(write.entry);

@@ -39,12 +39,12 @@ uint64_t DeletionBursts::median_before(int64_t tick, int64_t begin_tick, int64_t
     return *middle;
 }
 
-std::vector<DeletionBurst> DeletionBursts::find(uint64_t least_keys, int64_t begin_ms, int64_t end_ms) const {
+std::vector<DeletionBurst> DeletionBursts::find(uint64_t min_keys, int64_t begin_ms, int64_t end_ms) const {
     std::vector<DeletionBurst> bursts;
     int64_t median_second = -1, last_high = -1;
     uint64_t median = 0;
     for (const auto& [tick, counted] : ticks_) {
-        if (counted.keys < std::min(kMinHighCount, least_keys)) continue;
+        if (counted.keys < std::min(kMinHighCount, min_keys)) continue;
         if (std::exchange(median_second, tick / kTicksPerSecond) != tick / kTicksPerSecond)
             median = median_before(tick, begin_ms / kTickMs, end_ms / kTickMs);
         if (counted.keys <= kHighFactor * median) continue;
@@ -60,7 +60,7 @@ std::vector<DeletionBurst> DeletionBursts::find(uint64_t least_keys, int64_t beg
             burst.keys += before->second.keys;
         }
     }
-    std::erase_if(bursts, [&](const DeletionBurst& burst) { return burst.keys < least_keys; });
+    std::erase_if(bursts, [&](const DeletionBurst& burst) { return burst.keys < min_keys; });
     return bursts;
 }
 

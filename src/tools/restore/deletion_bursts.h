@@ -32,7 +32,7 @@ class DeletionBursts {
     /// Deletions may come in any order. `counts`: false for a deletion that another replica is counted for.
     void add(Lsn lsn, unsigned db, std::string_view key, bool counts = true);
     /// `begin_ms` and `end_ms` bound the time in which deletions were looked for.
-    std::vector<DeletionBurst> find(uint64_t least_keys, int64_t begin_ms, int64_t end_ms) const;
+    std::vector<DeletionBurst> find(uint64_t min_keys, int64_t begin_ms, int64_t end_ms) const;
 
   private:
     uint64_t median_before(int64_t tick, int64_t begin_tick, int64_t end_tick) const;

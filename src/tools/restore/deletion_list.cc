@@ -144,7 +144,7 @@ Result<void> DeletionFinder::read(const std::string& directory, const CatalogCha
 }
 
 std::vector<ListedDeletion> DeletionFinder::list() const {
-    const std::vector<DeletionBurst> bursts = bursts_.find(query_.least_keys, begin_ms_, end_ms_);
+    const std::vector<DeletionBurst> bursts = bursts_.find(query_.min_keys, begin_ms_, end_ms_);
     std::vector<ListedDeletion> listed;
     listed.reserve(flushes_.size() + bursts.size());
     for (const auto& [frame, databases] : flushes_)

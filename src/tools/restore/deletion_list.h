@@ -24,7 +24,7 @@ struct ListedDeletion {
 
 struct DeletionQuery {
     int64_t since_ms = 0;
-    uint64_t least_keys = 100;  // of a mass deletion
+    uint64_t min_keys = 100;  // of a mass deletion
 };
 
 /// Returns them by time. `progress`: 0 to 1. ErrorKind::corrupt names a damaged file.

@@ -180,12 +180,12 @@ Result<bool> write_in_place(ClusterConnection& link, unsigned db, const KeyBatch
 
 /// `times` keeps the digits that the result views.
 TargetWords command_for(const KeyBatch::Key& key, bool replaces, std::deque<std::string>& times) {
-    constexpr size_t kMostWords = 6;
+    constexpr size_t kMaxWords = 6;
     const bool expires = key.value.expire_at_ms != kNoExpiry;
     std::string_view at_ms = "0";
     if (expires) at_ms = times.emplace_back(std::to_string(key.value.expire_at_ms));
     TargetWords words;
-    words.reserve(kMostWords);
+    words.reserve(kMaxWords);
     if (key.value.is_string) {
         words.insert(words.end(), {"SET", key.name, key.value.bytes});
         if (expires) words.insert(words.end(), {"PXAT", at_ms});

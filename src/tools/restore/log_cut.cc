@@ -119,10 +119,10 @@ Result<std::vector<FileToLink>> files_up_to(const MomentFiles& files, Lsn cut) {
 
 /// A thread holds the hint entries of its segment, which take about as many bytes as the segment at most.
 size_t scan_threads(const std::vector<FileToLink>& files, uint64_t memory_bytes) {
-    constexpr uint64_t kMostThreads = 8;
+    constexpr uint64_t kMaxThreads = 8;
     uint64_t largest = 1;
     for (const FileToLink& file : files) largest = std::max(largest, file.listed ? file.listed->bytes : 0);
-    return std::clamp<uint64_t>(memory_bytes / largest, 1, std::min(kMostThreads, 2 * usable_processors()));
+    return std::clamp<uint64_t>(memory_bytes / largest, 1, std::min(kMaxThreads, 2 * usable_processors()));
 }
 
 Result<void> add_files(const std::vector<FileToLink>& files, Lsn cut, const Manifest& base, size_t threads,

@@ -49,12 +49,12 @@ class TimeReader {
     void skip_spaces() { span_of(" ", rest_.size()); }
     void skip_separators() { span_of(" ,", rest_.size()); }
     std::string_view letters() { return span_of("abcdefghijklmnopqrstuvwxyz", rest_.size()); }
-    std::string_view digits(size_t most = SIZE_MAX) { return span_of("0123456789", most); }
-    /// Returns -1 unless there are at least `least` digits. `most` is below 19.
-    int64_t number(size_t least, size_t most) {
-        const std::string_view text = digits(most);
+    std::string_view digits(size_t max_size = SIZE_MAX) { return span_of("0123456789", max_size); }
+    /// Returns -1 unless there are at least `min_size` digits. `max_size` is below 19.
+    int64_t number(size_t min_size, size_t max_size) {
+        const std::string_view text = digits(max_size);
         int64_t value = -1;
-        if (text.size() >= least) std::from_chars(text.data(), text.data() + text.size(), value);
+        if (text.size() >= min_size) std::from_chars(text.data(), text.data() + text.size(), value);
         return value;
     }
     /// Takes a decimal point or comma and its digits, if they come next.
@@ -66,8 +66,9 @@ class TimeReader {
     }
 
   private:
-    std::string_view span_of(std::string_view characters, size_t most) {
-        const std::string_view span = rest_.substr(0, std::min(most, rest_.find_first_not_of(characters)));
+    std::string_view span_of(std::string_view characters, size_t max_size) {
+        const std::string_view span =
+            rest_.substr(0, std::min(max_size, rest_.find_first_not_of(characters)));
         rest_.remove_prefix(span.size());
         return span;
     }

@@ -66,9 +66,9 @@ bool carries(const Load& load, const Demand& demand) {
            (demand.node_disk == 0 || load.disk <= demand.node_disk) && load.commands <= demand.node_rate;
 }
 
-std::string why_so_many(const DataSize& data, const Demand& demand, unsigned nodes, unsigned least) {
+std::string why_so_many(const DataSize& data, const Demand& demand, unsigned nodes, unsigned min_nodes) {
     if (!demand.cluster) return "a single server, with no failover";
-    if (nodes == least)
+    if (nodes == min_nodes)
         return fmt::format(
             "the minimum for {} copies of each key: with one node down, the others still have a majority",
             demand.replicas);
@@ -95,17 +95,17 @@ double disk_of(const DataSize& data, double in_memory) {
 
 ClusterSize size_cluster(const DataSize& data, const Demand& demand) {
     using Unit = Figure::Unit;
-    const unsigned least = demand.cluster ? std::max(kMinNodes, demand.replicas) : 1;
-    const unsigned most = demand.cluster ? kMaxNodes : 1;
-    unsigned nodes = least;
-    while (nodes < most && !carries(load_of(data, demand, nodes), demand)) ++nodes;
+    const unsigned min_nodes = demand.cluster ? std::max(kMinNodes, demand.replicas) : 1;
+    const unsigned max_nodes = demand.cluster ? kMaxNodes : 1;
+    unsigned nodes = min_nodes;
+    while (nodes < max_nodes && !carries(load_of(data, demand, nodes), demand)) ++nodes;
     const Load load = load_of(data, demand, nodes);
     if (!carries(load, demand))
         return {0,
                 {{"nodes", 0, Unit::count,
                   fmt::format(
                       "even {} such machines are not enough: raise --node-memory, --node-disk or --node-rate",
-                      most)}}};
+                      max_nodes)}}};
 
     const std::string part =
         demand.cluster
@@ -119,7 +119,7 @@ ClusterSize size_cluster(const DataSize& data, const Demand& demand) {
                                                                  100 - demand.in_memory * 100);
     ClusterSize size{nodes, {}};
     size.figures = {
-        {"nodes", static_cast<double>(nodes), Unit::count, why_so_many(data, demand, nodes, least)},
+        {"nodes", static_cast<double>(nodes), Unit::count, why_so_many(data, demand, nodes, min_nodes)},
         {"memory_per_node", load.memory, Unit::bytes,
          fmt::format("{}{}: records, index and allocator overhead{}", part, grown, cold)},
         {"disk_per_node", load.disk, Unit::bytes,

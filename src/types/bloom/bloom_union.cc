@@ -116,9 +116,9 @@ std::string united_bloom_value(const BloomFilter& raced, bool always_combines) {
 
 }  // namespace
 
-std::optional<BloomFilter> unite_bloom_parts(const BloomFilter& raced, uint64_t most_bytes) {
+std::optional<BloomFilter> unite_bloom_parts(const BloomFilter& raced, uint64_t max_bytes) {
     std::string value = united_bloom_value(raced, false);
-    if (value.size() > most_bytes) value = united_bloom_value(raced, true);
+    if (value.size() > max_bytes) value = united_bloom_value(raced, true);
     return BloomFilter::open(BloomBytes(std::move(value)));
 }
 

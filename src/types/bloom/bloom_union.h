@@ -19,9 +19,9 @@ namespace torc {
 inline constexpr uint64_t kMaxUnitedBloomBytes = uint64_t{24} << 20;
 
 /// Returns a filter of one part that owns its bytes. It scales if any part does. If it would exceed
-/// `most_bytes`, layers of the same size are combined whatever that does to the error rate. Returns nothing
+/// `max_bytes`, layers of the same size are combined whatever that does to the error rate. Returns nothing
 /// if the parts have more than BloomShape::kMaxLayers different layers.
 std::optional<BloomFilter> unite_bloom_parts(const BloomFilter& raced,
-                                             uint64_t most_bytes = kMaxUnitedBloomBytes);
+                                             uint64_t max_bytes = kMaxUnitedBloomBytes);
 
 }  // namespace torc

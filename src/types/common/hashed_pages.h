@@ -193,25 +193,25 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
             // deviations above it.
             const uint64_t expected = pages.elements_ / half_;
             const double above = 7 * std::sqrt(static_cast<double>(expected)) + 16;
-            most_ = (expected + static_cast<uint64_t>(above)) & ~uint64_t{1};
+            max_count_ = (expected + static_cast<uint64_t>(above)) & ~uint64_t{1};
         }
         Found operator()(Rng& rng) const {
             const PageNumber page = pages_.page_of(rng.next() >> (64 - kPlaceBits));
             const bool split = page >= half_ || page < pages_.buckets_ - half_;
-            return {page, rng.below(split ? most_ / 2 : most_)};
+            return {page, rng.below(split ? max_count_ / 2 : max_count_)};
         }
-        uint64_t most() const { return most_; }
+        uint64_t max_count() const { return max_count_; }
 
       private:
         const HashedPages& pages_;
         PageNumber half_;
-        uint64_t most_;
+        uint64_t max_count_;
     };
 
     /// Chooses few elements of many, by drawing until each draw hits one.
     template <class Counts>
     std::vector<Found> draw(std::span<const uint64_t> places, const Counts& counts) const {
-        Rng rng(pages_.luck());
+        Rng rng(pages_.random_seed());
         const Draw draw_one(*this);
         std::unordered_map<uint64_t, size_t> first;
         std::unordered_set<uint64_t> taken;
@@ -245,7 +245,8 @@ class HashedPages final : public ReusedMemory<HashedPages<Bucket>> {
             Found drawn;
             do {
                 drawn = draw_one(rng);
-            } while (!is_there(drawn) || !taken.insert(drawn.page * draw_one.most() + drawn.index).second);
+            } while (!is_there(drawn) ||
+                     !taken.insert(drawn.page * draw_one.max_count() + drawn.index).second);
             found.push_back(drawn);
         }
         return found;

@@ -55,7 +55,7 @@ class PageSet {
 
     /// Returns a random seed that stays the same when the command runs again, so that it needs the same
     /// pages.
-    virtual uint64_t luck() = 0;
+    virtual uint64_t random_seed() = 0;
     /// True if read() needn't fetch the page.
     virtual bool is_at_hand(PageNumber page) = 0;
     /// Adds a page to the fetch of one that was missed.

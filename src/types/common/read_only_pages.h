@@ -17,7 +17,7 @@ class ReadOnlyPages : public PageSet {
     uint64_t collection() const override { return 0; }
     bool is_at_hand(PageNumber) override { return true; }
     void fetch_too(PageNumber) override {}
-    uint64_t luck() override { return 1; }
+    uint64_t random_seed() override { return 1; }
 
     std::string& edit(PageNumber) override { refuse(); }
     std::string& make(PageNumber) override { refuse(); }

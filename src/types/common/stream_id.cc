@@ -10,13 +10,14 @@ std::optional<StreamId> StreamId::next() const {
     return StreamId{ms + 1, 0};
 }
 
-std::optional<StreamId> StreamId::next_of(uint64_t least) const {
+std::optional<StreamId> StreamId::next_of(uint64_t min_sequence) const {
     constexpr uint64_t kRound = uint64_t{1} << 48, kMaker = kRound - (uint64_t{1} << 32);
-    const bool is_own = (sequence & kMaker) == least;
-    if (least == 0 || is_own || sequence >= std::numeric_limits<uint64_t>::max() - kRound) return next();
-    if (sequence < least) return StreamId{ms, least};
+    const bool is_own = (sequence & kMaker) == min_sequence;
+    if (min_sequence == 0 || is_own || sequence >= std::numeric_limits<uint64_t>::max() - kRound)
+        return next();
+    if (sequence < min_sequence) return StreamId{ms, min_sequence};
     // Other nodes that continue from this id start the same round, each with its own number.
-    return StreamId{ms, (sequence / kRound + 1) * kRound + least};
+    return StreamId{ms, (sequence / kRound + 1) * kRound + min_sequence};
 }
 
 std::optional<StreamId> StreamId::previous() const {

@@ -22,9 +22,9 @@ struct StreamId {
     }
     /// Returns nothing for the highest id.
     std::optional<StreamId> next() const;
-    /// As next(), for nodes that generate ids concurrently and must not collide. `least` is this node's first
-    /// sequence, with its number (1 to 65535) in bits 32 to 47. It is 0 for a sole writer.
-    std::optional<StreamId> next_of(uint64_t least) const;
+    /// As next(), for nodes that generate ids concurrently and must not collide. `min_sequence` is this
+    /// node's first sequence, with its number (1 to 65535) in bits 32 to 47. It is 0 for a sole writer.
+    std::optional<StreamId> next_of(uint64_t min_sequence) const;
     std::optional<StreamId> previous() const;
     std::string text() const;  // "1526919030474-55"
     /// Returns a view of `buffer`, and allocates nothing.

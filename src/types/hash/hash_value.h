@@ -123,8 +123,8 @@ class HashValue {
 
     /// True if the value is so large that changes are cheaper in pages.
     bool wants_pages() const {
-        constexpr size_t kMostInRecord = 4000;
-        return paged_ == nullptr && outgrown() && bytes_.size() > kMostInRecord;
+        constexpr size_t kMaxInRecord = 4000;
+        return paged_ == nullptr && outgrown() && bytes_.size() > kMaxInRecord;
     }
     void move_to_pages(PageSet& pages);
 

@@ -123,8 +123,8 @@ class SetValue {
     PageSet* pages() const { return paged_ == nullptr ? nullptr : &paged_->pages(); }
     /// True if the value is so large that changes are cheaper in pages.
     bool wants_pages() const {
-        constexpr size_t kMostInRecord = 4000;
-        return paged_ == nullptr && outgrown() && bytes_.size() + pending_.size() * 8 > kMostInRecord;
+        constexpr size_t kMaxInRecord = 4000;
+        return paged_ == nullptr && outgrown() && bytes_.size() + pending_.size() * 8 > kMaxInRecord;
     }
     void move_to_pages(PageSet& pages);
 

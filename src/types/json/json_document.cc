@@ -13,12 +13,12 @@ namespace torc {
 
 JsonDocument::JsonDocument(std::string_view record, PageSet* pages, const JsonLimits& limits)
     : budget_(limits.budget != nullptr ? *limits.budget : own_budget_),
-      most_bytes_(limits.most_bytes),
+      max_bytes_(limits.max_bytes),
       max_cleanup_bytes_(limits.max_cleanup_bytes),
       root_("null") {
     if (record.empty()) return;
     if (pages != nullptr || JsonHeap::is_heap(record)) {
-        heap_ = std::make_unique<JsonHeap>(record, pages, most_bytes_, budget_);
+        heap_ = std::make_unique<JsonHeap>(record, pages, max_bytes_, budget_);
         root_ = heap_->root();
     } else {
         root_ = record.substr(1);
@@ -345,7 +345,7 @@ void JsonDocument::set_root(std::string root) {
     const bool is_changed_often = ++changes_ > kMaxChangesOfText;
     if (root.size() > (is_changed_often ? kMaxText : kMaxRootText)) {
         may_become_text_ = root.size() <= kMaxRootText;
-        if (!heap_) heap_ = std::make_unique<JsonHeap>(std::string_view(), nullptr, most_bytes_, budget_);
+        if (!heap_) heap_ = std::make_unique<JsonHeap>(std::string_view(), nullptr, max_bytes_, budget_);
         budget_.allow_for(root.size());
         root = stored(root);
     }

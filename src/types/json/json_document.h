@@ -41,7 +41,7 @@ struct JsonStep {
 using JsonLocation = std::vector<JsonStep>;
 
 struct JsonLimits {
-    uint64_t most_bytes = UINT64_MAX;  // of the stored form
+    uint64_t max_bytes = UINT64_MAX;  // of the stored form
     /// Bounds the pages that a command reads and changes to free removed values, or to rebuild the heap.
     uint64_t max_cleanup_bytes = UINT64_MAX;
     /// The documents of one command share a budget. Null: the document has its own.
@@ -102,7 +102,7 @@ class JsonDocument {
     std::string take_whole();
 
     /// The longest text that is stored as it is.
-    static constexpr size_t kMaxRootText = LargeString::kMostInRecord - 1;
+    static constexpr size_t kMaxRootText = LargeString::kMaxInRecord - 1;
 
   private:
     friend class JsonChildren;
@@ -129,7 +129,7 @@ class JsonDocument {
 
     JsonBudget own_budget_;
     JsonBudget& budget_;
-    uint64_t most_bytes_, max_cleanup_bytes_;
+    uint64_t max_bytes_, max_cleanup_bytes_;
     uint64_t cleanup_bytes_ = 0;      // of the pages that free_garbage() has changed
     std::unique_ptr<JsonHeap> heap_;  // null while the document is text
     JsonItem root_;

@@ -40,8 +40,8 @@ JsonAddress json_address(JsonItem reference) {
     return load_le<JsonAddress>(reference.data() + 1);
 }
 
-JsonHeap::JsonHeap(std::string_view record, PageSet* pages, uint64_t most_bytes, JsonBudget& budget)
-    : bytes_(record, pages), most_bytes_(std::min(most_bytes, kLargestJsonHeap)), budget_(budget) {
+JsonHeap::JsonHeap(std::string_view record, PageSet* pages, uint64_t max_bytes, JsonBudget& budget)
+    : bytes_(record, pages), max_bytes_(std::min(max_bytes, kLargestJsonHeap)), budget_(budget) {
     if (!record.empty()) return;
     static_assert(kGarbageAt == kFreeListsAt + kNumberBytes * kJsonSizeClasses);
     bytes_.grow(kGarbageAt + kNumberBytes);
@@ -80,7 +80,7 @@ JsonAddress JsonHeap::add(std::string_view contents) {
         store(free_list, load(block));
         store(kFreeBytesAt, load(kFreeBytesAt) - size.bytes);
     } else {
-        if (bytes_.size() + size.bytes > most_bytes_) throw_json_too_large();
+        if (bytes_.size() + size.bytes > max_bytes_) throw_json_too_large();
         block = static_cast<JsonAddress>(bytes_.size());
         bytes_.grow(size.bytes);
     }

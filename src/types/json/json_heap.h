@@ -32,8 +32,8 @@ JsonAddress json_address(JsonItem reference);
 class JsonHeap {
   public:
     /// Opens a stored heap, or makes a new one if the record is empty. It refuses to grow beyond
-    /// `most_bytes`.
-    JsonHeap(std::string_view record, PageSet* pages, uint64_t most_bytes, JsonBudget& budget);
+    /// `max_bytes`.
+    JsonHeap(std::string_view record, PageSet* pages, uint64_t max_bytes, JsonBudget& budget);
     /// True if a record that names no pages holds a heap and not text.
     static bool is_heap(std::string_view record) { return record.size() > 1 && record[1] == 0; }
 
@@ -74,7 +74,7 @@ class JsonHeap {
     void store(uint64_t at, uint64_t value);
 
     JsonBytes bytes_;
-    uint64_t most_bytes_;
+    uint64_t max_bytes_;
     JsonBudget& budget_;
     std::vector<std::string> garbage_;
 };

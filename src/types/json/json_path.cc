@@ -50,9 +50,9 @@ class PathParser {
     }
 
   private:
-    bool count(size_t& counter, size_t most, std::string_view what) {
-        if (++counter > most) excess_ = fmt::format(", which has more than {} {}", most, what);
-        return counter <= most;
+    bool count(size_t& counter, size_t max_count, std::string_view what) {
+        if (++counter > max_count) excess_ = fmt::format(", which has more than {} {}", max_count, what);
+        return counter <= max_count;
     }
     char peek() {
         while (rest_.starts_with(' ')) rest_.remove_prefix(1);

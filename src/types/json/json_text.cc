@@ -158,7 +158,7 @@ std::string_view json_unescaped(std::string_view contents, std::string& scratch)
     return scratch += contents;
 }
 
-std::string spaced_json(std::string_view text, const JsonSpacing& spacing, size_t most_bytes) {
+std::string spaced_json(std::string_view text, const JsonSpacing& spacing, size_t max_bytes) {
     std::string out;
     size_t depth = 0;
     char previous = 0;
@@ -168,13 +168,13 @@ std::string spaced_json(std::string_view text, const JsonSpacing& spacing, size_
         // An empty array or object stays on one line.
         if (previous == ',' || opens_json(previous) != closes_json(c)) {
             out += spacing.newline;
-            for (size_t level = 0; level < depth && out.size() <= most_bytes; ++level) out += spacing.indent;
+            for (size_t level = 0; level < depth && out.size() <= max_bytes; ++level) out += spacing.indent;
         }
         out += token;
         if (c == ':') out += spacing.space;
         if (opens_json(c)) ++depth;
         previous = c;
-        return out.size() <= most_bytes;
+        return out.size() <= max_bytes;
     });
     return out;
 }

@@ -101,7 +101,7 @@ struct JsonSpacing {
 
     bool is_none() const { return indent.empty() && newline.empty() && space.empty(); }
 };
-/// Stops early once the result is longer than `most_bytes`.
-std::string spaced_json(std::string_view text, const JsonSpacing& spacing, size_t most_bytes);
+/// Stops early once the result is longer than `max_bytes`.
+std::string spaced_json(std::string_view text, const JsonSpacing& spacing, size_t max_bytes);
 
 }  // namespace torc

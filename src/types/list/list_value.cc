@@ -129,8 +129,8 @@ void ListValue::move_to_pages(PageSet& pages) {
     paged_ = std::move(paged);
 }
 
-void ListValue::leave_pages(size_t most_bytes) {
-    if (paged_ == nullptr || journal_ != nullptr || !paged_->fits(most_bytes)) return;
+void ListValue::leave_pages(size_t max_bytes) {
+    if (paged_ == nullptr || journal_ != nullptr || !paged_->fits(max_bytes)) return;
     std::string entries;
     for (ListCursor cursor = from(0); !cursor.at_end(); cursor.next())
         packed_list::append(entries, cursor.element());
@@ -177,24 +177,25 @@ void ListValue::erase(size_t index, size_t count) {
 }
 
 size_t ListValue::remove(const Removal& removal) {
-    size_t most = removal.most == 0 ? size() : removal.most;
+    size_t max_count = removal.max_count == 0 ? size() : removal.max_count;
     size_t first = 0;  // no earlier element is removed
     if (removal.backwards) {
         size_t found = 0;
         size_t index = size();
-        for (ListCursor cursor = from(index - 1, true); !cursor.at_end() && found < most; cursor.next()) {
+        for (ListCursor cursor = from(index - 1, true); !cursor.at_end() && found < max_count;
+             cursor.next()) {
             --index;
             if (cursor.element() != removal.element) continue;
             ++found;
             first = index;
         }
-        most = found;
+        max_count = found;
     }
-    if (paged_ != nullptr) return remove_from_pages(removal, first, most);
+    if (paged_ != nullptr) return remove_from_pages(removal, first, max_count);
     size_t removed = 0;
     std::string kept;
     for (ListCursor cursor = from(first); !cursor.at_end(); cursor.next()) {
-        if (removed < most && cursor.element() == removal.element)
+        if (removed < max_count && cursor.element() == removal.element)
             ++removed;
         else
             kept.append(cursor.at_, cursor.found_.entry_bytes());
@@ -207,12 +208,12 @@ size_t ListValue::remove(const Removal& removal) {
     return removed;
 }
 
-size_t ListValue::remove_from_pages(const Removal& removal, size_t first, size_t most) {
+size_t ListValue::remove_from_pages(const Removal& removal, size_t first, size_t max_count) {
     constexpr size_t kMaxAtOnce = 4096;
     std::vector<size_t> found;
     size_t removed = 0;
-    while (removed < most && first < size()) {
-        const size_t wanted = std::min(most - removed, kMaxAtOnce);
+    while (removed < max_count && first < size()) {
+        const size_t wanted = std::min(max_count - removed, kMaxAtOnce);
         for (ListCursor cursor = from(first); !cursor.at_end() && found.size() < wanted;
              cursor.next(), ++first)
             if (cursor.element() == removal.element) found.push_back(first);

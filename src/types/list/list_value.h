@@ -64,7 +64,7 @@ class ListCursor {
 class ListValue {
   public:
     /// A larger list moves into pages, unless Redis would keep it in one listpack.
-    static constexpr size_t kMostInRecord = 4000;
+    static constexpr size_t kMaxInRecord = 4000;
 
     ListValue() = default;
     /// `bytes` must outlive this value, or its first change. A paged record needs `pages`.
@@ -87,7 +87,7 @@ class ListValue {
     /// Removes what `match` picks, going on until it says so.
     struct Removal {
         std::string_view element;
-        size_t most;  // 0: all
+        size_t max_count;  // 0: all
         bool backwards;
         bool is_streamed = false;  // a PageStream is on
     };
@@ -114,10 +114,10 @@ class ListValue {
     ElementJournal* take_journal() { return std::exchange(journal_, nullptr); }
     void move_to_pages(PageSet& pages);
     /// Puts everything back into one record, if it takes no more bytes than this.
-    void leave_pages(size_t most_bytes);
+    void leave_pages(size_t max_bytes);
 
   private:
-    size_t remove_from_pages(const Removal& removal, size_t first, size_t most);
+    size_t remove_from_pages(const Removal& removal, size_t first, size_t max_count);
     size_t offset_of(size_t index) const;
     std::string_view elements() const;
     char* splice(size_t offset, size_t removed, size_t added);

@@ -50,10 +50,10 @@ std::string_view take(const char*& at, size_t size) {
 }  // namespace entry_coding_cc
 }  // namespace
 
-size_t EntryCoding::most_bytes(Words words) {
-    size_t most = (4 + words.size()) * kLongestVarint;
-    for (const std::string_view word : words) most += word.size();
-    return most;
+size_t EntryCoding::max_bytes(Words words) {
+    size_t bytes_bound = (4 + words.size()) * kLongestVarint;
+    for (const std::string_view word : words) bytes_bound += word.size();
+    return bytes_bound;
 }
 
 char* EntryCoding::write_word(char* to, std::string_view word) const {

@@ -37,7 +37,7 @@ class EntryCoding {
     uint64_t base_ms() const { return base_ms_; }
 
     /// An upper bound of what write() needs.
-    static size_t most_bytes(Words words);
+    static size_t max_bytes(Words words);
     /// `set`: the number of the words' names (stream_names.h), or 0. Returns the end.
     char* write(char* to, StreamId id, size_t set, Words words) const;
 

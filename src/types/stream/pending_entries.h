@@ -39,7 +39,7 @@ class PendingEntries {
   public:
     static constexpr size_t kEntryBytes = 36;
     /// More than so many are worth a page of their own, in a group that is in pages.
-    static constexpr size_t kMostInRecord = 8;
+    static constexpr size_t kMaxInRecord = 8;
     static constexpr size_t kMaxInLeaf = 28;  // a kilobyte
 
     PendingEntries() = default;
@@ -52,7 +52,7 @@ class PendingEntries {
 
     size_t size() const { return size_; }
     bool is_paged() const { return top_.child.page != PageNumbers::kNone; }
-    bool wants_pages() const { return !is_paged() && size_ > kMostInRecord; }
+    bool wants_pages() const { return !is_paged() && size_ > kMaxInRecord; }
     void move_to_pages(StreamPages pages);
 
     std::optional<PendingEntry> find(StreamId id) const { return entry_of(spot_of(id), id); }

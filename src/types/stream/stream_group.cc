@@ -270,13 +270,13 @@ void StreamGroup::add_late(StreamId id) {
     give({.id = id, .deliveries = 0, .consumer = consumer(kLateConsumer).consumer.number});
 }
 
-std::vector<StreamId> StreamGroup::take_late(size_t most) {
+std::vector<StreamId> StreamGroup::take_late(size_t max_count) {
     std::vector<StreamId> ids;
     const auto keeper = find_consumer(kLateConsumer);
     if (!keeper) return ids;
     walk_pending(*keeper, {}, [&](const PendingEntry& entry) {
-        if (entry.deliveries == 0 && ids.size() < most) ids.push_back(entry.id);
-        return ids.size() < most;
+        if (entry.deliveries == 0 && ids.size() < max_count) ids.push_back(entry.id);
+        return ids.size() < max_count;
     });
     for (const StreamId id : ids) acknowledge(id);
     if (keeper->pending == ids.size()) remove_consumer(kLateConsumer);

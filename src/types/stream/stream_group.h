@@ -104,8 +104,8 @@ class StreamGroup {
     bool is_late(const PendingEntry& entry) const {
         return entry.deliveries == 0 && consumer_name(entry.consumer) == kLateConsumer;
     }
-    /// Removes and returns the first `most` late entries. Their consumer is removed with the last one.
-    std::vector<StreamId> take_late(size_t most);
+    /// Removes and returns the first `max_count` late entries. Their consumer is removed with the last one.
+    std::vector<StreamId> take_late(size_t max_count);
 
   private:
     friend class StreamGroups;

@@ -21,9 +21,9 @@ constexpr size_t kCompactFlag = 1 << 15;  // in the bytes of names
 class CodedEntry {
   public:
     CodedEntry(const EntryCoding& coding, StreamId id, size_t set, EntryCoding::Words words) {
-        const size_t most = EntryCoding::most_bytes(words);
-        if (most > small_.size()) large_.resize(most);
-        char* const begin = most > small_.size() ? large_.data() : small_.data();
+        const size_t bytes_bound = EntryCoding::max_bytes(words);
+        if (bytes_bound > small_.size()) large_.resize(bytes_bound);
+        char* const begin = bytes_bound > small_.size() ? large_.data() : small_.data();
         bytes_ = {begin, coding.write(begin, id, set, words)};
     }
     CodedEntry(const CodedEntry&) = delete;
@@ -188,7 +188,7 @@ void StreamValue::erase_run(size_t index, size_t count) {
 
 bool StreamValue::wants_pages() const {
     return !entries_.is_paged() &&
-           (groups_.wants_pages() || entries_.bytes().size() > ListValue::kMostInRecord);
+           (groups_.wants_pages() || entries_.bytes().size() > ListValue::kMaxInRecord);
 }
 
 void StreamValue::move_to_pages(PageSet& pages) {

@@ -102,8 +102,8 @@ Edges bounding_box(const Area& area) {
     const auto [longitude, latitude] = area.center;
     const double up = degrees(height / kEarthRadiusM);
     const double widest_at = latitude < 0 ? latitude - up : latitude + up;
-    const double aside = degrees(width / kEarthRadiusM / std::cos(radians(widest_at)));
-    return {longitude - aside, longitude + aside, latitude - up, latitude + up};
+    const double sideways = degrees(width / kEarthRadiusM / std::cos(radians(widest_at)));
+    return {longitude - sideways, longitude + sideways, latitude - up, latitude + up};
 }
 
 }  // namespace

@@ -86,8 +86,8 @@ class PagedZset final : public ReusedMemory<PagedZset> {
     void pop(bool highest, const ZsetValue::Popped& popped);
     /// Fills an empty set with sorted elements.
     void fill(const std::vector<ZsetElement>& elements);
-    /// See PageSet::luck().
-    uint64_t luck() const { return pages_.luck(); }
+    /// See PageSet::random_seed().
+    uint64_t random_seed() const { return pages_.random_seed(); }
 
   private:
     using Place = CountedTree::Place;

@@ -39,9 +39,9 @@ ZsetValue::Part ZsetValue::part_at(size_t rank, size_t ahead) const {
     return {run.elements, run.first};
 }
 
-std::optional<uint64_t> ZsetValue::luck() const {
+std::optional<uint64_t> ZsetValue::random_seed() const {
     if (paged_ == nullptr) return std::nullopt;
-    return paged_->luck();
+    return paged_->random_seed();
 }
 
 void ZsetValue::move_to_pages(PageSet& pages) {

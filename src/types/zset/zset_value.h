@@ -130,12 +130,12 @@ class ZsetValue {
     bool is_paged() const { return paged_ != nullptr; }
     /// True if the value is so large that changes are cheaper in pages.
     bool wants_pages() const {
-        constexpr size_t kMostInRecord = 4000;
-        return paged_ == nullptr && packed_.bytes().size() > kMostInRecord && outgrown();
+        constexpr size_t kMaxInRecord = 4000;
+        return paged_ == nullptr && packed_.bytes().size() > kMaxInRecord && outgrown();
     }
     void move_to_pages(PageSet& pages);
-    /// Returns PageSet::luck(), or nothing for an unpaged set.
-    std::optional<uint64_t> luck() const;
+    /// Returns PageSet::random_seed(), or nothing for an unpaged set.
+    std::optional<uint64_t> random_seed() const;
 
   private:
     /// Elements in one page, from a rank on.

@@ -54,7 +54,7 @@ class Stored {
   private:
     size_t put(const std::string& whole) {
         record_ = whole;
-        if (whole.size() <= LargeString::kMostInRecord) return whole.size();
+        if (whole.size() <= LargeString::kMaxInRecord) return whole.size();
         pages = MapPages();
         LargeString paged = LargeString::of_type(pages, ValueType::json);
         paged.write(0, whole);
@@ -261,7 +261,7 @@ TEST(JsonDocument, ManyChangesOfASmallDocumentLeaveItText) {
 }
 
 TEST(JsonDocument, RefusesToGrowBeyondItsLimit) {
-    JsonDocument document({}, nullptr, {.most_bytes = 20'000});
+    JsonDocument document({}, nullptr, {.max_bytes = 20'000});
     EXPECT_THROW(document.replace({}, large_text(500)), JsonError);
 }
 

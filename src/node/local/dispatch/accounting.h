@@ -95,7 +95,7 @@ inline void count_failure(WorkerCore& worker, const CommandSpec& spec, std::stri
                          0))
         note_if_slow(worker, client, spec, args, us);
     const size_t reply_bytes = client.reply.position() - reply_mark;
-    if (__builtin_expect(std::max(request_bound, reply_bytes) >= worker.node.usage->least_bytes(), 0))
+    if (__builtin_expect(std::max(request_bound, reply_bytes) >= worker.node.usage->min_bytes(), 0))
         note_usage(worker, client, {spec, args, ns, request_size(args), reply_bytes});
     return end;
 }

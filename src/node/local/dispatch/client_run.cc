@@ -319,7 +319,7 @@ void ClientCore::finish_key_wait() {
     pause = Pause::none;
     ++unmarked_replies;
     output.append(wait->reply);
-    if (wait->reply.size() >= worker.node.usage->least_bytes()) {
+    if (wait->reply.size() >= worker.node.usage->min_bytes()) {
         const std::vector<std::string_view> args(wait->words.begin(), wait->words.end());
         note_usage(worker, *this, {*wait->spec, args, 0, 0, wait->reply.size()});
     }

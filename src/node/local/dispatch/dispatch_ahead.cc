@@ -24,7 +24,7 @@ constexpr size_t kMaxPrefetchedCommands = 31;
 template <class AskedRow>
 void ask_rows(const WorkerCore& worker, std::span<const Prepared> commands, Lookahead ahead,
               const AskedRow& asked_row) {
-    for (uint64_t asked = ~uint64_t{0}; asked != 0 && ahead.round < Lookahead::kMostRounds; ++ahead.round) {
+    for (uint64_t asked = ~uint64_t{0}; asked != 0 && ahead.round < Lookahead::kMaxRounds; ++ahead.round) {
         uint64_t again = 0;
         for (size_t i = 0; i < commands.size(); ++i) {
             const CommandSpec& spec = *commands[i].spec;
