@@ -116,7 +116,7 @@ void JsonConverter::value(std::string& out, unsigned depth) {
 }  // namespace
 
 std::string json_string(std::string_view bytes) {
-    return '"' + readable_for_quotes(bytes) + '"';
+    return fmt::format("\"{}\"", readable_for_quotes(bytes));
 }
 
 std::optional<ShownReply> reply_as_json(std::string_view bytes) {

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <map>
 #include <span>
-#include <utility>
 
 #include "base/time.h"
 #include "client/cluster_connection.h"

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <optional>
@@ -17,7 +16,6 @@
 #include "rdb/mapped_file.h"
 #include "rdb/payload_codec.h"
 #include "rdb/rdb_mark.h"
-#include "rdb/value_extent.h"
 #include "resp/number.h"
 
 namespace torc {

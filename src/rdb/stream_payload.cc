@@ -4,7 +4,6 @@
 #include <forward_list>
 #include <limits>
 #include <map>
-#include <span>
 #include <utility>
 #include <vector>
 

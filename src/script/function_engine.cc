@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <utility>
-
 namespace torc {
 
 FunctionEngine::FunctionEngine(size_t max_bytes) : machine_(max_bytes, ScriptKind::function) {}

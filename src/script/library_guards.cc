@@ -1,7 +1,6 @@
 // Checks around those functions of the packaged Lua with which a script could crash the server, escape
 // SCRIPT KILL, or change things for the scripts after it.
 #include <algorithm>
-#include <cmath>
 
 #include "script/interruption.h"
 #include "script/sandbox.h"

@@ -1,5 +1,4 @@
 // The `redis` table, through which scripts run commands.
-#include <fmt/format.h>
 
 #include <boost/container/small_vector.hpp>
 #include <cmath>

@@ -4,10 +4,8 @@ extern "C" {
 #include <lua5.1/lua-bitop.h>
 }
 
-#include <algorithm>
 #include <cmath>
 #include <cstdlib>
-#include <cstring>
 #include <ctime>
 
 #include "script/json.h"

@@ -1,8 +1,6 @@
 // torc deletions: the flushes and mass deletions that a restore can undo.
 #include <fmt/format.h>
 
-#include <charconv>
-
 #include "base/text/ascii.h"
 #include "base/time.h"
 #include "tools/backup/moments.h"

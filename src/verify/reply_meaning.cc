@@ -1,7 +1,6 @@
 #include "verify/reply_meaning.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/text/ascii.h"
 

@@ -7,7 +7,6 @@
 #include "base/config/config.h"
 #include "base/config/plain_text.h"
 #include "base/config/settings_file.h"
-#include "base/hashing/sha.h"
 #include "base/io/disk.h"
 #include "commands/args.h"
 #include "commands/clients.h"

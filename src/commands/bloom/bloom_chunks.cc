@@ -3,7 +3,6 @@
 // The first chunk is the header, and has the iterator 1. Each other chunk has bits of one layer. Its iterator
 // is 1 plus the offset of its end among the bytes of all layers.
 #include <algorithm>
-#include <optional>
 
 #include "commands/bloom/bloom_access.h"
 #include "commands/effects/replica_feed.h"

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include "cluster/ring/ring_preview.h"
-#include "commands/cluster/cluster_map.h"
 #include "commands/cluster/clustered.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"

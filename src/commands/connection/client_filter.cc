@@ -76,8 +76,8 @@ Parsed by_seconds(const Given& given) {
     const auto seconds = parse_integer(given.value);
     if (!seconds) return refuse(fmt::format("ERR {} is not an integer or out of range", given.name));
     if (*seconds <= 0) return refuse(fmt::format("ERR {} should be greater than 0", given.name));
-    return [min = *seconds, now_ms = given.call.now_ms](ClientState& client) {
-        return (now_ms - client.*kSince) / 1000 >= min;
+    return [min_seconds = *seconds, now_ms = given.call.now_ms](ClientState& client) {
+        return (now_ms - client.*kSince) / 1000 >= min_seconds;
     };
 }
 

@@ -1,6 +1,5 @@
 // Places on the globe, kept as members of a sorted set whose scores are geohashes. Searching is in
 // geo_search.cc.
-#include <optional>
 #include <vector>
 
 #include "commands/effects/replica_feed.h"

@@ -8,7 +8,6 @@
 #include "base/config/config.h"
 #include "base/random/secure_random.h"
 #include "commands/effects/replica_feed.h"
-#include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/large_values.h"
 #include "commands/node_view.h"

@@ -11,7 +11,6 @@
 #include "commands/help_reply.h"
 #include "commands/json/json_access.h"
 #include "commands/json/json_reply.h"
-#include "commands/large_values.h"
 #include "types/json/json_select.h"
 
 namespace torc {

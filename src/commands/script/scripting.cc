@@ -1,6 +1,5 @@
 // SCRIPT, which manages the script cache.
 #include "commands/call.h"
-#include "commands/errors.h"
 #include "commands/families.h"
 #include "commands/help_reply.h"
 #include "commands/node_view.h"

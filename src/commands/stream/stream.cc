@@ -1,6 +1,5 @@
 // The commands that add, list and remove stream entries. XREAD is in stream_read.cc, and consumer groups are
 // in stream_group.cc and stream_claim.cc.
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>

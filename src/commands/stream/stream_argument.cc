@@ -1,6 +1,5 @@
 #include "commands/stream/stream_argument.h"
 
-#include <charconv>
 #include <vector>
 
 #include "base/scratch.h"

@@ -1,5 +1,4 @@
 // DELEX, DIGEST and MSETEX, of Redis 8.4, and DELIFEQ of Valkey 9.
-#include <fmt/format.h>
 
 #include "commands/effects/key_events.h"
 #include "commands/effects/replica_feed.h"

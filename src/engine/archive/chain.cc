@@ -5,7 +5,6 @@
 
 #include "base/bytes/coding.h"
 #include "base/bytes/varint.h"
-#include "engine/archive/envelope.h"
 #include "engine/format/segment_file.h"
 #include "engine/table/table_format.h"
 

@@ -5,7 +5,6 @@
 #include <cstdint>
 
 #include "base/bytes/coding.h"
-#include "base/bytes/varint.h"
 #include "base/hashing/hash.h"
 
 namespace torc {

@@ -6,7 +6,6 @@
 #include <string>
 #include <unordered_map>
 
-#include "base/hashing/hash.h"
 #include "engine/check/directory_tables.h"
 #include "engine/format/pages.h"
 #include "engine/format/segment_file.h"

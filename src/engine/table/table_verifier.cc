@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "engine/table/table_index.h"
-
 namespace torc {
 
 TableVerifier::TableVerifier(std::shared_ptr<const Table> table)

@@ -2,7 +2,6 @@
 
 #include "base/bytes/byte_reader.h"
 #include "base/bytes/varint.h"
-#include "engine/archive/envelope.h"
 
 namespace torc {
 

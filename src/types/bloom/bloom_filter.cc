@@ -1,6 +1,5 @@
 #include "types/bloom/bloom_filter.h"
 
-#include <algorithm>
 #include <array>
 
 #include "base/bytes/coding.h"

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cstring>
 
-#include "base/check.h"
-
 namespace torc {
 
 void CountedTree::store_child(char* at, const Child& child) {

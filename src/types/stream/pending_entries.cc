@@ -1,6 +1,5 @@
 #include "types/stream/pending_entries.h"
 
-#include <algorithm>
 #include <cstring>
 
 #include "base/bytes/coding.h"
