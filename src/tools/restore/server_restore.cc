@@ -2,13 +2,21 @@
 
 #include <fmt/format.h>
 
+#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
+#include <string_view>
+#include <utility>
 
+#include "base/bytes/byte_reader.h"
+#include "base/bytes/varint.h"
+#include "base/io/disk.h"
+#include "base/result.h"
 #include "engine/format/segment_file.h"
 #include "tools/restore/batch_sender.h"
-#include "tools/restore/name_spool.h"
 #include "tools/restore/scratch_disk.h"
 
 namespace torc {
@@ -21,6 +29,73 @@ std::string library_name_of(std::string_view source) {
     line.remove_prefix(at == std::string_view::npos ? line.size() : at + 1);
     line.remove_prefix(std::min(line.find_first_not_of("\"'"), line.size()));
     return std::string(line.substr(0, line.find_first_of(" \t\r\"'")));
+}
+
+/// Sorts names of keys into parts by way of a scratch file, with a small buffer for each part in memory.
+///
+/// One thread; blocks on the disk.
+class NameSpool {
+  public:
+    NameSpool(std::unique_ptr<File> empty_file, size_t parts) : file_(std::move(empty_file)), parts_(parts) {}
+
+    Result<void> add(size_t part, unsigned db, std::string_view name);
+    bool has_names(size_t part) const { return !parts_[part].chunks.empty() || !parts_[part].buffer.empty(); }
+    /// Passes on the part's names, some hundred of one database at a time. An error from `visit` ends that.
+    using Visit = std::function<Result<void>(unsigned db, const std::vector<std::string_view>& names)>;
+    Result<void> read(size_t part, const Visit& visit);
+
+  private:
+    struct Chunk {
+        uint64_t offset = 0, bytes = 0;
+        unsigned db = 0;
+    };
+    struct Part {
+        std::vector<Chunk> chunks;
+        std::string buffer;
+        unsigned db = 0;  // of the buffer
+    };
+
+    Result<void> write_buffer(Part& part);
+
+    std::unique_ptr<File> file_;
+    uint64_t file_bytes_ = 0;
+    std::vector<Part> parts_;
+};
+
+Result<void> NameSpool::add(size_t part, unsigned db, std::string_view name) {
+    constexpr size_t kChunkBytes = 16 << 10;
+    Part& to = parts_[part];
+    if (to.db != db || to.buffer.size() >= kChunkBytes)
+        if (auto written = write_buffer(to); !written) return written;
+    to.db = db;
+    append_text(to.buffer, name);
+    return {};
+}
+
+Result<void> NameSpool::write_buffer(Part& part) {
+    const std::string_view bytes = part.buffer;
+    if (bytes.empty()) return {};
+    if (auto written = file_->write_at(file_bytes_, {&bytes, 1}); !written) return written;
+    part.chunks.push_back({file_bytes_, bytes.size(), part.db});
+    file_bytes_ += bytes.size();
+    part.buffer.clear();
+    return {};
+}
+
+Result<void> NameSpool::read(size_t part, const Visit& visit) {
+    if (auto written = write_buffer(parts_[part]); !written) return written;
+    std::string bytes;
+    for (const Chunk& chunk : parts_[part].chunks) {
+        bytes.resize(chunk.bytes);
+        const auto count = file_->read_at(chunk.offset, bytes);
+        if (!count) return fail(count.error());
+        std::vector<std::string_view> names;
+        ByteReader from(bytes);
+        while (from.ok() && !from.at_end()) names.push_back(from.text());
+        if (*count != bytes.size() || !from.ok()) return fail(ErrorKind::io, "a scratch file has changed");
+        if (auto visited = visit(chunk.db, names); !visited) return visited;
+    }
+    return {};
 }
 
 class TargetRestorer {
