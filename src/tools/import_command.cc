@@ -1,13 +1,22 @@
 #include <fmt/format.h>
 
+#include <charconv>
+#include <cstdint>
 #include <cstdlib>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <vector>
 
+#include "base/io/disk.h"
+#include "base/result.h"
+#include "client/command_pipe.h"
 #include "cluster/wire/slots.h"
 #include "import/live_import.h"
 #include "import/redis_import.h"
+#include "resp/command_text.h"
 #include "resp/reply_tree.h"
 #include "tools/command.h"
-#include "tools/import_notes.h"
 #include "tools/progress_bar.h"
 #include "tools/server_options.h"
 #include "tools/stop_signal.h"
@@ -41,6 +50,98 @@ Result<ImportOptions> parse_import_options(const std::vector<std::string>& argum
     if (options.from.empty() && (!options.from_user.empty() || options.from_has_tls || options.replaces))
         return usage_error("--from-user, --from-tls and --replace need --from");
     return options;
+}
+
+/// Records the progress of a stopped file import in the working directory, so that the same command resumes
+/// it.
+///
+///   "1 STEPS BYTES NEWEST TO PATH"   NEWEST: when the last of its files was changed
+///
+/// A second file holds commands that recreate the keys that may expire meanwhile (import/deferred_expiry.h).
+///
+/// One thread.
+class ImportNotes {
+  public:
+    /// `path` is the imported file or directory, and `to` the target's address.
+    ImportNotes(const std::string& path, const std::string& to);
+
+    /// Returns 0 if there is no record of this import, or if its files have changed since.
+    uint64_t steps_done() const;
+    /// Sends the kept commands and removes the record, which the resumed import outdates.
+    Result<void> take_up(CommandPipe& server) const;
+
+    /// Keeps a command for the next run to send first. Call this before write().
+    Result<void> keep(std::initializer_list<std::string_view> words);
+    Result<void> write(uint64_t steps);
+
+  private:
+    std::string what_;  // the rest of the line after STEPS
+    std::unique_ptr<File> kept_;
+    uint64_t kept_bytes_ = 0;
+};
+
+constexpr const char* kStepsFile = "torc-import.steps";
+constexpr const char* kKeptFile = "torc-import.expiring";
+constexpr std::string_view kStepsVersion = "1 ";
+
+namespace fs = std::filesystem;
+
+ImportNotes::ImportNotes(const std::string& path, const std::string& to) {
+    std::error_code error;
+    std::vector<fs::path> files;
+    if (fs::is_directory(path, error))
+        for (const auto& entry : fs::directory_iterator(path, error)) files.push_back(entry.path());
+    else
+        files.emplace_back(path);
+    uintmax_t bytes = 0;
+    fs::file_time_type newest = fs::file_time_type::min();
+    for (const fs::path& file : files) {
+        if (const uintmax_t size = fs::file_size(file, error); !error) bytes += size;
+        if (const fs::file_time_type changed = fs::last_write_time(file, error); !error)
+            newest = std::max(newest, changed);
+    }
+    what_ = fmt::format(" {} {} {} {}\n", bytes, newest.time_since_epoch().count(), to,
+                        fs::absolute(path, error).string());
+}
+
+uint64_t ImportNotes::steps_done() const {
+    if (!posix_disk().exists(kStepsFile)) return 0;
+    const auto text = read_file(posix_disk(), kStepsFile);
+    if (!text || !text->starts_with(kStepsVersion)) return 0;
+    uint64_t steps = 0;
+    const char* const end = text->data() + text->size();
+    const auto read = std::from_chars(text->data() + kStepsVersion.size(), end, steps);
+    return read.ec == std::errc() && std::string_view(read.ptr, end) == what_ ? steps : 0;
+}
+
+Result<void> ImportNotes::take_up(CommandPipe& server) const {
+    if (steps_done() == 0) return {};
+    const auto sent = RedisImport(server, [](double) {}).run(kKeptFile);
+    if (!sent) return fail(sent.error());
+    if (auto removed = posix_disk().remove(kStepsFile); !removed) return removed;
+    if (auto synced = posix_disk().sync_directory("."); !synced) return synced;
+    return posix_disk().remove(kKeptFile);
+}
+
+Result<void> ImportNotes::keep(std::initializer_list<std::string_view> words) {
+    if (kept_ == nullptr) {
+        (void)posix_disk().remove(kKeptFile);  // an earlier import may have left one
+        auto created = posix_disk().create_private(kKeptFile);
+        if (!created) return fail(created.error());
+        kept_ = std::move(*created);
+    }
+    std::string command;
+    append_command(command, words);
+    const std::string_view bytes = command;
+    auto written = kept_->write_at(kept_bytes_, {&bytes, 1});
+    if (written) kept_bytes_ += bytes.size();
+    return written;
+}
+
+Result<void> ImportNotes::write(uint64_t steps) {
+    if (auto kept = keep({"SELECT", "0"}); !kept) return kept;  // where an import begins
+    if (auto synced = kept_->sync(); !synced) return synced;
+    return replace_file(posix_disk(), kStepsFile, fmt::format("{}{}{}", kStepsVersion, steps, what_));
 }
 
 Result<int> import_file(const ImportOptions& options) {

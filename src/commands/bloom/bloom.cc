@@ -186,8 +186,8 @@ void replicate_items(ReplicaFeed& feed) {
 constexpr KeySpec kReadsAndInserts[] = {{.flags = kKeyRW | kKeyAccess | kKeyInsert}};
 constexpr uint64_t kWriteFlags = kWrite | kDenyOom | kFast, kWriteFast = kCatWrite | kCatBloom | kCatFast;
 constexpr EventRule kNoEvents = {'d', kNoEvent};
-constexpr uint64_t kReadFlags = kReadonly | kFast | kShowsSiblings,
-                   kReadFast = kCatRead | kCatBloom | kCatFast;
+constexpr uint64_t kReadFlags = kReadonly | kFast | kShowsSiblings;
+constexpr uint64_t kReadFast = kCatRead | kCatBloom | kCatFast;
 
 constexpr CommandSpec adding(std::string_view name, int arity, CommandFn run) {
     const CommandSpec row{name, arity, kWriteFlags, kWriteFast, kReadsAndInserts, run};

@@ -465,8 +465,7 @@ constexpr uint64_t kReadSlow = kCatRead | kCatGeo | kCatSlow;
 constexpr uint64_t kWriteSlow = kCatWrite | kCatGeo | kCatSlow;
 
 constexpr CommandSpec kCommands[] = {
-    on_write({"geoadd", -5, kWrite | kDenyOom, kCatWrite | kCatGeo | kCatSlow, kUpdates, geoadd},
-             {'z', "zadd"}, replicate_verbatim),
+    on_write({"geoadd", -5, kStores, kWriteSlow, kUpdates, geoadd}, {'z', "zadd"}, replicate_verbatim),
     {"geodist", -4, kReadonly, kReadSlow, kReads, geodist},
     {"geohash", -2, kReadonly, kReadSlow, kReads, geohash},
     {"geopos", -2, kReadonly, kReadSlow, kReads, geopos},

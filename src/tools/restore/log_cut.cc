@@ -15,7 +15,7 @@
 #include "engine/format/segment_file.h"
 #include "engine/format/segment_scan.h"
 #include "engine/format/segment_scanner.h"
-#include "tools/restore/scratch_disk.h"
+#include "tools/restore/scratch_directory.h"
 
 namespace torc {
 namespace {

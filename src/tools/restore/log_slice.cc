@@ -7,7 +7,7 @@
 #include "engine/format/hint_file.h"
 #include "engine/format/segment_file.h"
 #include "engine/table/table_format.h"
-#include "tools/restore/scratch_disk.h"
+#include "tools/restore/scratch_directory.h"
 
 namespace torc {
 namespace {

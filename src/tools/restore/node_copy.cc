@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <bit>
 
-#include "tools/restore/scratch_disk.h"
+#include "tools/restore/scratch_directory.h"
 
 namespace torc {
 namespace {

@@ -8,6 +8,9 @@
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
+#include <utility>
+
+#include "base/io/forwarding_disk.h"
 
 namespace torc {
 namespace {
@@ -31,6 +34,23 @@ void remove_abandoned(const std::string& parent) {
     }
 }
 
+class UnsyncedFile final : public ForwardingFile {
+  public:
+    using ForwardingFile::ForwardingFile;
+    Result<void> sync() override { return {}; }
+};
+
+class UnsyncedDisk final : public ForwardingDisk {
+  public:
+    using ForwardingDisk::ForwardingDisk;
+    Result<std::unique_ptr<File>> create(const std::string& path) override {
+        auto file = disk_.create(path);
+        if (!file) return file;
+        return std::make_unique<UnsyncedFile>(std::move(*file));
+    }
+    Result<void> sync_directory(const std::string&) override { return {}; }
+};
+
 }  // namespace
 
 Result<std::unique_ptr<ScratchDirectory>> ScratchDirectory::make(const std::string& parent) {
@@ -52,6 +72,11 @@ Result<std::unique_ptr<ScratchDirectory>> ScratchDirectory::make(const std::stri
 ScratchDirectory::~ScratchDirectory() {
     std::error_code ignored;
     std::filesystem::remove_all(path_, ignored);
+}
+
+Disk& scratch_disk() {
+    static UnsyncedDisk disk(posix_disk());
+    return disk;
 }
 
 }  // namespace torc

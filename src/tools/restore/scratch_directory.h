@@ -27,4 +27,8 @@ class ScratchDirectory {
     std::unique_ptr<DirectoryLock> lock_;
 };
 
+/// The disk for a restore's working files. Nothing is synced, since they are useless after a crash.
+/// Thread-safe, as posix_disk().
+Disk& scratch_disk();
+
 }  // namespace torc

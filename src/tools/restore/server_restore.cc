@@ -17,7 +17,7 @@
 #include "base/result.h"
 #include "engine/format/segment_file.h"
 #include "tools/restore/batch_sender.h"
-#include "tools/restore/scratch_disk.h"
+#include "tools/restore/scratch_directory.h"
 
 namespace torc {
 namespace {
