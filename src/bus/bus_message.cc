@@ -58,9 +58,6 @@ void append_simple(std::string& frame, BusKind kind, uint64_t op, uint8_t byte, 
     to.bytes(rest);
 }
 
-void append_u8(std::string& to, uint8_t value) {
-    to.push_back(static_cast<char>(value));
-}
 void append_string(std::string& to, std::string_view bytes) {
     append_le<uint32_t>(to, static_cast<uint32_t>(bytes.size()));
     to.append(bytes);
@@ -148,58 +145,46 @@ void extend_ack(std::string& frame, size_t at) {
 }
 
 void append_message(std::string& frame, const SyncMessage& message) {
-    const MessageScope scope(frame, BusKind::sync);
-    append_le<uint64_t>(frame, message.op);
+    append_fields(frame, BusKind::sync, {}, message.op);
 }
 
 void append_message(std::string& frame, const QuestionMessage& message) {
-    const MessageScope scope(frame, BusKind::question);
-    append_le<uint64_t>(frame, message.number);
+    append_fields(frame, BusKind::question, {}, message.number);
 }
 
 void append_message(std::string& frame, const SendingMessage& message) {
-    const MessageScope scope(frame, BusKind::sending);
-    append_le<uint64_t>(frame, message.number);
-    append_le<uint16_t>(frame, message.thread);
-    append_le<uint16_t>(frame, message.threads);
+    append_fields(frame, BusKind::sending, {}, message.number, message.thread, message.threads);
 }
 
 void append_message(std::string& frame, const DoubtMessage& message) {
-    const MessageScope scope(frame, BusKind::doubt);
-    append_le<uint64_t>(frame, message.node);
-    append_le<uint64_t>(frame, message.incarnation);
+    append_fields(frame, BusKind::doubt, {}, message.node, message.incarnation);
 }
 
 void append_message(std::string& frame, const PublishMessage& message) {
     const MessageScope scope(frame, BusKind::publish);
-    append_u8(frame, message.to_shard_channel ? 1 : 0);
+    append_le<uint8_t>(frame, message.to_shard_channel ? 1 : 0);
     append_string(frame, message.channel);
     append_string(frame, message.text);
 }
 
 void append_message(std::string& frame, const UsersMessage& message) {
-    const MessageScope scope(frame, BusKind::users);
-    frame.append(message.news);
+    append_fields(frame, BusKind::users, message.news);
 }
 
 void append_message(std::string& frame, const FunctionsMessage& message) {
-    const MessageScope scope(frame, BusKind::functions);
-    frame.append(message.news);
+    append_fields(frame, BusKind::functions, message.news);
 }
 
 void append_message(std::string& frame, const TrackingMessage& message) {
-    const MessageScope scope(frame, BusKind::tracking);
-    append_u8(frame, message.wants ? 1 : 0);
+    append_fields(frame, BusKind::tracking, {}, message.wants);
 }
 
 void append_message(std::string& frame, const EventsMessage& message) {
-    const MessageScope scope(frame, BusKind::events);
-    append_le<uint64_t>(frame, message.kinds);
+    append_fields(frame, BusKind::events, {}, message.kinds);
 }
 
 void append_message(std::string& frame, const TellingMessage& message) {
-    const MessageScope scope(frame, BusKind::telling);
-    append_le<uint64_t>(frame, message.since);
+    append_fields(frame, BusKind::telling, {}, message.since);
 }
 
 void append_message(std::string& frame, const ChangedMessage& message) {
@@ -208,25 +193,19 @@ void append_message(std::string& frame, const ChangedMessage& message) {
 }
 
 void append_message(std::string& frame, const RoundMessage& message) {
-    const MessageScope scope(frame, BusKind::round);
-    append_le<uint64_t>(frame, message.reached);
-    append_le<uint64_t>(frame, message.fence);
+    append_fields(frame, BusKind::round, {}, message.reached, message.fence);
 }
 
 void append_message(std::string& frame, const ProgressMessage& message) {
-    const MessageScope scope(frame, BusKind::progress);
-    append_le<uint64_t>(frame, message.actor);
-    append_le<uint64_t>(frame, message.reached);
-    append_le<uint64_t>(frame, message.wanted);
-    append_u8(frame, message.takes_part ? 1 : 0);
-    frame += shard_set_bytes(message.foreign);
+    append_fields(frame, BusKind::progress, shard_set_bytes(message.foreign), message.actor, message.reached,
+                  message.wanted, message.takes_part);
 }
 
 void append_message(std::string& frame, const ReadMessage& message) {
     const MessageScope scope(frame, BusKind::read);
     append_le<uint64_t>(frame, message.op);
     const uint8_t of_cells = !message.question.empty() ? kReadFetch : message.since ? kReadMissing : kReadCells;
-    append_u8(frame, message.cells ? of_cells : message.expected ? kReadExpected : kReadDigest);
+    append_le<uint8_t>(frame, message.cells ? of_cells : message.expected ? kReadExpected : kReadDigest);
     append_le<uint32_t>(frame, static_cast<uint32_t>(message.keys.size()));
     for (const std::string_view key : message.keys) append_string(frame, key);
     if (!message.cells && message.expected) append_le<uint64_t>(frame, *message.expected);
@@ -235,11 +214,8 @@ void append_message(std::string& frame, const ReadMessage& message) {
 }
 
 void append_message(std::string& frame, const ReadReply& message) {
-    const MessageScope scope(frame, BusKind::read_reply);
-    append_le<uint64_t>(frame, message.op);
-    append_u8(frame, static_cast<uint8_t>(message.status));
-    append_le<uint64_t>(frame, message.digest);
-    frame.append(message.changes);
+    append_fields(frame, BusKind::read_reply, message.changes, message.op,
+                  static_cast<uint8_t>(message.status), message.digest);
 }
 
 void append_message(std::string& frame, const ForwardMessage& message) {
@@ -284,8 +260,7 @@ void append_message(std::string& frame, const ExchangeMessage& message, bool rep
 }
 
 void append_message(std::string& frame, const SessionEnd& message) {
-    const MessageScope scope(frame, BusKind::session_end);
-    append_le<uint64_t>(frame, message.session);
+    append_fields(frame, BusKind::session_end, {}, message.session);
 }
 
 void append_message(std::string& frame, const ReapMessage& message) {
@@ -333,17 +308,13 @@ std::optional<BusFrameReader::Message> BusFrameReader::next() {
     }
     if (!reader.ok() || reason > static_cast<uint8_t>(MergeReason::repair)) return std::nullopt;
     message.reason = static_cast<MergeReason>(reason);
-    message.changes = reader.raw(reader.left());
+    message.changes = reader.rest();
     return message;
 }
 
 std::optional<PatchMessage> decode_patch(std::string_view body) {
     WireReader reader(body);
-    PatchMessage message;
-    message.op = reader.u64();
-    if (!reader.ok()) return std::nullopt;
-    message.changes = reader.raw(reader.left());
-    return message;
+    return reader.finish(PatchMessage{reader.u64(), reader.rest()});
 }
 
 std::optional<AckMessage> decode_ack(std::string_view body) {
@@ -355,7 +326,7 @@ std::optional<AckMessage> decode_ack(std::string_view body) {
     if (!reader.ok() || message.status == BusStatus::called || message.status == BusStatus::blocked ||
         (message.status == BusStatus::partly) != (reader.left() != 0))
         return std::nullopt;
-    message.refused = reader.raw(reader.left());
+    message.refused = reader.rest();
     return message;
 }
 
@@ -377,13 +348,7 @@ std::optional<ReadMessage> decode_read(std::string_view body) {
 
 std::optional<ReadReply> decode_read_reply(std::string_view body) {
     WireReader reader(body);
-    ReadReply message;
-    message.op = reader.u64();
-    message.status = read_status(reader);
-    message.digest = reader.u64();
-    if (!reader.ok()) return std::nullopt;
-    message.changes = reader.raw(reader.left());
-    return message;
+    return reader.finish(ReadReply{reader.u64(), read_status(reader), reader.u64(), reader.rest()});
 }
 
 std::optional<ForwardMessage> decode_forward(std::string_view body) {
@@ -438,7 +403,7 @@ std::optional<ForwardReply> decode_forward_reply(std::string_view body) {
     const bool of_merges = message.status == BusStatus::partly || message.status == BusStatus::doubted ||
                            message.status == BusStatus::unlike;
     if (!reader.ok() || of_merges) return std::nullopt;
-    message.bytes = reader.raw(reader.left());
+    message.bytes = reader.rest();
     return message;
 }
 
@@ -449,110 +414,71 @@ std::optional<ExchangeMessage> decode_exchange(std::string_view body) {
     const uint8_t least = reader.u8();
     if (!reader.ok() || least > kMaxReplicationFactor) return std::nullopt;
     if (least != 0) message.least = least;
-    message.bytes = reader.raw(reader.left());
+    message.bytes = reader.rest();
     return message;
 }
 
 std::optional<ExchangeMessage> decode_exchange_reply(std::string_view body) {
     WireReader reader(body);
-    ExchangeMessage message;
-    message.op = reader.u64();
-    message.status = read_status(reader);
-    if (!reader.ok()) return std::nullopt;
-    message.bytes = reader.raw(reader.left());
-    return message;
+    return reader.finish(ExchangeMessage{reader.u64(), read_status(reader), reader.rest()});
 }
 
 std::optional<SessionEnd> decode_session_end(std::string_view body) {
     WireReader reader(body);
-    SessionEnd message;
-    message.session = reader.u64();
-    if (!reader.finished()) return std::nullopt;
-    return message;
+    return reader.finish(SessionEnd{reader.u64()});
 }
 
 std::optional<SyncMessage> decode_sync(std::string_view body) {
     WireReader reader(body);
-    SyncMessage message;
-    message.op = reader.u64();
-    if (!reader.finished()) return std::nullopt;
-    return message;
+    return reader.finish(SyncMessage{reader.u64()});
 }
 
 std::optional<QuestionMessage> decode_question(std::string_view body) {
     WireReader reader(body);
-    QuestionMessage message;
-    message.number = reader.u64();
-    if (!reader.finished()) return std::nullopt;
-    return message;
+    return reader.finish(QuestionMessage{reader.u64()});
 }
 
 std::optional<SendingMessage> decode_sending(std::string_view body) {
     WireReader reader(body);
-    SendingMessage message;
-    message.number = reader.u64();
-    message.thread = reader.u16();
-    message.threads = reader.u16();
-    if (!reader.finished() || message.thread >= message.threads) return std::nullopt;
-    return message;
+    const SendingMessage message{reader.u64(), reader.u16(), reader.u16()};
+    return message.thread < message.threads ? reader.finish(message) : std::nullopt;
 }
 
 std::optional<DoubtMessage> decode_doubt(std::string_view body) {
     WireReader reader(body);
-    DoubtMessage message;
-    message.node = reader.u64();
-    message.incarnation = reader.u64();
-    if (!reader.finished() || message.incarnation > kHighestIncarnation) return std::nullopt;
-    return message;
+    const DoubtMessage message{reader.u64(), reader.u64()};
+    return message.incarnation <= kHighestIncarnation ? reader.finish(message) : std::nullopt;
 }
 
 std::optional<PublishMessage> decode_publish(std::string_view body) {
     WireReader reader(body);
-    PublishMessage message;
-    const uint8_t kind = reader.u8();
-    message.to_shard_channel = kind == 1;
-    message.channel = read_string(reader);
-    message.text = read_string(reader);
-    if (!reader.finished() || kind > 1) return std::nullopt;
-    return message;
+    return reader.finish(PublishMessage{reader.flag(), read_string(reader), read_string(reader)});
 }
 
 std::optional<TrackingMessage> decode_tracking(std::string_view body) {
     WireReader reader(body);
-    const uint8_t wants = reader.u8();
-    if (!reader.finished() || wants > 1) return std::nullopt;
-    return TrackingMessage{wants == 1};
+    return reader.finish(TrackingMessage{reader.flag()});
 }
 
 std::optional<EventsMessage> decode_events(std::string_view body) {
     WireReader reader(body);
-    const EventsMessage message{reader.u64()};
-    if (!reader.finished()) return std::nullopt;
-    return message;
+    return reader.finish(EventsMessage{reader.u64()});
 }
 
 std::optional<TellingMessage> decode_telling(std::string_view body) {
     WireReader reader(body);
-    const TellingMessage message{reader.u64()};
-    if (!reader.finished()) return std::nullopt;
-    return message;
+    return reader.finish(TellingMessage{reader.u64()});
 }
 
 std::optional<RoundMessage> decode_round(std::string_view body) {
     WireReader reader(body);
-    const RoundMessage message{reader.u64(), reader.u64()};
-    if (!reader.finished()) return std::nullopt;
-    return message;
+    return reader.finish(RoundMessage{reader.u64(), reader.u64()});
 }
 
 std::optional<ProgressMessage> decode_progress(std::string_view body) {
     WireReader reader(body);
-    ProgressMessage message{reader.u64(), reader.u64(), reader.u64()};
-    const uint8_t takes_part = reader.u8();
-    message.takes_part = takes_part == 1;
-    message.foreign = shard_set_of(reader.raw(kShardSetBytes));
-    if (!reader.finished() || takes_part > 1) return std::nullopt;
-    return message;
+    return reader.finish(ProgressMessage{reader.u64(), reader.u64(), reader.u64(), reader.flag(),
+                                         shard_set_of(reader.raw(kShardSetBytes))});
 }
 
 std::optional<ChangedMessage> decode_changed(std::string_view body) {
@@ -632,12 +558,7 @@ void append_patched_change(std::string& changes, std::string_view key, std::stri
 }
 
 void append_message(std::string& frame, const ConsensusMessage& message) {
-    const size_t body_bytes = sizeof message.group + message.bytes.size();
-    ByteWriter to(frame, kMessageHead + body_bytes);
-    to.fixed(static_cast<uint8_t>(BusKind::consensus));
-    to.fixed(static_cast<uint32_t>(body_bytes));
-    to.fixed(message.group);
-    to.bytes(message.bytes);
+    append_fields(frame, BusKind::consensus, message.bytes, message.group);
 }
 
 std::optional<ConsensusMessage> decode_consensus(std::string_view body) {

@@ -299,6 +299,17 @@ inline std::optional<Change> next_change(std::string_view& changes) {
     return change;
 }
 
+/// Appends a message that consists of these integers, each in the width of its type, and then `rest`.
+template <class... Fields>
+void append_fields(std::string& frame, BusKind kind, std::string_view rest, Fields... fields) {
+    char head[(kMessageHead + ... + sizeof(Fields))];
+    head[0] = static_cast<char>(kind);
+    store_le(head + 1, static_cast<uint32_t>(sizeof head - kMessageHead + rest.size()));
+    [[maybe_unused]] char* at = head + kMessageHead;
+    ((store_le(at, fields), at += sizeof(Fields)), ...);
+    frame.append(head, sizeof head).append(rest);
+}
+
 void append_message(std::string& frame, const MergeMessage&);
 void append_message(std::string& frame, const PatchMessage&);
 void append_message(std::string& frame, const AckMessage&);

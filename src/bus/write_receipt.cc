@@ -27,7 +27,7 @@ std::optional<WriteReceipt> decode_write_receipt(std::string_view bytes) {
     const uint8_t level = reader.u8();
     if (!reader.ok() || level >= kConsistencyNames.size() || reader.left() == 0) return std::nullopt;
     receipt.level = static_cast<Consistency>(level);
-    receipt.reply = reader.raw(reader.left());
+    receipt.reply = reader.rest();
     return receipt;
 }
 
@@ -41,12 +41,8 @@ std::string encode_write_author(const WriteAuthor& author) {
 
 std::optional<WriteAuthor> decode_write_author(std::string_view bytes) {
     WireReader reader(bytes);
-    WriteAuthor author;
-    author.node = reader.u64();
-    author.actor = reader.u64();
-    author.incarnation = reader.u64();
-    if (!reader.finished()) return std::nullopt;
-    return author;
+    return reader.finish(
+        WriteAuthor{.node = reader.u64(), .actor = reader.u64(), .incarnation = reader.u64()});
 }
 
 }  // namespace torc

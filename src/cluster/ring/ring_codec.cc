@@ -16,6 +16,7 @@
 #include "base/bytes/coding.h"
 #include "base/check.h"
 #include "cluster/ring/ring.h"
+#include "cluster/wire/wire.h"
 
 namespace torc {
 namespace {
@@ -68,89 +69,65 @@ void append_levels(std::string& to, const RingState& ring) {
     append_prefixes(to, ring.level_switch->keys);
 }
 
-/// Takes values off the front; once there are too few bytes it stays `broken` and yields zeroes.
-class Reader {
-  public:
-    explicit Reader(std::string_view bytes) : left_(bytes) {}
+/// The number of things to come, which have at least `size` bytes each.
+size_t checked_count(WireReader& in, size_t count, size_t size) {
+    if (count > in.left() / size) in.fail();
+    return in.ok() ? count : 0;
+}
 
-    template <class T>
-    T take() {
-        const std::string_view bytes = take_bytes(sizeof(T));
-        return broken_ ? T{} : load_le<T>(bytes.data());
-    }
-    std::string_view take_bytes(size_t count) {
-        if (count > left_.size()) broken_ = true;
-        if (broken_) return {};
-        const std::string_view bytes = left_.substr(0, count);
-        left_.remove_prefix(count);
-        return bytes;
-    }
-    /// The number of things to come, which have at least `size` bytes each.
-    size_t take_count(size_t count, size_t size) {
-        if (count > left_.size() / size) broken_ = true;
-        return broken_ ? 0 : count;
-    }
-    bool broken() const { return broken_; }
-    bool at_end() const { return left_.empty(); }
-
-  private:
-    std::string_view left_;
-    bool broken_ = false;
-};
-
-bool take_tokens(Reader& in, const RingState& ring, std::vector<Token>& tokens) {
-    const size_t count = in.take_count(in.take<uint32_t>(), 3);
+bool take_tokens(WireReader& in, const RingState& ring, std::vector<Token>& tokens) {
+    const size_t count = checked_count(in, in.u32(), 3);
     tokens.reserve(count);
     for (size_t i = 0; i < count; ++i) {
-        const auto shard = in.take<uint16_t>();
-        const auto place = in.take<uint8_t>();
+        const auto shard = in.u16();
+        const auto place = in.u8();
         if (shard >= kShards || place >= ring.members.size()) return false;
         tokens.push_back({shard, ring.members[place].id});
         if (i > 0 && !token_before(tokens[i - 1], tokens[i])) return false;
     }
-    return !in.broken();
+    return in.ok();
 }
 
-bool take_members(Reader& in, std::vector<RingMember>& members) {
-    const size_t count = in.take_count(in.take<uint16_t>(), 12);
+bool take_members(WireReader& in, std::vector<RingMember>& members) {
+    const size_t count = checked_count(in, in.u16(), 12);
     if (count > kMaxRingMembers) return false;
     NodeId last = 0;
     for (size_t i = 0; i < count; ++i) {
         RingMember& member = members.emplace_back();
-        member.id = in.take<uint64_t>();
-        member.vnodes = in.take<uint16_t>();
-        member.datacenter = in.take_bytes(in.take<uint8_t>());
-        member.rack = in.take_bytes(in.take<uint8_t>());
-        if (in.broken() || member.id <= last || member.vnodes == 0 || member.vnodes > kMaxVnodes)
+        member.id = in.u64();
+        member.vnodes = in.u16();
+        member.datacenter = in.raw(in.u8());
+        member.rack = in.raw(in.u8());
+        if (!in.ok() || member.id <= last || member.vnodes == 0 || member.vnodes > kMaxVnodes)
             return false;
         if (member.datacenter.size() > kMaxPlaceName || member.rack.size() > kMaxPlaceName) return false;
         last = member.id;
     }
-    return !in.broken();
+    return in.ok();
 }
 
-bool take_prefixes(Reader& in, LinearizableKeys& keys) {
-    const size_t count = in.take<uint8_t>();
+bool take_prefixes(WireReader& in, LinearizableKeys& keys) {
+    const size_t count = in.u8();
     if (count > LinearizableKeys::kMaxPrefixes) return false;
     for (size_t i = 0; i < count; ++i) {
-        const std::string_view prefix = in.take_bytes(in.take<uint16_t>());
+        const std::string_view prefix = in.raw(in.u16());
         if (prefix.size() > LinearizableKeys::kMaxPrefixBytes || (i > 0 && prefix <= keys.prefixes.back()))
             return false;
         keys.prefixes.emplace_back(prefix);
     }
-    return !in.broken();
+    return in.ok();
 }
 
-bool take_levels(Reader& in, RingState& ring) {
-    const auto flags = in.take<uint8_t>();
+bool take_levels(WireReader& in, RingState& ring) {
+    const auto flags = in.u8();
     ring.has_one_group = (flags & kHasOneGroup) != 0;
     if (ring.move) ring.move->is_joint = (flags & kIsJoint) != 0;
-    ring.groups_since = in.take<uint64_t>();
-    ring.released_ms = static_cast<int64_t>(in.take<uint64_t>());
+    ring.groups_since = in.u64();
+    ring.released_ms = in.i64();
     if (!take_prefixes(in, ring.linearizable)) return false;
     if ((flags & kHasSwitch) != 0) {
         LevelSwitch& next = ring.level_switch.emplace();
-        next.coordinators = static_cast<Coordinators>(in.take<uint8_t>());
+        next.coordinators = static_cast<Coordinators>(in.u8());
         if (next.coordinators > Coordinators::all || !take_prefixes(in, next.keys)) return false;
     }
     return flags == level_flags(ring);
@@ -208,32 +185,32 @@ bool move_fits(const RingState& ring) {
     return false;
 }
 
-bool take_ring(Reader& in, RingState& ring) {
-    const auto format = in.take<uint8_t>();
+bool take_ring(WireReader& in, RingState& ring) {
+    const auto format = in.u8();
     if (format < kRingFormat || format > kFormatLevels) return false;
     if (format == kFormatOneCoordinator) ring.coordinators = Coordinators::one;
-    if (format >= kFormatExtended) ring.coordinators = static_cast<Coordinators>(in.take<uint8_t>());
+    if (format >= kFormatExtended) ring.coordinators = static_cast<Coordinators>(in.u8());
     if (ring.coordinators > Coordinators::all) return false;
-    ring.cluster_id = in.take<uint64_t>();
-    ring.epoch = in.take<uint64_t>();
-    ring.replication_factor = in.take<uint8_t>();
+    ring.cluster_id = in.u64();
+    ring.epoch = in.u64();
+    ring.replication_factor = in.u8();
     if (ring.replication_factor == 0 || ring.replication_factor > kMaxReplicationFactor) return false;
     if (!take_members(in, ring.members) || !take_tokens(in, ring, ring.tokens)) return false;
-    if (const auto kind = in.take<uint8_t>(); kind != 0) {
+    if (const auto kind = in.u8(); kind != 0) {
         RingMove& move = ring.move.emplace();
         move.kind = static_cast<RingMove::Kind>(kind);
-        move.subject = in.take<uint64_t>();
-        move.replaced = in.take<uint64_t>();
+        move.subject = in.u64();
+        move.replaced = in.u64();
         if (!take_tokens(in, ring, move.tokens)) return false;
     }
-    const size_t barred = in.take_count(in.take<uint32_t>(), sizeof(NodeId));
+    const size_t barred = checked_count(in, in.u32(), sizeof(NodeId));
     for (size_t i = 0; i < barred; ++i) {
-        const auto id = in.take<uint64_t>();
+        const auto id = in.u64();
         if (id <= (ring.barred.empty() ? 0 : ring.barred.back()) || ring.member(id) != nullptr) return false;
         ring.barred.push_back(id);
     }
     if (format == kFormatLevels && !take_levels(in, ring)) return false;
-    if (in.broken() || !in.at_end() || format != format_of(ring) || !levels_fit(ring)) return false;
+    if (!in.finished() || format != format_of(ring) || !levels_fit(ring)) return false;
     // No ring yet, or one with a name, an epoch and somebody in it.
     const bool none = ring.members.empty();
     if ((ring.cluster_id == 0) != none || (ring.epoch == 0) != none || (none && !ring.barred.empty()))
@@ -273,7 +250,7 @@ std::string encode_ring(const RingState& ring) {
 }
 
 Result<RingState> decode_ring(std::string_view bytes) {
-    Reader in(bytes);
+    WireReader in(bytes);
     RingState ring;
     if (!take_ring(in, ring)) return fail(ErrorKind::corrupt, "not a ring, or a damaged one");
     return ring;

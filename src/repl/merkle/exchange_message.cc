@@ -35,12 +35,6 @@ size_t read_count(WireReader& in, size_t most = SIZE_MAX) {
     return in.ok() ? count : 0;
 }
 
-bool read_flag(WireReader& in) {
-    const uint8_t flag = in.u8();
-    if (flag > 1) in.fail();
-    return flag == 1;
-}
-
 KeyRange read_range(WireReader& in, ShardId shard) {
     KeyRange range;
     const uint8_t place = in.u8();
@@ -110,7 +104,7 @@ ExchangeRequest read_request(WireReader& in, ExchangeType type, ShardId shard) {
 
 /// The keys of one range: each belongs there, in a listing's order, behind `after`.
 void read_listed_keys(WireReader& in, const KeyRange& range, std::string_view after, RangeContent& content) {
-    content.more = read_flag(in);
+    content.more = in.flag();
     const size_t count = in.varint(std::min(Exchange::kPageKeys, in.left()));
     content.keys.reserve(in.ok() ? count : 0);
     std::string_view before = after;
@@ -251,12 +245,11 @@ std::string encode(const PullReply& reply) {
 std::optional<RootsReply> parse_reply(const RootsRequest&, std::string_view bytes) {
     WireReader in = open_reply(ExchangeType::roots, bytes);
     RootsReply reply;
-    reply.equal = read_flag(in);
+    reply.equal = in.flag();
     if (!reply.equal) {
         for (uint64_t& hash : reply.slots) hash = in.u64();
     }
-    if (!in.finished()) return std::nullopt;
-    return reply;
+    return in.finish(reply);
 }
 
 std::optional<LeavesReply> parse_reply(const LeavesRequest& request, std::string_view bytes) {
@@ -266,8 +259,7 @@ std::optional<LeavesReply> parse_reply(const LeavesRequest& request, std::string
     for (auto& leaves : reply.slots) {
         for (uint64_t& hash : leaves) hash = in.u64();
     }
-    if (!in.finished()) return std::nullopt;
-    return reply;
+    return in.finish(std::move(reply));
 }
 
 std::optional<RangesReply> parse_reply(const RangesRequest& request, std::string_view bytes) {
@@ -276,7 +268,7 @@ std::optional<RangesReply> parse_reply(const RangesRequest& request, std::string
     const size_t count = read_count(in, request.ranges.size());
     reply.ranges.resize(count);
     for (size_t i = 0; i < count && in.ok(); ++i) {
-        const bool narrowed = read_flag(in);
+        const bool narrowed = in.flag();
         if (narrowed) {
             read_children(in, request.ranges[i], reply.ranges[i]);
         } else {
@@ -286,8 +278,7 @@ std::optional<RangesReply> parse_reply(const RangesRequest& request, std::string
             if (reply.ranges[i].more && count != 1) in.fail();
         }
     }
-    if (!in.finished()) return std::nullopt;
-    return reply;
+    return in.finish(std::move(reply));
 }
 
 std::optional<PushReply> parse_push_reply(size_t sent, std::string_view bytes) {
@@ -310,8 +301,7 @@ std::optional<PullReply> parse_pull_reply(size_t sent, std::string_view bytes) {
         if (cell.kind == PulledCell::Kind::found) cell.cell = in.string(kMaxExchangeItem);
         if (!in.ok()) return std::nullopt;
     }
-    if (!in.finished()) return std::nullopt;
-    return reply;
+    return in.finish(std::move(reply));
 }
 
 }  // namespace torc

@@ -24,17 +24,6 @@ constexpr uint8_t flag_if(bool condition, uint8_t flag) {
     return condition ? flag : 0;
 }
 
-/// Appends a message that consists of these integers, and then `rest`.
-template <class... Fields>
-void append_fields(std::string& frame, BusKind kind, std::string_view rest, Fields... fields) {
-    std::array<char, kMessageHead + (sizeof(Fields) + ...)> head;
-    head[0] = static_cast<char>(kind);
-    store_le(&head[1], static_cast<uint32_t>(head.size() - kMessageHead + rest.size()));
-    char* at = &head[kMessageHead];
-    ((store_le(at, fields), at += sizeof(Fields)), ...);
-    frame.append(head.data(), head.size()).append(rest);
-}
-
 template <class... Fields>
 void append_request_fields(std::string& frame, RequestType type, uint64_t attempt, std::string_view rest,
                            Fields... fields) {

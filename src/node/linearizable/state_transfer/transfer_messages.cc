@@ -1,7 +1,6 @@
 #include "node/linearizable/state_transfer/transfer_messages.h"
 
 #include "base/bytes/byte_reader.h"
-#include "base/bytes/coding.h"
 #include "bus/bus_message.h"
 
 namespace torc {
@@ -9,38 +8,19 @@ namespace {
 
 enum class TransferBody : uint8_t { request = 0, answer = 1, refusal = 2 };
 
-std::string begin_transfer_body(TransferBody kind, uint64_t channel, uint64_t sequence, uint64_t offset) {
-    std::string fields(1, static_cast<char>(kind));
-    for (const uint64_t field : {channel, sequence, offset}) append_le(fields, field);
-    return fields;
-}
-
-void append_transfer_body(std::string& frame, std::string_view fields, std::string_view rest) {
-    append_le(frame, static_cast<uint8_t>(BusKind::transfer));
-    append_le(frame, static_cast<uint32_t>(fields.size() + rest.size()));
-    frame.append(fields).append(rest);
-}
-
 }  // namespace
 
 void append_message(std::string& frame, const TransferRequest& request) {
-    std::string fields =
-        begin_transfer_body(TransferBody::request, request.channel, request.sequence, request.offset);
-    append_le(fields, request.group);
-    for (const uint64_t field : {request.term.epoch, request.term.round, request.term.node})
-        append_le(fields, field);
-    append_transfer_body(frame, fields, request.question);
+    append_fields(frame, BusKind::transfer, request.question, static_cast<uint8_t>(TransferBody::request),
+                  request.channel, request.sequence, request.offset, request.group, request.term.epoch,
+                  request.term.round, request.term.node);
 }
 
 void append_message(std::string& frame, const TransferReply& reply) {
-    std::string fields = begin_transfer_body(reply.is_refused ? TransferBody::refusal : TransferBody::answer,
-                                             reply.channel, reply.sequence, reply.offset);
-    append_le(fields, reply.leader.last);
-    append_le(fields, reply.leader.time_ms);
-    append_le<uint8_t>(fields, reply.leader.lacks_majority ? 1 : 0);
-    append_le(fields, reply.answer_bytes);
-    append_le(fields, reply.answer_checksum);
-    append_transfer_body(frame, fields, reply.piece);
+    const TransferBody kind = reply.is_refused ? TransferBody::refusal : TransferBody::answer;
+    append_fields(frame, BusKind::transfer, reply.piece, static_cast<uint8_t>(kind), reply.channel,
+                  reply.sequence, reply.offset, reply.leader.last, reply.leader.time_ms,
+                  reply.leader.lacks_majority, reply.answer_bytes, reply.answer_checksum);
 }
 
 std::optional<std::variant<TransferRequest, TransferReply>> decode_transfer_body(std::string_view body) {
