@@ -37,6 +37,10 @@ class BusLink {
     /// The peer's IP address as this end sees it: what it is reached at when it doesn't say so itself. Empty:
     /// there is none.
     virtual std::string peer_host() const { return {}; }
+    bool is_loopback() const {
+        const std::string host = peer_host();
+        return host.starts_with("127.") || host.starts_with("::ffff:127.") || host == "::1";
+    }
     /// This node's IP address, as the connection has it: what it may announce when nothing was configured.
     virtual std::string own_host() const { return {}; }
     /// Queues one frame (its payload; at most kMaxFrame bytes) and has it sent soon.

@@ -44,7 +44,6 @@ class Coordinator final : public ClusterHooks, public BusUser {
     void stop();
 
     PeerLayer& peers() { return peers_; }
-    GroupLayer& groups() { return groups_; }
     Reconciler& reconciler() { return reconciler_; }
     ShardSync& sync() { return sync_; }
 

@@ -301,9 +301,6 @@ BusControl* Node::bus_control() {
 Config& Node::config() {
     return core_->config;
 }
-uint64_t Node::connected_clients() const {
-    return core_->clients.size();
-}
 
 bool Node::serves_clients() const {
     if (core_->cluster == nullptr) return true;

@@ -86,7 +86,6 @@ class Node {
     const Clock& clock() const;
 
     Config& config();
-    uint64_t connected_clients() const;
     /// For the listener: false (and the error line to send) when maxclients is reached or protected mode
     /// forbids.
     bool may_connect(bool local, std::string& refusal);

@@ -278,9 +278,6 @@ BusControl* Node::bus_control() {
 Config& Node::config() {
     return FakeNode::current().config;
 }
-uint64_t Node::connected_clients() const {
-    return static_cast<uint64_t>(FakeNode::current().live_clients);
-}
 bool Node::may_connect(bool, std::string&) {
     return true;
 }

@@ -53,6 +53,10 @@ struct Token {
     friend bool operator==(const Token&, const Token&) = default;
 };
 
+inline bool holds_tokens(std::span<const Token> tokens, NodeId id) {
+    return std::ranges::find(tokens, id, &Token::owner) != tokens.end();
+}
+
 /// The order of tokens everywhere: by shard, then by owner.
 inline bool token_before(const Token& a, const Token& b) {
     return a.shard != b.shard ? a.shard < b.shard : a.owner < b.owner;

@@ -140,10 +140,6 @@ bool levels_fit(const RingState& ring) {
     return ring.groups_since != 0 && (!ring.has_one_group || ring.allows_one_group(ring.coordinators));
 }
 
-bool owns_any(const std::vector<Token>& tokens, NodeId id) {
-    return std::ranges::find(tokens, id, &Token::owner) != tokens.end();
-}
-
 bool has_spares(const RingState& ring) {
     return std::ranges::any_of(ring.members, [&](const RingMember& member) { return ring.is_spare(member.id); });
 }
@@ -159,7 +155,7 @@ uint8_t format_of(const RingState& ring) {
 bool tokens_fit(const RingState& ring, const std::vector<Token>& tokens, NodeId without) {
     if (tokens.empty() != ring.members.empty()) return false;
     for (const RingMember& member : ring.members)
-        if (owns_any(tokens, member.id) == (member.id == without || ring.is_spare(member.id))) return false;
+        if (holds_tokens(tokens, member.id) == (member.id == without || ring.is_spare(member.id))) return false;
     for (size_t i = 0; i < tokens.size(); ++i)
         for (size_t j = i; j-- > 0 && tokens[j].shard == tokens[i].shard;)
             if (ring.member(tokens[j].owner)->datacenter == ring.member(tokens[i].owner)->datacenter)

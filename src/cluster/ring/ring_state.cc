@@ -31,7 +31,7 @@ const RingMember* RingState::member(NodeId id) const {
 
 bool RingState::is_spare(NodeId id) const {
     const bool arrives = move && move->kind != RingMove::Kind::leave && move->subject == id;
-    return member(id) != nullptr && !arrives && std::ranges::find(tokens, id, &Token::owner) == tokens.end();
+    return member(id) != nullptr && !arrives && !holds_tokens(tokens, id);
 }
 
 bool RingState::takes_spares(std::string_view datacenter) const {

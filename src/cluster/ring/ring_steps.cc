@@ -11,10 +11,6 @@
 namespace torc {
 namespace {
 
-bool holds_tokens(std::span<const Token> tokens, NodeId id) {
-    return std::ranges::find(tokens, id, &Token::owner) != tokens.end();
-}
-
 /// The members that the token allocator may deal with: all but the spares.
 std::vector<RingMember> without_spares(const RingState& ring) {
     std::vector<RingMember> members = ring.members;

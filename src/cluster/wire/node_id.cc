@@ -28,7 +28,7 @@ std::string node_name(NodeId id) {
 std::optional<NodeId> parse_node_name(std::string_view name) {
     if (name.size() != kNameLength) return std::nullopt;
     NodeId id = 0;
-    std::from_chars(name.data(), name.data() + kIdDigits, id, 16);
+    (void)std::from_chars(name.data(), name.data() + kIdDigits, id, 16);
     // The derived digits catch a mistyped name.
     if (id == 0 || node_name(id) != name) return std::nullopt;
     return id;

@@ -35,10 +35,6 @@ std::optional<ShardId> shard_to_flush(const ForwardMessage& message) {
     return shard < kShards ? std::optional(shard) : std::nullopt;
 }
 
-bool is_loopback_host(std::string_view host) {
-    return host.starts_with("127.") || host.starts_with("::ffff:127.") || host == "::1";
-}
-
 BusExecutor::Settings settings_of(const PeerLink& link, const ForwardMessage& message) {
     BusExecutor::Settings settings;
     settings.resp3 = message.resp3;
@@ -52,7 +48,7 @@ BusExecutor::Settings settings_of(const PeerLink& link, const ForwardMessage& me
     settings.deadline_ms = message.deadline_ms;
     settings.source = {link.number, message.op, link.peer, message.stamp};
     if (__builtin_expect(message.transaction, 0)) {
-        settings.local = message.local && is_loopback_host(link.socket->peer_host());
+        settings.local = message.local && link.socket->is_loopback();
         settings.origin_user = message.user;
     }
     return settings;

@@ -47,8 +47,6 @@ class GroupViews {
         }
         return known.leadership;
     }
-    /// True if this node runs the commands on the shard's linearizable keys.
-    bool serves(ShardId shard) { return leadership(group_of(shard)).is_serving; }
 
     Progress progress(const Awaited& awaited) {
         const SharedGroup& shared = table_[awaited.group];

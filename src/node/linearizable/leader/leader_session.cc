@@ -36,9 +36,7 @@ NodeCommands node_commands_of(const CommandBody& body, const RenamedCommands& re
 }
 
 bool comes_from_this_machine(const PeerLink* link) {
-    if (link == nullptr) return true;
-    const std::string host = link->socket->peer_host();
-    return host.starts_with("127.") || host.starts_with("::ffff:127.") || host == "::1";
+    return link == nullptr || link->socket->is_loopback();
 }
 
 /// Adds the followers that have acknowledged the awaited entry to `acks`, for WAIT and WAITAOF. Returns true

@@ -74,7 +74,7 @@ bool has_expired(const KeyChange& change) {
     return change.what == What::expired || change.what == What::last_field_expired;
 }
 
-std::span<const KeyChange> unsettled(const KeyNews& news) {
+std::span<const KeyChange> pending_changes(const KeyNews& news) {
     return std::span<const KeyChange>(news.changes).subspan(news.settled);
 }
 
@@ -91,23 +91,25 @@ std::vector<const KeyChange*> last_changes(std::span<const KeyChange> all) {
     return last;
 }
 
-}  // namespace
-
 void add_expired(const KeyNews& news, ChangeDraft& draft) {
-    for (const KeyChange& change : unsettled(news))
+    for (const KeyChange& change : pending_changes(news))
         if (has_expired(change)) draft.add(change.db, {"DEL", change.key});
 }
 
+/// Adds the running command's changes to the draft. The pages that it needs must be in memory, or be read in
+/// place (PageOverlay::Cold).
 void add_effects(const CommandThatRan& ran, const KeyNews& news, const FollowerTable& replicas,
                  ChangeDraft& draft) {
     add_expired(news, draft);
     // The changes are copied, because reading a key may add more.
-    const std::vector<KeyChange> all(unsettled(news).begin(), unsettled(news).end());
+    const std::vector<KeyChange> all(pending_changes(news).begin(), pending_changes(news).end());
     const std::vector<const KeyChange*> changes = last_changes(all);
     if (changes.empty() && ((ran.spec.flags & kAlwaysReplicated) == 0 || ran.reply.starts_with('-'))) return;
     DraftFeed feed(ran, changes, news, replicas, draft);
     (ran.spec.replicate != nullptr ? ran.spec.replicate : replicate_values)(feed);
 }
+
+}  // namespace
 
 void note_effects(WorkerCore& worker, const CommandThatRan& ran) {
     worker.run.news.attach_fields();

@@ -1,29 +1,19 @@
 // Collects what Redis replicas are sent for a command that has run: the keys that expired on the way, and
 // then whatever the ReplicateFn in the command's row sends (commands/effects/replica_feed.h).
 //
-//   keyspace --note--> KeyNews --add_effects--> ChangeDraft --publish--> ChangeStream
+//   keyspace --note--> KeyNews --note_effects--> ChangeDraft --publish--> ChangeStream
 #pragma once
 
 #include <cstdint>
 #include <vector>
 
 #include "commands/effects/replica_feed.h"
-#include "node/local/psync/change_draft.h"
 
 namespace torc {
 
-class FollowerTable;
 struct KeyEvent;
-struct KeyNews;
 struct NodeCore;
 struct WorkerCore;
-
-/// Adds the changes that aren't settled yet to the draft. The pages that it needs must be in memory, or be
-/// read in place (PageOverlay::Cold).
-void add_effects(const CommandThatRan& ran, const KeyNews& news, const FollowerTable& replicas,
-                 ChangeDraft& draft);
-/// Adds only the deletions of expired keys, as for a command that failed.
-void add_expired(const KeyNews& news, ChangeDraft& draft);
 
 // ---- These two return at once unless there are Redis replicas.
 /// Call it after the command has run, and before its events are named.

@@ -24,10 +24,6 @@ namespace {
 constexpr int64_t kMaxLoadingMs = 500;
 constexpr int64_t kForever = INT64_MAX / 1'000'000;
 
-char lower(char c) {
-    return lower_case(c);
-}
-
 /// The host of a library that is loading, which can't run commands.
 class LoadingHost final : public ScriptHost {
   public:
@@ -63,6 +59,7 @@ struct FunctionRunner::Loaded {
 };
 
 bool FunctionRunner::AnyCaseLess::operator()(std::string_view a, std::string_view b) const {
+    const auto lower = [](char c) { return lower_case(c); };
     return std::ranges::lexicographical_compare(a, b, {}, lower, lower);
 }
 
