@@ -25,7 +25,7 @@
 #include "engine/key_cursor.h"
 #include "export/frozen_value.h"
 #include "export/stored_value.h"
-#include "keyspace/past_values.h"
+#include "keyspace/key_news.h"
 #include "rdb/rdb_writer.h"
 
 namespace torc {

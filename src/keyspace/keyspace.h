@@ -21,7 +21,6 @@
 #include "keyspace/key_walk.h"
 #include "keyspace/lock_plan.h"
 #include "keyspace/page_overlay.h"
-#include "keyspace/past_values.h"
 #include "keyspace/sibling_rules.h"
 #include "keyspace/watch.h"
 

@@ -2,14 +2,19 @@
 
 #include <sys/socket.h>
 
+#include <array>
+#include <atomic>
+#include <memory>
 #include <utility>
 
 #include "base/config/config.h"
 #include "base/io/log.h"
 #include "commands/connection/client_name.h"
+#include "sentinel/sentinel_session.h"
+#include "server/io/asio.h"
 #include "server/io/socket_facts.h"
 #include "server/io/thread_name.h"
-#include "server/sentinel/sentinel_connection.h"
+#include "tls/tls_channel.h"
 
 namespace torc {
 namespace {
@@ -21,6 +26,104 @@ std::string own_end_of(int fd) {
 }
 
 }  // namespace
+
+/// The socket of one Sentinel connection, plain or TLS. It lives as long as a read or a write is under way.
+///
+/// It doesn't read while it writes, so a client that takes no replies can't make it buffer more than those of
+/// one read. A subscriber with kMaxUnsentBytes of messages waiting is disconnected.
+///
+/// Thread rule: the Sentinel loop's thread.
+class SentinelConnection : public std::enable_shared_from_this<SentinelConnection> {
+  public:
+    static constexpr size_t kMaxUnsentBytes = 1 << 20;
+
+    /// `tls`: null for a plain connection. It counts itself in `living`, which must outlive it.
+    SentinelConnection(StreamSocket socket, std::unique_ptr<TlsChannel> tls, SentinelHost& host,
+                       SentinelClient client, std::atomic<int64_t>& living);
+    ~SentinelConnection() { --living_; }
+
+    void start() { read(); }
+    void publish(const SentinelEvent& event);
+    void close();
+    /// The client has finished the TLS handshake and given the password, where those are needed.
+    bool is_admitted() const;
+
+  private:
+    void read();
+    void on_input(std::string_view bytes);
+    void proceed();
+
+    StreamSocket socket_;
+    const std::unique_ptr<TlsChannel> tls_;
+    SentinelSession session_;
+    std::atomic<int64_t>& living_;
+    Buffer input_, sending_;
+    std::array<char, 2048> chunk_{};
+    bool is_reading_ = false;
+};
+
+SentinelConnection::SentinelConnection(StreamSocket socket, std::unique_ptr<TlsChannel> tls,
+                                       SentinelHost& host, SentinelClient client,
+                                       std::atomic<int64_t>& living)
+    : socket_(std::move(socket)), tls_(std::move(tls)), session_(host, std::move(client)), living_(living) {
+    ++living_;
+}
+
+bool SentinelConnection::is_admitted() const {
+    return session_.is_authenticated() && (!tls_ || tls_->state() != TlsChannel::State::handshake);
+}
+
+void SentinelConnection::close() {
+    IoError ignored;
+    (void)socket_.close(ignored);
+}
+
+void SentinelConnection::publish(const SentinelEvent& event) {
+    session_.publish(event);
+    if (session_.output().size() > kMaxUnsentBytes) return close();
+    proceed();
+}
+
+void SentinelConnection::read() {
+    is_reading_ = true;
+    socket_.async_read_some(asio::buffer(chunk_),
+                            [self = shared_from_this()](const IoError& error, size_t bytes) {
+                                self->is_reading_ = false;
+                                if (error) return self->close();
+                                self->on_input({self->chunk_.data(), bytes});
+                            });
+}
+
+void SentinelConnection::on_input(std::string_view bytes) {
+    (tls_ ? tls_->incoming() : input_).append(bytes);
+    if (tls_ && tls_->shake_hands() == TlsChannel::State::open) tls_->open(input_);
+    session_.receive(input_);
+    proceed();
+}
+
+/// Sends what is waiting, and then reads on or closes.
+void SentinelConnection::proceed() {
+    if (!sending_.empty() || !socket_.is_open()) return;
+    Buffer& output = session_.output();
+    if (tls_ && !output.empty()) {
+        tls_->seal(output.view());
+        output.clear();
+    }
+    sending_.swap(tls_ ? tls_->outgoing() : output);
+    if (!sending_.empty()) {
+        asio::async_write(socket_, asio::buffer(sending_.data(), sending_.size()),
+                          [self = shared_from_this()](const IoError& error, size_t) {
+                              self->sending_.release();
+                              if (error) return self->close();
+                              self->proceed();
+                          });
+        return;
+    }
+    const bool tls_is_over =
+        tls_ && (tls_->state() == TlsChannel::State::ended || tls_->state() == TlsChannel::State::broken);
+    if (session_.is_closing() || tls_is_over) return close();
+    if (!is_reading_) read();
+}
 
 SentinelLoop::SentinelLoop(NodeView& node, const TlsContexts& tls, std::function<int64_t()> places_left)
     : node_(node),

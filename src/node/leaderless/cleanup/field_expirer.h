@@ -16,7 +16,7 @@
 #include <string_view>
 #include <utility>
 
-#include "node/local/core/due_hashes.h"
+#include "node/local/core/active_expiry.h"
 #include "node/peers/bus_executor.h"
 
 namespace torc {

@@ -1,21 +1,63 @@
 #include "node/leaderless/quorum/replicator.h"
 
 #include <algorithm>
+#include <boost/container/small_vector.hpp>
+#include <memory>
 #include <optional>
 
+#include "bus/bus_op.h"
 #include "bus/write_receipt.h"
 #include "commands/command_table.h"
 #include "keyspace/cells/internal_commands.h"
 #include "node/leaderless/quorum/digest_op.h"
 #include "node/leaderless/quorum/read_group.h"
-#include "node/leaderless/quorum/sync_op.h"
 #include "node/leaderless/quorum/write_group.h"
+#include "node/local/clients/cluster_client.h"
 #include "repl/cell/cell_delta.h"
 #include "repl/cell/cell_trim.h"
 #include "repl/cell/unseen_writes.h"
 
 namespace torc {
 namespace {
+
+/// Asks a replica to answer once the writes that it has acknowledged are on its disk, for WAITAOF. Writes
+/// that end meanwhile are ignored.
+class SyncOp final : public BusOp {
+  public:
+    /// The writes that the replica has acknowledged on the link by which it is asked.
+    using Writes = boost::container::small_vector<std::weak_ptr<ReplicaAcks>, 2>;
+
+    SyncOp(NodeId node, Writes writes) : node_(node), writes_(std::move(writes)) {}
+
+    bool on_ack(NodeId from, const AckMessage& ack) override {
+        if (from != node_) return false;
+        // After a refusal the replica may be asked again, since its log may recover.
+        for_each([&](ReplicaAcks::Replica& replica) {
+            (ack.status == BusStatus::done ? replica.synced : replica.asked) = ack.status == BusStatus::done;
+        });
+        return true;
+    }
+    /// The replica may come back without the write, so it isn't asked again.
+    bool on_peer_lost(NodeId peer) override { return peer == node_; }
+    bool on_deadline() override {
+        for_each([](ReplicaAcks::Replica& replica) { replica.asked = false; });
+        return true;
+    }
+
+  private:
+    template <class Change>
+    void for_each(Change change) {
+        for (const std::weak_ptr<ReplicaAcks>& write : writes_) {
+            const std::shared_ptr<ReplicaAcks> acks = write.lock();
+            if (acks == nullptr) continue;
+            const auto replica = std::ranges::find(acks->replicas, node_, &ReplicaAcks::Replica::node);
+            if (replica != acks->replicas.end()) change(*replica);
+        }
+    }
+
+    const NodeId node_;
+    const Writes writes_;
+};
 
 /// Moves the reply from the output into the client's queue. It leaves when the returned number is completed.
 uint64_t hold_reply(ClientCore& client, const Replicator::Reply& reply) {

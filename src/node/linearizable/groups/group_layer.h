@@ -6,11 +6,17 @@
 #include <functional>
 #include <memory>
 
+#include "base/result.h"
 #include "node/linearizable/groups/entry_writer.h"
 #include "node/linearizable/groups/group_driver.h"
 #include "node/linearizable/groups/group_views.h"
+#include "node/local/core/node_core.h"
 
 namespace torc {
+
+/// Brings the consensus groups back at a node's start, after the cells are loaded. It blocks on the disk.
+/// `has_gaps`: recovery has missed records.
+Result<void> load_groups(NodeCore& node, bool has_gaps);
 
 class GroupLayer {
   public:

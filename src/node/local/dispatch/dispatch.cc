@@ -27,9 +27,8 @@
 #include "node/local/dispatch/script_retry.h"
 #include "node/local/dispatch/serve_waits.h"
 #include "node/local/dispatch/short_path.h"
-#include "node/local/dispatch/sibling_policy.h"
 #include "node/local/dispatch/transaction.h"
-#include "node/local/pubsub/event_names.h"
+#include "node/local/pubsub/notifier.h"
 
 namespace torc {
 namespace {

@@ -6,6 +6,7 @@
 #include <cctype>
 
 #include "commands/absent_commands.h"
+#include "commands/command_table.h"
 #include "commands/transactions.h"
 #include "node/local/clients/client_core.h"
 #include "node/local/core/worker_core.h"
@@ -62,6 +63,25 @@ void refuse_command(WorkerCore& worker, ClientCore& client, const Prepared& comm
     worker.node.error_stats.count(text);
     if (command.spec != nullptr && (command.spec->flags & kInternal) == 0)
         worker.stats.rejected(*command.spec);
+}
+
+bool answers_with_siblings(WorkerCore& worker, Keyspace& keys, const CommandSpec& spec, Args args,
+                           ReplyWriter& reply) {
+    if ((spec.flags & (kReadonly | kShowsSiblings)) != kReadonly) return false;
+    worker.key_positions.clear();
+    if (!find_keys(spec, args, worker.key_positions)) return false;
+    for (const KeyPosition& position : worker.key_positions) {
+        if ((position.flags & kKeyAccess) == 0) continue;
+        const std::string_view key = args[static_cast<size_t>(position.index)];
+        if (worker.run.siblings.policy(CellName(static_cast<DbId>(keys.db()), key).view()) !=
+            SiblingPolicy::ask)
+            continue;
+        const size_t values = keys.siblings(key).values.size();
+        if (values < 2) continue;
+        reply.error(fmt::format("SIBLINGS this key has {} values; use TORC.GET", values));
+        return true;
+    }
+    return false;
 }
 
 }  // namespace torc

@@ -4,10 +4,13 @@
 #include <string>
 
 #include "commands/args.h"
+#include "commands/command.h"
 #include "node/local/core/worker_core.h"
+#include "resp/reply.h"
 
 namespace torc {
 
+class Keyspace;
 struct ClientCore;
 struct Prepared;
 struct WorkerCore;
@@ -21,5 +24,11 @@ std::string full_name(const Prepared& command);
 
 /// An error before the command ran; inside MULTI it spoils the transaction.
 void refuse_command(WorkerCore& worker, ClientCore& client, const Prepared& command, std::string_view text);
+
+/// The sibling policy `ask`: who reads a key that has several values is told so, in place of being shown one.
+/// True when the -SIBLINGS error is replied and the command mustn't run. Reads that don't look at values
+/// (EXISTS, TTL ...), writes, TORC.GET and TORC.SIBLINGS go on. The keys are locked and in RAM.
+bool answers_with_siblings(WorkerCore& worker, Keyspace& keys, const CommandSpec& spec, Args args,
+                           ReplyWriter& reply);
 
 }  // namespace torc

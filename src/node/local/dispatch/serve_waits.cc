@@ -20,7 +20,7 @@
 #include "node/local/dispatch/effects.h"
 #include "node/local/dispatch/fetched_keys.h"
 #include "node/local/dispatch/gates.h"
-#include "node/local/pubsub/event_names.h"
+#include "node/local/pubsub/notifier.h"
 #include "repl/cell/cell.h"
 #include "repl/paged/paged_cell.h"
 #include "types/stream/stream_value.h"

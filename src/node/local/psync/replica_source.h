@@ -1,5 +1,5 @@
 // The origin of the snapshot and the stream that FollowerTable sends to Redis replicas. A single server
-// restates its commands (command_source.h), and a cluster node the changes of its copy
+// restates its commands (CommandSource), and a cluster node the changes of its copy
 // (node/peers/cell_feed).
 //
 // Thread rule: FollowerTable's mutex is held, except where a comment names another rule.
@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include <atomic>
 #include <cstdint>
 #include <string>
 
@@ -16,6 +17,7 @@
 namespace torc {
 
 class RdbWriter;
+class Snapshots;
 class WorkerHost;
 
 /// The ids of all streams of one cluster begin with this text.
@@ -54,6 +56,27 @@ class ReplicaSource {
     virtual void end_snapshot(bool gives_up) = 0;
     /// From 0 to 1. Any thread.
     virtual double snapshot_progress() const = 0;
+};
+
+/// A single server's source for Redis replicas: a point-in-time snapshot, and then the effects that each
+/// command publishes itself (node/local/dispatch/effects.h).
+class CommandSource final : public ReplicaSource {
+  public:
+    /// `listeners`: the keyspace reads there whether it has to note changes for replicas.
+    CommandSource(Snapshots& snapshots, std::atomic<unsigned>& listeners)
+        : snapshots_(snapshots), listeners_(listeners) {}
+
+    void start(WorkerHost& host) override;
+    void stop() override;
+
+    void begin_snapshot(RdbWriter& out, bool field_expiry) override;
+    Result<bool> step_snapshot(unsigned buckets) override;
+    void end_snapshot(bool gives_up) override;
+    double snapshot_progress() const override;
+
+  private:
+    Snapshots& snapshots_;
+    std::atomic<unsigned>& listeners_;
 };
 
 }  // namespace torc

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "commands/effects/key_events.h"
+#include "keyspace/key_news.h"
 #include "node/local/pubsub/channel_table.h"
 #include "node/local/pubsub/tracking_table.h"
 
@@ -40,6 +41,17 @@ void send_subkey_events(uint64_t kinds, const KeyEvent& event, const Notifier::S
 }
 
 }  // namespace
+
+void name_events(const CommandSpec& spec, Args args, int64_t now_ms, KeyNews& news) {
+    const auto changes = std::span<const KeyChange>(news.changes).subspan(news.settled);
+    if (changes.empty()) return;
+    const KeyEvents events(spec.events, args, now_ms, changes, news.events);
+    if (spec.events.emit != nullptr)
+        spec.events.emit(events);
+    else
+        events.emit_each(spec.events.name);
+    news.settled = news.changes.size();
+}
 
 void Notifier::choose(std::string_view letters) {
     uint64_t kinds = 0;

@@ -15,12 +15,18 @@
 #include <string_view>
 
 #include "cluster/wire/node_id.h"
+#include "commands/args.h"
+#include "commands/command.h"
 #include "keyspace/key_news.h"
 
 namespace torc {
 
 class ChannelTable;
 class TrackingTable;
+
+/// Adds to `news` the events for the changes since the last call, after the command has run. A command's
+/// function knows nothing of them: the keyspace notes what became of each key, and the row names the events.
+void name_events(const CommandSpec& spec, Args args, int64_t now_ms, KeyNews& news);
 
 class Notifier {
   public:

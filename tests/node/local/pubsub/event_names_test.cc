@@ -1,4 +1,4 @@
-#include "node/local/pubsub/event_names.h"
+#include "node/local/pubsub/notifier.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "node/local/psync/command_source.h"
+#include "node/local/psync/replica_source.h"
 
 #include "keyspace/key_news.h"
 #include "node/local/psync/snapshots.h"
