@@ -18,7 +18,7 @@
 
 namespace torc {
 
-/// A member enters a stage only when all members have reached the one before (switch_preparation.h).
+/// A member enters a stage only when all members have reached the one before (SwitchPreparation).
 enum class SwitchStage : uint8_t {
     begun,
     quiet,       // its commands on the switching keys have ended

@@ -12,7 +12,6 @@
 #include "node/local/core/command_databases.h"
 #include "node/local/dispatch/command_keys.h"
 #include "node/local/dispatch/gates.h"
-#include "node/local/dispatch/key_walks.h"
 #include "node/routing/route_input.h"
 
 namespace torc {

@@ -1,17 +1,42 @@
 // A command or a transaction on its way to the node that is to run it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
+#include "base/types.h"
 #include "bus/packed_commands.h"
+#include "commands/client_state.h"
 #include "node/local/dispatch/gates.h"
 #include "node/peers/bus_executor.h"
-#include "node/routing/queued_selects.h"
 
 namespace torc {
+
+/// A SELECT in a transaction stays in force afterwards. When the transaction runs on another node, the
+/// client's own node learns from the reply which of its SELECTs took effect.
+///
+/// Thread rule: the worker's thread.
+class QueuedSelects {
+  public:
+    QueuedSelects() = default;
+    explicit QueuedSelects(const ClientState& client);
+
+    bool empty() const { return selects_.empty(); }
+    /// Switches the client to the database of the last SELECT that succeeded, if any did.
+    void apply(std::string_view exec_reply, ClientState& client) const;
+
+  private:
+    struct Select {
+        size_t place = 0;  // in the queue
+        DbId db = 0;
+    };
+    std::vector<Select> selects_;
+};
 
 struct ForwardedRequest {
     // ---- what runs. The fields without a comment are those of ForwardMessage.

@@ -11,13 +11,6 @@
 #include "keyspace/cells/internal_commands.h"
 
 namespace torc {
-namespace {
-
-bool flushes_keys(const CommandSpec& spec) {
-    return spec.spread == Spread::flush;
-}
-
-}  // namespace
 
 Routed TransactionRouter::route_watch(const RouteInput& in, SlotId slot, bool one_slot) {
     ClusterClient& state = in.client.cluster;

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "cluster/ring/cell_levels.h"
-#include "node/local/dispatch/key_walks.h"
+#include "node/local/dispatch/command_keys.h"
 
 namespace torc {
 namespace {

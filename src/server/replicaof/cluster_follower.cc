@@ -10,9 +10,8 @@
 #include "node/node.h"
 #include "resp/reply_tree.h"
 #include "server/clients/own_connection.h"
-#include "server/io/backoff.h"
 #include "server/io/thread_name.h"
-#include "server/replicaof/resync_backoff.h"
+#include "server/replicaof/follower.h"
 
 namespace torc {
 namespace {

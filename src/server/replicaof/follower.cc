@@ -11,9 +11,7 @@
 #include "node/local/psync/follow_board.h"
 #include "node/node.h"
 #include "server/clients/own_connection.h"
-#include "server/io/backoff.h"
 #include "server/io/thread_name.h"
-#include "server/replicaof/resync_backoff.h"
 #include "server/replicaof/source_link.h"
 
 namespace torc {

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <functional>
 #include <memory>
@@ -14,14 +15,22 @@
 #include <thread>
 
 #include "base/io/repeated_warning.h"
+#include "base/random/secure_random.h"
 #include "client/server_socket.h"
 #include "import/replica_protocol.h"
+#include "server/io/backoff.h"
 
 namespace torc {
 
 class EventLoop;
 class Node;
 class SourceLink;
+
+/// The delay between full synchronisations that failed after the primary had sent its snapshot.
+/// It grows to minutes, because each attempt costs the primary another snapshot and may fail in the same way.
+inline Backoff resync_backoff() {
+    return {std::chrono::seconds(2), std::chrono::minutes(5), secure_random_seed()};
+}
 
 class Follower {
   public:

@@ -8,7 +8,6 @@
 #include "commands/renamed_commands.h"
 #include "commands/transactions.h"
 #include "keyspace/cells/internal_commands.h"
-#include "node/linearizable/leader/leader_gates.h"
 #include "node/local/clients/key_waits.h"
 #include "node/local/clients/paused_clients.h"
 

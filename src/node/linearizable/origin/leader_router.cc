@@ -4,7 +4,7 @@
 
 #include "commands/transactions.h"
 #include "keyspace/cells/internal_commands.h"
-#include "node/linearizable/leader/leader_gates.h"
+#include "node/linearizable/leader/leader_session.h"
 #include "node/local/clients/key_waits.h"
 
 namespace torc {

@@ -16,10 +16,6 @@ namespace {
 constexpr std::string_view kMixedLevels =
     "ERR Keys in request are of different levels: some are linearizable, and some are not";
 
-bool is_flush_command(const CommandSpec& spec) {
-    return spec.spread == Spread::flush;
-}
-
 }  // namespace
 
 void LevelRouter::Keys::add(KeyLevel level, SlotId key_slot) {
@@ -110,19 +106,18 @@ std::optional<Routed> LevelRouter::route_without_keys(const RouteInput& in) {
     const CommandSpec& spec = in.spec();
     const RingState& state = ring().state();
     if (spec.spread == Spread::wait) return route_wait(in);
-    if (const auto& shards = in.client.cluster.request.walked_shards;
-        shards != nullptr && is_flush_command(spec))
+    if (const auto& shards = in.client.cluster.request.walked_shards; shards != nullptr && flushes_keys(spec))
         return route_flush_part(in, *shards);
     // A peer that asks for the keys of this node has split the walk already.
     const bool is_whole_walk = walks_keys(spec) && in.is_from_client() &&
-                               (is_flush_command(spec) || !parts_.peers.local.settings().scope_is_node() ||
+                               (flushes_keys(spec) || !parts_.peers.local.settings().scope_is_node() ||
                                 in.client.state->user == kPeerUser);
     if (!is_whole_walk && !runs_script(spec))
         return walks_keys(spec) ? leave_to_leaderless(in) : std::nullopt;
-    if (state.level_switch && (is_flush_command(spec) || runs_script(spec) || has_one_group_of_all_keys()))
+    if (state.level_switch && (flushes_keys(spec) || runs_script(spec) || has_one_group_of_all_keys()))
         return wait_for_ring(in);
     if (has_one_group_of_all_keys()) return to_leader_.route(in, 0);
-    if (is_flush_command(spec) && !state.linearizable.empty())
+    if (flushes_keys(spec) && !state.linearizable.empty())
         return parts_.router.splitter().route_flush(in, &to_leader_);
     if (in.client.cluster.command.needs_all_slots && state.linearizable.covers_all())
         return wait_for_one_group(in);
@@ -160,7 +155,7 @@ std::optional<Routed> LevelRouter::route_exec(const RouteInput& in) {
     Keys keys = keys_of(in);
     if (watch) keys.add(KeyLevel::linearizable, watch->slot);
     keys.has_leaderless |= watches_leaderless;
-    const bool flushes = holds_for_any(in.client, in.spec(), is_flush_command);
+    const bool flushes = holds_for_any(in.client, in.spec(), flushes_keys);
     if (flushes || (!keys.slot && parts_.rules.may_touch_any_key(in))) {
         if (state.level_switch) return wait_for_ring(in);
         if (flushes && !state.linearizable.empty() && !state.linearizable.covers_all())

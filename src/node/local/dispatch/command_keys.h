@@ -12,6 +12,15 @@
 
 namespace torc {
 
+constexpr bool flushes_keys(const CommandSpec& spec) {
+    return spec.spread == Spread::flush;
+}
+/// True for KEYS, SCAN, DBSIZE, RANDOMKEY and the flushes. A cluster with one coordinator runs them inside
+/// transactions and scripts too.
+constexpr bool walks_keys(const CommandSpec& spec) {
+    return spec.spread == Spread::to_nodes || spec.spread == Spread::by_cursor || flushes_keys(spec);
+}
+
 /// True if the predicate holds for the command or, for EXEC, for any queued command.
 template <class Predicate>
 bool holds_for_any(const ClientCore& client, const CommandSpec& spec, Predicate holds) {

@@ -10,10 +10,7 @@
 
 namespace torc {
 
-class Keyspace;
 struct ClientCore;
-struct Prepared;
-struct WorkerCore;
 
 std::string unknown_command(Args args);
 std::string unknown_subcommand(const CommandSpec& container, Args args);

@@ -21,9 +21,9 @@
 #include "node/local/core/command_databases.h"
 #include "node/local/core/spec_cache.h"
 #include "node/local/core/worker_core.h"
+#include "node/local/dispatch/command_keys.h"
 #include "node/local/dispatch/dispatch.h"
 #include "node/local/dispatch/gates.h"
-#include "node/local/dispatch/key_walks.h"
 #include "node/local/dispatch/script_retry.h"
 
 namespace torc {

@@ -1,4 +1,4 @@
-#include "node/routing/queued_selects.h"
+#include "node/routing/forwarded_request.h"
 
 #include <limits>
 
