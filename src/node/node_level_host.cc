@@ -1,8 +1,6 @@
 #include "node/node_level_host.h"
 
 #include <mutex>
-#include <utility>
-#include <vector>
 
 #include "consensus/group_table.h"
 #include "node/coordinator.h"

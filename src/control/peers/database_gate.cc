@@ -1,6 +1,5 @@
 #include "control/peers/database_gate.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "base/io/log.h"

@@ -1,7 +1,6 @@
 #include "node/peers/handover_gate.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "node/local/clients/client_core.h"
 

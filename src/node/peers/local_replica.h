@@ -5,7 +5,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 #include "keyspace/cells/cell_keyspace.h"
 #include "node/local/core/disk_health.h"

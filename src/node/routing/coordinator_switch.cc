@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <utility>
 
 #include "cluster/wire/bus_hello.h"
 #include "commands/errors.h"

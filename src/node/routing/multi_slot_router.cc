@@ -1,7 +1,6 @@
 #include "node/routing/multi_slot_router.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "cluster/wire/slots.h"
 #include "node/leaderless/quorum/join_op.h"

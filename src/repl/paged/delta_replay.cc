@@ -3,7 +3,6 @@
 #include <bit>
 #include <cmath>
 #include <type_traits>
-#include <vector>
 
 #include "cluster/wire/bus_frame.h"
 #include "repl/cell/cell_delta.h"

@@ -1,6 +1,5 @@
 #include "node/linearizable/groups/group_driver.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "keyspace/cluster_state/replica_disks.h"

@@ -1,6 +1,5 @@
 #include "node/linearizable/groups/group_follower.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 

@@ -1,7 +1,5 @@
 #include "node/linearizable/groups/group_members.h"
 
-#include <algorithm>
-
 #include "keyspace/entries/position_records.h"
 
 namespace torc {

@@ -1,8 +1,5 @@
 #include "node/linearizable/leader/leader_messages.h"
 
-#include <array>
-#include <cstring>
-
 #include "base/bytes/byte_reader.h"
 #include "bus/bus_message.h"
 

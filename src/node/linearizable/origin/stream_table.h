@@ -7,7 +7,6 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
 #include <string_view>
 
 #include "node/linearizable/origin/command_stream.h"

@@ -17,7 +17,6 @@ namespace torc {
 
 class FunctionEngine;
 struct NodeCore;
-struct RegisteredFunction;
 
 class FunctionRunner final : public Functions {
   public:

@@ -11,7 +11,6 @@
 namespace torc {
 
 struct NodeCore;
-struct WorkerCore;
 
 class ScriptRunner final : public Scripts {
   public:
