@@ -24,9 +24,9 @@ struct KeyNews {
         kFollowed = 16,  // Redis replicas are attached
         kFields = 32     // events name the fields of hashes
     };
-    static inline const std::atomic<unsigned> kNoWishes{0};
+    static inline const std::atomic<unsigned> kNoInterest{0};
 
-    const std::atomic<unsigned>* wishes = &kNoWishes;
+    const std::atomic<unsigned>* wishes = &kNoInterest;
     std::vector<KeyChange> changes;
     size_t settled = 0;  // the number of `changes` that have their events and are final
     std::vector<KeyEvent> events;

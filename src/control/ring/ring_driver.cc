@@ -50,7 +50,7 @@ void RingDriver::on_tick() {
     if (state_.now_ms() < next_tend_ms_) return;
     next_tend_ms_ = state_.now_ms() + kTendMs;
     tend_move();
-    tend_tombstones();
+    poll_tombstones();
 }
 
 void RingDriver::on_ring_adopted(const RingState& before) {
@@ -159,7 +159,7 @@ void RingDriver::tend_move() {
     state_.keeper.propose(step);
 }
 
-void RingDriver::tend_tombstones() {
+void RingDriver::poll_tombstones() {
     const auto excess = tombstone_limit_.look();
     if (!excess || state_.keeper.is_busy()) return;
     const std::string trouble =

@@ -41,7 +41,7 @@ class RingDriver {
     bool move_is_complete(const RingState& ring) const;
     bool leads() const;
     void tend_move();
-    void tend_tombstones();
+    void poll_tombstones();
     const RingMember* live_spare(const std::function<bool(const RingMember&)>& fits) const;
     RingStep drain_step() const;
     void promote_spare();

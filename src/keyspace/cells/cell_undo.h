@@ -26,7 +26,7 @@ struct PageSnapshot;
 class CellUndo {
   public:
     /// Beyond so many bytes of earlier cells, the command can't be taken back.
-    static constexpr size_t kMostBytes = size_t{64} << 20;
+    static constexpr size_t kMaxBytes = size_t{64} << 20;
 
     explicit CellUndo(CellStore& cells) : cells_(cells) {}
 
@@ -37,14 +37,14 @@ class CellUndo {
     void end();
 
     /// Must be called before the cell, which is in memory or absent, is changed. Returns false beyond
-    /// kMostBytes.
+    /// kMaxBytes.
     bool note(std::string_view name, int64_t now_ms);
     bool holds_deltas_of(std::string_view name) const;
     /// Takes a delta of a noted cell, which end() adds to the backlog. Returns false for any other cell.
     bool hold_delta(std::string_view name, std::string_view delta, const DeltaBacklog::Origin& origin);
 
     /// Reads what roll_back() needs. Returns false if a page is damaged, or if the command has dropped pages
-    /// beyond kMostBytes.
+    /// beyond kMaxBytes.
     bool prepare_roll_back();
     /// Restores the noted cells, and ends the recording. prepare_roll_back() must have succeeded.
     void roll_back(WriteBatch& batch, int64_t now_ms);

@@ -148,8 +148,8 @@ uint64_t ClusterDatabase::scan(uint64_t cursor, const Visit& visit) {
     return cells_.walk_of(db_).scan(cursor, visit);
 }
 
-void ClusterDatabase::scan_slot(SlotId slot, size_t most, const Visit& visit) {
-    cells_.walk_of(db_).scan_slot(slot, most, visit);
+void ClusterDatabase::scan_slot(SlotId slot, size_t max_keys, const Visit& visit) {
+    cells_.walk_of(db_).scan_slot(slot, max_keys, visit);
 }
 
 std::optional<std::string_view> ClusterDatabase::random_key() {

@@ -61,7 +61,7 @@ class ClusterDatabase final : public Keyspace, public LargeValues {
     void swap(unsigned a, unsigned b) override;
 
     uint64_t scan(uint64_t cursor, const Visit& visit) override;
-    void scan_slot(SlotId slot, size_t most, const Visit& visit) override;
+    void scan_slot(SlotId slot, size_t max_keys, const Visit& visit) override;
     std::optional<std::string_view> random_key() override;
     bool unfinished() const override;
     void narrow_walk(std::string_view pattern) override;

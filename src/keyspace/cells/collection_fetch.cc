@@ -107,12 +107,12 @@ Result<std::string> answer_fetch(CellStore cells, std::string_view key, std::str
 }
 
 CollectionFetch::CollectionFetch(CellStore cells, WatchTable& watches, std::string_view key,
-                                 std::string_view wanted, size_t most_siblings)
+                                 std::string_view wanted, size_t max_siblings)
     : cells_(std::move(cells)),
       watches_(watches),
       key_(key),
       wanted_(wanted),
-      limits_{most_siblings, cells_.cluster().least_kept_paged()} {}
+      limits_{max_siblings, cells_.cluster().least_kept_paged()} {}
 
 Result<std::string> CollectionFetch::step(std::optional<std::string_view> answer, int64_t now_ms) {
     return unless_damaged([&]() -> Result<std::string> {
@@ -123,7 +123,7 @@ Result<std::string> CollectionFetch::step(std::optional<std::string_view> answer
             merge_by_contexts(unused, mine.bytes(), CellView::of_valid(wanted_)) == Merged::unchanged)
             return {};
         // A stream's groups may be too large for any answer.
-        if (!answer) return comparison_ && tries_ > 1 ? copy_instead() : begin_anew();
+        if (!answer) return comparison_ && tries_ > 1 ? copy_instead() : begin_again();
         if (comparison_) return compare(mine, answer);
         return copied_ ? copy(mine, *answer) : opened(mine, *answer, now_ms);
     });
@@ -133,7 +133,7 @@ void CollectionFetch::abandon() {
     if (copied_) cells_.store().free_unnamed_pages(0, key_slot(key_), *std::exchange(copied_, std::nullopt));
 }
 
-Result<std::string> CollectionFetch::begin_anew() {
+Result<std::string> CollectionFetch::begin_again() {
     abandon();
     comparison_.reset();
     if (++tries_ > kMaxFetchTries) return refuse_fetch();
@@ -142,7 +142,7 @@ Result<std::string> CollectionFetch::begin_anew() {
 
 Result<std::string> CollectionFetch::copy_instead() {
     must_copy_ = true;
-    return begin_anew();
+    return begin_again();
 }
 
 bool CollectionFetch::is_comparable(std::string_view mine) {
@@ -169,7 +169,7 @@ Result<std::string> CollectionFetch::opened(LockedCell& mine, std::string_view a
 
 Result<std::string> CollectionFetch::compare(LockedCell& mine, std::optional<std::string_view> answer) {
     const std::string_view head = mine.bytes();
-    if (!comparison_->holds_for(head)) return begin_anew();
+    if (!comparison_->holds_for(head)) return begin_again();
     StoredPages pages(cells_.store(), mine.key().slot, page_owner(ValueType::cell, head)->collection);
     PagedAtoms atoms(head, pages);
     if (answer && !comparison_->take(atoms, *answer)) return copy_instead();  // the peer checks its pages
@@ -177,9 +177,9 @@ Result<std::string> CollectionFetch::compare(LockedCell& mine, std::optional<std
     // writes during a copy, or a busy key would be copied for ever.
     const CopyDifference difference = comparison_->difference();
     const uint64_t step_bytes = fetch_step_bytes(cells_.cluster());
-    const uint64_t most = std::clamp(cell_weight(theirs_) / 2, 16 * step_bytes, 1024 * step_bytes);
+    const uint64_t limit = std::clamp(cell_weight(theirs_) / 2, 16 * step_bytes, 1024 * step_bytes);
     const bool is_behind = has_all_of(theirs_, head) && !has_all_of(head, theirs_);
-    if (is_behind && difference.added.size() + difference.removed.size() > most) return copy_instead();
+    if (is_behind && difference.added.size() + difference.removed.size() > limit) return copy_instead();
     if (!comparison_->is_done()) return ranges_question(snapshot_, comparison_->ask(atoms));
     const PagedJoin joined = join_difference(head, mine.pages_of_head(head), difference, limits_);
     // The peer's next deltas fit only its exact cell, and the cap on siblings may have left a different one
@@ -210,7 +210,7 @@ Result<std::string> CollectionFetch::take_copy(LockedCell& mine) {
     mine.commit();  // the overlay assumes that pages are logged
     PagedJoin joined{renamed_head(theirs_, copied_->collection)};
     if (!has_all_of(theirs_, cell) || has_all_of(cell, theirs_)) {
-        if (is_comparable(cell)) return begin_anew();
+        if (is_comparable(cell)) return begin_again();
         const auto whole =
             is_paged_cell(cell) ? whole_cell(cell, mine.pages_of_head(cell)) : std::string(cell);
         if (!whole) throw PageIsDamaged{};

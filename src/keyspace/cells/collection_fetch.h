@@ -32,7 +32,7 @@ class CollectionFetch {
   public:
     /// `wanted`: a valid head that the peer has had. The fetch ends as soon as this copy has all of it.
     CollectionFetch(CellStore cells, WatchTable& watches, std::string_view key, std::string_view wanted,
-                    size_t most_siblings);
+                    size_t max_siblings);
 
     /// Returns the next question, or "" at the end. `answer` is the peer's last answer, and is absent at
     /// first and after a refusal. Errors: `refused` if the fetch is impossible now, `corrupt` if this copy
@@ -42,7 +42,7 @@ class CollectionFetch {
     void abandon();
 
   private:
-    Result<std::string> begin_anew();
+    Result<std::string> begin_again();
     Result<std::string> opened(LockedCell& mine, std::string_view answer, int64_t now_ms);
     Result<std::string> compare(LockedCell& mine, std::optional<std::string_view> answer);
     Result<std::string> copy(LockedCell& mine, std::string_view answer);

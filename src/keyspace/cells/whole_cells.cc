@@ -45,10 +45,10 @@ std::optional<PagedJoin> joined_with(CellStore& cells, LockedCell& locked, const
     if (is_paged_cell(mine)) merged = merge_by_contexts(joined.cell, mine, CellView::of_valid(incoming.cell));
     if (!merged && is_heavy_collection(mine, cluster.most_light_weight()))
         return join_into_pages(mine, locked.pages_of_head(mine), incoming.cell,
-                               {incoming.most_siblings, cluster.least_kept_paged()});
+                               {incoming.max_siblings, cluster.least_kept_paged()});
     if (!merged)
         merged = merge_cells(joined.cell, CopiedCell(cells.store(), locked.key().slot, mine).whole(),
-                             incoming.cell, incoming.most_siblings, &joined.dropped);
+                             incoming.cell, incoming.max_siblings, &joined.dropped);
     if (merged == Merged::unchanged) return std::nullopt;
     return joined;
 }

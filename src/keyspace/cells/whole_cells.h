@@ -28,7 +28,7 @@ Result<std::string> read_missing(CellStore cells, std::string_view key, const Mi
 
 struct WholeCell {
     std::string key, cell;  // a peer's bytes
-    size_t most_siblings = 0;
+    size_t max_siblings = 0;
     int64_t now_ms = 0;
 };
 /// The shard is locked throughout, or a busy key would never be done. A very large result is logged whole

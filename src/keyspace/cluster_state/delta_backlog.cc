@@ -54,7 +54,7 @@ void DeltaBacklog::add(ShardId shard, std::string_view key, std::string_view del
     prefetch_for_append(block.changes.data() + block.changes.size(), key.size() + delta.size());
     if (block.bytes() == before) return;
     kept.bytes += block.bytes() - before;
-    while (kept.bytes > most_bytes_) kept.drop_first();
+    while (kept.bytes > max_bytes_) kept.drop_first();
 }
 
 void DeltaBacklog::append_under_way(std::string& changes, ShardId shard, std::string_view key,
@@ -92,8 +92,8 @@ bool DeltaBacklog::append_since(std::string& changes, ShardId shard, std::string
     return true;
 }
 
-size_t DeltaBacklog::trim(int64_t now_ms, size_t most_bytes) {
-    most_bytes_ = most_bytes;
+size_t DeltaBacklog::trim(int64_t now_ms, size_t max_bytes) {
+    max_bytes_ = max_bytes;
     for (int64_t kept_ms = kKeptMs;; kept_ms = kept_ms * 2 / 3) {
         size_t bytes = 0;
         for (Shard& kept : shards_) {
@@ -105,7 +105,7 @@ size_t DeltaBacklog::trim(int64_t now_ms, size_t most_bytes) {
                 kept.drop_first();
             bytes += kept.bytes;
         }
-        if (bytes <= most_bytes || kept_ms == 0) return bytes;
+        if (bytes <= max_bytes || kept_ms == 0) return bytes;
     }
 }
 

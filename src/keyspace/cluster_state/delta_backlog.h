@@ -38,9 +38,9 @@ class DeltaBacklog {
     bool append_since(std::string& changes, ShardId shard, std::string_view key, uint64_t from,
                       uint64_t to) const;
 
-    /// Drops expired deltas, and the oldest beyond `most_bytes`. Until the next call no shard keeps more than
+    /// Drops expired deltas, and the oldest beyond `max_bytes`. Until the next call no shard keeps more than
     /// that. Returns the bytes still in use.
-    size_t trim(int64_t now_ms, size_t most_bytes);
+    size_t trim(int64_t now_ms, size_t max_bytes);
 
   private:
     struct Entry {
@@ -69,7 +69,7 @@ class DeltaBacklog {
     };
 
     std::array<Shard, kShards> shards_;
-    std::atomic<size_t> most_bytes_{size_t{1} << 20};
+    std::atomic<size_t> max_bytes_{size_t{1} << 20};
 };
 
 }  // namespace torc

@@ -16,16 +16,16 @@ unsigned LoopActivity::look() {
     constexpr unsigned kOverdueAfterLooks = 5;
     const std::lock_guard guard(mutex_);
     std::erase_if(loops_, [](const Loop& loop) { return loop.counter.expired(); });
-    unsigned most = 0;
+    unsigned longest = 0;
     for (Loop& loop : loops_) {
         const auto counter = loop.counter.lock();
         if (counter == nullptr) continue;
         const uint64_t count = counter->read();
         loop.looks_unchanged = std::exchange(loop.last_count, count) == count ? loop.looks_unchanged + 1 : 0;
         if (loop.looks_unchanged >= kOverdueAfterLooks) counter->is_overdue_.store(true);
-        most = std::max(most, loop.looks_unchanged);
+        longest = std::max(longest, loop.looks_unchanged);
     }
-    return most;
+    return longest;
 }
 
 }  // namespace torc

@@ -126,9 +126,9 @@ bool ReapingRounds::all_take_part() const {
 }
 
 Round ReapingRounds::reached_by_all() const {
-    Round least = reached();
-    for (const auto& [id, other] : others_) least = std::min(least, other.reached);
-    return std::max(least, round_zero(ring_.epoch));
+    Round lowest = reached();
+    for (const auto& [id, other] : others_) lowest = std::min(lowest, other.reached);
+    return std::max(lowest, round_zero(ring_.epoch));
 }
 
 Round ReapingRounds::under_way(int64_t now_ms) {

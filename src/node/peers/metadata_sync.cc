@@ -21,8 +21,8 @@ bool keeps_up(const PeerLink& link) {
     return link.socket->queued_bytes() < size_t{32} << 20;
 }
 
-void store_in_background(ReplicatedMap& book, WorkerHost& host) {
-    if (book.begin_store()) host.run_blocking([&book] { book.store(); });
+void store_in_background(ReplicatedMap& map, WorkerHost& host) {
+    if (map.begin_store()) host.run_blocking([&map] { map.store(); });
 }
 
 }  // namespace
@@ -35,9 +35,9 @@ void MetadataSync::broadcast(const Message& message) {
 }
 
 template <class Message>
-void MetadataSync::send_updates(ReplicatedMap& book, bool with_digest) {
-    const std::string updates = book.news(with_digest);
-    if (with_digest || !updates.empty()) store_in_background(book, host_);
+void MetadataSync::send_updates(ReplicatedMap& map, bool with_digest) {
+    const std::string updates = map.take_updates(with_digest);
+    if (with_digest || !updates.empty()) store_in_background(map, host_);
     if (!updates.empty()) broadcast(Message{updates});
 }
 

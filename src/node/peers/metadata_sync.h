@@ -51,7 +51,7 @@ class MetadataSync {
     template <class Message>
     void broadcast(const Message& message);
     template <class Message>
-    void send_updates(ReplicatedMap& book, bool with_digest);
+    void send_updates(ReplicatedMap& map, bool with_digest);
     void subscribe_to_invalidations();
     void send_invalidations();
     void load_functions();

@@ -1,4 +1,4 @@
-// What the routers need to know about a command from the single server's code: its keys, whether it writes,
+// Describes a command to the routers, using the single server's code: its keys, whether it writes,
 // and whether it is permitted. It is the adapter that keeps WorkerCore and NodeCore out of the routers.
 //
 // Thread rule: the worker's thread.

@@ -25,8 +25,8 @@ std::vector<Atom> as_in_record(ValueType type, std::string_view record, std::vec
 
 }  // namespace
 
-AtomChoice::AtomChoice(ValueType type, size_t most, std::vector<Atom> all)
-    : type_(type), most_(std::max<size_t>(most, 1)) {
+AtomChoice::AtomChoice(ValueType type, size_t max_siblings, std::vector<Atom> all)
+    : type_(type), max_siblings_(std::max<size_t>(max_siblings, 1)) {
     if (type == ValueType::list)
         shown = std::move(all);
     else
@@ -64,7 +64,7 @@ void AtomChoice::choose_one(std::span<const Atom> atoms) {
         stored.pop_back();
     }
     for (Atom& atom : stored) atom.role = Atom::Role::beaten;
-    const size_t stay = std::min(stored.size(), most_ - 1);
+    const size_t stay = std::min(stored.size(), max_siblings_ - 1);
     dropped += stored.size() - stay;
     beside.insert(beside.end(), stored.end() - static_cast<ptrdiff_t>(stay), stored.end());
     show(parts);

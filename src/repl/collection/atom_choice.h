@@ -34,8 +34,8 @@ inline void keep_texts(Atom& atom, Texts& texts) {
 /// Chooses the visible atom of each name. The others are kept beside the record, up to the cap on siblings.
 class AtomChoice {
   public:
-    /// `all`: sorted by stands_before(), without totals. `most`: values that one element may keep.
-    AtomChoice(ValueType type, size_t most, std::vector<Atom> all);
+    /// `all`: sorted by stands_before(), without totals. `max_siblings`: values that one element may keep.
+    AtomChoice(ValueType type, size_t max_siblings, std::vector<Atom> all);
 
     /// Encodes the collection, which must have an atom. For `outgrown` see record_of_elements().
     std::string collection(bool outgrown) &&;
@@ -49,7 +49,7 @@ class AtomChoice {
     void show(std::span<const Atom> parts);
 
     ValueType type_;
-    size_t most_;
+    size_t max_siblings_;
     Texts texts_;
 };
 

@@ -375,8 +375,8 @@ std::string without_collection(std::string_view cell, ValueType type) {
     return bytes;
 }
 
-JoinedCollection join_collections(const CollectionSide& local, const CollectionSide& incoming, size_t most,
-                                  size_t* dropped) {
+JoinedCollection join_collections(const CollectionSide& local, const CollectionSide& incoming,
+                                  size_t max_siblings, size_t* dropped) {
     const Atoms mine(local.collection), theirs(incoming.collection);
     const ValueType type = local.collection.empty() ? theirs.head.type : mine.head.type;
     JoinedCollection joined;
@@ -390,7 +390,7 @@ JoinedCollection join_collections(const CollectionSide& local, const CollectionS
         joined.bytes = incoming.collection;
         return joined;
     }
-    AtomChoice choice(type, most, std::move(all));
+    AtomChoice choice(type, max_siblings, std::move(all));
     if (dropped != nullptr) *dropped += choice.dropped;
     const bool outgrown = (!local.collection.empty() && has_outgrown(type, mine.head.record)) ||
                           (!incoming.collection.empty() && has_outgrown(type, theirs.head.record));

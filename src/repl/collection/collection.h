@@ -99,8 +99,9 @@ struct JoinedCollection {
     std::string bytes;  // empty when no element is left
     bool differs_from_local = false, differs_from_incoming = false;
 };
-/// Both sides must have the same type. An element keeps at most `most` values, and `dropped` counts the rest.
-JoinedCollection join_collections(const CollectionSide& local, const CollectionSide& incoming, size_t most,
-                                  size_t* dropped);
+/// Both sides must have the same type. An element keeps at most `max_siblings` values, and `dropped` counts
+/// the rest.
+JoinedCollection join_collections(const CollectionSide& local, const CollectionSide& incoming,
+                                  size_t max_siblings, size_t* dropped);
 
 }  // namespace torc

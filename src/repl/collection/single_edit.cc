@@ -45,16 +45,18 @@ struct ListDots {
             count -= pass_alike(write, count);
         }
     }
-    /// Passes up to `most` dots whose write has varints as long as those of `model`, and whose distance is
-    /// that of a push. Their offsets don't depend on each other, and their distances are added up undecoded.
-    [[gnu::always_inline]] size_t pass_alike(std::string_view model, size_t most) {
-        constexpr size_t kMostRead = 12, kMaxAdded = 512;  // more would overflow a sum of 16 bits
-        if (model.size() > 8 || at + kMostRead > dots.size()) return 0;
+    /// Passes up to `max_dots` dots whose write has varints as long as those of `model`, and whose distance
+    /// is that of a push. Their offsets don't depend on each other, and their distances are added up
+    /// undecoded.
+    [[gnu::always_inline]] size_t pass_alike(std::string_view model, size_t max_dots) {
+        constexpr size_t kMaxRead = 12, kMaxAdded = 512;  // more would overflow a sum of 16 bits
+        if (model.size() > 8 || at + kMaxRead > dots.size()) return 0;
         const uint64_t mask = uint64_t{0x8080808080808080} >> 8 * (8 - model.size());
         const uint64_t shape = load_le<uint64_t>(model.data()) & mask;
         uint32_t even = 0, odd = 0;  // two sums each: of the distances' bytes 0 and 2, and 1 and 3
         size_t passed = 0;
-        for (most = std::min(most, kMaxAdded); passed != most && at + kMostRead <= dots.size(); ++passed) {
+        for (max_dots = std::min(max_dots, kMaxAdded); passed != max_dots && at + kMaxRead <= dots.size();
+             ++passed) {
             const auto distance = load_le<uint32_t>(&dots[at + model.size()]);
             if ((load_le<uint64_t>(&dots[at]) & mask) != shape || (distance & 0x80808081) != 0x00808080)
                 break;

@@ -100,12 +100,12 @@ void PagedAtoms::walk(AtomPosition from, const std::function<bool(AtomPosition, 
     }
 }
 
-AtomPosition PagedAtoms::walk_some(AtomPosition from, uint64_t most_bytes,
+AtomPosition PagedAtoms::walk_some(AtomPosition from, uint64_t max_bytes,
                                    const std::function<uint64_t(AtomPosition, HistoryEntry&)>& visit) {
     AtomPosition last = kLastAtomPosition, before = from;
     uint64_t bytes = 0;
     walk(from, [&](AtomPosition at, HistoryEntry& entry) {
-        if (std::exchange(before, at) != at && bytes > most_bytes) {
+        if (std::exchange(before, at) != at && bytes > max_bytes) {
             last = at - 1;
             return false;
         }
@@ -235,10 +235,10 @@ std::string PagedAtoms::released_head() {
 
 // ---- checking
 
-void PageCheck::step(std::string_view head, PageSet& pages, uint64_t most_bytes) {
+void PageCheck::step(std::string_view head, PageSet& pages, uint64_t max_bytes) {
     PagedAtoms atoms(head, pages);
     const size_t before = elements_;
-    const AtomPosition last = atoms.walk_some(next_, most_bytes, [&](AtomPosition, HistoryEntry& entry) {
+    const AtomPosition last = atoms.walk_some(next_, max_bytes, [&](AtomPosition, HistoryEntry& entry) {
         atoms.read_value(entry);
         for_each_atom(entry, [this](const Atom& atom) { sum_ ^= sum_of(atom); });
         ++elements_;

@@ -50,9 +50,9 @@ class PagedAtoms {
     void walk(AtomPosition from, const std::function<bool(AtomPosition, HistoryEntry&)>& visit);
     /// Reads the value of the entry that is being visited.
     void read_value(HistoryEntry& entry);
-    /// Visits whole positions from `from` on, until about `most_bytes` have been read. `visit` returns the
+    /// Visits whole positions from `from` on, until about `max_bytes` have been read. `visit` returns the
     /// bytes that it has read itself. Returns the last position that is done with.
-    AtomPosition walk_some(AtomPosition from, uint64_t most_bytes,
+    AtomPosition walk_some(AtomPosition from, uint64_t max_bytes,
                            const std::function<uint64_t(AtomPosition, HistoryEntry&)>& visit);
     /// Reads the pages of a sorted set's order for these ranks, and with rank 0 those of a stream's indexes.
     /// Walks and values don't need them.
@@ -106,8 +106,8 @@ class PagedAtoms {
 /// Checks in steps that a collection's pages match its head.
 class PageCheck {
   public:
-    /// Reads about `most_bytes`. Throws as PagedAtoms does.
-    void step(std::string_view head, PageSet& pages, uint64_t most_bytes);
+    /// Reads about `max_bytes`. Throws as PagedAtoms does.
+    void step(std::string_view head, PageSet& pages, uint64_t max_bytes);
     bool is_done() const { return is_done_; }
 
   private:

@@ -135,8 +135,8 @@ void add_all(ElementHistory& history, const CollectionHead& whole) {
 
 /// Each addition to a Bloom filter would log its whole cell, whereas a document is mostly read whole.
 bool module_value_wants_pages(const CellView& view, uint64_t min_weight) {
-    const uint64_t least = view.type() == ValueType::bloom ? min_weight / 2 : min_weight * 4;
-    if (view.siblings() != 1 || view.bytes().size() < least || is_paged_cell(view.bytes())) return false;
+    const uint64_t min_bytes = view.type() == ValueType::bloom ? min_weight / 2 : min_weight * 4;
+    if (view.siblings() != 1 || view.bytes().size() < min_bytes || is_paged_cell(view.bytes())) return false;
     return can_move_string_to_pages(decode_valid_cell(view.bytes()));
 }
 
@@ -176,8 +176,9 @@ std::string renamed_head(std::string_view head, uint64_t collection) {
 bool wants_pages(const CellView& view, uint64_t min_weight) {
     if (is_module_type(view.type())) return module_value_wants_pages(view, min_weight);
     constexpr size_t kMinElementBytes = 4;  // with its dot
-    const uint64_t most = view.bytes().size() * (1 + kElementWeight / kMinElementBytes);
-    if (view.type() == ValueType::string || most < min_weight || is_paged_cell(view.bytes())) return false;
+    const uint64_t max_weight = view.bytes().size() * (1 + kElementWeight / kMinElementBytes);
+    if (view.type() == ValueType::string || max_weight < min_weight || is_paged_cell(view.bytes()))
+        return false;
     const bool keeps_order = view.type() == ValueType::list || view.type() == ValueType::stream;
     if (min_weight != 0 && !keeps_order && !has_outgrown(view.type(), *view.plain_value())) return false;
     const auto is_heavy = [&](size_t elements, std::string_view record) {

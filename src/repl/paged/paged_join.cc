@@ -41,7 +41,7 @@ class Joiner {
     Joiner(std::string_view head, PageSet& pages, std::string_view theirs, const PagedJoinLimits& limits)
         : head_(head), theirs_(theirs), pages_(pages), atoms_(head, pages), limits_(limits) {
         const std::string mine = without_collection(head, type());
-        if (merge_cells(rest_, mine, without_collection(theirs, type()), limits.most_siblings, &dropped_) ==
+        if (merge_cells(rest_, mine, without_collection(theirs, type()), limits.max_siblings, &dropped_) ==
             Merged::unchanged)
             rest_ = mine;
     }
@@ -88,7 +88,7 @@ class Joiner {
     PagedJoin whole(std::vector<Atom> all) {
         if (all.empty()) return {rest_, dropped_};
         std::ranges::sort(all, stands_before);
-        AtomChoice choice(type(), limits_.most_siblings, std::move(all));
+        AtomChoice choice(type(), limits_.max_siblings, std::move(all));
         PagedJoin joined{{}, dropped_ + choice.dropped};
         const std::string collection = std::move(choice).collection(type() != ValueType::list);
         Cell cell = decode_valid_cell(rest_);
@@ -117,7 +117,7 @@ class Joiner {
         std::vector<Atom> before;
         if (const auto found = atoms_.find(changes.front().atom))
             for_each_atom(*found, [&](const Atom& atom) { before.push_back(atom); });
-        AtomChoice choice(type(), limits_.most_siblings, after_changes(std::move(before), changes));
+        AtomChoice choice(type(), limits_.max_siblings, after_changes(std::move(before), changes));
         dropped_ += choice.dropped;
         if (choice.shown.empty())
             atoms_.erase(changes.front().atom.element.name);
@@ -148,7 +148,7 @@ class Joiner {
             return true;
         });
         std::ranges::sort(state, stands_before);
-        const AtomChoice choice(type(), limits_.most_siblings, std::move(state));
+        const AtomChoice choice(type(), limits_.max_siblings, std::move(state));
         dropped_ += choice.dropped;
         for (const std::string_view name : {Elements::kCounters, Elements::kGroups}) {
             std::vector<Atom> beside;

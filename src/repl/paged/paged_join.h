@@ -22,7 +22,7 @@ struct CopyDifference {
 };
 
 struct PagedJoinLimits {
-    size_t most_siblings = SIZE_MAX;
+    size_t max_siblings = SIZE_MAX;
     uint64_t min_weight = 0;  // of a result that stays in pages
 };
 

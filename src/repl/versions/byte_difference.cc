@@ -24,9 +24,9 @@ constexpr size_t kFirstWindow = 128, kWidestWindow = 4096;
 /// The search budget, in bytes of windows. Data that has changed everywhere isn't worth more.
 constexpr size_t kMinEffort = 4096;
 
-/// The length of the common prefix, up to `most`.
-size_t common_run(std::string_view a, std::string_view b, size_t most = SIZE_MAX) {
-    const size_t end = std::min({a.size(), b.size(), most});
+/// The length of the common prefix, up to `limit`.
+size_t common_run(std::string_view a, std::string_view b, size_t limit = SIZE_MAX) {
+    const size_t end = std::min({a.size(), b.size(), limit});
     size_t at = 0;
     for (; at + 8 <= end; at += 8) {
         const uint64_t differs = load_le<uint64_t>(a.data() + at) ^ load_le<uint64_t>(b.data() + at);
@@ -58,20 +58,20 @@ class Comparison {
     Comparison(std::string_view before, std::string_view after, ChangeShape shape)
         : before_(before), after_(after), shape_(shape), effort_left_(kMinEffort + after.size()) {}
 
-    bool run(std::string& to, size_t most) {
+    bool run(std::string& to, size_t limit) {
         const size_t begin = to.size();
         while (!after_.empty()) {
             const size_t kept = common_run(before_, after_);
             pass(kept, kept);
             const Meeting next = after_.empty() ? Meeting{} : find_meeting();
-            if (to.size() - begin + next.added > most) return false;
+            if (to.size() - begin + next.added > limit) return false;
             append_varint(to, kept);
             append_varint(to, next.left_out);
             append_varint(to, next.added);
             to += after_.substr(0, next.added);
             pass(next.left_out, next.added);
         }
-        return to.size() - begin <= most;
+        return to.size() - begin <= limit;
     }
 
   private:
@@ -176,8 +176,8 @@ bool makes(std::string_view before, std::string_view steps, size_t size) {
 }  // namespace
 
 bool append_difference(std::string& to, std::string_view before, std::string_view after, ChangeShape shape,
-                       size_t most) {
-    return Comparison(before, after, shape).run(to, most);
+                       size_t limit) {
+    return Comparison(before, after, shape).run(to, limit);
 }
 
 bool apply_difference(std::string& to, std::string_view before, std::string_view steps, size_t size) {

@@ -17,9 +17,9 @@ enum class ChangeShape : uint8_t {
     many_places,  // several insertions or removals, which are searched for
 };
 
-/// Appends the steps. Returns false, with the appended bytes unspecified, if they would exceed `most` bytes.
+/// Appends the steps. Returns false, with the appended bytes unspecified, if they would exceed `limit` bytes.
 bool append_difference(std::string& to, std::string_view before, std::string_view after, ChangeShape shape,
-                       size_t most);
+                       size_t limit);
 
 /// Appends the result of applying the steps to `before`. Returns false and changes nothing if they are
 /// malformed or don't give `size` bytes. It allocates no more than both inputs together.

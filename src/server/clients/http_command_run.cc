@@ -26,7 +26,7 @@ void HttpCommandRun::start(const Adopt& adopt, const ClientState& visitor,
     client->created_ms = visitor.created_ms;
     client->last_used_ms = visitor.last_used_ms.load();
     adopt(ends[1], std::move(client));
-    timer_.expires_after(kPatience);
+    timer_.expires_after(kTimeout);
     timer_.async_wait([self = shared_from_this()](const IoError& error) {
         if (!error) self->finish(plain_answer(504, "The commands for this page timed out"));
     });
@@ -60,7 +60,7 @@ void HttpCommandRun::read() {
 }
 
 void HttpCommandRun::on_input() {
-    if (input_.size() > kMostReplyBytes)
+    if (input_.size() > kMaxReplyBytes)
         return finish(plain_answer(500, "The reply is too large for this page"));
     while (replies_.size() < batch_.commands.size()) {
         const auto reply = reply_as_json(std::string_view(input_).substr(read_));

@@ -18,8 +18,8 @@ namespace torc {
 
 class HttpCommandRun : public std::enable_shared_from_this<HttpCommandRun> {
   public:
-    static constexpr std::chrono::seconds kPatience{15};
-    static constexpr size_t kMostReplyBytes = 16 << 20;
+    static constexpr std::chrono::seconds kTimeout{15};
+    static constexpr size_t kMaxReplyBytes = 16 << 20;
     /// Gives an I/O thread a connected socket and the facts about it.
     using Adopt = std::function<void(int fd, std::unique_ptr<ClientState> client)>;
     using Done = std::function<void(HttpResponse response)>;

@@ -84,7 +84,7 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
         parser_.emplace();
         parser_->header_limit(kMaxHeaderBytes);
         parser_->body_limit(kMaxBodyBytes);
-        stream_.expires_after(kPatience);
+        stream_.expires_after(kTimeout);
         http::async_read(
             stream_, input_, *parser_,
             [self = shared_from_this()](const IoError& error, size_t) { self->on_request(error); });
@@ -117,12 +117,12 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
     }
 
     void run_commands(const HttpRequest& request, HttpCommands batch) {
-        if (loop_.errands_ >= kMaxErrands)
+        if (loop_.command_runs_ >= kMaxCommandRuns)
             return send(plain_answer(503, "Too many requests are under way: try again"));
         stop_waiting();
-        ++loop_.errands_;
+        ++loop_.command_runs_;
         const auto done = [self = shared_from_this()](HttpResponse response) {
-            --self->loop_.errands_;
+            --self->loop_.command_runs_;
             self->send(std::move(response));
         };
         std::make_shared<HttpCommandRun>(loop_.context_, done)
@@ -140,7 +140,7 @@ class HttpLoop::Visit : public std::enable_shared_from_this<Visit> {
         output_.keep_alive(keeps_alive_);
         output_.content_length(answer.body.size());
         if (!is_head_) output_.body() = std::move(answer.body);
-        stream_.expires_after(kPatience);
+        stream_.expires_after(kTimeout);
         http::async_write(stream_, output_, [self = shared_from_this()](const IoError& error, size_t) {
             if (error) return;
             if (self->keeps_alive_) return self->read();
@@ -201,7 +201,7 @@ void HttpLoop::stop() {
 }
 
 void HttpLoop::accept(int fd, std::unique_ptr<ClientState> client) {
-    if (waiting_.size() + errands_ >= kMaxConnections) close_one_waiting();
+    if (waiting_.size() + command_runs_ >= kMaxConnections) close_one_waiting();
     std::make_shared<Visit>(*this, fd, std::move(client))->read();
 }
 
@@ -209,9 +209,9 @@ void HttpLoop::accept(int fd, std::unique_ptr<ClientState> client) {
 void HttpLoop::close_one_waiting() {
     std::map<std::string_view, size_t> per_host;
     for (const Visit* visit : waiting_) ++per_host[visit->host()];
-    const auto first_of_most =
+    const auto oldest_of_busiest =
         std::ranges::max_element(waiting_, {}, [&](const Visit* visit) { return per_host[visit->host()]; });
-    (*first_of_most)->close();
+    (*oldest_of_busiest)->close();
 }
 
 }  // namespace torc

@@ -1,10 +1,10 @@
 // The thread that answers HTTP ("torc-http"), for metrics, probes and the admin page. It runs no commands
 // itself (http_command_run.h) and no command waits for it.
 //
-// Bounds: kMaxConnections at once, a request of kMaxHeaderBytes and kMaxBodyBytes, and kPatience to send
+// Bounds: kMaxConnections at once, a request of kMaxHeaderBytes and kMaxBodyBytes, and kTimeout to send
 // it or to take the answer. A connection beyond the bound takes the place of one that keeps the server
-// waiting, so idle and slow peers can't keep a probe out. At most kMaxErrands requests run commands at once;
-// their connections stay.
+// waiting, so idle and slow peers can't keep a probe out. At most kMaxCommandRuns requests run commands at
+// once; their connections stay.
 #pragma once
 
 #include <chrono>
@@ -25,11 +25,11 @@ class Node;
 class HttpLoop {
   public:
     static constexpr size_t kMaxConnections = 128;
-    static constexpr size_t kMaxErrands = 64;
-    static_assert(kMaxErrands < kMaxConnections);
+    static constexpr size_t kMaxCommandRuns = 64;
+    static_assert(kMaxCommandRuns < kMaxConnections);
     static constexpr uint32_t kMaxHeaderBytes = 16 << 10;
     static constexpr uint64_t kMaxBodyBytes = 16 << 10;
-    static constexpr std::chrono::seconds kPatience{20};
+    static constexpr std::chrono::seconds kTimeout{20};
 
     /// `adopt`: for the commands that the admin page needs.
     HttpLoop(Node& node, HttpCommandRun::Adopt adopt);
@@ -50,7 +50,7 @@ class HttpLoop {
 
     // Connections end with the context at the latest, so these two outlive it.
     std::list<Visit*> waiting_;  // for their peer to send or to read; the longest wait first
-    size_t errands_ = 0;         // the other connections, which wait for commands
+    size_t command_runs_ = 0;    // the other connections, which wait for commands
     asio::io_context context_{1};
     HttpSite site_;
     HttpCommandRun::Adopt adopt_;

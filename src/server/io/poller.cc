@@ -49,12 +49,12 @@ void PolledSocket::close() {
 
 void PolledSocket::read(std::span<char> into) {
     into_ = into;
-    wish_ = Wish::read;
+    interest_ = Interest::read;
     enqueue_if_due();
 }
 
 void PolledSocket::await_readable() {
-    wish_ = Wish::readable;
+    interest_ = Interest::readable;
     enqueue_if_due();
 }
 
@@ -94,7 +94,7 @@ void PolledSocket::note_read(ssize_t result, size_t offered) {
 }
 
 void PolledSocket::enqueue_if_due() {
-    if (is_due_ || fd_ < 0 || !(may_write_ || (may_read_ && wish_ != Wish::none))) return;
+    if (is_due_ || fd_ < 0 || !(may_write_ || (may_read_ && interest_ != Interest::none))) return;
     is_due_ = true;
     poller_.due_.push_back(this);
 }
@@ -141,10 +141,11 @@ void Poller::read_some(size_t sockets) {
         socket.is_due_ = false;
         if (std::exchange(socket.may_write_, false)) notices_.push_back({&socket, Notice::Kind::writable});
         if (!socket.may_read_) continue;
-        if (socket.wish_ == PolledSocket::Wish::read) {
+        if (socket.interest_ == PolledSocket::Interest::read) {
             readers.push_back(&socket);
             transfers.push_back({socket.fd_, socket.into_.data(), socket.into_.size()});
-        } else if (std::exchange(socket.wish_, PolledSocket::Wish::none) == PolledSocket::Wish::readable) {
+        } else if (std::exchange(socket.interest_, PolledSocket::Interest::none) ==
+                   PolledSocket::Interest::readable) {
             notices_.push_back({&socket, Notice::Kind::readable});
         }
     }
@@ -155,7 +156,7 @@ void Poller::read_some(size_t sockets) {
         if (is_transient(transfers[i].result)) {
             socket.enqueue_if_due();
         } else {
-            socket.wish_ = PolledSocket::Wish::none;
+            socket.interest_ = PolledSocket::Interest::none;
             notices_.push_back({&socket, Notice::Kind::read, transfers[i].result});
             if (readers.size() > 1 && transfers[i].result > 0)
                 socket.user_.preview({socket.into_.data(), static_cast<size_t>(transfers[i].result)});

@@ -70,7 +70,7 @@ class PolledSocket {
 
   private:
     friend class Poller;
-    enum class Wish : uint8_t { none, read, readable };
+    enum class Interest : uint8_t { none, read, readable };
 
     bool set_events(int operation, bool with_writable);
     void note_events(uint32_t events);
@@ -81,7 +81,7 @@ class PolledSocket {
     SocketUser& user_;
     int fd_;
     std::span<char> into_;
-    Wish wish_ = Wish::none;
+    Interest interest_ = Interest::none;
     bool may_read_ = false;
     bool short_read_proves_nothing_ = false;  // the end of the input or urgent data may lie behind it
     bool awaits_writable_ = false;

@@ -17,7 +17,7 @@ using Failure = CommandPipe::Answers::Failure;
 
 constexpr size_t kKeysPerBatch = 32;  // their payloads are in memory at once
 constexpr size_t kDefaultMaxBulkBytes = 512 << 20;
-constexpr unsigned kMostTransfers = 5;
+constexpr unsigned kMaxTransfers = 5;
 constexpr std::chrono::milliseconds kLeasePoll{5};
 /// This node answers in the end, though CLIENT PAUSE may delay that.
 constexpr std::chrono::hours kLongestStep{24};
@@ -113,7 +113,7 @@ std::vector<KeyMover::Key> KeyMover::run_round(std::vector<Key> keys) {
 bool KeyMover::begin_transfer(Key& key) {
     found_any_ = true;
     if (!has_target()) return false;
-    if (key.transfers++ < key_mover_cc::kMostTransfers) return true;
+    if (key.transfers++ < key_mover_cc::kMaxTransfers) return true;
     note_error(fmt::format("TRYAGAIN the key changed during each transfer. It stays here{}",
                            key.is_on_target ? ", and the target has an older value" : ""));
     return false;
@@ -193,7 +193,7 @@ bool KeyMover::transfer_pieces(Key& key, const ReplyTree& taken) {
         key.digest = "torn";  // no value has this digest, so the next TAKE holds the key's writers back
         if (!is_copied) return key.goes_whole;
         // Fields expire even then. A copy may be out of date, so one payload is enough for its last attempt.
-        key.goes_whole = request_.copies && key.transfers + 1 == key_mover_cc::kMostTransfers;
+        key.goes_whole = request_.copies && key.transfers + 1 == key_mover_cc::kMaxTransfers;
         return true;
     }
     key.digest = taken.items[0].text;

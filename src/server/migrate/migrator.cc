@@ -22,7 +22,7 @@ void Migrator::start(std::shared_ptr<MigrationJob> job) {
     if (is_stopping_) return;
     jobs_.push_back(std::move(job));
     try {
-        if (jobs_.size() > idle_threads_ && threads_.size() < kMostThreads)
+        if (jobs_.size() > idle_threads_ && threads_.size() < kMaxThreads)
             threads_.emplace_back([this] { work(); });
     } catch (const std::system_error&) {
         if (!threads_.empty()) return;  // one of those will take the job

@@ -1,5 +1,5 @@
 // The threads that run MIGRATE (node/local/dispatch/migration.h). They start as jobs come, up to
-// kMostThreads, and further jobs wait for one of them. Each job reaches the keys through a connection inside
+// kMaxThreads, and further jobs wait for one of them. Each job reaches the keys through a connection inside
 // the process, so routing, cold keys, the log and replicas work as for any command.
 //
 // Thread rule: start() on any thread; stop() once, while the loops still run.
@@ -23,7 +23,7 @@ struct NodeCore;
 
 class Migrator {
   public:
-    static constexpr size_t kMostThreads = 32;
+    static constexpr size_t kMaxThreads = 32;
 
     Migrator(NodeCore& node, EventLoop& loop, TargetPool::Tls tls);
     ~Migrator() { stop(); }

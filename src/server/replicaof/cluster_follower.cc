@@ -39,7 +39,7 @@ ClusterFollower::~ClusterFollower() {
 void ClusterFollower::start() {
     const std::lock_guard guard(mutex_);
     if (stopping_.load()) return;
-    primary_ = node_.following().wish();
+    primary_ = node_.following().primary();
     node_.following().on_primary_change([this] {
         is_outdated_ = true;
         alarm_.ring();
@@ -76,7 +76,7 @@ void ClusterFollower::run() {
 void ClusterFollower::update_primary() {
     alarm_.wait(std::chrono::milliseconds(0));
     is_outdated_ = false;
-    const FollowBoard::Wish before = std::exchange(primary_, node_.following().wish());
+    const FollowBoard::Primary before = std::exchange(primary_, node_.following().primary());
     if (before.number != primary_.number && !before.host.empty())
         log_notice("Stopped replicating from {}:{}", before.host, before.port);
     if (primary_.epoch == 0 || primary_.epoch != before.epoch) forget_position();

@@ -64,7 +64,7 @@ class ClusterFollower final : private LiveImport::Owner {
     std::atomic<bool> is_outdated_{false};  // REPLICAOF has changed since primary_ was read
 
     // Only the thread uses these while it runs.
-    FollowBoard::Wish primary_;
+    FollowBoard::Primary primary_;
     std::string history_;  // the replication id from which this process imported the cluster's keys
     struct Attempt {
         bool was_served = false;  // the primary accepted PSYNC

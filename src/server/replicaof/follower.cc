@@ -88,20 +88,20 @@ void Follower::run() {
     Backoff backoff(kFirstWait, kMaxReconnectWait, secure_random_seed());
     Backoff resync_delay = resync_backoff();
     while (!stopping_.load()) {
-        const FollowBoard::Wish wish = node_.following().wish();
+        const FollowBoard::Primary primary = node_.following().primary();
         // Between two epochs clients may have written.
-        if (wish.epoch != epoch_) position_ = {};
-        epoch_ = wish.epoch;
+        if (primary.epoch != epoch_) position_ = {};
+        epoch_ = primary.epoch;
         if (!drop_half_replaced()) {
             alarm_.wait(kMaxReconnectWait);
             continue;
         }
-        if (wish.host.empty()) {
+        if (primary.host.empty()) {
             alarm_.wait(kForever);
             continue;
         }
         follow_once();
-        const bool is_another = node_.following().wish().number != wish.number;
+        const bool is_another = node_.following().primary().number != primary.number;
         if (was_up_ || is_another) backoff.reset();
         if ((was_up_ && !wasted_snapshot_) || is_another) resync_delay.reset();
         if (!is_another && !stopping_.load())
@@ -113,9 +113,9 @@ void Follower::run() {
 }
 
 void Follower::follow_once() {
-    const FollowBoard::Wish wish = node_.following().wish();
-    if (wish.host.empty() || wish.epoch != epoch_) return;
-    SourceLink link({node_, loop_, alarm_, stopping_, *trouble_, refusals_, tls_()}, wish, position_);
+    const FollowBoard::Primary primary = node_.following().primary();
+    if (primary.host.empty() || primary.epoch != epoch_) return;
+    SourceLink link({node_, loop_, alarm_, stopping_, *trouble_, refusals_, tls_()}, primary, position_);
     {
         const std::lock_guard guard(mutex_);
         link_ = &link;
@@ -128,9 +128,9 @@ void Follower::follow_once() {
     was_up_ = link.was_up();
     wasted_snapshot_ = link.had_snapshot() && !(was_up_ && position_.is_known());
     if (stopping_.load()) return;
-    if (node_.following().wish().number != wish.number)
-        return log_notice("Stopped replicating from {}:{}", wish.host, wish.port);
-    const std::string trouble = fmt::format("Following {}:{}: {}", wish.host, wish.port, why.message);
+    if (node_.following().primary().number != primary.number)
+        return log_notice("Stopped replicating from {}:{}", primary.host, primary.port);
+    const std::string trouble = fmt::format("Following {}:{}: {}", primary.host, primary.port, why.message);
     // A new error is logged at once, and so is each wasted snapshot.
     if (was_up_ || wasted_snapshot_ || std::exchange(said_, trouble) != trouble)
         trouble_.emplace(system_clock());

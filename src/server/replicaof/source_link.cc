@@ -35,9 +35,9 @@ constexpr std::string_view kLosses[] = {"MISCONF",
 
 }  // namespace
 
-SourceLink::SourceLink(const Place& place, FollowBoard::Wish wish, SourcePosition& position)
+SourceLink::SourceLink(const Place& place, FollowBoard::Primary primary, SourcePosition& position)
     : place_(place),
-      primary_(std::move(wish)),
+      primary_(std::move(primary)),
       position_(position),
       protocol_(introduction(), position),
       buffer_(kReadBytes),
@@ -58,7 +58,7 @@ ReplicaProtocol::Introduction SourceLink::introduction() const {
 }
 
 bool SourceLink::is_wanted() const {
-    return !place_.stopping.load() && place_.node.following().wish().number == primary_.number;
+    return !place_.stopping.load() && place_.node.following().primary().number == primary_.number;
 }
 
 int64_t SourceLink::now_ms() const {

@@ -43,7 +43,7 @@ class SourceLink {
 
     /// `position` is kept at that of the node's data. It is unknown while commands are in flight or have
     /// failed.
-    SourceLink(const Place& place, FollowBoard::Wish wish, SourcePosition& position);
+    SourceLink(const Place& place, FollowBoard::Primary primary, SourcePosition& position);
     ~SourceLink();
 
     /// Runs until the connection is lost or no longer wanted, and returns the reason.
@@ -79,7 +79,7 @@ class SourceLink {
     Result<void> read_snapshot();
 
     Place place_;
-    const FollowBoard::Wish primary_;
+    const FollowBoard::Primary primary_;
     SourcePosition& position_;
     ReplicaProtocol protocol_;
     std::optional<ServerSocket> source_;

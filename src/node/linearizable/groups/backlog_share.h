@@ -22,17 +22,17 @@ class BacklogShare {
     /// All backlogs together get 64 MB, or a sixteenth of `maxmemory` (0: none) if that is less.
     void end_tick(size_t maxmemory_bytes) {
         const size_t budget =
-            maxmemory_bytes == 0 ? kMostBytes : std::clamp(maxmemory_bytes / 16, kLeastBytes, kMostBytes);
+            maxmemory_bytes == 0 ? kMaxBytes : std::clamp(maxmemory_bytes / 16, kMinBytes, kMaxBytes);
         const size_t wanted = total_ > budget ? largest_ * budget / total_ : share_ + share_ / 8;
         share_ = std::clamp(wanted, kMinShareBytes, budget);
         total_ = largest_ = 0;
     }
 
   private:
-    static constexpr size_t kMostBytes = size_t{64} << 20, kLeastBytes = size_t{256} << 10;
+    static constexpr size_t kMaxBytes = size_t{64} << 20, kMinBytes = size_t{256} << 10;
     static constexpr size_t kMinShareBytes = 1024;
 
-    size_t share_ = kMostBytes;
+    size_t share_ = kMaxBytes;
     size_t total_ = 0, largest_ = 0;
 };
 

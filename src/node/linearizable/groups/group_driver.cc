@@ -89,7 +89,7 @@ void GroupDriver::end_turn() {
     if (touched_.empty()) return;
     apply_entries();
     bool any_progress = false;
-    for (const GroupId id : touched_) any_progress |= has_news(id);
+    for (const GroupId id : touched_) any_progress |= should_wake_waiters(id);
     if (any_progress) table_.wake_waiting(false);
 }
 
@@ -111,7 +111,7 @@ void GroupDriver::before_frames() {
         for (const GroupId id : walked_) seen_[id].is_touched = false;
         for (const GroupId id : walked_) {
             flush(id, durable);
-            any_progress |= has_news(id);
+            any_progress |= should_wake_waiters(id);
         }
         walked_.clear();
         if (any_progress) table_.wake_waiting(true);
@@ -141,7 +141,7 @@ void GroupDriver::flush(GroupId id, Lsn durable) {
 }
 
 /// True if a thread may be waiting for what has happened to the group since the last call.
-bool GroupDriver::has_news(GroupId id) {
+bool GroupDriver::should_wake_waiters(GroupId id) {
     SharedGroup& shared = table_[id];
     Seen& seen = seen_[id];
     const bool has_changed = seen.leadership_version != shared.leadership_version();

@@ -79,7 +79,7 @@ class GroupDriver final : private GroupHost {
     void take_marked();
     void apply_entries();
     void flush(GroupId id, Lsn durable);
-    bool has_news(GroupId id);
+    bool should_wake_waiters(GroupId id);
     void tick_groups();
     int64_t now_ms() const { return peers_.clock.now_ms(); }
 

@@ -74,9 +74,10 @@ bool GroupFollower::apply_entries(GroupId id) {
     return true;
 }
 
-void GroupFollower::collect_run(GroupId id, const Group& group, const Group::Entry& first, size_t most) {
+void GroupFollower::collect_run(GroupId id, const Group& group, const Group::Entry& first,
+                                size_t max_entries) {
     run_.entries.assign(1, first);
-    group.peek(run_.entries, most - 1);
+    group.peek(run_.entries, max_entries - 1);
     run_.changes.clear();
     run_.bytes = 0;
     run_.position = {id, group.generation(), first.position, table_[id].time_ms.load()};

@@ -42,7 +42,7 @@ class GroupFollower {
         int64_t retry_ms = 0;  // in the cluster's time
     };
 
-    void collect_run(GroupId id, const Group& group, const Group::Entry& first, size_t most);
+    void collect_run(GroupId id, const Group& group, const Group::Entry& first, size_t max_entries);
     bool is_logged_without_room(GroupId id, const Group::Entry& entry) const;
     void apply_blocking(const Group& group);
     void end_blocking(const StoredPosition& position, const EntryApplier::Outcome& outcome);

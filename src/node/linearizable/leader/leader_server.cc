@@ -56,7 +56,7 @@ void LeaderServer::on_link_down(LinkNumber link) {
 
 void LeaderServer::poll() {
     polled_.swap(shared_.active);
-    shared_.has_news = false;
+    shared_.needs_poll = false;
     for (LeaderSession* const session : polled_) {
         const LeaderSession::State state = session->advance();
         if (state == LeaderSession::State::active) shared_.active.push_back(session);

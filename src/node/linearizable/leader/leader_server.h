@@ -35,7 +35,7 @@ class LeaderServer {
 
     bool has_active_sessions() const { return !shared_.active.empty(); }
     /// True if poll() has work to do although no group has made progress.
-    bool has_news() const { return shared_.has_news; }
+    bool needs_poll() const { return shared_.needs_poll; }
 
   private:
     using SessionKey = std::pair<LinkNumber, uint64_t>;  // with the attempt

@@ -254,7 +254,7 @@ Routed LeaderSession::route(const RouteInput& in) {
     running_->waits_to_serve = !needs_one_group_;
     pause_routing(in.client);
     activate();
-    shared_.has_news = true;
+    shared_.needs_poll = true;
     return Routed::wait;
 }
 
@@ -290,7 +290,7 @@ void LeaderSession::on_blocked(ClientCore& client) {
     words.add(client.key_wait->words);
     replies_.add(ReplyType::blocked, running_->head.number, running_->awaited, words.bytes());
     activate();
-    shared_.has_news |= !is_starting_;
+    shared_.needs_poll |= !is_starting_;
 }
 
 void LeaderSession::on_reply(std::string_view reply) {
@@ -308,7 +308,7 @@ void LeaderSession::on_reply(std::string_view reply) {
     if (Pause& pause = executor_->client().pause; pause == Pause::reader) pause = Pause::none;
     if (is_starting_) return;
     activate();
-    shared_.has_news = true;
+    shared_.needs_poll = true;
 }
 
 }  // namespace torc

@@ -68,7 +68,7 @@ class LeaderSession {
         ExecutorPool executors;
         ReceiptIndex receipts;
         std::vector<LeaderSession*> active = {};  // sessions that need advance() in each loop iteration
-        bool has_news = false;                    // one of them has work that no group's progress announces
+        bool needs_poll = false;                  // one of them has work that no group's progress announces
         CommandBody body = {};                    // scratch
     };
 

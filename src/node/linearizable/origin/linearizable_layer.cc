@@ -86,7 +86,7 @@ void LinearizableLayer::before_frames() {
     if (__builtin_expect(!has_work(), 1)) return;
     if (!std::exchange(delays_handovers_, true))
         peers_.ops.add(std::make_unique<HandoverDelay>(peers_.plans, streams_), kForeverMs);
-    if (!is_awaiting_ || has_held_ || server_.has_news() || links_.has_loopback_frame())
+    if (!is_awaiting_ || has_held_ || server_.needs_poll() || links_.has_loopback_frame())
         peers_.local.host().post([] {});
 }
 

@@ -78,10 +78,10 @@ Result<void> CopyComparison::take_leaves(ByteReader& from) {
 Result<std::string> CopyComparison::ask_keys(size_t answer_bytes) {
     std::string question(1, static_cast<char>(TransferQuestion::keys));
     append_varint(question, answer_bytes);
-    const size_t most_bytes = question.size() + answer_bytes / kAnswerBytesPerNameByte + 1;
+    const size_t max_bytes = question.size() + answer_bytes / kAnswerBytesPerNameByte + 1;
     const size_t max_slots = std::min(slots_.size(), kSlotsPerKeysQuestion);
     // Only the last slot of a question can end before its last key.
-    for (slots_asked_ = 0; slots_asked_ < max_slots && question.size() < most_bytes; ++slots_asked_) {
+    for (slots_asked_ = 0; slots_asked_ < max_slots && question.size() < max_bytes; ++slots_asked_) {
         Slot& slot = slots_[slots_asked_];
         if (!slot.keys) {
             auto keys = list_slot_keys(copy_, slot.slot, slot.leaves);
@@ -90,7 +90,7 @@ Result<std::string> CopyComparison::ask_keys(size_t answer_bytes) {
         }
         std::string names;
         auto key = std::ranges::lower_bound(*slot.keys, slot.from, {}, &SlotKey::name);
-        for (; key != slot.keys->end() && question.size() + names.size() < most_bytes; ++key) {
+        for (; key != slot.keys->end() && question.size() + names.size() < max_bytes; ++key) {
             append_text(names, key->name);
             append_le(names, key->digest);
         }

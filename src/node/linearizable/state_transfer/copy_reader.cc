@@ -35,12 +35,12 @@ struct CopyReader::Range {
 };
 
 struct CopyReader::KeysAnswer {
-    size_t most_bytes = 0;
+    size_t max_bytes = 0;
     std::string resume;  // the first name that is left out
     std::string large;   // the names of collections that need their pages
     std::string changes;
 
-    bool is_full() const { return large.size() + changes.size() >= most_bytes; }
+    bool is_full() const { return large.size() + changes.size() >= max_bytes; }
 };
 
 Result<std::string> CopyReader::answer(std::string_view question, int64_t now_ms) {
@@ -91,7 +91,7 @@ CopyReader::Range CopyReader::read_range(ByteReader& from) {
 
 Result<std::string> CopyReader::answer_keys(ByteReader& from) {
     KeysAnswer answer;
-    answer.most_bytes = std::clamp<uint64_t>(from.varint(), 1, kLargestAnswerBytes);
+    answer.max_bytes = std::clamp<uint64_t>(from.varint(), 1, kLargestAnswerBytes);
     uint64_t ranges_done = 0;
     for (; !from.at_end() && !answer.is_full(); ++ranges_done) {
         const Range range = read_range(from);

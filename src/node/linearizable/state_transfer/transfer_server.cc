@@ -47,7 +47,7 @@ void TransferServer::on_request(const PeerLink& link, const TransferRequest& req
         case TransferQuestion::entries:
             return answer(*channel, read_entries(request.group, request.question.substr(1)));
         default:
-            return read_aside(channel, request.question);
+            return read_in_background(channel, request.question);
     }
 }
 
@@ -85,20 +85,20 @@ bool TransferServer::lacks_majority(const Group& group, GroupId id, NodeId follo
 Result<std::string> TransferServer::read_entries(GroupId group, std::string_view question) const {
     ByteReader from(question);
     auto number = from.fixed<uint64_t>();
-    const uint64_t most_bytes = std::min<uint64_t>(from.varint(), CopyReader::kLargestAnswerBytes);
+    const uint64_t max_bytes = std::min<uint64_t>(from.varint(), CopyReader::kLargestAnswerBytes);
     if (!from.ok() || !from.at_end()) return fail(ErrorKind::invalid, "a question for entries is malformed");
     std::string answer(sizeof number, '\0');
     const bool reaches = context_.groups[group].lock()->read_backlog(number, [&](const Group::Entry& entry) {
         answer += parse_entry(entry.payload).value_or(EntryPayload{}).changes;
         number = entry.position.number;
-        return answer.size() < most_bytes;
+        return answer.size() < max_bytes;
     });
     store_le(answer.data(), number);
     if (!reaches) answer.clear();
     return answer;
 }
 
-void TransferServer::read_aside(const std::shared_ptr<Channel>& channel, std::string_view question) {
+void TransferServer::read_in_background(const std::shared_ptr<Channel>& channel, std::string_view question) {
     if (!channel->reader) channel->reader.emplace(context_.copy_of(channel->request.group));
     channel->is_reading = true;
     context_.run_in_background(

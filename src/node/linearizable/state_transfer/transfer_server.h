@@ -44,7 +44,7 @@ class TransferServer {
     std::optional<LeaderState> leader_state(const TransferRequest& request, NodeId follower) const;
     bool lacks_majority(const Group& group, GroupId id, NodeId follower) const;
     Result<std::string> read_entries(GroupId group, std::string_view question) const;
-    void read_aside(const std::shared_ptr<Channel>& channel, std::string_view question);
+    void read_in_background(const std::shared_ptr<Channel>& channel, std::string_view question);
     void on_damaged_key(const std::string& name) const;
     void answer(Channel& channel, Result<std::string> answer);
     void send_piece(Channel& channel, uint64_t offset);

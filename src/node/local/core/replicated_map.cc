@@ -20,7 +20,7 @@ constexpr size_t kMaxEntryNameBytes = 1 << 20, kMaxEntryTextBytes = 64 << 20;
 
 // The format on disk and on the bus: digest, then for each name: name, stamp, 1 and text, or 0.
 
-std::string ReplicatedMap::encode(const Book& entries) const {
+std::string ReplicatedMap::encode(const Entries& entries) const {
     WireWriter writer;
     writer.u64(digest());
     for (const auto& [name, entry] : entries) {
@@ -74,11 +74,11 @@ bool ReplicatedMap::take(const std::string& name, Entry entry) {
     return true;
 }
 
-std::string ReplicatedMap::news(bool with_digest) {
+std::string ReplicatedMap::take_updates(bool with_digest) {
     const std::lock_guard guard(mutex_);
     gather();
-    const Book news = std::exchange(unsent_, {});
-    return news.empty() && !with_digest ? std::string() : encode(news);
+    const Entries updates = std::exchange(unsent_, {});
+    return updates.empty() && !with_digest ? std::string() : encode(updates);
 }
 
 std::string ReplicatedMap::all_if_changed(uint64_t& changes_seen) {
@@ -87,10 +87,10 @@ std::string ReplicatedMap::all_if_changed(uint64_t& changes_seen) {
     return std::exchange(changes_seen, changes_) == changes_ ? std::string() : encode(entries_);
 }
 
-std::string ReplicatedMap::merge(std::string_view news) {
+std::string ReplicatedMap::merge(std::string_view updates) {
     const std::lock_guard guard(mutex_);
     gather();
-    WireReader reader(news);
+    WireReader reader(updates);
     const uint64_t theirs = reader.u64();
     while (reader.ok() && reader.left() != 0) {
         const std::string name(reader.string(kMaxEntryNameBytes));
@@ -152,14 +152,14 @@ void ReplicatedMap::store_last_changes() {
 
 Result<void> ReplicatedMap::open() {
     if (disk_.exists(directory_ + "/" + std::string(file_))) {
-        const auto book = load_cluster_file(disk_, directory_, file_);
-        if (!book && book.error().kind == ErrorKind::corrupt)
+        const auto stored = load_cluster_file(disk_, directory_, file_);
+        if (!stored && stored.error().kind == ErrorKind::corrupt)
             return fail(
                 ErrorKind::corrupt,
                 fmt::format("{}/{}: damaged. Move it away: this node then gets the {} from the other nodes",
                             directory_, file_, what_));
-        if (!book) return fail(book.error());
-        merge(*book);
+        if (!stored) return fail(stored.error());
+        merge(*stored);
     }
     const std::lock_guard guard(mutex_);
     stored_changes_ = changes_;

@@ -31,11 +31,11 @@ class ReplicatedMap {
 
     /// Returns the digest and the local changes since the last call. The result is empty if there are none,
     /// unless `with_digest` is set.
-    std::string news(bool with_digest);
+    std::string take_updates(bool with_digest);
     /// Returns the whole map if it has changed since `changes_seen`, which is updated, and else nothing.
     std::string all_if_changed(uint64_t& changes_seen);
     /// Merges a peer's updates. Returns the answer, which is empty if both maps are now equal.
-    std::string merge(std::string_view news);
+    std::string merge(std::string_view updates);
 
     /// Returns true if the map has unsaved changes. The caller must then call store(), which blocks.
     bool begin_store();
@@ -58,7 +58,7 @@ class ReplicatedMap {
 
         auto operator<=>(const Entry&) const = default;
     };
-    using Book = std::map<std::string, Entry, std::less<>>;
+    using Entries = std::map<std::string, Entry, std::less<>>;
 
     /// `what` names the contents in messages, and `file` lies in `directory`. The references must outlive
     /// this.
@@ -84,7 +84,7 @@ class ReplicatedMap {
     void note(const std::string& name, std::optional<std::string> text);
     /// Notes a change whose time is unknown. Any newer change on a peer wins over it.
     void note_older(const std::string& name, std::string text);
-    const Book& book() const { return entries_; }
+    const Entries& entries() const { return entries_; }
     uint64_t now_us() const { return static_cast<uint64_t>(clock_.wall_us()); }
 
     mutable std::mutex mutex_;
@@ -92,7 +92,7 @@ class ReplicatedMap {
   private:
     Result<void> write_changes();
     bool take(const std::string& name, Entry entry);
-    std::string encode(const Book& entries) const;
+    std::string encode(const Entries& entries) const;
     uint64_t digest() const;
     bool is_forgotten(const Entry& entry) const;
 
@@ -102,7 +102,7 @@ class ReplicatedMap {
     const std::string directory_;
     const Readers readers_;  // of the file
 
-    Book entries_, unsent_;  // peers haven't been sent the latter
+    Entries entries_, unsent_;  // peers haven't been sent the latter
     uint64_t latest_ = 0;
     uint64_t changes_ = 0, stored_changes_ = 0;
     bool is_storing_ = false;

@@ -21,14 +21,14 @@ struct HeldMessages {
         std::string channel, text;
     };
     std::vector<Message> messages;
-    size_t bytes = 0;  // at most CellUndo::kMostBytes
+    size_t bytes = 0;  // at most CellUndo::kMaxBytes
 };
 /// The messages of the script that this thread runs.
 thread_local HeldMessages held_messages;
 
 bool hold_message(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args) {
     held_messages.bytes += sizeof(HeldMessages::Message) + args[1].size() + args[2].size();
-    if (held_messages.bytes > CellUndo::kMostBytes) return false;
+    if (held_messages.bytes > CellUndo::kMaxBytes) return false;
     // Only a shard channel is routed like a key.
     const ChannelKind kind = spec.keys.empty() ? ChannelKind::channel : ChannelKind::shard;
     held_messages.messages.push_back({kind, std::string(args[1]), std::string(args[2])});

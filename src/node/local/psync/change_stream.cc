@@ -31,8 +31,8 @@ void ChangeStream::append(const ChangeDraft& draft) {
     append(after);
 }
 
-size_t ChangeStream::read(uint64_t offset, size_t most, Buffer& to) const {
-    const size_t wanted = std::min<uint64_t>(most, end_ - offset);
+size_t ChangeStream::read(uint64_t offset, size_t limit, Buffer& to) const {
+    const size_t wanted = std::min<uint64_t>(limit, end_ - offset);
     for (size_t left = wanted; left != 0;) {
         const uint64_t at = offset - first_;
         const std::string_view block = blocks_[at / kBlockBytes];

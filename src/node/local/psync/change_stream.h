@@ -29,8 +29,8 @@ class ChangeStream {
     void append(std::string_view command);
     /// Makes the next command begin with SELECT, for a replica that starts at this offset.
     void forget_database() { db_ = kNoDb; }
-    /// Copies up to `most` bytes from `offset` on; first() <= offset <= end(). Returns how many.
-    size_t read(uint64_t offset, size_t most, Buffer& to) const;
+    /// Copies up to `limit` bytes from `offset` on; first() <= offset <= end(). Returns how many.
+    size_t read(uint64_t offset, size_t limit, Buffer& to) const;
     /// Frees the blocks before `offset`.
     void trim(uint64_t offset);
 

@@ -6,48 +6,48 @@ namespace torc {
 
 /// The caller holds the mutex.
 void FollowBoard::announce_change() {
-    ++wish_.number;
+    ++primary_.number;
     is_linked_ = false;
     FollowFacts fresh;
-    fresh.host = wish_.host;
-    fresh.port = wish_.port;
-    fresh.refused = facts_.refused;
+    fresh.host = primary_.host;
+    fresh.port = primary_.port;
+    fresh.refused = status_.refused;
     fresh.down_since_ms =
-        facts_.stage == FollowFacts::Stage::connected ? clock_.wall_ms() : facts_.down_since_ms;
-    facts_ = std::move(fresh);
+        status_.stage == FollowFacts::Stage::connected ? clock_.wall_ms() : status_.down_since_ms;
+    status_ = std::move(fresh);
     if (on_change_) on_change_();
 }
 
 bool FollowBoard::follow(const std::string& host, int port) {
     const std::lock_guard guard(mutex_);
-    if (wish_.host == host && wish_.port == port) return false;
-    if (wish_.host.empty()) wish_.epoch = ++epochs_;
-    wish_.host = host;
-    wish_.port = port;
-    epoch_.store(wish_.epoch, std::memory_order_release);
+    if (primary_.host == host && primary_.port == port) return false;
+    if (primary_.host.empty()) primary_.epoch = ++epochs_;
+    primary_.host = host;
+    primary_.port = port;
+    epoch_.store(primary_.epoch, std::memory_order_release);
     announce_change();
     return true;
 }
 
 void FollowBoard::stop_following() {
     const std::lock_guard guard(mutex_);
-    if (wish_.host.empty()) return;
-    wish_.host.clear();
-    wish_.port = 0;
-    wish_.epoch = 0;
+    if (primary_.host.empty()) return;
+    primary_.host.clear();
+    primary_.port = 0;
+    primary_.epoch = 0;
     epoch_.store(0, std::memory_order_release);
     announce_change();
-    facts_ = FollowFacts();
+    status_ = FollowFacts();
 }
 
 FollowFacts FollowBoard::facts() const {
     const std::lock_guard guard(mutex_);
-    return facts_;
+    return status_;
 }
 
-FollowBoard::Wish FollowBoard::wish() const {
+FollowBoard::Primary FollowBoard::primary() const {
     const std::lock_guard guard(mutex_);
-    return wish_;
+    return primary_;
 }
 
 void FollowBoard::on_primary_change(std::function<void()> on_change) {
@@ -55,13 +55,13 @@ void FollowBoard::on_primary_change(std::function<void()> on_change) {
     on_change_ = std::move(on_change);
 }
 
-void FollowBoard::report(uint64_t wish_number, const std::function<void(FollowFacts&)>& change) {
+void FollowBoard::report(uint64_t primary_number, const std::function<void(FollowFacts&)>& change) {
     const std::lock_guard guard(mutex_);
-    if (wish_.number != wish_number) return;
-    const bool was_linked = facts_.stage == FollowFacts::Stage::connected;
-    change(facts_);
-    const bool is_linked = facts_.stage == FollowFacts::Stage::connected;
-    if (was_linked && !is_linked) facts_.down_since_ms = clock_.wall_ms();
+    if (primary_.number != primary_number) return;
+    const bool was_linked = status_.stage == FollowFacts::Stage::connected;
+    change(status_);
+    const bool is_linked = status_.stage == FollowFacts::Stage::connected;
+    if (was_linked && !is_linked) status_.down_since_ms = clock_.wall_ms();
     is_linked_ = is_linked;
 }
 

@@ -25,26 +25,26 @@ class FollowBoard final : public Following {
     /// True while the link to the primary is up and the first synchronization is done.
     bool is_linked() const { return is_linked_.load(std::memory_order_relaxed); }
 
-    struct Wish {
+    struct Primary {
         std::string host;  // empty if there is no primary
         int port = 0;
         uint64_t epoch = 0;
         uint64_t number = 0;  // grows with each change of the primary
     };
-    Wish wish() const;
+    Primary primary() const;
     /// Sets the callback for a change of the primary. It runs under locks, and must not wait.
     void on_primary_change(std::function<void()> on_change);
     /// Updates the status, unless the primary has changed since this number.
-    void report(uint64_t wish_number, const std::function<void(FollowFacts&)>& change);
+    void report(uint64_t primary_number, const std::function<void(FollowFacts&)>& change);
 
   private:
     void announce_change();
 
     const Clock& clock_;
     mutable std::mutex mutex_;
-    Wish wish_;
+    Primary primary_;
     uint64_t epochs_ = 0;
-    FollowFacts facts_;
+    FollowFacts status_;
     std::function<void()> on_change_;
     std::atomic<uint64_t> epoch_{0};
     std::atomic<bool> is_linked_{false};

@@ -372,9 +372,8 @@ void FollowerTable::on_timer(int64_t now_ms) {
         ping(now_ms);
     }
     trim();
-    const int64_t patience_seconds = source_->linger_seconds(std::stoll(config_.text("repl-backlog-ttl")));
-    if (patience_seconds == 0 || (now_ms - alone_since_ms_) / 1000 < patience_seconds || job_ != nullptr)
-        return;
+    const int64_t ttl_seconds = source_->linger_seconds(std::stoll(config_.text("repl-backlog-ttl")));
+    if (ttl_seconds == 0 || (now_ms - alone_since_ms_) / 1000 < ttl_seconds || job_ != nullptr) return;
     end_stream();
 }
 
@@ -449,12 +448,12 @@ int64_t FollowerTable::count_at(uint64_t offset) const {
 
 /// The caller holds the mutex. Returns nothing if min-replicas-to-write or min-replicas-max-lag is 0.
 std::optional<int64_t> FollowerTable::good_replicas() const {
-    const int64_t most_lag_seconds = config_.live.min_replicas_max_lag_seconds.load();
-    if (config_.live.min_replicas_to_write.load() == 0 || most_lag_seconds == 0) return std::nullopt;
+    const int64_t max_lag_seconds = config_.live.min_replicas_max_lag_seconds.load();
+    if (config_.live.min_replicas_to_write.load() == 0 || max_lag_seconds == 0) return std::nullopt;
     const int64_t now_ms = clock_.wall_ms();
     return std::ranges::count_if(followers_, [&](const auto& follower) {
         return follower->state == FollowerLink::State::follows && follower->acknowledges &&
-               (now_ms - follower->acknowledged_ms) / 1000 <= most_lag_seconds;
+               (now_ms - follower->acknowledged_ms) / 1000 <= max_lag_seconds;
     });
 }
 

@@ -66,19 +66,19 @@ void Notifier::choose(std::string_view letters) {
     const bool names_events = (kinds & ~channels) != 0;
     const std::lock_guard guard(mutex_);
     kinds_.store(goes_somewhere && names_events ? kinds : 0);
-    update_wishes();
+    update_interests();
 }
 
-void Notifier::update_wishes() {
+void Notifier::update_interests() {
     uint64_t all = kinds();
     for (const auto& [peer, subscription] : subscriptions_) all |= subscription.kinds;
     has_subscriptions_.store(!subscriptions_.empty());
-    unsigned wished = 0;
-    if (all != 0) wished |= KeyNews::kEvents;
-    if ((all & kind_bit('m')) != 0) wished |= KeyNews::kMisses;
-    if ((all & subkey_channel_bits()) != 0) wished |= KeyNews::kFields;
-    wishes_.fetch_or(wished);
-    wishes_.fetch_and(wished | ~(KeyNews::kEvents | KeyNews::kMisses | KeyNews::kFields));
+    unsigned wanted = 0;
+    if (all != 0) wanted |= KeyNews::kEvents;
+    if ((all & kind_bit('m')) != 0) wanted |= KeyNews::kMisses;
+    if ((all & subkey_channel_bits()) != 0) wanted |= KeyNews::kFields;
+    interests_.fetch_or(wanted);
+    interests_.fetch_and(wanted | ~(KeyNews::kEvents | KeyNews::kMisses | KeyNews::kFields));
 }
 
 void Notifier::subscribe(NodeId peer, const Subscription& subscription) {
@@ -87,13 +87,13 @@ void Notifier::subscribe(NodeId peer, const Subscription& subscription) {
         subscriptions_.erase(peer);
     else
         subscriptions_[peer] = subscription;
-    update_wishes();
+    update_interests();
 }
 
 void Notifier::end_subscriptions_before(int64_t renewed_ms) {
     const std::lock_guard guard(mutex_);
     std::erase_if(subscriptions_, [&](const auto& entry) { return entry.second.renewed_ms < renewed_ms; });
-    update_wishes();
+    update_interests();
 }
 
 std::map<NodeId, Notifier::Subscription> Notifier::subscriptions() const {
@@ -114,12 +114,13 @@ void Notifier::publish(KeyNews& news, uint64_t by) {
         channels_.publish(ChannelKind::channel, channel, message);
     };
     for (const KeyEvent& event : news.events) for_each_channel(kinds(), event, send);
-    if ((wishes_.load(std::memory_order_relaxed) & KeyNews::kChanges) != 0) tracking_.tell(news.changes, by);
+    if ((interests_.load(std::memory_order_relaxed) & KeyNews::kChanges) != 0)
+        tracking_.tell(news.changes, by);
     news.clear();
 }
 
 void Notifier::publish(KeyChange::What what, DbId db, std::string_view key) {
-    if (wishes_.load(std::memory_order_relaxed) != 0) publish({what, db, std::string(key)});
+    if (interests_.load(std::memory_order_relaxed) != 0) publish({what, db, std::string(key)});
 }
 
 void Notifier::publish(KeyChange change) {

@@ -30,8 +30,8 @@ void name_events(const CommandSpec& spec, Args args, int64_t now_ms, KeyNews& ne
 
 class Notifier {
   public:
-    Notifier(ChannelTable& channels, TrackingTable& tracking, std::atomic<unsigned>& wishes)
-        : channels_(channels), tracking_(tracking), wishes_(wishes) {}
+    Notifier(ChannelTable& channels, TrackingTable& tracking, std::atomic<unsigned>& interests)
+        : channels_(channels), tracking_(tracking), interests_(interests) {}
 
     /// The letters of notify-keyspace-events.
     void choose(std::string_view letters);
@@ -61,14 +61,14 @@ class Notifier {
     std::map<NodeId, Subscription> subscriptions() const;
 
   private:
-    void update_wishes();
+    void update_interests();
 
     ChannelTable& channels_;
     TrackingTable& tracking_;
-    std::atomic<unsigned>& wishes_;
+    std::atomic<unsigned>& interests_;
     std::atomic<uint64_t> kinds_{0};  // a bit for each letter
     std::atomic<bool> has_subscriptions_{false};
-    mutable std::mutex mutex_;  // of subscriptions_, and of changes to the wishes
+    mutable std::mutex mutex_;  // guards subscriptions_, and changes to interests_
     std::map<NodeId, Subscription> subscriptions_;
 };
 

@@ -22,7 +22,7 @@ void TrackingTable::begin(ClientState& client) {
     if (broadcasts)
         for (const std::string& prefix : client.tracking.prefixes) listeners_.emplace(prefix, client.id);
     client.tracking.on = true;
-    wishes_.fetch_or(wish_);
+    interests_.fetch_or(interest_);
     // visit() skips the node's own connections.
     if (peers_ != nullptr) clients_.visit(client.id, [this](ClientCore&) { peers_->has_clients(true); });
 }
@@ -34,7 +34,7 @@ void TrackingTable::end(ClientState& client) {
     tracking_.erase(client.id);
     std::erase_if(listeners_, [&](const auto& one) { return one.second == client.id; });
     if (!tracking_.empty()) return;
-    wishes_.fetch_and(~static_cast<unsigned>(KeyNews::kChanges));
+    interests_.fetch_and(~static_cast<unsigned>(KeyNews::kChanges));
     forget_all();
 }
 
@@ -84,8 +84,8 @@ void TrackingTable::remember(const ClientState& client, std::string_view key) {
         found->second.push_back({client.id, period});
         items_.fetch_add(1, std::memory_order_relaxed);
     }
-    const uint64_t most = max_keys_.load(std::memory_order_relaxed);
-    while (most != 0 && keys() > most) make_room();
+    const uint64_t max_keys = max_keys_.load(std::memory_order_relaxed);
+    while (max_keys != 0 && keys() > max_keys) make_room();
 }
 
 void TrackingTable::make_room() {

@@ -30,9 +30,9 @@ class UserTable;
 
 class TrackingTable final : public Tracking {
   public:
-    /// The table sets a flag in `wishes` while the keyspace has to note changes.
-    TrackingTable(ClientRegistry& clients, UserTable& users, std::atomic<unsigned>& wishes)
-        : clients_(clients), users_(users), wishes_(wishes) {}
+    /// The table sets a flag in `interests` while the keyspace has to note changes.
+    TrackingTable(ClientRegistry& clients, UserTable& users, std::atomic<unsigned>& interests)
+        : clients_(clients), users_(users), interests_(interests) {}
 
     void begin(ClientState& client) override;
     void end(ClientState& client) override;
@@ -49,13 +49,13 @@ class TrackingTable final : public Tracking {
     void invalidate_all();
     /// Call it before any client connects.
     void is_on_cluster(TrackingPeers& peers) {
-        wish_ = 0;
+        interest_ = 0;
         peers_ = &peers;
     }
 
     bool any() const;
 
-    void set_most_keys(uint64_t most) { max_keys_ = most; }  // 0: no bound
+    void set_most_keys(uint64_t max_keys) { max_keys_ = max_keys; }  // 0: no bound
     size_t keys() const { return keys_.load(std::memory_order_relaxed); }
     size_t items() const { return items_.load(std::memory_order_relaxed); }
     size_t prefixes() const;
@@ -89,8 +89,8 @@ class TrackingTable final : public Tracking {
     ClientRegistry& clients_;
     UserTable& users_;
     TrackingPeers* peers_ = nullptr;  // null without a cluster
-    std::atomic<unsigned>& wishes_;
-    unsigned wish_ = KeyNews::kChanges;
+    std::atomic<unsigned>& interests_;
+    unsigned interest_ = KeyNews::kChanges;
     std::atomic<uint64_t> max_keys_{0};
     std::atomic<size_t> keys_{0}, items_{0};
     std::atomic<size_t> next_part_{0};  // the next to evict from

@@ -33,9 +33,9 @@ void RdbSave::end_snapshot() {
 }
 
 Result<void> RdbSave::begin() {
-    if (++attempts_ > kMostAttempts)
+    if (++attempts_ > kMaxAttempts)
         return fail(ErrorKind::busy,
-                    fmt::format("FLUSHALL, FLUSHDB or SWAPDB interrupted it {} times", kMostAttempts));
+                    fmt::format("FLUSHALL, FLUSHDB or SWAPDB interrupted it {} times", kMaxAttempts));
     if (auto begun = draft_.begin(rdb_path(node_.config), Readers::all); !begun) return begun;
     out_.emplace([this](std::string_view piece) { return write(piece); });
 

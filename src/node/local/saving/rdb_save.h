@@ -24,12 +24,12 @@ class RdbSave {
 
     /// Does some milliseconds of work, and returns true once the file is in place. Don't call it after that
     /// or after an error. It fails if a read fails, and while the node imports data. FLUSHALL, FLUSHDB and
-    /// SWAPDB restart the save, up to kMostAttempts times.
+    /// SWAPDB restart the save, up to kMaxAttempts times.
     Result<bool> step();
     /// True if corrupt keys were left out. The last complete file is then kept under another name.
     bool lacks_keys() const;
 
-    static constexpr unsigned kMostAttempts = 20;
+    static constexpr unsigned kMaxAttempts = 20;
 
   private:
     Result<void> begin();

@@ -27,8 +27,8 @@ constexpr int64_t kForever = INT64_MAX / 1'000'000;
 /// The host of a library that is loading, which can't run commands.
 class LoadingHost final : public ScriptHost {
   public:
-    LoadingHost(const Clock& clock, int64_t most_ms)
-        : clock_(clock), began_ns_(clock.monotonic_ns()), max_ns_(most_ms * 1'000'000) {}
+    LoadingHost(const Clock& clock, int64_t max_ms)
+        : clock_(clock), began_ns_(clock.monotonic_ns()), max_ns_(max_ms * 1'000'000) {}
 
     void run_command(std::span<const std::string_view>, int protocol, Buffer& reply) override {
         ReplyWriter(reply, protocol).error("ERR no commands while a library loads");
@@ -112,10 +112,10 @@ void FunctionRunner::call(Call& call, const Request& request) {
 }
 
 Result<std::shared_ptr<const FunctionRunner::Loaded>> FunctionRunner::compile(std::string_view code,
-                                                                              int64_t most_ms) {
+                                                                              int64_t max_ms) {
     auto head = read_library_head(code);
     if (!head) return fail(head.error());
-    LoadingHost host(node_.environment.clock, most_ms);
+    LoadingHost host(node_.environment.clock, max_ms);
     auto functions = engine().load(head->code, host);
     if (!functions) return fail(functions.error());
     auto facts = std::make_shared<Library>();

@@ -53,7 +53,7 @@ class FunctionRunner final : public Functions {
         std::map<std::string, std::pair<std::shared_ptr<const Loaded>, size_t>, AnyCaseLess>;
 
     FunctionEngine& engine();
-    Result<std::shared_ptr<const Loaded>> compile(std::string_view code, int64_t most_ms);
+    Result<std::shared_ptr<const Loaded>> compile(std::string_view code, int64_t max_ms);
     /// Adds to a catalogue that isn't in force yet.
     static Result<void> add(Catalogue& to, std::shared_ptr<const Loaded> library, bool replace);
     /// Writes the libraries to disk, and then activates them.

@@ -42,7 +42,7 @@ void SharedFunctions::read_from_disk() {
     seen_ = runner_.libraries();
     for (const auto& library : seen_) note_older(library->name, library->code);
     has_work_ = std::ranges::any_of(
-        book(), [&](const auto& entry) { return entry.second.text && !has(seen_, entry.first); });
+        entries(), [&](const auto& entry) { return entry.second.text && !has(seen_, entry.first); });
 }
 
 bool SharedFunctions::has_work() const {
@@ -55,7 +55,7 @@ void SharedFunctions::load() {
     {
         const std::lock_guard guard(mutex_);
         gather();
-        for (const auto& [name, entry] : book())
+        for (const auto& [name, entry] : entries())
             if (entry.text) newest_first.emplace_back(entry.stamp, *entry.text);
         is_loading_ = true;
         has_work_ = false;

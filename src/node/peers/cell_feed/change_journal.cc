@@ -63,8 +63,8 @@ void ChangeJournal::count(Shard& shard, uint64_t bytes_before, const ChangedCell
     const uint64_t change = journal_bytes(now) - bytes_before;  // wraps around if the entry has shrunk
     shard.bytes += change;
     const uint64_t total = bytes_.fetch_add(change, std::memory_order_relaxed) + change;
-    const auto most = static_cast<uint64_t>(most_bytes_.load(std::memory_order_relaxed));
-    if (most != 0 && total > most) has_overflowed_ = true;
+    const auto limit = static_cast<uint64_t>(max_bytes_.load(std::memory_order_relaxed));
+    if (limit != 0 && total > limit) has_overflowed_ = true;
 }
 
 void ChangeJournal::release(const Shard& taken) {

@@ -39,8 +39,8 @@ class ChangeJournal final : public CellObserver {
         uint64_t bytes = 0;
     };
 
-    /// The journal overflows above `most_bytes`, unless that is 0.
-    explicit ChangeJournal(const std::atomic<int64_t>& most_bytes) : most_bytes_(most_bytes) {}
+    /// The journal overflows above `max_bytes`, unless that is 0.
+    explicit ChangeJournal(const std::atomic<int64_t>& max_bytes) : max_bytes_(max_bytes) {}
 
     void on_change(const KeyRef& key, std::string_view before, std::string_view after) override;
     void on_delta(const KeyRef& key, std::string_view delta) override;
@@ -62,7 +62,7 @@ class ChangeJournal final : public CellObserver {
   private:
     void count(Shard& shard, uint64_t bytes_before, const ChangedCell& now);
 
-    const std::atomic<int64_t>& most_bytes_;
+    const std::atomic<int64_t>& max_bytes_;
     std::array<Shard, kShards> shards_;
     std::atomic<uint64_t> keys_{0}, bytes_{0};
     std::atomic<bool> has_overflowed_{false};

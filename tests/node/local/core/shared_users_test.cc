@@ -43,7 +43,7 @@ class SharedUsersTest : public ClusterFixture {
     }
     /// Until nobody has anything to say.
     void talk(Place& one, Place& other) {
-        std::string word = one.book.news(true);
+        std::string word = one.book.take_updates(true);
         for (Place* listener = &other; !word.empty(); listener = listener == &other ? &one : &other)
             word = listener->book.merge(word);
     }
@@ -54,11 +54,11 @@ class SharedUsersTest : public ClusterFixture {
 TEST_F(SharedUsersTest, AChangeReachesAllAndTheLatestWins) {
     Place &a = *places[0], &b = *places[1];
     a.set("ann", {"on", ">secret", "~app:*", "+get"});
-    const std::string news = a.book.news(false);
+    const std::string news = a.book.take_updates(false);
     EXPECT_THAT(news, Not(IsEmpty()));
     EXPECT_EQ(b.book.merge(news), "") << "nothing to add";
     EXPECT_EQ(b.rules("ann"), a.rules("ann"));
-    EXPECT_EQ(a.book.news(false), "") << "said once";
+    EXPECT_EQ(a.book.take_updates(false), "") << "said once";
 
     clock.advance_ms(1);
     b.set("ann", {"+set"});
@@ -92,7 +92,7 @@ TEST_F(SharedUsersTest, TheBookOutlivesTheProcess) {
     Place& a = *places[0];
     EXPECT_FALSE(a.book.begin_store());
     a.set("ann", {"on", "~x*"});
-    (void)a.book.news(false);
+    (void)a.book.take_updates(false);
     EXPECT_TRUE(a.book.begin_store());
     EXPECT_FALSE(a.book.begin_store()) << "one at a time";
     a.book.store();
@@ -103,7 +103,7 @@ TEST_F(SharedUsersTest, TheBookOutlivesTheProcess) {
 TEST_F(SharedUsersTest, GarbageChangesNothing) {
     Place &a = *places[0], &b = *places[1];
     a.set("ann", {"on"});
-    const std::string news = a.book.news(false);
+    const std::string news = a.book.take_updates(false);
     for (size_t size = 0; size < news.size(); ++size) (void)b.book.merge(news.substr(0, size));
     EXPECT_EQ(b.rules("ann"), "none");
 }

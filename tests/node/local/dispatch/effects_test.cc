@@ -95,7 +95,7 @@ TEST_F(Effects, OfANewFieldExpiryLeaveOutTheValue) {
 
 TEST_F(Effects, OfALaggingReplicaKeepAFieldThatItsPrimaryRenews) {
     (*client)("REPLICAOF host 6379");
-    node->following().report(node->following().wish().number,
+    node->following().report(node->following().primary().number,
                              [](FollowFacts& facts) { facts.stage = FollowFacts::Stage::connected; });
     settle();
     follower = &follow();

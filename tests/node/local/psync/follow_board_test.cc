@@ -24,7 +24,7 @@ class Follow : public NodeFixture {
         return c;
     }
     void link(FollowFacts::Stage stage) {
-        node->following().report(node->following().wish().number,
+        node->following().report(node->following().primary().number,
                                  [stage](FollowFacts& facts) { facts.stage = stage; });
     }
 };
@@ -125,12 +125,12 @@ TEST(FollowBoard, TellsOfWishesAndTakesReportsOnTheLastOne) {
     board.on_primary_change([&] { ++told; });
     EXPECT_TRUE(board.follow("a", 1));
     EXPECT_FALSE(board.follow("a", 1));
-    const auto first = board.wish();
+    const auto first = board.primary();
     EXPECT_TRUE(board.follow("b", 1));
     EXPECT_EQ(board.epoch(), first.epoch) << "nobody could write between the two";
     board.report(first.number, [](FollowFacts& facts) { facts.offset = 5; });
     EXPECT_EQ(board.facts().offset, 0);
-    board.report(board.wish().number, [](FollowFacts& facts) { facts.offset = 6; });
+    board.report(board.primary().number, [](FollowFacts& facts) { facts.offset = 6; });
     EXPECT_EQ(board.facts().offset, 6);
     board.stop_following();
     EXPECT_FALSE(board.facts().follows());
