@@ -45,7 +45,6 @@ struct MemoryFacts {
     uint64_t used = 0;  // data, index and buffers
     uint64_t rss = 0;
     uint64_t peak = 0;
-    int64_t peak_at_ms = 0;
     uint64_t startup = 0;
     uint64_t index_bytes = 0, record_bytes = 0, keys = 0;
     uint64_t log_buffer_bytes = 0;
@@ -104,7 +103,6 @@ struct TrafficFacts {
     uint64_t expire_cycle_ms = 0;
     uint64_t query_buffer_limit_disconnections = 0, output_buffer_limit_disconnections = 0;
     uint64_t hits = 0, misses = 0;
-    uint64_t error_replies = 0;
     uint64_t eviction_exceeded_ms = 0, eviction_exceeding_ms = 0;  // over the limit: in all, and now
 };
 

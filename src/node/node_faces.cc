@@ -293,12 +293,8 @@ NodeFacts NodeFaces::facts() const {
     facts.memory = memory_facts(node_, facts.persistence.log_buffered_bytes, facts.clients.memory_bytes);
 
     std::lock_guard guard(mutex_);
-    if (facts.memory.used > peak_bytes_) {
-        peak_bytes_ = facts.memory.used;
-        peak_at_ms_ = now_ms;
-    }
+    peak_bytes_ = std::max(peak_bytes_, facts.memory.used);
     facts.memory.peak = peak_bytes_;
-    facts.memory.peak_at_ms = peak_at_ms_;
     facts.traffic = traffic_facts(now, now_ms);
     return facts;
 }
@@ -322,7 +318,6 @@ TrafficFacts NodeFaces::traffic_facts(const Sums& now, int64_t now_ms) const {
     traffic.output_buffer_limit_disconnections = limits.closed(Excess::output_limit) + limits.closed(Excess::unsent_replies);
     traffic.reads = now.reads;
     traffic.writes = now.writes;
-    traffic.error_replies = node_.error_stats.total();
     update_rates(now, now_ms);
     traffic.commands_per_second = rates_.commands_per_second;
     traffic.input_kbps = rates_.input_kbps;

@@ -78,7 +78,6 @@ class NodeFaces final : public NodeView {
     mutable std::mutex mutex_;
     Baseline baseline_;
     mutable uint64_t peak_bytes_ = 0;
-    mutable int64_t peak_at_ms_ = 0;
     mutable int64_t rate_at_ms_ = 0;
     mutable uint64_t rate_commands_ = 0, rate_input_ = 0, rate_output_ = 0;
     mutable TrafficFacts rates_;
