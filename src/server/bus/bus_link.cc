@@ -172,6 +172,15 @@ void TcpBusLink::hand_on_frames() {
     let_go_of_burst(input_);
 }
 
+/// A shorter TCP_USER_TIMEOUT would also break the links to a busy node, and all links in a short partition.
+void TcpBusLink::check_for_stall(bool is_peer_silent) {
+    constexpr unsigned kStallTicks = 20, kStallMs = 2000;
+    if (broken_ || lane_ == kControlLane) return;
+    const unsigned silence_ms = is_peer_silent ? 0 : unanswered_ms(socket_.native_handle());
+    stalled_ticks_ = silence_ms == 0 ? 0 : stalled_ticks_ + 1;
+    if (stalled_ticks_ >= kStallTicks && silence_ms >= kStallMs) break_off("its packets are being lost");
+}
+
 void TcpBusLink::break_off(std::string reason) {
     if (broken_) return;
     broken_ = true;

@@ -50,6 +50,8 @@ class TcpBusLink final : public BusLink {
     /// Why it broke.
     const std::string& reason() const { return reason_; }
     void break_off(std::string reason);
+    /// Call it every 100 ms. It breaks a data link whose packets get lost while the control link works.
+    void check_for_stall(bool is_peer_silent);
 
     // ---- for BusLinks, at the end of a turn
     void flush();
@@ -78,6 +80,7 @@ class TcpBusLink final : public BusLink {
     const std::string address_;
     std::string peer_host_, own_host_;
     Buffer input_, output_;
+    unsigned stalled_ticks_ = 0;
     bool reading_ = false;
     bool awaiting_writable_ = false;
     bool flush_wanted_ = false;

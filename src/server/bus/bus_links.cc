@@ -37,6 +37,10 @@ void BusLinks::reset_all(std::string_view reason) {
     announce_broken();
 }
 
+void BusLinks::check_for_stalls(const RelayTable& relays) {
+    for (const auto& link : links_) link->check_for_stall(relays.is_silent(link->peer()));
+}
+
 void BusLinks::on_broken(TcpBusLink& link) {
     broken_.push_back(&link);
     if (announcement_posted_) return;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "bus/bus.h"
+#include "bus/relay_table.h"
 #include "server/bus/bus_greeting.h"
 #include "server/bus/bus_link.h"
 #include "server/bus/bus_loop.h"
@@ -37,6 +38,8 @@ class BusLinks {
     TcpBusLink* dialled_to(NodeId peer) const;
     /// From a handler, inside a turn, not from within a BusUser: all are reset and announced as down.
     void reset_all(std::string_view reason);
+    /// Every 100 ms, inside a turn.
+    void check_for_stalls(const RelayTable& relays);
     /// As the last thing of a turn.
     void end_turn();
     size_t count() const { return links_.size(); }

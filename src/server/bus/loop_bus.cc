@@ -17,6 +17,7 @@ LoopBus::LoopBus(BusLoop& loop, std::string name, BusControl& control, BusLane l
     : loop_(loop),
       name_(std::move(name)),
       counters_(control.counters()),
+      relays_(control.relays()),
       links_(loop, counters_),
       dialer_(
           links_, [&control] { return control.identity(); }, lane),
@@ -52,7 +53,10 @@ void LoopBus::pulse() {
     pulse_.async_wait([this](const IoError& error) {
         if (error) return;
         loop_.enter_turn();
-        if (!loop_.is_held()) router_.on_tick();
+        if (!loop_.is_held()) {
+            links_.check_for_stalls(relays_);
+            router_.on_tick();
+        }
         pulse();
     });
 }

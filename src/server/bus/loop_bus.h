@@ -46,6 +46,7 @@ class LoopBus {
     BusLoop& loop_;
     const std::string name_;
     BusCounters& counters_;
+    const RelayTable& relays_;
     BusLinks links_;
     TcpBusDialer dialer_;
     LinkRouter router_;

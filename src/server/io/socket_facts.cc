@@ -82,4 +82,11 @@ void set_patience(int fd, int seconds) {
     set_option(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, seconds * 1000);
 }
 
+unsigned unanswered_ms(int fd) {
+    tcp_info info{};
+    socklen_t size = sizeof info;
+    if (::getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return 0;
+    return info.tcpi_retransmits == 0 ? 0 : info.tcpi_last_ack_recv;
+}
+
 }  // namespace torc

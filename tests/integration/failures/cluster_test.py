@@ -12,13 +12,14 @@ usage: cluster_test.py SERVER [SCENARIO ...] [--seed N] [--minutes M] [--pace SE
 import argparse
 import os
 import random
+import re
 import subprocess
 import sys
 import time
 import traceback
 
 from harness.client import ErrorReply, Gone
-from harness.cluster import MINORITY, PATIENT, Cluster, check_equal, form_apart, insist
+from harness.cluster import MINORITY, PATIENT, Cluster, check_equal, form_apart, insist, tag_of
 from harness.network import Network
 from harness.node import Workplace
 from harness.wait import wait_for
@@ -420,6 +421,25 @@ def halves(run):
 def loss(run):
     """(d) 30 % of all packets between nodes are lost"""
     partitioned(run, 3, (lose_a_third,), MINORITY, 10, steps=MERGEABLE, patience=20)
+
+
+@scenario
+def stalled_link(run):
+    """one data connection loses all its packets, and is replaced well before TCP gives up after 5 s"""
+    with Workplace("stalled") as root, Network() as network:
+        cluster = run.cluster(root, "--io-threads", "1")
+        places = form_apart(cluster, network, 3)
+        key = tag_of(cluster.nodes[1], "key")
+        with cluster.nodes[0].client() as client:
+            assert client.call("SET", key, "x" * 3_000_000) == b"OK"  # makes its connection the busiest
+            sockets = places[0].inside("ss", "-Htni", "dst", cluster.nodes[1].bus)
+            port, _ = max(re.findall(r":(\d+) .*\n.*bytes_sent:(\d+)", sockets), key=lambda found: int(found[1]))
+            places[1].rule([places[0]], f"tcp sport {port} drop")
+            began = time.monotonic()
+            wait_for("a write succeeds", lambda: client.call("SET", key, 1) == b"OK")
+            pause = time.monotonic() - began
+        assert 1 < pause < 4, f"writes paused for {pause:.1f} s"
+        cluster.stop()
 
 
 @scenario
