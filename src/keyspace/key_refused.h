@@ -17,11 +17,15 @@ inline constexpr std::string_view kPatternOfOtherSlot =
     "CROSSSLOT A BY or GET pattern of SORT names a key of another slot. Give the keys a common {tag}";
 inline constexpr std::string_view kKeyIsCatchingUp =
     "TRYAGAIN This node's copy of a key that a pattern of SORT names is still catching up";
+inline constexpr std::string_view kUndeclaredKeyIsCatchingUp =
+    "TRYAGAIN The script uses a key that it doesn't declare, and this node's copy is still catching up";
 inline constexpr std::string_view kKeyWithoutCopy =
     "ERR The command uses a key that it doesn't declare, and this node keeps no copy of that key";
 inline constexpr std::string_view kWalkReadFailed = "ERR reading keys from disk failed: ";
 inline constexpr std::string_view kWalkMetDamage =
     "CORRUPT this node's copy of some keys is damaged, and is being fetched from the other replicas";
+inline constexpr std::string_view kFlushMetLostKeys =
+    "CORRUPT the keys of a missing or damaged table can't be deleted; see `torc check --repair`";
 inline constexpr std::string_view kDamagedLinearizableKey =
     "CORRUPT this node's copy of the key is damaged, and is being replaced";
 inline constexpr std::string_view kUnreadableKey =

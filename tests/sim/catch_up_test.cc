@@ -73,6 +73,20 @@ TEST_P(UndeclaredKeys, AScriptGoesOnWhenNobodyAnswers) {
     EXPECT_EQ(call(owners_[1], "TORC.WITH W one " + script(), 3 * kS), "$-1\r\n");
 }
 
+TEST_P(UndeclaredKeys, OnlyAScriptThatUsesOneWaitsForASlowComparison) {
+    fail_over("one");
+    cluster_.net.set_clog(owners_[1], owners_[2], 100 * kMs);
+    ASSERT_EQ(call(owners_[1], "CONFIG SET cluster-request-timeout 400"), "+OK\r\n");
+    const std::string count = "EVAL \"return redis.call('incr', KEYS[1])";
+    const Reply declared = send(owners_[1], 2, count + "\" 1 {tag}other");
+    const Reply undeclared =
+        send(owners_[1], 1, count + " .. tostring(redis.call('get', '" + lock() + "'))\" 1 tag");
+    cluster_.run_for(kS);
+    EXPECT_EQ(*declared, ":1\r\n");
+    cluster_.run_for(8 * kS);
+    EXPECT_EQ(*undeclared, "$4\r\n1one\r\n");
+}
+
 INSTANTIATE_TEST_SUITE_P(OneCoordinator, UndeclaredKeys, testing::Bool());
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "base/mutant.h"
 #include "cluster/wire/slots.h"
 #include "keyspace/cluster_state/replica_disks.h"
+#include "keyspace/key_refused.h"
 #include "node/leaderless/quorum/digest_op.h"
 #include "node/leaderless/quorum/join_op.h"
 #include "node/leaderless/quorum/write_op.h"
@@ -78,7 +79,7 @@ Routed KeyRouter::route(const RouteInput& in, SlotId slot, Access access) {
                            (!write && may_read_here(in, replicas, shard, level));
     if (!runs_here) return forward_or_redirect(in, slot, plan, write);
 
-    if (waits_for_catch_up(in, shard)) return Routed::wait;
+    if (const Routed routed = wait_for_catch_up(in, shard); routed != Routed::here) return routed;
     bool needs_quorum = false;
     if (write) {
         if (!can_write(in, replicas, level, rules_.bytes_added(in))) return Routed::refused;
@@ -217,11 +218,15 @@ Routed KeyRouter::forward_or_redirect(const RouteInput& in, SlotId slot, const S
     return forwarder_.forward(in.client, std::move(request));
 }
 
-bool KeyRouter::waits_for_catch_up(const RouteInput& in, ShardId shard) {
-    if (__builtin_expect(!rules_.may_touch_any_key(in), 1)) return false;
-    const bool may_be_stale =
-        !rules_.is_write(in) && peers_.levels.level(in.client, false) == Consistency::one;
-    return !may_be_stale && catch_up_.holds(in.client, shard);
+Routed KeyRouter::wait_for_catch_up(const RouteInput& in, ShardId shard) {
+    if (__builtin_expect(!rules_.may_touch_any_key(in), 1)) return Routed::here;
+    const bool write = rules_.is_write(in);
+    const bool may_be_stale = peers_.levels.level(in.client, write) == Consistency::one;
+    if ((write || !may_be_stale) && catch_up_.holds(in.client, shard)) return Routed::wait;
+    ClusterClient& state = in.client.cluster;
+    if (may_be_stale) state.attempt.is_behind = false;
+    return state.attempt.is_behind && state.command.needs_catch_up ? in.refuse(kUndeclaredKeyIsCatchingUp)
+                                                                   : Routed::here;
 }
 
 /// Returns false, and sets the error, if this node can't coordinate a write that adds so many bytes.

@@ -36,8 +36,8 @@ class KeyRouter {
     /// Pauses the client until other replicas have sent the command's keys of this shard, or all its keys
     /// where one node coordinates all shards.
     Routed read_replicas(const RouteInput& in, ShardId shard, JoinTerms terms, bool write);
-    /// True if the command has a script and the client now waits until the shard is in sync (catch_up.h).
-    bool waits_for_catch_up(const RouteInput& in, ShardId shard);
+    /// Returns Routed::here unless the command has a script that needs the shard in sync first (catch_up.h).
+    Routed wait_for_catch_up(const RouteInput& in, ShardId shard);
     /// True if a write that a peer sent here must go on to another node. The peer may not know yet that this
     /// node has handed the shard over, or has lost it by a pause or by suspicion.
     static bool must_relay(const ClientCore& client, const ShardPlan& plan);

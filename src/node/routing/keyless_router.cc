@@ -98,7 +98,7 @@ Routed KeylessRouter::route_script(const RouteInput& in) {
     const bool stays = !in.is_from_client() && !(write && KeyRouter::must_relay(in.client, plan));
     if (stays || remote_coordinator_of(plan) == 0) {
         if (!in.client.replies->empty()) return in.wait_for_replies();
-        return keys_.waits_for_catch_up(in, 0) ? Routed::wait : Routed::here;
+        return keys_.wait_for_catch_up(in, 0);
     }
     ForwardedRequest request;
     packer_.pack(request.commands, *in.client.state, in.spec(), in.args);

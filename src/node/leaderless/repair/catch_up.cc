@@ -15,19 +15,38 @@ CatchUp::CatchUp(PeerLayer& peers, Compare compare) : peers_(peers), compare_(st
 bool CatchUp::holds(ClientCore& client, ShardId shard) {
     if (has_only_linearizable_cells(peers_.plans.ring())) return false;
     const bool needs_all = peers_.plans.topology().ring->decides_as_one();
-    if (client.cluster.attempt.caught_up || (!needs_all && peers_.plans.trusts_own_copy(shard))) return false;
+    ClusterClient& state = client.cluster;
+    if (state.attempt.caught_up) return false;
+    state.attempt.is_behind = false;
+    if (!needs_all && peers_.plans.trusts_own_copy(shard)) return false;
     const ClusterCore& cluster = peers_.cluster;
     const View view{peers_.plans.topology().version, cluster.unsettle_count(), cluster.taken_shards()};
     if (std::exchange(view_, view) != view) passes_.clear();
     std::shared_ptr<Pass>& pass = passes_[needs_all ? 0 : shard];
     if (pass == nullptr) pass = begin(needs_all ? ~ShardSet() : ShardSet().set(shard));
-    return pass->is_awaited && peers_.paused.pause(client, PauseReason::catch_up, [this, pass, &client] {
+    state.attempt.is_behind = !pass->lacking.empty();
+    return (pass->is_awaited || (state.attempt.is_behind && state.command.needs_catch_up)) &&
+           pause(client, pass);
+}
+
+bool CatchUp::pause(ClientCore& client, const std::shared_ptr<Pass>& pass) {
+    constexpr int64_t kMaxWaitMs = 10'000;
+    if (client.cluster.command.needs_catch_up) {
+        pass->retry_until_ms = peers_.clock.now_ms() + kMaxWaitMs;
+        if (std::ranges::count(awaited_, pass) == 0) awaited_.push_back(pass);
+    }
+    const auto is_over = [this, pass, &state = client.cluster, topology = view_.topology] {
         if (pass->is_awaited) return false;
+        // A pass under a newer topology may succeed where this one has failed.
+        if (state.command.needs_catch_up && !pass->lacking.empty())
+            return topology != peers_.plans.topology().version && !is_running(*pass);
         // The pass counts even under a newer view, or the script might wait for ever. A stall of this node
         // voids it.
-        client.cluster.attempt.caught_up = pass->pauses == peers_.fencing.pauses();
+        state.attempt.caught_up = pass->pauses == peers_.fencing.pauses();
+        state.attempt.is_behind = !pass->lacking.empty();
         return true;
-    });
+    };
+    return peers_.paused.pause(client, PauseReason::catch_up, is_over, kMaxWaitMs);
 }
 
 std::shared_ptr<CatchUp::Pass> CatchUp::begin(const ShardSet& shards) {
@@ -40,47 +59,60 @@ std::shared_ptr<CatchUp::Pass> CatchUp::begin(const ShardSet& shards) {
     return pass;
 }
 
-/// A replica that is catching up takes long to compare, so it is left out if the rest are a majority.
+/// A replica that is catching up or has a faulty disk takes long to compare, so it is left out if the rest
+/// are a majority.
 void CatchUp::add_comparisons(Pass& pass, ShardId shard) {
     if (peers_.plans.trusts_own_copy(shard)) return;
     const ShardPlan& plan = peers_.plans.plan(shard);
     if (!plan.self_owns()) return;
     const std::span<const Replica> owners(plan.replicas.data(), plan.owners);
-    const auto is_current = [](const Replica& owner) { return owner.self || (owner.alive && owner.settled); };
+    const auto is_current = [](const Replica& owner) {
+        return owner.self || (owner.alive && owner.settled && owner.disk == DiskState::healthy);
+    };
     const bool are_enough = 2 * std::ranges::count_if(owners, is_current) > std::ssize(owners);
-    for (const Replica& owner : owners)
-        if (!owner.self && owner.alive && (owner.settled || !are_enough))
-            pass.left.push_back({shard, owner.id});
+    for (const Replica& owner : owners) {
+        if (owner.self) continue;
+        if (are_enough ? is_current(owner) : owner.alive) pass.left[owner.id].push_back(shard);
+        // Like any write, a script does without the replicas that are down.
+        if (owner.usable && pass.lacking.count(shard) < owners.size() / 2) pass.lacking.insert(shard);
+    }
 }
 
 void CatchUp::advance(const std::shared_ptr<Pass>& pass) {
     constexpr size_t kMaxPerReplica = 64;
-    while (!pass->left.empty()) {
-        const Comparison next = pass->left.back();
-        const bool is_wanted = is_alive(next.owner);
-        if (is_wanted && pass->running.count(next.owner) == kMaxPerReplica) return;
-        pass->left.pop_back();
-        if (!is_wanted) continue;
-        compare_(next.shard, next.owner,
-                 [this, pass, next, running = pass->running.insert(next.owner)](bool good) {
-                     pass->running.erase(running);
-                     good ? advance(pass) : pass->failed.push_back(next);
-                 });
+    for (auto& [owner, shards] : pass->left) {
+        while (!shards.empty() && is_alive(owner) && pass->running.count(owner) < kMaxPerReplica) {
+            const Comparison next{shards.back(), owner};
+            shards.pop_back();
+            compare_(next.shard, owner, [this, pass, next, running = pass->running.insert(owner)](bool good) {
+                pass->running.erase(running);
+                if (!good) return pass->failed.push_back(next);
+                if (const auto one = pass->lacking.find(next.shard); one != pass->lacking.end())
+                    pass->lacking.erase(one);
+                advance(pass);
+            });
+        }
     }
-    const bool waits = std::ranges::any_of(pass->running, [this](NodeId owner) { return is_alive(owner); });
-    if (!waits && pass->failed.empty()) pass->is_awaited = false;
+    if (!is_running(*pass) && pass->failed.empty()) pass->is_awaited = false;
 }
 
 void CatchUp::on_timer() {
-    std::erase_if(awaited_, [](const std::shared_ptr<Pass>& pass) { return !pass->is_awaited; });
+    const int64_t now_ms = peers_.clock.now_ms();
+    std::erase_if(awaited_, [now_ms](const std::shared_ptr<Pass>& pass) {
+        return !pass->is_awaited && (pass->lacking.empty() || now_ms >= pass->retry_until_ms);
+    });
     for (const std::shared_ptr<Pass>& pass : awaited_) {
-        for (const Comparison& again : std::exchange(pass->failed, {})) pass->left.push_back(again);
+        for (const Comparison& again : std::exchange(pass->failed, {}))
+            pass->left[again.owner].push_back(again.shard);
         advance(pass);
-        const int64_t now_ms = peers_.clock.now_ms();
         if (now_ms >= pass->deadline_ms &&
             !peers_.cluster.extensions.is_extended(DeadlineExtensions::kAnyPeer, pass->deadline_ms, now_ms))
             pass->is_awaited = false;
     }
+}
+
+bool CatchUp::is_running(const Pass& pass) const {
+    return std::ranges::any_of(pass.running, [this](NodeId owner) { return is_alive(owner); });
 }
 
 bool CatchUp::is_alive(NodeId owner) const {

@@ -2,7 +2,8 @@
 // may not trust its own copy (invariant 2) therefore compares the whole shard with the other owners before
 // it runs one; all shards, where one node coordinates all keys. That holds until the topology changes.
 //
-// Like a write that asks a quorum, a script goes on after half the request timeout with what has come.
+// After half the request timeout a script runs anyway, since most use only their declared keys. If it reaches
+// for another key before a majority was compared, it is taken back (script_retry.h) and waits on.
 //
 // Thread rule: its worker's thread.
 #pragma once
@@ -30,6 +31,7 @@ class CatchUp {
     CatchUp(PeerLayer& peers, Compare compare);
 
     /// True when the client's script for this shard has to wait. The client is paused then, and woken later.
+    /// Otherwise Attempt::is_behind tells whether this node may still lack acknowledged writes.
     bool holds(ClientCore& client, ShardId shard);
     void on_timer();
 
@@ -45,16 +47,21 @@ class CatchUp {
         NodeId owner = 0;
     };
     struct Pass {
-        std::vector<Comparison> left, failed;
+        std::map<NodeId, std::vector<ShardId>> left;
+        std::vector<Comparison> failed;
         std::multiset<NodeId> running;
-        int64_t deadline_ms = 0;  // monotonic
-        uint64_t pauses = 0;      // Fencing::pauses() when it began
+        std::multiset<ShardId> lacking;  // once for each comparison that the shard needs for a majority
+        int64_t deadline_ms = 0;         // monotonic
+        int64_t retry_until_ms = 0;      // for scripts that were taken back
+        uint64_t pauses = 0;             // Fencing::pauses() when it began
         bool is_awaited = true;
     };
 
+    bool pause(ClientCore& client, const std::shared_ptr<Pass>& pass);
     std::shared_ptr<Pass> begin(const ShardSet& shards);
     void add_comparisons(Pass& pass, ShardId shard);
     void advance(const std::shared_ptr<Pass>& pass);
+    bool is_running(const Pass& pass) const;
     bool is_alive(NodeId owner) const;
 
     PeerLayer& peers_;

@@ -123,6 +123,7 @@ struct ClusterClient {
         bool join_met_disk_fault = false;  // this node's disk kept it from merging their answers
         NodeId newer_replica = 0;          // after such a fault: its copy is ahead of this node's; 0: none is
         bool caught_up = false;            // its scripts have waited for their shards (catch_up.h)
+        bool is_behind = false;            // keys that they don't declare may be stale all the same
     } attempt;
 
     /// The keys that a command reads from other shards than the one that it is routed by.
@@ -134,6 +135,7 @@ struct ClusterClient {
     /// What lasts over all attempts, until the command has run.
     struct Command {
         bool needs_all_slots = false;  // its script was taken back, for a key of another slot
+        bool needs_catch_up = false;   // its script was taken back, for a key that may be stale
         bool was_damaged = false;      // replicas were asked since this node's copy can't be read
         bool merges_unlogged = false;  // a read that no other node can serve (NodeCore::may_merge_unlogged)
         std::unique_ptr<OtherShards> other_shards;

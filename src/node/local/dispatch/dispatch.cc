@@ -295,7 +295,7 @@ template <bool kShort>
     return true;
 }
 
-/// Takes back a script that needs keys of other slots. The router then holds it until one node has them all.
+/// Takes back a script that needs keys which it can't use yet. The router then holds it until it can.
 Outcome retry_script(WorkerCore& worker, ClientCore& client, const Prepared& command, size_t mark, unsigned db) {
     queue_is_running = worker.run.pages.cold.read_in_place = false;
     take_back_script(worker, client, *command.spec);
@@ -390,7 +390,7 @@ template <bool kShort>
             if (walks) end_walk(run);
             return start_fetch(worker, client);
         }
-    } catch (const NeedsAllSlots&) {
+    } catch (const ScriptRunsAgain&) {
         return retry_script(worker, client, command, mark, db);
     }
     if (__builtin_expect(walks, 0) && worker.coordinator != nullptr) keep_script(worker, client);

@@ -62,7 +62,8 @@ void watch_again(NodeCore& node, const std::shared_ptr<WatchState>& watch) {
 }  // namespace
 
 void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec) {
-    if (holds_for_any(client, spec, runs_lua) && worker.coordinator->may_switch())
+    if (holds_for_any(client, spec, runs_lua) &&
+        (client.cluster.attempt.is_behind || worker.coordinator->may_switch()))
         worker.run.cells->undo.begin();
 }
 
@@ -105,7 +106,10 @@ void take_back_script(WorkerCore& worker, ClientCore& client, const CommandSpec&
     run.news.clear();
     worker.effects.clear();
     if (runs_queue(spec) && client.state->watch != nullptr) watch_again(worker.node, client.state->watch);
-    client.cluster.command.needs_all_slots = true;
+    if (std::exchange(client.cluster.attempt, {}).is_behind)
+        client.cluster.command.needs_catch_up = true;
+    else
+        client.cluster.command.needs_all_slots = true;
 }
 
 }  // namespace torc

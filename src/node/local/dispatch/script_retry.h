@@ -1,6 +1,7 @@
 // Takes back a script, or a transaction with one, that has reached for a key of another slot while the ring
 // may switch to one coordinator (keyspace/cells/cell_undo.h). The command is then routed again, waits for the
-// switch, and runs from its start. These functions are for clustered nodes only.
+// switch, and runs from its start. The same goes for an undeclared key while this node is catching up
+// (node/leaderless/repair/catch_up.h). These functions are for clustered nodes only.
 //
 // Thread rule: the worker's thread, under the command's locks.
 #pragma once
@@ -14,7 +15,7 @@ struct CommandSpec;
 struct WorkerCore;
 
 /// Thrown when such a script has ended, outside of Lua. Only the dispatcher catches it.
-struct NeedsAllSlots {};
+struct ScriptRunsAgain {};
 
 /// Starts recording the command's changes, if it may have to be taken back.
 void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSpec& spec);
@@ -25,7 +26,7 @@ void prepare_retry(WorkerCore& worker, const ClientCore& client, const CommandSp
 bool note_inner_command(WorkerCore& worker, ClientCore& client, const CommandSpec& spec, Args args);
 /// Ends the recording, if there is one, and sends the messages that were held back.
 void keep_script(WorkerCore& worker, const ClientCore& client);
-/// Must be asked, between the commands of a script, before NeedsAllSlots is thrown.
+/// Must be asked, between the commands of a script, before ScriptRunsAgain is thrown.
 bool can_take_back_script(WorkerCore& worker);
 /// Restores the keys, and drops all that replicas and listeners would have been told. The caller commits the
 /// batch, in which the restoring records follow the script's own. `spec` is the script's row or EXEC's.

@@ -30,7 +30,7 @@ namespace torc {
 namespace {
 
 constexpr const char* kKilled = "ERR Script killed by user with SCRIPT KILL...";
-constexpr const char* kRunsAgain = "ERR Script ended: it runs again when one node coordinates all keys";
+constexpr const char* kRunsAgain = "ERR Script ended: it runs again when all its keys can be used";
 constexpr const char* kTooLongForCluster =
     "ERR Script killed: the other nodes of a cluster wait for it for 60 s at most";
 
@@ -77,7 +77,7 @@ void ScriptRun::run(ClientCore& client, Call& call, const Terms& terms,
     call.client.db.store(db);
     call.client.in_multi = in_multi;
     has_no_room = had_no_room;
-    if (self.runs_again_) throw NeedsAllSlots{};
+    if (self.runs_again_) throw ScriptRunsAgain{};
     if (reply.overflowed()) return call.reply.overflow();
     // Through the reply's own writer, which counts errors.
     if (result.view().starts_with('-'))
@@ -119,6 +119,10 @@ std::string ScriptRun::refusal_of(const CommandSpec& spec, Args words) {
 }
 
 std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
+    if (client_.cluster.attempt.is_behind && uses_undeclared_keys(spec, words)) {
+        runs_again_ = can_take_back_script(client_.worker);
+        return std::string(kUndeclaredKeyIsCatchingUp);
+    }
     const RingTable& ring = *client_.worker.coordinator->topology().ring;
     if (spans_keyspace(spec)) {
         constexpr const char* kWalks =
@@ -147,6 +151,19 @@ std::string ScriptRun::refusal_on_cluster(const CommandSpec& spec, Args words) {
     if (std::ranges::all_of(positions, is_with_declared)) return {};
     return refuse_other_slots(
         "ERR Scripts on a cluster can only use keys in the slot of those that they are given as KEYS");
+}
+
+bool ScriptRun::uses_undeclared_keys(const CommandSpec& spec, Args words) const {
+    if (walks_keys(spec) || patterns_leave_slot(spec, words)) return true;
+    std::vector<KeyPosition> positions;
+    if (!find_keys(spec, words, positions)) return false;
+    for (const DbId db : databases_of(client_.worker, *client_.state, spec, words)) {
+        for (const KeyPosition& position : positions) {
+            const CellName name(db, words[static_cast<size_t>(position.index)]);
+            if (std::ranges::count(client_.worker.run.known, name.view(), &KeyRef::bytes) == 0) return true;
+        }
+    }
+    return false;
 }
 
 /// The worker's key_positions are those of the command.

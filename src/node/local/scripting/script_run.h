@@ -58,6 +58,7 @@ class ScriptRun final : public ScriptHost, public KillableScript {
     bool changes_nothing() const;
     /// On a cluster the other replicas have been asked for the keys that the script names, and for no others.
     std::string refusal_on_cluster(const CommandSpec& spec, Args words);
+    bool uses_undeclared_keys(const CommandSpec& spec, Args words) const;
     std::string_view refusal_for_level(const CommandSpec& spec, Args words) const;
     /// The error for a command on keys that another node coordinates. It starts the switch, if it may.
     std::string refuse_other_slots(std::string_view why);
@@ -71,7 +72,7 @@ class ScriptRun final : public ScriptHost, public KillableScript {
     const int64_t began_ns_;
     const bool lacks_replicas_;  // as of the start, so that min-replicas-to-write stops no script halfway
     int64_t busy_threshold_ms_ = -1;  // -1: not looked up
-    bool runs_again_ = false;         // on one coordinator for all slots; this run is taken back
+    bool runs_again_ = false;         // this run is taken back (script_retry.h)
     std::atomic<Fate> fate_{Fate::open};
 };
 
