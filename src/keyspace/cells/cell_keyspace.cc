@@ -536,15 +536,22 @@ ClusterDatabase& CellKeyspace::other_database(DbId db) {
     return others_.try_emplace(db, *this, db).first->second;
 }
 
+/// True if the shard's only copy, which is this one, has a missing or damaged table.
+static bool has_lost_keys(const RunningCommand& run, ShardId shard) {
+    const auto owners = run.topology->ring->owners(shard);
+    if (run.walked_shards != nullptr && !run.walked_shards->test(shard)) return false;
+    return owners.size() == 1 && owners[0] == run.cells->cluster().self && run.store.is_table_damaged(shard);
+}
+
 void CellKeyspace::flush_database(DbId db) {
     if (!all_have_own_level()) throw KeyRefused{kKeyOfOtherLevel};
-    for (unsigned shard = 0; shard < kShards; ++shard)
-        if (walk_of(db).lists(static_cast<ShardId>(shard))) flush_shard(static_cast<ShardId>(shard), db);
+    for (ShardId shard = 0; shard < kShards; ++shard)
+        if (walk_of(db).lists(shard) || has_lost_keys(run_, shard)) flush_shard(shard, db);
 }
 
 void CellKeyspace::flush_shard(ShardId shard, std::optional<DbId> db) {
     if (!cell_walk_.lock(shard)) return;
-    if (db && run_.cells->cluster().cells[shard].by_db.keys(*db) == 0) return;
+    if (db && run_.cells->cluster().cells[shard].by_db.keys(*db) == 0 && !has_lost_keys(run_, shard)) return;
     const size_t earlier_changes = run_.changes.size();
     for (const std::string& name : load_flushed(shard, db)) {
         run_.walk.count_flush_step();
@@ -554,6 +561,8 @@ void CellKeyspace::flush_shard(ShardId shard, std::optional<DbId> db) {
         run_.changes.resize(earlier_changes);
         append_flush(run_.changes, shard, db);
     }
+    // Lost keys get no tombstones, so they would return with their table.
+    if (has_lost_keys(run_, shard)) throw KeyRefused{kFlushMetLostKeys};
 }
 
 /// Brings the keys that a flush deletes into memory, and returns their names.

@@ -68,6 +68,20 @@ class FailedReads(SingleServerCase):
         self.copy("backup", "backup")
         self.assertIn(f"{KEYS} keys", self.tool("restore", "backup", "--to", "all.rdb"))
 
+    def test_a_flush_of_a_cluster_reports_the_keys_of_a_missing_table(self):
+        self.serve_tables("--cluster-enabled", "yes")
+        self.node.terminate()
+        os.remove(table_files(self.node)[0])
+        self.node.start().wait_ready()
+        for flush in "FLUSHDB", "FLUSHALL":
+            self.assertIn("CORRUPT", str(self.node.call(flush)))
+            self.assertIn("CORRUPT", str(self.connect().pipeline([("MULTI",), (flush,), ("EXEC",)])))
+            self.assertEqual(self.node.call("KEYS", "*"), [])
+        self.node.terminate()
+        self.tool("check", "--repair", self.node.directory)
+        self.node.start().wait_ready()
+        self.assertEqual(self.node.call("FLUSHALL"), b"OK")
+
     def test_a_backup_has_all_but_a_missing_segment(self):
         self.serve_tables()
         self.node.call("SET", "lost", "v")
