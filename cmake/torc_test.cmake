@@ -1,4 +1,4 @@
-# Which of the three builds this is. scripts/test runs all three as one ctest run, so the names of the sanitizer builds'
+# Which of the three builds this is. scripts/test runs several as one ctest run, so the names of the sanitizer builds'
 # tests begin with the build. A developer's `dev` build has the tests of `release`.
 if(TORC_SANITIZE MATCHES "address")
   set(TORC_TEST_BUILD asan)

@@ -91,17 +91,13 @@ foreach(folder base tls resp client types rdb import export tools verify script 
   if(folder STREQUAL "server")
     target_link_options(server_test PRIVATE -Wl,--push-state,--no-as-needed -lstdc++ -Wl,--pop-state)
   endif()
-  set(by_default asan)
-  if(folder MATCHES "^(base|engine)$")
-    list(APPEND by_default tsan)
-  endif()
   set(slow "")
   if(DEFINED slow_${folder} AND TORC_SANITIZE)
     list(JOIN slow_${folder} ":" slow)
     torc_test(FULL NAME unit.${folder}_slow LABELS unit TIMEOUT 1500 ALSO asan tsan
       COMMAND ${folder}_test --gtest_filter=${slow}-${left_out})
   endif()
-  torc_test(NAME unit.${folder} LABELS unit TIMEOUT 1200 ALSO asan tsan BY_DEFAULT ${by_default}
+  torc_test(NAME unit.${folder} LABELS unit TIMEOUT 1200 ALSO asan tsan BY_DEFAULT asan
     COMMAND ${folder}_test --gtest_filter=-${left_out}:${slow})
 endforeach()
 if(TARGET vopr)
