@@ -5,11 +5,14 @@
 
 What a source includes takes clang-tidy ten times as long as the source, so it's given those of one library together,
 as far as the names of their private functions and types differ; constants that clash are renamed.
-BUILD is the folder of a configured clang build.
+BUILD is the folder of a configured clang build. A group without findings is remembered in build/tidy, and is read
+again only when one of its files, their headers or the checks have changed.
 """
 
 import collections
 import concurrent.futures
+import functools
+import hashlib
 import json
 import os
 import re
@@ -131,8 +134,39 @@ def look(path: str, members: list[str], filters: list[str]) -> tuple[int, str]:
     if "clang-diagnostic-error" not in said:
         return status, said
     print(f"{path} doesn't compile, so its files are read one by one, which is slow:", said, sep="\n", file=sys.stderr)
-    found = [tidy(member, BUILD, filters) for member in members]
+    found = [tidy(member, BUILD, [*filters, f"--extra-arg=-I{os.getcwd()}"]) for member in members]
     return max(status for status, _ in found), "".join(said for _, said in found)
+
+
+@functools.cache
+def own_includes(name: str) -> list[str]:
+    with open(name) as file:
+        included = re.findall(r'^#include "([^"]+)"', file.read(), re.MULTILINE)
+    folders = [os.path.dirname(name), "src", ".", "tests/harness", "redis-tests/runner"]
+    paths = [os.path.relpath(os.path.join(folder, header)) for header in included for folder in folders]
+    return [path for path in paths if os.path.isfile(path)]
+
+
+def fingerprint(members: list[str]) -> str:
+    inputs, added = {".clang-tidy", "scripts/tidy.py", "CMakeLists.txt"}, set(members)
+    while added:
+        inputs |= added
+        added = {header for name in added for header in own_includes(name)} - inputs
+    digest = hashlib.sha256(repr([BUILD, members]).encode())
+    for name in sorted(inputs):
+        with open(name, "rb") as file:
+            digest.update(file.read())
+    return digest.hexdigest()
+
+
+def look_unless_clean(path: str, members: list[str], filters: list[str]) -> tuple[int, str]:
+    mark = f"{HERE}/clean-{fingerprint(members)}"
+    if os.path.exists(mark):
+        return 0, ""
+    status, said = look(path, members, filters)
+    if status == 0:
+        open(mark, "w").close()
+    return status, said
 
 
 def main() -> int:
@@ -141,7 +175,7 @@ def main() -> int:
     filters = [f"--header-filter=({names})$", "--line-filter=" + json.dumps([{"name": name} for name in files])]
     bad = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for status, said in pool.map(lambda part: look(part[0], part[1], filters), joined(files).items()):
+        for status, said in pool.map(lambda part: look_unless_clean(part[0], part[1], filters), joined(files).items()):
             print(said, end="", flush=True)
             bad |= status
     return 1 if bad else 0
