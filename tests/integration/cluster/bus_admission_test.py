@@ -72,12 +72,12 @@ class BusAdmission(unittest.TestCase):
         keys = pathlib.Path(joiner.directory, "cluster-keys")
         genuine = keys.read_bytes()
         keys.unlink()
-        joiner.start(*ONLY_AN_APPLICATION).wait_ready()
-        wait_for("another key is refused", lambda: f"refused by the peer: {NO_PASSWORD}" in joiner.log_text())
+        joiner.start(*ONLY_AN_APPLICATION)
+        wait_for("another key is refused", lambda: NO_PASSWORD in absent.log_text())
         joiner.kill()
         keys.write_bytes(genuine)
-        joiner.start(*ONLY_AN_APPLICATION).wait_ready()
-        wait_for("the two connect", lambda: joiner.id() in str(absent.call("CLUSTER", "LINKS")))
+        joiner.start(*ONLY_AN_APPLICATION)
+        wait_for("the two connect", lambda: joiner.name_in_cluster in str(absent.call("CLUSTER", "LINKS")))
 
     def test_an_acl_file_has_the_password(self):
         cluster = self.cluster()
