@@ -19,7 +19,7 @@ import time
 import traceback
 
 from harness.client import ErrorReply, Gone
-from harness.cluster import MINORITY, PATIENT, Cluster, check_equal, form_apart, insist, tag_of
+from harness.cluster import MINORITY, PATIENT, Cluster, check_equal, form_apart, insist
 from harness.network import Network
 from harness.node import Workplace
 from harness.wait import wait_for
@@ -429,16 +429,19 @@ def stalled_link(run):
     with Workplace("stalled") as root, Network() as network:
         cluster = run.cluster(root, "--io-threads", "1")
         places = form_apart(cluster, network, 3)
-        key = tag_of(cluster.nodes[1], "key")
-        with cluster.nodes[0].client() as client:
-            assert client.call("SET", key, "x" * 3_000_000) == b"OK"  # makes its connection the busiest
-            sockets = places[0].inside("ss", "-Htni", "dst", cluster.nodes[1].bus)
+        slot, ranges = cluster.nodes[0].call("CLUSTER", "KEYSLOT", "key"), cluster.nodes[0].call("CLUSTER", "SLOTS")
+        host = next(owner[0] for first, last, owner, *_ in ranges if first <= slot <= last)
+        primary = [place.host for place in places].index(host.decode())
+        with cluster.nodes[primary - 1].client() as client:
+            assert client.call("SET", "key", "x" * 3_000_000) == b"OK"  # makes its connection the busiest
+            sockets = places[primary - 1].inside("ss", "-Htni", "dst", cluster.nodes[primary].bus)
             port, _ = max(re.findall(r":(\d+) .*\n.*bytes_sent:(\d+)", sockets), key=lambda found: int(found[1]))
-            places[1].rule([places[0]], f"tcp sport {port} drop")
+            places[primary].rule([places[primary - 1]], f"tcp sport {port} drop")
             began = time.monotonic()
-            wait_for("a write succeeds", lambda: client.call("SET", key, 1) == b"OK")
+            wait_for("a write succeeds", lambda: client.pipeline([("SET", "key", 1)]) == [b"OK"])
             pause = time.monotonic() - began
-        assert 1 < pause < 4, f"writes paused for {pause:.1f} s"
+        print(f"  writes paused for {pause:.1f} s", flush=True)
+        assert 1 < pause < 4
         cluster.stop()
 
 

@@ -74,7 +74,7 @@ class FailedReads(SingleServerCase):
         os.remove(table_files(self.node)[0])
         self.node.start().wait_ready()
         for flush in "FLUSHDB", "FLUSHALL":
-            self.assertIn("CORRUPT", str(self.node.call(flush)))
+            self.assertIn("CORRUPT", str(self.connect().pipeline([(flush,)])))
             self.assertIn("CORRUPT", str(self.connect().pipeline([("MULTI",), (flush,), ("EXEC",)])))
             self.assertEqual(self.node.call("KEYS", "*"), [])
         self.node.terminate()
